@@ -17,6 +17,7 @@ import {
   NO_FREE_VOLUMES,
   poolsFor,
   type RoomyPools,
+  roomIn,
   sizeOf,
   termsOf,
   volumesFor,
@@ -195,7 +196,7 @@ function addSupply(
     storageClass: claim.spec?.storageClassName ?? "",
     requestBytes: bytesOf(sizeOf(claim)),
     volumeBytes: free.bytes,
-    pools: roomy?.pools ?? [],
+    pools: roomy?.items ?? [],
   });
   resolving.isUneven ||= free.isUneven || (provisions && free.bytes.length > 0) ||
     roomy?.isUneven === true;
@@ -239,7 +240,7 @@ function addWaiting(resolving: Resolving, claim: Claim): string {
   }
   const serving = volumesFor(claim, lookup);
   // If a volume has a claimRef to the claim, it is the only candidate, and none is provisioned.
-  const hasOwn = isReserved(serving.volumes[0]);
+  const hasOwn = isReserved(serving.items[0]);
   // A volume in provisioning is for the node that was selected before.
   const selected = hasOwn ? undefined : claim.metadata.annotations?.[SELECTED_NODE];
   const free = selected === undefined ? serving : NO_FREE_VOLUMES;
@@ -248,7 +249,7 @@ function addWaiting(resolving: Resolving, claim: Claim): string {
   const isTracked = provisioned !== null &&
     lookup.driver(provisioner)?.spec?.storageCapacity === true;
   const roomy = isTracked ? poolsFor(claim, className, lookup) : null;
-  const room = roomy?.terms ?? null;
+  const room = roomIn(roomy);
   addSupply(resolving, claim, { free, roomy, provisions: provisioned !== null });
   draft.roomTerms = [...draft.roomTerms, room === null ? null : provisioned];
   const places = provisioned === null || room === null ? provisioned : bothTerms(provisioned, room);

@@ -115,7 +115,7 @@ export class VolumeBinder {
 
   /** @returns the volume with a claimRef to the claim, or the smallest suitable one on the node. */
   #choose(claim: Claim, node: NodeRow, taken: ReadonlySet<string>): PersistentVolume | undefined {
-    const { volumes, terms } = volumesFor(claim, this.#lookup);
+    const { items: volumes, terms } = volumesFor(claim, this.#lookup);
     const fitting = volumes.filter(({ metadata }, at) =>
       (terms[at].length === 0 || terms[at].some((term) => matchesNodeTerm(term, node))) &&
       !taken.has(metadata.name!)

@@ -32,8 +32,10 @@ function columnsOf(
   choices: readonly (readonly NodeTerm[])[],
 ): ClaimColumns {
   const [volumes, pools] = [new TermValues(table), new TermValues(table)];
-  supply.volumeBytes.forEach((bytes, at) => volumes.addAny(choices[at], -bytes));
-  for (const { selector, bytes } of supply.pools) pools.addSelected(selector, bytes);
+  const { volumeBytes } = supply;
+  const existing = choices.length === volumeBytes.length ? choices : choices.slice(0, volumeBytes.length);
+  volumes.addChoices(existing, (at) => -volumeBytes[at]);
+  pools.addPools(supply.pools);
   return { supply, volumes: volumes.finish(), pools: pools.finish() };
 }
 

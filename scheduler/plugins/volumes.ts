@@ -257,10 +257,10 @@ function rowsThatFind(
 ): Uint8Array {
   const found = new Uint8Array(table.rows).fill(1);
   for (const choices of claims) {
-    // A choice without terms is a volume that every node reaches.
-    if (choices.some((choice) => choice.length === 0)) continue;
+    // The last choice is often a new volume that every node reaches.
+    if (choices.at(-1)?.length === 0) continue;
     const offers = new TermValues(table);
-    for (const terms of choices) offers.addAny(terms, 1);
+    offers.addChoices(choices, () => 1);
     const values = offers.finish();
     for (let row = 0; row < found.length; row++) if (values[row] === NO_VALUE) found[row] = 0;
   }

@@ -71,8 +71,8 @@ export function splitByBudget(
     for (const budget of index.of(pod.template.spec)) {
       if (budget.disruptedPods.includes(pod.name)) continue;
       const left = (allowed.get(budget) ?? budget.disruptionsAllowed) - 1;
-      allowed.set(budget, left);
       if (left < 0) violates = true;
+      else allowed.set(budget, left);
     }
     (violates ? violating : free).push(pod);
   }

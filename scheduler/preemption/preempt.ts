@@ -9,9 +9,10 @@ import { formatReasons } from "../decide/message.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import { UNRESOLVABLE, verdictOrdinal } from "../plugins/plugin.ts";
 import type { PodRow } from "../rows/pod_row.ts";
+import { Cheapest } from "./cheapest.ts";
 import { priorityOf, WITHOUT_VICTIMS } from "./trial.ts";
 import type { Candidate } from "./trial.ts";
-import { NO_BETTER, NO_CANDIDATE, TriedRows } from "./tried_rows.ts";
+import { TriedRows } from "./tried_rows.ts";
 import type { TrialMemory, TriedInput } from "./tried_rows.ts";
 
 export interface PreemptInput extends TriedInput {
@@ -103,10 +104,7 @@ function tryRows(input: PreemptInput): Preemption {
   const tried = TriedRows.of(input, input.memory);
   const { open, helpable: { size } } = tried;
   const enough = Math.max(LEAST_CANDIDATES, Math.floor((size * LEAST_CANDIDATE_PERCENT) / 100));
-  let best = -1;
-  let bestCost = NO_CANDIDATE;
-  let candidates = 0;
-  let isHarmless = false;
+  const cheapest = new Cheapest(tried);
   const first = size === 0 ? 0 : tried.helpable.nth(pickRank(input.seed ?? 0, size));
   // From the first row to the last one, then from the start up to the first.
   let hasTurned = false;
@@ -116,26 +114,17 @@ function tryRows(input: PreemptInput): Preemption {
       row = open.next(0);
     }
     if (row < 0 || (hasTurned && row >= first)) break;
-    const cost = tried.costOf(input, row, input.candidates ? NO_CANDIDATE : bestCost);
-    if (cost === NO_CANDIDATE) continue;
-    candidates++;
-    input.candidates?.push(candidateOf(tried, row));
-    if (cost !== bestCost && cost !== NO_BETTER) {
-      isHarmless ||= candidateOf(tried, row).violations === 0;
-      if (best < 0 || tried.isLess(cost, bestCost)) [best, bestCost] = [row, cost];
-    }
-    if (candidates >= enough && isHarmless) break;
+    if (!tried.isCandidate(row)) continue;
+    input.candidates?.push(tried.candidateOf(row));
+    if (cheapest.add(row) >= enough && cheapest.find()!.violations === 0) break;
   }
-  if (best < 0) return withoutCandidates(input, tried);
-  const { victims } = candidateOf(tried, best);
-  const nodeName = table.nodeName(best);
+  const best = cheapest.find();
+  if (best === null) return withoutCandidates(input, tried);
+  const { row, victims } = best;
+  const nodeName = table.nodeName(row);
   const message = `preemption: found a potential placement for pod on node ${nodeName}, ` +
     `preempting ${victims.length} victims`;
   return { nodeName, victims, message, keepsNomination: false };
-}
-
-function candidateOf(tried: TriedRows, row: number): Candidate {
-  return tried.found(row) as Candidate;
 }
 
 /** @returns why none of the rows would do, each reason with how many rows gave it. */

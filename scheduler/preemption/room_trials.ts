@@ -1,6 +1,6 @@
 /**
  * Trials by sums of requests, for the rows on which a pod lacks nothing but room. They give the
- * results of `tryRow` without changing the table, and skip rows that can't have the lowest costs.
+ * results of `tryRow` without changing the table, and at first only a bound of the costs.
  */
 
 import { filterRows } from "../decide/decide.ts";
@@ -11,12 +11,16 @@ import type { PodRow } from "../rows/pod_row.ts";
 import { matchesLabels } from "../rows/selector.ts";
 import { type Demand, demandsOf, fewestVictims, fitOf, heldBy, lackOf } from "./room.ts";
 import { MAX_EXACT_AMOUNT } from "./room.ts";
-import { costsLess, lowestCosts, priorityOf, selectVictims, startOf } from "./trial.ts";
+import { lowestCosts, priorityOf, selectVictims, startOf } from "./trial.ts";
 import { tryRow, WITHOUT_VICTIMS } from "./trial.ts";
 import type { Candidate, Trial, TrialInput, Tried } from "./trial.ts";
 
-/** Evictions make room on the row, but cost no less than those on another one. */
-export const OUTDONE = "outdone";
+/** A row that evictions would make feasible; its victims are not selected yet. */
+export interface Clearable {
+  readonly victims: null;
+  /** No choice of victims costs less. */
+  readonly costs: readonly number[];
+}
 
 /** The demands that remain unmet on a row are bits of one number. */
 const MAX_DEMANDS = 30;
@@ -93,20 +97,13 @@ export class RoomTrials {
   /**
    * @param verdict of the row in the failed decision
    * @param verdicts as of `tryRow`
-   * @param best the candidate to beat; null = the row's victims are needed in any case
    * @returns null if the row needs `tryRow`
    */
-  try(
-    row: number,
-    verdict: number,
-    verdicts: Uint32Array,
-    best: Candidate | null,
-  ): Tried | typeof OUTDONE | null {
+  try(row: number, verdict: number, verdicts: Uint32Array): Tried | Clearable | null {
     if (verdictOrdinal(verdict) !== this.#fitOrdinal || !this.#isPlain(row)) return null;
-    const { table, pod, budgets } = this.#input;
+    const { table, pod } = this.#input;
     const below = priorityOf(pod);
-    const isPotential = (other: PodRow) => priorityOf(other) < below;
-    if (!table.podsAt(row).some(isPotential)) return WITHOUT_VICTIMS;
+    if (!table.podsAt(row).some((other) => priorityOf(other) < below)) return WITHOUT_VICTIMS;
     let unmet = 0;
     let fewest = 0;
     for (let i = 0; i < this.#demands.length; i++) {
@@ -118,8 +115,13 @@ export class RoomTrials {
     if (unmet !== 0) return this.#verdictOf(unmet, verdicts, row);
     filterRows(table, this.#later, verdicts, { from: row, to: row + 1 });
     if (verdicts[row] !== FEASIBLE || fewest === 0) return null;
-    if (best !== null && !costsLess(this.#boundOf(row, fewest), best.costs)) return OUTDONE;
-    const potential = table.podsAt(row).filter(isPotential);
+    return { victims: null, costs: this.#boundOf(row, fewest) };
+  }
+
+  /** Selects the victims of a row that `try` found clearable. */
+  complete(row: number): Candidate {
+    const { table, pod, budgets } = this.#input;
+    const potential = table.podsAt(row).filter((other) => priorityOf(other) < priorityOf(pod));
     const trial = new SumTrial(table, row, this.#demands);
     for (const other of potential) trial.takeOff(other);
     return selectVictims(trial, potential, budgets, row);

@@ -17,7 +17,7 @@ import type { QueuedGroups, RejectionCount } from "./queue_counts.ts";
 import { KeyedHeap } from "../rows/heap.ts";
 import { type Alike, alikeOf, ParkedPods } from "./parked_pods.ts";
 import type { QueuedPod } from "./queued_pod.ts";
-import { NODE_RESOURCES_FIT, RoomHint } from "./room_hint.ts";
+import { RoomHint } from "./room_hint.ts";
 
 /** Backoffs end at window boundaries, so that pods of one window are popped by priority. */
 const WINDOW_MS = 1000;
@@ -375,18 +375,17 @@ export class SchedulingQueue {
     const { pod, profile, priority } = entry;
     if (event.resource === "any") return entry.gate === "";
     if (event.resource === "pod" && priority > (event.upToPriority ?? Infinity)) return false;
+    if (entry.awaitedRoom && entry.gatedBy === "" && event.resource === "pod" && event.assigned) {
+      if (event.change === "add") return false;
+      if (changed !== null && !this.#room.mayHelp(entry, changed)) return false;
+    }
     const table = this.#table;
     // An event that does not open the gate helps no pod behind it.
     if (entry.gatedBy !== "") {
       return profile.byName.get(entry.gatedBy)?.hint?.(pod, event, table) === true;
     }
     if (entry.rejectedBy.size === 0) return true;
-    for (const plugin of rejectors) {
-      if (!plugin.hint?.(pod, event, table)) continue;
-      if (changed === null || plugin.name !== NODE_RESOURCES_FIT) return true;
-      if (this.#room.mayHelp(entry, changed)) return true;
-    }
-    return false;
+    return rejectors.some((plugin) => plugin.hint?.(pod, event, table));
   }
 
   #requeue(entry: QueuedPod, nowMs: number, label: string): void {

@@ -1,11 +1,13 @@
 /**
- * Narrows the hint of NodeResourcesFit for deleted pods, which upstream accepts for any node. If
+ * Narrows the hints for deleted pods; upstream's NodeResourcesFit accepts one on any node. If
  * only filters that read a single node rejected a pod, in its decision and in preemption, it can fit
  * only on a node that has changed since and has room. All changed nodes are checked, not only that
  * of the event, so the pod is skipped only if its attempt would fail.
  */
 
 import type { Outcome } from "../decide/decide.ts";
+import { EXTENDER } from "../extenders/request.ts";
+import { CUSTOM_POLICY } from "../plugins/custom_policy.ts";
 import { verdictOrdinal } from "../plugins/plugin.ts";
 import { toleratesTaint } from "../plugins/tolerations.ts";
 import type { Preemption } from "../preemption/preempt.ts";
@@ -15,7 +17,6 @@ import type { NodeTable } from "../rows/node_table.ts";
 import { meetsNodeDemand } from "../rows/selector.ts";
 import type { QueuedPod } from "./queued_pod.ts";
 
-export const NODE_RESOURCES_FIT = "NodeResourcesFit";
 const CORDON = { key: "node.kubernetes.io/unschedulable", value: "", effect: "NoSchedule" };
 
 /** @returns the room that a rejected pod waits for; null if other changes may help it, too */
@@ -26,9 +27,12 @@ export function awaitedRoom(
 ): readonly Demand[] | null {
   if (decision.kind !== "unschedulable" || preemption.isLocal !== true) return null;
   if (pod.group !== "" || pod.nominatedNode !== "") return null;
+  const { plugins } = decision.diagnosis;
+  // Their verdicts can depend on anything.
+  if (plugins.has(EXTENDER) || plugins.has(CUSTOM_POLICY)) return null;
   for (const { run, mark } of filtering.filters) {
     if (run.local) continue;
-    if (decision.diagnosis.plugins.has(profile.filters[verdictOrdinal(mark) - 1].name)) return null;
+    if (plugins.has(profile.filters[verdictOrdinal(mark) - 1].name)) return null;
   }
   const fit = fitOf(filtering);
   return fit === undefined ? null : demandsOf(pod.template.spec, fit);

@@ -5,8 +5,9 @@
  */
 
 import { ABSENT } from "./intern.ts";
+import { listedRows } from "./listed_rows.ts";
 import type { NodeTable } from "./node_table.ts";
-import type { NodeTerm, Requirement } from "./pod_row.ts";
+import type { ClaimSupply, NodeTerm, Requirement } from "./pod_row.ts";
 import { matchesNodeTerm, matchNodeTerm } from "./selector.ts";
 
 /** The value of a row that matches no term. */
@@ -50,16 +51,26 @@ export class TermValues {
     this.#values = new Float64Array(table.rows).fill(NO_VALUE);
   }
 
-  /** Offers a value to the rows that match any of the terms; without terms, to all rows. */
-  addAny(terms: readonly NodeTerm[], value: number): void {
-    if (terms.length === 0) this.#everywhere = Math.max(this.#everywhere, value);
-    for (const { expressions, fields } of terms) this.#add(expressions, fields, value);
+  /** Each choice offers a value to the rows that match any of its terms; without terms, to all. */
+  addChoices(choices: readonly (readonly NodeTerm[])[], valueAt: (at: number) => number): void {
+    const rowOf = (terms: readonly NodeTerm[]) =>
+      terms.length === 1 ? this.#matchOf(terms[0]) : SEVERAL_ROWS;
+    this.#addEach(listedRows(this.#table, choices, rowOf), valueAt, (at, value) => {
+      const terms = choices[at];
+      if (terms.length === 0) this.#everywhere = Math.max(this.#everywhere, value);
+      const rows = listedRows(this.#table, terms, (term) => this.#matchOf(term));
+      this.#addEach(rows, () => value, (own) => this.#addWide(terms[own], value));
+    });
   }
 
-  /** Offers a value to the rows that match a label selector; an empty one matches all. */
-  addSelected(selector: readonly Requirement[], value: number): void {
-    if (selector.length === 0) this.addAny([], value);
-    else this.#add(selector, NO_FIELDS, value);
+  /** Each pool offers its size to the rows that match its selector; an empty one matches all. */
+  addPools(pools: ClaimSupply["pools"]): void {
+    const termOf = ({ selector }: typeof pools[0]) => ({ expressions: selector, fields: NO_FIELDS });
+    const rows = listedRows(this.#table, pools, (pool) => this.#matchOf(termOf(pool)));
+    this.#addEach(rows, (at) => pools[at].bytes, (at, value) => {
+      if (pools[at].selector.length > 0) this.#addWide(termOf(pools[at]), value);
+      else this.#everywhere = Math.max(this.#everywhere, value);
+    });
   }
 
   /** @returns `Float64Array[rows]` */
@@ -76,24 +87,32 @@ export class TermValues {
     return least === NO_VALUE ? values : values.map((value) => Math.max(value, least));
   }
 
-  #add(expressions: readonly Requirement[], fields: readonly Requirement[], value: number): void {
-    const row = this.#onlyRow(expressions, fields);
-    if (row === SEVERAL_ROWS) {
-      const text = fields.length === 0
-        ? textOf(expressions)
-        : `${textOf(expressions)}/${textOf(fields)}`;
-      const known = this.#wide.get(text);
-      if (known === undefined) this.#wide.set(text, { term: { expressions, fields }, value });
-      else known.value = Math.max(known.value, value);
-    } else if (row !== NO_ROW && value > this.#values[row]) {
-      const isMatch = expressions.length + fields.length === 1 ||
-        matchesNodeTerm({ expressions, fields }, this.#table.nodes[row]!);
-      if (isMatch) this.#values[row] = value;
+  #addEach(rows: Int32Array, valueAt: (at: number) => number, addWide: (at: number, value: number) => void): void {
+    const values = this.#values;
+    for (let at = 0; at < rows.length; at++) {
+      const row = rows[at];
+      if (row >= 0) values[row] = Math.max(values[row], valueAt(at));
+      else if (row === SEVERAL_ROWS) addWide(at, valueAt(at));
     }
   }
 
+  #addWide(term: NodeTerm, value: number): void {
+    const { expressions, fields } = term;
+    const text = fields.length === 0 ? textOf(expressions) : `${textOf(expressions)}/${textOf(fields)}`;
+    const known = this.#wide.get(text);
+    if (known === undefined) this.#wide.set(text, { term, value });
+    else known.value = Math.max(known.value, value);
+  }
+
+  /** @returns the only row that matches a term, `NO_ROW`, or `SEVERAL_ROWS` if there may be more */
+  #matchOf(term: NodeTerm): number {
+    const row = this.#onlyRow(term);
+    if (row < 0 || term.expressions.length + term.fields.length === 1) return row;
+    return matchesNodeTerm(term, this.#table.nodes[row]!) ? row : NO_ROW;
+  }
+
   /** @returns the row that one of the requirements allows, `NO_ROW` or `SEVERAL_ROWS` */
-  #onlyRow(expressions: readonly Requirement[], fields: readonly Requirement[]): number {
+  #onlyRow({ expressions, fields }: NodeTerm): number {
     const table = this.#table;
     for (const { key, operator, values } of expressions) {
       if (operator !== "In" || values.length !== 1) continue;

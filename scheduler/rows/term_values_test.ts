@@ -22,20 +22,24 @@ function termOf(dice: Dice): NodeTerm {
   };
 }
 
+function offerOf(dice: Dice): { terms: NodeTerm[]; value: number } {
+  const terms = dice.chance(1) ? [] : [termOf(dice), ...dice.some(1, () => termOf(dice))];
+  return { terms, value: dice.roll(1000) - 500 };
+}
+
 Deno.test("each row has the highest value of its terms, while nodes change", () => {
-  for (let seed = 1; seed <= scaled(1000); seed++) {
+  for (let seed = 1; seed <= scaled(400); seed++) {
     const dice = new Dice(seed);
     const table = new NodeTable();
+    const offers = dice.some(80, () => offerOf(dice));
     for (let step = 0; step < 20; step++) {
       const name = `n${dice.roll(10)}`;
-      if (dice.chance(20)) table.removeNode(name);
-      else table.setNode({ ...randomNode(dice, `n${dice.chance(80) ? name.slice(1) : 1}`), name });
-      const offers = dice.some(12, () => ({
-        terms: dice.chance(2) ? [] : [termOf(dice), ...dice.some(1, () => termOf(dice))],
-        value: dice.roll(9) - 4,
-      }));
+      if (dice.chance(10)) table.removeNode(name);
+      else if (step < 8 || dice.chance(30)) table.setNode({ ...randomNode(dice, `n${dice.chance(80) ? name.slice(1) : 1}`), name });
+      // Long lists change a little between steps.
+      offers.splice(dice.roll(offers.length), dice.roll(20), ...dice.some(20, () => offerOf(dice)));
       const values = new TermValues(table);
-      for (const { terms, value } of offers) values.addAny(terms, value);
+      values.addChoices(offers.map(({ terms }) => terms), (at) => offers[at].value);
       const found = values.finish();
       table.nodes.forEach((node, row) => {
         if (node === undefined) return;

@@ -4,7 +4,7 @@
  */
 import { storageClassOf } from "../../api/kinds/storage/persistent_volume.ts";
 import { couldServe } from "../../api/kinds/storage/volume_matching.ts";
-import { compareQuantities, milliOf } from "../../api/quantity.ts";
+import { milliOf } from "../../api/quantity.ts";
 import type { ClaimSupply, NodeTerm } from "../../../scheduler/mod.ts";
 import { encodeNodeTerm, encodeSelector } from "../encode.ts";
 import type { Claim, PersistentVolume, StorageCapacity, VolumeLookup } from "../encode_volumes.ts";
@@ -12,38 +12,28 @@ import type { Claim, PersistentVolume, StorageCapacity, VolumeLookup } from "../
 /** Kinds of claims, and sizes of each, whose lists are kept. */
 const MAX_KEPT = 64;
 
-/** Volumes that could be bound to a claim, with the terms and the size of each. */
-export interface FreeVolumes {
-  readonly volumes: readonly PersistentVolume[];
-  readonly terms: readonly (readonly NodeTerm[])[];
+/** Volumes or pools that are large enough for a claim, with the terms and the size of each. */
+export interface Offered<Item, Terms> {
+  readonly items: readonly Item[];
+  readonly terms: readonly Terms[];
   readonly bytes: readonly number[];
   /** True if their sizes differ. */
   readonly isUneven: boolean;
 }
 
-/** Pools with enough capacity for a new volume. */
-export interface RoomyPools {
-  readonly pools: ClaimSupply["pools"];
-  /** Nodes that reach one of them; null = all nodes. */
-  readonly terms: readonly NodeTerm[] | null;
-  /** True if their sizes differ. */
-  readonly isUneven: boolean;
-}
+export type FreeVolumes = Offered<PersistentVolume, readonly NodeTerm[]>;
+/** The term of a pool that all nodes reach is `EVERYWHERE`. */
+export type RoomyPools = Offered<ClaimSupply["pools"][number], NodeTerm>;
 
-/** Storage for claims up to a size. */
-interface Offer {
-  readonly limit: string;
-  readonly limitBytes: number;
-}
+export const NO_FREE_VOLUMES: FreeVolumes = { items: [], terms: [], bytes: [], isUneven: false };
+const EVERYWHERE: NodeTerm = { expressions: [], fields: [] };
 
-interface VolumeOffer extends Offer {
-  readonly volume: PersistentVolume;
-  readonly terms: readonly NodeTerm[];
-}
-
-interface PoolOffer extends Offer {
-  readonly pool: ClaimSupply["pools"][number];
-  readonly term: NodeTerm;
+interface Offer<Item, Terms> {
+  readonly item: Item;
+  readonly terms: Terms;
+  readonly bytes: number;
+  /** The largest request that it serves, in thousandths of a byte. */
+  readonly limit: number;
 }
 
 export function bytesOf(quantity = "0"): number {
@@ -68,123 +58,135 @@ function kept<T>(cache: Map<string, T>, key: string, create: () => T): T {
   return cache.get(key)!;
 }
 
-/** The offers of a list of immutable objects to one kind of claim. */
-class Offers<T extends object, O extends Offer, Result> {
-  readonly #offerOf: (object: T) => O | null;
-  readonly #combine: (offers: readonly O[]) => Result;
-  readonly #byObject = new WeakMap<T, O | null>();
-  readonly #bySize = new Map<string, Result>();
-  /** The last list, in which most objects keep their position, and the offer of each. */
-  readonly #objects: T[] = [];
-  readonly #offers: (O | null)[] = [];
+/**
+ * The offers of a list of immutable objects to one kind of claim. They are columns by position in
+ * the list, so that a change does not read the other objects.
+ */
+class Offers<T extends object, Item, Terms> {
+  readonly #offerOf: (object: T) => Offer<Item, Terms> | null;
+  readonly #byObject = new WeakMap<T, Offer<Item, Terms> | null>();
+  readonly #bySize = new Map<string, Offered<Item, Terms>>();
+  #objects: readonly T[] = [];
+  readonly #items: (Item | undefined)[] = [];
+  readonly #terms: (Terms | undefined)[] = [];
+  readonly #bytes: number[] = [];
+  /** -1 = the object offers nothing. */
+  readonly #limits: number[] = [];
 
-  constructor(offerOf: (object: T) => O | null, combine: (offers: readonly O[]) => Result) {
+  constructor(offerOf: (object: T) => Offer<Item, Terms> | null) {
     this.#offerOf = offerOf;
-    this.#combine = combine;
   }
 
-  /** @returns the result for the offers that are large enough */
-  of(objects: readonly T[], size: string): Result {
-    this.#update(objects);
-    return kept(this.#bySize, size, () => {
-      const bytes = bytesOf(size);
-      // Bytes are rounded.
-      const hasRoom = ({ limit, limitBytes }: O) =>
-        limitBytes === bytes
-          ? limit === size || compareQuantities(limit, size) >= 0
-          : limitBytes > bytes;
-      return this.#combine(this.#offers.filter((one): one is O => one !== null && hasRoom(one)));
-    });
-  }
-
-  #update(objects: readonly T[]): void {
-    let isChanged = this.#offers.splice(objects.length).some((offer) => offer !== null);
-    this.#objects.splice(objects.length);
-    for (let at = 0; at < objects.length; at++) {
-      const object = objects[at];
-      if (object === this.#objects[at]) continue;
-      let offer = this.#byObject.get(object);
-      if (offer === undefined) this.#byObject.set(object, offer = this.#offerOf(object));
-      isChanged ||= offer !== (this.#offers[at] ?? null);
-      this.#objects[at] = object;
-      this.#offers[at] = offer;
+  of(objects: readonly T[], size: string): Offered<Item, Terms> {
+    const old = this.#objects;
+    for (let at = 0; at < Math.max(objects.length, old.length); at++) {
+      if (objects[at] !== old[at]) this.#set(at, objects[at]);
     }
-    if (isChanged) this.#bySize.clear();
+    this.#objects = objects.slice();
+    return kept(this.#bySize, size, () => this.#select(milliOf(size)));
+  }
+
+  #set(at: number, object: T | undefined): void {
+    if (object !== undefined && !this.#byObject.has(object)) {
+      this.#byObject.set(object, this.#offerOf(object));
+    }
+    const offer = object && this.#byObject.get(object);
+    if (offer?.item !== this.#items[at] && this.#bySize.size > 0) this.#bySize.clear();
+    this.#items[at] = offer?.item;
+    this.#terms[at] = offer?.terms;
+    this.#bytes[at] = offer?.bytes ?? 0;
+    this.#limits[at] = offer?.limit ?? -1;
+  }
+
+  #select(request: number): Offered<Item, Terms> {
+    const [items, terms, bytes]: [Item[], Terms[], number[]] = [[], [], []];
+    for (let at = 0; at < this.#objects.length; at++) {
+      if (this.#limits[at] < request) continue;
+      items.push(this.#items[at]!);
+      terms.push(this.#terms[at]!);
+      bytes.push(this.#bytes[at]);
+    }
+    return { items, terms, bytes, isUneven: bytes.some((one) => one !== bytes[0]) };
   }
 }
 
-function volumeOffer(volume: PersistentVolume): VolumeOffer {
-  const limit = volume.spec?.capacity?.storage ?? "0";
-  return { limit, limitBytes: bytesOf(limit), volume, terms: termsOf(volume) };
+function volumeOffer(item: PersistentVolume): Offer<PersistentVolume, readonly NodeTerm[]> {
+  const size = item.spec?.capacity?.storage ?? "0";
+  return { item, terms: termsOf(item), bytes: bytesOf(size), limit: milliOf(size) };
 }
 
-function combineVolumes(offers: readonly VolumeOffer[]): FreeVolumes {
-  const bytes = offers.map(({ limitBytes }) => limitBytes);
-  return {
-    volumes: offers.map(({ volume }) => volume),
-    terms: offers.map(({ terms }) => terms),
-    bytes,
-    isUneven: offers.some(({ limit }) => limit !== offers[0].limit),
-  };
+function poolOffer({ nodeTopology, capacity, maximumVolumeSize = capacity }: StorageCapacity) {
+  if (nodeTopology === undefined || maximumVolumeSize === undefined) return null;
+  const [selector, bytes] = [encodeSelector(nodeTopology) ?? [], bytesOf(capacity)];
+  const terms = selector.length === 0 ? EVERYWHERE : { expressions: selector, fields: [] };
+  return { item: { selector, bytes }, terms, bytes, limit: milliOf(maximumVolumeSize) };
 }
 
-function poolOffer(
-  { nodeTopology, capacity, maximumVolumeSize }: StorageCapacity,
-): PoolOffer | null {
-  const limit = maximumVolumeSize ?? capacity;
-  if (nodeTopology === undefined || limit === undefined) return null;
-  const selector = encodeSelector(nodeTopology) ?? [];
-  const [pool, term] = [{ selector, bytes: bytesOf(capacity) }, {
-    expressions: selector,
-    fields: [],
-  }];
-  return { limit, limitBytes: bytesOf(limit), pool, term };
+/** Volumes by the name of the claim in their claimRef. */
+class ClaimedVolumes {
+  readonly #byName = new Map<string, readonly PersistentVolume[]>();
+  #volumes: readonly PersistentVolume[] = [];
+
+  of(volumes: readonly PersistentVolume[], name: string): readonly PersistentVolume[] {
+    const old = this.#volumes;
+    for (let at = 0; at < Math.max(volumes.length, old.length); at++) {
+      if (volumes[at] === old[at]) continue;
+      this.#change(old[at], (others) => others.toSpliced(others.indexOf(old[at]), 1));
+      this.#change(volumes[at], (others) => [...others, volumes[at]]);
+    }
+    this.#volumes = volumes.slice();
+    return this.#byName.get(name) ?? [];
+  }
+
+  #change(volume: PersistentVolume | undefined, change: (others: readonly PersistentVolume[]) => PersistentVolume[]): void {
+    const name = volume?.spec?.claimRef?.name;
+    if (name === undefined) return;
+    const changed = change(this.#byName.get(name) ?? []);
+    if (changed.length === 0) this.#byName.delete(name);
+    else this.#byName.set(name, changed);
+  }
 }
 
-function combinePools(offers: readonly PoolOffer[]): RoomyPools {
-  const pools = offers.map(({ pool }) => pool);
-  const isEverywhere = pools.some(({ selector }) => selector.length === 0);
-  const isUneven = pools.some(({ bytes }) => bytes !== pools[0].bytes);
-  return { pools, terms: isEverywhere ? null : offers.map(({ term }) => term), isUneven };
-}
-
-export const NO_FREE_VOLUMES: FreeVolumes = combineVolumes([]);
-
-interface Kept {
-  readonly volumes: Map<string, Offers<PersistentVolume, VolumeOffer, FreeVolumes>>;
-  readonly pools: Map<string, Offers<StorageCapacity, PoolOffer, RoomyPools>>;
+class Kept {
+  readonly claimed = new ClaimedVolumes();
+  readonly volumes = new Map<string, Offers<PersistentVolume, PersistentVolume, readonly NodeTerm[]>>();
+  readonly pools = new Map<string, Offers<StorageCapacity, RoomyPools["items"][number], NodeTerm>>();
 }
 
 const keptByLookup = new WeakMap<VolumeLookup, Kept>();
 
 function keptFor(lookup: VolumeLookup): Kept {
-  if (!keptByLookup.has(lookup)) keptByLookup.set(lookup, { volumes: new Map(), pools: new Map() });
+  if (!keptByLookup.has(lookup)) keptByLookup.set(lookup, new Kept());
   return keptByLookup.get(lookup)!;
-}
-
-/** @returns the volumes that could be bound to a claim; one with a claimRef to it is the only one */
-export function volumesFor(claim: Claim, lookup: VolumeLookup): FreeVolumes {
-  const all = lookup.volumes();
-  const { name } = claim.metadata;
-  const reserved = all.find((one) =>
-    one.spec?.claimRef?.name === name && isReserved(one) && couldServe(one, claim)
-  );
-  if (reserved !== undefined) return combineVolumes([volumeOffer(reserved)]);
-  const anySize = { ...claim, spec: { ...claim.spec, resources: undefined } };
-  const offerOf = (volume: PersistentVolume) =>
-    !isReserved(volume) && couldServe(volume, anySize) ? volumeOffer(volume) : null;
-  const kind = JSON.stringify([storageClassOf(claim), anySize.spec]);
-  return kept(keptFor(lookup).volumes, kind, () => new Offers(offerOf, combineVolumes))
-    .of(all, sizeOf(claim));
 }
 
 export function isReserved(volume: PersistentVolume | undefined): boolean {
   return volume?.spec?.claimRef !== undefined;
 }
 
+/** @returns the volumes that could be bound to a claim; one with a claimRef to it is the only one */
+export function volumesFor(claim: Claim, lookup: VolumeLookup): FreeVolumes {
+  const { claimed, volumes } = keptFor(lookup);
+  const all = lookup.volumes();
+  const own = claimed.of(all, claim.metadata.name ?? "").filter((one) => couldServe(one, claim));
+  if (own.length > 0) {
+    const { item, terms, bytes } = volumeOffer(all.find((one) => own.includes(one))!);
+    return { items: [item], terms: [terms], bytes: [bytes], isUneven: false };
+  }
+  const anySize = { ...claim, spec: { ...claim.spec, resources: undefined } };
+  const offerOf = (volume: PersistentVolume) =>
+    !isReserved(volume) && couldServe(volume, anySize) ? volumeOffer(volume) : null;
+  const kind = JSON.stringify([storageClassOf(claim), anySize.spec]);
+  return kept(volumes, kind, () => new Offers(offerOf)).of(all, sizeOf(claim));
+}
+
 export function poolsFor(claim: Claim, className: string, lookup: VolumeLookup): RoomyPools {
-  const offerOf = (one: StorageCapacity) =>
-    one.storageClassName === className ? poolOffer(one) : null;
-  return kept(keptFor(lookup).pools, className, () => new Offers(offerOf, combinePools))
+  const offerOf = (one: StorageCapacity) => one.storageClassName === className ? poolOffer(one) : null;
+  return kept(keptFor(lookup).pools, className, () => new Offers(offerOf))
     .of(lookup.capacities(), sizeOf(claim));
+}
+
+/** @returns nodes that reach one of the pools; null = all nodes. */
+export function roomIn(pools: RoomyPools | null): readonly NodeTerm[] | null {
+  return pools === null || pools.terms.includes(EVERYWHERE) ? null : pools.terms;
 }

@@ -73,13 +73,13 @@ Deno.test("volumes and pools follow additions, changes and deletions", () => {
       const claim = claimOf(dice);
       const serving = volumes.filter((volume) => couldServe(volume, claim));
       const reserved = serving.find(({ spec }) => spec?.claimRef !== undefined);
-      assert.deepEqual(volumesFor(claim, lookup).volumes, reserved ? [reserved] : serving);
+      assert.deepEqual(volumesFor(claim, lookup).items, reserved ? [reserved] : serving);
       const roomy = capacities.filter((one) =>
         one.storageClassName === "a" &&
         compareQuantities(one.maximumVolumeSize ?? one.capacity!, sizeOf(claim)) >= 0
       );
       assert.deepEqual(
-        poolsFor(claim, "a", lookup).pools.map(({ selector }) => selector[0].values[0]),
+        poolsFor(claim, "a", lookup).items.map(({ selector }) => selector[0].values[0]),
         roomy.map(({ metadata }) => metadata.name),
       );
     }
