@@ -33,7 +33,9 @@ function columnsOf(
 ): ClaimColumns {
   const [volumes, pools] = [new TermValues(table), new TermValues(table)];
   const { volumeBytes } = supply;
-  const existing = choices.length === volumeBytes.length ? choices : choices.slice(0, volumeBytes.length);
+  const existing = choices.length === volumeBytes.length
+    ? choices
+    : choices.slice(0, volumeBytes.length);
   volumes.addChoices(existing, (at) => -volumeBytes[at]);
   pools.addPools(supply.pools);
   return { supply, volumes: volumes.finish(), pools: pools.finish() };

@@ -93,7 +93,9 @@ export class TriedRows {
     const summed = this.#sums?.try(row, input.verdicts[row], this.#verdicts) ?? null;
     const tried = this.#tried[row] = summed ?? tryRow(input, this.#verdicts, row);
     if (typeof tried === "object" && tried.victims?.length !== 0) return true;
-    if (typeof tried === "number" && summed === null) this.#standing.set(row, standingOn(input, row));
+    if (typeof tried === "number" && summed === null) {
+      this.#standing.set(row, standingOn(input, row));
+    }
     this.open.put(row, false);
     return false;
   }

@@ -221,8 +221,10 @@ Deno.test("a deletion on a full node retries a pod that can then preempt on anot
   const end = twoNodes({
     rival: ["a", asking(100, { priority: 9, labels: { app: "x" } })],
     large: ["a", asking(3900, { priority: 9 })],
+    small: ["a", asking(0)],
     victim: ["b", asking(4000)],
   }, asking(3000, { priority: 5, requiredAntiAffinity: [term] }));
+  end("small");
   const [action] = end("rival");
   assert.deepEqual(action.kind === "reject" && action.victims.map(({ uid }) => uid), ["victim"]);
 });

@@ -65,7 +65,10 @@ export class TermValues {
 
   /** Each pool offers its size to the rows that match its selector; an empty one matches all. */
   addPools(pools: ClaimSupply["pools"]): void {
-    const termOf = ({ selector }: typeof pools[0]) => ({ expressions: selector, fields: NO_FIELDS });
+    const termOf = ({ selector }: typeof pools[0]) => ({
+      expressions: selector,
+      fields: NO_FIELDS,
+    });
     const rows = listedRows(this.#table, pools, (pool) => this.#matchOf(termOf(pool)));
     this.#addEach(rows, (at) => pools[at].bytes, (at, value) => {
       if (pools[at].selector.length > 0) this.#addWide(termOf(pools[at]), value);
@@ -87,7 +90,11 @@ export class TermValues {
     return least === NO_VALUE ? values : values.map((value) => Math.max(value, least));
   }
 
-  #addEach(rows: Int32Array, valueAt: (at: number) => number, addWide: (at: number, value: number) => void): void {
+  #addEach(
+    rows: Int32Array,
+    valueAt: (at: number) => number,
+    addWide: (at: number, value: number) => void,
+  ): void {
     const values = this.#values;
     for (let at = 0; at < rows.length; at++) {
       const row = rows[at];
@@ -98,7 +105,9 @@ export class TermValues {
 
   #addWide(term: NodeTerm, value: number): void {
     const { expressions, fields } = term;
-    const text = fields.length === 0 ? textOf(expressions) : `${textOf(expressions)}/${textOf(fields)}`;
+    const text = fields.length === 0
+      ? textOf(expressions)
+      : `${textOf(expressions)}/${textOf(fields)}`;
     const known = this.#wide.get(text);
     if (known === undefined) this.#wide.set(text, { term, value });
     else known.value = Math.max(known.value, value);

@@ -35,7 +35,9 @@ Deno.test("each row has the highest value of its terms, while nodes change", () 
     for (let step = 0; step < 20; step++) {
       const name = `n${dice.roll(10)}`;
       if (dice.chance(10)) table.removeNode(name);
-      else if (step < 8 || dice.chance(30)) table.setNode({ ...randomNode(dice, `n${dice.chance(80) ? name.slice(1) : 1}`), name });
+      else if (step < 8 || dice.chance(30)) {
+        table.setNode({ ...randomNode(dice, `n${dice.chance(80) ? name.slice(1) : 1}`), name });
+      }
       // Long lists change a little between steps.
       offers.splice(dice.roll(offers.length), dice.roll(20), ...dice.some(20, () => offerOf(dice)));
       const values = new TermValues(table);

@@ -138,7 +138,10 @@ class ClaimedVolumes {
     return this.#byName.get(name) ?? [];
   }
 
-  #change(volume: PersistentVolume | undefined, change: (others: readonly PersistentVolume[]) => PersistentVolume[]): void {
+  #change(
+    volume: PersistentVolume | undefined,
+    change: (others: readonly PersistentVolume[]) => PersistentVolume[],
+  ): void {
     const name = volume?.spec?.claimRef?.name;
     if (name === undefined) return;
     const changed = change(this.#byName.get(name) ?? []);
@@ -149,8 +152,14 @@ class ClaimedVolumes {
 
 class Kept {
   readonly claimed = new ClaimedVolumes();
-  readonly volumes = new Map<string, Offers<PersistentVolume, PersistentVolume, readonly NodeTerm[]>>();
-  readonly pools = new Map<string, Offers<StorageCapacity, RoomyPools["items"][number], NodeTerm>>();
+  readonly volumes = new Map<
+    string,
+    Offers<PersistentVolume, PersistentVolume, readonly NodeTerm[]>
+  >();
+  readonly pools = new Map<
+    string,
+    Offers<StorageCapacity, RoomyPools["items"][number], NodeTerm>
+  >();
 }
 
 const keptByLookup = new WeakMap<VolumeLookup, Kept>();
@@ -181,7 +190,8 @@ export function volumesFor(claim: Claim, lookup: VolumeLookup): FreeVolumes {
 }
 
 export function poolsFor(claim: Claim, className: string, lookup: VolumeLookup): RoomyPools {
-  const offerOf = (one: StorageCapacity) => one.storageClassName === className ? poolOffer(one) : null;
+  const offerOf = (one: StorageCapacity) =>
+    one.storageClassName === className ? poolOffer(one) : null;
   return kept(keptFor(lookup).pools, className, () => new Offers(offerOf))
     .of(lookup.capacities(), sizeOf(claim));
 }
