@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { coreTables } from "./cores_tables.ts";
+import { CASES } from "./decisions/cases.ts";
 import { formatNumber } from "./format_number.ts";
 import { type BenchResult, type DataItem, readResult } from "./result.ts";
 import { formatSchedulers } from "./schedulers_table.ts";
@@ -298,12 +299,24 @@ function formatDecisions(result: BenchResult): string {
   const rows = result.dataItems.flatMap(({ data, labels, unit }) => {
     const { Name, Metric } = labels;
     const value = `${formatNumber(data.Perc50)} ${unit}`;
-    if (Metric === "plan") return [];
+    if (Metric === "plan" || Metric === "case") return [];
     if (Metric !== "decide") return [`| ${Name}, ${Metric} | ${value} | |`];
     return [`| ${Name} | ${value} | ${formatNumber(1e6 / data.Perc50)} |`];
   });
-  const head = "| pods | time per decision | decisions/s |\n|---|---|---|";
-  return `${head}\n${rows.join("\n")}\n\n${placeOf(result)} Medians.\n`;
+  const head = "| simple pods | time per decision | decisions/s |\n|---|---|---|";
+  const cases = formatCases(result.dataItems.filter(({ labels }) => labels.Metric === "case"));
+  return `${cases}${head}\n${rows.join("\n")}\n\n${placeOf(result)}\n`;
+}
+
+function formatCases(items: readonly DataItem[]): string {
+  if (items.length === 0) return "";
+  const peer = items.find(({ labels }) => "Peer" in labels)?.labels.Peer ?? "peer";
+  const rows = items.map(({ data, labels: { Name } }) => {
+    const what = CASES.find(({ id }) => id === Name)?.name ?? "";
+    const values = [data.Perc50, data.Peer, data.Ratio].map((it) => it ? formatNumber(it) : "");
+    return `| \`${Name}\` | ${what} | ${values.join(" | ")} |`;
+  });
+  return `| case | | µs/pod | ${peer} | ratio |\n|---|---|---|---|---|\n${rows.join("\n")}\n\n`;
 }
 
 /** Values at the highest demand; the difference is the largest at any demand. */

@@ -55,7 +55,7 @@ systemTest("bench decisions", [], () => {
     if (labels.Metric !== "case") continue;
     const isInVain = labels.Name === "preempt-in-vain";
     assert.equal(data.Bound === 0, isInVain, labels.Name);
-    assert.equal(data.Hash, again[at].data.Hash, labels.Name);
+    assert.equal(labels.Hash, again[at].labels.Hash, labels.Name);
     if (labels.Name.includes("preempt") && !isInVain) assert(data.Victims > 0, labels.Name);
   }
   return Promise.resolve();
