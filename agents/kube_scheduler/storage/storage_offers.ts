@@ -7,7 +7,7 @@ import { couldServe } from "../../api/kinds/storage/volume_matching.ts";
 import { milliOf } from "../../api/quantity.ts";
 import type { ClaimSupply, NodeTerm } from "../../../scheduler/mod.ts";
 import { encodeNodeTerm, encodeSelector } from "../encode.ts";
-import type { Claim, PersistentVolume, StorageCapacity, VolumeLookup } from "../encode_volumes.ts";
+import type { Claim, PersistentVolume, StorageCapacity, VolumeLookup } from "./storage_objects.ts";
 
 /** Kinds of claims, and sizes of each, whose lists are kept. */
 const MAX_KEPT = 64;
