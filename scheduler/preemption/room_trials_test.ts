@@ -23,6 +23,7 @@ import { matchesLabels } from "../rows/selector.ts";
 import type { DisruptionBudget } from "./budgets.ts";
 import { preempt } from "./preempt.ts";
 import { type Candidate, costsLess, costsOf, priorityOf } from "./trial.ts";
+import type { TrialMemory } from "./tried_rows.ts";
 
 const NAMESPACES = new Map([["one", { team: "red" }], ["two", { team: "blue" }]]);
 
@@ -128,7 +129,7 @@ Deno.test("sums and bounds give the node, victims and message of trials with fil
   for (let seed = 1; seed <= scaled(600); seed++) {
     // In large clusters the search ends after enough candidates.
     const world = new World(seed, seed % 10 === 0 ? 900 : 25);
-    const memory = new WeakMap();
+    const memory: TrialMemory = new WeakMap();
     for (let i = 0; i < 10; i++) {
       const input = world.inputOf(world.preemptor());
       if (input === null) continue;
