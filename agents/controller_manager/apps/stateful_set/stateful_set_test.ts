@@ -488,7 +488,7 @@ Deno.test("stateful set: a revision or template can't move pods and claims to an
 const MAX_REPLICAS = 2 ** 31 - 1;
 
 Deno.test("stateful set: the largest number of replicas costs one pod per plan with OrderedReady", () => {
-  const stage = new Stage({ replicas: MAX_REPLICAS, ordinals: { start: MOST_REPLICAS } }).plan();
+  const stage = new Stage({ replicas: MAX_REPLICAS, ordinals: { start: MAX_REPLICAS } }).plan();
   assert.equal(stage.pods, "web-2147483647:1");
   assert.equal(stage.ready(MAX_REPLICAS).plan().pods, "web-2147483647:1 web-2147483648:1");
 });
