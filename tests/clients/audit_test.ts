@@ -1,29 +1,11 @@
 /** Tests that each revision that changes an API object has an audit event with upstream's user. */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import type { Store } from "../../store/mod.ts";
-import { freePort } from "../free_port.ts";
-import { TIMEOUT, until } from "../until.ts";
-import {
-  type AuditEvent,
-  type Change,
-  describe,
-  matchChanges,
-  readAuditLog,
-  watchRevisions,
-} from "./audit_revisions.ts";
-import { HOLLOW, Kubectl, makeDataDir, startCluster } from "../system/cluster.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../system/runtime/start.ts";
+import { TIMEOUT } from "../until.ts";
+import { type Change, describe, matchChanges } from "../system/audit_revisions.ts";
+import { HOLLOW, Kubectl } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
-
-const POLICY = `
-apiVersion: audit.k8s.io/v1
-kind: Policy
-rules:
-- {level: None, users: ["system:kube-scheduler"], verbs: [list, watch], resources: [{group: apps}]}
-- {level: Metadata, verbs: [get, list, watch]}
-- {level: RequestResponse}
-`;
+import { assertNodeUsers, nameOf, record, type Seen } from "../system/audit_record.ts";
 
 const CLUSTER_OBJECTS = `
 apiVersion: v1
@@ -125,9 +107,6 @@ const EXPECTED = [
   "kubernetes-admin create pods/eviction",
 ];
 
-/** Waits for a change of an object of a resource. */
-type Seen = (resource: string, holds: (change: Change) => boolean) => Promise<Change>;
-
 async function runWorkloads(kubectl: Kubectl, seen: Seen, store: Store): Promise<void> {
   await kubectl.ok("apply -f -", CLUSTER_OBJECTS);
   await seen("resourcequotas", ({ object }) => object.status?.used !== undefined);
@@ -147,63 +126,6 @@ async function runWorkloads(kubectl: Kubectl, seen: Seen, store: Store): Promise
   const isLast = ({ object }: Change) => object.involvedObject.name === "last";
   await store.leaseRevoke((await seen("events", isLast)).lease);
   await seen("events", (change) => isLast(change) && change.isDeletion);
-}
-
-/**
- * Runs a scenario on a new cluster.
- * @returns its changes and its complete audit log
- */
-async function record(
-  flags: readonly string[],
-  scenario: typeof runWorkloads,
-): Promise<{ changes: readonly Change[]; log: readonly AuditEvent[] }> {
-  const dataDir = await makeDataDir();
-  const [policy, path] = [join(dataDir, "policy.yaml"), join(dataDir, "audit.log")];
-  await Deno.writeTextFile(policy, POLICY);
-  const cluster = await startCluster({
-    dataDir,
-    port: freePort(),
-    flags: [...flags, "--audit-policy-file", policy, "--audit-log-path", path],
-  });
-  try {
-    const { changes, store } = await watchRevisions(dataDir);
-    const seen: Seen = async (resource, holds) => {
-      const find = () => changes.find((change) => change.resource === resource && holds(change));
-      await until(() => find() !== undefined, 20);
-      return find()!;
-    };
-    await scenario(new Kubectl("kubectl-1.36", cluster), seen, store).finally(() => store.close());
-    assert.equal(await cluster.stop(), 0);
-    assert.doesNotMatch(cluster.printed(), /audit event/);
-    return { changes, log: await readAuditLog(path) };
-  } catch (error) {
-    await cluster.kill();
-    throw error;
-  } finally {
-    await Deno.remove(dataDir, { recursive: true }).catch(() => {});
-  }
-}
-
-const nameOf = ({ revision, resource, object, isDeletion }: Change) =>
-  `${revision}: ${isDeletion ? "delete" : "put"} ${resource}/${object.metadata.name}`;
-
-function assertNodeUsers(matched: ReadonlyMap<Change, AuditEvent>): void {
-  const writes = new Set<string>();
-  for (const [{ object }, event] of matched) {
-    if (!event?.userAgent.startsWith("kubelet/")) continue;
-    const node = object.spec?.nodeName ?? object.source?.host ?? object.metadata.name;
-    assert.equal(event.user.username, `system:node:${node}`);
-    assert(event.user.groups.includes("system:nodes"));
-    writes.add(describe(event).split(" ").slice(1).join(" "));
-  }
-  const expected = [
-    "create nodes",
-    "create leases",
-    "patch pods/status",
-    "delete pods",
-    "create events",
-  ];
-  assert.deepEqual(expected.filter((write) => !writes.has(write)), []);
 }
 
 systemTest("the audit log explains each revision", ["kubectl-1.36"], async (test) => {
@@ -277,29 +199,4 @@ systemTest("the audit log explains each revision", ["kubectl-1.36"], async (test
       log.filter(({ stage }) => stage === wanted).map(({ auditID }) => auditID).sort();
     assert.deepEqual(idsAt("ResponseComplete"), idsAt("RequestReceived"));
   });
-});
-
-systemTest("the audit log names the node for the kubelet of balsa up", [
-  "kubectl-1.36",
-  ...RUNTIME_NEEDS,
-], async () => {
-  const runtime = await startRuntime();
-  const { changes, log } = await record(
-    ["--cri", `unix://${runtime.socketPath}`],
-    async (kubectl, seen) => {
-      await kubectl.ok(`run real --image ${TEST_IMAGE} --command -- sleep 3600`);
-      await seen(
-        "pods",
-        ({ object }) => object.metadata.name === "real" && object.status.phase === "Running",
-      );
-      await kubectl.ok("delete pod real --grace-period=1");
-      await seen("pods", ({ isDeletion }) => isDeletion);
-    },
-  ).finally(() => runtime.stop());
-  const matched = matchChanges(changes, log);
-  assert.deepEqual(changes.filter((change) => matched.get(change) === undefined).map(nameOf), []);
-  assertNodeUsers(matched);
-  assert.deepEqual(log.filter(({ responseStatus }) => responseStatus?.code === 403), []);
-  const token = `system:node:${Deno.hostname().toLowerCase()} create serviceaccounts/token`;
-  assert(log.some((event) => describe(event) === token));
 });

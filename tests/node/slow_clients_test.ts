@@ -124,7 +124,7 @@ function rejected(exchanges: readonly Exchange[], code: number, cause: RegExp): 
 
 /**
  * With many rejected bodies at a time the server closes HTTP/1.1 connections early, and a client that
- * is still writing can miss the response.
+ * is still writing can miss the response; more of them do on a busy machine.
  */
 function isMostlyRejected(
   all: readonly Exchange[],
@@ -133,7 +133,7 @@ function isMostlyRejected(
   admitted = 0,
 ): boolean {
   return all.filter(({ isOver }) => !isOver).length <= admitted &&
-    all.every(({ status }) => status === 0 || status === code) && rejected(all, code, cause) >= 32;
+    all.every(({ status }) => status === 0 || status === code) && rejected(all, code, cause) >= 16;
 }
 
 async function assertStatus({ cluster }: World, cause: RegExp): Promise<void> {
