@@ -83,7 +83,8 @@ Deno.test("an experiment gives the same files at once, in parts, and from a pack
       const env = { LC_ALL: "tr_TR.UTF-8", TZ: "Asia/Kathmandu", PATH };
       const verify = ["experiment", "verify", at("moved pack"), "--cores", "3"];
       const { code, stdout, stderr } = await run(at("moved pack/balsa"), verify, { env });
-      assert.deepEqual([code, stderr], [0, ""]);
+      // A slow machine prints its progress.
+      assert.deepEqual([code, stderr.replace(/^\d+ of 24 runs, .*\n/gm, "")], [0, ""]);
       assert.match(stdout, /24 of 24 runs were repeated, with identical results/);
     });
 
