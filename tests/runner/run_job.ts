@@ -21,6 +21,10 @@ export const DEADLINE_SECONDS: Readonly<Record<Tier, number>> = {
   soak: 3600,
 };
 
+/** Each job is a session, and Linux shares time between sessions before it applies `nice`. */
+const LOWER = '{ echo 5 > /proc/self/autogroup; } 2> /dev/null; exec nice -n 5 "$@"';
+const LOW_PRIORITY = ["sh", "-c", LOWER, "sh"];
+
 export interface Counts {
   readonly passed: number;
   readonly failed: number;
@@ -54,9 +58,9 @@ function moduleOf(files: readonly string[]): string {
 /** @returns a command prefix that separates a job from the machine and from other jobs */
 async function isolationOf({ tier }: Job): Promise<readonly string[]> {
   if (tier === "unit") return [];
-  // These download packages.
-  const network = tier === "machine" ? [] : await ownNetwork();
-  return [...network, ...await ownDirectories()];
+  // These download packages, and an emulated machine needs a whole processor.
+  if (tier === "machine") return await ownDirectories();
+  return [...LOW_PRIORITY, ...await ownNetwork(), ...await ownDirectories()];
 }
 
 /** @param isShown also prints its output */

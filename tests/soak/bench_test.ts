@@ -20,6 +20,7 @@ import { benchUp } from "../../bench/up.ts";
 import { benchWorkloads } from "../../bench/workloads.ts";
 import { pods } from "../../agents/api/resources.ts";
 import { clientOf, HOLLOW, withCluster } from "../system/cluster.ts";
+import { CONTAINERD_NEEDS } from "../system/containerd.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
 import { checkResults } from "../system/bench_results.ts";
 
@@ -39,7 +40,7 @@ systemTest("bench up", ["kubectl-1.36", "kube-apiserver", "etcd-3.5"], async () 
 
 systemTest(
   "bench server",
-  ["root", "kubectl-1.36", "containerd", "ctr", "runc", "cni-plugins", "busybox", "ip", "nft"],
+  ["kubectl-1.36", "nft", ...CONTAINERD_NEEDS],
   async () => checkResults(await benchServer({ only: [], idleSeconds: 1, pods: 200, runs: 1 }), 6),
 );
 
@@ -67,7 +68,7 @@ systemTest("bench dns", ["dnsperf"], async () => {
 
 systemTest(
   "bench kubelet",
-  ["containerd", "ctr", "runc", "cni-plugins", "busybox", "ip"],
+  CONTAINERD_NEEDS,
   async () => checkResults(await benchKubelet({ pods: 2, rounds: 1, idleSeconds: 1 }), 9),
 );
 

@@ -130,8 +130,6 @@ export const TOOLS = {
   "ctr-1.7": unpacked("node", CONTAINERD_1, "usr/bin/ctr"),
   "containerd-2.1": unpacked("node", CONTAINERD_2, "usr/bin/containerd"),
   "ctr-2.1": unpacked("node", CONTAINERD_2, "usr/bin/ctr"),
-  "containerd": unpacked("node", CONTAINERD_1, "usr/bin/containerd"),
-  "ctr": unpacked("node", CONTAINERD_1, "usr/bin/ctr"),
   "runc-1.4": unpacked("node", conda("runc", "runc=1.4.1"), "bin/runc"),
   "kubelet": unpacked("node", conda("kubernetes-node", "kubernetes-node=1.34.3"), "bin/kubelet"),
   "runc": system("node", "runc", "/usr/sbin/runc"),

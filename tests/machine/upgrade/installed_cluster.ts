@@ -3,14 +3,19 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Role } from "../../../agents/up/machine/install.ts";
 import { untilPasses } from "../../until.ts";
-import { startContainerd, TEST_IMAGE, type TestContainerd } from "../../system/containerd.ts";
+import {
+  CONTAINERD_NEEDS,
+  startContainerd,
+  TEST_IMAGE,
+  type TestContainerd,
+} from "../../system/containerd.ts";
 import { Machines } from "../../system/servers/machines.ts";
 import { requireTool } from "../../system/tools.ts";
 import { SystemdMachine } from "./systemd_machine.ts";
 
 export const NEEDS = [
-  ...["root", "kubectl-1.36", "containerd", "ctr", "runc", "cni-plugins", "busybox"] as const,
-  ...["ip", "nft", "npm", "systemd"] as const,
+  ...CONTAINERD_NEEDS,
+  ...["kubectl-1.36", "nft", "npm", "git", "systemd"] as const,
 ];
 const SERVICE = "10.96.0.80";
 
