@@ -44,13 +44,9 @@ const STEPS: Readonly<Record<string, (cluster: GuestCluster) => Promise<void>>> 
     await checks.checkServes(cluster);
     await checks.checkSecretsInMemory(cluster);
   },
-  "balsa upgrade restarts no container, and the Deployment serves": async (cluster) => {
-    await checkUpgrade(cluster);
-    await checks.checkServes(cluster);
-  },
 };
 
-async function runSteps(t: Deno.TestContext, guest: Guest): Promise<void> {
+async function runSteps(t: Deno.TestContext, guest: Guest, runtime: GuestRuntime): Promise<void> {
   // A step needs the state that the earlier ones leave.
   const step = async (name: string, run: () => Promise<void>) =>
     assert(await t.step(name, run), `failed: ${name}`);
@@ -66,6 +62,13 @@ async function runSteps(t: Deno.TestContext, guest: Guest): Promise<void> {
     cluster = await installCluster(guest);
   });
   for (const [name, check] of Object.entries(STEPS)) await step(name, () => check(cluster));
+  // With containerd, the tests in `upgrade/` cover this without emulation.
+  if (runtime === CRIO) {
+    await step("balsa upgrade restarts no container, and the Deployment serves", async () => {
+      await checkUpgrade(cluster);
+      await checks.checkServes(cluster);
+    });
+  }
   await step("balsa teardown leaves the machine as it was", () => checkTeardown(cluster, before));
 }
 
@@ -79,7 +82,7 @@ async function testMachine(t: Deno.TestContext, runtime: GuestRuntime): Promise<
     ]);
     console.log(`runtime: ${runtime.name}; QEMU: ${guest.processor.join(" ")}`);
     try {
-      await runSteps(t, guest);
+      await runSteps(t, guest, runtime);
     } catch (error) {
       console.log(await guest.describe());
       throw error;
