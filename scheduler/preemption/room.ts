@@ -89,11 +89,14 @@ export function fewestVictims(
   if (below <= table.lowestPriority) return Infinity;
   let sum = 0;
   let largest = 0;
+  let second = 0;
   for (const { template: { spec } } of table.podsAt(row)) {
     if (spec.priority >= below) continue;
     const held = heldBy(spec, demand);
     sum += held;
-    if (held > largest) largest = held;
+    second = Math.max(second, Math.min(held, largest));
+    largest = Math.max(largest, held);
   }
-  return sum < lack ? Infinity : Math.ceil(lack / largest);
+  if (sum < lack) return Infinity;
+  return largest >= lack ? 1 : 1 + Math.ceil((lack - largest) / second);
 }

@@ -63,7 +63,9 @@ export class RoomHint {
     const { awaitedRoom: demands, pod, profile, priority } = entry;
     if (!demands) return true;
     const table = this.#table;
-    const below = profile.preemption && pod.template.spec.mayPreempt ? priority : -Infinity;
+    const mayEvict = table.lowestPriority < priority && profile.preemption &&
+      pod.template.spec.mayPreempt;
+    const below = mayEvict ? priority : -Infinity;
     for (const row of rows) {
       if (!hasRoom(table, row, demands, below)) continue;
       const node = table.nodes[row];
