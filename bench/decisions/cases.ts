@@ -182,7 +182,7 @@ export const CASES: readonly Case[] = [
     traits: { ...FULL, isCrowded: true }, prepare: preempting },
   { id: "preempt-budgets", name: "it evicts, and each chart has a budget", steps: 100,
     traits: FULL, prepare: (cluster) => preemptingWithBudgets(cluster, 1) },
-  { id: "preempt-protected", name: "it evicts, and no budget allows that", steps: 20,
+  { id: "preempt-protected", name: "it evicts, and no budget allows that", steps: 6,
     traits: FULL, prepare: (cluster) => preemptingWithBudgets(cluster, 0) },
   { id: "preempt-in-vain", name: "evictions would free too little on every node", steps: 20,
     traits: FULL, prepare: preemptingInVain },
