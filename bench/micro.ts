@@ -9,7 +9,9 @@ import { matchesLabels, parseLabelSelector } from "../agents/api/selector.ts";
 import { parseYaml } from "../agents/api/text/yaml.ts";
 import type { Pod } from "../agents/api/types.ts";
 import { encodeSpec } from "../agents/kube_scheduler/encode.ts";
-import { BLOCK_ROWS, HotColumns, pickPlaced, type PodAsk } from "../scheduler/kernels/place_pod.ts";
+import { decide, Scratch } from "../scheduler/decide/decide.ts";
+import { buildProfile, EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, type PodRow } from "../scheduler/mod.ts";
+import { NodeTable } from "../scheduler/rows/node_table.ts";
 import { integer } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, readFlags } from "./flags.ts";
 import { type DataItem, printTable, writeResult } from "./result.ts";
@@ -17,10 +19,6 @@ import { type DataItem, printTable, writeResult } from "./result.ts";
 const MICROS_PER_MILLI = 1000;
 const NODES = 5_000;
 const GIB = 2 ** 30;
-const ASK: PodAsk = {
-  ...{ cpuFit: 500, cpuScored: 500, cpuExact: 500, leastWeight: 1, balanceWeight: 1 },
-  ...{ memoryFit: GIB, memoryScored: GIB, memoryExact: GIB },
-};
 const LABELS = { app: "web", tier: "front", "pod-template-hash": "5d4f8c7b9" };
 const POD = {
   apiVersion: "v1",
@@ -50,19 +48,29 @@ const POD = {
   },
 };
 
-/** @returns a pass over nodes of three sizes and different loads, and the choice of the best one */
+function podOf(uid: string, cpuMilli: number, memoryBytes: number): PodRow {
+  const requests = { ...EMPTY_SPEC.requests, cpuMilli, memoryBytes };
+  const scored = { nonzeroCpuMilli: cpuMilli, nonzeroMemoryBytes: memoryBytes };
+  const template = { id: 1, spec: { ...EMPTY_SPEC, requests, ...scored }, plain: null };
+  return { ...EMPTY_POD, uid, name: uid, template };
+}
+
+/** @returns a decision over nodes of three sizes and different loads */
 function placing(isSimd: boolean): () => void {
-  const columns = new HotColumns(Math.ceil(NODES / BLOCK_ROWS) * BLOCK_ROWS, isSimd);
+  const table = new NodeTable(isSimd ? 0 : Infinity);
   for (let row = 0; row < NODES; row++) {
-    const cores = 8 << row % 3;
-    columns.cpuRequested[row] = columns.cpuNonzero[row] = cores * 10 * (row * 7 % 97);
-    columns.memoryRequested[row] = columns.memoryNonzero[row] = cores * GIB / 32 * (row % 101);
-    columns.podsFree[row] = 50;
-    columns.offer(row, cores * 1000, cores * 4 * GIB);
+    const [cores, name] = [8 << row % 3, `n${row}`];
+    const offered = { cpuMilli: cores * 1000, memoryBytes: cores * 4 * GIB };
+    const allocatable = { ...EMPTY_NODE.allocatable, ...offered };
+    table.setNode({ ...EMPTY_NODE, name, allocatable, allowedPods: 50 });
+    table.addPod(podOf(name, cores * 10 * (row * 7 % 97), cores * GIB / 32 * (row % 101)), name);
   }
+  const pod = podOf("new", 500, GIB);
+  const input = { table, profile: buildProfile(), pod, nominations: new Map(), seed: 1 };
+  const scratch = new Scratch();
   return () => {
-    if (columns.place(NODES, ASK) === 0) throw new Error("the pod fits on no node");
-    pickPlaced(columns, NODES, ASK, () => 0);
+    const { decision } = decide(input, scratch);
+    if (decision.kind !== "placed") throw new Error("the pod fits on no node");
   };
 }
 

@@ -122,7 +122,7 @@ Deno.test("an event evaluates one hint for 10,000 unschedulable pods", () => {
 });
 
 Deno.test("a large SIMD table and a small scalar one store the same values", () => {
-  const tables = [new NodeTable(), new NodeTable(false)];
+  const tables = [new NodeTable(), new NodeTable(Infinity)];
   for (const table of tables) {
     for (let i = 0; i < 3000; i++) {
       const allocatable = { cpuMilli: i, memoryBytes: i * 7, ephemeralBytes: 0, scalars: [] };
@@ -131,5 +131,5 @@ Deno.test("a large SIMD table and a small scalar one store the same values", () 
     }
   }
   assert.deepEqual(tables[0].cpuAllocatable, tables[1].cpuAllocatable);
-  assert.deepEqual(tables[0].hot.podsFree, tables[1].hot.podsFree);
+  assert.deepEqual(tables[0].memoryAllocatable, tables[1].memoryAllocatable);
 });

@@ -1,105 +1,142 @@
 /**
- * Compares SIMD decisions with scalar ones, on large tables that fill, empty and change.
- * Run one case with `SEED=n`.
+ * Compares a scheduler that decides in lanes with one that runs the plugins' loops on every row, on
+ * large clusters that fill, empty and change, with every scoring strategy. Run one case with
+ * `SEED=n`.
  */
 
 import assert from "node:assert/strict";
-import { decide, Scratch } from "./decide/decide.ts";
-import { TemplateTable } from "./rows/intern.ts";
-import { EMPTY_NODE } from "./rows/node_row.ts";
-import { NodeTable } from "./rows/node_table.ts";
-import { EMPTY_POD, EMPTY_SPEC } from "./rows/pod_row.ts";
-import type { PodRow } from "./rows/pod_row.ts";
-import { buildProfile } from "./plugins/profile.ts";
-import { Dice } from "../tests/support/scheduler/generate.ts";
 import { scaled } from "../tests/scale.ts";
+import { Dice } from "../tests/support/scheduler/generate.ts";
+import { largeNode, largeSpec } from "../tests/support/scheduler/large_clusters.ts";
+import { randomLandscape, randomProfile } from "../tests/support/scheduler/large_clusters.ts";
+import { decide, FIRST_OF_EQUALS, Scratch } from "./decide/decide.ts";
+import { buildProfile, EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "./mod.ts";
+import type { Action, PodSpecRow, ProfileConfig } from "./mod.ts";
+import { MAX_COUNTERS } from "./rows/pod_index.ts";
 
-const PROFILE = buildProfile();
-const NOMINATIONS = new Map<string, PodRow[]>();
-const MEGABYTE = 2 ** 20;
-/** Just enough rows that a table moves into the lanes' memory. */
-const NODES = 520;
-const DECISIONS = 100_000;
+const STEPS = 500;
+const HOST = "kubernetes.io/hostname";
 
-/** Node sizes: the fast path differs if they are equal, or if a resource is missing. */
-const SIZES = [
-  { cpu: [4000], memory: [32_768 * MEGABYTE] },
-  { cpu: [3999, 4000, 4000, 16_000], memory: [8_000_000_000, 8192 * MEGABYTE] },
-  { cpu: [1999, 4000, 16_000, 64_000], memory: [8_000_000_000, 65_536 * MEGABYTE] },
-  { cpu: [0, 1999, 4000, 64_000], memory: [0, 8192 * MEGABYTE, 65_536 * MEGABYTE] },
-];
-type Sizes = typeof SIZES[number];
-
-function setNode(tables: readonly NodeTable[], dice: Dice, sizes: Sizes, name: string): void {
-  const cpuMilli = dice.pick(sizes.cpu);
-  const memoryBytes = dice.pick(sizes.memory);
-  const allocatable = { cpuMilli, memoryBytes, ephemeralBytes: 0, scalars: [] };
-  const allowedPods = dice.pick([0, 3, 110, 110]);
-  for (const table of tables) table.setNode({ ...EMPTY_NODE, name, allocatable, allowedPods });
+/** A custom plugin keeps all decisions of a profile in the loops. */
+function inLoops(config: ProfileConfig): ProfileConfig {
+  const filters = [...buildProfile(config).filters.map(({ name }) => name), "Nothing"];
+  return { ...config, filters, plugins: [{ name: "Nothing", prepareFilter: () => null }] };
 }
 
-function podOf(templates: TemplateTable, dice: Dice, uid: string): PodRow {
-  const cpuMilli = dice.pick([0, 40, 100, 250, 1 + dice.roll(3000)]);
-  const memoryBytes = dice.pick([0, 64 * MEGABYTE, 500 * MEGABYTE, 1 + dice.roll(2 ** 30)]);
-  const requests = { cpuMilli, memoryBytes, ephemeralBytes: 0, scalars: [] };
-  const template = templates.intern({
-    ...EMPTY_SPEC,
-    requests,
-    nonzeroCpuMilli: cpuMilli === 0 ? 100 : cpuMilli,
-    nonzeroMemoryBytes: memoryBytes === 0 ? 200 * MEGABYTE : memoryBytes,
-  });
-  return { ...EMPTY_POD, uid, name: uid, template };
+function summaryOf(action: Action): unknown[] {
+  const { uid } = action.entry.pod;
+  if (action.kind === "bind") return [uid, action.nodeName];
+  return [uid, action.message, action.nominatedNode, action.victims.map((it) => it.uid)];
 }
 
-function run(seed: number, decisions: number): number {
+function compare(seed: number, counts: { bound: number; rejected: number; victims: number }): void {
   const dice = new Dice(seed);
-  const tables = [new NodeTable(), new NodeTable(false)];
-  const scratches = [new Scratch(), new Scratch()];
-  const templates = new TemplateTable();
-  const sizes = SIZES[seed % SIZES.length];
-  for (let i = 0; i < NODES; i++) setNode(tables, dice, sizes, `n${i}`);
-  const placed: string[] = [];
-  let found = 0;
-  for (let i = 0; i < decisions; i++) {
-    if (dice.chance(1)) setNode(tables, dice, sizes, `n${dice.roll(NODES)}`);
-    if (dice.chance(45) && placed.length > 0) {
-      const at = dice.roll(placed.length);
-      for (const table of tables) table.removePod(placed[at]);
-      placed[at] = placed[placed.length - 1];
-      placed.pop();
+  const [landscape, config] = [randomLandscape(dice), randomProfile(dice)];
+  const both = [
+    new Scheduler({ profiles: [config], shareColumns: seed % 4 === 0 }),
+    new Scheduler({ profiles: [inLoops(config)], shareColumns: false }),
+  ];
+  const each = (act: (scheduler: Scheduler) => void) => both.forEach(act);
+  const size = 130 + dice.roll(dice.pick([20, 500]));
+  const setNode = (name: string, now: number) => {
+    const node = largeNode(dice, landscape, name);
+    const known = both[0].table.nodes[both[0].table.rowOf(name)];
+    const next = known && dice.chance(60) ? { ...known, images: node.images } : node;
+    each((it) => it.setNode(next, now));
+  };
+  for (let i = 0; i < size; i++) setNode(`n${i}`, 0);
+  const specs = Array.from({ length: 80 }, () => largeSpec(dice, landscape));
+  for (let step = 0; step < STEPS; step++) {
+    const now = 20 * step;
+    if (dice.chance(6)) setNode(`n${dice.roll(size + 20)}`, now);
+    const [gone, ended] = [`n${dice.roll(50 * size)}`, `u${dice.roll(5 * STEPS)}`];
+    each((it) => (it.removeNode(gone, now), it.removePod(ended, now)));
+    const [spec, uid] = [dice.pick(specs), `u${step}`];
+    each((it) => {
+      const pod = { ...EMPTY_POD, uid, name: uid, template: it.templates.intern(spec) };
+      it.setPending(pod, "default-scheduler", now);
+    });
+    const [actions, expected] = both.map((it) => it.plan(now, 2));
+    assert.deepEqual(actions.map(summaryOf), expected.map(summaryOf), `step ${step}`);
+    for (const action of actions) {
+      counts[action.kind === "bind" ? "bound" : "rejected"]++;
+      if (action.kind === "bind") continue;
+      // A pod with victims stays, so that its nomination counts for the others.
+      if (action.victims.length === 0) each((it) => it.removePod(action.entry.pod.uid, now));
+      counts.victims += action.victims.length;
     }
-    const pod = podOf(templates, dice, `u${i}`);
-    const decisionSeed = dice.roll(2 ** 32);
-    // A full decision takes only its scores from the lanes, and has the total of every row.
-    const inFull = i % 16 === 0;
-    const [lanes, plain] = tables.map((table, at) =>
-      decide(
-        { table, profile: PROFILE, pod, nominations: NOMINATIONS, seed: decisionSeed, inFull },
-        scratches[at],
-      ).decision
-    );
-    assert.deepEqual(lanes, plain, `decision ${i}`);
-    if (lanes.kind !== "placed") continue;
-    if (inFull) assert.deepEqual(scratches[0].totals, scratches[1].totals, `totals ${i}`);
-    found++;
-    for (const table of tables) table.addPod(pod, lanes.nodeName);
-    placed.push(pod.uid);
   }
-  return found;
 }
 
-Deno.test("random SIMD decisions equal the scalar ones", () => {
+Deno.test("nodes, victims and messages in lanes equal those of the loops", () => {
   const only = Deno.env.get("SEED");
-  const seeds = only === undefined
-    ? Array.from({ length: scaled(20) }, (_, i) => i + 1)
-    : [Number(only)];
-  let found = 0;
-  for (const seed of seeds) {
+  const all = Array.from({ length: scaled(120) }, (_, i) => i + 1);
+  const counts = { bound: 0, rejected: 0, victims: 0 };
+  for (const seed of only === undefined ? all : [Number(only)]) {
     try {
-      found += run(seed, DECISIONS / 20);
+      compare(seed, counts);
     } catch (error) {
-      throw new Error(`replay with SEED=${seed} deno test -A scheduler/model`, { cause: error });
+      throw new Error(`replay with SEED=${seed} deno test -A scheduler/lanes`, { cause: error });
     }
   }
-  assert.ok(found > (DECISIONS / 20) * seeds.length / 2, `${found} found a node`);
+  const isVaried = counts.bound > counts.rejected && counts.victims > 0;
+  assert.ok(isVaried || only !== undefined, JSON.stringify(counts));
+});
+
+Deno.test("a pod is spread although its own terms displace the counter of its selector", () => {
+  const { table, templates } = new Scheduler();
+  const allocatable = { ...EMPTY_NODE.allocatable, cpuMilli: 1000 };
+  for (const name of ["taken", "free"]) {
+    table.setNode({ ...EMPTY_NODE, name, labels: { [HOST]: name }, allocatable, allowedPods: 9 });
+  }
+  const is = (value: string) => [{ key: "app", operator: "In", values: [value] }] as const;
+  const spec = { ...EMPTY_SPEC, labels: { app: "web" }, defaultSpreadSelector: is("web") };
+  table.addPod(
+    { ...EMPTY_POD, uid: "old", name: "old", template: templates.intern(spec) },
+    "taken",
+  );
+  const preferredAffinity = Array.from({ length: MAX_COUNTERS }, (_, i) => ({
+    weight: 1,
+    term: { topologyKey: HOST, selector: is(`a${i}`), namespaces: ["x"], namespaceSelector: null },
+  }));
+  const template = templates.intern({ ...spec, preferredAffinity });
+  const pod = { ...EMPTY_POD, uid: "new", name: "new", template };
+  const scores = ["PodTopologySpread", "InterPodAffinity"].map((name) => ({ name, weight: 1 }));
+  const profile = buildProfile({ scores });
+  const input = { table, profile, pod, nominations: new Map(), seed: FIRST_OF_EQUALS };
+  const { decision } = decide(input, new Scratch());
+  assert.equal(decision.kind === "placed" && decision.nodeName, "free");
+});
+
+Deno.test("a plugin runs on few rows, also with a pool and a rack for every few nodes", () => {
+  const scheduler = new Scheduler();
+  const { table, templates } = scheduler;
+  const allocatable = { cpuMilli: 8000, memoryBytes: 2 ** 34, ephemeralBytes: 1e11, scalars: [] };
+  for (let i = 0; i < 4000; i++) {
+    const labels = { [HOST]: `n${i}`, pool: `p${i >> 1}`, rack: `r${i >> 3}` };
+    const images = [{ names: [`app${i % 400}`], sizeBytes: 1e9 + i }];
+    table.setNode({ ...EMPTY_NODE, name: `n${i}`, labels, images, allocatable, allowedPods: 9 });
+  }
+  const selector = [{ key: "app", operator: "Exists", values: [] }] as const;
+  const near = (topologyKey: string) => (
+    { topologyKey, selector, namespaces: [EMPTY_SPEC.namespace], namespaceSelector: null }
+  );
+  const spec: PodSpecRow = {
+    ...EMPTY_SPEC,
+    labels: { app: "web" },
+    images: ["app7"],
+    requests: { ...allocatable, cpuMilli: 100, memoryBytes: 2 ** 27, ephemeralBytes: 1e9 },
+    defaultSpreadSelector: selector,
+    requiredAntiAffinity: [near(HOST), near("pool")],
+    preferredAntiAffinity: [{ weight: 10, term: near("rack") }],
+  };
+  const common = { table, profile: buildProfile(), nominations: new Map() };
+  for (let seed = 0; seed < 10; seed++) {
+    const pod = { ...EMPTY_POD, uid: `u${seed}`, name: "web", template: templates.intern(spec) };
+    const { decision, scalarRows } = decide({ ...common, pod, seed }, new Scratch());
+    assert.ok(scalarRows! < table.rows / 4, `${scalarRows} rows`);
+    const inFull = decide({ ...common, pod, seed, inFull: true }, new Scratch());
+    assert.deepEqual(decision, inFull.decision);
+    if (decision.kind === "placed") table.addPod(pod, decision.nodeName);
+  }
 });

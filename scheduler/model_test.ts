@@ -18,6 +18,11 @@ import {
   randomSpec,
   withOwnVolumes,
 } from "../tests/support/scheduler/generate.ts";
+import {
+  largeNode,
+  largeSpec,
+  randomLandscape,
+} from "../tests/support/scheduler/large_clusters.ts";
 import { naiveReasons, naiveTotals } from "../tests/support/scheduler/naive.ts";
 import type { NaiveCluster, NaiveNode } from "../tests/support/scheduler/naive.ts";
 import { scaled } from "../tests/scale.ts";
@@ -33,7 +38,7 @@ class Twins {
   nodes: NaiveNode[] = [];
   #uids = 0;
 
-  constructor(readonly dice: Dice, count: number) {
+  constructor(readonly dice: Dice, count: number, readonly nodeOf = randomNode) {
     for (const [name, labels] of NAMESPACES) this.table.setNamespace(name, labels);
     for (let i = 0; i < count; i++) this.setNode(`n${i}`);
   }
@@ -55,7 +60,7 @@ class Twins {
   }
 
   setNode(name: string): void {
-    const row = randomNode(this.dice, name);
+    const row = this.nodeOf(this.dice, name);
     this.table.setNode(row);
     const known = this.nodes.findIndex((node) => node.row.name === name);
     if (known < 0) this.nodes.push({ row, pods: [] });
@@ -80,10 +85,11 @@ class Twins {
   }
 }
 
-function check(twins: Twins, pod: PodRow, scratch: Scratch, seed: number): void {
+/** @returns whether the lanes gave the decision */
+function check(twins: Twins, pod: PodRow, scratch: Scratch, seed: number): boolean {
   const { table } = twins;
   const input = { table, profile: PROFILE, pod, nominations: NO_NOMINATIONS, seed };
-  const quick = decide(input, scratch).decision;
+  const { decision: quick, scalarRows } = decide(input, scratch);
   const { decision, filtering } = decide({ ...input, inFull: true }, scratch);
   assert.deepEqual(quick, decision);
   const feasible: NaiveNode[] = [];
@@ -97,7 +103,7 @@ function check(twins: Twins, pod: PodRow, scratch: Scratch, seed: number): void 
   }
   if (feasible.length === 0) {
     assert.equal(decision.kind, "unschedulable");
-    return;
+    return false;
   }
   assert.equal(decision.kind === "placed" && decision.feasibleCount, feasible.length);
   const totals = naiveTotals(twins.naive, pod, feasible);
@@ -106,9 +112,10 @@ function check(twins: Twins, pod: PodRow, scratch: Scratch, seed: number): void 
     const total = scratch.totals[table.rowOf(node.row.name)];
     assert.equal(total, totals.get(node), `total of ${node.row.name}`);
   }
-  if (decision.kind !== "placed") return;
+  if (decision.kind !== "placed") return false;
   assert.equal(scratch.totals[decision.row], best);
   if (twins.dice.chance(70)) twins.place(pod, decision.nodeName);
+  return scalarRows !== undefined;
 }
 
 function seeds(count: number): number[] {
@@ -141,6 +148,27 @@ Deno.test("random decisions equal those of the naive model", () => {
     });
   }
   assert.ok(decisions >= scaled(100_000) || Deno.env.get("SEED") !== undefined);
+});
+
+Deno.test("decisions in lanes equal those of the naive model", () => {
+  const scratch = new Scratch();
+  let [inLanes, decisions] = [0, 0];
+  for (const seed of seeds(scaled(60))) {
+    replaying(seed, () => {
+      const dice = new Dice(seed);
+      const landscape = randomLandscape(dice);
+      const size = 130 + dice.roll(70);
+      const twins = new Twins(dice, size, (dice, name) => largeNode(dice, landscape, name));
+      const podOf = () => twins.pod({ ...largeSpec(dice, landscape), requiredNode: "" });
+      for (let i = 0; i < 100; i++) twins.place(podOf(), `n${dice.roll(size)}`);
+      for (let step = 0; step < 30; step++, decisions++) {
+        if (dice.chance(20)) twins.setNode(`n${dice.roll(size + 10)}`);
+        if (dice.chance(10)) twins.removeNode();
+        if (check(twins, podOf(), scratch, seed * 1000 + step)) inLanes++;
+      }
+    });
+  }
+  assert.ok(inLanes > decisions / 3, `${inLanes} of ${decisions} were decided in lanes`);
 });
 
 Deno.test("shared columns give the same results as full decisions", () => {

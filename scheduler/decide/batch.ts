@@ -96,6 +96,9 @@ export class BatchDecider {
    */
   #pickReachable(input: DecideInput): Outcome | null {
     const { pod, table, profile, seed } = input;
+    // The column of a pod that is spread is never flat.
+    const { spread, defaultSpreadSelector } = pod.template.spec;
+    if (spread.length + defaultSpreadSelector.length > 0) return null;
     const template = this.#twins.withoutPlaces(pod.template);
     if (template === null || pod.nominatedNode !== "") return null;
     const column = this.#columnOf({ ...input, pod: { ...pod, template } });

@@ -1,12 +1,12 @@
 /**
- * One pod, one decision: filters write verdicts, scores fill columns, the best row is picked. Every
- * feasible node is scored, without sampling. Deterministic: the same state, pod and seed give the
- * same decision.
+ * One pod, one decision, in lanes or in the loops of the plugins: filters write verdicts, scores
+ * fill columns, the best row is picked. Every feasible node is scored, without sampling.
+ * Deterministic: the same state, pod and seed give the same decision.
  * Source: the scheduling cycle of Kubernetes v1.36 (findNodesThatFitPod, prioritizeNodes).
  */
 
-import { pickPlaced } from "../kernels/place_pod.ts";
-import type { PodAsk } from "../kernels/place_pod.ts";
+import { MAX_WEIGHTS } from "../kernels/lanes.ts";
+import { hasRow, putRow } from "../rows/masks.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import {
   FEASIBLE,
@@ -17,12 +17,16 @@ import {
   verdictMark,
 } from "../plugins/plugin.ts";
 import { DETAIL_MASK, verdictOrdinal } from "../plugins/plugin.ts";
-import type { Cycle, Feasible, FilterRun, ScoreRun, TwoAmounts } from "../plugins/plugin.ts";
+import type { Cycle, Feasible, FilterRun, ScoreRun } from "../plugins/plugin.ts";
 import type { PodRow, PodTemplate } from "../rows/pod_row.ts";
 import { nominatedPodsOf } from "../rows/nominations.ts";
 import type { Nominations } from "../rows/nominations.ts";
 import type { Profile } from "../plugins/profile.ts";
 import type { RowRange } from "../rows/selector.ts";
+import { OpenRows } from "./open_rows.ts";
+import type { Scratch } from "./scratch.ts";
+
+export { Scratch } from "./scratch.ts";
 
 /** The ordinal of rows that a filter ruled out by name before looking at them. */
 const BY_NAME_ORDINAL = 62;
@@ -89,28 +93,6 @@ export interface Filtering {
   readonly onlyNodes: ReadonlySet<string> | null;
   /** Plugins that named those nodes, or that rejected the pod. */
   readonly namedBy: readonly string[];
-}
-
-/** Columns that one decision writes; reused from decision to decision. */
-export class Scratch {
-  verdicts = new Uint32Array(0);
-  totals = new Int32Array(0);
-  raw = new Float64Array(0);
-  feasibleRows = new Int32Array(0);
-  feasibleCount = 0;
-
-  fit(rows: number): void {
-    if (this.verdicts.length >= rows) return;
-    const length = Math.max(64, 2 * rows);
-    this.verdicts = new Uint32Array(length);
-    this.totals = new Int32Array(length);
-    this.raw = new Float64Array(length);
-    this.feasibleRows = new Int32Array(length);
-  }
-
-  get feasible(): Feasible {
-    return { rows: this.feasibleRows, count: this.feasibleCount };
-  }
 }
 
 /** Prepares every filter that applies to the pod. */
@@ -287,7 +269,7 @@ export function scoreRows(scores: readonly PreparedScore[], scratch: Scratch, ro
   let ranges: RowRange[] | undefined;
   for (const { run, weight } of scores) {
     if (run.uniform !== undefined) continue;
-    if ((isArithmetic(run) || run.ignoresVerdicts) && feasible.count * SPARSE < rows) {
+    if (run.ignoresVerdicts && feasible.count * SPARSE < rows) {
       for (const range of ranges ??= rangesOf(feasible)) run.score(raw, verdicts, range);
     } else run.score(raw, verdicts, { from: 0, to: rows });
     normaliseScores(run.normalise, raw, feasible);
@@ -305,26 +287,6 @@ function addWeighted(
     const row = rows[i];
     totals[row] += weight * scores[row];
   }
-}
-
-/** As `scoreRows`; the scores of cpu and memory are computed in lanes if that is possible. */
-function scoreInLanes(
-  table: NodeTable,
-  { filters }: Filtering,
-  scores: readonly PreparedScore[],
-  scratch: Scratch,
-): void {
-  const fits = filters.find(({ run }) => run.fits !== undefined)?.run.fits;
-  const isDense = scratch.feasibleCount * SPARSE >= table.rows;
-  const ask = fits !== undefined && isDense ? askOf(table, fits, scores) : null;
-  if (ask === null) return scoreRows(scores, scratch, table.rows);
-  scoreRows(scores.filter(({ run }) => !isArithmetic(run)), scratch, table.rows);
-  table.hot.addScores(ask, scratch.feasible, scratch.totals);
-}
-
-/** @returns whether the pass in lanes can compute a score */
-function isArithmetic({ least, balance }: ScoreRun): boolean {
-  return least !== undefined || balance !== undefined;
 }
 
 /** A seed that always picks the first. */
@@ -431,15 +393,15 @@ export interface DecideInput {
   readonly inFull?: boolean;
 }
 
-/** A decision with its prepared filters, which a preemption reuses. */
+/** A decision with its prepared filters, which a preemption reuses before the next decision. */
 export interface Outcome {
   readonly decision: Decision;
   readonly filtering: Filtering;
   readonly scores: readonly PreparedScore[];
   /** Rows that rejected the pod in a way that eviction might change. */
   readonly helpable: number;
-  /** Set if one pass over the table gave the decision. */
-  readonly isInLanes?: true;
+  /** Set if the lanes gave the decision: the work outside of them, in rows of a plugin's loop. */
+  readonly scalarRows?: number;
   /** @returns `Uint32Array[rows]` behind a rejection, valid until the next decision. */
   verdicts(): Uint32Array;
 }
@@ -454,14 +416,16 @@ export function decide(input: DecideInput, scratch: Scratch): Outcome {
   const { rows } = table;
   table.trimLabels();
   scratch.fit(rows);
+  scratch.takeBack();
+  table.derived.countDecision();
   const { verdicts } = scratch;
-  const cycle: Cycle = { table, pod, spec: pod.template.spec, verdicts };
+  const cycle: Cycle = { table, pod, spec: pod.template.spec, verdicts, lender: scratch };
   const outcome = (
     decision: Decision,
     filtering: Filtering,
     scores: readonly PreparedScore[],
-    isInLanes?: true,
-  ) => ({ decision, filtering, scores, helpable: 0, isInLanes, verdicts: () => verdicts });
+    scalarRows?: number,
+  ) => ({ decision, filtering, scores, helpable: 0, scalarRows, verdicts: () => verdicts });
   if (table.nodeCount === 0) {
     const filtering = { filters: [], rejection: "", onlyNodes: null, namedBy: [] };
     return outcome({ kind: "noNodes" }, filtering, []);
@@ -469,12 +433,12 @@ export function decide(input: DecideInput, scratch: Scratch): Outcome {
   const filtering = prepareFilters(profile, cycle);
   const nominated = input.inFull === true ? -1 : fitsNominated(input, filtering, verdicts);
   if (nominated >= 0) return outcome(placed(table, nominated, 1), filtering, []);
-  const plain = plainAsk(input, cycle, filtering);
-  if (plain !== null) {
-    const count = table.hot.place(rows, plain.ask);
-    if (count > 0) {
-      const row = pickPlaced(table.hot, rows, plain.ask, (ties) => pickRank(seed, ties));
-      return outcome(placed(table, row, count), filtering, plain.scores, true);
+  const open = filterInLanes(input, filtering, scratch);
+  if (open !== null) {
+    const scores = prepareScores(profile, cycle, open);
+    if (addScores(open, scores)) {
+      const row = table.lanes!.pick((ties) => pickRank(seed, ties));
+      return outcome(placed(table, row, open.count), filtering, scores, open.scalarRows);
     }
   }
   if (filtering.rejection === "") {
@@ -491,7 +455,7 @@ export function decide(input: DecideInput, scratch: Scratch): Outcome {
     return { ...outcome({ kind: "unschedulable", diagnosis }, filtering, []), helpable };
   }
   const scores = prepareScores(profile, cycle, scratch.feasible);
-  scoreInLanes(table, filtering, scores, scratch);
+  scoreRows(scores, scratch, rows);
   const row = pickRow(scratch, seed);
   return outcome(placed(table, row, feasibleCount), filtering, scores);
 }
@@ -514,55 +478,48 @@ export function fitsNominated(
   return verdicts[row] === FEASIBLE ? row : -1;
 }
 
-interface PlainAsk {
-  readonly ask: PodAsk;
-  readonly scores: readonly PreparedScore[];
-}
-
-/** Above this, totals might leave 32 bits. */
-const MAX_WEIGHT = 2 ** 20;
-
-const NOWHERE: Feasible = { rows: new Int32Array(0), count: 0 };
-
-/** @returns the inputs of the single-pass kernel, or null if some plugin needs more. */
-function plainAsk(input: DecideInput, cycle: Cycle, filtering: Filtering): PlainAsk | null {
+/** @returns the feasible rows; null if there are none, or if the loops must decide */
+function filterInLanes(
+  input: DecideInput,
+  filtering: Filtering,
+  scratch: Scratch,
+): OpenRows | null {
   const { table, profile, pod, nominations } = input;
-  if (input.inFull === true || nominations.size > 0) return null;
-  const { filters, onlyNodes } = filtering;
-  const fits = filters.length === 1 && onlyNodes === null ? filters[0].run.fits : undefined;
-  if (fits === undefined || pod.nominatedNode !== "") return null;
-  const scores = prepareScores(profile, cycle, NOWHERE);
-  if (scores.some(({ run }) => run.uniform === undefined && !isArithmetic(run))) return null;
-  const ask = askOf(table, fits, scores);
-  return ask === null ? null : { ask, scores };
+  const { lanes } = table;
+  // A custom plugin may have effects, so it must not run a second time for a rejection.
+  if (lanes === null || input.inFull === true || profile.hasCustomPlugins) return null;
+  const fit = filtering.filters.find(({ run }) => run.requests !== undefined)?.run;
+  if (fit === undefined) return null;
+  lanes.begin(table, fit.requests!);
+  for (const { name, amount, isBacked } of fit.scalars!) {
+    const column = table.scalars.get(name);
+    if (column !== undefined) lanes.fitExtended({ ...column, request: amount }, isBacked);
+    else if (!isBacked && amount > 0) return null;
+  }
+  const open = new OpenRows(table, lanes, scratch);
+  if (filtering.onlyNodes !== null) open.keepNodes(filtering.onlyNodes);
+  for (const { run, mark } of filtering.filters) {
+    if (run !== fit && open.recount() > 0) open.filter(run, mark);
+  }
+  for (const nodeName of nominations.keys()) {
+    const row = table.rowOf(nodeName);
+    if (row < 0 || !hasRow(open.mask, row)) continue;
+    const { verdicts } = scratch;
+    filterRow({ table, filtering, pod, nominations }, verdicts, { from: row, to: row + 1 });
+    putRow(open.mask, row, verdicts[row] === FEASIBLE);
+  }
+  return open.recount() > 0 ? open : null;
 }
 
-/** @returns null if the pass in lanes can't count the nodes or the weights */
-function askOf(
-  table: NodeTable,
-  fits: TwoAmounts,
-  scores: readonly PreparedScore[],
-): PodAsk | null {
-  let least: TwoAmounts | undefined;
-  let balance: TwoAmounts | undefined;
-  let leastWeight = 0;
-  let balanceWeight = 0;
+/** @returns false if the totals of the lanes can't hold the scores */
+function addScores(open: OpenRows, scores: readonly PreparedScore[]): boolean {
+  let weights = 0;
   for (const { run, weight } of scores) {
     if (run.uniform !== undefined) continue;
-    if (run.least !== undefined) [least, leastWeight] = [run.least, weight];
-    else if (run.balance !== undefined) [balance, balanceWeight] = [run.balance, weight];
+    weights += weight;
+    if (weight !== weight >>> 0 || weights > MAX_WEIGHTS || !open.score(run, weight)) return false;
   }
-  if (table.hugeNodes > 0 || leastWeight + balanceWeight > MAX_WEIGHT) return null;
-  return {
-    cpuFit: fits.cpuMilli > 0 ? fits.cpuMilli : -Infinity,
-    memoryFit: fits.memoryBytes > 0 ? fits.memoryBytes : -Infinity,
-    cpuScored: least?.cpuMilli ?? 0,
-    memoryScored: least?.memoryBytes ?? 0,
-    cpuExact: balance?.cpuMilli ?? 0,
-    memoryExact: balance?.memoryBytes ?? 0,
-    leastWeight,
-    balanceWeight,
-  };
+  return true;
 }
 
 function placed(table: NodeTable, row: number, feasibleCount: number): Decision {

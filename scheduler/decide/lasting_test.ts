@@ -23,8 +23,8 @@ class Stream {
   readonly #scratch = new Scratch();
   #uids = 0;
 
-  constructor() {
-    for (let i = 0; i < 9; i++) this.setNode(`n${i}`, 64_000);
+  constructor(nodes = 9) {
+    for (let i = 0; i < nodes; i++) this.setNode(`n${i}`, 64_000);
   }
 
   setNode(name: string, cpuMilli: number): void {
@@ -60,6 +60,13 @@ Deno.test("equal pods share a column from the second on, also among others", () 
     assert.equal(stream.next("a"), true);
     for (let other = 0; other < 5; other++) assert.equal(stream.next(`${i} ${other}`), false);
   }
+});
+
+Deno.test("on a table with lanes only a long series gets a column", () => {
+  const stream = new Stream(2000);
+  for (let i = 0; i < 10; i++) assert.equal(stream.next("short"), false);
+  for (let i = 0; i < 30; i++) stream.next("long");
+  assert.equal(stream.next("long"), true);
 });
 
 Deno.test("shares no column with an old equal pod", () => {

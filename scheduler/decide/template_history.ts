@@ -23,8 +23,11 @@ const SMOOTHING = 1 / 4;
 const FIXED_COST = 32;
 const ROW_COST = 1 / 10;
 const ROW_COST_IN_LANES = 1 / 200;
-/** Cost of creating a column, in full decisions. */
+const ROW_COST_IN_PLUGIN = 1 / 30;
+/** Cost of creating a column, in full decisions in the loops. */
 const CREATION = 6;
+/** A decision in lanes is so cheap that a column must first have been missed for this cost by row. */
+const CREATION_PER_ROW = CREATION * ROW_COST / 2;
 
 export type Advice = "create" | "keep" | "drop";
 
@@ -40,6 +43,8 @@ export class TemplateHistory {
   readonly #interval = new Float64Array(SLOTS);
   /** Cost of a full decision; Infinity if it is unknown, and can be high. */
   readonly #cost = new Float64Array(SLOTS);
+  /** Cost of the full decisions that a column would have saved, since the template was new. */
+  readonly #saved = new Float64Array(SLOTS);
   #decisions = 0;
 
   /**
@@ -59,6 +64,7 @@ export class TemplateHistory {
     const changes = this.#takeChanges(slot, table);
     if (!isKnown || isLate) {
       this.#interval[slot] = NaN;
+      this.#saved[slot] = 0;
       return changes > cost ? "drop" : "keep";
     }
     if (cost === Infinity) return "create";
@@ -68,7 +74,10 @@ export class TemplateHistory {
       : before + SMOOTHING * (changes - before);
     if (Math.min(interval, changes) > cost) return "drop";
     // With longer intervals, more templates could qualify than there is room for.
-    return interval <= Math.min(cost / 2, Math.max(ADJACENT, 2 * room)) ? "create" : "keep";
+    if (interval > Math.min(cost / 2, Math.max(ADJACENT, 2 * room))) return "keep";
+    const isPaid = table.lanes === null ||
+      (this.#saved[slot] += cost) > CREATION_PER_ROW * table.rows;
+    return isPaid ? "create" : "keep";
   }
 
   /** @returns the cost of bringing a column up to date since the template's last pod */
@@ -87,14 +96,19 @@ export class TemplateHistory {
   /** Records the cost of a full decision. */
   decided({ pod: { template }, profile, table }: DecideInput, outcome: Outcome): void {
     // A rejection is followed by a search for victims, which equal pods share, too.
-    const isCheap = outcome.decision.kind === "placed" && hasCheapRuns(template, profile);
-    const perRow = outcome.isInLanes ? ROW_COST_IN_LANES : ROW_COST;
-    this.#cost[template.id % SLOTS] = isCheap ? FIXED_COST + perRow * table.rows : Infinity;
+    const { decision, scalarRows } = outcome;
+    const isCheap = decision.kind === "placed" &&
+      hasCheapRuns(template, profile, scalarRows !== undefined);
+    const inLoops = ROW_COST * table.rows;
+    const ofRows = scalarRows === undefined
+      ? inLoops
+      : Math.min(inLoops, ROW_COST_IN_LANES * table.rows + ROW_COST_IN_PLUGIN * scalarRows);
+    this.#cost[template.id % SLOTS] = isCheap ? FIXED_COST + ofRows : Infinity;
   }
 }
 
-/** @returns whether all filters and scores are simple loops over columns */
-function hasCheapRuns({ spec }: PodTemplate, profile: Profile): boolean {
-  return profile.hasOnlyDefaultPlugins && spec.volumes === NO_VOLUMES &&
+/** @returns whether the runs are simple loops, or in lanes far cheaper than a column */
+function hasCheapRuns({ spec }: PodTemplate, profile: Profile, isInLanes: boolean): boolean {
+  return profile.hasOnlyDefaultPlugins && (isInLanes || spec.volumes === NO_VOLUMES) &&
     spec.devices === NO_DEVICES && spec.gpu === undefined;
 }

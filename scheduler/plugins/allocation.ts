@@ -4,7 +4,8 @@
  * Source: Kubernetes v1.36 scheduler plugin NodeResourcesFit and its scoring strategies.
  */
 
-import { EXACT_CAPACITY } from "../kernels/place_pod.ts";
+import { EXACT_CAPACITY } from "../kernels/amount_columns.ts";
+import type { ResourceColumn } from "../kernels/lanes.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodSpecRow } from "../rows/pod_row.ts";
 import { MAX_NODE_SCORE } from "./plugin.ts";
@@ -19,19 +20,7 @@ export const CPU_AND_MEMORY: readonly ResourceWeight[] = [
   { name: "memory", weight: 1 },
 ];
 
-/** @returns whether the list is cpu and memory, in this order. */
-export function isCpuAndMemory(resources: readonly ResourceWeight[]): boolean {
-  return resources.length === 2 && resources[0].name === "cpu" && resources[1].name === "memory";
-}
-
-/** One resource of a scoring strategy over all rows. */
-export interface ResourceColumn {
-  readonly allocatable: Float64Array;
-  readonly requested: Float64Array;
-  /** The pod's requests. */
-  readonly request: number;
-  readonly weight: number;
-}
+export type { ResourceColumn };
 
 /** Whether missing requests count as the defaults ("nonzero") or as nothing ("exact"). */
 export type Counting = "nonzero" | "exact";

@@ -3,7 +3,81 @@
  * counted.
  */
 
+import { ABSENT } from "../rows/intern.ts";
 import type { NodeTable } from "../rows/node_table.ts";
+import type { Column } from "../rows/partition.ts";
+import { type Cycle, type Kinds, zerosFor } from "./plugin.ts";
+
+/** Pods by row, from the pod index. */
+interface Counted {
+  readonly counts: Int32Array;
+  readonly total: number;
+}
+
+/** @returns the rows whose count is not 0 */
+export function rowsWithPods(table: NodeTable, { counts, total }: Counted): readonly number[] {
+  if (table.lanes !== null && total > 0) return table.lanes.listCounted(counts, table.rows);
+  const rows: number[] = [];
+  for (let row = 0, left = total; left > 0; row++) {
+    if (counts[row] === 0) continue;
+    left -= counts[row];
+    rows.push(row);
+  }
+  return rows;
+}
+
+/** @returns `Uint8Array[rows]`: 1 if a node has every key. Not to be written. */
+export function havingKeys(table: NodeTable, keys: readonly string[]): Uint8Array {
+  return table.derived.of("having", keys, () => {
+    const having = table.alive.slice(0, table.rows);
+    for (const key of keys) {
+      const ids = table.labelIds(key);
+      for (let row = 0; row < having.length; row++) if (ids[row] === ABSENT) having[row] = 0;
+    }
+    return having;
+  });
+}
+
+/** The kinds of a run whose results follow from sums by domain. */
+export class DomainKinds implements Kinds {
+  readonly columns: Column[] = [];
+  readonly apart: (readonly number[])[] = [];
+  readonly #table: NodeTable;
+
+  constructor(table: NodeTable) {
+    this.#table = table;
+  }
+
+  addColumn(column: Column): void {
+    if (!this.columns.includes(column)) this.columns.push(column);
+  }
+
+  /** Sets rows apart, and distinguishes the others by whether they have a key. */
+  addRows(key: string, rows: readonly number[]): void {
+    this.addColumn(havingKeys(this.#table, [key]));
+    if (!this.apart.includes(rows)) this.apart.push(rows);
+  }
+
+  /**
+   * Makes each domain of a key a kind, or sets those with a sum apart, whichever is less work.
+   *
+   * @param counted a row of each domain whose sum may not be 0
+   */
+  addDomains(key: string, counted: readonly number[]): void {
+    const table = this.#table;
+    const ids = table.labelIds(key);
+    const { count, kindOf, rows, starts } = table.derived.partition([ids]);
+    if (count * count <= counted.length * table.rows) return this.addColumn(ids);
+    if (count === table.rows) return this.addRows(key, counted);
+    const domains = new Set<number>();
+    for (const row of counted) if (ids[row] !== ABSENT) domains.add(kindOf[row]);
+    const apart: number[] = [];
+    for (const domain of domains) {
+      for (let at = starts[domain]; at < starts[domain + 1]; at++) apart.push(rows[at]);
+    }
+    this.addRows(key, apart);
+  }
+}
 
 /** @returns whether no two rows share a value of the label: each is a domain of its own. */
 export function isSingular(table: NodeTable, key: string): boolean {
@@ -24,21 +98,25 @@ const EMPTY = new Int32Array(0);
 interface Source {
   readonly key: string;
   /** The holder, because the column itself may be replaced by a longer one. */
-  readonly counted: { readonly counts: Int32Array };
+  readonly counted: Counted;
   readonly factor: number;
+  /** The rows that had pods when the column was added. */
+  readonly rows: readonly number[];
   seen: Int32Array;
 }
 
 /** Numbers by domain, for several topology keys. */
 export class DomainSums {
+  readonly #cycle: Cycle;
   readonly #table: NodeTable;
   readonly #sums = new Map<string, Int32Array>();
   readonly #sources: Source[] = [];
   /** Sum over all domains of all keys. */
   total = 0;
 
-  constructor(table: NodeTable) {
-    this.#table = table;
+  constructor(cycle: Cycle) {
+    this.#cycle = cycle;
+    this.#table = cycle.table;
   }
 
   /** Topology keys that have sums. */
@@ -52,24 +130,30 @@ export class DomainSums {
     if (sums === undefined) {
       // Reading the IDs first makes the table intern the key's values.
       this.#table.labelIds(key);
-      sums = new Int32Array(this.#table.labelSpan);
+      sums = zerosFor(this.#cycle, this.#table.labelSpan);
       this.#sums.set(key, sums);
     }
     return sums;
   }
 
   /** Adds counts of every row, times a factor. */
-  addColumn(key: string, counted: { readonly counts: Int32Array }, factor: number): void {
+  addColumn(key: string, counted: Counted, factor: number): void {
     const ids = this.#table.labelIds(key);
     const sums = this.of(key);
     const { counts } = counted;
-    const { rows } = this.#table;
-    for (let row = 0; row < rows; row++) {
-      if (counts[row] === 0 || ids[row] === 0) continue;
+    const rows = rowsWithPods(this.#table, counted);
+    for (let i = 0; i < rows.length; i++) {
+      const row = rows[i];
+      if (ids[row] === 0) continue;
       sums[ids[row]] += factor * counts[row];
       this.total += factor * counts[row];
     }
-    this.#sources.push({ key, counted, factor, seen: EMPTY });
+    this.#sources.push({ key, counted, factor, rows, seen: EMPTY });
+  }
+
+  /** Distinguishes the rows with different sums, as the columns were added. */
+  divide(kinds: DomainKinds): void {
+    for (const { key, rows } of this.#sources) kinds.addDomains(key, rows);
   }
 
   /** Records the values of the added columns, so that `refresh` can detect changes. */

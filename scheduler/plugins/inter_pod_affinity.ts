@@ -8,13 +8,13 @@ import { ABSENT } from "../rows/intern.ts";
 import type { ClusterEvent } from "../rows/cluster_event.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import { matchesTerm } from "../rows/pod_index.ts";
-import type { PodCounter, PodQuery } from "../rows/pod_index.ts";
+import type { PodCounter, PodQuery, TermColumn } from "../rows/pod_index.ts";
 import type { Labels, PodRow, PodSpecRow, PodTerm } from "../rows/pod_row.ts";
 import { FEASIBLE, MAX_NODE_SCORE, UNRESOLVABLE } from "./plugin.ts";
-import type { Classing, FilterRun, Plugin, ScoreRun } from "./plugin.ts";
+import type { Classing, Cycle, FilterRun, Plugin, ScoreRun } from "./plugin.ts";
 import { labelOf, matchesLabels } from "../rows/selector.ts";
 import type { RowRange } from "../rows/selector.ts";
-import { DomainSums, isSingular } from "./domains.ts";
+import { DomainKinds, DomainSums, isSingular } from "./domains.ts";
 
 export interface InterPodAffinityArgs {
   /** The weight of existing pods' required affinity, 0..100. Default 1. */
@@ -60,6 +60,19 @@ function queryOf(table: NodeTable, terms: readonly PodTerm[]): PodQuery | null {
   return { ...query, reaches: isReached, key };
 }
 
+const queries = new WeakMap<PodTerm, PodQuery | null>();
+
+/** As `queryOf`; unless it selects namespaces, the query of a term never changes. */
+function queryOfTerm(table: NodeTable, term: PodTerm): PodQuery | null {
+  if (term.namespaceSelector?.length) return queryOf(table, [term]);
+  let query = queries.get(term);
+  if (query === undefined) {
+    const fields = queryOf(table, [term]);
+    queries.set(term, query = fields && { ...fields, key: JSON.stringify(fields) });
+  }
+  return query;
+}
+
 /** @returns whether a pod matches one of the incoming pod's own terms. */
 function ownTermMatches(table: NodeTable, term: PodTerm, spec: PodSpecRow): boolean {
   return reaches(table, term, spec.namespace) && matchesLabels(term.selector, spec.labels);
@@ -67,6 +80,12 @@ function ownTermMatches(table: NodeTable, term: PodTerm, spec: PodSpecRow): bool
 
 function matchesAll(table: NodeTable, terms: readonly PodTerm[], spec: PodSpecRow): boolean {
   return terms.length > 0 && terms.every((term) => ownTermMatches(table, term, spec));
+}
+
+/** @returns the terms of other pods that mean the pod; its filter and its score both read them */
+function termsMeaning(cycle: Cycle): readonly TermColumn[] {
+  const { table, spec } = cycle;
+  return cycle.terms ??= table.index.termsMeaning(spec, namespaceLabels(table, spec.namespace));
 }
 
 /** Sums by domain behind the verdicts of one pod. */
@@ -80,13 +99,14 @@ interface FilterSums {
   readonly untolerated: DomainSums;
 }
 
-function sumForFilter(table: NodeTable, spec: PodSpecRow): FilterSums {
+function sumForFilter(cycle: Cycle): FilterSums {
+  const { table, spec } = cycle;
   const counters: PodCounter[] = [];
   const sums = {
     counters,
-    liked: new DomainSums(table),
-    disliked: new DomainSums(table),
-    untolerated: new DomainSums(table),
+    liked: new DomainSums(cycle),
+    disliked: new DomainSums(cycle),
+    untolerated: new DomainSums(cycle),
   };
   const all = spec.requiredAffinity.length === 0 ? null : queryOf(table, spec.requiredAffinity);
   if (all !== null) {
@@ -95,14 +115,13 @@ function sumForFilter(table: NodeTable, spec: PodSpecRow): FilterSums {
     for (const term of spec.requiredAffinity) sums.liked.addColumn(term.topologyKey, counter, 1);
   }
   for (const term of spec.requiredAntiAffinity) {
-    const query = queryOf(table, [term]);
+    const query = queryOfTerm(table, term);
     if (query === null) continue;
     const counter = table.index.counter(query);
     counters.push(counter);
     sums.disliked.addColumn(term.topologyKey, counter, 1);
   }
-  const labels = namespaceLabels(table, spec.namespace);
-  for (const column of table.index.termsMeaning(spec, labels)) {
+  for (const column of termsMeaning(cycle)) {
     if (column.kind === "requiredAnti") {
       sums.untolerated.addColumn(column.term.topologyKey, column, 1);
     }
@@ -160,6 +179,12 @@ function filterRun(table: NodeTable, spec: PodSpecRow, sums: FilterSums): Filter
       rejectNear(table, sums.untolerated, mark | EXISTING, verdicts, range);
     },
     reasons: (detail) => REASONS[detail],
+    kinds() {
+      const kinds = new DomainKinds(table);
+      for (const { topologyKey } of spec.requiredAffinity) kinds.addRows(topologyKey, []);
+      for (const part of [sums.liked, sums.disliked, sums.untolerated]) part.divide(kinds);
+      return kinds;
+    },
     classing: () => filterClassing(table, spec, sums),
     change(pod, row, sign) {
       const other = pod.template.spec;
@@ -228,23 +253,23 @@ interface ScoreSums {
   readonly counters: readonly PodCounter[];
 }
 
-function sumForScore(table: NodeTable, spec: PodSpecRow, hardWeight: number): ScoreSums {
-  const sums = new DomainSums(table);
+function sumForScore(cycle: Cycle, hardWeight: number): ScoreSums {
+  const { table, spec } = cycle;
+  const sums = new DomainSums(cycle);
   const counters: PodCounter[] = [];
   const own = [
     ...spec.preferredAffinity.map(({ term, weight }) => ({ term, weight })),
     ...spec.preferredAntiAffinity.map(({ term, weight }) => ({ term, weight: -weight })),
   ];
   for (const { term, weight } of own) {
-    const query = queryOf(table, [term]);
+    const query = queryOfTerm(table, term);
     if (query === null) continue;
     const counter = table.index.counter(query);
     counters.push(counter);
     sums.addColumn(term.topologyKey, counter, weight);
   }
-  const labels = namespaceLabels(table, spec.namespace);
   const worth = { requiredAnti: 0, required: hardWeight, preferred: 1, preferredAnti: -1 };
-  for (const column of table.index.termsMeaning(spec, labels)) {
+  for (const column of termsMeaning(cycle)) {
     const { kind, term, weight } = column;
     const factor = kind === "required" ? worth.required : worth[kind] * weight;
     if (factor !== 0) sums.addColumn(term.topologyKey, column, factor);
@@ -294,16 +319,25 @@ function normaliseSpan(scores: Float64Array, rows: Int32Array, count: number): v
 
 function scoreRun(table: NodeTable, summed: ScoreSums): ScoreRun {
   const { sums } = summed;
+  const byKey = [...sums.keys()].map((key) => ({
+    ids: table.labelIds(key),
+    weights: sums.of(key),
+  }));
   return {
     local: false,
     normalise: normaliseSpan,
+    ignoresVerdicts: true,
+    kinds() {
+      const kinds = new DomainKinds(table);
+      sums.divide(kinds);
+      return kinds;
+    },
     classing: () => scoreClassing(table, summed),
     score(out, _verdicts, { from, to }) {
-      out.fill(0, from, to);
-      for (const key of sums.keys()) {
-        const ids = table.labelIds(key);
-        const weights = sums.of(key);
-        for (let row = from; row < to; row++) if (ids[row] !== 0) out[row] += weights[ids[row]];
+      for (let row = from; row < to; row++) out[row] = 0;
+      for (let i = 0; i < byKey.length; i++) {
+        const { ids, weights } = byKey[i];
+        for (let row = from; row < to; row++) out[row] += weights[ids[row]];
       }
     },
   };
@@ -367,19 +401,19 @@ export function createInterPodAffinity(args: InterPodAffinityArgs = {}): Plugin 
   const hardWeight = args.hardPodAffinityWeight ?? 1;
   return {
     name: "InterPodAffinity",
-    prepareFilter({ table, spec }) {
+    prepareFilter(cycle) {
+      const { table, spec } = cycle;
       const hasTerms = spec.requiredAffinity.length + spec.requiredAntiAffinity.length > 0;
-      if (!hasTerms && !table.index.hasTerms()) return null;
-      const sums = sumForFilter(table, spec);
-      if (!hasTerms && [...sums.untolerated.keys()].length === 0) return null;
-      return filterRun(table, spec, sums);
+      const isRepelled = () => termsMeaning(cycle).some(({ kind }) => kind === "requiredAnti");
+      return hasTerms || isRepelled() ? filterRun(table, spec, sumForFilter(cycle)) : null;
     },
-    prepareScore({ table, spec }) {
+    prepareScore(cycle) {
+      const { table, spec } = cycle;
       const hasTerms = spec.preferredAffinity.length + spec.preferredAntiAffinity.length > 0;
-      if (!hasTerms && (args.ignorePreferredTermsOfExistingPods || !table.index.hasTerms())) {
+      if (!hasTerms && (args.ignorePreferredTermsOfExistingPods || !termsMeaning(cycle).length)) {
         return null;
       }
-      const summed = sumForScore(table, spec, hardWeight);
+      const summed = sumForScore(cycle, hardWeight);
       return [...summed.sums.keys()].length === 0 ? null : scoreRun(table, summed);
     },
     hint(pod, event, table) {

@@ -7,11 +7,10 @@
 import { demandedRows } from "../rows/demanded_rows.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { Labels, NodeTerm, PodSpecRow, WeightedNodeTerm } from "../rows/pod_row.ts";
-import { copyRows, feasibleBit, UNRESOLVABLE } from "./plugin.ts";
+import { copyRows, feasibleBit, kindsBy, UNRESOLVABLE } from "./plugin.ts";
 import type { Plugin } from "./plugin.ts";
 import {
   demandsNode,
-  keepAnyTerm,
   labelOf,
   matchesNodeTerm,
   matchNodeTerm,
@@ -86,6 +85,7 @@ function sumWeights(table: NodeTable, terms: readonly WeightedNodeTerm[]): Int32
 
 export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
   const added = args.addedRequired ?? null;
+  const addedDemand = added && { nodeSelector: null, requiredNodeTerms: added };
   const addedPreferred = meaningful(args.addedPreferred ?? []);
 
   function hasSay(spec: PodSpecRow): boolean {
@@ -99,15 +99,10 @@ export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
       const terms = spec.requiredNodeTerms ?? [];
       const onlyNodes = terms.length === 0 ? null : namedNodes(terms);
       if (onlyNodes?.size === 0) return { reject: "pod affinity terms conflict" };
-      const all = { from: 0, to: table.rows };
       const matches = demandedRows(table, spec);
       const inDomain = spec.groupDomain &&
         demandedRows(table, { nodeSelector: spec.groupDomain, requiredNodeTerms: null });
-      let enforced: Uint8Array | null = null;
-      if (added !== null) {
-        enforced = new Uint8Array(table.rows).fill(1);
-        keepAnyTerm(table, added, enforced, all);
-      }
+      const enforced = addedDemand && demandedRows(table, addedDemand);
       return {
         local: true,
         onlyNodes: onlyNodes ?? undefined,
@@ -120,6 +115,7 @@ export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
             rejectOthers(inDomain, verdicts, range, mark | UNRESOLVABLE | POD_DETAIL);
           }
         },
+        kinds: () => kindsBy(...[matches, inDomain, enforced].filter((it) => !!it)),
         reasons: (detail) => detail === ENFORCED_DETAIL ? ENFORCED_REASONS : POD_REASONS,
         explain: (row) => missedLabels(spec, table.nodes[row]?.labels ?? {}),
       };
@@ -132,6 +128,7 @@ export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
       return {
         local: true,
         normalise: "max",
+        kinds: () => kindsBy(weights),
         score: (out, _verdicts, range) => copyRows(weights, out, range),
       };
     },

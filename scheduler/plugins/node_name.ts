@@ -21,6 +21,7 @@ export function createNodeName(): Plugin {
             if (row !== wanted && verdicts[row] === FEASIBLE) verdicts[row] = mark | UNRESOLVABLE;
           }
         },
+        kinds: () => ({ columns: [], apart: wanted < 0 ? [] : [[wanted]] }),
         reasons: () => REASONS,
       };
     },

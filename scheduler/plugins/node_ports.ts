@@ -39,6 +39,12 @@ export function createNodePorts(): Plugin {
             });
           }
         },
+        kinds: () => ({
+          columns: [],
+          apart: spec.hostPorts.map(({ protocol, port }) =>
+            Array.from(table.ports.get(`${protocol}/${port}`)?.keys() ?? [])
+          ),
+        }),
         reasons: () => REASONS,
         explain: (row) =>
           spec.hostPorts.filter(({ ip, protocol, port }) => {

@@ -4,11 +4,11 @@
  * Source: Kubernetes v1.36 scheduler plugin NodeResourcesBalancedAllocation.
  */
 
-import { evennessOf } from "../kernels/place_pod.ts";
+import { evennessOf } from "../kernels/amount_columns.ts";
 import { MAX_NODE_SCORE } from "./plugin.ts";
 import type { Plugin } from "./plugin.ts";
 import type { RowRange } from "../rows/selector.ts";
-import { CPU_AND_MEMORY, evenness, isCpuAndMemory, resourceColumns } from "./allocation.ts";
+import { CPU_AND_MEMORY, evenness, resourceColumns } from "./allocation.ts";
 import type { ResourceColumn, ResourceWeight } from "./allocation.ts";
 
 export interface BalancedArgs {
@@ -69,7 +69,8 @@ export function createNodeResourcesBalanced(args: BalancedArgs = {}): Plugin {
       return {
         local: true,
         normalise: "none",
-        balance: isCpuAndMemory(resources) ? spec.requests : undefined,
+        ignoresVerdicts: true,
+        formula: { kind: "balance", columns },
         score(out, _verdicts, range) {
           (columns.length === 2 ? scoreBalanceOfTwo : scoreBalance)(columns, out, range);
         },

@@ -4,18 +4,18 @@
  * Source: Kubernetes v1.36 scheduler plugin NodeResourcesFit.
  */
 
-import { EXACT_CAPACITY } from "../kernels/place_pod.ts";
+import { EXACT_CAPACITY } from "../kernels/amount_columns.ts";
+import { TABLE_STRIDE } from "../kernels/lanes.ts";
 import type { ClusterEvent } from "../rows/cluster_event.ts";
 import type { NodeRow } from "../rows/node_row.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow, PodSpecRow, Resources } from "../rows/pod_row.ts";
-import { FEASIBLE, UNRESOLVABLE } from "./plugin.ts";
+import { FEASIBLE, MAX_NODE_SCORE, UNRESOLVABLE } from "./plugin.ts";
 import type { FilterRun, Plugin, ScoreRun } from "./plugin.ts";
 import type { RowRange } from "../rows/selector.ts";
 import {
   brokenLine,
   CPU_AND_MEMORY,
-  isCpuAndMemory,
   leastAllocated,
   mostAllocated,
   percentOf,
@@ -129,7 +129,7 @@ function filterRun(
     requests.ephemeralBytes === 0 && scalars.length === 0;
   return {
     local: true,
-    fits: requests.ephemeralBytes === 0 && scalars.length === 0 ? requests : undefined,
+    requests,
     scalars,
     filter(verdicts, range, mark) {
       if (requestsNothing) return rejectFull(table, verdicts, range, mark);
@@ -222,26 +222,56 @@ function scoreCurve(
   }
 }
 
-function scoreRun(table: NodeTable, spec: PodSpecRow, strategy: ScoringStrategy): ScoreRun {
-  const resources = strategy.resources ?? CPU_AND_MEMORY;
-  // Not needed for the pass in lanes.
-  let known: readonly ResourceColumn[] | undefined;
-  const curve = strategy.type === "RequestedToCapacityRatio" ? brokenLine(strategy.shape) : null;
+type Scorer = (columns: readonly ResourceColumn[], out: Float64Array, range: RowRange) => void;
+
+function scorerOf(strategy: ScoringStrategy): Scorer {
+  if (strategy.type === "RequestedToCapacityRatio") {
+    const curve = brokenLine(strategy.shape);
+    return (columns, out, range) => scoreCurve(columns, curve, out, range);
+  }
   const scoreOf = strategy.type === "MostAllocated" ? mostAllocated : leastAllocated;
-  const isPlain = strategy.type === "LeastAllocated" && isCpuAndMemory(resources);
-  return {
-    local: true,
-    normalise: "none",
-    least: isPlain && resources[0].weight === resources[1].weight
-      ? { cpuMilli: spec.nonzeroCpuMilli, memoryBytes: spec.nonzeroMemoryBytes }
-      : undefined,
-    score(out, _verdicts, range) {
-      const columns = known ??= resourceColumns(table, spec, resources, "nonzero");
-      if (curve !== null) scoreCurve(columns, curve, out, range);
-      else if (strategy.type === "LeastAllocated" && columns.length === 2) {
-        scoreLeastAllocated(columns, out, range);
-      } else scoreMean(columns, scoreOf, out, range);
-    },
+  return (columns, out, range) =>
+    scoreOf === leastAllocated && columns.length === 2
+      ? scoreLeastAllocated(columns, out, range)
+      : scoreMean(columns, scoreOf, out, range);
+}
+
+/** @returns `MeanFormula.byPercents`, from rows that offer 100 of two resources */
+function tabulate(strategy: ScoringStrategy, [a, b]: readonly ResourceColumn[]): Uint8Array {
+  const length = (MAX_NODE_SCORE + 1) * TABLE_STRIDE;
+  const allocatable = new Float64Array(length).fill(100);
+  const columnOf = ({ weight }: ResourceColumn, percentAt: (row: number) => number) => {
+    const isFree = strategy.type === "LeastAllocated";
+    const requested = allocatable.map((_, row) => isFree ? 100 - percentAt(row) : percentAt(row));
+    return { allocatable, requested, request: 0, weight };
+  };
+  const columns = [
+    columnOf(a, (row) => Math.floor(row / TABLE_STRIDE)),
+    columnOf(b, (row) => Math.min(100, row % TABLE_STRIDE)),
+  ];
+  const scores = new Float64Array(length);
+  scorerOf(strategy)(columns, scores, { from: 0, to: length });
+  return new Uint8Array(scores);
+}
+
+function scorePreparer(strategy: ScoringStrategy): Plugin["prepareScore"] {
+  const resources = strategy.resources ?? CPU_AND_MEMORY;
+  const scorer = scorerOf(strategy);
+  const line = strategy.type === "RequestedToCapacityRatio" ? brokenLine(strategy.shape) : null;
+  const points = line && Array.from({ length: 101 }, (_, percent) => line(percent));
+  const curve = points && Uint8Array.from(points);
+  const hasFormula = points?.every((it, i) => it === curve![i] && it <= MAX_NODE_SCORE) ?? true;
+  let table: Uint8Array | undefined;
+  return ({ table: nodes, spec }): ScoreRun => {
+    const columns = resourceColumns(nodes, spec, resources, "nonzero");
+    const byPercents = () => table ??= tabulate(strategy, columns);
+    return {
+      local: true,
+      normalise: "none",
+      ignoresVerdicts: true,
+      formula: hasFormula ? { kind: strategy.type, columns, curve, byPercents } : undefined,
+      score: (out, _verdicts, range) => scorer(columns, out, range),
+    };
   };
 }
 
@@ -315,7 +345,7 @@ export function createNodeResourcesFit(
   return {
     name: "NodeResourcesFit",
     prepareFilter: ({ table, spec }) => filterRun(table, spec, scalarDemands(spec)),
-    prepareScore: ({ table, spec }) => scoreRun(table, spec, strategy),
+    prepareScore: scorePreparer(strategy),
     hint: (pod, event) => mayFit(pod, event, isBacked),
   };
 }

@@ -4,7 +4,7 @@
  * Source: Kubernetes v1.36 scheduler plugin NodeUnschedulable.
  */
 
-import { FEASIBLE, UNRESOLVABLE } from "./plugin.ts";
+import { FEASIBLE, kindsBy, UNRESOLVABLE } from "./plugin.ts";
 import type { Plugin } from "./plugin.ts";
 import { toleratesTaint } from "./tolerations.ts";
 
@@ -26,6 +26,7 @@ export function createNodeUnschedulable(): Plugin {
             }
           }
         },
+        kinds: () => kindsBy(unschedulable),
         reasons: () => REASONS,
       };
     },

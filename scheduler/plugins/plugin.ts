@@ -6,9 +6,12 @@
  * Source: the extension points of the Kubernetes v1.36 scheduling framework.
  */
 
+import type { Formula } from "../kernels/lanes.ts";
 import type { ClusterEvent } from "../rows/cluster_event.ts";
 import type { NodeTable } from "../rows/node_table.ts";
-import type { PodRow, PodSpecRow, ScalarAmount } from "../rows/pod_row.ts";
+import type { Column } from "../rows/partition.ts";
+import type { TermColumn } from "../rows/pod_index.ts";
+import type { PodRow, PodSpecRow, Resources, ScalarAmount } from "../rows/pod_row.ts";
 import type { RowRange } from "../rows/selector.ts";
 
 /** Highest normalised score of one plugin for one node. */
@@ -52,6 +55,12 @@ export function copyRows(
   else out.set(scores.subarray(from, to), from);
 }
 
+/** Provides columns that are valid until the next decision, which is faster than allocating them. */
+export interface Lender {
+  /** @returns a column that begins with this many zeros */
+  zeros(length: number): Int32Array;
+}
+
 /** One attempt to place one pod. */
 export interface Cycle {
   readonly table: NodeTable;
@@ -59,6 +68,31 @@ export interface Cycle {
   readonly spec: PodSpecRow;
   /** `Uint32Array[rows]`: 0 = feasible, otherwise plugin, resolvability and detail. */
   readonly verdicts: Uint32Array;
+  /** Absent if the runs may be kept for longer. */
+  readonly lender?: Lender;
+  /** Set by InterPodAffinity: the terms of other pods that mean this one. */
+  terms?: readonly TermColumn[];
+}
+
+/** @returns a column for a run of the cycle that begins with this many zeros */
+export function zerosFor({ lender }: Cycle, length: number): Int32Array {
+  return lender === undefined ? new Int32Array(length) : lender.zeros(length);
+}
+
+/**
+ * Lets a decision in lanes run a plugin on few rows: those with equal values in the columns are of
+ * one kind and have equal results, unless they are set apart.
+ */
+export interface Kinds {
+  /** Columns of the table, or from `table.derived`, whose values only change with the nodes. */
+  readonly columns: readonly Column[];
+  /** Lists of rows, in any order; they may overlap. */
+  readonly apart: readonly (readonly number[])[];
+}
+
+/** @returns the kinds of a run whose results follow from these columns alone */
+export function kindsBy(...columns: Column[]): Kinds {
+  return { columns, apart: [] };
 }
 
 /**
@@ -81,12 +115,6 @@ export interface FeasibleClasses extends Feasible {
   readonly sizes: Int32Array;
 }
 
-/** Amounts of cpu and memory, for a run that uses nothing else. */
-export interface TwoAmounts {
-  readonly cpuMilli: number;
-  readonly memoryBytes: number;
-}
-
 /** A filter, ready for one pod. */
 export interface FilterRun {
   /** True when the verdict of a row depends on nothing but the pod and that row. */
@@ -102,8 +130,10 @@ export interface FilterRun {
   reasons(detail: number): readonly string[];
   /** @returns a readable explanation of why it rejects a row. */
   explain?(row: number): string;
-  /** Set if the run checks only free cpu, memory and the number of pods. */
-  readonly fits?: TwoAmounts;
+  /** Absent = in lanes, too, it runs on all rows. */
+  kinds?(): Kinds;
+  /** Set if the run checks only that these, its `scalars` and one more pod fit. */
+  readonly requests?: Resources;
   /** The extended resources that it checks; devices can provide those that are backed. */
   readonly scalars?: readonly (ScalarAmount & { readonly isBacked: boolean })[];
   /** Of a run that is not local; absent = equal pods can't share it. */
@@ -136,10 +166,13 @@ export interface ScoreRun {
   readonly normalise: Normalisation;
   /** Of a run that is not local; absent = equal pods can't share it. */
   classing?(): Classing;
-  /** Set when the run is LeastAllocated over cpu and memory with equal weights. */
-  readonly least?: TwoAmounts;
-  /** Set when the run is BalancedAllocation over cpu and memory. */
-  readonly balance?: TwoAmounts;
+  /**
+   * Absent = in lanes, too, it runs on all rows. `normalise` must not depend on how many rows have a
+   * score.
+   */
+  kinds?(): Kinds;
+  /** Set if the kernels can compute the score. */
+  readonly formula?: Formula;
   /** The final score if it is equal for all rows; `score` is then not called. */
   readonly uniform?: number;
   /** Writes the raw score of each row whose verdict is 0. @param out `Float64Array[rows]`. */
@@ -150,6 +183,8 @@ export interface ScoreRun {
 export interface Feasible {
   readonly rows: Int32Array;
   readonly count: number;
+  /** In lanes: the same rows as a mask, which is faster to read. */
+  readonly mask?: Int32Array;
 }
 
 export interface Plugin {

@@ -11,10 +11,11 @@ import type { ClusterEvent } from "../rows/cluster_event.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow, PodSpecRow, SpreadConstraint } from "../rows/pod_row.ts";
 import { FEASIBLE, MAX_NODE_SCORE, UNRESOLVABLE } from "./plugin.ts";
-import type { Classing, Feasible, FeasibleClasses } from "./plugin.ts";
-import type { FilterRun, Plugin, ScoreRun } from "./plugin.ts";
+import type { Classing, Cycle, Feasible, FeasibleClasses } from "./plugin.ts";
+import type { FilterRun, Kinds, Plugin, ScoreRun } from "./plugin.ts";
 import { labelOf, matchesLabels, type RowRange } from "../rows/selector.ts";
-import { havingKeys, Inclusion, SpreadDomains } from "./spread_domains.ts";
+import { DomainKinds, havingKeys } from "./domains.ts";
+import { includedRows, SpreadDomains } from "./spread_domains.ts";
 
 const HOSTNAME = "kubernetes.io/hostname";
 
@@ -57,21 +58,23 @@ function ownCounts(domains: SpreadDomains, counts: Int32Array, byRow: boolean): 
   return column;
 }
 
-function filterRun(
-  table: NodeTable,
-  spec: PodSpecRow,
-  constraints: readonly SpreadConstraint[],
-): FilterRun {
-  const inclusion = new Inclusion(table, spec, havingKeys(table, constraints));
+function keysOf(constraints: readonly SpreadConstraint[]): string[] {
+  return constraints.map(({ topologyKey }) => topologyKey);
+}
+
+function filterRun(cycle: Cycle, constraints: readonly SpreadConstraint[]): FilterRun {
+  const { table, spec } = cycle;
+  const having = havingKeys(table, keysOf(constraints));
   const all = constraints.map((constraint) =>
-    new SpreadDomains(table, spec, constraint, inclusion.rowsOf(constraint))
+    new SpreadDomains(cycle, constraint, includedRows(cycle, constraint, having))
   );
+  const itself = constraints.map(({ selector }) => matchesLabels(selector, spec.labels) ? 1 : 0);
   return {
     local: false,
     filter(verdicts, { from, to }, mark) {
-      for (const domains of all) {
-        const { constraint, counts, countsItself, ids } = domains;
-        const most = constraint.maxSkew + domains.fewest - (countsItself ? 1 : 0);
+      for (let i = 0; i < all.length; i++) {
+        const { constraint, counts, fewest, ids } = all[i];
+        const most = constraint.maxSkew + fewest - itself[i];
         for (let row = from; row < to; row++) {
           if (verdicts[row] !== FEASIBLE) continue;
           const id = ids[row];
@@ -81,6 +84,11 @@ function filterRun(
       }
     },
     reasons: (detail) => detail === LABEL_MISSING ? LABEL_REASONS : SKEW_REASONS,
+    kinds() {
+      const kinds = new DomainKinds(table);
+      for (const it of all) kinds.addDomains(it.constraint.topologyKey, it.rowsWithPods);
+      return kinds;
+    },
     classing: () => filterClassing(all),
     change(pod, row, sign) {
       for (const domains of all) domains.change(pod.template.spec, row, sign);
@@ -90,7 +98,6 @@ function filterRun(
 
 function filterClassing(all: readonly SpreadDomains[]): Classing {
   const singular = all.map((domains) => domains.isSingular());
-  for (const domains of all) domains.remember();
   const columns = all.map((domains, i) =>
     singular[i] ? ownCounts(domains, domains.counts, false) : domains.ids
   );
@@ -112,32 +119,53 @@ function filterClassing(all: readonly SpreadDomains[]): Classing {
 interface Wish {
   readonly domains: SpreadDomains;
   readonly byHost: boolean;
+  readonly ids: Int32Array;
+  /** Matching pods by row if `byHost`, otherwise by label value ID; may be empty if all are 0. */
+  readonly counts: Int32Array;
+  readonly skew: number;
   /** The more domains there are, the more each pod too many in one of them weighs. */
   weight: number;
 }
 
 function scoreRun(
-  table: NodeTable,
-  spec: PodSpecRow,
+  cycle: Cycle,
   constraints: readonly SpreadConstraint[],
   requireAllKeys: boolean,
   feasible: Feasible,
 ): ScoreRun {
-  const having = requireAllKeys ? havingKeys(table, constraints) : table.alive;
-  const inclusion = new Inclusion(table, spec, having);
-  const wishes = constraints.map((constraint): Wish => {
+  const { table } = cycle;
+  const having = requireAllKeys ? havingKeys(table, keysOf(constraints)) : table.alive;
+  const wishes: Wish[] = [];
+  for (const constraint of constraints) {
     const byHost = constraint.topologyKey === HOSTNAME;
-    const eligible = byHost ? null : inclusion.rowsOf(constraint);
-    return { domains: new SpreadDomains(table, spec, constraint, eligible), byHost, weight: 0 };
-  });
-  for (const wish of wishes) wish.weight = log(countDomains(wish, having, feasible) + 2);
+    const eligible = byHost ? null : includedRows(cycle, constraint, having);
+    const domains = new SpreadDomains(cycle, constraint, eligible, wishes.at(-1)?.domains);
+    const [counts, skew] = [byHost ? domains.pods : domains.counts, constraint.maxSkew - 1];
+    const wish = { domains, ids: domains.ids, counts, byHost, skew, weight: 0 };
+    wishes.push(wish);
+    const count = feasible.mask === undefined || !table.derived.isLasting
+      ? countDomains(wish, having, feasible)
+      : countOpenDomains(table, wish, having, feasible.mask);
+    wish.weight = log(count + 2);
+  }
   return {
     local: false,
     normalise: (scores, all, count) => normaliseCrowding(scores, all, count, having),
     ignoresVerdicts: true,
     score: (out, _verdicts, range) => scoreCrowding(wishes, out, range),
+    kinds: () => scoreKinds(table, wishes, having),
     classing: () => scoreClassing(wishes, having),
   };
+}
+
+function scoreKinds(table: NodeTable, wishes: readonly Wish[], having: Uint8Array): Kinds {
+  const kinds = new DomainKinds(table);
+  kinds.addColumn(having);
+  for (const { domains: { constraint: { topologyKey }, rowsWithPods }, byHost } of wishes) {
+    if (byHost) kinds.addRows(topologyKey, rowsWithPods);
+    else kinds.addDomains(topologyKey, rowsWithPods);
+  }
+  return kinds;
 }
 
 /** Reused, because allocating takes longer than counting. */
@@ -161,6 +189,22 @@ function countDomains(
     if (present[ids[row]] !== 0 || having[row] === 0) continue;
     present[ids[row]] = 1;
     domainCount++;
+  }
+  return domainCount;
+}
+
+/** The same, from a mask. */
+function countOpenDomains(
+  { derived }: NodeTable,
+  { domains: { ids }, byHost }: Wish,
+  having: Uint8Array,
+  open: Int32Array,
+): number {
+  const partition = derived.partition(byHost ? [having] : [having, ids]);
+  let domainCount = 0;
+  for (let kind = 0; kind < partition.count; kind++) {
+    const row = partition.firstIn(kind, open);
+    if (row >= 0 && having[row] !== 0) domainCount += byHost ? partition.countIn(kind, open) : 1;
   }
   return domainCount;
 }
@@ -192,7 +236,6 @@ function scoreClassing(
   having: Uint8Array,
 ): Classing {
   const singular = wishes.map(({ domains }) => domains.isSingular());
-  for (const { domains } of wishes) domains.remember();
   const columns = wishes.map(({ domains, byHost }, i) =>
     byHost
       ? ownCounts(domains, domains.pods, true)
@@ -223,18 +266,18 @@ function scoreClassing(
 
 /** Also scores rows that are not feasible or lack a key; normalisation ignores those. */
 function scoreCrowding(wishes: readonly Wish[], out: Float64Array, { from, to }: RowRange): void {
-  for (let row = from; row < to; row++) out[row] = 0;
-  for (const { domains: { ids, counts, pods, constraint }, byHost, weight } of wishes) {
-    const skew = constraint.maxSkew - 1;
-    const isCounted = !byHost || pods.length > 0;
-    for (let row = from; row < to; row++) {
+  for (let row = from; row < to; row++) {
+    let sum = 0;
+    for (let i = 0; i < wishes.length; i++) {
+      const { ids, counts, byHost, weight, skew } = wishes[i];
       const id = ids[row];
-      if (id === ABSENT) continue;
-      out[row] += (isCounted ? byHost ? pods[row] : counts[id] : 0) * weight + skew;
+      if (id !== ABSENT) {
+        sum += (counts.length === 0 ? 0 : counts[byHost ? row : id]) * weight + skew;
+      }
     }
+    // As `Math.round`, which has a branch: no sum is between 0 and 1/2.
+    out[row] = Math.floor(sum + 0.5);
   }
-  // As `Math.round`, which has a branch: no sum is between 0 and 1/2.
-  for (let row = from; row < to; row++) out[row] = Math.floor(out[row] + 0.5);
 }
 
 /** The emptier, the higher; nodes that lack a topology key get 0. */
@@ -313,15 +356,16 @@ export function createPodTopologySpread(args: SpreadArgs = {}): Plugin {
 
   return {
     name: "PodTopologySpread",
-    prepareFilter({ table, spec }) {
-      const constraints = constraintsOf(spec, "DoNotSchedule");
-      return constraints.length === 0 ? null : filterRun(table, spec, constraints);
+    prepareFilter(cycle) {
+      const constraints = constraintsOf(cycle.spec, "DoNotSchedule");
+      return constraints.length === 0 ? null : filterRun(cycle, constraints);
     },
-    prepareScore({ table, spec }, feasible) {
+    prepareScore(cycle, feasible) {
+      const { spec } = cycle;
       const constraints = constraintsOf(spec, "ScheduleAnyway");
       if (constraints.length === 0) return null;
       const requireAllKeys = spec.spread.length > 0 || !systemDefaulted;
-      return scoreRun(table, spec, constraints, requireAllKeys, feasible);
+      return scoreRun(cycle, constraints, requireAllKeys, feasible);
     },
     hint(pod, event) {
       if (event.resource === "node") return nodeMatters(pod, event);

@@ -206,6 +206,8 @@ export interface Profile {
   readonly ties: "random" | "first";
   /** False if an optional or custom plugin filters or scores. */
   readonly hasOnlyDefaultPlugins: boolean;
+  /** True if a plugin from `ProfileConfig.plugins` filters or scores. */
+  readonly hasCustomPlugins?: boolean;
   /** Every plugin with a `reserve`: reservations are counted regardless of a profile's filters. */
   readonly reserves: readonly Plugin[];
   /** The PostFilter plugin that precedes preemption. */
@@ -240,6 +242,8 @@ export function buildProfile(
   const scores = (config.scores ?? DEFAULT_PLUGINS.filter(({ weight }) => weight > 0)).map(
     ({ name, weight }) => ({ plugin: named(name, "prepareScore"), weight }),
   );
+  const running = [...filters, ...scores.map(({ plugin }) => plugin)];
+  const hasCustomPlugins = running.some((plugin) => config.plugins?.includes(plugin));
   return {
     schedulerName: config.schedulerName ?? "default-scheduler",
     gates: config.gates?.map((name) => named(name, "gate")) ?? defaults.filter((it) => it.gate),
@@ -253,8 +257,8 @@ export function buildProfile(
     deviceTimeoutMs: deviceTimeoutOf(args),
     byName,
     ties: config.ties ?? "random",
-    hasOnlyDefaultPlugins: [...filters, ...scores.map(({ plugin }) => plugin)]
-      .every((plugin) => defaults.includes(plugin) && !config.plugins?.includes(plugin)),
+    hasOnlyDefaultPlugins: !hasCustomPlugins && running.every((it) => defaults.includes(it)),
+    hasCustomPlugins,
     reserves: [...byName.values()].filter((it) => it.reserve),
     postFilter: config.deallocation === false
       ? undefined

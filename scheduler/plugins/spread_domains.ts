@@ -4,12 +4,12 @@
  */
 
 import { demandedRows } from "../rows/demanded_rows.ts";
-import { ABSENT } from "../rows/intern.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodCounter, PodQuery } from "../rows/pod_index.ts";
 import type { PodSpecRow, Requirement, SpreadConstraint } from "../rows/pod_row.ts";
 import { demandsNode, matchesLabels } from "../rows/selector.ts";
-import { isSingular } from "./domains.ts";
+import { isSingular, rowsWithPods } from "./domains.ts";
+import { type Cycle, zerosFor } from "./plugin.ts";
 import { isRepelled } from "./tolerations.ts";
 
 const NO_COUNTS = new Int32Array(0);
@@ -30,61 +30,37 @@ function matchingPods(
   return table.index.counter(query);
 }
 
-/** @returns `Uint8Array[rows]`: 1 if a node has every topology key. Not to be written. */
-export function havingKeys(
-  table: NodeTable,
-  constraints: readonly SpreadConstraint[],
+/**
+ * @param having `Uint8Array[rows]`: rows that may count at all
+ * @returns `Uint8Array[rows]`: 1 if a node counts, by a constraint's policies. Not to be written.
+ */
+export function includedRows(
+  { table, spec }: Cycle,
+  { nodeAffinityPolicy, nodeTaintsPolicy }: SpreadConstraint,
+  having: Uint8Array,
 ): Uint8Array {
-  const keys = constraints.map(({ topologyKey }) => topologyKey);
-  return table.derived.get(JSON.stringify(["having", keys]), () => {
-    const having = table.alive.slice(0, table.rows);
-    for (const key of keys) {
-      const ids = table.labelIds(key);
-      for (let row = 0; row < having.length; row++) if (ids[row] === ABSENT) having[row] = 0;
-    }
-    return having;
+  let rows = having;
+  if (nodeAffinityPolicy === "Honor" && demandsNode(spec)) {
+    rows = inBoth(table, rows, demandedRows(table, spec));
+  }
+  return nodeTaintsPolicy === "Honor" ? inBoth(table, rows, toleratedRows(table, spec)) : rows;
+}
+
+function inBoth(table: NodeTable, one: Uint8Array, other: Uint8Array): Uint8Array {
+  return table.derived.of("both", [one, other], () => {
+    const both = other.slice();
+    for (let row = 0; row < both.length; row++) both[row] &= one[row];
+    return both;
   });
 }
 
-/** Which nodes count towards the domains of a constraint, by its two policies. */
-export class Inclusion {
-  readonly #table: NodeTable;
-  readonly #spec: PodSpecRow;
-  readonly #having: Uint8Array;
-  #repelled: Uint8Array | undefined;
-
-  /** @param having `Uint8Array[rows]`: rows that may count at all. */
-  constructor(table: NodeTable, spec: PodSpecRow, having: Uint8Array) {
-    this.#table = table;
-    this.#spec = spec;
-    this.#having = having;
-  }
-
-  /** @returns `Uint8Array[rows]`: 1 where a row counts. Not to be written. */
-  rowsOf({ nodeAffinityPolicy, nodeTaintsPolicy }: SpreadConstraint): Uint8Array {
-    const isDemanded = nodeAffinityPolicy === "Honor" && demandsNode(this.#spec);
-    const demand = isDemanded ? demandedRows(this.#table, this.#spec) : null;
-    const repels = nodeTaintsPolicy === "Honor" ? this.#repels() : null;
-    if (demand === null && repels === null) return this.#having;
-    if (repels === null && this.#having === this.#table.alive) return demand!;
-    const { rows } = this.#table;
-    const counts = this.#having.slice(0, rows);
-    if (demand !== null) { for (let row = 0; row < rows; row++) counts[row] &= demand[row]; }
-    if (repels !== null) { for (let row = 0; row < rows; row++) counts[row] &= 1 - repels[row]; }
-    return counts;
-  }
-
-  #repels(): Uint8Array {
-    if (this.#repelled === undefined) {
-      const { rows, taintList, taintLists } = this.#table;
-      this.#repelled = new Uint8Array(rows);
-      for (let row = 0; row < rows; row++) {
-        const taints = taintLists.item(taintList[row]) ?? [];
-        if (isRepelled(this.#spec.tolerations, taints)) this.#repelled[row] = 1;
-      }
-    }
-    return this.#repelled;
-  }
+function toleratedRows(table: NodeTable, { tolerations }: PodSpecRow): Uint8Array {
+  return table.derived.of("tolerated", [JSON.stringify(tolerations)], () => {
+    const { rows, taintList, taintLists } = table;
+    return new Uint8Array(rows).map((_, row) =>
+      isRepelled(tolerations, taintLists.item(taintList[row]) ?? []) ? 0 : 1
+    );
+  });
 }
 
 /** The counts of one constraint. */
@@ -94,64 +70,70 @@ export class SpreadDomains {
   readonly ids: Int32Array;
   /** Matching pods on rows that count, by label value id. */
   readonly counts: Int32Array;
-  readonly countsItself: boolean;
+  /** Matching pods by row, as of the last `refresh`; empty if the selector matches none. */
+  readonly pods: Int32Array;
+  /** The rows that had matching pods at the start. */
+  readonly rowsWithPods: readonly number[];
   readonly #table: NodeTable;
   readonly #spec: PodSpecRow;
   readonly #pods: PodCounter | null;
   readonly #eligible: Uint8Array | null;
   /** Label value ids that are domains; only filters need them. */
-  #domains: number[] | null = null;
+  #domains: Int32Array | null = null;
   /** Fewest pods of a domain and how many domains have as few; -1 = to be found again. */
   #fewest = -1;
   #atFewest = 0;
-  /** The values at the last `refresh`, by row; created when the run is shared. */
-  #seen: Int32Array | null = null;
 
-  /** @param eligible `Uint8Array[rows]`: rows that count; null = `counts` is not needed */
+  /**
+   * @param eligible `Uint8Array[rows]`: rows that count; null = `counts` is not needed
+   * @param previous of the constraint before, which often has the same selector
+   */
   constructor(
-    table: NodeTable,
-    spec: PodSpecRow,
+    cycle: Cycle,
     constraint: SpreadConstraint,
     eligible: Uint8Array | null,
+    previous?: SpreadDomains,
   ) {
+    const { table, spec } = cycle;
     this.#table = table;
     this.#spec = spec;
     this.constraint = constraint;
     this.#eligible = eligible;
     const ids = table.labelIds(constraint.topologyKey);
     this.ids = ids;
-    this.#pods = matchingPods(table, spec.namespace, constraint.selector);
-    this.counts = eligible === null ? NO_COUNTS : new Int32Array(table.labelSpan);
-    this.countsItself = matchesLabels(constraint.selector, spec.labels);
-    if (eligible === null) return;
-    const { counts, pods } = this;
-    const { rows } = table;
-    // Most rows have no matching pod, and the total shows when all were found.
-    for (let row = 0, left = this.#pods?.total ?? 0; left > 0 && row < rows; row++) {
-      const count = pods[row];
-      if (count === 0) continue;
-      left -= count;
-      if (eligible[row] !== 0) counts[ids[row]] += count;
+    this.counts = eligible === null ? NO_COUNTS : zerosFor(cycle, table.labelSpan);
+    if (previous?.constraint.selector === constraint.selector) {
+      this.#pods = previous.#pods;
+      this.rowsWithPods = previous.rowsWithPods;
+    } else {
+      this.#pods = matchingPods(table, spec.namespace, constraint.selector);
+      this.rowsWithPods = this.#pods === null ? [] : rowsWithPods(table, this.#pods);
+    }
+    this.pods = this.#pods === null ? NO_COUNTS : zerosFor(cycle, table.rows);
+    const { counts, pods, rowsWithPods: rows } = this;
+    const counted = this.#pods?.counts ?? NO_COUNTS;
+    for (let i = 0; i < rows.length; i++) {
+      const row = rows[i];
+      pods[row] = counted[row];
+      if (eligible !== null && eligible[row] !== 0) counts[ids[row]] += counted[row];
     }
   }
 
-  get #present(): readonly number[] {
+  get #present(): Int32Array {
     if (this.#domains !== null) return this.#domains;
     const { ids } = this;
     const eligible = this.#eligible!;
-    const seen = new Uint8Array(this.counts.length);
-    const domains: number[] = [];
-    for (let row = 0; row < this.#table.rows; row++) {
-      if (eligible[row] === 0 || seen[ids[row]] !== 0) continue;
-      seen[ids[row]] = 1;
-      domains.push(ids[row]);
-    }
-    return this.#domains = domains;
-  }
-
-  /** Matching pods per row, for all rows; empty if the selector matches none. */
-  get pods(): Int32Array {
-    return this.#pods === null ? NO_COUNTS : this.#pods.counts;
+    const { derived, rows } = this.#table;
+    return this.#domains = derived.of("domains", [ids, eligible], () => {
+      const seen = new Uint8Array(this.counts.length);
+      const domains: number[] = [];
+      for (let row = 0; row < rows; row++) {
+        if (eligible[row] === 0 || seen[ids[row]] !== 0) continue;
+        seen[ids[row]] = 1;
+        domains.push(ids[row]);
+      }
+      return new Int32Array(domains);
+    });
   }
 
   /** The count that others are held against: the least of all domains, 0 with too few domains. */
@@ -172,18 +154,13 @@ export class SpreadDomains {
     return isSingular(this.#table, this.constraint.topologyKey);
   }
 
-  /** Records the values of the rows, so that `refresh` can detect changes. */
-  remember(): void {
-    this.#seen = this.pods.slice(0, this.#table.rows);
-  }
-
   /** @returns whether the row's pod count has changed. */
   refresh(row: number): boolean {
     if (this.#pods === null) return false;
     const now = this.#pods.counts[row];
-    const delta = now - this.#seen![row];
+    const delta = now - this.pods[row];
     if (delta === 0) return false;
-    this.#seen![row] = now;
+    this.pods[row] = now;
     if (this.#eligible?.[row]) this.#add(this.ids[row], delta);
     return true;
   }

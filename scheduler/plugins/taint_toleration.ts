@@ -7,13 +7,11 @@
 import type { NodeTable } from "../rows/node_table.ts";
 import type { Taint } from "../rows/node_row.ts";
 import type { PodSpecRow, Toleration } from "../rows/pod_row.ts";
-import { feasibleBit, MAX_NODE_SCORE, UNRESOLVABLE } from "./plugin.ts";
+import { feasibleBit, kindsBy, MAX_NODE_SCORE, UNRESOLVABLE } from "./plugin.ts";
 import type { Plugin } from "./plugin.ts";
 import { isRepelled, toleratesTaint } from "./tolerations.ts";
 
 const REASONS = ["node(s) had untolerated taint(s)"];
-/** Evaluating this many taint lists is faster than remembering the results. */
-const FEW_LISTS = 4;
 
 /** A number for each distinct taint list; null when all are 0. */
 type ByList = Int32Array | null;
@@ -23,7 +21,7 @@ type Evaluate = (taints: readonly Taint[], tolerations: readonly Toleration[]) =
 function listEvaluator(evaluate: Evaluate): (table: NodeTable, spec: PodSpecRow) => ByList {
   const known = new WeakMap<PodSpecRow, { lists: object; generation: number; results: ByList }>();
   return ({ taintLists: lists }, spec) => {
-    if (lists.size <= FEW_LISTS) return evaluateLists(lists, spec, evaluate);
+    if (lists.size === 0) return null;
     const { generation } = lists;
     const last = known.get(spec);
     if (last?.lists === lists && last.generation === generation) return last.results;
@@ -34,7 +32,6 @@ function listEvaluator(evaluate: Evaluate): (table: NodeTable, spec: PodSpecRow)
 }
 
 function evaluateLists(lists: NodeTable["taintLists"], spec: PodSpecRow, evaluate: Evaluate) {
-  if (lists.size === 0) return null;
   let results: ByList = null;
   for (let id = 1; id < lists.span; id++) {
     const taints = lists.item(id);
@@ -69,6 +66,7 @@ export function createTaintToleration(): Plugin {
             verdicts[row] |= verdict & -(feasibleBit(verdicts[row]) & repels[taintList[row]]);
           }
         },
+        kinds: () => kindsBy(taintList),
         reasons: () => REASONS,
         explain: (row) =>
           (table.nodes[row]?.taints ?? [])
@@ -84,6 +82,7 @@ export function createTaintToleration(): Plugin {
         local: true,
         normalise: "reversedMax",
         uniform: counts === null ? MAX_NODE_SCORE : undefined,
+        kinds: () => kindsBy(taintList),
         score(out, _verdicts, { from, to }) {
           for (let row = from; row < to; row++) out[row] = counts![taintList[row]];
         },

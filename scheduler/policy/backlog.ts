@@ -118,7 +118,7 @@ export class Backlog {
     const open: EqualJobs[] = [];
     if (lanes.length === 0) return open;
     const table = this.#table;
-    const { hot, gpus, structureGeneration } = table;
+    const { cpuAllocatable, cpuRequested, gpus, structureGeneration } = table;
     const { preemption, groupPreemption } = this.#profile;
     const evictsBelow = this.#evictsBelow = preemption || groupPreemption
       ? -table.lowestPriority
@@ -127,7 +127,7 @@ export class Backlog {
     let gpuMilli = 0;
     for (let i = 0; i < this.#released.length; i++) {
       const row = this.#released[i];
-      cpuMilli = Math.max(cpuMilli, hot.cpuAllocatable[row] - hot.cpuRequested[row]);
+      cpuMilli = Math.max(cpuMilli, cpuAllocatable[row] - cpuRequested[row]);
       if (gpus.width > 0) gpuMilli = Math.max(gpuMilli, gpus.freeMilli[row]);
     }
     for (let i = 0; i < lanes.length; i++) {
@@ -225,10 +225,10 @@ export class Backlog {
     // Each attempt advances the seed, on which random ties and the choice of victims depend.
     const { ties, preemption, groupPreemption } = this.#profile;
     if (missing === 1 || ties !== "first" || preemption || groupPreemption) return true;
-    const { rows, hot, gpus } = this.#table;
+    const { rows, cpuAllocatable, cpuRequested, gpus } = this.#table;
     for (let row = 0; row < rows && missing > 0; row++) {
       if (gpuMilli > 0 && gpus.freeMilli[row] < gpuMilli) continue;
-      const freeCpuMilli = hot.cpuAllocatable[row] - hot.cpuRequested[row];
+      const freeCpuMilli = cpuAllocatable[row] - cpuRequested[row];
       if (cpuMilli > 0 && freeCpuMilli < cpuMilli) continue;
       missing -= Math.min(
         cpuMilli > 0 ? Math.floor(freeCpuMilli / cpuMilli) : missing,

@@ -46,16 +46,16 @@ export class Demand {
   /** The slots of a row now. Most rows of a busy cluster have none, and need not be loaded. */
   slotsOf(row: number): number {
     const table = this.#table;
-    const { hot, gpus } = table;
+    const { gpus } = table;
     const cpuMilli = this.#cpuMilli;
     if (this.gpus.length > 0 && gpus.freeMilli[row] < this.#gpusPerPod * this.#gpuMilli) return 0;
-    const freeCpu = hot.cpuAllocatable[row] - hot.cpuRequested[row];
+    const freeCpu = table.cpuAllocatable[row] - table.cpuRequested[row];
     if (cpuMilli > 0 && freeCpu < cpuMilli) return 0;
     if (!this.#isPlain) return this.load(row).slots();
     let slots = limited(table.podsAllowed[row] - table.podCount[row], freeCpu, cpuMilli);
     slots = limited(
       slots,
-      hot.memoryAllocatable[row] - hot.memoryRequested[row],
+      table.memoryAllocatable[row] - table.memoryRequested[row],
       this.#memoryBytes,
     );
     if (this.gpu !== undefined) slots = limited(slots, gpus.wholeOf(row), this.#gpusPerPod);
@@ -64,9 +64,8 @@ export class Demand {
 
   load(row: number): this {
     const table = this.#table;
-    const { hot } = table;
-    this.#freeCpu = hot.cpuAllocatable[row] - hot.cpuRequested[row];
-    this.#freeMemory = hot.memoryAllocatable[row] - hot.memoryRequested[row];
+    this.#freeCpu = table.cpuAllocatable[row] - table.cpuRequested[row];
+    this.#freeMemory = table.memoryAllocatable[row] - table.memoryRequested[row];
     this.#freeEphemeral = table.ephemeralAllocatable[row] - table.ephemeralRequested[row];
     this.#freePods = table.podsAllowed[row] - table.podCount[row];
     for (let i = 0; i < this.#scalars.length; i++) {

@@ -1,42 +1,107 @@
 /**
- * Columns that follow from the nodes alone, such as the rows that match a node selector. Pods of
- * many templates share them until a node changes.
+ * Results that follow from the nodes alone, such as the rows that match a node selector. Pods of
+ * many templates share them until the nodes change.
  */
 
-/** The cache is emptied when it has more bytes or columns. */
-const MAX_BYTES = 16 * 1024 * 1024;
-const MAX_COLUMNS = 1024;
+import { type Column, Partition } from "./partition.ts";
 
-type Column = Uint8Array | Int32Array;
+/** The cache is emptied when it has more results, or more bytes for each row of the table. */
+const MAX_RESULTS = 8192;
+const MAX_BYTES_PER_ROW = 4096;
+const MAX_BYTES = 128 * 1024 * 1024;
+/** Sorting rows into kinds pays if the nodes stay as they are for this many decisions. */
+const LASTING = 5;
+
+interface Sized {
+  readonly byteLength: number;
+}
+
+/** The result for a list of inputs, and those for longer lists. */
+interface Entry {
+  result: Sized | undefined;
+  longer: Map<unknown, Entry> | undefined;
+}
+
+interface Source {
+  readonly rows: number;
+}
 
 export class NodeColumns {
-  readonly #table: { readonly structureGeneration: number };
-  readonly #columns = new Map<string, Column>();
+  readonly #table: Source;
+  readonly #generationOf: () => number;
+  #root = emptyEntry();
   #generation = -1;
+  #results = 0;
   #bytes = 0;
+  /** The generation of the last decision, and the numbers of decisions in it and the one before. */
+  #decidedIn = -1;
+  #decisions = Infinity;
+  #decisionsBefore = Infinity;
 
-  constructor(table: { readonly structureGeneration: number }) {
+  /** @param generationOf returns a number that moves when results become invalid */
+  constructor(table: Source, generationOf: () => number) {
     this.#table = table;
+    this.#generationOf = generationOf;
+  }
+
+  /** False while the nodes change so often that a partition would hardly be used again. */
+  get isLasting(): boolean {
+    return Math.max(this.#decisions, this.#decisionsBefore) >= LASTING;
+  }
+
+  countDecision(): void {
+    const generation = this.#generationOf();
+    if (generation !== this.#decidedIn) {
+      this.#decidedIn = generation;
+      this.#decisionsBefore = this.#decisions;
+      this.#decisions = 0;
+    }
+    this.#decisions++;
   }
 
   /**
    * @param key the name of the computation, and all its inputs other than the nodes
-   * @returns the column; not to be written
+   * @returns the result; not to be written
    */
-  get<T extends Column>(key: string, compute: () => T): T {
-    if (this.#generation !== this.#table.structureGeneration) this.#clear();
-    const known = this.#columns.get(key);
-    if (known !== undefined) return known as T;
-    if (this.#bytes >= MAX_BYTES || this.#columns.size >= MAX_COLUMNS) this.#clear();
-    const column = compute();
-    this.#columns.set(key, column);
-    this.#bytes += column.byteLength;
-    return column;
+  get<T extends Sized>(key: string, compute: () => T): T {
+    return this.of(key, NO_INPUTS, compute);
+  }
+
+  /** As `get`. @param inputs further inputs, such as other results; compared by identity */
+  of<T extends Sized>(key: string, inputs: readonly unknown[], compute: () => T): T {
+    const room = Math.min(MAX_BYTES, MAX_BYTES_PER_ROW * this.#table.rows);
+    const isFull = this.#bytes > room || this.#results > MAX_RESULTS;
+    if (isFull || this.#generation !== this.#generationOf()) this.#clear();
+    let entry = longerEntry(this.#root, key);
+    for (let i = 0; i < inputs.length; i++) entry = longerEntry(entry, inputs[i]);
+    if (entry.result === undefined) {
+      entry.result = compute();
+      this.#results++;
+      this.#bytes += entry.result.byteLength;
+    }
+    return entry.result as T;
+  }
+
+  /** @returns the rows in kinds with equal values in all of the columns */
+  partition(columns: readonly Column[]): Partition {
+    return this.of("partition", columns, () => new Partition(this.#table.rows, columns));
   }
 
   #clear(): void {
-    this.#columns.clear();
-    this.#generation = this.#table.structureGeneration;
-    this.#bytes = 0;
+    this.#root = emptyEntry();
+    this.#generation = this.#generationOf();
+    this.#results = this.#bytes = 0;
   }
+}
+
+const NO_INPUTS: readonly unknown[] = [];
+
+function emptyEntry(): Entry {
+  return { result: undefined, longer: undefined };
+}
+
+function longerEntry(entry: Entry, input: unknown): Entry {
+  let longer = (entry.longer ??= new Map()).get(input);
+  if (longer === undefined) entry.longer.set(input, longer = emptyEntry());
+  return longer;
 }

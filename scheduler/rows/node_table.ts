@@ -8,7 +8,8 @@ import { AttachmentIndex } from "./attachment_index.ts";
 import { GpuTable } from "../gpus/gpu_table.ts";
 import { gpuDemandIn, gpuOfferIn } from "../gpus/whole_gpus.ts";
 import { ABSENT, Interner } from "./intern.ts";
-import { HotColumns, isHuge } from "../kernels/place_pod.ts";
+import { AmountColumns, EXACT_CAPACITY } from "../kernels/amount_columns.ts";
+import { Lanes } from "../kernels/lanes.ts";
 import type { NodeRow, Taint } from "./node_row.ts";
 import { PodIndex } from "./pod_index.ts";
 import { NO_VOLUMES } from "./pod_row.ts";
@@ -19,6 +20,7 @@ import type { Holders } from "./holders.ts";
 import { grown } from "./columns.ts";
 import { CountedNumbers } from "./counted_numbers.ts";
 import { NodeColumns } from "./node_columns.ts";
+import { NodeImages } from "./node_images.ts";
 import { NodeLabels } from "./node_labels.ts";
 import type { LabelColumns } from "./selector.ts";
 
@@ -38,9 +40,21 @@ interface Placed {
 }
 
 const FIRST_CAPACITY = 64;
+/** From this capacity on a table has lanes, whose memory is expensive to create. */
+const LANES_FROM = 256;
 
 /** Sums this large may have lost small amounts to rounding. */
 const INEXACT_SUM = 2 ** 52;
+
+/** @returns whether a node offers more than the kernels can count exactly */
+function isHuge({ cpuMilli, memoryBytes }: Resources): boolean {
+  return cpuMilli > EXACT_CAPACITY || memoryBytes > EXACT_CAPACITY;
+}
+
+/** @returns a node as text, without the lists that its kubelet updates as pods start and end */
+function lastingPartOf(node: NodeRow): string {
+  return JSON.stringify({ ...node, images: null, attached: null });
+}
 
 /** The node table. Columns are public for reading; only this class writes them. */
 export class NodeTable implements LabelColumns {
@@ -58,27 +72,25 @@ export class NodeTable implements LabelColumns {
   unschedulable = new Uint8Array(FIRST_CAPACITY);
   /** Id of the node's taint list, `ABSENT` = no taints. */
   taintList = new Int32Array(FIRST_CAPACITY);
-  ephemeralAllocatable = new Float64Array(FIRST_CAPACITY);
-  ephemeralRequested = new Float64Array(FIRST_CAPACITY);
   podsAllowed = new Int32Array(FIRST_CAPACITY);
   podCount = new Int32Array(FIRST_CAPACITY);
 
-  /** The columns that a decision scans first. */
-  hot: HotColumns;
-  /** How many nodes offer more than the quick pass can count. */
+  /** Null = decisions run in the loops of the plugins. */
+  lanes: Lanes | null = null;
+  /** How many nodes offer more cpu or memory than the kernels can count. */
   hugeNodes = 0;
   cordoned = 0;
 
   readonly scalars = new Map<string, ScalarColumn>();
   readonly taintLists = new Interner<readonly Taint[]>((taints) => JSON.stringify(taints));
-  /** Image name -> row -> size in bytes. */
-  readonly images = new Map<string, Map<number, number>>();
+  readonly images = new NodeImages();
   /** "protocol/port", held by address. */
   readonly ports: Holders = new Map();
   readonly namespaceLabels = new Map<string, Readonly<Record<string, string>>>();
   readonly nodes: (NodeRow | undefined)[] = [];
   readonly index: PodIndex;
-  readonly derived: NodeColumns = new NodeColumns(this);
+  /** Emptied when a node changes in more than its images and attached volumes. */
+  readonly derived: NodeColumns = new NodeColumns(this, () => this.#lastingGeneration);
   readonly attachments = new AttachmentIndex(FIRST_CAPACITY);
   readonly gpus = new GpuTable(FIRST_CAPACITY);
 
@@ -98,12 +110,14 @@ export class NodeTable implements LabelColumns {
   /** Placed pods by priority. */
   readonly #priorities = new CountedNumbers();
   #onTrial = false;
-  readonly #simd: boolean;
+  #amounts = new AmountColumns(FIRST_CAPACITY);
+  #lastingGeneration = 0;
+  readonly #lanesFrom: number;
 
-  /** @param simd false forces the scalar version of the pass over all nodes. */
-  constructor(simd = true) {
-    this.#simd = simd;
-    this.hot = new HotColumns(FIRST_CAPACITY, simd);
+  /** @param lanesFrom the capacity from which the table has lanes */
+  constructor(lanesFrom = LANES_FROM) {
+    this.#lanesFrom = lanesFrom;
+    this.#moveAmounts(FIRST_CAPACITY);
     this.index = new PodIndex(this);
   }
 
@@ -122,27 +136,35 @@ export class NodeTable implements LabelColumns {
   }
 
   get cpuAllocatable(): Float64Array {
-    return this.hot.cpuAllocatable;
+    return this.#amounts.cpuAllocatable;
   }
 
   get cpuRequested(): Float64Array {
-    return this.hot.cpuRequested;
+    return this.#amounts.cpuRequested;
   }
 
   get cpuNonzero(): Float64Array {
-    return this.hot.cpuNonzero;
+    return this.#amounts.cpuNonzero;
   }
 
   get memoryAllocatable(): Float64Array {
-    return this.hot.memoryAllocatable;
+    return this.#amounts.memoryAllocatable;
   }
 
   get memoryRequested(): Float64Array {
-    return this.hot.memoryRequested;
+    return this.#amounts.memoryRequested;
   }
 
   get memoryNonzero(): Float64Array {
-    return this.hot.memoryNonzero;
+    return this.#amounts.memoryNonzero;
+  }
+
+  get ephemeralAllocatable(): Float64Array {
+    return this.#amounts.ephemeralAllocatable;
+  }
+
+  get ephemeralRequested(): Float64Array {
+    return this.#amounts.ephemeralRequested;
   }
 
   // ---- nodes
@@ -152,19 +174,13 @@ export class NodeTable implements LabelColumns {
     const known = this.#rowByName.get(node.name);
     const row = known ?? this.#takeRow(node.name);
     const before = this.nodes[row];
-    if (before !== undefined) this.#clearNode(before, row);
+    if (before !== undefined) this.attachments.node(row, before, -1);
     this.nodes[row] = node;
-    this.unschedulable[row] = node.unschedulable ? 1 : 0;
-    if (node.unschedulable) this.cordoned++;
-    this.taintList[row] = node.taints.length === 0 ? ABSENT : this.taintLists.acquire(node.taints);
-    this.#setAllocatable(row, node.allocatable);
-    this.podsAllowed[row] = node.allowedPods;
-    this.hot.podsFree[row] = node.allowedPods - this.podCount[row];
-    this.hot.weigh(row);
-    this.#labels.set(node, row);
-    for (const image of node.images) {
-      for (const name of image.names) this.#imageRows(name).set(row, image.sizeBytes);
+    if (before === undefined || lastingPartOf(before) !== lastingPartOf(node)) {
+      if (before !== undefined) this.#clearNode(before, row);
+      this.#fillNode(node, row);
     }
+    this.images.change(row, before?.images ?? [], node.images);
     this.attachments.node(row, node, 1);
     this.gpus.setNode(row, gpuOfferIn(node));
     this.structureGeneration++;
@@ -182,10 +198,14 @@ export class NodeTable implements LabelColumns {
       this.#detach(pod, row);
       this.#wait(pod.uid, name);
     }
-    this.#clearNode(this.nodes[row]!, row);
+    const node = this.nodes[row]!;
+    this.#clearNode(node, row);
+    this.images.change(row, node.images, []);
+    this.attachments.node(row, node, -1);
     this.gpus.setNode(row, undefined);
     this.nodes[row] = undefined;
     this.alive[row] = 0;
+    this.#updateLanes(row);
     this.#rowByName.delete(name);
     this.#names[row] = "";
     this.#freeRows.push(row);
@@ -215,6 +235,7 @@ export class NodeTable implements LabelColumns {
   /** Called when a resource of the nodes represents something else. */
   reconsider(): void {
     this.structureGeneration++;
+    this.#lastingGeneration++;
   }
 
   // ---- pods
@@ -290,7 +311,7 @@ export class NodeTable implements LabelColumns {
   /** Drops old label columns when there are too many. Ids read before don't hold any more. */
   trimLabels(): void {
     if (this.#labels.trim()) return;
-    this.structureGeneration++;
+    this.reconsider();
     this.#changed(NO_ROW);
   }
 
@@ -375,14 +396,10 @@ export class NodeTable implements LabelColumns {
   }
 
   #grow(capacity: number): void {
-    const hot = new HotColumns(capacity, this.#simd);
-    hot.copy(this.hot);
-    this.hot = hot;
+    this.#moveAmounts(capacity);
     this.alive = grown(this.alive, capacity);
     this.unschedulable = grown(this.unschedulable, capacity);
     this.taintList = grown(this.taintList, capacity);
-    this.ephemeralAllocatable = grown(this.ephemeralAllocatable, capacity);
-    this.ephemeralRequested = grown(this.ephemeralRequested, capacity);
     this.podsAllowed = grown(this.podsAllowed, capacity);
     this.podCount = grown(this.podCount, capacity);
     for (const column of this.scalars.values()) {
@@ -395,10 +412,33 @@ export class NodeTable implements LabelColumns {
     this.gpus.grow(capacity);
   }
 
-  #setAllocatable(row: number, allocatable: Resources): void {
-    this.hot.offer(row, allocatable.cpuMilli, allocatable.memoryBytes);
-    if (isHuge(allocatable)) this.hugeNodes++;
+  /** Replaces the columns of amounts by longer ones. */
+  #moveAmounts(capacity: number): void {
+    const before = this.#amounts;
+    this.lanes = capacity >= this.#lanesFrom ? new Lanes(capacity) : null;
+    this.#amounts = this.lanes?.amounts ?? new AmountColumns(capacity);
+    this.#amounts.copy(before);
+    for (let row = 0; row < before.capacity; row++) this.#updateLanes(row);
+  }
+
+  #updateLanes(row: number): void {
+    this.lanes?.update(row, this.alive[row] !== 0 && this.podCount[row] < this.podsAllowed[row]);
+  }
+
+  #fillNode(node: NodeRow, row: number): void {
+    const { allocatable } = node;
+    this.#lastingGeneration++;
+    this.unschedulable[row] = node.unschedulable ? 1 : 0;
+    if (node.unschedulable) this.cordoned++;
+    this.taintList[row] = node.taints.length === 0 ? ABSENT : this.taintLists.acquire(node.taints);
+    this.#labels.set(node, row);
+    this.podsAllowed[row] = node.allowedPods;
+    this.cpuAllocatable[row] = allocatable.cpuMilli;
+    this.memoryAllocatable[row] = allocatable.memoryBytes;
     this.ephemeralAllocatable[row] = allocatable.ephemeralBytes;
+    if (isHuge(allocatable)) this.hugeNodes++;
+    this.lanes?.estimates.resize(allocatable);
+    this.#updateLanes(row);
     for (const { name, amount } of allocatable.scalars) {
       const column = this.#scalarColumn(name);
       column.allocatable[row] = amount;
@@ -409,9 +449,8 @@ export class NodeTable implements LabelColumns {
   #clearNode(node: NodeRow, row: number): void {
     if (isHuge(node.allocatable)) this.hugeNodes--;
     if (node.unschedulable) this.cordoned--;
-    this.hot.podsFree[row] = 0;
-    this.hot.weigh(row);
-    this.attachments.node(row, node, -1);
+    this.#lastingGeneration++;
+    this.lanes?.estimates.resize(node.allocatable);
     this.taintLists.release(this.taintList[row]);
     this.taintList[row] = ABSENT;
     for (const { name } of node.allocatable.scalars) {
@@ -419,19 +458,6 @@ export class NodeTable implements LabelColumns {
       this.#leaveScalar(name);
     }
     this.#labels.clear(row);
-    for (const image of node.images) {
-      for (const name of image.names) {
-        const rows = this.images.get(name);
-        rows?.delete(row);
-        if (rows?.size === 0) this.images.delete(name);
-      }
-    }
-  }
-
-  #imageRows(name: string): Map<number, number> {
-    let rows = this.images.get(name);
-    if (rows === undefined) this.images.set(name, rows = new Map());
-    return rows;
   }
 
   #scalarColumn(name: string): ScalarColumn {
@@ -483,24 +509,23 @@ export class NodeTable implements LabelColumns {
     this.podCount[row] += sign;
     const { requests, nonzeroCpuMilli, nonzeroMemoryBytes } = spec;
     const { cpuMilli, memoryBytes } = requests;
-    const { hot } = this;
-    hot.podsFree[row] -= sign;
-    hot.cpuRequested[row] += sign * cpuMilli;
-    hot.cpuNonzero[row] += sign * nonzeroCpuMilli;
-    hot.memoryRequested[row] += sign * memoryBytes;
-    hot.memoryNonzero[row] += sign * nonzeroMemoryBytes;
+    const amounts = this.#amounts;
+    amounts.cpuRequested[row] += sign * cpuMilli;
+    amounts.cpuNonzero[row] += sign * nonzeroCpuMilli;
+    amounts.memoryRequested[row] += sign * memoryBytes;
+    amounts.memoryNonzero[row] += sign * nonzeroMemoryBytes;
+    amounts.ephemeralRequested[row] += sign * requests.ephemeralBytes;
     // A sum that was too large to be exact is computed again from the rest.
-    const rounded = hot.memoryNonzero[row] + memoryBytes > INEXACT_SUM ||
-      hot.cpuNonzero[row] + cpuMilli > INEXACT_SUM;
-    if (sign < 0 && rounded) hot.recount(row, this.#podsAt[row].map((it) => it.template.spec));
+    const rounded = amounts.memoryNonzero[row] + memoryBytes > INEXACT_SUM ||
+      amounts.cpuNonzero[row] + cpuMilli > INEXACT_SUM;
+    if (sign < 0 && rounded) amounts.recount(row, this.#podsAt[row].map((it) => it.template.spec));
     // A trial only runs filters, and the table is as before when it ends.
     if (!this.#onTrial) {
-      hot.weigh(row);
       this.index.change(pod, row, sign);
+      this.#updateLanes(row);
       if (sign > 0) this.#priorities.add(spec.priority);
       else this.#priorities.remove(spec.priority);
     }
-    this.ephemeralRequested[row] += sign * requests.ephemeralBytes;
     this.#countScalars(spec.requests.scalars, row, sign);
     for (const { ip, protocol, port } of spec.hostPorts) {
       countHolder(this.ports, { thing: `${protocol}/${port}`, row, way: ip }, sign);

@@ -33,7 +33,7 @@ export interface PodCounter {
   readonly query: PodQuery;
   counts: Int32Array;
   total: number;
-  /** False once dropped: it counts no longer. */
+  /** False once dropped: a newer counter has its column. */
   live: boolean;
 }
 
@@ -135,7 +135,9 @@ export class PodIndex {
       this.touch(counter);
       return counter;
     }
-    counter = { key, query, counts: new Int32Array(this.#source.capacity), total: 0, live: true };
+    const [dropped] = this.#counters.size < MAX_COUNTERS ? [] : this.#counters.values();
+    const counts = dropped?.counts.fill(0) ?? new Int32Array(this.#source.capacity);
+    counter = { key, query, counts, total: 0, live: true };
     if (this.#counters.size > FEW_COUNTERS) this.#countByTemplate(counter);
     else this.#countAll(counter);
     this.#counters.set(key, counter);

@@ -4,6 +4,8 @@
  * next best score is searched only when the best one has lost its last row.
  */
 
+import { countBits, lowestRow } from "./masks.ts";
+
 /** Rows of which the n-th is found fast. */
 export interface RankedRows {
   /** `Int32Array[ceil(rows / 32)]`, bit `row & 31` of element `row >> 5`. */
@@ -82,12 +84,6 @@ export class ScoredRows {
   }
 }
 
-function countBits(word: number): number {
-  let bits = word - ((word >>> 1) & 0x55555555);
-  bits = (bits & 0x33333333) + ((bits >>> 2) & 0x33333333);
-  return Math.imul((bits + (bits >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
-}
-
 /** @returns the row that is `rank`-th (from 0, in order of rows) in the union of disjoint sets. */
 export function nthRow(sets: readonly RankedRows[], rank: number): number {
   const { bits: first, groups } = sets[0];
@@ -108,7 +104,7 @@ export function nthRow(sets: readonly RankedRows[], rank: number): number {
       continue;
     }
     for (; rank > 0; rank--) word &= word - 1;
-    return at * 32 + 31 - Math.clz32(word & -word);
+    return lowestRow(at, word);
   }
   throw new Error(`scored rows: no row of rank ${rank}`);
 }
