@@ -1,7 +1,9 @@
-/** Removes the iptables chains that the CNI plugin `portmap` leaves after its last pod. */
+/** Removes the rules for host ports that the CNI plugin `portmap` and CRI-O leave after the last pod. */
 import { mustRun, runProgram } from "../../machine/program.ts";
 
 const FAMILIES = { ip: "iptables", ip6: "ip6tables" } as const;
+/** CRI-O creates it again for the next host port. Source: its internal/hostport/hostport_nftables.go. */
+const CRIO_TABLE = "crio-hostports";
 
 /**
  * PURE.
@@ -31,5 +33,9 @@ export async function removeHostPortChains(): Promise<void> {
         .test(line)
     );
     if (table.success && isEmpty) await mustRun(["nft", "delete", "table", family, "nat"]);
+    const crio = await runProgram(["nft", "list", "table", family, CRIO_TABLE]);
+    if (crio.success && !crio.stdout.includes("elements = ")) {
+      await mustRun(["nft", "delete", "table", family, CRIO_TABLE]);
+    }
   }
 }

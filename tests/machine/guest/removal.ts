@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { LOGIND_DIRECTORY, MARK } from "../../../agents/kubelet/shutdown/logind.ts";
 import type { GuestCluster } from "./install.ts";
 import type { Guest } from "./machine.ts";
-import { NEXT_RELEASE, USE_CACHE } from "./payload.ts";
+import { USE_CACHE } from "./payload.ts";
 
 /** Services that have exited are left out: they differ between the first boot and later ones. */
 const STATE =
@@ -42,7 +42,7 @@ mkdir -p ${LOGIND_DIRECTORY}; cat > ${LOGIND_DIRECTORY}/99-kubelet.conf
   const running = (await readState(guest)).join("\n");
   for (
     const part of [
-      "CNI-HOSTPORT-DNAT",
+      guest.runtime.hostPorts,
       "kubepods.slice",
       guest.runtime.podCgroups,
       "99-kubelet.conf",
@@ -59,7 +59,9 @@ mkdir -p ${LOGIND_DIRECTORY}; cat > ${LOGIND_DIRECTORY}/99-kubelet.conf
     added: after.filter((line) => !before.includes(line)),
     removed: before.filter((line) => !after.includes(line)),
   }, { added: [], removed: [] });
-  const left =
-    `${USE_CACHE}\n/opt/balsa-*${NEXT_RELEASE.commit}*/bin/balsa teardown --delete-data >&2\nls /var/lib`;
+  // The link to the command is removed; after an upgrade there are two releases.
+  const left = `${USE_CACHE}
+$(ls /opt/balsa-*/bin/balsa | tail -n 1) teardown --delete-data >&2
+ls /var/lib`;
   assert.doesNotMatch(await guest.shell(left), /^(balsa|balsa-agent|balsa-plugin.*|kubelet)$/m);
 }

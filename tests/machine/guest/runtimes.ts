@@ -17,6 +17,8 @@ export interface GuestRuntime {
   readonly listContainers: string;
   /** Part of the path of its pods' cgroups. */
   readonly podCgroups: string;
+  /** Part of the rules for host ports. */
+  readonly hostPorts: string;
   /** Lines that `balsa setup` prints on such a machine. */
   readonly setupLines: readonly RegExp[];
 }
@@ -30,6 +32,7 @@ export const CONTAINERD: GuestRuntime = {
   showConfig: "containerd config dump",
   listContainers: "ctr --namespace k8s.io containers list --quiet",
   podCgroups: "/kubepods/",
+  hostPorts: "CNI-HOSTPORT-DNAT",
   setupLines: [/^installing conntrack$/m],
 };
 
@@ -78,6 +81,7 @@ export const CRIO: GuestRuntime = {
   showConfig: "crio status config",
   listContainers: "find /var/lib/containers/storage/overlay-containers -mindepth 1 -type d",
   podCgroups: "/kubepods-besteffort.slice/",
+  hostPorts: "crio-hostports",
   setupLines: [
     /^installing containernetworking-plugins conntrack skopeo$/m,
     /^linked \/opt\/cni\/bin\/bridge to \/usr\/lib\/cni\/bridge$/m,
