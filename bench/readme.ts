@@ -303,9 +303,9 @@ function formatDecisions(result: BenchResult): string {
     if (Metric !== "decide") return [`| ${Name}, ${Metric} | ${value} | |`];
     return [`| ${Name} | ${value} | ${formatNumber(1e6 / data.Perc50)} |`];
   });
-  const head = "| simple pods | time per decision | decisions/s |\n|---|---|---|";
+  const head = "| pods | time per decision | decisions/s |\n|---|---|---|";
   const cases = formatCases(result.dataItems.filter(({ labels }) => labels.Metric === "case"));
-  return `${cases}${head}\n${rows.join("\n")}\n\n${placeOf(result)}\n`;
+  return `${cases}${head}\n${rows.join("\n")}\n\n${placeOf(result)} Medians.\n`;
 }
 
 function formatCases(items: readonly DataItem[]): string {
