@@ -61,7 +61,7 @@ export async function runDeno(args: readonly string[], options: RunOptions): Pro
   groups.add(child.pid);
   const output = { stdout: "", stderr: "" };
   const expire = () => {
-    const last = output.stdout.match(/^.* \.\.\.$/gm)?.at(-1)?.trim() ?? "";
+    const last = output.stdout.match(/^.*? \.\.\./gm)?.at(-1)?.trim() ?? "";
     output.stderr +=
       `\n ERRORS \nkilled, because no test ended for ${deadlineSeconds} s: ${last}\n`;
     killGroup(child.pid);

@@ -181,7 +181,7 @@ Deno.test("a change affects the tests that import, start or read its files", () 
   assert(distanceOf(slices, "tests/clients/rbac_test.ts")! > 2);
   assert.equal(distanceOf("agents/addons/dns/resolver.ts", "tests/clients/dns_test.ts"), 2);
   const goldens = "tests/clients/kubectl/goldens_test.ts";
-  assert.equal(distanceOf("tests/golden/kubectl/get.txt", goldens), 1);
+  assert.equal(distanceOf("tests/golden/kubectl/get.txt", goldens), 2);
   assert.notEqual(distanceOf("deno.lock", own), undefined);
 });
 

@@ -52,7 +52,7 @@ export function differencesOf(upstream: Requests, ours: Requests): Map<string, s
 
 /** A field has one name in all requests and mounts. */
 function nameOf(method: string, path: string, values: readonly (string | undefined)[]): string {
-  if (path.endsWith(".hostPath") && values.every((value) => value?.includes("/root/pods/UID("))) {
+  if (path.endsWith(".hostPath") && values.every((value) => value?.includes("root/pods/UID("))) {
     return "container mounts.hostPath in the pod's directory";
   }
   const name = `${method} ${path}`;
