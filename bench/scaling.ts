@@ -1,17 +1,28 @@
 /**
  * Claim: the CPU time per unit of work stays about the same with 10 and 100 times the pods, the
  * nodes and the watches. Measures all threads of `balsa up` from outside, over HTTPS, so garbage
- * collection and the reactions of controllers count.
+ * collection and the reactions of controllers count. The series of applications measures the controllers alone.
  */
 import { integer } from "../store/base/flags/flag_types.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
-import { type DataItem, printTable, writeResult } from "./result.ts";
-import { type Costs, scaleNodes, scalePods, scaleWatches } from "./scaling_series.ts";
+import { type DataItem, printTable, readResult, replaceRows, writeResult } from "./result.ts";
+import {
+  type Costs,
+  scaleApplications,
+  scaleNodes,
+  scalePods,
+  scaleWatches,
+} from "./scaling_series.ts";
 
 const SERIES = [
   { id: "pods", name: "requests, rollouts and a restart with more stored pods", run: scalePods },
   { id: "nodes", name: "the start and rollouts with more hollow nodes", run: scaleNodes },
   { id: "watches", name: "writes and events with more open watches", run: scaleWatches },
+  {
+    id: "applications",
+    name: "one pod's change with more workloads, Services and budgets in its namespace",
+    run: scaleApplications,
+  },
 ] as const;
 
 const FACTORS = [1, 10, 100] as const;
@@ -22,6 +33,7 @@ export interface ScalingBenchOptions {
   readonly pods: number;
   readonly nodes: number;
   readonly watches: number;
+  readonly applications: number;
   /** Writes per measurement; there are more of the cheaper units. */
   readonly writes: number;
 }
@@ -50,6 +62,7 @@ if (import.meta.main) {
     "pods": [integer(1), "1000", "smallest number of pods"],
     "nodes": [integer(1), "50", "smallest number of nodes"],
     "watches": [integer(1), "100", "smallest number of watches"],
+    "applications": [integer(1), "10", "smallest number of applications, each with 9 pods"],
     "writes": [integer(1), "2000", "writes per measurement"],
     "json": jsonFlag("scaling"),
   }, SERIES);
@@ -62,5 +75,7 @@ if (import.meta.main) {
       ...FACTORS.map((factor) => data[`Times${factor}`].toFixed(1)),
     ]),
   ]);
-  console.log(`written to ${await writeResult("scaling", items, json ?? undefined)}`);
+  const isUpdate = options.only.length > 0 && json === null;
+  const all = isUpdate ? replaceRows(readResult("scaling"), items) : items;
+  console.log(`written to ${await writeResult("scaling", all, json ?? undefined)}`);
 }

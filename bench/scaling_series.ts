@@ -1,8 +1,10 @@
 /** The measurements of `scaling.ts`: each does the same work in clusters of several sizes. */
+import { cpuUsage } from "node:process";
 import type { KubeObject } from "../agents/api/meta.ts";
 import type { Resource } from "../agents/api/resource.ts";
 import { configMaps, daemonSets, deployments, pods } from "../agents/api/resources.ts";
 import type { Client } from "../agents/client/client.ts";
+import { CrowdedNamespace, ROLES } from "../tests/fakes/crowded_namespace.ts";
 import { freePort } from "../tests/free_port.ts";
 import { clientOf, makeDataDir, startCluster } from "../tests/system/cluster.ts";
 import { cpuSeconds } from "./process_usage.ts";
@@ -224,6 +226,36 @@ export async function scaleWatches(sizes: readonly number[], writes: number): Pr
     all.push({ "write of an object that no watch selects": unwatched, "event": delivered });
   }
   return all;
+}
+
+/** Measures this process, which has only the controllers and an API in memory. */
+export async function scaleApplications(
+  sizes: readonly number[],
+  writes: number,
+): Promise<Costs[]> {
+  const all: Costs[] = [];
+  // The first pass compiles the code.
+  for (const size of [sizes[0], ...sizes]) {
+    await using world = await CrowdedNamespace.start(size);
+    const cost = async (changes: number, round: () => Promise<void>) => {
+      await round();
+      const rounds = Math.ceil(writes / changes);
+      const before = cpuUsage();
+      for (let at = 0; at < rounds; at++) await round();
+      const { user, system } = cpuUsage(before);
+      return (user + system) / (rounds * changes);
+    };
+    all.push({
+      "change of a pod's readiness, in the controllers": await cost(2 * ROLES.length, async () => {
+        for (const role of ROLES) await world.flap(role);
+      }),
+      "replaced pod of a Deployment, in the controllers": await cost(
+        1,
+        () => world.replace("replica"),
+      ),
+    });
+  }
+  return all.slice(1);
 }
 
 /** Reads this many events, and closes the watch. */

@@ -1,8 +1,25 @@
 /** The objects of one resource as an informer last saw them, readable by name and by index. */
 import type { KubeObject } from "../api/meta.ts";
+import type { ParsedLabelSelector } from "../api/selector.ts";
+import {
+  type Kept,
+  LabelIndex,
+  type SelectorField,
+  SelectorIndex,
+  type Subset,
+} from "./label_indexes.ts";
 
 /** Returns the index values of an object; an object without values is not in the index. */
 export type IndexFunction<T extends KubeObject = KubeObject> = (object: T) => readonly string[];
+
+/** The objects of one namespace whose labels match a selector. */
+export interface Selection {
+  /** Absent for cluster-scoped objects. */
+  readonly namespace: string | undefined;
+  readonly selector: ParsedLabelSelector;
+  /** Default: all objects. */
+  readonly among?: Subset;
+}
 
 export interface Lister<T extends KubeObject = KubeObject> {
   get(target: { readonly namespace?: string; readonly name: string }): T | undefined;
@@ -10,6 +27,10 @@ export interface Lister<T extends KubeObject = KubeObject> {
   list(namespace?: string): readonly T[];
   /** @param index name of a registered index. */
   byIndex(index: string, value: string): readonly T[];
+  /** Uses an index of labels, which the first call builds. */
+  select(selection: Selection): readonly T[];
+  /** The objects that select `target`. Uses an index of selectors, which the first call builds. */
+  selecting(field: SelectorField, target: KubeObject): readonly T[];
   readonly size: number;
 }
 
@@ -37,11 +58,7 @@ export function compareResourceVersions(left: string, right: string): number {
   return left < right ? -1 : left > right ? 1 : 0;
 }
 
-/** The current version of one object, with its index values. */
-interface Kept<T> {
-  object: T;
-}
-
+const ALL: Subset = { name: "all", has: () => true };
 const NONE: readonly never[] = [];
 
 export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T> {
@@ -52,6 +69,10 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
   readonly #unread = new Map<string, IndexFunction<T>>();
   /** Index name -> value; most updates of an object don't change its index values. */
   readonly #indexes = new Map<string, Map<string, Set<Kept<T>>>>();
+  readonly #labelIndexes = new Map<string, LabelIndex<T>>();
+  readonly #selectorIndexes = new Map<string, SelectorIndex<T>>();
+  /** The values of both maps. */
+  readonly #ofLabels: (LabelIndex<T> | SelectorIndex<T>)[] = [];
 
   constructor(indexes: Readonly<Record<string, IndexFunction<T>>> = {}) {
     for (const [name, index] of Object.entries(indexes)) this.addIndex(name, index);
@@ -81,6 +102,7 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
     for (const [index, valuesOf] of this.#functions) {
       this.#link(index, kept, old === undefined ? [] : valuesOf(old), valuesOf(object));
     }
+    for (const index of this.#ofLabels) index.update(kept, old, object);
     return old;
   }
 
@@ -95,6 +117,7 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
     for (const [index, valuesOf] of this.#functions) {
       this.#link(index, kept, valuesOf(kept.object), []);
     }
+    for (const index of this.#ofLabels) index.update(kept, kept.object, undefined);
     named.delete(name);
     if (named.size === 0) this.#namespaces.delete(namespace);
     this.#size--;
@@ -117,6 +140,31 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
   byIndex(index: string, value: string): readonly T[] {
     const kept = (this.#indexes.get(index) ?? this.#fill(index)).get(value);
     return kept === undefined ? NONE : objectsOf(kept);
+  }
+
+  select({ namespace = "", selector, among = ALL }: Selection): readonly T[] {
+    let index = this.#labelIndexes.get(among.name);
+    if (index === undefined) {
+      this.#labelIndexes.set(among.name, index = new LabelIndex(among));
+      this.#follow(index);
+    }
+    return index.select(namespace, selector);
+  }
+
+  selecting(field: SelectorField, { metadata }: KubeObject): readonly T[] {
+    let index = this.#selectorIndexes.get(field.name);
+    if (index === undefined) {
+      this.#selectorIndexes.set(field.name, index = new SelectorIndex(field));
+      this.#follow(index);
+    }
+    return index.selecting(metadata.namespace ?? "", metadata.labels);
+  }
+
+  #follow(index: LabelIndex<T> | SelectorIndex<T>): void {
+    this.#ofLabels.push(index);
+    for (const named of this.#namespaces.values()) {
+      for (const kept of named.values()) index.update(kept, undefined, kept.object);
+    }
   }
 
   #fill(name: string): Map<string, Set<Kept<T>>> {

@@ -3,14 +3,20 @@
  * deleted adopts nothing.
  * Source: controller_ref_manager.go.
  */
-import type { KubeObject, LabelSelector, OwnerReference } from "../api/meta.ts";
+import type { KubeObject, OwnerReference } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
-import { matchesLabels, matchesLabelSelector, type ParsedLabelSelector } from "../api/selector.ts";
+import { matchesLabels, type ParsedLabelSelector } from "../api/selector.ts";
+import type { SelectorField, Subset } from "../client/label_indexes.ts";
 import { objectKey } from "../client/lister.ts";
 import type { View, Watch, Write } from "../runtime/controller.ts";
 
-/** Index: uid of the controlling owner, or `orphan:<namespace>` for objects without one. */
+/** Index: uid of the controlling owner. */
 export const BY_CONTROLLER = "controller";
+export const SPEC_SELECTOR: SelectorField = {
+  name: "spec.selector",
+  of: ({ spec }) => spec?.selector,
+};
+const ORPHANS: Subset = { name: "orphans", has: (object) => controllerOf(object) === undefined };
 
 /** The one owner that manages an object. */
 export function controllerOf(object: KubeObject): OwnerReference | undefined {
@@ -21,7 +27,8 @@ export function controllerOf(object: KubeObject): OwnerReference | undefined {
 }
 
 export function controllerIndex(object: KubeObject): readonly string[] {
-  return [controllerOf(object)?.uid ?? `orphan:${object.metadata.namespace ?? ""}`];
+  const owner = controllerOf(object);
+  return owner === undefined ? [] : [owner.uid];
 }
 
 export function apiVersionOf(resource: Resource): string {
@@ -56,7 +63,7 @@ export function ownedBy<T extends KubeObject>(
 export function owns(
   owner: Resource,
   resource: Resource,
-  selectorOf = ({ spec }: KubeObject): LabelSelector | undefined => spec?.selector,
+  selectors: SelectorField = SPEC_SELECTOR,
 ): Watch {
   return {
     resource,
@@ -68,8 +75,7 @@ export function owns(
         return controller.kind === owner.kind ? [`${namespace}/${controller.name}`] : [];
       }
       if (deletionTimestamp !== undefined || labels === undefined) return [];
-      return view.list(owner, namespace)
-        .filter((one) => matchesLabelSelector(selectorOf(one), labels)).map(objectKey);
+      return view.selecting(owner, selectors, object).map(objectKey);
     },
     indexes: { [BY_CONTROLLER]: controllerIndex },
   };
@@ -83,6 +89,8 @@ export interface ClaimOptions<T extends KubeObject> {
   readonly isMember?: (object: T) => boolean;
   readonly resource: Resource;
   readonly view: View;
+  /** The objects of the owner to check. Default: all. */
+  readonly controlled?: readonly T[];
   /** Objects to ignore. Default: none. */
   readonly ignores?: (object: T) => boolean;
   /** Additional changes of adopted objects. */
@@ -100,9 +108,10 @@ export function claim<T extends KubeObject>(
   const owned: T[] = [];
   const writes: Write[] = [];
   const ownerDeleted = owner.metadata.deletionTimestamp !== undefined;
-  const value = `orphan:${owner.metadata.namespace ?? ""}`;
-  const orphans = view.byIndex<T>(resource, { index: BY_CONTROLLER, value });
-  for (const object of [...ownedBy<T>(owner, resource, view), ...orphans]) {
+  const { namespace, name } = owner.metadata;
+  const { controlled = ownedBy<T>(owner, resource, view) } = options;
+  const orphans = view.select<T>(resource, { namespace, selector, among: ORPHANS });
+  for (const object of [...controlled, ...orphans]) {
     if (ignores?.(object)) continue;
     const matches = matchesLabels(selector, object.metadata.labels) &&
       (isMember === undefined || isMember(object));
@@ -114,7 +123,6 @@ export function claim<T extends KubeObject>(
       continue;
     }
     if (!matches || ownerDeleted || object.metadata.deletionTimestamp !== undefined) continue;
-    const { namespace, name } = owner.metadata;
     owned.push(object);
     const adopted = patchMetadata(resource, object, {
       ownerReferences: [

@@ -9,7 +9,7 @@ import type { Cancel, Clock } from "../machine/clock.ts";
 import { EventRecorder } from "./events.ts";
 import type { Change } from "../client/informer.ts";
 import { type InformerSet, resourceName } from "../client/informer_set.ts";
-import { objectKey } from "../client/lister.ts";
+import { type Lister, objectKey } from "../client/lister.ts";
 import type { QueueMetrics } from "./queue_metrics.ts";
 import { runWorkers, WorkQueue } from "./work_queue.ts";
 import type { Action, Controller, Failure, View, Watch } from "./controller.ts";
@@ -33,23 +33,28 @@ export interface ControlLoopOptions {
 const SETTLE_CHECK_MILLIS = 1_000;
 /** Delay after a failed guard. */
 const HELD_MILLIS = 200;
+const NO_PARTS: ReadonlySet<string> = new Set();
 
 /** Reads the informers that a controller declared. */
 export function viewOf(informers: InformerSet): View {
-  const listerOf = (resource: Resource) => {
+  return viewOfListers((resource) => {
     const informer = informers.find(resource);
     if (informer === undefined) {
       throw new Error(`there is no informer for ${resourceName(resource)}`);
     }
     return informer.lister;
-  };
+  });
+}
+
+export function viewOfListers(listerOf: (resource: Resource) => Lister): View {
+  // The caller of each method states the type of its objects.
+  const of = listerOf as (resource: Resource) => Lister<never>;
   return {
-    get: <T extends KubeObject>(resource: Resource, place: { namespace?: string; name: string }) =>
-      listerOf(resource).get(place) as T | undefined,
-    list: <T extends KubeObject>(resource: Resource, namespace?: string) =>
-      listerOf(resource).list(namespace) as readonly T[],
-    byIndex: <T extends KubeObject>(resource: Resource, at: { index: string; value: string }) =>
-      listerOf(resource).byIndex(at.index, at.value) as readonly T[],
+    get: (resource, place) => of(resource).get(place),
+    list: (resource, namespace) => of(resource).list(namespace),
+    byIndex: (resource, { index, value }) => of(resource).byIndex(index, value),
+    select: (resource, selection) => of(resource).select(selection),
+    selecting: (resource, field, target) => of(resource).selecting(field, target),
   };
 }
 
@@ -60,6 +65,8 @@ export class ControlLoop {
   readonly #expectations: Expectations;
   readonly #recorder: EventRecorder;
   readonly #failures = new Map<string, Failure>();
+  /** By key: the parts that have changed since its last plan. */
+  readonly #changed = new Map<string, Set<string>>();
   /** Keys that wait until the informers show their writes. */
   readonly #parked = new Set<string>();
   #cancelCheck: Cancel | null = null;
@@ -126,12 +133,13 @@ export class ControlLoop {
 
   #observe(watch: Watch, changes: readonly Change[]): void {
     this.#unpark();
-    const { keysOf, keysIn, ignoresNew, ignoreUpdate, settleMillis = 0 } = watch;
+    const { keysOf, keysIn, partsOf, ignoresNew, ignoreUpdate, settleMillis = 0 } = watch;
     if (keysOf === undefined) return;
     if (keysIn !== undefined && this.#options.informers.find(keysIn)?.lister.size === 0) return;
     // Consecutive objects usually have the same owner.
     let last: string | undefined;
     const queue = (object: KubeObject) => {
+      if (partsOf !== undefined) this.#noteParts(partsOf(object, this.#view));
       for (const key of keysOf(object, this.#view)) {
         if (key === last) continue;
         const delayMillis = typeof settleMillis === "number" ? settleMillis : settleMillis(key);
@@ -147,6 +155,12 @@ export class ControlLoop {
       } catch (error) {
         this.#report(objectKey(change.object), error);
       }
+    }
+  }
+
+  #noteParts(parts: readonly (readonly [key: string, part: string])[]): void {
+    for (const [key, part] of parts) {
+      this.#changed.set(key, (this.#changed.get(key) ?? new Set<string>()).add(part));
     }
   }
 
@@ -194,8 +208,10 @@ export class ControlLoop {
     const actions = controller.plan(key, {
       view: this.#view,
       nowMillis,
+      changed: this.#changed.get(key) ?? NO_PARTS,
       ...(failure !== undefined && { failure }),
     });
+    this.#changed.delete(key);
     if (!actions.some(needsServer)) {
       return this.#conclude(key, performHere(actions, this.#recorder));
     }

@@ -7,7 +7,8 @@ import type { DeleteOptions, PatchType } from "../api/call.ts";
 import type { KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
 import type { Client } from "../client/client.ts";
-import type { IndexFunction } from "../client/lister.ts";
+import type { SelectorField } from "../client/label_indexes.ts";
+import type { IndexFunction, Selection } from "../client/lister.ts";
 
 export interface ObjectPlace {
   readonly namespace?: string;
@@ -22,6 +23,14 @@ export interface View {
   byIndex<T extends KubeObject>(
     resource: Resource,
     at: { readonly index: string; readonly value: string },
+  ): readonly T[];
+  /** The objects that a label selector matches. */
+  select<T extends KubeObject>(resource: Resource, selection: Selection): readonly T[];
+  /** The objects of the namespace of `target` whose selector matches its labels. */
+  selecting<T extends KubeObject>(
+    resource: Resource,
+    field: SelectorField,
+    target: KubeObject,
   ): readonly T[];
 }
 
@@ -39,6 +48,8 @@ export interface PlanInput {
   readonly nowMillis: number;
   /** Set if the last performance for this key failed, except by a conflict. */
   readonly failure?: Failure;
+  /** The parts that watches have reported since the last plan of this key. Absent = unknown. */
+  readonly changed?: ReadonlySet<string>;
 }
 
 export type Plan = (key: string, input: PlanInput) => readonly Action[];
@@ -159,6 +170,14 @@ export interface Watch {
    * of its objects. `keysOf` is then not called at the start, or while there is no such object.
    */
   readonly keysIn?: Resource;
+  /**
+   * The parts of keys that a change affects, such as one node of a DaemonSet; called like `keysOf`.
+   * It queues no key: the next plan receives them as `changed`.
+   */
+  readonly partsOf?: (
+    object: KubeObject,
+    view: View,
+  ) => readonly (readonly [key: string, part: string])[];
   /** Delay in milliseconds that combines many changes into one plan, also by key. Default 0. */
   readonly settleMillis?: number | ((key: string) => number);
   /** True if new objects queue no keys. Default: false. */

@@ -3,6 +3,7 @@ import type { KubeObject } from "../../agents/api/meta.ts";
 import type { Resource } from "../../agents/api/resource.ts";
 import { resourceName } from "../../agents/client/informer_set.ts";
 import { ObjectStore } from "../../agents/client/lister.ts";
+import { viewOfListers } from "../../agents/runtime/control_loop.ts";
 import type { Controller, View } from "../../agents/runtime/controller.ts";
 
 /** Creates a View; resources of the controller without an entry are empty. */
@@ -22,13 +23,5 @@ export function memoryView(
   for (const [resource, objects] of entries) {
     for (const object of objects) stores.get(resourceName(resource))!.put(Object.freeze(object));
   }
-  const storeOf = (resource: Resource) => stores.get(resourceName(resource))!;
-  return {
-    get: <T extends KubeObject>(resource: Resource, place: { namespace?: string; name: string }) =>
-      storeOf(resource).get(place) as T | undefined,
-    list: <T extends KubeObject>(resource: Resource, namespace?: string) =>
-      storeOf(resource).list(namespace) as readonly T[],
-    byIndex: <T extends KubeObject>(resource: Resource, at: { index: string; value: string }) =>
-      storeOf(resource).byIndex(at.index, at.value) as readonly T[],
-  };
+  return viewOfListers((resource) => stores.get(resourceName(resource))!);
 }

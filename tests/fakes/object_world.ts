@@ -3,6 +3,7 @@ import type { KubeObject } from "../../agents/api/meta.ts";
 import type { Resource } from "../../agents/api/resource.ts";
 import { resourceName } from "../../agents/client/informer_set.ts";
 import { ObjectStore } from "../../agents/client/lister.ts";
+import { viewOfListers } from "../../agents/runtime/control_loop.ts";
 import type { Action, Controller, View, Write } from "../../agents/runtime/controller.ts";
 
 /** Thrown inside `run` to end a plan where a failing API server would. */
@@ -23,16 +24,7 @@ export class ObjectWorld {
       const store = this.#storeOf(watch.resource);
       for (const [name, index] of Object.entries(watch.indexes ?? {})) store.addIndex(name, index);
     }
-    this.view = {
-      get: <T extends KubeObject>(resource: Resource, place: { name: string }) =>
-        this.#storeOf(resource).get(place) as T | undefined,
-      list: <T extends KubeObject>(resource: Resource, namespace?: string) =>
-        this.#storeOf(resource).list(namespace) as readonly T[],
-      byIndex: <T extends KubeObject>(
-        resource: Resource,
-        at: { index: string; value: string },
-      ) => this.#storeOf(resource).byIndex(at.index, at.value) as readonly T[],
-    };
+    this.view = viewOfListers((resource) => this.#storeOf(resource));
   }
 
   create(resource: Resource, draft: KubeObject): KubeObject {

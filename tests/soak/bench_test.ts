@@ -86,8 +86,15 @@ systemTest("bench workloads", [], async () => {
 });
 
 systemTest("bench scaling", [], async () => {
-  const items = await benchScaling({ only: [], pods: 1, nodes: 1, watches: 1, writes: 8 });
-  assert.equal(items.length, 11);
+  const items = await benchScaling({
+    only: [],
+    pods: 1,
+    nodes: 1,
+    watches: 1,
+    applications: 1,
+    writes: 8,
+  });
+  assert.equal(items.length, 13);
   for (const { data, labels } of items) {
     assert.deepEqual(Object.keys(data), ["Times1", "Times10", "Times100"]);
     assert(Object.values(data).every((micros) => micros > 0 && micros < Infinity), labels.Name);

@@ -31,7 +31,7 @@ interface Templated extends KubeObject {
 export function revisionWatch(owner: Resource): Watch {
   return {
     // Most are the controller's own; others wait for the next plan, as upstream has it.
-    ...owns(owner, controllerRevisions, () => undefined),
+    ...owns(owner, controllerRevisions, { name: "none", of: () => undefined }),
     ignoresNew: true,
   };
 }

@@ -20,11 +20,11 @@ import { parseMillis } from "../../api/time.ts";
 import { equalJson } from "../../api/json_values.ts";
 import type { Pod, PodDisruptionBudget } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
-import type { Action, Controller, PlanInput, View } from "../../runtime/controller.ts";
+import type { Action, Controller, PlanInput, View, Watch } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
-import { controllerOf } from "../ownership.ts";
+import { BY_CONTROLLER, controllerIndex, controllerOf } from "../ownership.ts";
 import { isReady } from "../pod_state.ts";
-import { BUDGET_INDEXES, budgetsOf, POD_INDEXES, podsOf } from "./budget_selection.ts";
+import { budgetsOf, budgetsOfController, podsOf } from "./budget_selection.ts";
 
 /** An eviction that was allowed counts as under way for this long. */
 const DELETION_TIMEOUT_MILLIS = 120_000;
@@ -41,42 +41,21 @@ export const disruptionController: Controller = {
   name: "controllermanager",
   workers: 1,
   watches: [
-    {
-      resource: disruptionBudgets,
-      keysOf: (budget) => [objectKey(budget)],
-      indexes: BUDGET_INDEXES,
-    },
+    { resource: disruptionBudgets, keysOf: (budget) => [objectKey(budget)] },
     {
       resource: pods,
       keysOf: (pod, view) => budgetsOf(pod, view).map(objectKey),
       keysIn: disruptionBudgets,
       ignoreUpdate: isSameHealth,
-      indexes: POD_INDEXES,
+      indexes: { [BY_CONTROLLER]: controllerIndex },
     },
-    {
-      resource: replicaSets,
-      keysOf: budgetsOfNamespace,
+    ...[replicaSets, statefulSets, replicationControllers, deployments].map((resource): Watch => ({
+      resource,
+      keysOf: budgetsOfController,
       keysIn: disruptionBudgets,
       ignoreUpdate: isSameScale,
-    },
-    {
-      resource: statefulSets,
-      keysOf: budgetsOfNamespace,
-      keysIn: disruptionBudgets,
-      ignoreUpdate: isSameScale,
-    },
-    {
-      resource: replicationControllers,
-      keysOf: budgetsOfNamespace,
-      keysIn: disruptionBudgets,
-      ignoreUpdate: isSameScale,
-    },
-    {
-      resource: deployments,
-      keysOf: budgetsOfNamespace,
-      keysIn: disruptionBudgets,
-      ignoreUpdate: isSameScale,
-    },
+      indexes: { [BY_CONTROLLER]: controllerIndex },
+    })),
   ],
   plan: planDisruptionBudget,
 };
@@ -305,12 +284,9 @@ function failSafe(budget: PodDisruptionBudget, message: string, nowMillis: numbe
   }, ...update];
 }
 
-function budgetsOfNamespace({ metadata }: KubeObject, view: View): string[] {
-  return view.list(disruptionBudgets, metadata.namespace).map(objectKey);
-}
-
 function isSameScale(object: KubeObject, old: KubeObject): boolean {
-  return object.spec.replicas === old.spec.replicas;
+  return object.spec.replicas === old.spec.replicas &&
+    controllerOf(object)?.uid === controllerOf(old)?.uid;
 }
 
 /** Most updates of pods change nothing that a budget counts. */

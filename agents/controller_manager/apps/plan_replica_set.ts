@@ -75,7 +75,10 @@ export function replicaController(kind: ReplicaKind): Controller {
         indexes: { [BY_CONTROLLER]: controllerIndex },
       },
       {
-        ...owns(kind.resource, pods, (object) => kind.asReplicaSet(object).spec.selector),
+        ...owns(kind.resource, pods, {
+          name: "replica selector",
+          of: (object) => kind.asReplicaSet(object).spec.selector,
+        }),
         ignoreUpdate: (pod, old) => countsTheSame(pod as Pod, old as Pod),
         settleMillis: SETTLE_MILLIS,
       },

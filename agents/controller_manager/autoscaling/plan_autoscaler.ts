@@ -286,8 +286,7 @@ function selectPods({ autoscaler, history, memory, input }: Context, text: strin
   }
   history.selector = text;
   const { namespace } = autoscaler.metadata;
-  const found = input.view.list<Pod>(pods, namespace)
-    .filter((pod) => matchesLabels(parsed.selector, pod.metadata.labels));
+  const found = input.view.select<Pod>(pods, { namespace, selector: parsed.selector });
   const rivals = input.view.list(autoscalers, namespace).map(objectKey).filter((key) => {
     const selector = parseLabelSelector(memory.get(key)?.selector ?? "");
     if (!memory.get(key)?.selector || selector.kind === "error") return false;

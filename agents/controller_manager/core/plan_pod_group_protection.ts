@@ -11,8 +11,10 @@ import type { Action, Controller, PlanInput, View } from "../../runtime/controll
 import { isTerminal } from "../pod_state.ts";
 
 const FINALIZER = "scheduling.k8s.io/podgroup-protection";
-/** The pods of a group are deleted together, and a plan reads all pods of the namespace. */
+/** The pods of a group are deleted together. */
 const SETTLE_MILLIS = 100;
+/** Index: the key of the PodGroup of a pod that has not terminated. */
+const BY_GROUP = "group in use";
 
 /** The row of run.ts. */
 export const podGroupProtectionController: Controller = {
@@ -20,7 +22,12 @@ export const podGroupProtectionController: Controller = {
   workers: 1,
   watches: [
     { resource: podGroups, keysOf: keysIfHeld },
-    { resource: pods, keysOf: groupOfPod, settleMillis: SETTLE_MILLIS },
+    {
+      resource: pods,
+      keysOf: groupOfPod,
+      settleMillis: SETTLE_MILLIS,
+      indexes: { [BY_GROUP]: groupInUse },
+    },
   ],
   plan: planProtection,
 };
@@ -38,14 +45,16 @@ function groupOfPod({ metadata: { namespace }, spec }: KubeObject, view: View): 
   return keysIfHeld(name === undefined ? undefined : view.get(podGroups, { namespace, name }));
 }
 
+function groupInUse(pod: KubeObject): readonly string[] {
+  const name = pod.spec?.schedulingGroup?.podGroupName;
+  return name === undefined || isTerminal(pod as Pod) ? [] : [`${pod.metadata.namespace}/${name}`];
+}
+
 function planProtection(key: string, { view }: PlanInput): Action[] {
   const group = view.get(podGroups, parseObjectKey(key));
   if (group === undefined || !isHeld(group)) return [];
   const { metadata } = group;
-  const isUsed = view.list<Pod>(pods, metadata.namespace).some((pod) =>
-    pod.spec.schedulingGroup?.podGroupName === metadata.name && !isTerminal(pod)
-  );
-  if (isUsed) return [];
+  if (view.byIndex(pods, { index: BY_GROUP, value: key }).length > 0) return [];
   const finalizers = metadata.finalizers!.filter((other) => other !== FINALIZER);
   const object = { ...group, metadata: { ...metadata, finalizers } };
   return [{ kind: "update", resource: podGroups, object }];

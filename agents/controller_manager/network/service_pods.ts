@@ -5,6 +5,9 @@
 import { equalJson } from "../../api/json_values.ts";
 import { pods, services } from "../../api/resources.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import { fromLabelSelector } from "../../api/selector.ts";
+import type { SelectorField } from "../../client/label_indexes.ts";
+import { objectKey } from "../../client/lister.ts";
 import type { View, Watch } from "../../runtime/controller.ts";
 import type { Pod, Service, ServicePort } from "../../api/types.ts";
 import { isReady, isTerminal } from "../pod_state.ts";
@@ -44,13 +47,21 @@ export function familiesOf(service: Service): readonly Family[] {
   return [service.spec.clusterIP?.includes(":") ? "IPv6" : "IPv4"];
 }
 
-/** Pods the service selects that have an address and have not ended. */
-export function selectedPods(service: Service, view: View): Pod[] {
-  const selector = Object.entries(service.spec.selector ?? {});
-  return view.list<Pod>(pods, service.metadata.namespace).filter((pod) =>
-    !isTerminal(pod) && Boolean(pod.status?.podIP || pod.status?.podIPs?.length) &&
-    selector.every(([name, value]) => pod.metadata.labels?.[name] === value)
-  );
+const POD_SELECTOR: SelectorField = {
+  name: "spec.selector",
+  of: (service) =>
+    isSelecting(service as Service) ? { matchLabels: service.spec.selector } : undefined,
+};
+
+/** True if a pod has an address and has not ended. */
+function isBackend(pod: Pod): boolean {
+  return Boolean(pod.status?.podIP || pod.status?.podIPs?.length) && !isTerminal(pod);
+}
+
+/** The backends that a Service selects. */
+export function selectedPods({ metadata: { namespace }, spec }: Service, view: View): Pod[] {
+  const selector = fromLabelSelector({ matchLabels: spec.selector })!;
+  return view.select<Pod>(pods, { namespace, selector }).filter(isBackend);
 }
 
 export function addressesOf(pod: Pod, family: Family): string[] {
@@ -100,16 +111,9 @@ export function isReadyFor(service: Service, pod: Pod): boolean {
   return isReady(pod) && pod.metadata.deletionTimestamp === undefined;
 }
 
-/** Keys of the services that select a pod. */
+/** Keys of the Services of which a pod is a backend. */
 function servicesOf(pod: KubeObject, view: View): string[] {
-  const { namespace, labels } = pod.metadata;
-  if (labels === undefined) return [];
-  return view.list<Service>(services, namespace)
-    .filter((service) =>
-      isSelecting(service) &&
-      Object.entries(service.spec.selector!).every(([name, value]) => labels[name] === value)
-    )
-    .map((service) => `${namespace}/${service.metadata.name}`);
+  return isBackend(pod as Pod) ? view.selecting(services, POD_SELECTOR, pod).map(objectKey) : [];
 }
 
 /** True if an update of a pod does not affect its endpoints. */

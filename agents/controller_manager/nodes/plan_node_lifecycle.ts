@@ -8,7 +8,7 @@ import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { leases, nodes, pods } from "../../api/resources.ts";
 import { formatTime } from "../../api/time.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import type { Action, Call, Controller, PlanInput } from "../../runtime/controller.ts";
+import type { Action, Call, Controller, PlanInput, Watch } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import type { Node, Pod, StatusCondition, Taint } from "../../api/types.ts";
 import { isReady, withPodCondition } from "../pod_state.ts";
@@ -20,6 +20,8 @@ import { isSameTaint, NOT_READY, UNREACHABLE } from "./taints.ts";
 export const BY_NODE = "node";
 /** Key of the plan for the whole cluster; no node can have this name. */
 const ALL_NODES = "/";
+/** The nodes whose condition Ready is not True. */
+const NOT_READY_NODES = { index: "not ready", value: "" };
 /** Label of nodes that are ignored when the health of a zone is computed. */
 const EXCLUDED = "node.kubernetes.io/exclude-disruption";
 const POLL_MILLIS = 5_000;
@@ -90,13 +92,7 @@ export function nodeLifecycleController(
     workers: 64,
     watches: [
       { resource: nodes, keysOf: (node) => [node.metadata.name!] },
-      // Once there is a node, this key is planned periodically.
-      {
-        resource: nodes,
-        keysOf: () => [ALL_NODES],
-        ignoreUpdate: () => true,
-        settleMillis: NEW_NODES_MILLIS,
-      },
+      zonesWatch(),
       { resource: leases },
       { resource: pods, indexes: { [BY_NODE]: nodeIndex } },
     ],
@@ -106,6 +102,29 @@ export function nodeLifecycleController(
       return [{ kind: "requeue", afterMillis: whole.pollMillis ?? POLL_MILLIS }];
     },
     call: (name, client) => readRenewal(name as string, client),
+  };
+}
+
+/**
+ * The first node starts the periodic check of the zones, which reads all nodes. A new or deleted
+ * node can change its result only if a node is not ready.
+ */
+function zonesWatch(): Watch {
+  const isReadyNode = ({ status }: KubeObject) => isConditionTrue(status?.conditions, "Ready");
+  let isStarted = false;
+  return {
+    resource: nodes,
+    keysOf(node, view) {
+      const isSame = isStarted && isReadyNode(node) &&
+        view.byIndex(nodes, NOT_READY_NODES).length === 0;
+      isStarted = true;
+      return isSame ? [] : [ALL_NODES];
+    },
+    ignoreUpdate: () => true,
+    settleMillis: NEW_NODES_MILLIS,
+    indexes: {
+      [NOT_READY_NODES.index]: (node) => isReadyNode(node) ? [] : [NOT_READY_NODES.value],
+    },
   };
 }
 

@@ -9,6 +9,7 @@ import type { Action, Controller, PlanInput, View, Write } from "../../runtime/c
 import { statusWrite } from "../../runtime/status_write.ts";
 import type { Node, Pod } from "../../api/types.ts";
 import { isTerminal } from "../pod_state.ts";
+import { BY_NODE, nodeIndex } from "./plan_node_lifecycle.ts";
 import { withDisruption } from "./plan_taint_eviction.ts";
 
 const POLL_MILLIS = 20_000;
@@ -28,13 +29,29 @@ const OUT_OF_SERVICE = "node.kubernetes.io/out-of-service";
  */
 export function podGarbageCollector(endedLimit = ENDED_LIMIT): Controller {
   const missing = new Map<string, number>();
+  let isStarted = false;
   return {
     name: "pod-garbage-collector-controller",
     workers: 1,
     watches: [
-      // Any node or namespace starts the rounds; the plan keeps them going.
-      { resource: nodes, keysOf: () => [KEY], ignoreUpdate: () => true },
-      { resource: pods, keysOf: () => [KEY], settleMillis: POLL_MILLIS },
+      // The first node or pod starts the rounds. Later nodes only start or end a quarantine.
+      {
+        resource: nodes,
+        keysOf({ metadata: { name = "" } }, view) {
+          const isAbandoned = view.get(nodes, { name }) === undefined &&
+            view.byIndex(pods, { index: BY_NODE, value: name }).length > 0;
+          const isNeeded = !isStarted || isAbandoned || missing.has(name);
+          isStarted = true;
+          return isNeeded ? [KEY] : [];
+        },
+        ignoreUpdate: () => true,
+      },
+      {
+        resource: pods,
+        keysOf: () => [KEY],
+        settleMillis: POLL_MILLIS,
+        indexes: { [BY_NODE]: nodeIndex },
+      },
     ],
     plan: (_key, input) => planPodGc(input, missing, endedLimit),
   };

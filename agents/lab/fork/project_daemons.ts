@@ -8,29 +8,46 @@ import type { Resource } from "../../api/resource.ts";
 import { namespaces, nodes } from "../../api/resources.ts";
 import { ANNOTATION, parsePairs } from "../../apiserver/admission/optional/pod_node_selector.ts";
 import { parseObjectKey } from "../../client/lister.ts";
-import type { Controller, View } from "../../runtime/controller.ts";
+import type { Controller, ObjectPlace, View } from "../../runtime/controller.ts";
 import { PROJECT_SELECTOR } from "./copy/infer_admission.ts";
 
 /** Returns other controllers as they are. */
 export function withinProjects(controller: Controller): Controller {
   if (controller.name !== "daemonset-controller") return controller;
+  /** By key: the selector of its last plan. */
+  const selectors = new Map<string, string>();
   return {
     ...controller,
     watches: [...controller.watches, { resource: namespaces }],
-    plan: (key, input) =>
-      controller.plan(key, { ...input, view: viewOf(input.view, parseObjectKey(key).namespace) }),
+    plan(key, { view, changed, ...input }) {
+      const selector = selectorOf(view, parseObjectKey(key).namespace);
+      const isSame = selectors.get(key) === selector;
+      selectors.set(key, selector);
+      return controller.plan(key, {
+        ...input,
+        view: viewOf(view, selector),
+        ...isSame && { changed },
+      });
+    },
   };
 }
 
-function viewOf(view: View, name = ""): View {
+function selectorOf(view: View, name = ""): string {
   const annotations = view.get(namespaces, { name })?.metadata.annotations;
-  if (!annotations?.[PROJECT_SELECTOR]) return view;
-  const pairs = Object.entries(parsePairs(annotations[ANNOTATION] ?? ""));
+  return annotations?.[PROJECT_SELECTOR] ? annotations[ANNOTATION] ?? "" : "";
+}
+
+/** Hides the nodes that a selector excludes. */
+function viewOf(view: View, selector: string): View {
+  const pairs = Object.entries(parsePairs(selector));
   const matches = ({ metadata: { labels } }: KubeObject) =>
     pairs.every(([label, value]) => labels?.[label] === value);
   return {
-    get: (resource, place) => view.get(resource, place),
-    byIndex: (resource, at) => view.byIndex(resource, at),
+    ...view,
+    get<T extends KubeObject>(resource: Resource, place: ObjectPlace) {
+      const found = view.get<T>(resource, place);
+      return found === undefined || resource !== nodes || matches(found) ? found : undefined;
+    },
     list<T extends KubeObject>(resource: Resource, namespace?: string) {
       const all = view.list<T>(resource, namespace);
       return resource === nodes ? all.filter(matches) : all;

@@ -2,13 +2,13 @@
  * PURE. One DaemonSet with its pods by node, as all steps of its plan see it.
  * Source: pkg/controller/daemon (v1.36).
  */
-import type { DaemonSet, Node, Pod } from "../../../api/types.ts";
+import type { DaemonSet, Pod } from "../../../api/types.ts";
 import { parseMillis } from "../../../api/time.ts";
 import { daemonSets } from "../../../api/resources.ts";
 import { controllerReference } from "../../ownership.ts";
-import { isTerminal, untilAvailableMillis } from "../../pod_state.ts";
+import { untilAvailableMillis } from "../../pod_state.ts";
 import { REVISION_LABEL } from "../controller_revisions.ts";
-import { affinityTo, daemonTolerations, type Fit, placementOf, targetNode } from "./placement.ts";
+import { affinityTo, daemonTolerations, type Fit } from "./placement.ts";
 
 /** Counts templates on the set and on pods; older than revisions, and still honoured. */
 const GENERATION_ANNOTATION = "deprecated.daemonset.template.generation";
@@ -22,11 +22,12 @@ export interface Place extends Fit {
   readonly pods: readonly Pod[];
 }
 
-const NONE: readonly Pod[] = [];
-
 export class Daemon {
   readonly set: DaemonSet;
   readonly hash: string;
+  /** Number of the nodes that need a pod, and have exactly one that is up to date and available. */
+  readonly complete: number;
+  /** The other nodes that have or need a pod. */
   readonly places: readonly Place[];
   /** Pods of deleted nodes. */
   readonly strays: readonly Pod[];
@@ -38,8 +39,9 @@ export class Daemon {
       readonly set: DaemonSet;
       /** The current revision's, as pods carry it. */
       readonly hash: string;
-      readonly nodes: readonly Node[];
-      readonly pods: readonly Pod[];
+      readonly complete: number;
+      readonly places: readonly Place[];
+      readonly strays: readonly Pod[];
       readonly nowMillis: number;
     },
   ) {
@@ -48,17 +50,9 @@ export class Daemon {
     this.nowMillis = of.nowMillis;
     const generation = of.set.metadata.annotations?.[GENERATION_ANNOTATION];
     this.#generation = /^\d+$/.test(generation ?? "") ? generation : undefined;
-    const fitOf = placementOf(of.set.spec.template.spec!);
-    // Terminated pods that are being deleted are handled elsewhere.
-    const podsOn = groupByNode(of.pods.filter((pod) => !isTerminal(pod) || !isLeaving(pod)));
-    this.places = of.nodes.map((node) => {
-      const name = node.metadata.name!;
-      const pods = podsOn.get(name) ?? NONE;
-      podsOn.delete(name);
-      const { run, stay } = fitOf(node);
-      return { node: name, run, stay, pods };
-    });
-    this.strays = [...podsOn.values()].flat();
+    this.complete = of.complete;
+    this.places = of.places;
+    this.strays = of.strays;
   }
 
   isUpdated({ metadata: { labels } }: Pod): boolean {
@@ -113,16 +107,4 @@ export function bySeniority(left: Pod, right: Pod): number {
     parseMillis(metadata.creationTimestamp) || 0
   );
   return older - newer || (left.metadata.name! < right.metadata.name! ? -1 : 1);
-}
-
-function groupByNode(pods: readonly Pod[]): Map<string, Pod[]> {
-  const groups = new Map<string, Pod[]>();
-  for (const pod of pods) {
-    const node = targetNode(pod);
-    if (node === undefined) continue;
-    const group = groups.get(node);
-    if (group === undefined) groups.set(node, [pod]);
-    else group.push(pod);
-  }
-  return groups;
 }

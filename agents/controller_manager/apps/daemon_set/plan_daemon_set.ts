@@ -23,6 +23,7 @@ import {
   revisionWatch,
   truncate,
 } from "../controller_revisions.ts";
+import { BY_PLACE, Census, changedPlace, placeIndex } from "./census.ts";
 import { Daemon } from "./daemon.ts";
 import { FailureBackoff } from "./failure_backoff.ts";
 import { manage } from "./manage.ts";
@@ -35,30 +36,41 @@ const BURST = 250;
 /** Pods and nodes often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 10;
 
+/** State of the plan, which only the plan writes; all of it is safe to lose. */
+interface Memory {
+  readonly backoff: FailureBackoff;
+  readonly censuses: Map<string, Census>;
+}
+
 /** Creates the controller's row for run.ts. */
 export function daemonSetController(): Controller {
-  const backoff = new FailureBackoff();
+  const memory: Memory = { backoff: new FailureBackoff(), censuses: new Map() };
   return {
     name: "daemonset-controller",
     workers: 2,
     watches: [
       { resource: daemonSets, keysOf: (set) => [objectKey(set)] },
-      { ...owns(daemonSets, pods), settleMillis: SETTLE_MILLIS },
+      { ...owns(daemonSets, pods), partsOf: changedPlace, settleMillis: SETTLE_MILLIS },
       {
         resource: nodes,
         keysOf: setsOfNode,
+        partsOf: (node, view) =>
+          view.list(daemonSets).map((set) => [objectKey(set), node.metadata.name!]),
         ignoreUpdate: isSamePlace,
         settleMillis: SETTLE_MILLIS,
       },
-      { resource: pods, indexes: { [BY_NODE]: nodeIndex } },
+      { resource: pods, indexes: { [BY_NODE]: nodeIndex, [BY_PLACE]: placeIndex } },
       revisionWatch(daemonSets),
     ],
-    plan: (key, input) => planDaemonSet(key, input, backoff),
+    plan: (key, input) => planDaemonSet(key, input, memory),
   };
 }
 
-function planDaemonSet(key: string, input: PlanInput, backoff: FailureBackoff): Action[] {
+function planDaemonSet(key: string, input: PlanInput, { backoff, censuses }: Memory): Action[] {
   const { view, nowMillis } = input;
+  // A plan that ends before it has read the changes must leave no census behind.
+  const last = censuses.get(key);
+  censuses.delete(key);
   const set = view.get<DaemonSet>(daemonSets, parseObjectKey(key));
   const selector = fromLabelSelector(set?.spec.selector);
   if (set === undefined || selector === null) {
@@ -70,10 +82,6 @@ function planDaemonSet(key: string, input: PlanInput, backoff: FailureBackoff): 
   if (set.metadata.deletionTimestamp !== undefined) return [];
   const owner = { owner: set, ownerResource: daemonSets, selector };
   const revisions = claimRevisions({ ...owner, view });
-  const members = claim<Pod>({ ...owner, resource: pods, view });
-  // Adopted and released objects arrive as changes; the next plan continues from there.
-  const claims = [...revisions.writes, ...members.writes];
-  if (claims.length > 0) return claims;
   const history = historyOf({
     owner: set,
     ownerResource: daemonSets,
@@ -82,14 +90,16 @@ function planDaemonSet(key: string, input: PlanInput, backoff: FailureBackoff): 
     collisionCount: set.status?.collisionCount,
     view,
   });
+  const hash = hashOf(history.latest);
+  const census = Census.take({ set, selector, hash }, input, last);
+  censuses.set(key, census);
+  const { places, strays, pods: controlled } = census.open();
+  const members = claim<Pod>({ ...owner, resource: pods, view, controlled });
+  // Adopted and released objects arrive as changes; the next plan continues from there.
+  const claims = [...revisions.writes, ...members.writes];
+  if (claims.length > 0) return claims;
   if (history.duplicates.length > 0) return mergeDuplicates(history, members.owned);
-  const daemon = new Daemon({
-    set,
-    hash: hashOf(history.latest),
-    nodes: view.list<Node>(nodes),
-    pods: members.owned,
-    nowMillis,
-  });
+  const daemon = new Daemon({ set, hash, complete: census.complete, places, strays, nowMillis });
   const backoffId = `${key} ${set.metadata.uid}/${set.status?.observedGeneration ?? 0}`;
   backoff.forget(key, backoffId);
   const status = statusOf(daemon, history.collisionCount);
@@ -174,10 +184,11 @@ function setsOfNode(node: KubeObject, view: View): string[] {
   const sets = view.list<DaemonSet>(daemonSets);
   const { name = "" } = node.metadata;
   if (view.get(nodes, { name }) === undefined) return sets.map(objectKey);
+  const owners = new Set(
+    view.byIndex(pods, { index: BY_NODE, value: name }).map((pod) => controllerOf(pod)?.uid),
+  );
   return sets.filter(({ metadata, spec, status }) => {
     const { run, stay } = placementOf(spec.template.spec!)(node as Node);
-    const hasPod = view.byIndex(pods, { index: BY_NODE, value: name })
-      .some((pod) => controllerOf(pod)?.uid === metadata.uid);
-    return hasPod ? !stay || (status?.numberMisscheduled ?? 0) > 0 : run;
+    return owners.has(metadata.uid) ? !stay || (status?.numberMisscheduled ?? 0) > 0 : run;
   }).map(objectKey);
 }

@@ -41,7 +41,7 @@ export interface RollingWork {
 }
 
 export function rollForward(daemon: Daemon): RollingWork {
-  const wanted = daemon.places.filter(({ run }) => run).length;
+  const wanted = daemon.complete + daemon.places.filter(({ run }) => run).length;
   const pairs = daemon.places.filter(({ run, pods }) => run || pods.length > 0)
     .map((place) => pairOf(daemon, place));
   const { surge, unavailable } = limitsOf(daemon.set, wanted);
@@ -91,7 +91,7 @@ function surgeForward(
   /** Outdated pods on nodes that need none. */
   const unwanted: Pod[] = [];
   let surging = 0;
-  let available = 0;
+  let available = daemon.complete;
   for (const { node, isWanted, updated, old, isCrowded } of pairs) {
     if (isCrowded) {
       surging++;

@@ -8,13 +8,13 @@ import { isReady } from "../../pod_state.ts";
 import { bySeniority, type Daemon } from "./daemon.ts";
 
 export function statusOf(daemon: Daemon, collisionCount: number | undefined): DaemonSetStatus {
-  const { set } = daemon;
-  let desired = 0;
-  let current = 0;
+  const { set, complete } = daemon;
+  let desired = complete;
+  let current = complete;
   let misscheduled = 0;
-  let ready = 0;
-  let updated = 0;
-  let available = 0;
+  let ready = complete;
+  let updated = complete;
+  let available = complete;
   for (const { run, pods } of daemon.places) {
     if (!run) {
       if (pods.length > 0) misscheduled++;
