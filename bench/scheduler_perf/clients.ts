@@ -3,7 +3,7 @@
  * thread if they use HTTPS.
  */
 import type { UserInfo } from "../../agents/api/meta.ts";
-import { pods } from "../../agents/api/resources.ts";
+import { events, pods } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { sleep, systemClock } from "../../agents/machine/clock.ts";
 import { InformerSet } from "../../agents/client/informer_set.ts";
@@ -20,18 +20,27 @@ import { ThroughputCollector } from "./throughput.ts";
 import type { Selected } from "../../agents/lab/benchmark/workloads/workload.ts";
 
 const TIMEOUT_MILLIS = 300_000;
+/** Longer than the pause before the recorder's next try. */
+const EVENTS_TIMEOUT_MILLIS = 15_000;
+const EVENTS_POLL_MILLIS = 100;
 const ADMIN: UserInfo = { name: "bench", groups: ["system:masters", "system:authenticated"] };
 const SCHEDULER: UserInfo = {
   name: "system:kube-scheduler",
   groups: ["system:masters", "system:authenticated"],
 };
 
-/** Runs the workload and, beside it, a scheduler until its end. */
+/**
+ * Runs the workload and, beside it, a scheduler until its end.
+ * @param eventsTimeoutMillis time without a new Event after which the rest counts as missing
+ * Errors: rejects if a bound pod has no Event, because the scheduler then did only part of its work.
+ */
 export async function runClients(
   selected: Selected,
   clientOf: (user: UserInfo) => Client,
   meters: Meters,
+  eventsTimeoutMillis = EVENTS_TIMEOUT_MILLIS,
 ): Promise<readonly DataItem[]> {
+  let bound = 0;
   const client = clientOf(SCHEDULER);
   const informers = new InformerSet({ client, clock: systemClock });
   const log = stderrLog("warn");
@@ -40,15 +49,36 @@ export async function runClients(
     clock: systemClock,
     informers,
     log: (message, fields) => log("warn", message, fields),
-    onAttempt: meters.onAttempt,
+    onAttempt(result, millis) {
+      if (result === "scheduled") bound++;
+      meters.onAttempt(result, millis);
+    },
   });
   informers.start();
   const scheduler = await starting;
   try {
-    return await measure(selected, clientOf(ADMIN), informers, meters);
+    const admin = clientOf(ADMIN);
+    const items = await measure(selected, admin, informers, meters);
+    await awaitEvents(admin, bound, eventsTimeoutMillis);
+    return items;
   } finally {
     await scheduler.stop();
     informers.stop();
+  }
+}
+
+async function awaitEvents(client: Client, expected: number, timeoutMillis: number): Promise<void> {
+  let last = { found: 0, millis: performance.now() };
+  while (true) {
+    const { items } = await client.list(events, { fieldSelector: "reason=Scheduled" });
+    if (items.length >= expected) return;
+    if (items.length > last.found) last = { found: items.length, millis: performance.now() };
+    if (performance.now() - last.millis > timeoutMillis) {
+      throw new Error(
+        `${expected} pods were bound, but only ${items.length} have a Scheduled Event`,
+      );
+    }
+    await sleep(systemClock, EVENTS_POLL_MILLIS);
   }
 }
 

@@ -29,6 +29,9 @@ import { TEST_CASES } from "../../agents/lab/benchmark/workloads/cases/mod.ts";
  */
 export type ClientKind = "direct" | "https";
 
+/** Exit code for a workload that needs an API that the server does not have. */
+const NOT_SERVED_CODE = 2;
+
 /** Runs one workload on a server of its own. */
 export async function runWorkload(
   selected: Selected,
@@ -87,7 +90,11 @@ function chosen(
     ]);
 }
 
-/** Runs one workload in a process of its own. @returns its rows, null when it can't run here. */
+/**
+ * Runs one workload in a process of its own.
+ * @returns its rows, null if it can't run here
+ * Errors: rejects if it fails.
+ */
 async function runApart(
   { selected: { name }, client }: Run,
   config: string | null,
@@ -99,7 +106,8 @@ async function runApart(
         .concat("--samples", "1", "--json", json, config === null ? [] : ["--config", config]),
       stdin: "null",
     }).spawn().status;
-    if (code !== 0) return null;
+    if (code === NOT_SERVED_CODE) return null;
+    if (code !== 0) throw new Error(`${name} failed with exit code ${code}`);
     return (JSON.parse(await Deno.readTextFile(json)) as BenchResult).dataItems;
   } finally {
     await Deno.remove(json);
@@ -207,7 +215,7 @@ async function main(): Promise<number> {
   } catch (error) {
     if (!(error instanceof NotServed)) throw error;
     console.error(`SKIP ${runs[0].selected.name}: ${error.message}`);
-    return 1;
+    return NOT_SERVED_CODE;
   }
 }
 

@@ -2,6 +2,12 @@
  * The harness with tiny parameters, so that the bench can't rot; its arithmetic by hand.
  */
 import assert from "node:assert/strict";
+import { internalError } from "../../agents/api/status.ts";
+import { createInProcessClient } from "../../agents/client/in_process.ts";
+import { startServer } from "../../agents/lab/benchmark/cluster.ts";
+import { portWith } from "../../agents/lab/cluster/components.ts";
+import { runClients } from "./clients.ts";
+import { Meters } from "./meters.ts";
 import { runWorkload } from "./main.ts";
 import { readPerformanceConfig } from "../../agents/lab/benchmark/workloads/performance_config.ts";
 import { medianSample } from "./samples.ts";
@@ -109,6 +115,31 @@ Deno.test("a failed client thread reports the reason", async () => {
   await assert.rejects(
     runWorkload({ ...selected, workload }, "https"),
     /has no parameter initNodes/,
+  );
+});
+
+Deno.test("a run fails if the Event of one bound pod is missing", async () => {
+  await using stack = new AsyncDisposableStack();
+  const directory = await Deno.makeTempDir();
+  stack.defer(() => Deno.remove(directory, { recursive: true }));
+  const { port } = stack.use(await startServer(directory)).api;
+  let events = 0;
+  const losing = portWith(
+    port,
+    (call) =>
+      call.verb === "create" && call.resource.kind === "Event" && ++events === 3
+        ? Promise.reject(internalError("lost"))
+        : port.call(call),
+  );
+  const [selected] = selectWorkloads(TEST_CASES, "SchedulingBasic/5Nodes");
+  await assert.rejects(
+    runClients(
+      selected,
+      (user) => createInProcessClient({ port: losing, user }),
+      new Meters(),
+      200,
+    ),
+    /\d+ pods were bound, but only \d+ have a Scheduled Event/,
   );
 });
 
