@@ -9,7 +9,7 @@ import { benchGroups } from "./clients.ts";
 import type { ClientScale, Group } from "./clients/rows.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { clientTables } from "./readme.ts";
-import { printTable, writeResult } from "./result.ts";
+import { printTable, readResult, replaceRows, writeResult } from "./result.ts";
 
 export type ChartSizes = Pick<ClientScale, "nodes" | "warmUp" | "requests">;
 
@@ -19,13 +19,23 @@ export const QUICK_CHARTS: ChartSizes = { nodes: 45, warmUp: 4, requests: 36 };
 
 export function chartGroups({ nodes, warmUp, requests }: ChartSizes): readonly Group[] {
   const sizes = { nodes, warmUp, requests, halfLoad: 0, oneClient: 0 };
-  const row = (id: string, where: string) => {
-    const name = `pods of 200 charts on ${nodes.toLocaleString("en-US")} mixed nodes, ${where}`;
-    return { id, name, unit: "pods/s" };
+  // kube-scheduler needs minutes for each thousand pods there.
+  const large = {
+    ...sizes,
+    nodes: 5 * nodes,
+    warmUp: Math.ceil(warmUp / 2),
+    requests: Math.ceil(requests * 0.4),
+  };
+  const group = (id: string, where: string, of = sizes): Group => {
+    const name = `pods of 200 charts on ${of.nodes.toLocaleString("en-US")} mixed nodes, ${where}`;
+    return { sizes: of, isOfScheduler: true, rows: [{ id, name, unit: "pods/s" }] };
   };
   return [
-    { sizes, isOfScheduler: true, rows: [row("charts", "scheduler process")] },
-    { sizes, ownOnly: true, rows: [row("charts-up", "whole `up`")] },
+    group("charts", "scheduler process"),
+    { ...group("charts-up", "whole `up`"), isOfScheduler: false, ownOnly: true },
+    group("charts-large", "scheduler process", large),
+    group("charts-backlog", "scheduler process with a backlog"),
+    group("charts-preemption", "scheduler process with preemption"),
   ];
 }
 
@@ -52,6 +62,8 @@ if (import.meta.main) {
     },
     say: console.log,
   });
-  console.log(`written to ${await writeResult("charts", items, values.json ?? undefined)}\n`);
+  const isUpdate = values.only.length > 0 && values.json === null && !values.quick;
+  const all = isUpdate ? replaceRows(readResult("charts"), items) : items;
+  console.log(`written to ${await writeResult("charts", all, values.json ?? undefined)}\n`);
   for (const table of clientTables(items)) printTable(table);
 }

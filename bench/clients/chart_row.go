@@ -10,6 +10,7 @@ import (
 	"time"
 
 	core "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
@@ -25,6 +26,8 @@ type chartCluster struct {
 	nodes  []*core.Node
 	// The pods that are there from the start.
 	initial []*core.Pod
+	// Nil if all pods have the same priority.
+	preemptor *chart
 }
 
 func newChartCluster() *chartCluster {
@@ -90,7 +93,11 @@ func (k *chartCluster) turnover(count int) (steps [][2]request) {
 	for _, index := range r.Perm(len(k.initial)) {
 		// A deletion can cause a skew, which could not be distinguished from a wrong decision.
 		if old := k.initial[index]; !k.chartOf(old).requiresZones() && len(steps) < count {
-			next := k.chartOf(k.initial[r.IntN(len(k.initial))]).pod(len(k.initial)+len(steps), "")
+			c := k.chartOf(k.initial[r.IntN(len(k.initial))])
+			if k.preemptor != nil && (len(steps)+1)%arrivalsPerPreemptor == 0 {
+				c = k.preemptor
+			}
+			next := c.pod(len(k.initial)+len(steps), "")
 			end := request{method: "DELETE", uri: podsPath(old) + "/" + old.Name + "?gracePeriodSeconds=0"}
 			steps = append(steps, [2]request{end, withProtobuf("POST", podsPath(next), next)})
 		}
@@ -116,6 +123,10 @@ func (k *chartCluster) verify(events []meta.WatchEvent) {
 				check(fmt.Errorf("pod %s must not be on %s: %w", p.Name, h.Name, err))
 			}
 		}
+	}
+	if k.preemptor != nil {
+		// The deletion of a victim can cause a skew.
+		return
 	}
 	// Bindings can be committed in another order than they were decided, so only the end counts.
 	for _, c := range k.charts {
@@ -151,7 +162,14 @@ func (b *bindings) await(count int) {
 }
 
 func (k *chartCluster) measure(s *server) result {
+	if isSelected(row{id: "charts-preemption"}) {
+		k.addPreemptor(s)
+	}
 	k.create(s)
+	if isSelected(row{id: "charts-backlog"}) {
+		k.addBacklog(s)
+	}
+	var ended atomic.Int64
 	steps, bound := k.turnover(*warmUp+*requests), &bindings{}
 	podWatcher, events := s.newWatchers(), s.newWatchers()
 	podWatcher.observe = bound.observe
@@ -160,7 +178,11 @@ func (k *chartCluster) measure(s *server) result {
 	run := func(from, to int) {
 		inParallel(to-from, func(i int) {
 			bound.await(from + i - mostPending)
-			s.send(i, steps[from+i][0])
+			if _, err := s.try(i, steps[from+i][0]); err == nil {
+				ended.Add(1)
+			} else if k.preemptor == nil || !apierrors.IsNotFound(err) {
+				check(err)
+			}
 			s.send(i, steps[from+i][1])
 		})
 		bound.await(to)
@@ -174,5 +196,9 @@ func (k *chartCluster) measure(s *server) result {
 	defer bound.Unlock()
 	k.verify(bound.events)
 	data["Pods"], data["RequestedPercent"] = float64(len(k.initial)), k.requestedPercent()
+	if k.preemptor != nil {
+		deleted := slices.DeleteFunc(bound.events, func(e meta.WatchEvent) bool { return e.Type != "DELETED" })
+		data["Victims"] = float64(len(deleted) - int(ended.Load()))
+	}
 	return data
 }

@@ -42,7 +42,7 @@ func main() {
 		check(err)
 		s.pids = append(s.pids, number)
 	}
-	if isSelected(row{id: "charts"}) || isSelected(row{id: "charts-up"}) {
+	if strings.HasPrefix(*rowList, "charts") {
 		cluster := newChartCluster()
 		s.registerNodes(func(i int) *core.Node { return cluster.nodes[i] })
 		report(*rowList, cluster.measure(s))

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { benchApiserver, QUICK as QUICK_API } from "../../bench/apiserver.ts";
 import { API_ROWS } from "../../bench/apiserver/rows.ts";
-import { QUICK as QUICK_CLIENTS } from "../../bench/clients.ts";
+import { benchGroups, QUICK as QUICK_CLIENTS } from "../../bench/clients.ts";
 import { benchCores } from "../../bench/cores.ts";
 import { coreTables } from "../../bench/cores_tables.ts";
 import { benchDns } from "../../bench/dns.ts";
@@ -10,6 +10,7 @@ import { benchKubelet } from "../../bench/kubelet.ts";
 import { benchIngress } from "../../bench/ingress.ts";
 import { benchMicro } from "../../bench/micro.ts";
 import { benchScaling } from "../../bench/scaling.ts";
+import { chartGroups, QUICK_CHARTS } from "../../bench/scheduler_charts.ts";
 import { benchDecisions } from "../../bench/scheduler_decisions.ts";
 import { benchServer } from "../../bench/server.ts";
 import { benchServices } from "../../bench/services.ts";
@@ -47,6 +48,26 @@ systemTest(
 systemTest("bench micro", [], async () => {
   checkResults(await benchMicro(2), 13);
 });
+
+systemTest(
+  "bench charts: more nodes, a backlog and preemption",
+  ["go-client", "kube-scheduler"],
+  async () => {
+    const peer = { apiserver: "", etcd: "", scheduler: requireTool("kube-scheduler") };
+    const only = ["charts-large", "charts-backlog", "charts-preemption"];
+    const items = await benchGroups(chartGroups(QUICK_CHARTS), {
+      isQuick: true,
+      samples: 1,
+      only,
+      peer,
+      say: () => {},
+    });
+    checkResults(items, 3);
+    const [large, backlog, preemption] = items.map(({ data }) => data);
+    assert(large.Pods > 4 * backlog.Pods, JSON.stringify(large));
+    assert(preemption.Victims > 0 && preemption.PeerVictims > 0, JSON.stringify(preemption));
+  },
+);
 
 systemTest("bench decisions", [], () => {
   const sizes = { nodes: 120, templates: 30, percent: 5, pods: 60, rounds: 2, bigNodes: 2000 };
