@@ -18,7 +18,6 @@ import type { Origin, Purpose } from "./image.ts";
 import { simulatedProvisioner } from "./plan_volumes.ts";
 import { PodStarts } from "./pod_starts.ts";
 import { withinProjects } from "./project_daemons.ts";
-import { quietController } from "./quiet_controllers.ts";
 import { quietPort } from "./quiet_port.ts";
 import { RejectedPods, type RejectionListener } from "./rejected_pods.ts";
 
@@ -78,7 +77,7 @@ export function continueOrigin(
       adapt(given) {
         const it = origin.isSequential && given.name === sequential.name ? sequential : given;
         const own = origin.admission.includes("PodNodeSelector") ? withinProjects(it) : it;
-        return rejected.adapt(isTrial ? quietController(own) : own);
+        return rejected.adapt(own);
       },
     },
     adoptsNodes: true,

@@ -1,4 +1,4 @@
-/** Tests of the work that the controllers of a trial still do. */
+/** Tests of the controllers in a trial. */
 import assert from "node:assert/strict";
 import { node, podsIn, podSpec, send, withFork, workload } from "../../../tests/fork_objects.ts";
 
