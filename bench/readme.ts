@@ -258,7 +258,7 @@ function formatScheduling(result: BenchResult): string {
       const memory = of("PeakMemory", ({ Average }) => formatNumber(Average));
       const name = `${labels.Name}${client}`;
       const { Average, SlowestSample, FastestSample } = data;
-      const spread = SlowestSample === undefined
+      const spread = SlowestSample === FastestSample
         ? ""
         : ` (${formatNumber(SlowestSample)}–${formatNumber(FastestSample)})`;
       const mean = formatNumber(Average) + spread;
@@ -266,8 +266,10 @@ function formatScheduling(result: BenchResult): string {
     });
   const head = "| workload | pods/s | by second, p50 / p90 / p99 | attempt ms, p50 / p99 " +
     "| MiB |\n|---|---|---|---|---|";
+  const { Samples = 1 } = result.dataItems[0].data;
+  const runs = Samples === 1 ? "One run" : `The median of ${Samples} runs (slowest–fastest)`;
   return `${head}\n${rows.join("\n")}\n\n${placeOf(result)} ` +
-    "The median of three runs (slowest–fastest); each figure is the mean over its run.\n";
+    `${runs}; each figure is the mean up to the last binding.\n`;
 }
 
 function formatScaling(result: BenchResult): string {
