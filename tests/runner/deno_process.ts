@@ -7,8 +7,8 @@ export const LOCKED = ["--lock=deno.lock", "--frozen"];
 /** Runs a command, and then prints the processor time of the shell and of its children. */
 const TIMED = ["sh", "-c", '"$@"; code=$?; times; exit $code', "sh"];
 const TIMES = /(?:\d+m[\d.,]+s\s){4}$/;
-/** The end of the line that `deno test` prints for a test or a step. */
-const RESULT = /\.\.\. (?:ok|FAILED) \(/;
+/** The result of a test or a step; after a slow test it has a line of its own. */
+const RESULT = /(?:\.\.\.|\n) (?:ok|FAILED) \(/;
 /** For output of processes that have left the process group, and outlive it. */
 const LAST_OUTPUT_MILLIS = 2_000;
 
@@ -70,8 +70,7 @@ export async function runDeno(args: readonly string[], options: RunOptions): Pro
   const abort = new AbortController();
   const collect = (name: keyof typeof output) => {
     const write = (chunk: string) => {
-      // A test's name and its result arrive separately.
-      if (RESULT.test(output[name].slice(-4) + chunk)) {
+      if (hasResult(output[name], chunk)) {
         clearTimeout(timer);
         timer = setTimeout(expire, deadlineSeconds * 1000);
       }
@@ -90,6 +89,11 @@ export async function runDeno(args: readonly string[], options: RunOptions): Pro
   [last, timer].forEach((one) => clearTimeout(one));
   const { text, cpuSeconds } = splitTimes(output.stdout);
   return { success, text: text + output.stderr, cpuSeconds };
+}
+
+/** PURE. True if new output ends a test. Its name and its result can arrive separately. */
+export function hasResult(earlier: string, chunk: string): boolean {
+  return RESULT.test(earlier.slice(-4) + chunk);
 }
 
 /** PURE. Separates a command's output from the two lines that the shell's `times` adds. */

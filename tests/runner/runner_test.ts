@@ -7,7 +7,7 @@ import { runsAlone, tierOf } from "../tiers.ts";
 import { describeMissing } from "../tools/table.ts";
 import { until } from "../until.ts";
 import { affectedTests } from "./affected.ts";
-import { runDeno, splitTimes } from "./deno_process.ts";
+import { hasResult, runDeno, splitTimes } from "./deno_process.ts";
 import { failedTests, formatFailures, recordFailure } from "./failures.ts";
 import { type JobOptions, planJobs } from "./jobs.ts";
 import { checksLeaks, UNCHECKED } from "./leaks.ts";
@@ -97,6 +97,12 @@ Deno.test("a test that hangs is named, and killed with its processes", () => {
       return await until(() => hasExited(Number(pid)), 20);
     }
   });
+});
+
+Deno.test("only the end of a test or a step renews the deadline", () => {
+  assert(hasResult("a test ...", " ok (1ms)\n"));
+  assert(hasResult("a test ...'a test' has been running for over (1m0s)\n", " FAILED (2m)\n"));
+  assert(!hasResult("a test ...", "\n------- output -------\nok (1)\n"));
 });
 
 function hasExited(pid: number): boolean {
