@@ -8,6 +8,7 @@ import { ApiError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import { refusalByPlacement } from "./admit_placement.ts";
 import type { Lookup } from "./environment.ts";
+import { LastReads } from "./last_reads.ts";
 import type { PodEnding } from "./pod_state.ts";
 import { endedConditions } from "./resize/resize_status.ts";
 
@@ -18,6 +19,7 @@ export interface ApiServerAddress {
 }
 
 export class PodApi {
+  readonly lastReads: LastReads = new LastReads();
   readonly #client: Client;
   readonly #apiServer: ApiServerAddress;
 
@@ -27,28 +29,35 @@ export class PodApi {
   }
 
   /** Finds objects of the pod's namespace. */
-  lookupFor({ metadata: { namespace } }: KubeObject): Lookup {
-    return async (kind, name) => {
-      const resource = kind === "secret" ? secrets : configMaps;
-      return await this.#client.get<KubeObject>(resource, { namespace, name })
+  lookupFor(pod: KubeObject): Lookup {
+    const { namespace } = pod.metadata;
+    const get: Lookup = (kind, name) =>
+      this.#client.get<KubeObject>(kind === "secret" ? secrets : configMaps, { namespace, name })
         .catch((error) => {
           if (error instanceof ApiError && error.reason === "NotFound") return null;
           throw error;
         });
-    };
+    return (kind, name) => this.lastReads.read(pod, `${kind}/${name}`, () => get(kind, name));
   }
 
   /** The Services that the pod's containers get as variables. */
-  async servicesFor({ metadata, spec }: KubeObject): Promise<readonly KubeObject[]> {
+  async servicesFor(pod: KubeObject): Promise<readonly KubeObject[]> {
     const { host, port } = this.#apiServer;
     const apiServer = {
       metadata: { name: "kubernetes" },
       spec: { clusterIP: host, ports: [{ name: "https", port, protocol: "TCP" }] },
     };
-    if (spec.enableServiceLinks === false) return [apiServer];
-    const { namespace } = metadata;
-    const { items } = await this.#client.list<KubeObject>(services, { namespace });
-    return [...items.filter(({ metadata: { name } }) => name !== "kubernetes"), apiServer];
+    if (pod.spec.enableServiceLinks === false) return [apiServer];
+    const { namespace } = pod.metadata;
+    return await this.lastReads.read(pod, "services", async () => {
+      const { items } = await this.#client.list<KubeObject>(services, { namespace });
+      // Each pod retains its list, so it has only the fields of the variables.
+      const own = items.filter(({ metadata: { name } }) => name !== "kubernetes")
+        .map(({ metadata: { name }, spec }) => (
+          { metadata: { name }, spec: { clusterIP: spec?.clusterIP, ports: spec?.ports } }
+        ));
+      return [...own, apiServer];
+    });
   }
 
   /**
@@ -62,10 +71,11 @@ export class PodApi {
   }
 
   /** Name of the pod's runtime class in the runtime's own configuration; empty = its default. */
-  async runtimeHandlerOf({ spec }: KubeObject): Promise<string> {
-    const name: string | undefined = spec.runtimeClassName;
+  async runtimeHandlerOf(pod: KubeObject): Promise<string> {
+    const name: string | undefined = pod.spec.runtimeClassName;
     if (!name) return "";
-    return (await this.#client.get<KubeObject>(runtimeClasses, { name })).handler;
+    const get = () => this.#client.get<KubeObject>(runtimeClasses, { name });
+    return (await this.lastReads.read(pod, "runtimeClass", get)).handler;
   }
 
   /** @returns the current pod; null if it was deleted */

@@ -297,6 +297,7 @@ export class PodSync {
     if (known === undefined) {
       // Only now: a sync that ran during the deletion might have requested more of them.
       this.#tokens.forget(uid);
+      for (const { lastReads } of [this.#api, this.#parts.claims]) lastReads.forget(uid);
       this.#credentials.forget(uid);
       if (this.#view.of(uid) !== NO_RUNTIME_STATE) this.#relistSoon();
       return;

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { fakeRuntime, type Faults } from "../../tests/fakes/container_runtime.ts";
 import { failure, MemoryApi } from "../../tests/fakes/memory_api.ts";
 import type { KubeObject } from "../api/meta.ts";
-import { clusterTrustBundles, pods } from "../api/resources.ts";
+import { clusterTrustBundles, configMaps, pods } from "../api/resources.ts";
 import { decodeMessage } from "../api/schema/protobuf.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
 import { ServiceClient } from "../runtime/grpc/service_client.ts";
@@ -122,6 +122,27 @@ Deno.test("a pod whose status can't be written is not started a second time", as
   await until(() => machine.refusals > 0 && machine.calls.includes("runSandbox"));
   for (let second = 0; second < 3; second++) await machine.pass(1_000);
   assert.deepEqual(machine.calls, ["runSandbox", "createContainer", "startContainer"]);
+});
+
+Deno.test("a container restarts with its variables and volumes while the API server is down", async () => {
+  await using machine = await Machine.start();
+  await machine.client.create<KubeObject>(configMaps, { metadata: WEB, data: { MODE: "fast" } });
+  const containers = [{
+    name: "c",
+    image: "busybox",
+    envFrom: [{ configMapRef: { name: "web" } }],
+  }];
+  await machine.create({ containers, volumes: [{ name: "v", configMap: { name: "web" } }] });
+  await machine.passUntil(() => machine.pod?.status.phase === "Running");
+  machine.api.beforeCall = () => {
+    throw new Error("connect ECONNREFUSED");
+  };
+  const [first] = machine.runtime.configs.keys();
+  machine.runtime.end(first, 1);
+  await machine.passUntil(() => machine.runtime.configs.size === 2);
+  const [before, after] = machine.runtime.configs.values();
+  assert.deepEqual(after.envs, before.envs);
+  assert.match(JSON.stringify(after.envs), /MODE/);
 });
 
 Deno.test("a warning of the runtime is logged once", async () => {

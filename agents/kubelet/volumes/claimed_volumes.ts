@@ -14,6 +14,7 @@ import { persistentVolumeClaims, persistentVolumes } from "../../api/resources.t
 import { unitsOf } from "../../api/quantity.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
+import { LastReads } from "../last_reads.ts";
 import { settleAll } from "../try_each.ts";
 import { namesIn, removeTree } from "./remove_tree.ts";
 
@@ -36,6 +37,7 @@ export function growthOf({ claim, volume }: BoundClaim): number | null {
 }
 
 export class ClaimedVolumes {
+  readonly lastReads: LastReads = new LastReads();
   readonly #client: Client;
   readonly #directory: string;
   /** Names of volumes whose objects still have the finalizer for the directory. */
@@ -51,7 +53,8 @@ export class ClaimedVolumes {
   async find(pod: KubeObject, { claimName: name, isOwn }: ClaimQuestion): Promise<BoundClaim> {
     const { namespace, uid } = pod.metadata;
     const place = { namespace, name };
-    const claim = await this.#client.get<KubeObject>(persistentVolumeClaims, place);
+    const getClaim = () => this.#client.get<KubeObject>(persistentVolumeClaims, place);
+    const claim = await this.lastReads.read(pod, `claim/${name}`, getClaim);
     const owner = claim.metadata.ownerReferences?.find(({ controller }) => controller);
     if (isOwn && owner?.uid !== uid) {
       throw new Error(
@@ -61,7 +64,8 @@ export class ClaimedVolumes {
     }
     const volumeName: string | undefined = claim.spec.volumeName;
     if (claim.status?.phase !== "Bound" || !volumeName) throw new Error("PVC is not bound");
-    const volume = await this.#client.get<KubeObject>(persistentVolumes, { name: volumeName });
+    const getVolume = () => this.#client.get<KubeObject>(persistentVolumes, { name: volumeName });
+    const volume = await this.lastReads.read(pod, `volume/${volumeName}`, getVolume);
     if (volume.spec.claimRef?.uid !== claim.metadata.uid) {
       throw new Error(`volume ${volumeName} is bound to another claim`);
     }
