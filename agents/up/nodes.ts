@@ -28,7 +28,7 @@ import type { RunningKubelet } from "../kubelet/run.ts";
 import { serveInProcess } from "../kubelet/serve/in_process.ts";
 import type { KubeletServer } from "../kubelet/server.ts";
 import type { Log } from "../machine/log.ts";
-import { findRuntime } from "./container_runtime.ts";
+import { findRuntime, recordedSocket } from "./container_runtime.ts";
 import type { MachineConfig, MachineContext } from "./machine_node.ts";
 import { chooseRoot } from "./node_directories.ts";
 
@@ -65,7 +65,10 @@ export async function startNodes(
   const clientOf = (component: string) =>
     component === "kubelet" ? context.clientAs(nodeUser(name)) : context.clientOf(component);
   const search = await findRuntime(config.cri, { root, name, client: clientOf("kubelet") });
-  const nodes = config.hollow.nodes ?? (search.kind === "none" ? HOLLOW_WITHOUT_RUNTIME : 0);
+  // Simulated nodes would take the pods of a real node whose runtime is only stopped.
+  const isReal = search.kind === "found" ||
+    config.cri.kind === "auto" && await recordedSocket(root) !== null;
+  const nodes = config.hollow.nodes ?? (isReal ? 0 : HOLLOW_WITHOUT_RUNTIME);
   const played = await readKwokObjects(config.hollow.stageFiles, context.clock);
   const hollow = { ...config.hollow, nodes, ...played };
   const stops: (() => void | Promise<void>)[] = [];

@@ -16,7 +16,7 @@ import { TextFileError } from "../../machine/text_file.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { serviceUnit } from "../../machine/service_manager.ts";
-import { recordedSocket, usualSocket } from "../container_runtime.ts";
+import { connectRuntime, recordedSocket, usualSocket } from "../container_runtime.ts";
 import { keepStandby, type Standby } from "../addons/dns_standby.ts";
 import { makeDataDirectory } from "../datastore.ts";
 import { readKubeconfig } from "../component.ts";
@@ -93,6 +93,8 @@ export async function bringUpAgent(
       advice: ADVICE,
       followsAuthority: true,
       takeRoot: async () => {
+        // A runtime that does not respond must not replace the recorded one.
+        (await connectRuntime(runtime, "")).runtime.close();
         const root = await takeRoot(config.rootDir, { dataDir, runtime, cniConfDir, podLogsDir });
         // A serving certificate in it belongs to the previous cluster.
         if (hasJoined) await Deno.remove(join(root, "pki"), { recursive: true }).catch(() => {});

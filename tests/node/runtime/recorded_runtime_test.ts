@@ -42,6 +42,8 @@ systemTest(
       await kubectl("wait pod/kept --for=condition=Ready --timeout=180s");
       await first.stop();
 
+      // A failed start with another socket changes nothing.
+      await assert.rejects(start(["--cri", `unix://${dataDir}/none.sock`]), /none\.sock/);
       await runtime.end();
       await assert.rejects(start([], withOther), {
         message: new RegExp(`no container runtime responds at ${runtime.socket}`),
