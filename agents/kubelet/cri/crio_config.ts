@@ -26,7 +26,8 @@ export async function readCrioConfig(socketPath: string): Promise<CrioConfig> {
   try {
     using client = Deno.createHttpClient({ proxy: { transport: "unix", path: socketPath } });
     const signal = AbortSignal.timeout(TIMEOUT_MILLIS);
-    const response = await fetch("http://crio/config", { client, signal } as RequestInit);
+    // Deno resolves the host although it uses the socket, which takes long on a machine without DNS.
+    const response = await fetch("http://127.0.0.1/config", { client, signal } as RequestInit);
     const text = await response.text();
     if (!response.ok) throw new Error(`status ${response.status}`);
     return parseCrioConfig(text);
