@@ -36,7 +36,7 @@ const step = fc.tuple(fc.constantFrom("put", "put", "drop", "query"), object);
 
 function assertSame(found: readonly KubeObject[], expected: readonly KubeObject[]): void {
   assert.equal(found.length, expected.length);
-  for (const one of expected) assert(found.includes(one), one.metadata.name);
+  for (const one of expected) assert(found.includes(one), `${one.metadata.name}`);
 }
 
 Deno.test("both indexes find what a scan finds, each object once and in its current version", () => {

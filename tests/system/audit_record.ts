@@ -1,6 +1,7 @@
 /** Records the audit log and the changes of the store while a scenario runs in a new cluster. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import type { Store } from "../../store/mod.ts";
 import { freePort } from "../free_port.ts";
 import { until } from "../until.ts";
 import {
@@ -30,7 +31,7 @@ export type Seen = (resource: string, holds: (change: Change) => boolean) => Pro
  */
 export async function record(
   flags: readonly string[],
-  scenario: typeof runWorkloads,
+  scenario: (kubectl: Kubectl, seen: Seen, store: Store) => Promise<void>,
 ): Promise<{ changes: readonly Change[]; log: readonly AuditEvent[] }> {
   const dataDir = await makeDataDir();
   const [policy, path] = [join(dataDir, "policy.yaml"), join(dataDir, "audit.log")];

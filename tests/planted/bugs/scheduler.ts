@@ -71,8 +71,8 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
   {
     effect: "A topology domain gets one pod more than maxSkew allows.",
     file: "scheduler/plugins/pod_topology_spread.ts",
-    old: "domains.fewest - (countsItself ? 1 : 0)",
-    new: "domains.fewest",
+    old: "constraint.maxSkew + fewest - itself[i]",
+    new: "constraint.maxSkew + fewest",
     testFile: "scheduler/model_test.ts",
     test: "random decisions equal those of the naive model",
   },
