@@ -23,6 +23,14 @@ const TOOLS = selectedRuntime() === "containerd-2.1"
   ? { containerd: "containerd-2.1", ctr: "ctr-2.1", runc: "runc-1.4" } as const
   : { containerd: "containerd-1.7", ctr: "ctr-1.7", runc: "runc" } as const;
 
+/**
+ * containerd 2 does not report its directory of registries, so it has the one of the manual.
+ * @param directory of the runtime's own files
+ */
+export function hostsDirectoryOf(directory: string): string {
+  return selectedRuntime() === "containerd-2.1" ? "/etc/containerd/certs.d" : `${directory}/hosts`;
+}
+
 /** The tools that `startContainerd` needs. */
 export const CONTAINERD_NEEDS: readonly Need[] = [
   ...Object.values(TOOLS),
@@ -131,7 +139,7 @@ state = "${directory}/state"
   restrict_oom_score_adj = true
   [${cri}.registry]
     # Unset by default. The directory exists only if a test configures mirrors, which need it.
-    config_path = "${directory}/hosts"
+    config_path = "${hostsDirectoryOf(directory)}"
   [${cri}.cni]
     bin_dir = "${plugins}"
     conf_dir = "${directory}/cni"

@@ -1,9 +1,10 @@
 /** Tests of a node without internet: images from a directory, a mirror, and private registries. */
 import assert from "node:assert/strict";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { issueCertificate, makeAuthority } from "../../../agents/apiserver/auth/certificates.ts";
 import { write } from "../../../agents/package/files.ts";
 import { balsaInside, startBalsa } from "../../system/cluster.ts";
+import { hostsDirectoryOf } from "../../system/containerd.ts";
 import { endProcess, run } from "../../system/runtime/directory.ts";
 import { makeTestImages, type TestImage, writeImages } from "../../system/runtime/image.ts";
 import { RUNTIME_NEEDS } from "../../system/runtime/start.ts";
@@ -73,8 +74,10 @@ systemTest(
       const [{ layers }] = await makeTestImages(dataDir);
       await writeArchives(dataDir, at("images"));
       await using cleanup = new AsyncDisposableStack();
-      const isCrio = runtime.name === "cri-o";
-      for (const path of isCrio ? CRIO_DIRECTORIES : []) await cover(path, cleanup);
+      const directories = runtime.name === "cri-o"
+        ? CRIO_DIRECTORIES
+        : [hostsDirectoryOf(dirname(runtime.socketPath))];
+      for (const path of directories) await cover(path, cleanup);
       cleanup.adopt(
         await startRegistry(dataDir, {
           name: "pulled",
@@ -109,9 +112,8 @@ systemTest(
         assert.equal(await kubectl(`logs p${index}`), `${text}\n`);
       }
 
-      const configured = isCrio ? CRIO_DIRECTORIES[0] : join(runtime.socketPath, "../hosts");
       const listFiles = async () =>
-        (await run("find", [configured, "!", "-type", "d"])).split("\n").filter(Boolean);
+        (await run("find", [directories[0], "!", "-type", "d"])).split("\n").filter(Boolean);
       assert.equal((await listFiles()).length, 3);
       await agent.stop();
       const cleaned = await balsaInside(inside("node"), "cleanup", "--data-dir", at("agent"));
