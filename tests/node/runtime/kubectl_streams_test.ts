@@ -1,6 +1,6 @@
 /** Tests of kubectl's logs, exec, attach, cp, debug and port-forward with real containers. */
 import assert from "node:assert/strict";
-import { CONTAINERD_NEEDS, startContainerd } from "../../system/containerd.ts";
+import { RUNTIME_NEEDS, startRuntime } from "../../system/runtime/start.ts";
 import { systemTest } from "../../system/tools.ts";
 import { featuresMissing, STREAM_FEATURES } from "../../system/kubectl/evaluate_exchange.ts";
 import {
@@ -18,13 +18,13 @@ const versions: readonly Version[] = isSoak || isUpdate ? VERSIONS : ["1.36"];
 
 systemTest(
   "kubectl's transcript: streams",
-  [...CONTAINERD_NEEDS, ...versions.map(toolOf)],
+  [...RUNTIME_NEEDS, ...versions.map(toolOf)],
   async () => {
     const runs: Played[] = [];
     for (const version of versions) {
-      const containerd = await startContainerd();
-      const flags = ["--cri", `unix://${containerd.socketPath}`];
-      runs.push(await playTranscript("streams", version, flags).finally(() => containerd.stop()));
+      const runtime = await startRuntime();
+      const flags = ["--cri", `unix://${runtime.socketPath}`];
+      runs.push(await playTranscript("streams", version, flags).finally(() => runtime.stop()));
     }
     compareTranscript("streams", runs);
     for (const { exchanges, version } of runs) {
