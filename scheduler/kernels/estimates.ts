@@ -134,7 +134,7 @@ export class Estimates {
     const cpuAdded = unit * added.cpuMilli / this.#smallestCpu;
     const memoryAdded = unit * added.memoryBytes / this.#smallestMemory;
     const largest = Math.max(cpuScored, memoryScored, cpuAdded, memoryAdded);
-    // What is added is at most a whole node, so this much more stays within 16 bits.
+    // A pod adds at most a whole node, so this much more stays within 16 bits.
     const mayOverflow = Math.max(cpuScored - cpuAdded, memoryScored - memoryAdded) > HIGHEST;
     const isNegative = Math.min(cpuScored, memoryScored, cpuAdded, memoryAdded) < 0;
     if (!(largest <= MAX_SCALE * HIGHEST) || mayOverflow || isNegative) return NO_ESTIMATE;

@@ -1,5 +1,5 @@
 /**
- * What a node lacks for the requests of a pod, and how much evictions can free. This is the
+ * The resources that a node lacks for a pod, and how much evictions can free. This is the
  * arithmetic of NodeResourcesFit, without a change of the table.
  */
 

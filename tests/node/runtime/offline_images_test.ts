@@ -15,7 +15,7 @@ import { ARCHIVED, writeArchives } from "./images/archives.ts";
 
 const NEEDS = ["root", "kubectl-1.36", "nft", "conntrack", ...RUNTIME_NEEDS] as const;
 const [MIRROR, PRIVATE] = ["127.0.0.1:5000", "127.0.0.1:5001"];
-/** What a container prints, by its image. */
+/** The output of a container, by its image. */
 const IMAGES = {
   ...Object.fromEntries(Object.values(ARCHIVED).flat().map((name) => [name, name])),
   "mirrored:1": "pulled",

@@ -13,7 +13,7 @@ const ZONE = "topology.kubernetes.io/zone";
 const EXTENDED = ["example.com/gpu", "example.com/fpga", "hugepages-2Mi"];
 const WORKLOADS = 30;
 
-/** What the nodes of one cluster have in common. */
+/** The common properties of the nodes of one cluster. */
 export interface Landscape {
   readonly racks: number;
   readonly pools: number;

@@ -29,7 +29,7 @@ export function changedPlace(pod: KubeObject): [string, string][] {
   return owner === undefined ? [] : [[`${pod.metadata.namespace}/${owner.name}`, nodeOf(pod)]];
 }
 
-/** What a census is valid for. */
+/** The inputs for which a census is valid. */
 export interface Basis {
   readonly set: DaemonSet;
   readonly selector: ParsedLabelSelector;
