@@ -22,7 +22,7 @@ const PLACES = ["link", "client", "n1", "n2"] as const;
 const nameOf = (place: typeof PLACES[number]) => `balsa${Deno.pid}${place}`;
 
 systemTest(
-  "[alone] a load balancer's address is served by one node, and by another after that one crashes",
+  "a load balancer's address is served by one node, and by another after that one crashes",
   ["root", "ip"],
   async () => {
     try {

@@ -113,7 +113,7 @@ async function withProxy(work: (world: World) => Promise<void>): Promise<void> {
 const NEEDS = ["root", "ip", "nft", "conntrack"] as const;
 
 systemTest(
-  "[alone] connections to Services reach the endpoints that the Service specifies",
+  "connections to Services reach the endpoints that the Service specifies",
   NEEDS,
   async (t) => {
     await withProxy(async ({ api, network, settled }) => {
@@ -165,7 +165,7 @@ systemTest(
   },
 );
 
-systemTest("[alone] clients have no errors when an endpoint is removed", NEEDS, async (t) => {
+systemTest("clients have no errors when an endpoint is removed", NEEDS, async (t) => {
   await withProxy(async ({ api, network, restart, settled }) => {
     const web = { clusterIP: "10.96.0.1" };
     const ports = [{ name: "dns", port: 53, protocol: "UDP" as const }];

@@ -107,7 +107,7 @@ async function sendDatagram(ask: ServiceNetwork["ask"], isExpected: boolean): Pr
 }
 
 systemTest(
-  "[alone] packets are accepted according to NetworkPolicies, and always from the node",
+  "packets are accepted according to NetworkPolicies, and always from the node",
   ["root", "ip", "nft"],
   (t) =>
     withServiceNetwork(async ({ ask, onNode }) => {
@@ -160,7 +160,7 @@ systemTest(
 );
 
 systemTest(
-  "[alone] isolated pods of one node can use IPv6 neighbour discovery",
+  "isolated pods of one node can use IPv6 neighbour discovery",
   ["root", "ip", "nft"],
   () =>
     withServiceNetwork(async ({ ask, onNode }) => {

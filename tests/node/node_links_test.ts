@@ -79,7 +79,7 @@ async function dropForeignAddresses(): Promise<void> {
 }
 
 systemTest(
-  "[alone] pods reach pods of another node if the network drops packets with pod addresses",
+  "pods reach pods of another node if the network drops packets with pod addresses",
   NEEDS,
   () =>
     withWorld(["n1", "n1pod", "n2", "n2pod"], async ({ ask, startAgents, ...world }) => {
@@ -95,7 +95,7 @@ systemTest(
 );
 
 systemTest(
-  "[alone] pods stay reachable while nodes switch to the tunnel one by one",
+  "pods stay reachable while nodes switch to the tunnel one by one",
   NEEDS,
   () =>
     withWorld(["n1", "n1pod", "n2", "n2pod"], async ({ ask, client, directory, ...world }) => {
@@ -137,7 +137,7 @@ const CLIENT = `const signal = AbortSignal.timeout(30_000);
   console.log((await response.arrayBuffer()).byteLength);`;
 
 systemTest(
-  "[alone] a pod downloads across a link with a small MTU whose firewall drops ICMP",
+  "a pod downloads across a link with a small MTU whose firewall drops ICMP",
   NEEDS,
   () =>
     withWorld(["n1", "n1pod", "outside"], async (world) => {

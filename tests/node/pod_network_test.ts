@@ -32,7 +32,7 @@ const NODES: readonly TestNode[] = [
 
 const NEEDS = ["root", "ip", "nft", "cni-plugins"] as const;
 
-systemTest("[alone] pods of two nodes reach each other and external machines", NEEDS, async (t) => {
+systemTest("pods of two nodes reach each other and external machines", NEEDS, async (t) => {
   const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });
   const api = new MemoryApi(systemClock).client();
   const stops: (() => Promise<void>)[] = [];
@@ -94,7 +94,7 @@ const FAR_NODES: readonly Required<Omit<TestNode, "address6">>[] = [
 ];
 
 systemTest(
-  "[alone] pods reach each other across a router without routes for pods",
+  "pods reach each other across a router without routes for pods",
   NEEDS,
   async (t) => {
     const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });

@@ -80,7 +80,7 @@ async function newWorld() {
 }
 
 systemTest(
-  "[alone] Services and NetworkPolicies are in force again after `nft flush ruleset`",
+  "Services and NetworkPolicies are in force again after `nft flush ruleset`",
   ["root", "ip", "nft", "conntrack"],
   () =>
     withServiceNetwork(async ({ ask, onNode }) => {
@@ -146,7 +146,7 @@ const [ONE, TWO]: readonly TestNode[] = [
 ];
 
 systemTest(
-  "[alone] pods reach others again after routes, masquerading and forwarding were reset",
+  "pods reach others again after routes, masquerading and forwarding were reset",
   ["root", "ip", "nft", "cni-plugins"],
   async (t) => {
     const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });

@@ -68,7 +68,7 @@ async function alone(place: string, directory: string): Promise<readonly string[
 
 const NEEDS = ["root", "ip", "nft", "cni-plugins", "wg", "wireguard-go"] as const;
 
-systemTest("[alone] packets between pods of different nodes are encrypted", NEEDS, async (t) => {
+systemTest("packets between pods of different nodes are encrypted", NEEDS, async (t) => {
   const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });
   const client = new MemoryApi(systemClock).client();
   const stops: (() => Promise<void>)[] = [];
