@@ -6,9 +6,11 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { SOAK_VARIABLE } from "../scale.ts";
 import { projectRoot } from "../source_tree.ts";
+import { DEADLINE_MILLIS } from "../until.ts";
 import type { PlantedBug } from "./planted_bug.ts";
 
-const TIMEOUT_MILLIS = 120_000;
+/** A mistake can make a test wait until its own deadline. */
+const TIMEOUT_MILLIS = DEADLINE_MILLIS + 60_000;
 
 export type Outcome =
   | { readonly kind: "detected" | "missed"; readonly output: string }
