@@ -39,7 +39,9 @@ function hasTest(source: string, name: string): boolean {
 export async function runPlanted(bug: PlantedBug, directory: string): Promise<Outcome> {
   const problem = problemOf(bug);
   if (problem !== null) return { kind: "invalid", problem };
-  const output = await runTest(bug, await writeImportMap(bug, directory));
+  const printed = await runTest(bug, await writeImportMap(bug, directory));
+  // Deno prints this between the name and the result of a slow test.
+  const output = printed.replace(/'.*' has been running for over \(\w+\)\n/g, "");
   if (output.includes(`${bug.test} ... FAILED`)) return { kind: "detected", output };
   if (output.includes(`${bug.test} ... ok`)) return { kind: "missed", output };
   return { kind: "invalid", problem: `${bug.testFile} did not run to its end:\n${output}` };
