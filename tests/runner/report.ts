@@ -47,6 +47,7 @@ export class Report {
       const skips = run.ignored === 0
         ? ""
         : `${run.ignored} tests were skipped, which is forbidden\n`;
+      if (isShown && skips !== "") this.say(skips.trimEnd());
       this.#fail(job.name, skips + run.text, isShown);
     }
   }

@@ -96,6 +96,7 @@ export function countTests(success: boolean, text: string): Counts {
   return {
     passed: Number(passed),
     failed: Number(failed) > 0 || success ? Number(failed) : 1,
-    ignored: Number(ignored),
+    // The closing line counts skipped steps apart from skipped tests.
+    ignored: Math.max(Number(ignored), text.match(/ \.\.\. ignored \(/g)?.length ?? 0),
   };
 }

@@ -206,6 +206,8 @@ Deno.test("a run of tests that ends without a result counts as a failure", () =>
   const counts = (passed: number, failed: number, ignored: number) => ({ passed, failed, ignored });
   assert.deepEqual(countTests(true, "ok | 3 passed | 0 failed | 1 ignored (2s)"), counts(3, 0, 1));
   assert.deepEqual(countTests(true, "ok | 3 passed (2 steps) | 0 failed (2s)"), counts(3, 0, 0));
+  const step = "  x ... ignored (0ms)\nok | 1 passed | 0 failed | 0 ignored (1 step) (2s)";
+  assert.deepEqual(countTests(true, step), counts(1, 0, 1));
   assert.deepEqual(countTests(false, "FAILED | 3 passed | 2 failed (2s)"), counts(3, 2, 0));
   assert.deepEqual(countTests(false, "error: Module not found"), counts(0, 1, 0));
 });

@@ -7,7 +7,6 @@ const MIRROR_VARIABLE = "BALSA_DEBIAN_MIRROR";
 
 /** Errors: rejects with apt's message. */
 export async function installPackages(packages: readonly string[]): Promise<void> {
-  if (Deno.uid() !== 0) throw new Error("--system installs packages with apt-get: run it as root");
   console.log(`installing into this system with apt-get: ${packages.join(" ")}`);
   await must("apt-get", ["update", "-q"]);
   await must("apt-get", ["install", "-qy", "--no-remove", "--no-install-recommends", ...packages]);

@@ -42,6 +42,9 @@ async function main(): Promise<number> {
     console.log(USAGE);
     return values.help ? 0 : 2;
   }
+  if (values.system && Deno.uid() !== 0) {
+    throw new Error("--system installs packages with apt-get: run it as root");
+  }
   return await install(tier, values.system);
 }
 
