@@ -89,7 +89,8 @@ interface Tree {
   readonly root: string;
 }
 
-async function unpack(root: string, commit: string, target: string): Promise<void> {
+/** Errors: rejects with a `ComparisonError` if git does not have the commit. */
+export async function unpack(root: string, commit: string, target: string): Promise<void> {
   // With its own index, git changes nothing in the clone.
   const env = { GIT_INDEX_FILE: `${target}.index` };
   const git = async (problem: string, ...args: string[]) => {

@@ -109,17 +109,17 @@ async function describePeer({ isOfScheduler }: Group, peer: Kubernetes): Promise
   return await describeKubernetes(peer);
 }
 
-export function buildLoad(isQuick: boolean): Promise<string> {
+export function buildLoad(isQuick: boolean, name = "bench_clients"): Promise<string> {
   const directory = join(import.meta.dirname!, "clients");
   const sources = [...Deno.readDirSync(directory)].filter(({ name }) => name.endsWith(".go"))
     .map(({ name }) => join(directory, name)).sort();
-  return buildGo("bench_clients", sources, isQuick ? "fast build" : "optimised");
+  return buildGo(name, sources, isQuick ? "fast build" : "optimised");
 }
 
 /** @param ofPeer its results; latencies are then also measured at half of its rates */
 export async function runLoad(
   program: string,
-  { connections = 4, rows, sizes }: Group,
+  { rows, sizes }: Group,
   target: Target,
   ofPeer: readonly Sample[] = [],
 ): Promise<Sample[]> {
@@ -129,7 +129,7 @@ export async function runLoad(
     ...[`-rows=${rows.map(({ id }) => id)}`, `-nodes=${sizes.nodes}`],
     ...[`-warm-up=${sizes.warmUp}`, `-requests=${sizes.requests}`],
     ...[`-half-load=${sizes.halfLoad}`, `-one-client=${sizes.oneClient}`],
-    ...[`-connections=${connections}`, `-peer-rates=${JSON.stringify(peerRates)}`],
+    `-peer-rates=${JSON.stringify(peerRates)}`,
   ]);
   if (code !== 0) throw new Error(`the load failed: ${stderr}`);
   return stdout.trim().split("\n").map((line) => JSON.parse(line));

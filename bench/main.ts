@@ -9,8 +9,15 @@ import { type Choice, formatChoices } from "./flags.ts";
 import { formatHeadlines } from "./readme.ts";
 import { printTable } from "./result.ts";
 
+interface Bench extends Choice {
+  readonly file: string;
+  readonly alias?: string;
+  /** True if it has its own `--against`, which runs both trees at the same time. */
+  readonly comparesItself?: boolean;
+}
+
 /** The subject of each benchmark; each file measures one claim. */
-const BENCHES: readonly (Choice & { readonly file: string })[] = [
+const BENCHES: readonly Bench[] = [
   {
     id: "up",
     file: "up.ts",
@@ -52,9 +59,11 @@ const BENCHES: readonly (Choice & { readonly file: string })[] = [
     name: "the API server with equal tiny JSON objects: creates, gets, lists, watches, leases",
   },
   {
-    id: "cores",
-    file: "cores.ts",
-    name: "creates per second by cores beside kube-apiserver; CPU time and memory of workers",
+    id: "writes",
+    file: "writes.ts",
+    name: "CPU time of a pod's life and of other writes, beside a commit and kube-apiserver",
+    alias: "cores",
+    comparesItself: true,
   },
   {
     id: "threads",
@@ -176,13 +185,14 @@ async function main([name, ...flags]: readonly string[]): Promise<number> {
     console.log(USAGE);
     return 0;
   }
-  const bench = BENCHES.find(({ id }) => id === name);
+  const bench = BENCHES.find(({ alias, id }) => id === name || alias === name);
   if (bench === undefined) {
     const close = closest(name, BENCHES.map(({ id }) => id));
     const hint = close === null ? "--list names every bench" : `did you mean ${close}?`;
     console.error(`bench: no bench is named ${JSON.stringify(name)} (${hint})`);
     return 1;
   }
+  if (bench.comparesItself) return await runBench(bench, flags);
   if (flags.includes("--help")) {
     const code = await runBench(bench, ["--help"]);
     console.log(`\n${AGAINST_HELP}`);

@@ -3,11 +3,11 @@
  * has them all: the text between `<!-- bench:NAME -->` markers, from results/NAME.json.
  */
 import { join } from "node:path";
-import { coreTables } from "./cores_tables.ts";
 import { CASES } from "./decisions/cases.ts";
 import { formatNumber } from "./format_number.ts";
 import { type BenchResult, type DataItem, readResult } from "./result.ts";
 import { formatSchedulers } from "./schedulers_table.ts";
+import { writesTable } from "./writes_table.ts";
 
 const ROOT = join(import.meta.dirname!, "..");
 export const PAGES = ["README.md", "bench/README.md"] as const;
@@ -93,7 +93,7 @@ function formatTable(result: BenchResult): string {
     "OneClientPerc50" in data || "RequestedPercent" in data;
   if (dataItems.some(isOfClients)) return formatClients(result);
   if (dataItems.some(({ labels }) => "Grows" in labels)) return formatScaling(result);
-  if (dataItems.some(({ labels }) => "Part" in labels)) return formatCores(result);
+  if (dataItems.some(({ labels }) => "Earlier" in labels)) return formatWrites(result);
   if (dataItems.some(({ labels }) => "Cores" in labels)) return formatThreads(result);
   const peerName = dataItems.find((item) => item.labels.Peer !== undefined)?.labels.Peer;
   const head = peerName === undefined
@@ -206,8 +206,8 @@ function formatClients(result: BenchResult): string {
     `${Peer === undefined ? "" : ` Peer: ${Peer}.`}\n`;
 }
 
-function formatCores(result: BenchResult): string {
-  return `${formatTables(coreTables(result.dataItems))}\n${placeOf(result)} Medians.\n`;
+function formatWrites(result: BenchResult): string {
+  return `${formatTables([writesTable(result.dataItems)])}\n${placeOf(result)}\n`;
 }
 
 /** @param tables each has its head as the first row */

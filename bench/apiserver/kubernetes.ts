@@ -57,20 +57,17 @@ export async function versionOf(program: string): Promise<string> {
 /**
  * @param use gets a kubeconfig with an admin's client certificate, too
  * @param moreFlags of kube-apiserver
- * @param inside runs the programs inside this command, which has to keep their process IDs
  * Errors: rejects if the server does not become ready.
  */
 export async function withKubernetes<T>(
   programs: Kubernetes,
   use: (side: Side & { readonly kubeconfig: string }) => Promise<T>,
   moreFlags: readonly string[] = [],
-  inside: readonly string[] = [],
 ): Promise<T> {
   const directory = await Deno.makeTempDir({ prefix: "balsa-bench-kubernetes-" });
   const children: Deno.ChildProcess[] = [];
-  const run = (program: string, flags: string[]) => {
-    const [command, ...args] = [...inside, program, ...flags];
-    children.push(new Deno.Command(command, { args, stdout: "null", stderr: "null" }).spawn());
+  const run = (program: string, args: string[]) => {
+    children.push(new Deno.Command(program, { args, stdout: "null", stderr: "null" }).spawn());
   };
   try {
     const [etcd, peer] = [1, 2].map(() => `http://127.0.0.1:${freePort()}`);

@@ -1,6 +1,6 @@
-// Command clients sends the requests of real Kubernetes clients to one API server, with client-go.
+// Command clients sends the requests of real Kubernetes clients to API servers, with client-go.
 // It prints one line of JSON per measured row, and exits with 1 at the first failed request.
-// bench/clients.ts starts it, and has the names of the rows.
+// bench/clients.ts and bench/writes.ts start it, and have the names of the rows.
 package main
 
 import (
@@ -13,20 +13,20 @@ import (
 	"strings"
 
 	core "k8s.io/api/core/v1"
-	"k8s.io/client-go/tools/clientcmd"
 )
 
 var (
-	kubeconfig  = flag.String("kubeconfig", "", "kubeconfig with a client certificate")
-	pidList     = flag.String("pids", "", "processes that are measured")
-	rowList     = flag.String("rows", "", "rows to measure")
-	warmUp      = flag.Int("warm-up", 0, "requests of each row before the measurement")
-	requests    = flag.Int("requests", 0, "requests of each row at the maximum load")
-	halfLoad    = flag.Int("half-load", 0, "requests of each row at half of that rate")
-	oneClient   = flag.Int("one-client", 0, "requests of each row that are sent one at a time")
-	peerRates   = flag.String("peer-rates", "{}", "the peer's maximum rate by row, as JSON")
-	connections = flag.Int("connections", 4, "HTTP/2 connections for the requests")
-	nodes       = flag.Int("nodes", 0, "number of Nodes")
+	kubeconfig = flag.String("kubeconfig", "", "kubeconfig with a client certificate")
+	pidList    = flag.String("pids", "", "processes that are measured")
+	rowList    = flag.String("rows", "", "rows to measure")
+	warmUp     = flag.Int("warm-up", 0, "requests of each row before the measurement")
+	requests   = flag.Int("requests", 0, "requests of each row at the maximum load")
+	halfLoad   = flag.Int("half-load", 0, "requests of each row at half of that rate")
+	oneClient  = flag.Int("one-client", 0, "requests of each row that are sent one at a time")
+	peerRates  = flag.String("peer-rates", "{}", "the peer's maximum rate by row, as JSON")
+	serverList = flag.String("servers", "", "kubeconfig and pids of servers that take turns, as JSON")
+	turns      = flag.Int("turns", 0, "measured turns; -warm-up then counts turns, and -requests is per turn")
+	nodes      = flag.Int("nodes", 0, "number of Nodes")
 )
 
 // The results of a row, by the names that they have in bench/results.
@@ -34,14 +34,17 @@ type result map[string]float64
 
 func main() {
 	flag.Parse()
-	config, err := clientcmd.BuildConfigFromFlags("", *kubeconfig)
-	check(err)
-	s := connect(config)
+	if *serverList != "" {
+		takeTurns(*rowList)
+		return
+	}
+	var pids []int
 	for _, pid := range strings.Split(*pidList, ",") {
 		number, err := strconv.Atoi(pid)
 		check(err)
-		s.pids = append(s.pids, number)
+		pids = append(pids, number)
 	}
+	s := connect(*kubeconfig, pids)
 	if strings.HasPrefix(*rowList, "charts") {
 		cluster := newChartCluster()
 		s.registerNodes(func(i int) *core.Node { return cluster.nodes[i] })

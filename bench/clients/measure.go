@@ -4,7 +4,6 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"slices"
@@ -64,18 +63,13 @@ func (s *server) run(l load, isMeasured bool) result {
 // cost measures some work. Its CPU time includes what the server does after the last response.
 func (s *server) cost(count int, work func()) result {
 	before := s.cpuTimeWhenIdle()
-	mainBefore, workersBefore := threadTimes(s.pids[0])
 	started := time.Now()
 	work()
 	seconds := time.Since(started).Seconds()
 	all := s.cpuTimeWhenIdle()
-	main, workers := threadTimes(s.pids[0])
-	micros := func(spent time.Duration) float64 { return spent.Seconds() * 1e6 / float64(count) }
 	return result{
-		"Rate":         float64(count) / seconds,
-		"CpuMicros":    micros(all - before),
-		"MainMicros":   micros(main - mainBefore),
-		"WorkerMicros": micros(workers - workersBefore),
+		"Rate":      float64(count) / seconds,
+		"CpuMicros": (all - before).Seconds() * 1e6 / float64(count),
 	}
 }
 
@@ -115,9 +109,12 @@ func (r result) addLatency(name string, latencies []time.Duration) {
 	r[name+"Perc99"] = latencies[len(latencies)*99/100].Seconds() * 1e3
 }
 
-// cpuTimeWhenIdle waits until the server uses less than a fifth of a core, at most ten seconds.
 func (s *server) cpuTimeWhenIdle() time.Duration {
-	const interval = 50 * time.Millisecond
+	return s.cpuTimeWhenIdleFor(50 * time.Millisecond)
+}
+
+// cpuTimeWhenIdleFor waits until the server uses less than a fifth of a core, at most ten seconds.
+func (s *server) cpuTimeWhenIdleFor(interval time.Duration) time.Duration {
 	deadline := time.Now().Add(10 * time.Second)
 	for {
 		before := s.cpuTime()
@@ -144,26 +141,6 @@ func processTime(pid int) time.Duration {
 		check(fmt.Errorf("CPU time of process %d: %w", pid, errno))
 	}
 	return time.Duration(now.Nano())
-}
-
-// threadTimes reads the CPU time of a process's first thread, and of Deno's workers in it.
-func threadTimes(pid int) (main, workers time.Duration) {
-	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-	check(err)
-	for _, thread := range threads {
-		// The files of a thread that has ended meanwhile count as empty.
-		directory := fmt.Sprintf("/proc/%d/task/%s/", pid, thread.Name())
-		name, _ := os.ReadFile(directory + "comm")
-		text, _ := os.ReadFile(directory + "schedstat")
-		var spent time.Duration
-		fmt.Sscan(string(text), &spent)
-		if thread.Name() == fmt.Sprint(pid) {
-			main = spent
-		} else if bytes.HasPrefix(name, []byte("worker")) {
-			workers += spent
-		}
-	}
-	return main, workers
 }
 
 func (s *server) residentBytes() (sum int) {

@@ -15,7 +15,7 @@ import (
 )
 
 // Consecutive pods have different templates.
-const templates = 200
+var templates = 200
 
 var words = strings.Fields(`cache queue shard index trace metric region tenant bucket stream worker
 	ledger search billing upload report session gateway`)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	coordination "k8s.io/api/coordination/v1"
 	core "k8s.io/api/core/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
@@ -158,10 +157,7 @@ func (p pods) runWatched(l load, eventsPerRequest int, isMeasured bool) result {
 func (s *server) renewLeases() load {
 	path := leasesPath(s.namespace("leases"))
 	return load{requestOf: func(i int) request {
-		renewed := coordination.Lease{TypeMeta: lease("").TypeMeta}
-		decode(s.send(i, withProtobuf("POST", path, lease(nameOf(i)))), &renewed)
-		renewed.Spec.RenewTime = to(meta.NewMicroTime(time.Now().Add(10 * time.Second)))
-		return withProtobuf("PUT", path+"/"+nameOf(i), &renewed)
+		return renewal(path, s.send(i, withProtobuf("POST", path, lease(nameOf(i)))))
 	}}
 }
 

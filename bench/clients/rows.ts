@@ -20,10 +20,6 @@ export interface Group {
   readonly rows: readonly (Choice & { readonly unit?: string })[];
   readonly sizes: Omit<ClientScale, "scheduled" | "running">;
   readonly isAudited?: boolean;
-  /** HTTP/2 connections of the load; absent = 4. */
-  readonly connections?: number;
-  /** Runs the server inside this command, such as `taskset`. */
-  readonly inside?: readonly string[];
   /** A controller of Balsa that would write the measured objects. */
   readonly without?: string;
   /** True if only a scheduler process is measured; both sides then use Balsa's API server. */

@@ -16,14 +16,21 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
 )
 
 const (
-	concurrency = 32
+	connections = 4
 	timeout     = 2 * time.Minute
 
 	protobufType = runtime.ContentTypeProtobuf
 	jsonType     = runtime.ContentTypeJSON
+)
+
+var (
+	concurrency = 32
+	// Whether built-in kinds are sent and received as JSON instead of protobuf.
+	usesJSON = false
 )
 
 type object = map[string]any
@@ -42,16 +49,21 @@ type server struct {
 	pids     []int
 }
 
-func connect(config *rest.Config) *server {
+func connect(kubeconfig string, pids []int) *server {
+	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
+	check(err)
 	config.QPS = -1
 	config.DisableCompression = true
 	config.UserAgent = "bench/v1.0.0 (linux/amd64) kubernetes/0000000"
 	config.WarningHandler = rest.NoWarnings{}
 	// As the typed clients; custom resources are returned as JSON.
 	config.AcceptContentTypes = protobufType + "," + jsonType
+	if usesJSON {
+		config.AcceptContentTypes = jsonType
+	}
 	config.NegotiatedSerializer = serializer.NewCodecFactory(runtime.NewScheme()).WithoutConversion()
-	s := &server{config: config}
-	for i := 0; i < *connections; i++ {
+	s := &server{config: config, pids: pids}
+	for i := 0; i < connections; i++ {
 		s.clients = append(s.clients, s.dial())
 		s.send(i, get("/version"))
 	}
@@ -124,12 +136,15 @@ func get(uri string) request {
 }
 
 func withProtobuf(method, uri string, value runtime.Object) request {
+	if usesJSON {
+		return withJSON(method, uri, jsonType, value)
+	}
 	var body bytes.Buffer
 	check(protobuf.NewSerializer(nil, nil).Encode(value, &body))
 	return request{method, uri, protobufType, body.Bytes()}
 }
 
-func withJSON(method, uri, contentType string, value object) request {
+func withJSON(method, uri, contentType string, value any) request {
 	body, err := json.Marshal(value)
 	check(err)
 	return request{method, uri, contentType, body}
@@ -140,8 +155,12 @@ func apply(uri, manager string, value object) request {
 	return withJSON("PATCH", uri, "application/apply-patch+yaml", value)
 }
 
-// decode reads an object from its protobuf envelope.
+// decode reads an object from a response.
 func decode(body []byte, into interface{ Unmarshal([]byte) error }) {
+	if usesJSON {
+		check(json.Unmarshal(body, into))
+		return
+	}
 	message, isProtobuf := bytes.CutPrefix(body, []byte("k8s\x00"))
 	if !isProtobuf {
 		check(fmt.Errorf("the response is not protobuf: %.100q", body))

@@ -41,15 +41,14 @@ export async function withServer<T>(
   await using stack = new AsyncDisposableStack();
   const dataDir = stack.adopt(await makeDataDir(), (dir) => Deno.remove(dir, { recursive: true }));
   const flags = group.isAudited ? writeAuditPolicy(dataDir) : [];
-  const { inside } = group;
   if (peer !== undefined && !group.isOfScheduler) {
-    return await withKubernetes(peer, use, flags, inside);
+    return await withKubernetes(peer, use, flags);
   }
   const stop = async (running: { stop(): Promise<unknown> }) => void await running.stop();
   if (!group.isOfScheduler) {
     if (group.without !== undefined) flags.push(`--controllers=*,-${group.without}`);
     flags.push(...HOLLOW, "--hollow-nodes", "0", "--cluster-cidr", CLUSTER_CIDR);
-    const options = { dataDir, port: freePort(), flags, inside };
+    const options = { dataDir, port: freePort(), flags };
     const cluster = stack.adopt(await startCluster(options), stop);
     return await use({ kubeconfig: cluster.kubeconfig, pids: [cluster.pid] });
   }

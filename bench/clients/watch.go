@@ -3,8 +3,10 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -57,14 +59,10 @@ func (w *watchers) add(path, fieldSelector string) {
 func (w *watchers) count(stream io.ReadCloser) (last []byte) {
 	defer stream.Close()
 	var frame []byte
-	var length [4]byte
+	reader := bufio.NewReaderSize(stream, 64<<10)
 	for {
-		if _, err := io.ReadFull(stream, length[:]); err != nil {
-			return last
-		}
-		size := int(binary.BigEndian.Uint32(length[:]))
-		frame = slices.Grow(frame[:0], size)[:size]
-		if _, err := io.ReadFull(stream, frame); err != nil {
+		var err error
+		if frame, err = readFrame(reader, frame[:0]); err != nil {
 			return last
 		}
 		if w.observe != nil {
@@ -75,9 +73,27 @@ func (w *watchers) count(stream io.ReadCloser) (last []byte) {
 	}
 }
 
+func readFrame(reader *bufio.Reader, frame []byte) ([]byte, error) {
+	if usesJSON {
+		return reader.ReadBytes('\n')
+	}
+	var length [4]byte
+	if _, err := io.ReadFull(reader, length[:]); err != nil {
+		return nil, err
+	}
+	size := int(binary.BigEndian.Uint32(length[:]))
+	frame = slices.Grow(frame, size)[:size]
+	_, err := io.ReadFull(reader, frame)
+	return frame, err
+}
+
 func versionOf(frame []byte) string {
 	var event meta.WatchEvent
-	check(event.Unmarshal(frame))
+	if usesJSON {
+		check(json.Unmarshal(frame, &event))
+	} else {
+		check(event.Unmarshal(frame))
+	}
 	if event.Type == "ERROR" {
 		check(fmt.Errorf("a watch failed: %.500q", event.Object.Raw))
 	}
@@ -91,6 +107,15 @@ func (w *watchers) await(expected int, what string) {
 	until(time.Millisecond, func() error {
 		if received := int(w.events.Load()); received != expected {
 			return fmt.Errorf("received %d %s, expected %d", received, what, expected)
+		}
+		return nil
+	})
+}
+
+func (w *watchers) awaitAtLeast(expected int64) {
+	until(time.Millisecond, func() error {
+		if received := w.events.Load(); received < expected {
+			return fmt.Errorf("received %d watch events, expected %d", received, expected)
 		}
 		return nil
 	})

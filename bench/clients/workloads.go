@@ -13,8 +13,17 @@ const workloadVersion = "bench.balsa.example/v1"
 //go:embed workload_definition.yaml
 var workloadDefinition []byte
 
+// The path of the Workloads of one namespace.
+type workloads string
+
 // admitWorkloads creates pending Workloads. Its load applies their status.
 func (s *server) admitWorkloads() load {
+	w := s.defineWorkloads()
+	s.sendEach(objects(), w.create)
+	return load{requestOf: w.admit}
+}
+
+func (s *server) defineWorkloads() workloads {
 	path := "/apis/" + workloadVersion + "/namespaces/" + s.namespace("workloads") + "/workloads"
 	definitions := "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 	s.send(0, request{"POST", definitions, "application/yaml", workloadDefinition})
@@ -22,17 +31,25 @@ func (s *server) admitWorkloads() load {
 		_, err := s.try(0, get(path))
 		return err
 	})
-	workload := func(i int, part string, value object) object {
-		return object{"apiVersion": workloadVersion, "kind": "Workload", "metadata": object{"name": nameOf(i)}, part: value}
-	}
-	s.sendEach(objects(), func(i int) request {
-		podSet := object{"name": "main", "count": 1 + i%8, "template": object{"spec": template(i).Spec}}
-		spec := object{"queueName": fmt.Sprint("queue-", i%30), "priority": i % 3 * 100, "podSets": []object{podSet}}
-		return withJSON("POST", path, jsonType, workload(i, "spec", spec))
-	})
-	return load{requestOf: func(i int) request {
-		return apply(path+"/"+nameOf(i)+"/status", "admission", workload(i, "status", admittedStatus(i)))
-	}}
+	return workloads(path)
+}
+
+func workload(i int, part string, value object) object {
+	return object{"apiVersion": workloadVersion, "kind": "Workload", "metadata": object{"name": nameOf(i)}, part: value}
+}
+
+func (w workloads) pathOf(i int) string {
+	return string(w) + "/" + nameOf(i)
+}
+
+func (w workloads) create(i int) request {
+	podSet := object{"name": "main", "count": 1 + i%8, "template": object{"spec": template(i).Spec}}
+	spec := object{"queueName": fmt.Sprint("queue-", i%30), "priority": i % 3 * 100, "podSets": []object{podSet}}
+	return withJSON("POST", string(w), jsonType, workload(i, "spec", spec))
+}
+
+func (w workloads) admit(i int) request {
+	return apply(w.pathOf(i)+"/status", "admission", workload(i, "status", admittedStatus(i)))
 }
 
 func admittedStatus(i int) object {

@@ -2,9 +2,7 @@
 import assert from "node:assert/strict";
 import { benchApiserver, QUICK as QUICK_API } from "../../bench/apiserver.ts";
 import { API_ROWS } from "../../bench/apiserver/rows.ts";
-import { benchGroups, QUICK as QUICK_CLIENTS } from "../../bench/clients.ts";
-import { benchCores } from "../../bench/cores.ts";
-import { coreTables } from "../../bench/cores_tables.ts";
+import { benchGroups } from "../../bench/clients.ts";
 import { benchDns } from "../../bench/dns.ts";
 import { benchKubelet } from "../../bench/kubelet.ts";
 import { benchIngress } from "../../bench/ingress.ts";
@@ -19,6 +17,9 @@ import { benchStore, QUICK as QUICK_STORE } from "../../bench/store.ts";
 import { testKubernetes } from "../../bench/apiserver/kubernetes.ts";
 import { benchUp } from "../../bench/up.ts";
 import { benchWorkloads } from "../../bench/workloads.ts";
+import { benchWrites } from "../../bench/writes.ts";
+import { writesTable } from "../../bench/writes_table.ts";
+import { projectRoot } from "../source_tree.ts";
 import { pods } from "../../agents/api/resources.ts";
 import { clientOf, HOLLOW, withCluster } from "../system/cluster.ts";
 import { CONTAINERD_NEEDS } from "../system/containerd.ts";
@@ -178,15 +179,14 @@ systemTest("bench store", ["h2load", "etcd-3.5"], async () => {
   for (const { labels } of items) assert.match(labels.Name, /^Quick run, no result: /);
 });
 
-systemTest("bench cores", ["go-client", "kube-apiserver", "etcd-3.5"], async () => {
-  const options = { scale: QUICK_CLIENTS, samples: 1, peer: testKubernetes(), say: () => {} };
-  const items = await benchCores({ ...options, only: ["curve", "workers"] });
-  const creates = items.filter(({ labels }) => labels.Name === "create a pod");
-  for (const { data, labels } of creates.filter(({ labels }) => labels.Part === "workers")) {
-    assert.equal(data.WorkerMicros > 0, labels.Workers !== "0", JSON.stringify(labels));
-  }
-  const [curve, workers] = coreTables(items);
-  assert.deepEqual(curve[1].slice(0, 2), ["Balsa", "1"]);
-  assert.equal(workers.length, 12);
-  assert.doesNotMatch([curve, workers].join(), /NaN|undefined|Infinity/);
+systemTest("bench writes", ["go-client", "kube-apiserver", "etcd-3.5"], async () => {
+  const items = await benchWrites({
+    ...{ size: 4, warmUp: 1, turns: 1, pods: 12, samples: 1, only: [], isQuick: true },
+    earlier: { name: "the same", root: projectRoot() },
+    peer: testKubernetes(),
+    say: () => {},
+  });
+  checkResults(items, 24);
+  assert(items[0].data.PeerRatio > 0 && items.every(({ data }) => data.EarlierRatio > 0));
+  assert.doesNotMatch(writesTable(items).join(), /NaN|undefined|Infinity/);
 });
