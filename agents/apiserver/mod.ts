@@ -67,8 +67,6 @@ import { WriteMetrics } from "./storage/write_metrics.ts";
 import { LeasePool } from "./storage/lease_pool.ts";
 import { INDEXED_FIELDS } from "./verbs/selection.ts";
 import { bookmarkOf } from "./verbs/watch.ts";
-import type { Workers } from "./workers/workers.ts";
-import defer * as apiWorkers from "./workers/workers.ts";
 
 export { type ApiServerConfig, DEFAULT_CONFIG, validateConfig } from "./config.ts";
 export type { KubeletClientConfig } from "./kubelets/remote_kubelets.ts";
@@ -102,7 +100,7 @@ export interface ApiServerPorts {
   /** Limits writes and caches by the memory of the process; absent = only the store limits them. */
   readonly capacity?: Capacity;
   /** Absent = only the calling thread is used. */
-  readonly threads?: Omit<ThreadLimits, "syncsInBackground"> & { readonly busyShare?: number };
+  readonly threads?: Pick<ThreadLimits, "socketThreads">;
   /** Serves the routes of forks and advice to administrators; absent = they are not served. */
   readonly forks?: Handler;
   /**
@@ -172,16 +170,15 @@ export async function createApiServer(
   let retire = () => Promise.resolve();
   let isClosing = false;
   const guards = await openGuards(config, deps, records);
-  const workers = await openWorkers(deps, config, ports);
   const steps = createPipeline({
-    ...{ workers, deps, aggregation, forks: ports.forks },
+    ...{ deps, aggregation, forks: ports.forks },
     ...guards,
     pages: { has: isPage, answer: (request) => servePage(request, signIn, issuers) },
     paths: createPaths({
       ...{ deps, aggregation, archivesDirectory: config.archivesDirectory },
       debugged: config.profiling ? guards.flow : undefined,
       serverAddress: () => formatHostPort(config.advertiseAddress, listener?.port ?? config.port),
-      metrics: createMetrics(deps, [guards, aggregation, manifests, workers ?? {}, ports]),
+      metrics: createMetrics(deps, [guards, aggregation, manifests, ports]),
       checks: healthChecks(ports.store, encrypted, () => isClosing),
     }),
     connect: createConnect(deps, kubelets),
@@ -211,7 +208,6 @@ export async function createApiServer(
       await retire();
       deps.watchCache.close();
       await listener?.close();
-      workers?.close();
       await guards.close();
       closeOutgoing(deps);
       encrypted?.stop();
@@ -441,16 +437,6 @@ async function openDependencies(
   };
   signIn.share(storedSignOuts(deps));
   return deps;
-}
-
-async function openWorkers(
-  deps: Dependencies,
-  config: ApiServerConfig,
-  { threads }: ApiServerPorts,
-): Promise<Workers | null> {
-  if (threads === undefined || threads.writeThreads === 0) return null;
-  const { busyShare, isFixed = false, writeThreads: workers } = threads;
-  return await apiWorkers.openWorkers(deps, config, { busyShare, isFixed, workers });
 }
 
 function indexFunctions(): Record<string, (object: KubeObject) => string> {

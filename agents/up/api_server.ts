@@ -18,7 +18,11 @@ import {
 import type { KubeletClientFlags } from "../flags/apiserver_flags.ts";
 import { flagsOf } from "../../store/base/flags/flag_table.ts";
 import { holdConnections } from "../../store/base/held_connections.ts";
-import { readThreadLimits } from "../../store/base/threads/cores.ts";
+import {
+  readThreadLimits,
+  readVariable,
+  WORKERS_VARIABLE,
+} from "../../store/base/threads/cores.ts";
 import { systemClock } from "../machine/clock.ts";
 import { type Log } from "../machine/log.ts";
 import { StartupError } from "../machine/startup_error.ts";
@@ -202,6 +206,9 @@ async function create(
     tokenFile?.stop();
     capacity.close();
   };
+  if (readVariable(WORKERS_VARIABLE)) {
+    log("warn", `${WORKERS_VARIABLE} has no effect: the API server has no workers; unset it`);
+  }
   const server = await createApiServer({
     ...config,
     consistentReads,

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { startWebhookServer } from "../fakes/webhook_server.ts";
 import { freePort } from "../free_port.ts";
-import { Kubectl, makeDataDir, startCluster, WITH_WORKERS } from "../system/cluster.ts";
+import { Kubectl, makeDataDir, startCluster } from "../system/cluster.ts";
 import { checkStop, systemTest } from "../system/tools.ts";
 import { until } from "../until.ts";
 
@@ -44,7 +44,7 @@ systemTest(
   async (test) => {
     const dataDir = await makeDataDir();
     const flags = ["--cri", "none", "--enable-admission-plugins", "AlwaysPullImages"];
-    const cluster = await startCluster({ dataDir, port: freePort(), flags, way: WITH_WORKERS });
+    const cluster = await startCluster({ dataDir, port: freePort(), flags });
     const kubectl = new Kubectl("kubectl-1.36", cluster);
     const webhook = await startWebhookServer(({ name }) => ({
       response: { allowed: name !== "bad", warnings: ["names are looked at"] },

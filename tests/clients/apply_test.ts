@@ -1,6 +1,6 @@
 /** Tests of server-side apply with both versions of kubectl, on hollow nodes. */
 import assert from "node:assert/strict";
-import { HOLLOW, Kubectl, KUBECTLS, WITH_WORKERS, withCluster } from "../system/cluster.ts";
+import { HOLLOW, Kubectl, KUBECTLS, withCluster } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
 
 const manifest = (replicas: number) =>
@@ -19,8 +19,7 @@ for (const version of KUBECTLS) {
   systemTest(
     `${version}: apply --server-side`,
     [version],
-    (test) =>
-      withCluster(HOLLOW, (cluster) => walk(test, new Kubectl(version, cluster)), WITH_WORKERS),
+    (test) => withCluster(HOLLOW, (cluster) => walk(test, new Kubectl(version, cluster))),
   );
 }
 

@@ -1,5 +1,4 @@
 /** PURE. Divides test files into jobs. A job is one process of `deno test`. */
-import { WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
 import { SOAK_VARIABLE } from "../scale.ts";
 import { RUNTIME_VARIABLE, type RuntimeKind } from "../system/runtime/selection.ts";
 import { runsAlone, type Tier, tierOf, TIERS } from "../tiers.ts";
@@ -36,15 +35,13 @@ function runtimesOf(path: string, { isSoak, runtimes }: JobOptions): readonly Ru
 
 function systemJobs(path: string, options: JobOptions): Job[] {
   const tier = tierOf(path);
-  // Busy API servers have workers on four or more cores.
-  const env: Job["env"] = options.isSoak && tier === "clients" ? { [WORKERS_VARIABLE]: "2" } : {};
   const job = {
     name: path,
     tier,
     files: [path],
     isAlone: runsAlone(path),
     checksLeaks: false,
-    env,
+    env: {},
   };
   if (!path.startsWith(RUNTIME_TESTS)) return [job];
   return runtimesOf(path, options).map((runtime) => (

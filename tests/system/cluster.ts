@@ -8,7 +8,6 @@ import { parse } from "yaml";
 import type { Client } from "../../agents/client/client.ts";
 import { createHttpsClient, type HttpsClientOptions } from "../../agents/client/https.ts";
 import { startCommand } from "../../agents/up/machine/start_command.ts";
-import { WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
 import { freePort } from "../free_port.ts";
 import { projectRoot } from "../source_tree.ts";
 import { DEADLINE_MILLIS, untilPasses } from "../until.ts";
@@ -63,9 +62,6 @@ export const SOURCES: StartWay = { command: startCommand([]).command };
 
 /** The default: the bundle if the runner has built one, otherwise the sources. */
 export const BALSA: StartWay = { command: commandOf("balsa") };
-
-/** The API server handles writes on workers, as a busy one does on four or more cores. */
-export const WITH_WORKERS: StartWay = { ...BALSA, env: { [WORKERS_VARIABLE]: "2" } };
 
 /** An empty directory for one test's data. */
 export function makeDataDir(): Promise<string> {

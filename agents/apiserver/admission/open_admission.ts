@@ -1,4 +1,4 @@
-/** The admission of one thread: the plugins of the configuration, and those that always run. */
+/** The admission of a server: the plugins of the configuration, and those that always run. */
 import type { PolicyAuthorizer } from "../auth/rbac/policy_authorizer.ts";
 import type { AdmissionChain, Dependencies } from "../dependencies.ts";
 import { podCertificateSigning } from "./certificates/pod_certificate_signing.ts";

@@ -50,8 +50,6 @@ interface Row {
   readonly plugin: AdmissionPlugin;
   /** True if it is disabled by default. */
   readonly isOff?: boolean;
-  /** True if it counts requests or caches responses. With it, no write uses another thread. */
-  readonly keepsState?: boolean;
 }
 
 export interface AdmissionSwitches {
@@ -75,13 +73,13 @@ const rowsOf = ({ podSecurity: security, settings }: AdmissionSwitches): readonl
   { plugin: nodeRestriction },
   { plugin: taintNodesByCondition },
   { plugin: alwaysPullImages, isOff: true },
-  { plugin: imagePolicyWebhook(settings.imagePolicy), isOff: true, keepsState: true },
+  { plugin: imagePolicyWebhook(settings.imagePolicy), isOff: true },
   { plugin: podSecurity(security) },
   { plugin: podNodeSelector(settings.nodeSelectors), isOff: true },
   { plugin: priority },
   { plugin: defaultTolerationSeconds },
   { plugin: podTolerationRestriction(settings.podTolerations), isOff: true },
-  { plugin: eventRateLimit(settings.eventLimits), isOff: true, keepsState: true },
+  { plugin: eventRateLimit(settings.eventLimits), isOff: true },
   { plugin: extendedResourceToleration, isOff: true },
   { plugin: defaultStorageClass },
   { plugin: storageObjectInUseProtection },
@@ -117,9 +115,6 @@ const DEFAULT_SWITCHES: AdmissionSwitches = {
 /** Names that can be enabled and disabled. */
 export const ADMISSION_NAMES: readonly string[] = rowsOf(DEFAULT_SWITCHES)
   .map(({ plugin }) => plugin.name);
-
-export const STATEFUL_ADMISSION: readonly string[] = rowsOf(DEFAULT_SWITCHES)
-  .filter(({ keepsState }) => keepsState).map(({ plugin }) => plugin.name);
 
 /** Plugins of earlier releases, which a configuration can still disable. */
 export const REMOVED_ADMISSION: readonly string[] = ["PodGroupWorkloadExists"];

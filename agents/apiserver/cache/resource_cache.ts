@@ -31,8 +31,6 @@ export interface ResourceCacheOptions {
   readonly onDelivered?: WatcherOptions["onDelivered"];
   /** Sets the time slices of a watch's initial events; absent = those of the system clock. */
   readonly clock?: SliceClock;
-  /** Called with each change; `stored` is null for a deletion. */
-  readonly onChange?: (key: string, revision: number, stored: StoredObject | null) => void;
 }
 
 /** The start of a watch; `state` sends the current objects first. */
@@ -131,7 +129,6 @@ export class ResourceCache {
       stored.replace(previous);
     }
     this.#reindex(previous, stored);
-    this.#options.onChange?.(key, revision, stored);
     const event = new ObjectEvent(previous === null ? "ADDED" : "MODIFIED", stored);
     this.#publish({ revision, event, previous });
   }
@@ -144,27 +141,12 @@ export class ResourceCache {
     this.#keys.remove(key);
     for (const reader of this.#readers) reader.keep(previous);
     this.#reindex(previous, null);
-    this.#options.onChange?.(key, revision, null);
     if (this.#watchers.size > 0 && previous.isUnreadable) this.#breakOff(revision);
     else {
       const event = new ObjectEvent("DELETED", previous.at(revision));
       this.#publish({ revision, event, previous });
     }
     return previous.size;
-  }
-
-  /** Replaces the current version with another instance of it; does nothing if it was replaced. */
-  exchange(current: StoredObject, same: StoredObject): void {
-    if (this.#objects.get(current.key) === current) this.#objects.set(current.key, same);
-  }
-
-  /** @returns an earlier version, if a retained change has replaced it */
-  replaced(key: string, revision: number): StoredObject | null {
-    let found: StoredObject | null = null;
-    this.#ring.replayAfter(Math.max(revision, this.#ring.floor), ({ previous }) => {
-      if (previous?.revision === revision && previous.key === key) found = previous;
-    });
-    return found;
   }
 
   /** Adds an object of the initial state, without notifying watchers. */

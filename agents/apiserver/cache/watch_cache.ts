@@ -27,17 +27,6 @@ export interface CacheCapacity {
   onShortage(shed: (isCritical: boolean) => void): void;
 }
 
-export interface CacheObserver {
-  /** @param stored null for a deletion */
-  changed(
-    cache: ResourceCache,
-    version: Pick<StoredObject, "key" | "revision">,
-    stored: StoredObject | null,
-  ): void;
-  /** Another history begins. */
-  reset(): void;
-}
-
 /** `queueBytes` in a process with much memory. */
 const MAX_QUEUE_BYTES = 64 * 1024 * 1024;
 
@@ -85,7 +74,6 @@ export class WatchCache {
   /** Writes of this process that the store has not reported yet. */
   readonly writes = new OwnWrites();
   readonly metrics = new CacheMetrics();
-  observer: CacheObserver | null = null;
   /** The first version of each key; only with `expectsEarlierValues`. */
   readonly #loaded = new Map<string, StoredObject>();
   #handle: WatchHandle | null = null;
@@ -140,17 +128,10 @@ export class WatchCache {
         }));
       const { clock } = this.#options;
       const limits = { ringCapacity, watcherCapacity, queueBytes, onOverflow, clock };
-      const onChange = (key: string, revision: number, stored: StoredObject | null) =>
-        this.observer?.changed(cache!, { key, revision }, stored);
-      cache = new ResourceCache({ ...limits, prefix, revision, indexOf, onChange, onDelivered });
+      cache = new ResourceCache({ ...limits, prefix, revision, indexOf, onDelivered });
       this.#caches.set(prefix, cache);
     }
     return cache;
-  }
-
-  /** The current version of the object with a key of the store. */
-  current(key: string): StoredObject | undefined {
-    return this.#caches.get(prefixOfKey(key) ?? "")?.get(key);
   }
 
   /**
@@ -399,7 +380,6 @@ export class WatchCache {
    * server's own watches receive the differences.
    */
   #resetState(state: RegistryState): void {
-    this.observer?.reset();
     for (const cache of this.#caches.values()) cache.endHistory();
     this.#replaceState(state);
     for (const cache of this.#caches.values()) cache.beginHistory(state.revision);

@@ -1,4 +1,4 @@
-/** The last steps of a request for objects, on any thread: decode, perform the verb, encode. */
+/** The last steps of a request for objects: decode, perform the verb, encode. */
 import type { ApiCall } from "../../api/call.ts";
 import type { Resource } from "../../api/resource.ts";
 import { ApiError, internalError } from "../../api/status.ts";

@@ -60,10 +60,6 @@ export interface PipelineParts {
   /** Null if requests are not queued. */
   readonly flow: FlowControl | null;
   readonly requests: RequestMetrics;
-  /** Null or absent if the main thread performs all writes. */
-  readonly workers?: {
-    handleCall(request: ApiRequest, destination: ResourceDestination): Promise<ApiResponse>;
-  } | null;
   /** The web UI, which is served without authentication. */
   readonly pages: {
     readonly has: (head: PageRequest) => boolean;
@@ -234,7 +230,9 @@ function answer(
 ): ApiResponse | Promise<ApiResponse> {
   switch (destination.kind) {
     case "resource":
-      return handleResource(parts, request, destination);
+      return destination.verb === "watch"
+        ? handleWatch(parts.deps, request, destination)
+        : handleCall(parts.deps, request, destination);
     case "connect":
       return parts.connect(request, destination.route);
     case "aggregated":
@@ -251,15 +249,6 @@ function answer(
     case "unserved":
       return notFoundAt(request.path, parts.deps.served.builtIn);
   }
-}
-
-function handleResource(
-  { deps, workers }: PipelineParts,
-  request: ApiRequest,
-  destination: ResourceDestination,
-): Promise<ApiResponse> {
-  if (destination.verb === "watch") return handleWatch(deps, request, destination);
-  return workers?.handleCall(request, destination) ?? handleCall(deps, request, destination);
 }
 
 /** Timeout of a watch that sets none: upstream's minRequestTimeout, up to twice as long. */

@@ -6,7 +6,7 @@ import { Buffer } from "node:buffer";
 import type { KubeObject, UserInfo } from "../../api/meta.ts";
 import { internalError, type Status } from "../../api/status.ts";
 import { AuditEvent, type EventUser, MAX_OBJECT_BYTES, TRUNCATED } from "./event.ts";
-import { type AuditPlan, isAtLeast, type Stage, STAGES } from "./plan_level.ts";
+import { type AuditPlan, isAtLeast, type Stage } from "./plan_level.ts";
 
 /** Attributes that are known when the request arrives. */
 export interface TrailStart {
@@ -46,16 +46,6 @@ export type ResponseObject =
     readonly items: readonly KubeObject[];
   };
 
-/** The fields that a verb adds to the trail of its request. */
-export interface CallRecord {
-  readonly annotations: readonly (readonly [string, string])[];
-  readonly objectMeta: Record<string, string>;
-  readonly requestJson: string | null;
-  readonly responseJson: string | null;
-  readonly status: Record<string, unknown> | null;
-  readonly hasPanicked: boolean;
-}
-
 export class AuditTrail {
   readonly #start: TrailStart;
   readonly #plan: AuditPlan;
@@ -86,38 +76,6 @@ export class AuditTrail {
     });
     // The request can end before this Promise is awaited.
     this.stored?.catch(() => {});
-  }
-
-  /** A trail for a verb on another thread. It writes no events, and only collects a `record`. */
-  static ofCall(plan: AuditPlan): AuditTrail {
-    const start = { annotations: {} } as TrailStart;
-    return new AuditTrail(start, { ...plan, omitStages: STAGES }, {} as TrailDeps);
-  }
-
-  get plan(): AuditPlan {
-    return this.#plan;
-  }
-
-  get record(): CallRecord {
-    return {
-      annotations: [...this.annotations],
-      objectMeta: this.#objectMeta,
-      requestJson: this.#requestJson,
-      responseJson: this.#responseJson,
-      status: this.#status,
-      hasPanicked: this.#isDone,
-    };
-  }
-
-  /** Takes the record of a verb that has run on another thread. */
-  adopt(record: CallRecord): void {
-    for (const [name, text] of record.annotations) this.annotations.set(name, text);
-    this.#objectMeta = record.objectMeta;
-    this.#requestJson = record.requestJson;
-    this.#responseJson = record.responseJson;
-    this.#status = record.status;
-    this.#isDone = record.hasPanicked;
-    if (record.hasPanicked) this.#emit("Panic");
   }
 
   /**

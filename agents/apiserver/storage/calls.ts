@@ -45,7 +45,6 @@ export async function commitStatus(
   user: UserInfo,
   parts: PutParts,
 ): Promise<StoredObject | null> {
-  if (deps.remote !== undefined) return await deps.remote.putStatus(user, parts);
   const { resource, draft: object } = parts;
   const { namespace = "", name = "" } = object.metadata;
   const target = { resource, subresource: "status", namespace, name, user };

@@ -6,7 +6,7 @@ import type { RequestOp, Store, TxnRequest } from "../../../store/mod.ts";
 import type { Resource } from "../../api/resource.ts";
 import { becomesTooDeep, TOO_DEEP } from "../../api/nesting.ts";
 import { badRequest, requestEntityTooLarge } from "../../api/status.ts";
-import type { KubeObject, UserInfo } from "../../api/meta.ts";
+import type { KubeObject } from "../../api/meta.ts";
 import { sharedJson } from "../cache/shared_specs.ts";
 import { encodeStored, type StoredBytes } from "../cache/stored_bytes.ts";
 import { type ConversionDependencies, convertDraft } from "../custom/webhook.ts";
@@ -33,15 +33,6 @@ export interface CommitDependencies extends ConversionDependencies {
   readonly capacity?: Capacity;
   /** True if stored bytes have to be rewritten although the object is unchanged. */
   readonly isStale: (key: string) => boolean;
-  /** Receives the writes instead of the store; only on a worker. */
-  readonly remote?: RemoteCommits;
-}
-
-/** `commitBytes`, `commitStatus` and `commitDelete` of the main thread. */
-export interface RemoteCommits {
-  put(parts: PutParts, bytes: StoredBytes): Promise<StoredObject | null>;
-  putStatus(user: UserInfo, parts: PutParts): Promise<StoredObject | null>;
-  remove(resource: Resource, current: StoredObject): Promise<number | null>;
 }
 
 export interface PutParts {
@@ -123,13 +114,12 @@ async function commitConverted(
 export function commitBytes(
   deps: Pick<
     CommitDependencies,
-    "capacity" | "eventLeases" | "remote" | "store" | "watchCache" | "writeMetrics"
+    "capacity" | "eventLeases" | "store" | "watchCache" | "writeMetrics"
   >,
   parts: PutParts,
   bytes: StoredBytes,
 ): Promise<StoredObject | null> {
   if (bytes.value.length > BODY_LIMIT_BYTES) throw requestEntityTooLarge(BODY_LIMIT_BYTES);
-  if (deps.remote !== undefined) return deps.remote.put(parts, bytes);
   if (deps.capacity?.isShort) {
     const { draft, key, resource } = parts;
     const oldBytes = cacheOf(deps.watchCache, resource).get(key)?.size ?? null;
@@ -180,10 +170,9 @@ export function storedResponse(stored: StoredObject | null): VerbResponse | null
 
 /** @returns the deletion's revision, or null when the race was lost */
 export function commitDelete(
-  deps: Pick<CommitDependencies, "remote" | "store" | "watchCache" | "writeMetrics">,
+  deps: Pick<CommitDependencies, "store" | "watchCache" | "writeMetrics">,
   { resource, current }: { readonly resource: Resource; readonly current: StoredObject },
 ): Promise<number | null> {
-  if (deps.remote !== undefined) return deps.remote.remove(resource, current);
   const { key, revision } = current;
   const keyBytes = encodeKey(key);
   // The numbers of an unreadable Service are unknown, and stay reserved.

@@ -6,31 +6,25 @@
 /** Overrides the number of cores, like GOMAXPROCS of etcd and kube-apiserver. */
 export const CORES_VARIABLE = "BALSA_CORES";
 
-/** Sets a fixed number of the API server's workers. */
+/** Has no effect: the API server performs all writes on its main thread. */
 export const WORKERS_VARIABLE = "BALSA_WORKERS";
 
 export interface ThreadLimits {
   /** Threads for TLS and the system calls of client connections. */
   readonly socketThreads: number;
-  /** Workers of the API server, which perform its writes. */
-  readonly writeThreads: number;
-  /** True if all of those run from the start; otherwise they start under load. */
-  readonly isFixed?: boolean;
   /** True if the main thread continues while another one syncs the store's log. */
   readonly syncsInBackground: boolean;
 }
 
 const MIN_CORES = 4;
 const MAX_CORES = 4096;
-/** The main thread can't keep more threads of each kind busy. */
-const [MAX_SOCKET_THREADS, MAX_WORKERS] = [4, 8];
-const MAX_FIXED_WORKERS = 64;
+/** The main thread can't keep more of them busy. */
+const MAX_SOCKET_THREADS = 4;
 
 export function planThreads(cores: number): ThreadLimits {
-  if (cores < MIN_CORES) return { socketThreads: 0, writeThreads: 0, syncsInBackground: false };
+  if (cores < MIN_CORES) return { socketThreads: 0, syncsInBackground: false };
   return {
     socketThreads: Math.min(MAX_SOCKET_THREADS, Math.floor(cores / 4)),
-    writeThreads: Math.min(MAX_WORKERS, Math.floor(cores / 2)),
     syncsInBackground: true,
   };
 }
@@ -49,26 +43,16 @@ export function parseCores(text: string): number {
   );
 }
 
-/** Errors: throws CoresError if the text is not a valid number of workers. */
-export function parseWorkers(text: string): number {
-  if (/^\s*\d+\s*$/.test(text) && Number(text) <= MAX_FIXED_WORKERS) return Number(text);
-  throw new CoresError(
-    `${WORKERS_VARIABLE} is ${JSON.stringify(text)}: set it to a whole number from 0 to ` +
-      `${MAX_FIXED_WORKERS}, or unset it to start workers under load`,
-  );
-}
-
-function readVariable(variable: string): string | undefined {
+export function readVariable(variable: string): string | undefined {
   const { state } = Deno.permissions.querySync({ name: "env", variable });
   return state === "granted" ? Deno.env.get(variable) : undefined;
 }
 
 /**
  * The limits of this process. Deno's number of cores follows the CPU affinity and the cgroup's quota.
- * Errors: throws if a variable is invalid.
+ * Errors: throws if the variable is invalid.
  */
 export function readThreadLimits(): ThreadLimits {
-  const [cores, workers] = [CORES_VARIABLE, WORKERS_VARIABLE].map(readVariable);
-  const limits = planThreads(cores ? parseCores(cores) : navigator.hardwareConcurrency);
-  return workers ? { ...limits, writeThreads: parseWorkers(workers), isFixed: true } : limits;
+  const cores = readVariable(CORES_VARIABLE);
+  return planThreads(cores ? parseCores(cores) : navigator.hardwareConcurrency);
 }

@@ -1,7 +1,4 @@
-/**
- * Tests of `up` with threads, as on a machine with eight cores. A worker starts only if the main
- * thread gets half of a core.
- */
+/** Tests of `up` with threads, as on a machine with eight cores. */
 import assert from "node:assert/strict";
 import { configMaps } from "../../agents/api/resources.ts";
 import { freePort } from "../free_port.ts";
@@ -15,8 +12,7 @@ systemTest(
   ["kubectl-1.36"],
   async () => {
     const dataDir = await makeDataDir();
-    // A soak sets a fixed number of workers.
-    const way = { ...BALSA, env: { BALSA_CORES: "8", BALSA_WORKERS: "" } };
+    const way = { ...BALSA, env: { BALSA_CORES: "8", BALSA_WORKERS: "2" } };
     const options = { dataDir, port: freePort(), flags: HOLLOW, way };
     let cluster = await startCluster(options);
     const kubectl = new Kubectl("kubectl-1.36", cluster);
@@ -33,9 +29,10 @@ systemTest(
           acknowledged.push(metadata.name);
         }
       }));
-      const completed = /^balsa_apiserver_thread_writes_total\{result="completed"\} \d{4}/m;
-      await until(async () => completed.test(await kubectl.ok("get --raw /metrics")), 500);
-      assert(workerCount(pid) >= 3, "two socket threads, and a worker");
+      await until(() => acknowledged.length > 1000, 500);
+      assert(workerCount(pid) >= 1, "a socket thread");
+      await cluster.shows(/BALSA_WORKERS has no effect/);
+      assert.match(await kubectl.ok("get --raw /metrics"), /^balsa_apiserver_write_threads 0$/m);
       assert.match(await kubectl.ok("auth whoami"), /kubernetes-admin/);
       Deno.kill(pid, "SIGKILL");
       isOver = true;
