@@ -132,6 +132,12 @@ async function runPods(client: Client, schedulerName: string, requests: Request[
   for (const nodeName of ["a", "b", "c"]) {
     await create(`on-${nodeName}`, "3", { nodeName, schedulerName: "none" });
   }
+  // kube-scheduler adds bound pods to its cache concurrently with its scheduling cycles.
+  for (let probe = 0; !results.full?.result.includes("3 Insufficient cpu"); probe++) {
+    assert(probe < 100, "the scheduler does not count the bound pods");
+    await schedule("full", "2");
+  }
+  delete results.full;
   for (const name of ["vetoed", "preemptor"]) {
     await schedule(name, "2", { priorityClassName: "high" });
   }
