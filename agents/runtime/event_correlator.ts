@@ -4,148 +4,153 @@
  */
 import type { KubeObject } from "../api/meta.ts";
 
-/** An Event of core/v1 as sent to the API server. */
-export interface EventObject extends KubeObject {
-  involvedObject: {
-    apiVersion?: string;
-    kind?: string;
-    namespace?: string;
-    name?: string;
-    uid?: string;
-    resourceVersion?: string;
-    fieldPath?: string;
-  };
-  related?: EventObject["involvedObject"];
-  type: "Normal" | "Warning";
-  reason: string;
-  action?: string;
-  message: string;
-  source: { component?: string; host?: string };
-  firstTimestamp: string;
-  lastTimestamp: string;
-  count: number;
+/** The properties by which events of one component are compared. */
+export interface Occurrence {
+  /** The object of the event; apiVersion and kind must be set. */
+  readonly about: KubeObject;
+  readonly type: "Normal" | "Warning";
+  /** CamelCase, such as SuccessfulCreate. */
+  readonly reason: string;
+  readonly message: string;
+  /** A part of the object, such as `spec.containers{web}`. */
+  readonly fieldPath?: string;
+  /** Host name of the component, if it differs from the recorder's. */
+  readonly host?: string;
+  /** When the action began; default: now. Name and timestamps have it, so lists are in its order. */
+  readonly begunMillis?: number;
 }
 
-export type Correlated =
-  | { readonly kind: "create"; readonly event: EventObject; readonly key: string }
-  /** `event` is complete, so that it can be created if the old one has expired. */
-  | { readonly kind: "patch"; readonly event: EventObject; readonly key: string }
-  | { readonly kind: "drop" };
+/** One Event object, which counts equal or combined events. */
+export interface Series {
+  /** Null if it combines similar events. */
+  readonly message: string | null;
+  /** Includes dropped events. */
+  count: number;
+  firstMillis: number;
+  /** Set by the caller when it creates the Event. */
+  name: string | null;
+}
 
 const SIMILAR_LIMIT = 10;
 const SIMILAR_INTERVAL_MILLIS = 600_000;
 const SPAM_BURST = 25;
 const SPAM_REFILL_MILLIS = 300_000;
-/** Entries that each of the three tables retains; the least recently used ones are removed. */
-const TABLE_LIMIT = 4096;
-/** Entries are removed together: each search for the oldest one passes all removed ones. */
-const TABLE_SLACK = 512;
+/** The least recently used sources, groups and series are removed beyond these numbers. */
+const MAX_SOURCES = 4096;
+const MAX_GROUPS_OF_SOURCE = 128;
+const MAX_SERIES_OF_GROUP = 32;
+const MAX_SERIES = 4 * MAX_SOURCES;
+/** Sources are removed together: each search for the oldest one passes all removed ones. */
+const SLACK = 1.125;
 
-interface Similar {
-  readonly messages: Set<string>;
+/** Events of a source that differ only in their messages. */
+interface Group {
+  readonly fieldPath: string;
+  readonly reason: string;
+  /** The distinct recent ones, oldest first. */
+  messages: string[];
   lastMillis: number;
+  readonly series: Series[];
 }
 
-interface Bucket {
+/** Events of one type about one object, from one host. */
+interface Source {
   tokens: number;
   lastMillis: number;
-}
-
-interface Known {
-  readonly name: string;
-  readonly firstTimestamp: string;
-  readonly count: number;
+  readonly groups: Group[];
 }
 
 export class EventCorrelator {
-  readonly #similar = new Map<string, Similar>();
-  readonly #buckets = new Map<string, Bucket>();
-  readonly #known = new Map<string, Known>();
+  readonly #sources = new Map<string, Source>();
+  #seriesCount = 0;
+  /** Events about one object often follow each other. */
+  #last: { readonly event: Occurrence; readonly source: Source } | null = null;
 
-  /** @param nowMillis wall clock, milliseconds since 1970. */
-  correlate(event: EventObject, nowMillis: number): Correlated {
-    const source = sourceKey(event);
-    const { key, message } = this.#combine(event, source, nowMillis);
-    const known = this.#known.get(key);
-    const counted: EventObject = {
-      ...event,
-      message,
-      ...(known !== undefined && {
-        metadata: { ...event.metadata, name: known.name },
-        firstTimestamp: known.firstTimestamp,
-        count: known.count + 1,
-      }),
-    };
-    remember(this.#known, key, {
-      name: counted.metadata.name!,
-      firstTimestamp: counted.firstTimestamp,
-      count: counted.count,
-    });
-    if (!this.#takeToken(source, nowMillis)) return { kind: "drop" };
-    return { kind: known === undefined ? "create" : "patch", event: counted, key };
+  /**
+   * @param nowMillis wall clock, milliseconds since 1970.
+   * @returns the series that has counted the event; null if the event is dropped
+   */
+  correlate(event: Occurrence, nowMillis: number): Series | null {
+    const source = this.#sourceOf(event, nowMillis);
+    const series = this.#seriesOf(source, event, nowMillis);
+    if (series.count++ === 0) series.firstMillis = event.begunMillis ?? nowMillis;
+    const refilled = source.tokens + (nowMillis - source.lastMillis) / SPAM_REFILL_MILLIS;
+    source.tokens = Math.min(SPAM_BURST, refilled);
+    source.lastMillis = nowMillis;
+    if (source.tokens < 1) return null;
+    source.tokens -= 1;
+    return series;
   }
 
-  /** The object of a key was deleted: the next equal event creates a new one. */
-  forget(key: string): void {
-    this.#known.delete(key);
+  #sourceOf(event: Occurrence, nowMillis: number): Source {
+    const { about, host, type } = event;
+    const last = this.#last;
+    if (last?.event.about === about && last.event.host === host && last.event.type === type) {
+      return last.source;
+    }
+    const { name, namespace, uid } = about.metadata;
+    const key = [host, about.kind, namespace, name, uid, about.apiVersion, type].join("\n");
+    let source = this.#sources.get(key);
+    if (source === undefined) source = { tokens: SPAM_BURST, lastMillis: nowMillis, groups: [] };
+    else this.#sources.delete(key);
+    if (this.#exceeds(SLACK)) this.#evict();
+    this.#sources.set(key, source);
+    this.#last = { event, source };
+    return source;
   }
 
-  #combine(
-    event: EventObject,
-    source: string,
-    nowMillis: number,
-  ): { key: string; message: string } {
-    const group = `${source}\n${event.involvedObject.fieldPath ?? ""}\n${event.reason}`;
-    let similar = this.#similar.get(group);
-    if (similar === undefined || nowMillis - similar.lastMillis > SIMILAR_INTERVAL_MILLIS) {
-      similar = { messages: new Set(), lastMillis: nowMillis };
-    }
-    similar.lastMillis = nowMillis;
-    similar.messages.add(event.message);
-    remember(this.#similar, group, similar);
-    if (similar.messages.size < SIMILAR_LIMIT) {
-      return { key: `${group}\n${event.message}`, message: event.message };
-    }
-    for (const oldest of similar.messages) {
-      similar.messages.delete(oldest);
-      break;
-    }
-    return { key: group, message: `(combined from similar events): ${event.message}` };
+  #exceeds(factor: number): boolean {
+    return this.#sources.size > MAX_SOURCES * factor || this.#seriesCount > MAX_SERIES * factor;
   }
 
-  #takeToken(key: string, nowMillis: number): boolean {
-    const bucket = this.#buckets.get(key) ?? { tokens: SPAM_BURST, lastMillis: nowMillis };
-    const refilled = bucket.tokens + (nowMillis - bucket.lastMillis) / SPAM_REFILL_MILLIS;
-    bucket.tokens = Math.min(SPAM_BURST, refilled);
-    bucket.lastMillis = nowMillis;
-    remember(this.#buckets, key, bucket);
-    if (bucket.tokens < 1) return false;
-    bucket.tokens -= 1;
-    return true;
+  #evict(): void {
+    for (const [key, { groups }] of this.#sources) {
+      if (!this.#exceeds(1)) return;
+      this.#sources.delete(key);
+      for (const { series } of groups) this.#seriesCount -= series.length;
+    }
+  }
+
+  #seriesOf({ groups }: Source, event: Occurrence, nowMillis: number): Series {
+    const { fieldPath = "", message, reason } = event;
+    const group = use(groups, (one) => one.reason === reason && one.fieldPath === fieldPath);
+    if (group === undefined) {
+      const only: Series = { message, count: 0, firstMillis: 0, name: null };
+      groups.push({
+        fieldPath,
+        reason,
+        messages: [message],
+        lastMillis: nowMillis,
+        series: [only],
+      });
+      this.#seriesCount++;
+      if (groups.length > MAX_GROUPS_OF_SOURCE) this.#seriesCount -= groups.shift()!.series.length;
+      return only;
+    }
+    const own = isCombined(group, message, nowMillis) ? null : message;
+    const known = use(group.series, (one) => one.message === own);
+    if (known !== undefined) return known;
+    const added: Series = { message: own, count: 0, firstMillis: 0, name: null };
+    if (group.series.push(added) > MAX_SERIES_OF_GROUP) group.series.shift();
+    else this.#seriesCount++;
+    return added;
   }
 }
 
-function sourceKey(event: EventObject): string {
-  const { source, involvedObject: about, type } = event;
-  return [
-    source.component,
-    source.host,
-    about.kind,
-    about.namespace,
-    about.name,
-    about.uid,
-    about.apiVersion,
-    type,
-  ].join("\n");
+/** Notes a message. @returns true if the group has had too many distinct ones */
+function isCombined(group: Group, message: string, nowMillis: number): boolean {
+  if (nowMillis - group.lastMillis > SIMILAR_INTERVAL_MILLIS) group.messages = [];
+  group.lastMillis = nowMillis;
+  if (!group.messages.includes(message)) group.messages.push(message);
+  if (group.messages.length < SIMILAR_LIMIT) return false;
+  group.messages.shift();
+  return true;
 }
 
-/** Moves an entry to the end, and evicts the oldest ones of a full table. */
-function remember<V>(table: Map<string, V>, key: string, value: V): void {
-  table.delete(key);
-  table.set(key, value);
-  if (table.size <= TABLE_LIMIT + TABLE_SLACK) return;
-  for (const oldest of table.keys()) {
-    if (table.size === TABLE_LIMIT) return;
-    table.delete(oldest);
-  }
+/** Finds an entry, and moves it to the end. */
+function use<T>(entries: T[], matches: (entry: T) => boolean): T | undefined {
+  const at = entries.findLastIndex(matches);
+  if (at < 0) return undefined;
+  if (at < entries.length - 1) entries.push(entries.splice(at, 1)[0]);
+  return entries.at(-1);
 }

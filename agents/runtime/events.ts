@@ -11,27 +11,15 @@ import { ApiError } from "../api/status.ts";
 import { formatMicroTime, formatTime } from "../api/time.ts";
 import type { Client } from "../client/client.ts";
 import { type Clock, sleep } from "../machine/clock.ts";
-import { type Correlated, EventCorrelator, type EventObject } from "./event_correlator.ts";
+import { EventCorrelator, type Occurrence, type Series } from "./event_correlator.ts";
 
-export interface EventNote {
-  /** The object of the event; apiVersion and kind must be set. */
-  readonly about: KubeObject;
-  readonly type: "Normal" | "Warning";
-  /** CamelCase, such as SuccessfulCreate. */
-  readonly reason: string;
-  readonly message: string;
+export interface EventNote extends Occurrence {
   /** The action in progress, such as Binding. */
   readonly action?: string;
   /** A second object that is involved; apiVersion and kind must be set. */
   readonly related?: KubeObject;
-  /** A part of the object, such as `spec.containers{web}`. */
-  readonly fieldPath?: string;
-  /** Host name of the component, if it differs from the recorder's. */
-  readonly host?: string;
   /** True sets `eventTime`, which has fractions of a second. Requires `action`. */
   readonly isTimed?: boolean;
-  /** When the action began; default: now. Name and timestamps have it, so lists are in its order. */
-  readonly begunMillis?: number;
 }
 
 export interface EventRecorderOptions {
@@ -46,7 +34,12 @@ export interface EventRecorderOptions {
   readonly host?: string;
 }
 
-type Queued = Exclude<Correlated, { kind: "drop" }>;
+interface Queued {
+  /** Complete, so that it can be created if the one to patch has expired. */
+  readonly event: KubeObject;
+  readonly isNew: boolean;
+  readonly series: Series;
+}
 
 /** Memory of the queue, with an estimate for an event without its message. */
 const [QUEUE_BYTES, EVENT_BYTES] = [32 * 1024 * 1024, 1024];
@@ -64,7 +57,7 @@ export class EventRecorder {
   #queuedBytes = 0;
   #last: Queued | undefined;
   #sending: Promise<void> | undefined;
-  #sequence = 0n;
+  #sequence = 0;
   #stopped = false;
   #dropped = 0;
 
@@ -84,11 +77,13 @@ export class EventRecorder {
       return;
     }
     const nowMillis = this.#options.clock.nowMillis();
-    const correlated = this.#correlator.correlate(this.#build(note, nowMillis), nowMillis);
-    if (correlated.kind === "drop") return;
-    this.#queue.push(correlated);
-    this.#last = correlated;
-    this.#queuedBytes += bytesOf(correlated);
+    const series = this.#correlator.correlate(note, nowMillis);
+    if (series === null) return;
+    const isNew = series.name === null;
+    const queued = { event: this.#build(note, series, nowMillis), isNew, series };
+    this.#queue.push(queued);
+    this.#last = queued;
+    this.#queuedBytes += bytesOf(queued);
     this.#sending ??= this.#send();
   }
 
@@ -111,45 +106,45 @@ export class EventRecorder {
     for (const { resolve } of this.#waits.values()) resolve();
   }
 
-  #build(note: EventNote, nowMillis: number): EventObject {
-    const { about, type, reason, message, action, related, fieldPath } = note;
-    const { begunMillis = nowMillis } = note;
+  /** Members are assigned, because spreads take longer than the rest of the recording. */
+  #build(note: EventNote, series: Series, nowMillis: number): KubeObject {
+    const { about, action, begunMillis = nowMillis, fieldPath, message, related } = note;
     const { component } = this.#options;
     const host = note.host ?? this.#options.host;
-    const { namespace, name } = about.metadata;
-    const timestamp = formatTime(begunMillis);
-    const nanos = BigInt(Math.floor(begunMillis)) * 1_000_000n + this.#sequence++ % 1_000_000n;
-    return {
+    const name = series.name ??= this.#nameOf(about, series.firstMillis);
+    const event: KubeObject = {
       apiVersion: "v1",
       kind: "Event",
-      metadata: { name: `${name}.${nanos.toString(16)}`, namespace: namespace ?? "default" },
-      involvedObject: {
-        ...referenceTo(about),
-        ...(fieldPath === undefined ? {} : { fieldPath }),
-      },
-      reason,
-      message,
-      source: { component, ...(host === undefined ? {} : { host }) },
-      firstTimestamp: timestamp,
-      lastTimestamp: timestamp,
-      count: 1,
-      type,
-      ...(action === undefined ? {} : { action }),
-      ...(related === undefined ? {} : { related: referenceTo(related) }),
-      eventTime: note.isTimed ? formatMicroTime(nowMillis) : null,
-      reportingComponent: component,
-      reportingInstance: host ?? (note.isTimed ? component : ""),
+      metadata: { name, namespace: about.metadata.namespace ?? "default" },
+      involvedObject: referenceTo(about),
+      reason: note.reason,
+      message: series.message === null ? `(combined from similar events): ${message}` : message,
+      source: host === undefined ? { component } : { component, host },
+      firstTimestamp: formatTime(series.firstMillis),
+      lastTimestamp: formatTime(begunMillis),
+      count: series.count,
+      type: note.type,
     };
+    if (fieldPath !== undefined) event.involvedObject.fieldPath = fieldPath;
+    if (action !== undefined) event.action = action;
+    if (related !== undefined) event.related = referenceTo(related);
+    event.eventTime = note.isTimed ? formatMicroTime(nowMillis) : null;
+    event.reportingComponent = component;
+    event.reportingInstance = host ?? (note.isTimed ? component : "");
+    return event;
+  }
+
+  #nameOf({ metadata }: KubeObject, millis: number): string {
+    const nanos = BigInt(Math.floor(millis)) * 1_000_000n + BigInt(this.#sequence++ % 1_000_000);
+    return `${metadata.name}.${nanos.toString(16)}`;
   }
 
   async #send(): Promise<void> {
     while (this.#queue.length > 0) {
       const batch = this.#queue.splice(0, BATCH_EVENTS);
-      const byObject = Map.groupBy(batch, ({ event: { involvedObject: { name, namespace } } }) => {
-        return `${namespace}/${name}`;
-      });
-      await Promise.all(Array.from(byObject.values(), (events) => this.#sendInOrder(events)));
-      for (const sent of batch) {
+      const byObject = groupByObject(batch);
+      await Promise.all(Array.from(byObject, (events) => this.#sendInOrder(events)));
+      for (const sent of this.#waits.size === 0 ? [] : batch) {
         this.#waits.get(sent)?.resolve();
         this.#waits.delete(sent);
       }
@@ -171,13 +166,12 @@ export class EventRecorder {
   }
 
   /** @returns false if a retry can succeed. */
-  async #write(correlated: Queued): Promise<boolean> {
+  async #write({ event, isNew, series }: Queued): Promise<boolean> {
     const { clientOf, resource } = this.#options;
-    const { event, key } = correlated;
     const client = clientOf?.(event.source?.host ?? "") ?? this.#options.client;
     const { name, namespace } = event.metadata;
     try {
-      if (correlated.kind === "patch") {
+      if (!isNew) {
         const { count, message, lastTimestamp } = event;
         try {
           await client.patch(resource, { namespace, name: name! }, {
@@ -197,18 +191,31 @@ export class EventRecorder {
       if (!(error instanceof ApiError)) return false;
       if (error.code === 503 || error.code === 504 || error.code === 429) return false;
       // Rejected, for example in a terminating namespace: a retry would fail too.
-      this.#correlator.forget(key);
+      [series.count, series.name] = [0, null];
       return true;
     }
   }
+}
+
+/** Builds one key for consecutive events of an object. */
+function groupByObject(batch: readonly Queued[]): Iterable<Queued[]> {
+  let [last, key]: [{ name?: string; namespace?: string } | null, string] = [null, ""];
+  return Map.groupBy(batch, ({ event: { involvedObject: about } }) => {
+    if (last === null || about.name !== last.name || about.namespace !== last.namespace) {
+      key = `${about.namespace}/${about.name}`;
+    }
+    last = about;
+    return key;
+  }).values();
 }
 
 function bytesOf({ event }: Queued): number {
   return EVENT_BYTES + event.message.length;
 }
 
-function referenceTo({ apiVersion, kind, metadata }: KubeObject): EventObject["involvedObject"] {
+function referenceTo({ apiVersion, kind, metadata }: KubeObject): object {
   const { namespace, name, uid, resourceVersion } = metadata;
-  const place = namespace === undefined ? {} : { namespace };
-  return { kind, ...place, name, uid, apiVersion, resourceVersion };
+  return namespace === undefined
+    ? { kind, name, uid, apiVersion, resourceVersion }
+    : { kind, namespace, name, uid, apiVersion, resourceVersion };
 }

@@ -186,3 +186,41 @@ Deno.test("events: an action that began earlier sorts before its effects, and ha
   assert.equal(scheduled.lastTimestamp, "2026-01-01T00:00:00Z");
   assert.equal(scheduled.eventTime, "2026-01-01T00:00:01.500000Z");
 });
+
+Deno.test("events: one that was dropped counts, with its time, when an equal one is written", async () => {
+  const { api, recorder, note, clock } = world();
+  for (let index = 0; index < 25; index++) recorder.record(note("Other", "x"));
+  recorder.record(note("Late", "x"));
+  await clock.advance(300_000);
+  recorder.record(note("Late", "x"));
+  await recorder.flush();
+  const { count, firstTimestamp } = api.all("events").find(({ reason }) => reason === "Late")!;
+  assert.deepEqual([count, firstTimestamp], [2, "2026-01-01T00:00:00Z"]);
+});
+
+Deno.test("events: objects, their parts, hosts and types are counted separately", async () => {
+  const { api, recorder, note } = world();
+  const successor = { ...about, metadata: { ...about.metadata, uid: "u2" } };
+  const changes = [{}, { host: "n" }, {}, { type: "Warning" }, { fieldPath: "a" }] as const;
+  for (const change of [...changes, { about: successor }]) {
+    recorder.record({ ...note("A", "x"), ...change });
+  }
+  await recorder.flush();
+  assert.deepEqual(api.all("events").map(({ count }) => count).sort(), [1, 1, 1, 1, 2]);
+});
+
+Deno.test("events: only recent objects are remembered", async () => {
+  const { api, recorder, note } = world();
+  const record = (name: string) =>
+    recorder.record({ ...note("A", "x"), about: { ...about, metadata: { name } } });
+  record("old");
+  for (let index = 0; index < 5_000; index++) {
+    if (index % 2_000 === 0) record("busy");
+    record(`web-${index}`);
+  }
+  for (const name of ["old", "busy"]) record(name);
+  await recorder.flush();
+  const countsOf = (name: string) =>
+    api.all("events").filter((it) => it.involvedObject.name === name).map(({ count }) => count);
+  assert.deepEqual([countsOf("old"), countsOf("busy")], [[1, 1], [4]]);
+});

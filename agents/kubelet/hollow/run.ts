@@ -96,6 +96,7 @@ class Fleet {
   readonly #announced = new Set<string>();
   /** The time of that report, by uid. */
   readonly #startedMillis = new Map<string, number>();
+  #eventsWritten: Promise<void> | null = null;
   #stopWorkers: () => Promise<void> = () => Promise.resolve();
   #stopped = false;
 
@@ -366,19 +367,29 @@ class Fleet {
     if (isSilent || this.#announced.has(pod.metadata.uid!)) return;
     this.#announced.add(pod.metadata.uid!);
     for (const { name, image } of pod.spec.containers) {
-      const about = {
-        about: pod,
-        type: "Normal" as const,
-        fieldPath: `spec.containers{${name}}`,
-        host: node.name,
-      };
-      const pulled = `Container image "${image}" already present on machine`;
-      this.#recorder.record({ ...about, reason: "Pulled", message: pulled });
-      this.#recorder.record({ ...about, reason: "Created", message: "Container created" });
-      this.#recorder.record({ ...about, reason: "Started", message: "Container started" });
+      const fieldPath = `spec.containers{${name}}`;
+      const record = (reason: string, message: string) =>
+        this.#recorder.record({
+          about: pod,
+          type: "Normal",
+          fieldPath,
+          host: node.name,
+          reason,
+          message,
+        });
+      record("Pulled", `Container image "${image}" already present on machine`);
+      record("Created", "Container created");
+      record("Started", "Container started");
     }
     // kube-burner blocks its only handler of pods while a Ready pod has no Started Event, and
     // omits the pods that are left when its job ends.
+    await (this.#eventsWritten ??= this.#waitForEvents());
+  }
+
+  /** Pods that start together share the wait and its timer. */
+  async #waitForEvents(): Promise<void> {
+    await null;
+    this.#eventsWritten = null;
     await within(this.#clock, this.#recorder.whenWritten(), EVENT_WAIT_MILLIS);
   }
 }
