@@ -24,6 +24,11 @@ Deno.test("times: agree with Date in both directions", () => {
 
 Deno.test("times: parses offsets and fractions", () => {
   assert.deepEqual(parseTime("1970-01-01T01:00:00.5+01:00"), { seconds: 0, nanos: 500_000_000 });
+  assert.deepEqual(parseTime("1969-12-31T22:30:01,1234567891-01:30"), {
+    seconds: 1,
+    nanos: 123_456_789,
+  });
+  assert.deepEqual(parseTime("1972-02-29T00:00:00.000006Z"), { seconds: 68_169_600, nanos: 6000 });
   assert.equal(formatMicroTime(1_000_000_000_005), "2001-09-09T01:46:40.005000Z");
 });
 
@@ -34,6 +39,9 @@ Deno.test("times: rejects text that is not an RFC 3339 time", () => {
       "now",
       "2020-13-01T00:00:00Z",
       "2021-02-29T00:00:00Z",
+      "2021-02-00T00:00:00Z",
+      "2021-02-99T00:00:00Z",
+      "2021-02-01T00:00:00.Z",
       "2020-01-01T24:00:00Z",
     ]
   ) {
