@@ -33,6 +33,11 @@ const MODELS = 8;
 /** The one field in which a client's otherwise equal requests differ. */
 export const VARYING_FIELD = "grpc-timeout";
 
+const PSEUDO_NAMES = [":method", ":scheme", ":authority", ":path", ":status"];
+const METHOD = 0, SCHEME = 1, AUTHORITY = 2, PATH = 3, STATUS = 4;
+/** The values of pseudo-header fields, in the order of their names. */
+type Pseudo = readonly (string | undefined)[];
+
 class ParsedBlock implements HeaderBlock {
   readonly fields: readonly string[];
   readonly method: string;
@@ -43,13 +48,13 @@ class ParsedBlock implements HeaderBlock {
   readonly contentLength: number;
   readonly model: HeaderBlock = this;
 
-  constructor(fields: readonly string[], pseudo: ReadonlyMap<string, string>, length: number) {
+  constructor(fields: readonly string[], pseudo: Pseudo, length: number) {
     this.fields = fields;
-    this.method = pseudo.get(":method") ?? "";
-    this.scheme = pseudo.get(":scheme") ?? "";
-    this.path = pseudo.get(":path") ?? "";
-    this.authority = pseudo.get(":authority") ?? this.get("host") ?? "";
-    this.status = Number(pseudo.get(":status") ?? 0);
+    this.method = pseudo[METHOD] ?? "";
+    this.scheme = pseudo[SCHEME] ?? "";
+    this.path = pseudo[PATH] ?? "";
+    this.authority = pseudo[AUTHORITY] ?? this.get("host") ?? "";
+    this.status = Number(pseudo[STATUS] ?? 0);
     this.contentLength = length;
   }
 
@@ -110,12 +115,6 @@ class VariedBlock implements HeaderBlock {
   }
 }
 
-const PSEUDO: Record<BlockRole, ReadonlySet<string>> = {
-  request: new Set([":method", ":scheme", ":authority", ":path"]),
-  response: new Set([":status"]),
-  trailers: new Set(),
-};
-
 const CONNECTION_SPECIFIC: ReadonlySet<string> = new Set([
   "connection",
   "keep-alive",
@@ -137,7 +136,7 @@ const OUTER_SPACE = /^[ \t]+|[ \t]+$/g;
  * @returns the block, or `null` when the message is malformed
  */
 export function parseHeaderBlock(fields: readonly string[], role: BlockRole): HeaderBlock | null {
-  const pseudo = new Map<string, string>();
+  const pseudo: (string | undefined)[] = [undefined, undefined, undefined, undefined, undefined];
   const rest: string[] = [];
   let contentLength = -1;
   for (let i = 0; i < fields.length; i += 2) {
@@ -146,8 +145,10 @@ export function parseHeaderBlock(fields: readonly string[], role: BlockRole): He
     if (REFUSED_IN_VALUE.test(value)) return null;
     if (name.startsWith(":")) {
       if (value !== fields[i + 1]) return null;
-      if (rest.length > 0 || !PSEUDO[role].has(name) || pseudo.has(name)) return null;
-      pseudo.set(name, value);
+      const at = PSEUDO_NAMES.indexOf(name);
+      if (at < 0 || role !== (at === STATUS ? "response" : "request")) return null;
+      if (rest.length > 0 || pseudo[at] !== undefined) return null;
+      pseudo[at] = value;
       continue;
     }
     if (!NAME.test(name) || CONNECTION_SPECIFIC.has(name)) return null;
@@ -170,7 +171,7 @@ function trimmed(value: string): string {
 }
 
 /** Placeholder of a header block that is not read. */
-export const BLANK_BLOCK: HeaderBlock = new ParsedBlock([], new Map(), -1);
+export const BLANK_BLOCK: HeaderBlock = new ParsedBlock([], [], -1);
 
 /** @returns the value of VARYING_FIELD if nothing else differs and it needs no check, or null */
 function variedValue(fields: readonly string[], known: readonly string[]): string | null {
@@ -205,13 +206,13 @@ export class BlockCache {
   /** @returns the checked block, or `null` when the message is malformed */
   parse(decoded: DecodedFields, role: BlockRole): HeaderBlock | null {
     if (decoded === this.#lastDecoded && role === this.#lastRole) return this.#lastBlock;
-    let block = this.#parsed[role].get(decoded) ?? null;
+    let block = decoded.isRemembered ? this.#parsed[role].get(decoded) ?? null : null;
     if (block === null) {
       const varied = this.#varied(decoded, role);
       if (varied !== null) return varied;
       block = parseHeaderBlock(decoded.fields, role);
       if (block !== null) {
-        this.#parsed[role].set(decoded, block);
+        if (decoded.isRemembered) this.#parsed[role].set(decoded, block);
         if (role === "request") this.#addModel(decoded.fields, block);
       }
     }
@@ -238,14 +239,15 @@ export class BlockCache {
   }
 }
 
-function pseudoComplete(pseudo: ReadonlyMap<string, string>, role: BlockRole): boolean {
+function pseudoComplete(pseudo: Pseudo, role: BlockRole): boolean {
   if (role === "trailers") return true;
-  if (role === "response") return /^[1-5]\d\d$/.test(pseudo.get(":status") ?? "");
-  const method = pseudo.get(":method") ?? "";
+  if (role === "response") return /^[1-5]\d\d$/.test(pseudo[STATUS] ?? "");
+  const method = pseudo[METHOD] ?? "";
   if (!/^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/.test(method)) return false;
   if (method === "CONNECT") {
-    return pseudo.has(":authority") && !pseudo.has(":path") && !pseudo.has(":scheme");
+    return pseudo[AUTHORITY] !== undefined && (pseudo[PATH] ?? pseudo[SCHEME]) === undefined;
   }
-  const path = pseudo.get(":path") ?? "";
-  return pseudo.has(":scheme") && (path.startsWith("/") || (path === "*" && method === "OPTIONS"));
+  const path = pseudo[PATH] ?? "";
+  return pseudo[SCHEME] !== undefined &&
+    (path.startsWith("/") || (path === "*" && method === "OPTIONS"));
 }

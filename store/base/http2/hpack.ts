@@ -83,6 +83,8 @@ export interface DecodedFields {
   readonly fields: readonly string[];
   readonly listBytes: number;
   readonly tooLarge: boolean;
+  /** False if the decoder will not return this object again. */
+  readonly isRemembered: boolean;
 }
 
 interface RememberedBlock {
@@ -122,14 +124,11 @@ export class HpackDecoder {
   decode(bytes: Uint8Array, start: number, end: number): DecodedFields | null {
     const known = this.#recall(bytes, start, end);
     if (known !== null) return known;
-    const generation = this.#generation;
     this.#bytes = bytes;
     this.#at = start;
     this.#end = end;
     const decoded = this.#decodeFields();
-    if (decoded !== null && generation === this.#generation) {
-      this.#remember(bytes, { start, end, decoded });
-    }
+    if (decoded?.isRemembered) this.#remember(bytes, { start, end, decoded });
     return decoded;
   }
 
@@ -149,7 +148,6 @@ export class HpackDecoder {
     bytes: Uint8Array,
     block: { readonly start: number; readonly end: number; readonly decoded: DecodedFields },
   ): void {
-    if (block.end - block.start > REMEMBERED_BLOCK_BYTES) return;
     this.#remembered[this.#nextSlot] = {
       bytes: bytes.slice(block.start, block.end),
       generation: this.#generation,
@@ -159,6 +157,8 @@ export class HpackDecoder {
   }
 
   #decodeFields(): DecodedFields | null {
+    const generation = this.#generation;
+    const isShort = this.#end - this.#at <= REMEMBERED_BLOCK_BYTES;
     const fields: string[] = [];
     let listBytes = 0;
     let tooLarge = false;
@@ -182,7 +182,12 @@ export class HpackDecoder {
       if (listBytes > this.#maxListBytes) tooLarge = true;
       else fields.push(name, value);
     }
-    return { fields, listBytes, tooLarge };
+    return {
+      fields,
+      listBytes,
+      tooLarge,
+      isRemembered: isShort && generation === this.#generation,
+    };
   }
 
   #indexedValue = "";

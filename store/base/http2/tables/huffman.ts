@@ -111,19 +111,32 @@ const TABLE = buildDecodeTable(CODE);
 export function huffmanDecode(bytes: Uint8Array, start: number, end: number): string | null {
   const { next, emit } = TABLE;
   let state = 0;
-  let text = "";
+  // Appending to a string would allocate a node for each character.
+  const codes: number[] = [];
   for (let i = start; i < end; i++) {
     const byte = bytes[i];
     let step = state * 16 + (byte >>> 4);
-    if (emit[step] !== 0) text += String.fromCharCode(emit[step] - 1);
+    if (emit[step] !== 0) codes.push(emit[step] - 1);
     state = next[step];
     if (state === REFUSED) return null;
     step = state * 16 + (byte & 15);
-    if (emit[step] !== 0) text += String.fromCharCode(emit[step] - 1);
+    if (emit[step] !== 0) codes.push(emit[step] - 1);
     state = next[step];
     if (state === REFUSED) return null;
   }
-  return TABLE.accept[state] === 1 ? text : null;
+  return TABLE.accept[state] === 1 ? textOf(codes) : null;
+}
+
+/** Arguments of one call, which are on the stack. */
+const MAX_ARGUMENTS = 4096;
+
+function textOf(codes: number[]): string {
+  if (codes.length <= MAX_ARGUMENTS) return String.fromCharCode.apply(null, codes);
+  let text = "";
+  for (let at = 0; at < codes.length; at += MAX_ARGUMENTS) {
+    text += textOf(codes.slice(at, at + MAX_ARGUMENTS));
+  }
+  return text;
 }
 
 /** @returns how many bytes `huffmanEncode` appends for `text` */
