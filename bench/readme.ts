@@ -90,7 +90,7 @@ function formatTable(result: BenchResult): string {
   }
   if (dataItems.some(({ data }) => "Simulated" in data)) return formatVirtualTime(result);
   const isOfClients = ({ data }: DataItem) =>
-    "OneClientPerc50" in data || "RequestedPercent" in data;
+    ["OneClientPerc50", "RequestedPercent", "Cost"].some((name) => name in data);
   if (dataItems.some(isOfClients)) return formatClients(result);
   if (dataItems.some(({ labels }) => "Grows" in labels)) return formatScaling(result);
   if (dataItems.some(({ labels }) => "Earlier" in labels)) return formatWrites(result);
@@ -196,6 +196,16 @@ export function clientTables(items: readonly DataItem[]): string[][][] {
       ["kB per pod", "its JSON, kB", "whole process, MB"],
       others.filter(({ data }) => "KbPerPod" in data),
       ["KbPerPod", "JsonKb", "ResidentMb"],
+    ),
+    table(
+      ["kB written", "peer", "ratio", "MB resident", "peer"],
+      requests.filter(({ data }) => "MembersMb" in data),
+      ["WrittenKb", "PeerWrittenKb", "WrittenRatio", "MembersMb", "PeerMembersMb"],
+    ),
+    table(
+      ["Balsa", "peer", "ratio"],
+      others.filter(({ data }) => "Cost" in data),
+      ["Cost", "Peer", "Ratio"],
     ),
   ].filter((rows) => rows.length > 1);
 }

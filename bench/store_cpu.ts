@@ -3,6 +3,7 @@
  * many cores; the sum limits it on one with few.
  * Source: the first field of /proc/PID/task/TID/schedstat, nanoseconds on a CPU.
  */
+import { pause } from "./store_requests.ts";
 import type { Figure } from "./store_rows.ts";
 import type { Servers } from "./store_servers.ts";
 
@@ -29,6 +30,16 @@ export class CpuMeter {
     const micros = [...readThreads(this.#pids)]
       .map(([thread, nanos]) => (nanos - (this.#before.get(thread) ?? 0)) / 1000 / count);
     return [Math.max(...micros), micros.reduce((sum, one) => sum + one)];
+  }
+}
+
+/** Waits until the members use less than a fifth of a core: a snapshot counts for its writes. */
+export async function untilIdle(servers: Servers): Promise<void> {
+  const millis = 120;
+  for (let tries = 0; tries < 100; tries++) {
+    const meter = new CpuMeter(servers);
+    await pause(millis);
+    if (meter.per(1)[1] < millis * 1000 / 5 && !servers.isWritingSnapshot) return;
   }
 }
 

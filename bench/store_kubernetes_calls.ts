@@ -26,6 +26,8 @@ export type Pace =
   | { readonly connections: number; readonly inProgress: number }
   | { readonly perSecond: number };
 
+export const FULL_LOAD = { connections: CONNECTIONS, inProgress: 32 } as const;
+
 /** The store rejects more than 1,000 streams. */
 const MAX_IN_PROGRESS = 900;
 

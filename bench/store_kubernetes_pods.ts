@@ -39,7 +39,7 @@ export class Pods {
   readonly #value = new Uint8Array(10_000);
   #revision = 0;
 
-  /** @param count of pods; each can be updated twice */
+  /** @param count of pods; further requests begin with the first pod again */
   constructor(count: number) {
     const names = Array.from({ length: count }, (_, i) => {
       const suffix = (Math.imul(i, 0x9e3779b1) >>> 0).toString(36);
@@ -94,7 +94,8 @@ export class Pods {
   #write(opOf: (key: Uint8Array, pod: number) => RequestOp): Requests {
     return {
       path: PATHS.txn,
-      encode: (writer, pod) => {
+      encode: (writer, number) => {
+        const pod = number % this.#keys.length;
         const [key, value] = [this.#keys[pod], this.#revisions[pod] ?? 0];
         encodeTxn(writer, {
           kind: "txn",
@@ -103,7 +104,8 @@ export class Pods {
           failure: value === 0 ? [] : [{ kind: "range", key }],
         });
       },
-      accept: (response, pod) => {
+      accept: (response, number) => {
+        const pod = number % this.#keys.length;
         if (!response.next() || response.field !== 1) return false;
         const header = response.message();
         while (header.next() && header.field !== 3) header.skip();
@@ -118,8 +120,8 @@ export class Pods {
   /** @returns bytes that are valid until the next call */
   #valueOf(pod: number, updates: number): Uint8Array {
     const fixed = noise(pod, 2000 - STATUS_BYTES + pod * 7907 % (8000 - 2 * ADDED_BYTES));
-    const changed = noise(3 * pod + updates + 1_000_003, STATUS_BYTES + updates * ADDED_BYTES);
-    const [middle, added] = [fixed.length >> 1, updates * ADDED_BYTES];
+    const [middle, added] = [fixed.length >> 1, Math.min(2, updates) * ADDED_BYTES];
+    const changed = noise(3 * pod + updates + 1_000_003, STATUS_BYTES + added);
     const value = this.#value;
     value.set(fixed.subarray(0, middle));
     value.set(changed.subarray(0, added), middle);

@@ -211,14 +211,18 @@ async function openSocket(port: number, tls: ClientTls | undefined): Promise<Byt
   return socketOfNet(socket);
 }
 
-/** @returns header blocks as grpc-go encodes them: all indexed, and the timeout differs each time */
+/**
+ * @returns header blocks as grpc-go encodes them: all indexed, and the timeout differs each time. A
+ * watch has none.
+ */
 function grpcGoHeads(path: string): () => Uint8Array {
   const encoder = new HpackEncoder();
   const block = new OutputBuffer(512);
   const fields = [
     ...[":method", "POST", ":scheme", "https", ":path", path, ":authority", "127.0.0.1"],
     ...["content-type", "application/grpc", "user-agent", "grpc-go/1.79.3", "te", "trailers"],
-    ...["grpc-timeout", "", "client-api-version", "3.6.0"],
+    ...path.endsWith("/Watch") ? [] : ["grpc-timeout", ""],
+    ...["client-api-version", "3.6.0"],
   ];
   let count = 0;
   return () => {

@@ -8,7 +8,7 @@ import { freePort } from "../tests/free_port.ts";
 import type { CertificateFiles } from "../tests/system/store/certificates.ts";
 import { type ThreadUse, ThreadWatch } from "./store_metrics.ts";
 
-const READY_MILLIS = 30_000;
+const READY_MILLIS = 120_000;
 const ROOT = join(import.meta.dirname!, "..");
 const SERVER = "store/server.ts";
 
@@ -116,8 +116,33 @@ export class Servers {
     return this.#places[0].clientPort;
   }
 
-  get tlsPort(): number {
-    return this.#places[0].tls!.port;
+  get side(): SideName {
+    return this.#side.name;
+  }
+
+  /** @returns the leader's port for clients with TLS */
+  async tlsPort(): Promise<number> {
+    for (const { clientPort, tls } of this.#places) {
+      const metrics = await (await fetch(`http://127.0.0.1:${clientPort}/metrics`)).text();
+      if (/^etcd_server_is_leader 1/m.test(metrics)) return tls!.port;
+    }
+    throw new Error("no member is the leader");
+  }
+
+  get isWritingSnapshot(): boolean {
+    return this.side === "Balsa" &&
+      this.#places.some(({ directory }) =>
+        [...Deno.readDirSync(join(directory, "snapshots"))].some(({ name }) =>
+          name.endsWith(".tmp")
+        )
+      );
+  }
+
+  /** @returns a field of a file in /proc/PID, summed over the members */
+  sum(file: "io" | "status", field: string): number {
+    const line = new RegExp(`^${field}:\\s*(\\d+)`, "m");
+    const read = (pid: number) => Deno.readTextFileSync(`/proc/${pid}/${file}`);
+    return this.members.reduce((sum, { pid }) => sum + Number(line.exec(read(pid))![1]), 0);
   }
 
   get pid(): number {

@@ -9,7 +9,11 @@ import {
 } from "../../bench/clients.ts";
 import { clientTables } from "../../bench/readme.ts";
 import { chartGroups, QUICK_CHARTS } from "../../bench/scheduler_charts.ts";
-import { benchStoreKubernetes, QUICK as QUICK_PHASES } from "../../bench/store_kubernetes.ts";
+import {
+  benchStoreKubernetes,
+  QUICK as QUICK_PHASES,
+  QUICK_PODS,
+} from "../../bench/store_kubernetes.ts";
 import { balsaSide, etcdSide } from "../../bench/store_servers.ts";
 import { HOLLOW, run, withCluster } from "../system/cluster.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
@@ -78,10 +82,14 @@ systemTest("bench charts: fails if a scheduler ignores taints", ["go-client"], a
 
 systemTest("bench store_kubernetes", ["etcd-3.5"], async () => {
   const sides = [balsaSide(), etcdSide(requireTool("etcd-3.5"))];
-  const options = { phases: QUICK_PHASES, samples: 1, only: [], say: () => {} };
+  const options = { phases: QUICK_PHASES, pods: QUICK_PODS, samples: 1, only: [], say: () => {} };
   const items = await benchStoreKubernetes({ ...options, sides });
-  checkResults(items, 6);
-  for (const { data } of items) assert(data.CpuRatio > 0 && data.PeerOneClientPerc99 > 0);
+  checkResults(items.slice(0, 12), 12);
+  for (const { data } of items.slice(0, 7)) {
+    assert(data.CpuRatio > 0 && data.PeerOneClientPerc99 > 0);
+  }
+  assert(items[0].data.WrittenKb > 5 && items[0].data.PeerWrittenKb > 5);
+  assert.deepEqual(clientTables(items.slice(0, 12)).map((rows) => rows.length - 1), [7, 7, 7, 5]);
 });
 
 systemTest("bench --list shows every benchmark with a result, and help its flags", [], async () => {
