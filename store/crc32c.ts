@@ -2,6 +2,7 @@
  * CRC32C, the checksum of log, snapshots and the hash of the data.
  * Source: RFC 3720 B.4; Kounavis and Berry, slicing-by-8 (2008).
  */
+import { remainderOf } from "./crc32c_fold.ts";
 
 const POLYNOMIAL = 0x82f63b78;
 
@@ -24,6 +25,8 @@ function buildTables(): Int32Array {
 
 /** For shorter inputs, a 32-bit view costs more than it saves. */
 const WORDS_FROM_BYTES = 64;
+/** From here on it is faster to shorten the input with vectors first. */
+const VECTORS_FROM_BYTES = 1024;
 const IS_LITTLE_ENDIAN = new Uint8Array(Uint16Array.of(1).buffer)[0] === 1;
 
 /**
@@ -35,6 +38,13 @@ const IS_LITTLE_ENDIAN = new Uint8Array(Uint16Array.of(1).buffer)[0] === 1;
  * @returns an unsigned 32-bit integer
  */
 export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, seed = 0): number {
+  if (to - from < VECTORS_FROM_BYTES) return scalarCrc32c(bytes, from, to, seed);
+  const remainder = remainderOf(bytes, from, to, ~seed);
+  return scalarCrc32c(remainder, 0, remainder.length, ~0);
+}
+
+/** The same as `crc32c`, with tables alone. */
+export function scalarCrc32c(bytes: Uint8Array, from: number, to: number, seed: number): number {
   let crc = ~seed;
   let at = from;
   const first = bytes.byteOffset + from;

@@ -1,6 +1,7 @@
 import { equal } from "node:assert/strict";
 import fc from "fast-check";
-import { crc32c } from "./crc32c.ts";
+import { crc32c, scalarCrc32c } from "./crc32c.ts";
+import { FOLD_WASM } from "./crc32c_fold.ts";
 
 Deno.test("crc32c agrees with the vectors of RFC 3720 B.4", () => {
   equal(crc32c(new Uint8Array(32)), 0x8a9136aa);
@@ -33,4 +34,21 @@ Deno.test("crc32c is independent of the alignment of its input", () => {
     }
     equal(expected, ~bitwise >>> 0);
   }
+});
+
+Deno.test("vectors and tables give the same checksum for every length, offset and seed", () => {
+  const bytes = Uint8Array.from({ length: 80_000 }, (_, i) => Math.imul(i * i, 0x9e3779b1) >>> 24);
+  const check = (from: number, length: number, seed: number) =>
+    equal(crc32c(bytes, from, from + length, seed), scalarCrc32c(bytes, from, from + length, seed));
+  // Around the shortest input for vectors, and around the end of their first piece.
+  for (let i = 0; i < 300; i++) for (const length of [1_000, 24_560]) check(i % 5, length + i, i);
+  fc.assert(fc.property(fc.nat(100), fc.nat(79_900), fc.nat(2 ** 32 - 1), check));
+});
+
+Deno.test("the committed bytes match the assembled source", async () => {
+  const { default: wabt } = await import("wabt");
+  const source = await Deno.readTextFile(new URL("crc32c_fold.wat", import.meta.url));
+  const module = (await wabt()).parseWat("crc32c_fold.wat", source, { simd: true });
+  const assembled = module.toBinary({}).buffer.toBase64();
+  equal(FOLD_WASM, assembled, `FOLD_WASM must be ${assembled}`);
 });

@@ -30,6 +30,7 @@ const TABLE: readonly Row[] = [
   { from: "store/raft/", to: ["store/raft/"] },
   { from: "store/mvcc/", to: ["store/mvcc/", "store/crc32c.ts", "store/base/protobuf.ts"] },
   { from: "store/disk/record.ts", to: ["store/disk/record.ts", "store/crc32c.ts"] },
+  { from: "store/crc32c", to: ["store/crc32c"] },
   { from: "store/", to: ["store/"], packages: true },
   // A script that assembles the kernels; nothing imports it.
   { from: "scheduler/kernels/build.ts", to: ["scheduler/kernels/"], packages: true },
@@ -54,7 +55,7 @@ const LAYERS = /<!-- layers -->\n\n((?: {4}.+\n)+)/;
 const PURE: readonly RegExp[] = [
   /^store\/raft\//,
   /^store\/mvcc\//,
-  /^store\/(disk\/record|crc32c|base\/protobuf)\.ts$/,
+  /^store\/(disk\/record|crc32c(_fold)?|base\/protobuf)\.ts$/,
   /^scheduler\/(?!kernels\/build\.ts)/,
   // call.ts holds the types of the asynchronous port, and only types.
   /^agents\/api\/(?!schema\/generate|call\.ts)/,
