@@ -16,6 +16,7 @@ export interface DiskFile {
   writeAt(offset: number, bytes: Uint8Array): void;
   /** Reserves space so that later writes change no metadata. */
   allocate(length: number): void;
+  /** Sets the size. A file that grows gets a hole, which reads as zeros and reserves no space. */
   truncate(length: number): void;
   /**
    * fdatasync, off the thread unless the disk is quick and the file not `large`. A rejection means

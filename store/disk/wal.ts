@@ -2,6 +2,10 @@
  * The write-ahead log: batches of Raft's records in preallocated segment files. A failed sync is
  * not retried, because the page cache may have dropped the data: the member stops. Segments are
  * retained while a kept snapshot needs them.
+ *
+ * Zeros are written ahead of the log. They make small syncs faster, and are a reserve for deletes
+ * when the disk is full. Ahead of large writes they would only double the bytes, so there they are a
+ * hole, and the reserve is the start of the next segment, the spare.
  * Source: Ongaro's thesis section 3.8; Rebello et al., "Can Applications Recover from fsync
  * Failures?" (ATC '20).
  */
@@ -24,6 +28,7 @@ const WRITES_PER_PIECE = 16;
 const MIN_ALLOCATE_BYTES = 256 * 1024;
 /** Zeros that follow each write, unless the segment ends before or the disk is full. */
 export const ZEROS_AHEAD_BYTES = ALLOCATE_BYTES / 2;
+const HOLE_FROM_BYTES = 64 * 1024;
 const BUFFER_BYTES = 256 * 1024;
 /** A batch buffer that grew beyond this is released. */
 const KEPT_BUFFER_BYTES = 4 * 1024 * 1024;
@@ -75,6 +80,11 @@ export function segmentName(segment: number): string {
   return `${segment.toString(16).padStart(16, "0")}.wal`;
 }
 
+/** @returns the name of a segment until its head is durable */
+export function draftName(segment: number): string {
+  return `${segmentName(segment)}.tmp`;
+}
+
 export class Wal {
   readonly #disk: Disk;
   readonly #directory: string;
@@ -87,7 +97,9 @@ export class Wal {
   #lastIndex: number;
   #hardState: HardState;
   #batch = new BatchBuffer(BUFFER_BYTES);
+  #batchHasHardState = false;
   #spaceLow = false;
+  #hasSpare: boolean;
   #zeros: ZerosState | null;
   /** Every sync of a batch so far. */
   readonly syncs = new DurationHistogram();
@@ -101,7 +113,9 @@ export class Wal {
     readonly current: OpenSegment;
     readonly hardState: HardState;
     readonly zeros: ZerosState | null;
+    readonly hasSpare: boolean;
   }) {
+    this.#hasSpare = parts.hasSpare;
     this.#zeros = parts.zeros;
     this.#disk = parts.disk;
     this.#directory = parts.directory;
@@ -132,12 +146,8 @@ export class Wal {
    */
   append(write: WalWrite): Promise<WalOutcome> {
     if (!this.#batch.isEmpty) throw new Error("the log's last batch is still waiting for space");
-    const hardState = write.hardState ?? (this.#isFull() ? this.#hardState : null);
-    // A segment that starts must hold the hard state: the ones before it may be removed.
-    if (hardState !== null) {
-      this.#batch.hardState(hardState);
-      this.#hardState = hardState;
-    }
+    this.#batchHasHardState = false;
+    if (write.hardState !== null) this.#addHardState(write.hardState);
     const { entries, marker } = write;
     // Recovery reads in order: a leader's snapshot first, then the entries that continue it.
     const continues = marker !== null && entries.length > 0 && marker.index < entries[0].index;
@@ -179,26 +189,17 @@ export class Wal {
     this.#current.file.close();
   }
 
-  #isFull(): boolean {
-    return this.#position >= this.#options.segmentBytes;
+  #addHardState(hardState: HardState): void {
+    this.#batch.hardState(hardState);
+    this.#hardState = hardState;
+    this.#batchHasHardState = true;
   }
 
   async #flush(): Promise<WalOutcome> {
     if (this.#batch.isEmpty) return "durable";
     try {
-      if (this.#isFull()) await this.#rotate();
-      const frame = this.#batch.seal({ sequence: this.#sequence, salt: this.#current.head.salt });
-      this.#current.file.writeAt(this.#position, frame);
-      this.#allocated = Math.max(this.#allocated, this.#position + frame.length);
-      const next = this.#position + frame.length;
-      this.#allocateAhead(next, Math.max(MIN_ALLOCATE_BYTES, WRITES_PER_PIECE * frame.length));
-      if (this.#spaceLow) await this.#noteZeros(false);
-      const started = this.#options.now?.() ?? 0;
-      await syncOrFail(this.#current.file);
-      this.syncs.observe(((this.#options.now?.() ?? 0) - started) / 1000);
-      this.#position = next;
-      this.#sequence++;
-      if (!this.#spaceLow) await this.#noteZeros(true);
+      if (this.#position >= this.#options.segmentBytes) await this.#rotate();
+      await this.#writeBatch().catch((error) => this.#writeIntoSpare(error));
     } catch (error) {
       if (!isDiskFull(error)) throw writeError(error, this.#current.file.path);
       this.#spaceLow = true;
@@ -208,6 +209,56 @@ export class Wal {
     if (this.#batch.capacity > KEPT_BUFFER_BYTES) this.#batch = new BatchBuffer(BUFFER_BYTES);
     this.#batch.clear();
     return "durable";
+  }
+
+  async #writeBatch(): Promise<void> {
+    // A segment must begin with the hard state: the ones before it may be removed, or not read.
+    if (this.#sequence === 1 && !this.#batchHasHardState) this.#addHardState(this.#hardState);
+    const frame = this.#batch.seal({ sequence: this.#sequence, salt: this.#current.head.salt });
+    const next = this.#position + frame.length;
+    const isLarge = frame.length >= HOLE_FROM_BYTES;
+    this.#current.file.writeAt(this.#position, frame);
+    this.#allocated = Math.max(this.#allocated, next);
+    const pieceBytes = Math.max(MIN_ALLOCATE_BYTES, WRITES_PER_PIECE * frame.length);
+    if (isLarge && !this.#hasSpare && !this.#spaceLow) await this.#createSpare();
+    this.#allocateAhead(next, pieceBytes, isLarge && this.#hasSpare && !this.#spaceLow);
+    if (this.#spaceLow) await this.#noteZeros(false);
+    const started = this.#options.now?.() ?? 0;
+    await syncOrFail(this.#current.file);
+    this.syncs.observe(((this.#options.now?.() ?? 0) - started) / 1000);
+    this.#position = next;
+    this.#sequence++;
+    if (!this.#spaceLow) await this.#noteZeros(true);
+  }
+
+  /** Ends the segment early if a write into its hole found the disk full. */
+  async #writeIntoSpare(error: unknown): Promise<void> {
+    if (!isDiskFull(error) || !this.#hasSpare) throw error;
+    this.#spaceLow = true;
+    await this.#noteZeros(false);
+    // Only the last segment can end in a torn write.
+    this.#current.file.truncate(this.#position);
+    await syncOrFail(this.#current.file);
+    await this.#rotate();
+    await this.#writeBatch();
+  }
+
+  /** Does nothing if the disk lacks the space. */
+  async #createSpare(): Promise<void> {
+    const path = `${this.#directory}/${draftName(this.#current.head.segment + 1)}`;
+    let file: DiskFile | undefined;
+    try {
+      file = this.#disk.open(path, { create: true });
+      file.allocate(Math.min(ALLOCATE_BYTES, this.#options.segmentBytes));
+      await syncOrFail(file);
+      await this.#disk.syncDirectory(this.#directory);
+      this.#hasSpare = true;
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+      if (file !== undefined) this.#disk.remove(path);
+    } finally {
+      file?.close();
+    }
   }
 
   async #noteZeros(areKept: boolean): Promise<void> {
@@ -226,13 +277,14 @@ export class Wal {
     this.#closed.push({ path: this.#current.file.path, lastIndex: this.#lastIndex });
     this.#current.file.close();
     this.#current = current;
+    this.#hasSpare = false;
     this.#position = current.position;
     this.#sequence = current.sequence;
     this.#allocated = current.file.size();
   }
 
   /** Preallocates zeros ahead of the writer, so that a sync need not wait for the file to grow. */
-  #allocateAhead(position = this.#position, pieceBytes = ALLOCATE_BYTES): void {
+  #allocateAhead(position = this.#position, pieceBytes = ALLOCATE_BYTES, asHole = false): void {
     const limit = this.#options.segmentBytes;
     const wanted = Math.min(limit, position + ZEROS_AHEAD_BYTES);
     if (this.#allocated >= wanted && !this.#spaceLow) return;
@@ -240,7 +292,8 @@ export class Wal {
     const end = Math.max(wanted, this.#allocated + piece);
     const target = Math.max(this.#allocated, Math.min(limit, end));
     try {
-      this.#current.file.allocate(target);
+      if (asHole) this.#current.file.truncate(target);
+      else this.#current.file.allocate(target);
       this.#spaceLow = false;
     } catch (error) {
       if (!isDiskFull(error)) throw error;
@@ -272,10 +325,11 @@ export async function createWal(
     current,
     hardState: NO_VOTE,
     zeros: null,
+    hasSpare: false,
   });
 }
 
-/** A segment gets its final name only once its head is durable. */
+/** A segment gets its final name only once its head is durable. It uses the spare if there is one. */
 async function createSegment(
   disk: Disk,
   directory: string,
@@ -283,13 +337,12 @@ async function createSegment(
   segmentBytes: number,
 ): Promise<OpenSegment> {
   const path = `${directory}/${segmentName(head.segment)}`;
-  const temporary = `${path}.tmp`;
+  const temporary = `${directory}/${draftName(head.segment)}`;
   const batch = new BatchBuffer(512);
   batch.head(head);
   const frame = batch.seal({ sequence: 0, salt: 0 });
   const started = disk.open(temporary, { create: true });
   try {
-    started.truncate(0);
     started.writeAt(0, frame);
     started.allocate(Math.min(ALLOCATE_BYTES, segmentBytes));
     await syncOrFail(started);

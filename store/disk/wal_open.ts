@@ -1,13 +1,15 @@
 /**
- * Recovery of the write-ahead log: reads every segment, truncates a torn tail, rejects other
- * damage. If a frame that was once durable is unreadable, the member stops.
+ * Recovery of the write-ahead log: reads the segments that follow a snapshot, truncates a torn tail,
+ * rejects other damage. If a frame that was once durable is unreadable, the member stops.
  * Source: Ongaro's thesis section 3.8; Alagappan et al., "Protocol-Aware Recovery" (FAST '18).
  */
 import type { Disk, DiskFile } from "../interfaces.ts";
 import type { Entry, HardState } from "../raft/types.ts";
+import { isDiskFull } from "./disk_full.ts";
 import { findLaterFrame, readFrame } from "./record.ts";
 import {
   type ClosedSegment,
+  draftName,
   segmentName,
   Wal,
   type WalIdentity,
@@ -15,11 +17,14 @@ import {
   ZEROS_AHEAD_BYTES,
 } from "./wal.ts";
 import { decodeBatch, type SegmentHead, type SnapshotMarker } from "./wal_record.ts";
-import { readZerosNote, writeZerosNote, zerosNotePath } from "./zeros_note.ts";
+import { findSkipped } from "./wal_skip.ts";
+import { readZerosNote, writeZerosNote, zerosNotePath, type ZerosState } from "./zeros_note.ts";
 
 const NO_DATA = new Uint8Array(0);
+/** Raft gets the entries of this many segments at the end, for followers that are behind. */
+const TAIL_SEGMENTS = 2;
 
-/** Everything the log's segments hold, replaced entries left out. */
+/** The records of the segments that were read, replaced entries left out. */
 export interface WalContents {
   readonly identity: WalIdentity;
   /** Number of the oldest segment; those before a kept snapshot are removed. */
@@ -47,10 +52,13 @@ export function walExists(disk: Disk, directory: string): boolean {
   return segmentsOf(disk, directory).length > 0;
 }
 
+/** Takes committed entries in order. Their data is valid until it resolves. */
+export type ApplyEntries = (entries: readonly Entry[]) => Promise<void>;
+
 /**
  * Opens the log of a directory and makes it ready for appending.
- * @param snapshotIndex the entries up to it are returned without their data, which can be several
- * times as large as the store
+ * @param snapshotIndex the entries up to it are left out, or returned without their data
+ * @param apply takes most later entries of a long log, which are then returned without data too
  * @returns the log and its contents, or where the damage lies
  * Errors: rejects with Deno's error when a file can't be read or cut.
  */
@@ -59,81 +67,108 @@ export async function openWal(
   directory: string,
   options: WalOptions,
   snapshotIndex: number = 0,
+  apply?: ApplyEntries,
 ): Promise<WalOpened> {
-  for (const name of disk.list(directory)) {
-    if (name.endsWith(".wal.tmp")) disk.remove(`${directory}/${name}`);
-  }
   const names = segmentsOf(disk, directory);
   const replay = new Replay(snapshotIndex);
   const zeros = readZerosNote(disk, directory);
   const closed: ClosedSegment[] = [];
-  let last: { file: DiskFile; scan: SegmentScan } | null = null;
-  for (let i = 0; i < names.length; i++) {
-    const path = `${directory}/${names[i]}`;
-    const isLast = i === names.length - 1;
-    const file = disk.open(path, { create: false });
-    const bytes = new Uint8Array(file.size());
-    readAll(file, bytes);
-    replay.startSegment(isLast);
+  for (const { head, lastIndex } of findSkipped(disk, directory, names, snapshotIndex)) {
+    replay.head(head);
+    closed.push({ path: `${directory}/${names[closed.length]}`, lastIndex });
+  }
+  using buffer = new SegmentBuffer();
+  for (const name of names.slice(closed.length)) {
+    const path = `${directory}/${name}`;
+    const following = names.length - closed.length - 1;
+    const isLast = following === 0;
+    const bytes = buffer.read(disk, path);
+    replay.segmentHead = null;
     const scan = scanSegment(bytes, replay);
     const hasZeros = isLast && zeros?.areKept === true &&
       (scan.head?.segment ?? 0) >= zeros.segment;
-    const detail = scan.damage ?? disagreement(scan, { isLast, replay, name: names[i] }) ??
+    const detail = scan.damage ?? disagreement(scan, { isLast, replay, name }) ??
       (hasZeros && isCutOff(bytes, scan, zeros.segmentBytes) ? cutOff(directory) : null);
-    if (detail !== null) {
-      file.close();
-      return { kind: "damaged", path, offset: scan.position, detail };
-    }
-    if (isLast) {
-      // Unsynced writes of a killed process are only in the page cache, and a power loss can still
-      // drop them.
-      if (scan.leftoverEnd > 0) {
-        // Until the zeros are back, a crash leaves a log without them.
-        if (zeros !== null) await writeZerosNote(disk, directory, { ...zeros, areKept: false });
-        await cutTail(file, scan.position);
-      } else await file.sync();
-      last = { file, scan };
-    } else {
-      file.close();
-      closed.push({ path, lastIndex: replay.lastIndex });
-    }
+    if (detail !== null) return { kind: "damaged", path, offset: scan.position, detail };
+    if (apply !== undefined && following >= TAIL_SEGMENTS) await replay.applyCommitted(apply);
+    replay.copyOutOf(bytes.buffer);
+    if (isLast) return await resume({ disk, directory, options, closed, zeros }, scan, replay);
+    closed.push({ path, lastIndex: replay.lastIndex });
   }
+  throw new Error("openWal needs an existing log");
+}
+
+/** Continues the last segment. */
+async function resume(
+  parts: {
+    readonly disk: Disk;
+    readonly directory: string;
+    readonly options: WalOptions;
+    readonly closed: readonly ClosedSegment[];
+    readonly zeros: ZerosState | null;
+  },
+  scan: SegmentScan,
+  replay: Replay,
+): Promise<WalOpened> {
+  const { disk, directory, zeros } = parts;
+  const { leftoverEnd, position, sequence } = scan;
+  const head = scan.head!;
+  const spare = draftName(head.segment + 1);
+  const drafts = disk.list(directory).filter((name) => name.endsWith(".wal.tmp"));
+  for (const name of drafts) if (name !== spare) disk.remove(`${directory}/${name}`);
+  const file = disk.open(`${directory}/${segmentName(head.segment)}`, { create: false });
+  // Unsynced writes of a killed process are only in the page cache, and a power loss can still drop
+  // them.
+  if (leftoverEnd > 0) {
+    // Until the zeros are back, a crash leaves a log without them.
+    if (zeros !== null) await writeZerosNote(disk, directory, { ...zeros, areKept: false });
+    await cutTail(file, position);
+  } else await file.sync();
   await disk.syncDirectory(directory);
-  if (last === null || last.scan.head === null) throw new Error("openWal needs an existing log");
-  const { file, scan } = last;
-  const current = {
-    file,
-    head: last.scan.head,
-    position: scan.position,
-    sequence: scan.sequence,
-    lastIndex: replay.lastIndex,
-  };
-  const contents = replay.contents(Math.max(0, scan.leftoverEnd - scan.position));
-  const hardState = contents.hardState;
-  return {
-    kind: "opened",
-    wal: new Wal({
-      disk,
-      directory,
-      options,
-      closed,
-      current,
-      hardState,
-      zeros: last.scan.leftoverEnd > 0 ? null : zeros,
-    }),
-    contents,
-  };
+  const contents = replay.contents(Math.max(0, leftoverEnd - position));
+  const wal = new Wal({
+    ...parts,
+    current: { file, head, position, sequence, lastIndex: replay.lastIndex },
+    hardState: contents.hardState,
+    zeros: leftoverEnd > 0 ? null : zeros,
+    hasSpare: drafts.includes(spare),
+  });
+  return { kind: "opened", wal, contents };
 }
 
 function segmentsOf(disk: Disk, directory: string): string[] {
   return disk.list(directory).filter((name) => /^[0-9a-f]{16}\.wal$/.test(name)).sort();
 }
 
-function readAll(file: DiskFile, bytes: Uint8Array): void {
-  for (let at = 0; at < bytes.length;) {
-    const count = file.readAt(at, bytes.subarray(at));
-    if (count === 0) throw new Error(`${file.path} shrank while it was read`);
-    at += count;
+/** Holds each segment in turn: new memory for each would cost more than reading them. */
+class SegmentBuffer implements Disposable {
+  #buffer = new ArrayBuffer(0);
+
+  /** @returns the file's bytes, valid until the next call */
+  read(disk: Disk, path: string): Uint8Array {
+    const file = disk.open(path, { create: false });
+    try {
+      const size = file.size();
+      if (size > this.#buffer.byteLength) {
+        this[Symbol.dispose]();
+        // A segment's last write exceeds its size.
+        this.#buffer = new ArrayBuffer(size + (size >>> 3));
+      }
+      const bytes = new Uint8Array(this.#buffer, 0, size);
+      for (let at = 0; at < size;) {
+        const count = file.readAt(at, bytes.subarray(at));
+        if (count === 0) throw new Error(`${path} shrank while it was read`);
+        at += count;
+      }
+      return bytes;
+    } finally {
+      file.close();
+    }
+  }
+
+  /** Frees the memory without waiting for a collection. */
+  [Symbol.dispose](): void {
+    this.#buffer = this.#buffer.transfer(0);
   }
 }
 
@@ -219,7 +254,12 @@ function cutOff(directory: string): string {
 async function cutTail(file: DiskFile, position: number): Promise<void> {
   const size = file.size();
   file.truncate(position);
-  file.allocate(size);
+  try {
+    file.allocate(size);
+  } catch (error) {
+    // The tail can have been a hole.
+    if (!isDiskFull(error)) throw error;
+  }
   await file.sync();
 }
 
@@ -241,21 +281,31 @@ class Replay {
   #entries: Entry[] = [];
   #markers: SnapshotMarker[] = [];
   #floor = 0;
-  #isLast = false;
 
-  constructor(readonly snapshotIndex: number) {}
+  /** @param applied the entries up to it need no data */
+  constructor(public applied: number) {}
 
   get lastIndex(): number {
     return this.#entries.at(-1)?.index ?? this.#floor;
   }
 
-  /**
-   * Entries of full segments are views: one large buffer is returned to the kernel when they are
-   * applied, many small ones are not. Those of the last one are copied, as most of it can be zeros.
-   */
-  startSegment(isLast: boolean): void {
-    this.#isLast = isLast;
-    this.segmentHead = null;
+  /** Passes on the committed entries, which no later record replaces, and drops their data. */
+  async applyCommitted(apply: ApplyEntries): Promise<void> {
+    const { commit } = this.#hardState;
+    const first = this.#entries[0]?.index ?? 0;
+    const committed = this.#entries.filter(({ index }) => index > this.applied && index <= commit);
+    if (committed.length === 0) return;
+    await apply(committed);
+    for (const entry of committed) this.#entries[entry.index - first] = { ...entry, data: NO_DATA };
+    this.applied = committed.at(-1)!.index;
+  }
+
+  /** Gives the entries memory of their own, before their segment's is reused. */
+  copyOutOf(buffer: ArrayBufferLike): void {
+    const entries = this.#entries;
+    for (let i = entries.length - 1; i >= 0 && entries[i].data.buffer === buffer; i--) {
+      entries[i] = { ...entries[i], data: entries[i].data.slice() };
+    }
   }
 
   head(head: SegmentHead): void {
@@ -284,8 +334,7 @@ class Replay {
       }
       this.#entries.length = Math.min(this.#entries.length, entry.index - first);
     }
-    if (entry.index <= this.snapshotIndex) this.#entries.push({ ...entry, data: NO_DATA });
-    else this.#entries.push(this.#isLast ? { ...entry, data: entry.data.slice() } : entry);
+    this.#entries.push(entry.index <= this.applied ? { ...entry, data: NO_DATA } : entry);
   }
 
   marker(marker: SnapshotMarker): void {

@@ -21,8 +21,9 @@ import { openWal, type WalContents, walExists, type WalOpened } from "../disk/wa
 import type { SnapshotMarker } from "../disk/wal_record.ts";
 import type { StateMachine } from "../mvcc/state_machine.ts";
 import type { Disk, Log, Timer } from "../interfaces.ts";
-import type { ConfState, HardState, RaftInitialState } from "../raft/types.ts";
+import type { ConfState, Entry, HardState, RaftInitialState } from "../raft/types.ts";
 import type { StoreConfig } from "./config.ts";
+import { EarlyReplay } from "./early_replay.ts";
 import { computeClusterId, computeMemberId, formatId } from "./identity.ts";
 import { MemberError, recoveryAdvice } from "./member_error.ts";
 import { confOf, type MemberRecord, Membership } from "./membership.ts";
@@ -54,6 +55,8 @@ export interface Bootstrapped {
   readonly membership: Membership;
   readonly snapshotDirectory: string;
   readonly kept: readonly SnapshotMarker[];
+  /** The entries after the snapshot that are applied already; absent in a new member. */
+  readonly replayed?: { readonly entries: number; readonly bytes: number };
 }
 
 export type BootstrapOutcome =
@@ -82,7 +85,8 @@ export async function bootstrap(parts: BootstrapParts): Promise<BootstrapOutcome
     newSalt: parts.newSalt,
     now: () => parts.timer.now(),
   };
-  const [newest] = listSnapshots(disk, snapshotDirectory);
+  const files = listSnapshots(disk, snapshotDirectory);
+  const [newest] = files;
   if (!walExists(disk, logDirectory)) {
     if (newest !== undefined) {
       // A first start creates the log first.
@@ -96,35 +100,56 @@ export async function bootstrap(parts: BootstrapParts): Promise<BootstrapOutcome
     const wal = await createWal(disk, logDirectory, { identity, options });
     return await beginEmpty(parts, { wal, identity, snapshotDirectory });
   }
-  const readLog = (after: number) => openWal(disk, logDirectory, options, after);
-  const opened = await readLog(newest?.index ?? 0);
-  if (opened.kind === "damaged") return refuseDamage(config, opened);
-  const { wal, contents } = opened;
-  if (contents.tornBytes > 0) {
-    parts.log("warn", "truncated an unfinished write at the end of the log", {
-      bytes: contents.tornBytes,
-    });
+  const places = { logDirectory, snapshotDirectory, options };
+  const problems: string[] = [];
+  for (const i of files.keys()) {
+    const outcome = await resume(parts, places, files.slice(i));
+    if (outcome.kind !== "unusable") return outcome;
+    problems.push(...outcome.problems);
   }
-  if (contents.markers.length === 0) {
-    if (contents.firstSegment !== 1) {
-      wal.close();
-      const missing = `${logDirectory}/${segmentName(1)}`;
-      return refuse(config, `${missing} is missing, and the log needs it; put it back, or`);
-    }
-    const { identity, hardState } = contents;
-    const own = newIdentity(config);
-    const isOwn = identity.memberId === own.memberId && identity.clusterId === own.clusterId;
-    if (config.initialClusterState === "new" && !isOwn) {
-      wal.close();
-      const problem =
-        `${config.dataDirectory} was made for member ${formatId(identity.memberId)} ` +
-        `of cluster ${formatId(identity.clusterId)}, which never got its data. If it joins that ` +
-        "cluster, pass --initial-cluster-state existing; if it begins a new one, delete the directory";
-      return { kind: "refused", problem };
-    }
+  return await startWithoutSnapshot(parts, places, problems);
+}
+
+interface Places {
+  readonly logDirectory: string;
+  readonly snapshotDirectory: string;
+  readonly options: WalOptions;
+}
+
+/** Succeeds only for a member that never had data. @param problems of the snapshot files */
+async function startWithoutSnapshot(
+  parts: BootstrapParts,
+  { logDirectory, options, snapshotDirectory }: Places,
+  problems: readonly string[],
+): Promise<BootstrapOutcome> {
+  const { config, disk } = parts;
+  const opened = await openWal(disk, logDirectory, options);
+  if (opened.kind === "damaged") return refuseDamage(config, opened);
+  const { wal, contents: { firstSegment, hardState, identity, markers } } = opened;
+  reportTornWrite(parts, opened.contents);
+  const own = newIdentity(config);
+  const isOwn = identity.memberId === own.memberId && identity.clusterId === own.clusterId;
+  const isForeign = config.initialClusterState === "new" && !isOwn;
+  if (markers.length === 0 && firstSegment === 1 && !isForeign) {
     return await beginEmpty(parts, { wal, identity, snapshotDirectory, hardState });
   }
-  return await resume(parts, { wal, contents, snapshotDirectory, readLog });
+  wal.close();
+  if (markers.length > 0) {
+    const detail = problems.join("; ") || "no snapshot file is left";
+    return refuse(config, `${snapshotDirectory}: ${detail};`);
+  }
+  if (firstSegment !== 1) {
+    const missing = `${logDirectory}/${segmentName(1)}`;
+    return refuse(config, `${missing} is missing, and the log needs it; put it back, or`);
+  }
+  const problem = `${config.dataDirectory} was made for member ${formatId(identity.memberId)} ` +
+    `of cluster ${formatId(identity.clusterId)}, which never got its data. If it joins that ` +
+    "cluster, pass --initial-cluster-state existing; if it begins a new one, delete the directory";
+  return { kind: "refused", problem };
+}
+
+function reportTornWrite({ log }: BootstrapParts, { tornBytes: bytes }: WalContents): void {
+  if (bytes > 0) log("warn", "truncated an unfinished write at the end of the log", { bytes });
 }
 
 function refuseDamage(
@@ -206,68 +231,80 @@ async function beginEmpty(
   return { kind: "ready", parts: { wal, identity, initial, membership, snapshotDirectory, kept } };
 }
 
+/**
+ * Starts from a snapshot file and the log after it.
+ * @param kept that file, and the older ones
+ * @returns "unusable" if the log does not name the file, or if the file can't be used with it
+ */
 async function resume(
   parts: BootstrapParts,
-  opened: {
-    wal: Wal;
-    /** With the data of the entries after the newest snapshot file. */
-    contents: WalContents;
-    snapshotDirectory: string;
-    readLog: (after: number) => Promise<WalOpened>;
-  },
-): Promise<BootstrapOutcome> {
-  const { readLog, snapshotDirectory } = opened;
-  let { wal, contents } = opened;
-  const files = listSnapshots(parts.disk, snapshotDirectory);
-  const usable = files.filter((file) =>
-    contents.markers.some((marker) => marker.index === file.index && marker.term === file.term)
-  );
-  const problems: string[] = [];
-  for (const marker of usable) {
-    const loaded = await loadSnapshot(parts, snapshotDirectory, marker);
-    if (loaded.kind === "refused") {
-      parts.log("error", "a snapshot can't be used; trying an older one", loaded);
-      problems.push(loaded.problem);
-      continue;
-    }
-    if (marker.index < files[0].index) {
-      wal.close();
-      const again = await readLog(marker.index);
-      if (again.kind === "damaged") return refuseDamage(parts.config, again);
-      ({ wal, contents } = again);
-    }
-    const entries = contents.entries.filter((entry) => entry.index > marker.index);
-    if (entries.length > 0 && entries[0].index !== marker.index + 1) {
-      problems.push(`the log starts at ${entries[0].index}, the snapshot ends at ${marker.index}`);
-      break;
-    }
-    // A received snapshot replaced the log before it: without its file, writes that this member
-    // acknowledged are lost.
-    const end = entries.at(-1)?.index ?? marker.index;
-    const named = contents.markers.reduce((most, { index }) => Math.max(most, index), 0);
-    if (end < named) {
-      problems.push(`the log ends at ${end}, yet it names a snapshot of ${named}`);
-      break;
-    }
-    const commit = Math.max(contents.hardState.commit, marker.index);
-    const term = Math.max(contents.hardState.term, marker.term);
-    const initial: RaftInitialState = {
-      hardState: { ...contents.hardState, term, commit },
-      snapshot: { ...marker, conf: loaded.conf },
-      entries,
-      applied: marker.index,
-    };
-    const { membership } = loaded;
-    const { identity } = contents;
-    const kept = usable.filter((file) => file.index <= marker.index);
-    return {
-      kind: "ready",
-      parts: { wal, identity, initial, membership, snapshotDirectory, kept },
-    };
+  { logDirectory, options, snapshotDirectory }: Places,
+  kept: readonly SnapshotMarker[],
+): Promise<BootstrapOutcome | { readonly kind: "unusable"; readonly problems: string[] }> {
+  const [marker] = kept;
+  // It is loaded when it is first needed: a member without data must keep an empty state machine.
+  let loading: Promise<EarlyReplay | string> | undefined;
+  const load = () => loading ??= beginReplay(parts, snapshotDirectory, marker);
+  const apply = async (entries: readonly Entry[]) => {
+    const replay = await load();
+    if (typeof replay !== "string") await replay.apply(entries);
+  };
+  const opened = await openWal(parts.disk, logDirectory, options, marker.index, apply);
+  if (opened.kind === "damaged") return refuseDamage(parts.config, opened);
+  const { wal, contents } = opened;
+  reportTornWrite(parts, contents);
+  const unusable = (...problems: string[]) => {
+    wal.close();
+    return { kind: "unusable", problems } as const;
+  };
+  const { identity, markers } = contents;
+  if (!markers.some(({ index, term }) => index === marker.index && term === marker.term)) {
+    return unusable();
   }
-  wal.close();
-  const detail = problems.length > 0 ? problems.join("; ") : "no snapshot file is left";
-  return refuse(parts.config, `${snapshotDirectory}: ${detail};`);
+  const replay = findGap(contents, marker) ?? await load();
+  if (typeof replay === "string") {
+    parts.log("error", "a snapshot can't be used; trying an older one", { problem: replay });
+    return unusable(replay);
+  }
+  const { applied, bytes, membership, snapshot } = replay;
+  const commit = Math.max(contents.hardState.commit, applied.index);
+  const term = Math.max(contents.hardState.term, marker.term);
+  const initial: RaftInitialState = {
+    hardState: { ...contents.hardState, term, commit },
+    snapshot,
+    trimmed: applied,
+    entries: contents.entries.filter(({ index }) => index > applied.index),
+    applied: applied.index,
+  };
+  const replayed = { entries: applied.index - marker.index, bytes };
+  return {
+    kind: "ready",
+    parts: { wal, identity, initial, membership, snapshotDirectory, kept, replayed },
+  };
+}
+
+/** @returns the problem if the file can't be loaded */
+async function beginReplay(
+  parts: BootstrapParts,
+  directory: string,
+  marker: SnapshotMarker,
+): Promise<EarlyReplay | string> {
+  const loaded = await loadSnapshot(parts, directory, marker);
+  if (loaded.kind === "refused") return loaded.problem;
+  return new EarlyReplay(parts, { ...marker, conf: loaded.conf }, loaded.membership);
+}
+
+/** @returns the problem if a snapshot and the log together lack entries */
+function findGap({ entries, markers }: WalContents, snapshot: SnapshotMarker): string | null {
+  const first = entries.find(({ index }) => index > snapshot.index)?.index ?? snapshot.index + 1;
+  if (first !== snapshot.index + 1) {
+    return `the log starts at ${first}, the snapshot ends at ${snapshot.index}`;
+  }
+  // A received snapshot replaced the log before it: without its file, writes that this member
+  // acknowledged are lost.
+  const end = Math.max(entries.at(-1)?.index ?? 0, snapshot.index);
+  const named = markers.reduce((most, { index }) => Math.max(most, index), 0);
+  return end < named ? `the log ends at ${end}, yet it names a snapshot of ${named}` : null;
 }
 
 /** @param problem is followed by the advice */

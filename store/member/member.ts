@@ -110,6 +110,7 @@ export class Member {
       policy: config,
       kept: started.kept,
     });
+    this.#snapshotter.count(started.replayed?.entries ?? 0, started.replayed?.bytes ?? 0);
     this.#raft = createRaft(raftConfigOf(config, this.id, random), started.initial);
     this.#applier = new Applier({
       raft: this.#raft,
@@ -118,7 +119,7 @@ export class Member {
       timer: parts.timer,
       log: parts.log,
       membership: started.membership,
-      applied: { index: started.initial.applied, term: started.initial.snapshot.term },
+      applied: started.initial.trimmed ?? started.initial.snapshot,
       onApplied: (bytes) => {
         this.#snapshotter.count(1, bytes);
         this.#compacting = true;

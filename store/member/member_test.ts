@@ -12,7 +12,9 @@ import { snapshotName, SnapshotWriter } from "../disk/snapshot_file.ts";
 import { openWal } from "../disk/wal_open.ts";
 import type { Log } from "../interfaces.ts";
 import type { Store, StoreOptions } from "../mod.ts";
-import { openStore } from "../mod.ts";
+import { openStore, withDefaults } from "../mod.ts";
+import { StateMachine } from "../mvcc/state_machine.ts";
+import { bootstrap } from "./bootstrap.ts";
 import { confOf } from "./membership.ts";
 import { Snapshotter } from "./snapshotter.ts";
 
@@ -424,6 +426,22 @@ Deno.test("the entries that a start has replayed don't stay in memory", async ()
   const { store: again } = await open(disk);
   const grown = await heldBytes() - before;
   ok(grown < 10_000_000, `${grown} bytes`);
+  await again.close();
+});
+
+Deno.test("a start applies most of a long log before Raft gets the rest", async () => {
+  const disk = new FakeDisk();
+  const { store } = await open(disk);
+  for (let i = 100; i < 400; i++) await put(store, `k${i}`, "x".repeat(2_000));
+  await store.compact(200);
+  const ports = portsOf(disk.crash());
+  const machine = new StateMachine();
+  const config = withDefaults({ dataDirectory: "/data" });
+  const started = await bootstrap({ ...ports, config, machine, newSalt: () => 1, joined: null });
+  ok(started.kind === "ready" && started.parts.initial.entries.length < 70);
+  ok(machine.revision > 230, `${machine.revision}`);
+  const { store: again } = await open(disk.crash());
+  deepEqual([again.revision, await keysOf(again)], [store.revision, await keysOf(store)]);
   await again.close();
 });
 

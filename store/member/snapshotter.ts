@@ -7,6 +7,7 @@ import {
   KEPT_SNAPSHOTS,
   removeOtherSnapshots,
   type SnapshotHead,
+  snapshotName,
   SnapshotWriter,
 } from "../disk/snapshot_file.ts";
 import type { Wal } from "../disk/wal.ts";
@@ -72,6 +73,11 @@ export class Snapshotter {
     this.#directory = parts.directory;
     this.#policy = parts.policy;
     this.#kept = [...parts.kept];
+    if (this.newest === undefined) return;
+    const path = `${parts.directory}/${snapshotName(this.newest)}`;
+    const file = this.#disk.open(path, { create: false });
+    this.#lastBytes = file.size();
+    file.close();
   }
 
   /** The newest durable snapshot. */

@@ -47,25 +47,27 @@ export class RaftLog {
   applied: number;
 
   /**
-   * @param found the newest snapshot, the entries after it without a gap, the durable commit index
-   * and the index applied so far
+   * @param found the newest snapshot, the entries after it or after `trimmed` without a gap, the
+   * durable commit index and the index applied so far
    * Errors: throws if these are inconsistent, because the runner guarantees the integrity of its
    * disk.
    */
   constructor(
     found: {
       snapshot: SnapshotMeta;
+      trimmed?: SnapshotMeta;
       entries: readonly Entry[];
       commit: number;
       applied: number;
     },
   ) {
     this.snapshot = found.snapshot;
-    this.#offset = found.snapshot.index;
-    this.#offsetTerm = found.snapshot.term;
+    const { index, term } = found.trimmed ?? found.snapshot;
+    this.#offset = index;
+    this.#offsetTerm = term;
     this.#entries = found.entries.slice();
-    this.commit = Math.max(found.commit, found.snapshot.index);
-    this.applied = Math.max(found.applied, found.snapshot.index);
+    this.commit = Math.max(found.commit, index);
+    this.applied = Math.max(found.applied, index);
     this.applying = this.applied;
     this.handed = this.lastIndex;
     this.stable = this.lastIndex;

@@ -92,11 +92,12 @@ export class RaftState {
     this.vote = initial.hardState.vote;
     this.log = new RaftLog({
       snapshot: initial.snapshot,
+      trimmed: initial.trimmed,
       entries: initial.entries,
       commit: initial.hardState.commit,
       applied: initial.applied,
     });
-    this.conf = initial.snapshot.conf;
+    this.conf = (initial.trimmed ?? initial.snapshot).conf;
     for (let index = this.log.firstIndex; index <= this.log.applied; index++) {
       const entry = this.log.at(index);
       if (entry.kind !== "confChange") continue;

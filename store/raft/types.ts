@@ -162,14 +162,15 @@ export interface RaftConfig {
 }
 
 /**
- * The state that a member loaded from disk; the log's entries follow `snapshot.index` without a
- * gap.
+ * The state that a member loaded from disk; the log's entries follow `trimmed.index` without a gap.
  */
 export interface RaftInitialState {
   readonly hardState: HardState;
   readonly snapshot: SnapshotMeta;
+  /** The last entry that was applied and dropped at the start; default `snapshot`. */
+  readonly trimmed?: SnapshotMeta;
   readonly entries: readonly Entry[];
-  /** Index up to which the state machine was already applied (≥ snapshot.index). */
+  /** Index up to which the state machine was already applied (≥ trimmed.index). */
   readonly applied: number;
 }
 

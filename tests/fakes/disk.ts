@@ -37,6 +37,8 @@ interface Inode {
   size: number;
   /** The content a crash is sure to keep. */
   durable: Uint8Array;
+  /** Sectors below `size` that were never written, and take no space. */
+  holes: Set<number>;
 }
 
 export class FakeDisk implements Disk {
@@ -48,6 +50,8 @@ export class FakeDisk implements Disk {
   powerLossAtOperation = Number.POSITIVE_INFINITY;
   /** Changing calls (write, allocate, truncate, sync, rename, remove, create) so far. */
   operations = 0;
+  /** Bytes of data and of zeros that were written. */
+  writtenBytes = 0;
   /** File syncs that succeeded. */
   syncs = 0;
   readonly #names = new Map<string, Inode>();
@@ -60,7 +64,7 @@ export class FakeDisk implements Disk {
     if (inode === undefined) {
       if (!create) throw new Error(`no such file: ${path}`);
       this.#change();
-      inode = { bytes: new Uint8Array(0), size: 0, durable: new Uint8Array(0) };
+      inode = { bytes: new Uint8Array(0), size: 0, durable: new Uint8Array(0), holes: new Set() };
       this.#names.set(path, inode);
     }
     return this.#file(path, inode);
@@ -112,7 +116,7 @@ export class FakeDisk implements Disk {
   }
 
   freeBytes(): number {
-    return this.capacityBytes - this.#usedBytes();
+    return this.capacityBytes - this.usedBytes;
   }
 
   lock(directory: string): (() => void) | null {
@@ -139,7 +143,8 @@ export class FakeDisk implements Disk {
         const written = current.subarray(start, Math.min(end, current.length));
         if (survives(path, start / SECTOR)) bytes.set(written, start);
       }
-      const kept = { bytes, size: length, durable: bytes.slice() };
+      const holes = new Set([...inode.holes].filter((sector) => (sector + 1) * SECTOR <= length));
+      const kept = { bytes, size: length, durable: bytes.slice(), holes };
       after.#names.set(path, kept);
       after.#durableNames.set(path, kept);
     }
@@ -160,9 +165,11 @@ export class FakeDisk implements Disk {
   }
 
   #file(path: string, inode: Inode): DiskFile {
+    const reserve = (bytes: number) => {
+      if (bytes > 0 && bytes > this.freeBytes()) throw new FakeDiskFull();
+    };
     const grow = (length: number) => {
       if (length <= inode.size) return;
-      if (this.#usedBytes() + length - inode.size > this.capacityBytes) throw new FakeDiskFull();
       if (length > inode.bytes.length) {
         const grown = new Uint8Array(Math.max(length, inode.bytes.length * 2));
         grown.set(inode.bytes.subarray(0, inode.size));
@@ -182,16 +189,34 @@ export class FakeDisk implements Disk {
       },
       writeAt: (offset, bytes) => {
         this.#change();
-        grow(offset + bytes.length);
+        const end = offset + bytes.length;
+        // A write into a hole is torn at the first sector without space.
+        for (let sector = Math.floor(offset / SECTOR); sector * SECTOR < end; sector++) {
+          if (!inode.holes.has(sector)) continue;
+          if (this.freeBytes() < SECTOR) {
+            inode.bytes.set(bytes.subarray(0, Math.max(0, sector * SECTOR - offset)), offset);
+            throw new FakeDiskFull();
+          }
+          inode.holes.delete(sector);
+        }
+        reserve(end - inode.size);
+        grow(end);
         inode.bytes.set(bytes, offset);
+        this.writtenBytes += bytes.length;
       },
       allocate: (length) => {
         this.#change();
+        reserve(length - inode.size);
+        this.writtenBytes += Math.max(0, length - inode.size);
         grow(length);
       },
       truncate: (length) => {
         this.#change();
-        inode.size = Math.min(inode.size, length);
+        const sectors = Math.floor(length / SECTOR);
+        for (let i = Math.ceil(inode.size / SECTOR); i < sectors; i++) inode.holes.add(i);
+        for (const sector of inode.holes) if (sector >= sectors) inode.holes.delete(sector);
+        grow(length);
+        inode.size = length;
       },
       sync: async () => {
         this.#change();
@@ -208,9 +233,9 @@ export class FakeDisk implements Disk {
     };
   }
 
-  #usedBytes(): number {
+  get usedBytes(): number {
     let used = 0;
-    for (const inode of this.#names.values()) used += inode.size;
+    for (const inode of this.#names.values()) used += inode.size - inode.holes.size * SECTOR;
     return used;
   }
 

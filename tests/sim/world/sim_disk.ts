@@ -236,7 +236,7 @@ export class SimDisk {
       },
       truncate: (length) => {
         this.#change(process);
-        if (length >= inode.size) return;
+        if (length >= inode.size) return this.#grow(inode, length);
         inode.bytes.fill(0, length, inode.size);
         inode.dirty.push({ start: length, end: inode.size });
         inode.size = length;
