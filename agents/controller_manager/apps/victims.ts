@@ -35,6 +35,7 @@ export interface VictimOptions {
 /** @returns `count` pods, in the order in which to delete them. */
 export function chooseVictims(options: VictimOptions): Pod[] {
   const { pods, related, count, nowMillis } = options;
+  if (count === 0) return [];
   if (count >= pods.length) return [...pods];
   const onNode = new Map<string, number>();
   for (const pod of related) {
