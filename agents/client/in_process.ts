@@ -77,15 +77,19 @@ class InProcessClient implements Client {
     object: T,
     options: CreateOptions = {},
   ): Promise<T> {
-    const { subresource, name } = options;
-    const place = {
-      namespace: object.metadata?.namespace,
-      // Paths for creation have no name; subresources need the name of their object.
-      name: subresource ? name ?? object.metadata?.name : undefined,
+    const { subresource = "" } = options;
+    // Members are listed because a spread takes about a microsecond.
+    const call = {
+      resource,
       subresource,
-    };
-    const target = this.#at(resource, place);
-    const call = { ...target, verb: "create", object, options: forWrite(options) } as const;
+      namespace: resource.namespaced ? object.metadata?.namespace ?? "" : "",
+      // Paths for creation have no name; subresources need the name of their object.
+      name: subresource === "" ? "" : options.name ?? object.metadata?.name ?? "",
+      user: this.#user,
+      verb: "create",
+      object,
+      options: forWrite(options),
+    } as const;
     return objectOf<T>(await this.#port.call(call));
   }
 
@@ -107,7 +111,6 @@ class InProcessClient implements Client {
     options: Parameters<Client["patch"]>[3] = {},
   ): Promise<T> {
     const { force, ...rest } = options;
-    // Members are listed because a spread takes about a microsecond.
     const { subresource, namespace, name, user } = this.#at(resource, target);
     return objectOf<T>(
       await this.#port.call({
