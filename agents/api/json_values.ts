@@ -7,7 +7,7 @@ const newObject = objectMaker();
 
 /** Freezes a JSON value; parts that are already frozen are assumed to be frozen completely. */
 export function deepFreeze<T>(value: T): T {
-  if (typeof value !== "object" || value === null || Object.isFrozen(value)) return value;
+  if (typeof value !== "object" || value === null || !Object.isExtensible(value)) return value;
   Object.freeze(value);
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++) deepFreeze(value[i]);

@@ -423,6 +423,7 @@ async function openDependencies(
     tokens,
     authenticator,
     omitsUnreadMarks: ports.isTrial === true,
+    storesProtobuf: () => false,
     isStale: (key) => encrypted?.isStale(key) ?? false,
     usage: new UsageCollector({ measure: measureOf(ports.kubelets, watchCache), clock }),
     components: () => [...components(), { name: "etcd-0", problem: storeProblem(store) }],

@@ -23,7 +23,7 @@ const SPECIAL_PREFIXES: Readonly<Record<string, string>> = {
 };
 
 /** Groups whose keys contain their name, as those of custom resources do. */
-const NAMED_GROUPS = ["apiextensions.k8s.io", "apiregistration.k8s.io"];
+export const NAMED_GROUPS: readonly string[] = ["apiextensions.k8s.io", "apiregistration.k8s.io"];
 /** All other built-in groups: upstream stores their resources by plural alone. */
 const UNNAMED_GROUPS = new Set(
   [...resources, ...optionalResources, ...reviews].map(({ group }) => group)
@@ -86,7 +86,7 @@ export function rowOfPrefix(prefix: string): Resource | undefined {
 
 const SEALED_HEAD = encodeUtf8("k8s:enc:");
 
-/** True if stored bytes are encrypted, and not the JSON of an object. */
+/** True if stored bytes are encrypted, and not an object. */
 export function isEncrypted(value: Uint8Array): boolean {
   if (value[0] !== SEALED_HEAD[0]) return false;
   for (let i = 1; i < SEALED_HEAD.length; i++) if (value[i] !== SEALED_HEAD[i]) return false;
@@ -100,7 +100,7 @@ export function unreadable(
   const verb = isEncrypted(value) ? "transform" : "decode";
   const reason = isEncrypted(value)
     ? "the provided value does not match any of the supported transformers"
-    : "its value is not the JSON of an object of this kind";
+    : "its value is not an object of this kind in JSON or protobuf";
   return internalError(`unable to ${verb} key ${JSON.stringify(key)}: ${reason}`);
 }
 
@@ -144,7 +144,7 @@ export function parseResourceVersion(text: string): number | null {
 
 /** Prepares a draft for sharing between readers: sets its revision and freezes it completely. */
 export function freezeStored(draft: KubeObject, revision: number): KubeObject {
-  if (!Object.isFrozen(draft.metadata)) {
+  if (Object.isExtensible(draft.metadata)) {
     draft.metadata.resourceVersion = formatResourceVersion(revision);
   }
   return deepFreeze(draft);

@@ -90,7 +90,7 @@ function stepsOf(typeName: string): readonly Step[] {
 
 function drop(value: Json, steps: readonly Step[]): void {
   // A frozen value is shared with the stored object, which keeps the fields that it has.
-  if (Object.isFrozen(value)) return;
+  if (!Object.isExtensible(value)) return;
   if (Array.isArray(value)) return value.forEach((item) => drop(item, steps));
   for (const { name, inner } of steps) {
     if (value[name] === undefined) continue;

@@ -20,8 +20,18 @@ export class GrowingBytes {
     this.length += bytes.length;
   }
 
-  /** @returns a copy of the written bytes */
-  finish(): Uint8Array<ArrayBuffer> {
-    return this.bytes.slice(0, this.length);
+  /** Like `raw` of a subarray, whose creation takes longer than copying a few bytes. */
+  copy(from: Uint8Array, start: number, end: number): void {
+    if (end - start > 96) return this.raw(from.subarray(start, end));
+    this.reserve(end - start);
+    const { bytes } = this;
+    let at = this.length;
+    while (start < end) bytes[at++] = from[start++];
+    this.length = at;
+  }
+
+  /** @returns a copy of the written bytes from an offset on */
+  finish(start = 0): Uint8Array<ArrayBuffer> {
+    return this.bytes.slice(start, this.length);
   }
 }

@@ -5,16 +5,18 @@
  */
 import { knownDocument } from "../field_documents.ts";
 import { parseExactJson } from "../large_integers.ts";
-import { isDeeperThan, MAX_NESTING, TOO_DEEP } from "../nesting.ts";
+import { isDeeperThan, MAX_NESTING, MAX_STORED_NESTING, TOO_DEEP } from "../nesting.ts";
+import { LONGEST_KEY, type PartTable } from "../parts.ts";
 import { objectMaker } from "../plain_objects.ts";
 import { formatQuantity, parseQuantity } from "../quantity.ts";
 import { TextCache } from "../text/text_cache.ts";
-import { formatDuration, formatInstant } from "../time.ts";
+import { END_SECOND, FIRST_SECOND, formatDuration, formatInstant } from "../time.ts";
 import { typeOfKind } from "./fields.ts";
 import { decodeGoText } from "./go_utf8.ts";
 import { type Plan, planOf, type Slot } from "./protobuf_plan.ts";
 import { DELIMITED, Malformed, ProtobufReader, VARINT } from "./protobuf_wire.ts";
 import { SCHEMA_TYPE, type SchemaChoice } from "./schema_choices.ts";
+import type { Sharing } from "./sharing.ts";
 
 // deno-lint-ignore no-explicit-any
 type Json = any;
@@ -43,6 +45,57 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
 const EMPTY_VALUE: Uint8Array = Uint8Array.of(0);
 const ALL_NUMBERS = 2 ** 29;
 
+export interface DecodeOptions {
+  /**
+   * Its fields get shared, frozen values. Fields that are out of order or repeated, as no encoder
+   * writes them, then count as malformed.
+   */
+  readonly sharing: Sharing | null;
+  /** Returns one character for each byte; needed for `sharing`. */
+  readonly textOf: (bytes: Uint8Array) => string;
+  /**
+   * `bytes`: with `sharing`, the object's `metadata.managedFields` is a view of those fields.
+   * `text`: each `fieldsV1` is its JSON.
+   */
+  readonly managedFields: "decoded" | "bytes" | "text";
+  /** Of embedded JSON. */
+  readonly maxNesting: number;
+}
+
+export const PLAIN: DecodeOptions = {
+  sharing: null,
+  textOf: () => "",
+  managedFields: "decoded",
+  maxNesting: MAX_NESTING,
+};
+
+class Reader extends ProtobufReader {
+  #text: string | null = null;
+
+  constructor(bytes: Uint8Array, readonly options: DecodeOptions = PLAIN) {
+    super(bytes);
+  }
+
+  /** The bytes from an offset to the position, as a key. */
+  keyFrom(start: number): string {
+    return (this.#text ??= this.options.textOf(this.data)).slice(start, this.position);
+  }
+
+  viewFrom(start: number): Uint8Array {
+    return this.data.subarray(start, this.position);
+  }
+
+  /** Skips a length-delimited value, and the following ones with the same tag. */
+  skipRun(tag: number): void {
+    let end: number;
+    do {
+      this.span(DELIMITED);
+      end = this.position;
+    } while (!this.done && this.anyTag() === tag);
+    this.position = end;
+  }
+}
+
 function guarded<T>(read: () => T): Decoded<T> {
   try {
     return { kind: "ok", value: read() };
@@ -54,7 +107,7 @@ function guarded<T>(read: () => T): Decoded<T> {
 
 /** True if a body is in the envelope. */
 export function hasMagic(bytes: Uint8Array): boolean {
-  return bytes.length >= 4 && MAGIC.every((byte, index) => bytes[index] === byte);
+  return bytes[0] === MAGIC[0] && bytes[1] === MAGIC[1] && bytes[2] === MAGIC[2] && bytes[3] === 0;
 }
 
 /** Opens the envelope without looking into the message. */
@@ -94,7 +147,7 @@ export function decodeEnvelope(bytes: Uint8Array): Decoded<Envelope> {
  * Reads a whole body: envelope and message.
  * @returns the object with apiVersion and kind. Errors: malformed, also for kinds without a table.
  */
-export function decodeObject(bytes: Uint8Array): Decoded<Draft> {
+export function decodeObject(bytes: Uint8Array, options: DecodeOptions = PLAIN): Decoded<Draft> {
   const envelope = decodeEnvelope(bytes);
   if (envelope.kind === "malformed") return envelope;
   const { apiVersion, kind, raw } = envelope.value;
@@ -106,24 +159,35 @@ export function decodeObject(bytes: Uint8Array): Decoded<Draft> {
     return { kind: "malformed", message };
   }
   const plan = planOf(type.fullName);
-  return guarded(() => readFields(plan, new ProtobufReader(raw), { apiVersion, kind }, 0));
+  return guarded(() => readFields(plan, new Reader(raw, options), { apiVersion, kind }, 0));
+}
+
+/** Like `decodeObject`, with the limits of stored objects. */
+export function decodeStoredProtobuf(bytes: Uint8Array): Decoded<Draft> {
+  return decodeObject(bytes, { ...PLAIN, maxNesting: MAX_STORED_NESTING });
 }
 
 /** Reads one message. @param typeName full name of a tabled type. */
-export function decodeMessage(typeName: string, bytes: Uint8Array): Decoded<Draft> {
-  return guarded(() => readFields(planOf(typeName), new ProtobufReader(bytes), {}, 0));
+export function decodeMessage(
+  typeName: string,
+  bytes: Uint8Array,
+  options: DecodeOptions = PLAIN,
+): Decoded<Draft> {
+  return guarded(() => readFields(planOf(typeName), new Reader(bytes, options), {}, 0));
 }
 
 /** @param highest field number that `into` might have already */
 function readFields(
   { byNumber }: Plan,
-  reader: ProtobufReader,
+  reader: Reader,
   into: Draft,
   depth: number,
   highest = 0,
 ): Draft {
   if (depth > MAX_DEPTH) throw new Malformed("message is nested too deeply");
+  const { sharing } = reader.options;
   while (!reader.done) {
+    const start = reader.position;
     const tag = reader.tag();
     const wire = tag & 7;
     const number = tag >>> 3;
@@ -131,8 +195,20 @@ function readFields(
     // Encoders write fields in order, and looking for an absent member is slow.
     const mightRepeat = number <= highest;
     if (!mightRepeat) highest = number;
+    const table = sharing === null || slot === undefined ? null : sharing.tableOf(slot);
+    if (sharing !== null && mightRepeat) {
+      const isNextItem = number === highest && table === null && slot?.container !== "one";
+      if (!isNextItem) throw new Malformed("a field is out of order");
+    }
     if (slot === undefined) reader.skip(wire);
-    else if (slot.isInline) {
+    else if (table !== null && wire === DELIMITED) {
+      const isLeft = depth === 1 && slot.name === "managedFields" &&
+        reader.options.managedFields === "bytes";
+      if (isLeft) reader.skipRun(tag);
+      into[slot.name] = isLeft
+        ? reader.viewFrom(start)
+        : readShared(slot, table, reader, slot.container === "one" ? 0 : tag, start, depth);
+    } else if (slot.isInline) {
       const outer = reader.enter(wire);
       readFields(slot.plan, reader, into, depth + 1, mightRepeat ? ALL_NUMBERS : 0);
       reader.leave(outer);
@@ -159,13 +235,51 @@ function readFields(
   return into;
 }
 
+/**
+ * @param tag that of all items of a list or map; 0 for one message
+ * @param start the offset of the first tag, which is read already
+ */
+function readShared(
+  slot: Slot,
+  table: PartTable,
+  reader: Reader,
+  tag: number,
+  start: number,
+  depth: number,
+): Json {
+  const first = reader.position;
+  if (tag === 0) reader.span(DELIMITED);
+  else reader.skipRun(tag);
+  const end = reader.position;
+  // It starts with a tag, and thus differs from the JSON of any list or object.
+  const key = end - start > LONGEST_KEY ? "" : reader.keyFrom(start);
+  const known = table.find(key);
+  if (known !== undefined) return known;
+  reader.position = first;
+  const isMap = slot.container === "map";
+  let value: Json = tag === 0 ? readValue(slot, reader, DELIMITED, depth) : isMap ? newMap() : null;
+  for (let at = start; reader.position < end; at = reader.position) {
+    if (at > start) reader.tag();
+    if (isMap) readEntry(slot, reader, DELIMITED, value, depth);
+    else {
+      const item = table.items === null
+        ? readValue(slot, reader, DELIMITED, depth) ?? null
+        : readShared(slot, table.items, reader, 0, at, depth);
+      if (value === null) value = [item];
+      else value.push(item);
+    }
+  }
+  if (key !== "") table.offer(key, value);
+  return value;
+}
+
 function isOmitted({ dropsEmpty }: Slot, value: Json): boolean {
   if (value === undefined || value === null) return true;
   return dropsEmpty && (value === "" || value === 0 || value === false);
 }
 
 /** Messages of a repeated field are merged; of other values, the last one counts. */
-function readAgain(slot: Slot, reader: ProtobufReader, wire: number, into: Draft, depth: number) {
+function readAgain(slot: Slot, reader: Reader, wire: number, into: Draft, depth: number) {
   const before = into[slot.name];
   if (slot.kind === "message" && before !== undefined && !slot.plan.isWrapped) {
     const outer = reader.enter(wire);
@@ -179,7 +293,7 @@ function readAgain(slot: Slot, reader: ProtobufReader, wire: number, into: Draft
 }
 
 /** Go ignores the wire types of key and value. */
-function readEntry(slot: Slot, reader: ProtobufReader, wire: number, map: Draft, depth: number) {
+function readEntry(slot: Slot, reader: Reader, wire: number, map: Draft, depth: number) {
   let key = "";
   let value: Json;
   for (const end = reader.endOf(wire); reader.isBefore(end);) {
@@ -189,7 +303,7 @@ function readEntry(slot: Slot, reader: ProtobufReader, wire: number, map: Draft,
     else reader.skip(tag & 7);
   }
   if (value === undefined) {
-    value = readValue(slot, new ProtobufReader(EMPTY_VALUE), slot.wire, depth) ?? null;
+    value = readValue(slot, new Reader(EMPTY_VALUE), slot.wire, depth) ?? null;
   }
   // Assigning this name would set the prototype.
   if (key !== "__proto__") map[key] = value;
@@ -204,7 +318,7 @@ function readEntry(slot: Slot, reader: ProtobufReader, wire: number, map: Draft,
 }
 
 /** @returns undefined for a value that JSON leaves out, such as a zero time. */
-function readValue(slot: Slot, reader: ProtobufReader, wire: number, depth: number): Json {
+function readValue(slot: Slot, reader: Reader, wire: number, depth: number): Json {
   switch (slot.kind) {
     case "string":
       return reader.text(wire);
@@ -239,12 +353,12 @@ function readValue(slot: Slot, reader: ProtobufReader, wire: number, depth: numb
   }
 }
 
-function readChoice(choice: SchemaChoice, reader: ProtobufReader, depth: number): Json {
+function readChoice(choice: SchemaChoice, reader: Reader, depth: number): Json {
   const list: Json[] = [];
   let schema: Draft | undefined;
   let isAllowed = false;
   const readSchema = (wire: number) =>
-    readFields(planOf(SCHEMA_TYPE), new ProtobufReader(reader.bytes(wire)), {}, depth);
+    readFields(planOf(SCHEMA_TYPE), new Reader(reader.bytes(wire)), {}, depth);
   while (!reader.done) {
     const tag = reader.tag();
     const [number, wire] = [tag >>> 3, tag & 7];
@@ -258,7 +372,7 @@ function readChoice(choice: SchemaChoice, reader: ProtobufReader, depth: number)
 }
 
 /** Types with a special JSON form. */
-function readSpecial({ kind }: Slot, reader: ProtobufReader): Json {
+function readSpecial({ kind }: Slot, reader: Reader): Json {
   if (kind === "Time" || kind === "MicroTime") return readTime(kind, reader);
   if (kind === "IntOrString") return readIntOrString(reader);
   let value: Json = kind === "Quantity" ? "0" : kind === "Duration" ? 0 : NO_BYTES;
@@ -270,11 +384,15 @@ function readSpecial({ kind }: Slot, reader: ProtobufReader): Json {
   }
   if (kind === "Quantity") return value;
   if (kind === "Duration") return formatDuration(Number(value));
-  const isDocument = kind === "FieldsV1" && !hasMagic(value);
-  return (isDocument ? knownDocument(decodeGoText(value)) : undefined) ?? readEmbedded(value);
+  const { managedFields, maxNesting } = reader.options;
+  if (kind !== "FieldsV1" || hasMagic(value)) return readEmbedded(value, maxNesting);
+  const text = decodeGoText(value);
+  return managedFields === "text"
+    ? text || null
+    : knownDocument(text) ?? readEmbedded(value, maxNesting);
 }
 
-function readIntOrString(reader: ProtobufReader): Json {
+function readIntOrString(reader: Reader): Json {
   let type: Json = 0;
   let integer: Json = 0;
   let text = "";
@@ -289,11 +407,11 @@ function readIntOrString(reader: ProtobufReader): Json {
   return type === 0 ? integer : text;
 }
 
-/** Seconds since 1970 at the start of the years 0, 1 and 10000. The year 1 is Go's zero time. */
-const [FIRST_TIME, ZERO_TIME, END_TIME] = [-62_167_219_200, -62_135_596_800, 253_402_300_800];
+/** Go's zero time, the start of the year 1, in seconds since 1970. */
+const ZERO_TIME = -62_135_596_800;
 
 /** @returns undefined for the zero time */
-function readTime(kind: "Time" | "MicroTime", reader: ProtobufReader): string | undefined {
+function readTime(kind: "Time" | "MicroTime", reader: Reader): string | undefined {
   if (reader.done) return undefined;
   let seconds = 0;
   let nanos = 0;
@@ -308,8 +426,7 @@ function readTime(kind: "Time" | "MicroTime", reader: ProtobufReader): string | 
   seconds += carry;
   nanos -= carry * 1e9;
   if (seconds === ZERO_TIME && nanos === 0) return undefined;
-  // RFC 3339 has no other years.
-  if (seconds < FIRST_TIME || seconds >= END_TIME) throw new Malformed("time is out of range");
+  if (seconds < FIRST_SECOND || seconds >= END_SECOND) throw new Malformed("time is out of range");
   return formatInstant({ seconds, nanos }, kind === "Time" ? 0 : 6);
 }
 
@@ -327,10 +444,10 @@ function readQuantity(source: string): string {
 }
 
 /** A whole object within an object: JSON text, or an envelope again. */
-function readEmbedded(bytes: Uint8Array): Json {
+function readEmbedded(bytes: Uint8Array, maxNesting: number): Json {
   if (bytes.length === 0) return null;
   const value = decodeEmbedded(bytes);
-  if (isDeeperThan(value, MAX_NESTING)) throw new Malformed(TOO_DEEP);
+  if (isDeeperThan(value, maxNesting)) throw new Malformed(TOO_DEEP);
   return value;
 }
 

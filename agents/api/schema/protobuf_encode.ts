@@ -5,6 +5,8 @@
  */
 import { documentText } from "../field_documents.ts";
 import { sortedKeys } from "../json_values.ts";
+import { partOf } from "../parts.ts";
+import { ProtoReader } from "../../../store/base/protobuf.ts";
 import { joinBytes } from "../../../store/base/join_bytes.ts";
 import { parseDuration, parseTime } from "../time.ts";
 import { compareAsUtf8 } from "./go_utf8.ts";
@@ -22,13 +24,39 @@ export interface Identity {
   readonly kind: string;
 }
 
+/** A frozen object, and its message with the fields in the order of their numbers. */
+export interface EncodedVersion {
+  readonly object: Json;
+  readonly bytes: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+}
+
 /**
  * One object in its envelope.
  * @param typeName full name of the object's type; the object contains apiVersion and kind.
+ * @param before the bytes of the values that the object shares with it are copied
  */
-export function encodeObject(typeName: string, object: Json): Uint8Array {
-  const { apiVersion = "", kind = "" } = object;
-  return encodeEnvelope({ apiVersion, kind }, viewOfMessage(typeName, object));
+export function encodeObject(typeName: string, object: Json, before?: EncodedVersion): Uint8Array {
+  return viewOf(() => {
+    writeIdentity(writer, object);
+    const start = writer.open(2, 2);
+    if (before === undefined) writeFields(planOf(typeName), object, 0);
+    else writeChanges(planOf(typeName), object, before);
+    writer.close(start, 2);
+    writer.raw(ENVELOPE_TAIL);
+  }).slice();
+}
+
+function writeIdentity(
+  to: ProtobufWriter,
+  { apiVersion = "", kind = "" }: Partial<Identity>,
+): void {
+  to.raw(MAGIC);
+  const meta = to.open(1);
+  to.stringField(1, apiVersion);
+  to.stringField(2, kind);
+  to.close(meta);
 }
 
 /** A message that is encoded already, in its envelope. */
@@ -39,14 +67,10 @@ export function encodeEnvelope(identity: Identity, message: Uint8Array): Uint8Ar
 
 /** The bytes before and after a message of the given length. */
 export function envelopeAround(
-  { apiVersion, kind }: Identity,
+  identity: Identity,
   messageBytes: number,
 ): { readonly head: Uint8Array; readonly tail: Uint8Array } {
-  head.raw(MAGIC);
-  const meta = head.open(1);
-  head.stringField(1, apiVersion);
-  head.stringField(2, kind);
-  head.close(meta);
+  writeIdentity(head, identity);
   head.fieldHead(2, messageBytes);
   return { head: head.take().slice(), tail: ENVELOPE_TAIL };
 }
@@ -58,7 +82,7 @@ const ENVELOPE_TAIL: Uint8Array = Uint8Array.of(3 * 8 + 2, 0, 4 * 8 + 2, 0);
 
 /** One message without an envelope. */
 export function encodeMessage(typeName: string, object: Json): Uint8Array {
-  return viewOfMessage(typeName, object).slice();
+  return viewOf(() => writeFields(planOf(typeName), object, 0)).slice();
 }
 
 /** The writer's memory is replaced after a message of more than this size. */
@@ -67,16 +91,7 @@ let writer = new ProtobufWriter(4096);
 /** The values of the messages that are being written, by the positions of their fields. */
 const values: Json[] = [];
 
-/** One message in memory that the next call overwrites. */
-export function viewOfMessage(typeName: string, object: Json): Uint8Array {
-  return viewOf(() => writeFields(planOf(typeName), object, 0));
-}
-
-/** One field of a message, as `viewOfMessage` writes it, in memory that the next call overwrites. */
-export function viewOfField(slot: Slot, object: Json): Uint8Array {
-  return viewOf(() => writeSlot(slot, object, slot.isInline ? undefined : object[slot.name], 0));
-}
-
+/** @returns memory that the next call overwrites */
 function viewOf(write: () => void): Uint8Array {
   try {
     write();
@@ -114,9 +129,91 @@ function writeSlot(slot: Slot, object: Json, value: Json, base: number): void {
   if (slot.isInline) writeInline(slot, object, base);
   else if (value === undefined || value === null) {
     if (slot.isAlwaysWritten) writeUnset(slot, base);
-  } else if (slot.container === "one") writeValue(slot, slot.number, value, base);
-  else if (slot.container === "map") writeEntries(slot, value, sortedKeys(value), base);
-  else for (let at = 0; at < value.length; at++) writeValue(slot, slot.number, value[at], base);
+  } else if (typeof value !== "object") writeValue(slot, slot.number, value, base);
+  else writeTree(slot, value, slot.container, base);
+}
+
+/** Writes a message, list or map. A part retains its bytes. */
+function writeTree(slot: Slot, value: Json, container: Slot["container"], base: number): void {
+  const found = partOf(value);
+  const part = found?.table.field === slot ? found : undefined;
+  if (part?.protobuf) return writer.raw(part.protobuf);
+  const start = writer.size;
+  if (container === "one") writeValue(slot, slot.number, value, base);
+  else if (container === "map") writeEntries(slot, value, sortedKeys(value), base);
+  else for (let at = 0; at < value.length; at++) writeItem(slot, value[at], base);
+  if (part !== undefined) part.protobuf = writer.finish(start);
+}
+
+function writeItem(slot: Slot, item: Json, base: number): void {
+  if (slot.kind === "message") writeTree(slot, item, "one", base);
+  else writeValue(slot, slot.number, item, base);
+}
+
+const reader = new ProtoReader();
+/** In longer lists, unchanged items are only found at their previous positions. */
+const SEARCHED_ITEMS = 32;
+
+function writeChanges(plan: Plan, now: Json, { object: was, bytes, start, end }: EncodedVersion) {
+  let done = start;
+  for (const slot of changedSlots(plan, now, was)) {
+    const from = offsetOf(bytes, done, end, slot.number);
+    writer.copy(bytes, done, from);
+    done = offsetOf(bytes, from, end, slot.number + 1);
+    const value = slot.isInline ? undefined : now[slot.name];
+    const object = value && slot.kind === "message" && done > from && was[slot.name];
+    if (!object || slot.container === "map" || slot.plan.isWrapped) writeSlot(slot, now, value, 0);
+    else if (slot.container === "list") {
+      writeChangedItems(slot, value, { object, bytes, start: from, end: done });
+    } else {
+      reader.open(bytes, from, done);
+      reader.next();
+      const length = reader.span();
+      const lengthBytes = length < 128 ? 1 : 2;
+      const opened = writer.open(slot.number, lengthBytes);
+      writeChanges(slot.plan, value, { object, bytes, start: done - length, end: done });
+      writer.close(opened, lengthBytes);
+    }
+  }
+  writer.copy(bytes, done, end);
+}
+
+function writeChangedItems(
+  slot: Slot,
+  list: Json[],
+  { object: old, bytes, start, end }: EncodedVersion,
+) {
+  const offsets = [start];
+  for (reader.open(bytes, start, end); reader.next(); offsets.push(reader.position)) reader.skip();
+  for (let i = 0; i < list.length; i++) {
+    const at = old[i] === list[i] ? i : old.length <= SEARCHED_ITEMS ? old.indexOf(list[i]) : -1;
+    if (at < 0) writeItem(slot, list[i], 0);
+    else writer.copy(bytes, offsets[at], offsets[at + 1]);
+  }
+}
+
+/** In the order of their numbers. An inline field counts as changed. */
+function changedSlots({ byName, slots }: Plan, now: Json, was: Json): Slot[] {
+  const changed = slots.length === byName.size ? [] : slots.filter(({ isInline }) => isInline);
+  // An object has few of its type's fields, and looking for an absent one is slow.
+  for (const name in now) if (now[name] !== was[name]) insertSlot(changed, byName.get(name));
+  for (const name in was) if (!(name in now)) insertSlot(changed, byName.get(name));
+  return changed;
+}
+
+function insertSlot(sorted: Slot[], slot: Slot | undefined): void {
+  if (slot === undefined) return;
+  let at = sorted.length;
+  for (; at > 0 && sorted[at - 1].number > slot.number; at--) sorted[at] = sorted[at - 1];
+  sorted[at] = slot;
+}
+
+/** @returns the offset of the first field from `at` on that has at least this number */
+export function offsetOf(bytes: Uint8Array, at: number, end: number, number: number): number {
+  for (reader.open(bytes, at, end); reader.next() && reader.field < number; at = reader.position) {
+    reader.skip();
+  }
+  return at;
 }
 
 const NO_FIELDS = Object.freeze({});

@@ -11,7 +11,11 @@ const WIRE_TYPES: Partial<Record<Field["kind"], number>> = {
   double: FIXED_64,
 };
 
+let slotCount = 0;
+
 export class Slot {
+  /** Unique among the fields of all types. */
+  readonly id: number = slotCount++;
   readonly name: string;
   readonly number: number;
   readonly kind: Field["kind"];
@@ -25,11 +29,12 @@ export class Slot {
   /** The wire type of one value. */
   readonly wire: number;
   readonly choice: SchemaChoice | undefined;
-  readonly #ref: string;
+  /** Full name of a message's type. */
+  readonly ref: string;
   #plan: Plan | null = null;
 
   /** @param position among the fields of its type */
-  constructor(field: Field, readonly position: number) {
+  constructor(readonly owner: TypeInfo, field: Field, readonly position: number) {
     this.name = internalized(field.name);
     this.number = field.number;
     this.kind = internalized(field.kind);
@@ -40,12 +45,12 @@ export class Slot {
     this.isAlwaysWritten = field.container === "one" && !field.pointer && field.kind !== "bytes";
     this.wire = WIRE_TYPES[field.kind] ?? DELIMITED;
     this.choice = schemaChoiceOf(field);
-    this.#ref = field.ref;
+    this.ref = field.ref;
   }
 
   /** The plan of a message's type. */
   get plan(): Plan {
-    return this.#plan ??= planOf(this.#ref);
+    return this.#plan ??= planOf(this.ref);
   }
 }
 
@@ -70,16 +75,14 @@ export function planOf(typeName: string): Plan {
   return plan;
 }
 
-function buildPlan({ fields, wrapped }: TypeInfo): Plan {
-  const slots = fields.filter(({ number }) => number > 0).sort((a, b) => a.number - b.number).map((
-    field,
-    i,
-  ) => new Slot(field, i));
+function buildPlan(type: TypeInfo): Plan {
+  const slots = type.fields.filter(({ number }) => number > 0).sort((a, b) => a.number - b.number)
+    .map((field, i) => new Slot(type, field, i));
   const byNumber = new Array<Slot | undefined>(Math.max(0, ...slots.map((one) => one.number)) + 1)
     .fill(undefined);
   for (const slot of slots) byNumber[slot.number] = slot;
   const byName = new Map(slots.filter((one) => !one.isInline).map((one) => [one.name, one]));
-  return { create: objectMaker(), isWrapped: wrapped, slots, byNumber, byName };
+  return { create: objectMaker(), isWrapped: type.wrapped, slots, byNumber, byName };
 }
 
 /** The same text as V8 keeps the names of properties, which are compared by their address. */

@@ -63,7 +63,7 @@ Deno.test("watch cache: a state read in parts is unaffected by later changes", (
         cache.put(
           new StoredObject(
             key,
-            encodeStored({ kind: "Pod", apiVersion: "v1", metadata: {} }).value,
+            encodeStored({ kind: "Pod", apiVersion: "v1", metadata: {} }, false),
             revision,
           ),
         );
@@ -150,7 +150,7 @@ Deno.test("change ring: trimming retains the newest changes within the limit, an
 Deno.test("stored object: bytes with an inserted resourceVersion decode to the object", () => {
   fc.assert(fc.property(fc.jsonValue({ maxDepth: 3 }), fc.string(), (data, name) => {
     const draft = { apiVersion: "v1", kind: "ConfigMap", metadata: { name }, data };
-    const { value } = encodeStored({ ...draft, metadata: { name, resourceVersion: "3" } });
+    const value = encodeStored({ ...draft, metadata: { name, resourceVersion: "3" } }, false);
     const read = JSON.parse(new TextDecoder().decode(spliceResourceVersion(value, 42)!));
     const metadata = { name, resourceVersion: "42" };
     assert.deepEqual(read, JSON.parse(JSON.stringify({ ...draft, metadata })));

@@ -5,7 +5,6 @@
 import { Buffer } from "node:buffer";
 import type { KubeObject } from "../../api/meta.ts";
 import type { ResourceCache } from "./resource_cache.ts";
-import type { StoredBytes } from "./stored_bytes.ts";
 import type { StoredObject } from "./stored_object.ts";
 
 /** A put, or a deletion. */
@@ -20,7 +19,8 @@ export interface OwnWrite {
   isNotified: boolean;
 }
 
-export interface WrittenDraft extends StoredBytes {
+export interface WrittenDraft {
+  readonly value: Uint8Array;
   /** Must not be changed any more. */
   readonly draft: KubeObject;
   /** The stored version, after the store has reported it. */

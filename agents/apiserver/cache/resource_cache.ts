@@ -126,7 +126,8 @@ export class ResourceCache {
     if (previous === null) this.#keys.add(key);
     else {
       for (const reader of this.#readers) reader.keep(previous);
-      stored.replace(previous);
+      // Only a slow watch reads that version again.
+      previous.releaseJson();
     }
     this.#reindex(previous, stored);
     const event = new ObjectEvent(previous === null ? "ADDED" : "MODIFIED", stored);

@@ -1,158 +1,135 @@
 /**
- * Canonical stored bytes of an object, put together from as many known bytes as there are. Bytes
- * are reused only for parts that the draft shares with that version.
+ * Encodes objects as they are stored (`agents/api/stored_value.ts`): without a resourceVersion, and so
+ * that a response can insert it.
  */
-import { documentText } from "../../api/field_documents.ts";
+import { ProtoReader } from "../../../store/base/protobuf.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { isObject } from "../../api/patch/merge_patch.ts";
+import type { Resource } from "../../api/resource.ts";
 import { inWrittenVersion } from "../../api/resources.ts";
-import { joinBytes } from "../../../store/base/join_bytes.ts";
+import { typeOfKind } from "../../api/schema/fields.ts";
+import { MAGIC } from "../../api/schema/protobuf.ts";
+import { encodeObject, offsetOf } from "../../api/schema/protobuf_encode.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
+import { NAMED_GROUPS } from "../registry.ts";
+import { entriesWithText } from "./lean_metadata.ts";
 
-/** Offsets of the commas before the members' names. The status is last. */
-export interface Layout {
-  readonly specAt: number;
-  /** Offset of the closing brace if there is no status. */
-  readonly statusAt: number;
-}
-
-export interface StoredBytes {
-  readonly value: Uint8Array;
-  /** null if it is unknown; the bytes are canonical in any case. */
-  readonly layout: Layout | null;
-}
-
-/** A version that a draft replaces. */
-export interface Replaced extends StoredBytes {
+/** A frozen object, and its protobuf without the resourceVersion. */
+export interface StoredVersion {
   readonly object: KubeObject;
+  readonly value: Uint8Array;
 }
 
-type Part = string | Uint8Array;
+/** False for the resources that kube-apiserver always stores as JSON. */
+export function canBeProtobuf({ custom, group }: Resource): boolean {
+  return custom === undefined && !NAMED_GROUPS.includes(group);
+}
 
 /**
- * JSON that starts with kind, apiVersion and metadata; removes metadata.resourceVersion from the
- * draft.
- * @param draft a private, mutable object with kind and apiVersion set
- * @param known.spec JSON of its spec
- * @param known.before its bytes are reused for the values that the draft shares with it by identity
+ * @param draft a private object with kind and apiVersion; its resourceVersion is removed
+ * @param before its bytes are copied for the values that the draft shares with it
  */
 export function encodeStored(
   draft: KubeObject,
-  { spec, before }: { readonly spec?: string; readonly before?: Replaced } = {},
-): StoredBytes {
+  isProtobuf: boolean,
+  before?: StoredVersion,
+): Uint8Array {
   draft.metadata.resourceVersion = undefined;
   const written = inWrittenVersion(draft);
-  // The parts of another version must not be reused.
-  if (written !== draft) return { value: encodeWhole(written).value, layout: null };
-  const layout = before?.layout ?? null;
-  if (before === undefined || layout === null) return encodeWhole(draft, spec);
-  const { value, object } = before;
-  const { specAt, statusAt } = layout;
-  return encodeParts(
-    hasHeadOf(draft, object) ? value.subarray(0, specAt) : headOf(draft),
-    reusedMiddle(draft, object, value.subarray(specAt, statusAt)) ?? middleOf(draft, spec),
-    draft.status === object.status ? value.subarray(statusAt) : endOf(draft),
-  );
+  return isProtobuf ? encodeProtobuf(written, before) : encodeJson(written);
 }
 
-function encodeWhole(draft: KubeObject, spec?: string): StoredBytes {
-  return encodeParts(headOf(draft), middleOf(draft, spec), endOf(draft));
+/** The envelope of a built-in object, with an empty resourceVersion. */
+export function encodeProtobuf(object: KubeObject, before?: StoredVersion): Uint8Array {
+  const { apiVersion = "", kind = "", metadata } = object;
+  const bare = metadata.resourceVersion === undefined
+    ? object
+    : { ...object, metadata: { ...metadata, resourceVersion: undefined } };
+  const { fullName } = typeOfKind(apiVersion, kind)!;
+  if (before?.object.apiVersion !== apiVersion) return encodeObject(fullName, bare);
+  const { value: bytes } = before;
+  const { messageAt: start, messageEnd: end } = findVersionField(bytes)!;
+  return encodeObject(fullName, bare, { object: before.object, bytes, start, end });
 }
 
-/** The members between the metadata and the status, each after a comma. */
-function middleOf(draft: KubeObject, spec: string | undefined): Part[] {
-  const { kind: _, apiVersion: __, metadata: ___, status: ____, ...fields } = draft;
-  if (spec !== undefined) fields.spec = undefined;
-  const text = JSON.stringify(fields);
-  const rest = text === "{}" ? [] : [`,${text.slice(1, -1)}`];
-  return spec === undefined ? rest : [',"spec":', spec, ...rest];
+/** Offsets in an envelope. */
+export interface VersionField {
+  /** Of the tag of the message, which follows the envelope's apiVersion and kind. */
+  readonly identityEnd: number;
+  readonly messageAt: number;
+  readonly messageEnd: number;
+  readonly metadataAt: number;
+  readonly metadataEnd: number;
+  /** The field resourceVersion; both are its place if it is absent. */
+  readonly versionAt: number;
+  readonly versionEnd: number;
 }
 
-const OUTER_MEMBERS = ["kind", "apiVersion", "metadata", "status"];
+const RESOURCE_VERSION = 6;
+const reader = new ProtoReader();
 
-/**
- * @param bytes the middle of the previous version
- * @returns null unless the middle is unchanged, or is a spec that only gains members, as in a binding
- */
-function reusedMiddle(draft: KubeObject, before: KubeObject, bytes: Uint8Array): Part[] | null {
-  if (sharesAllBut(OUTER_MEMBERS, draft, before)) return [bytes];
-  const isSpec = (name: string) => name === "spec" || OUTER_MEMBERS.includes(name);
-  if (!Object.keys(draft).every(isSpec) || !Object.keys(before).every(isSpec)) return null;
-  const [now, was] = [draft.spec, before.spec];
-  if (!isObject(now) || !isObject(was) || bytes.length <= ',"spec":{}'.length) return null;
-  for (const name in was) if (now[name] !== was[name]) return null;
-  let added = "";
-  for (const name in now) {
-    if (now[name] === undefined || Object.hasOwn(was, name)) continue;
-    added += `,${JSON.stringify(name)}:${JSON.stringify(now[name])}`;
+/** @returns null unless the envelope and its message start with the fields that Go writes first */
+export function findVersionField(envelope: Uint8Array): VersionField | null {
+  const identityEnd = offsetOf(envelope, MAGIC.length, envelope.length, 2);
+  reader.open(envelope, identityEnd);
+  if (!isAtField(2)) return null;
+  const messageBytes = reader.span();
+  const messageEnd = reader.position;
+  const messageAt = messageEnd - messageBytes;
+  while (reader.next()) {
+    if (reader.field <= 2) return null;
+    reader.skip();
   }
-  return [bytes.subarray(0, -1), `${added}}`];
+  reader.open(envelope, messageAt, messageEnd);
+  if (!isAtField(1)) return null;
+  const metadataBytes = reader.span();
+  const metadataEnd = reader.position;
+  const metadataAt = metadataEnd - metadataBytes;
+  const versionAt = offsetOf(envelope, metadataAt, metadataEnd, RESOURCE_VERSION);
+  const versionEnd = offsetOf(envelope, versionAt, metadataEnd, RESOURCE_VERSION + 1);
+  return { identityEnd, messageAt, messageEnd, metadataAt, metadataEnd, versionAt, versionEnd };
 }
 
-/** @param middle from the spec to the status */
-function encodeParts(head: Part, middle: readonly Part[], end: Part): StoredBytes {
-  let parts = [head, ...middle, end];
-  let value = joinAscii(parts);
-  if (value === null) {
-    const encoded = parts.map((part) => typeof part === "string" ? encodeUtf8(part) : part);
-    [parts, value] = [encoded, joinBytes(encoded)];
-  }
-  const layout = { specAt: parts[0].length, statusAt: value.length - parts.at(-1)!.length };
-  return { value, layout };
+function isAtField(number: number): boolean {
+  return reader.next() && reader.field === number;
+}
+
+/** JSON that starts with kind, apiVersion and metadata, and ends with the status. */
+export function encodeJson(object: KubeObject, resourceVersion?: string): Uint8Array {
+  const { kind: _, apiVersion: __, metadata: ___, status, ...fields } = object;
+  fields.status = status;
+  const rest = JSON.stringify(fields);
+  return encodeUtf8(headOf(object, resourceVersion) + (rest === "{}" ? "}" : `,${rest.slice(1)}`));
 }
 
 /** Marks the place of a document. In a string, its quotes would be escaped. */
 const NO_DOCUMENT = '"fieldsV1":0';
 
 /** Inserts the known JSON of the managed fields, which are most of the metadata. */
-function headOf({ kind, apiVersion, metadata }: KubeObject): string {
-  const entries = metadata.managedFields;
-  const plainHead = () => JSON.stringify({ kind, apiVersion, metadata }).slice(0, -1);
-  if (!entries?.every((entry) => entry?.fieldsV1)) return plainHead();
-  const managedFields = entries.map((entry) => ({ ...entry, fieldsV1: 0 }));
-  const pieces = JSON.stringify({ kind, apiVersion, metadata: { ...metadata, managedFields } })
-    .slice(0, -1).split(NO_DOCUMENT);
-  if (pieces.length !== entries.length + 1) return plainHead();
-  let head = pieces[0];
-  entries.forEach(({ fieldsV1 }, i) => {
-    head += `"fieldsV1":${documentText(fieldsV1)}${pieces[i + 1]}`;
-  });
-  return head;
-}
-
-function endOf({ status }: KubeObject): string {
-  return status === undefined ? "}" : `,"status":${JSON.stringify(status)}}`;
-}
-
-function hasHeadOf(draft: KubeObject, before: KubeObject): boolean {
-  return draft.kind === before.kind && draft.apiVersion === before.apiVersion &&
-    sharesAllBut(["resourceVersion"], draft.metadata, before.metadata);
-}
-
-/** True if both have identical values, except for the given names. */
-function sharesAllBut<T extends object>(names: readonly string[], now: T, before: T): boolean {
-  for (const name in now) if (now[name] !== before[name] && !names.includes(name)) return false;
-  for (const name in before) if (now[name] !== before[name] && !names.includes(name)) return false;
-  return true;
-}
-
-/** @returns null if a text contains non-ASCII characters, which take more than a byte each */
-function joinAscii(parts: readonly Part[]): Uint8Array | null {
-  let size = 0;
-  for (const part of parts) size += part.length;
-  const out = new Uint8Array(size);
-  let at = 0;
-  for (const part of parts) {
-    if (typeof part !== "string") out.set(part, at);
-    else if (!writeAscii(part, out.subarray(at))) return null;
-    at += part.length;
+function headOf(
+  { kind, apiVersion, metadata: given }: KubeObject,
+  resourceVersion?: string,
+): string {
+  const entries = entriesWithText(given) ?? [];
+  const metadata: Record<string, unknown> = { resourceVersion };
+  const documents: string[] = [];
+  for (const name in given) {
+    if (name === "resourceVersion" || name === "__proto__") continue;
+    metadata[name] = name !== "managedFields" || entries.length === 0
+      ? given[name as keyof typeof given]
+      : entries.map((entry) => {
+        if (!entry?.fieldsV1) return entry;
+        documents.push(entry.fieldsV1);
+        return { ...entry, fieldsV1: 0 };
+      });
   }
-  return out;
-}
-
-const encoder = new TextEncoder();
-
-function writeAscii(text: string, out: Uint8Array): boolean {
-  const { read, written } = encoder.encodeInto(text, out);
-  return read === text.length && written === text.length;
+  const text = JSON.stringify({ kind, apiVersion, metadata }).slice(0, -1);
+  if (documents.length === 0) return text;
+  const pieces = text.split(NO_DOCUMENT);
+  if (pieces.length !== documents.length + 1) {
+    return JSON.stringify({ kind, apiVersion, metadata: { ...given, resourceVersion } }).slice(
+      0,
+      -1,
+    );
+  }
+  return documents.reduce((head, one, i) => `${head}"fieldsV1":${one}${pieces[i + 1]}`, pieces[0]);
 }

@@ -1,145 +1,96 @@
-/** Compares stored bytes that reuse parts of earlier ones with a full encoding. */
+/** Tests that stored bytes, however they were put together, are read as the object. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { copyJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { formatFields, parseFields } from "../../api/patch/apply/field_set.ts";
-import { sharedJson, SharedSpecs } from "./shared_specs.ts";
-import { encodeStored, type Replaced, type StoredBytes } from "./stored_bytes.ts";
+import { apiVersionOf } from "../../api/resource_names.ts";
+import { optionalResources, resources } from "../../api/resources.ts";
+import { planOf } from "../../api/schema/protobuf_plan.ts";
+import { checkDecoded } from "../../api/schema/strict.ts";
+import { decodeStoredValue } from "../../api/stored_value.ts";
+import { changedObject, seededNumbers } from "../../../tests/fakes/random_objects.ts";
 import { scaled } from "../../../tests/scale.ts";
+import { storagePrefix } from "../registry.ts";
+import { canBeProtobuf, encodeJson, encodeProtobuf, encodeStored } from "./stored_bytes.ts";
+import { readStored } from "./stored_reading.ts";
 
-/** Half of them have one byte per character. */
-const texts = fc.oneof(fc.string(), fc.string({ unit: "grapheme" }));
+const STORED = [...resources, ...optionalResources]
+  .filter((one) => one.storedAs === undefined && canBeProtobuf(one));
 
-function read({ value }: StoredBytes): KubeObject {
-  return JSON.parse(new TextDecoder().decode(value));
-}
-
-Deno.test("stored bytes: the same with and without a known spec", () => {
-  const specs = new SharedSpecs();
-  fc.assert(fc.property(
-    fc.dictionary(fc.string(), fc.jsonValue(), { minKeys: 1 }),
-    texts,
-    texts,
-    (content, name, phase) => {
-      const metadata = { name };
-      const draft = () => ({
-        kind: "Pod",
-        apiVersion: "v1",
-        metadata,
-        spec: content,
-        status: { phase },
-      });
-      const { value: plain } = encodeStored(draft());
-      specs.add(JSON.stringify(content), content);
-      assert.deepEqual(encodeStored(draft(), { spec: sharedJson(content) }).value, plain);
-      if (Object.hasOwn(content, "nodeName")) return;
-      const object = draft();
-      const before = { ...encodeStored(object), object };
-      const bound = () => ({ ...object, spec: { ...content, nodeName: name } });
-      assert.deepEqual(encodeStored(bound(), { before }).value, encodeStored(bound()).value);
-    },
-  ));
-});
-
-/** Changes of an object; everything else is shared with the previous version. */
-const changes = fc.oneof(
-  fc.record({ status: fc.option(fc.jsonValue(), { nil: undefined }) }),
-  fc.record({ phase: texts }),
-  fc.record({ condition: texts }),
-  fc.record({ condition: texts, phase: texts }),
-  fc.record({ condition: texts, replaces: fc.nat(2) }),
-  fc.constant({ status: { phase: "p", conditions: [] } }),
-  fc.record({ label: texts }),
-  fc.record({ nodeName: texts }),
-  fc.record({ extra: fc.option(fc.jsonValue(), { nil: undefined }) }),
-  fc.constant({ forgets: "generation" }),
-);
-
-function changed(object: KubeObject, change: Record<string, unknown>): KubeObject {
-  const draft: KubeObject = { ...object, metadata: { ...object.metadata } };
-  if ("status" in change) draft.status = change.status as KubeObject["status"];
-  if ("phase" in change) draft.status = { ...object.status, phase: change.phase };
-  if ("condition" in change) draft.status = withCondition(draft.status, change.condition);
-  if ("replaces" in change) {
-    const { conditions } = draft.status!;
-    conditions[Number(change.replaces) % conditions.length] = { type: "other" };
+function* versionsOf(resource: typeof STORED[number], count: number): Generator<KubeObject> {
+  const next = seededNumbers();
+  let object = { apiVersion: apiVersionOf(resource), kind: resource.kind, metadata: {} };
+  for (let version = 0; version < count; version++) {
+    object = changedObject(planOf(resource.typeName), object, next);
+    yield object = { ...object, metadata: object.metadata ?? {} };
   }
-  if ("extra" in change) draft.extra = change.extra;
-  if ("label" in change) draft.metadata.labels = { label: String(change.label) };
-  if ("forgets" in change) delete draft.metadata.generation;
-  if ("nodeName" in change) draft.spec = { ...object.spec, nodeName: change.nodeName };
-  return draft;
 }
 
-/** Adds a condition to a status, and shares the existing ones. */
-function withCondition(status: KubeObject["status"], type: unknown): KubeObject["status"] {
-  const before = status?.conditions;
-  return { ...status, conditions: [...Array.isArray(before) ? before : [], { type }] };
-}
-
-Deno.test("stored bytes: reused parts match a full encoding after any number of changes", () => {
-  const specs = new SharedSpecs();
-  fc.assert(
-    fc.property(texts, fc.array(changes, { maxLength: 12 }), (name, all) => {
-      const spec = { containers: [{ name }] };
-      specs.add(JSON.stringify(spec), spec);
-      const metadata = { name, generation: 1 };
-      let object: KubeObject = { kind: "Pod", apiVersion: "v1", metadata, spec };
-      let before: Replaced = { ...encodeStored(object, { spec: sharedJson(spec) }), object };
-      for (const change of all) {
-        object = changed(object, change);
-        const made = encodeStored(object, { spec: sharedJson(object.spec), before });
-        assert.deepEqual(read(made), JSON.parse(JSON.stringify(object)));
-        assertLayout(made);
-        before = { ...made, object };
-      }
-    }),
-    { numRuns: scaled(400) },
-  );
-});
-
-/** Checks that the offsets are those of `spec` and `status`. */
-function assertLayout({ value, layout }: StoredBytes): void {
-  if (layout === null) return;
-  const at = (start: number, text: string) =>
-    assert.equal(new TextDecoder().decode(value.subarray(start, start + text.length)), text);
-  at(layout.specAt, ',"spec":{');
-  const front = new TextDecoder().decode(value.subarray(0, layout.statusAt));
-  assert.equal("status" in JSON.parse(`${front}}`), false);
-  if (layout.statusAt === value.length - 1) at(layout.statusAt, "}");
-  else at(layout.statusAt, ',"status":');
-}
-
-Deno.test("stored bytes: unchanged parts are copied from the previous bytes", () => {
-  const spec = { nodeName: "p" };
-  new SharedSpecs().add(JSON.stringify(spec), spec);
-  const object: KubeObject = { kind: "Pod", apiVersion: "v1", metadata: { name: "p" }, spec };
-  const before = { ...encodeStored(object, { spec: sharedJson(spec) }), object };
-  // Bytes that differ from the object show whether they were copied.
-  for (let at = 0; at < before.value.length; at++) {
-    if (before.value[at] === "p".charCodeAt(0) && before.value[at - 1] === '"'.charCodeAt(0)) {
-      before.value[at] = "q".charCodeAt(0);
+Deno.test("stored bytes: each version of every kind equals its full encoding", () => {
+  for (const resource of STORED) {
+    let before;
+    for (const object of versionsOf(resource, scaled(150))) {
+      const value = encodeProtobuf(object, before);
+      assert.deepEqual(value, encodeProtobuf(object), resource.kind);
+      before = { object, value };
     }
   }
-  const taken = { name: "q" };
-  const status = { phase: "Running", message: "ä" };
-  const reported = { ...object, metadata: { name: "p" }, status };
-  assert.deepEqual(read(encodeStored(reported, { before })).metadata, taken);
-  const first = { ...object, metadata: { name: "p" }, status: { phase: "p" } };
-  const one = { ...encodeStored(first, { before }), object: first };
-  one.value.set(new TextEncoder().encode('"q"'), one.value.lastIndexOf('"'.charCodeAt(0)) - 2);
-  const second = { ...first, metadata: { name: "ä" } };
-  assert.deepEqual(read(encodeStored(second, { before: one })).status, { phase: "q" });
-  const labelled = { name: "p", labels: { app: "p" } };
-  const made = read(encodeStored({ ...object, metadata: { ...labelled } }, { before }));
-  assert.deepEqual([made.metadata, made.spec], [labelled, { nodeName: "q" }]);
-  const bound = { ...object, metadata: { name: "p" }, spec: { ...spec, priority: 1 } };
-  const third = read(encodeStored(bound, { before }));
-  assert.deepEqual([third.metadata, third.spec], [taken, { nodeName: "q", priority: 1 }]);
+});
+
+Deno.test("stored bytes: shared values are copied, also within a changed message or list", () => {
+  const pod = (containers: object[], more = {}) => (
+    { apiVersion: "v1", kind: "Pod", metadata: {}, spec: { containers, ...more } }
+  );
+  const object = pod([{ name: "a" }]);
+  // Bytes that differ from the object show whether they were copied.
+  const before = { object, value: encodeProtobuf(pod([{ name: "b" }])) };
+  const next = pod([{ name: "c" }, ...object.spec.containers], { nodeName: "n" });
+  const expected = pod([{ name: "c" }, { name: "b" }], { nodeName: "n" });
+  assert.deepEqual(encodeProtobuf(next, before), encodeProtobuf(expected));
+});
+
+Deno.test("stored bytes: every kind is read alike from JSON and protobuf, with and without shared values", () => {
+  const plain = (bytes: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes));
+  for (const resource of STORED) {
+    const key = `${storagePrefix(resource)}a`;
+    // Conversions need valid objects.
+    if (resource.writtenVersion !== undefined) continue;
+    for (const version of versionsOf(resource, scaled(50))) {
+      const protobuf = encodeProtobuf(version);
+      const json = encodeJson(decodeStoredValue(protobuf)!);
+      const expected = plain(encodeJson(readStored(key, json, 7)!.object, "7"));
+      // The third reading finds what the second has shared.
+      for (const value of [protobuf, protobuf, protobuf, json, json]) {
+        const { object } = readStored(key, value, 7)!;
+        assert.deepEqual(plain(encodeJson(object, "7")), expected, resource.kind);
+        assert.deepEqual(plain(encodeJson(copyJson(object), "7")), expected, resource.kind);
+      }
+    }
+  }
+});
+
+Deno.test("stored bytes: each time that a request can have is readable as protobuf", () => {
+  const times = ["0000-01-01T00:00:00", "0001-01-01T00:00:01", "9999-12-31T23:59:59"]
+    .flatMap((time) => ["Z", "+05:00", "-05:00"].map((zone) => time + zone));
+  const accepted = times.filter((startTime) => {
+    const pod = { apiVersion: "v1", kind: "Pod", metadata: {}, status: { startTime } };
+    if (checkDecoded("io.k8s.api.core.v1.Pod", pod).kind === "error") return false;
+    assert.equal(
+      decodeStoredValue(encodeStored(pod, true))?.status.startTime,
+      pod.status.startTime,
+    );
+    return true;
+  });
+  assert.equal(accepted.length, times.length - 2);
 });
 
 Deno.test("stored bytes: managed fields are inserted where JSON.stringify has them", () => {
-  const text = fc.oneof(texts, fc.constantFrom('"fieldsV1":0', "fieldsV1"));
+  const text = fc.oneof(
+    fc.string(),
+    fc.string({ unit: "grapheme" }),
+    fc.constantFrom('"fieldsV1":0', "fieldsV1"),
+  );
   const entry = fc.record({
     manager: text,
     fieldsV1: text.map((name) => formatFields(parseFields({ [`f:${name}`]: {} })!)),
@@ -150,7 +101,7 @@ Deno.test("stored bytes: managed fields are inserted where JSON.stringify has th
       const metadata = { managedFields, labels };
       const draft = { kind: "Pod", apiVersion: "v1", metadata, spec: { fieldsV1: 0 } };
       const expected = JSON.stringify(draft);
-      assert.equal(new TextDecoder().decode(encodeStored(draft).value), expected);
+      assert.equal(new TextDecoder().decode(encodeStored(draft, false)), expected);
     }),
   );
 });

@@ -4,18 +4,26 @@
  * declared types.
  * Source: upstream decodes into Go's structs.
  */
-import { sharedDocument, shareLeaves } from "../../api/field_documents.ts";
-import type { KubeObject, ObjectMeta } from "../../api/meta.ts";
+import { Buffer } from "node:buffer";
+import type { KubeObject } from "../../api/meta.ts";
 import { foldDeepParts, isDeeperThan, MAX_STORED_NESTING } from "../../api/nesting.ts";
-import { isObject } from "../../api/patch/merge_patch.ts";
+import { PartTable } from "../../api/parts.ts";
+import type { Json } from "../../api/patch/outcome.ts";
 import type { Resource } from "../../api/resource.ts";
-import { customResourceDefinitions, inStoredVersion, pods } from "../../api/resources.ts";
+import { apiVersionOf } from "../../api/resource_names.ts";
+import { customResourceDefinitions, inStoredVersion } from "../../api/resources.ts";
+import { typeOfKind } from "../../api/schema/fields.ts";
+import { decodeObject, type DecodeOptions, hasMagic } from "../../api/schema/protobuf.ts";
+import { planOf, type Slot } from "../../api/schema/protobuf_plan.ts";
+import { VARINT } from "../../api/schema/protobuf_wire.ts";
+import { Sharing } from "../../api/schema/sharing.ts";
 import { checkAs, checkDecoded } from "../../api/schema/strict.ts";
-import { fillZeroValues } from "../../api/schema/zero_values.ts";
-import { deepFreeze } from "../../api/json_values.ts";
+import { fillField, fillZeroValues } from "../../api/schema/zero_values.ts";
+import { decodeStoredValue } from "../../api/stored_value.ts";
 import { parseExactJson } from "../../api/large_integers.ts";
-import { formatResourceVersion, freezeStored, prefixOfKey, rowOfPrefix } from "../registry.ts";
-import { SimilarReader } from "./similar_reading.ts";
+import { freezeStored, prefixOfKey, rowOfPrefix } from "../registry.ts";
+import { leanMetadata, metadataAt } from "./lean_metadata.ts";
+import { findVersionField } from "./stored_bytes.ts";
 
 const OBJECT_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
 
@@ -29,8 +37,29 @@ export interface ReadObject {
   readonly isConverted: boolean;
 }
 
-/** Reads pods that resemble the last one: in key order, those of a workload are adjacent. */
-let similarPods: SimilarReader | null = null;
+/** Objects share their equal values at every level below the spec and the status. */
+const STORED_PARTS = new Sharing((slot) => {
+  const isTree = slot.container === "one" ? slot.kind === "message" : slot.wire !== VARINT;
+  if (!isTree || slot.isInline || slot.owner.isKind) return null;
+  const hasItems = slot.kind === "message" && slot.container === "list";
+  return storedTable(slot, slot.container, hasItems ? storedTable(slot, "one", null) : null);
+});
+
+function storedTable(slot: Slot, container: Slot["container"], items: PartTable | null): PartTable {
+  return new PartTable(slot, (value: Json) => fillField(slot.ref, container, value), items, false);
+}
+
+/** @returns one character for each byte */
+export function latin1Of(bytes: Uint8Array): string {
+  return Buffer.prototype.latin1Slice.call(bytes);
+}
+
+const SHARING: DecodeOptions = {
+  sharing: STORED_PARTS,
+  textOf: latin1Of,
+  managedFields: "bytes",
+  maxNesting: MAX_STORED_NESTING,
+};
 
 /** The last result for each of the values that several servers of this process read. */
 const sharedReads = new WeakMap<Uint8Array, { revision: number; read: ReadObject | null } | null>();
@@ -45,63 +74,92 @@ export function decodeShared(key: string, value: Uint8Array, revision: number): 
   if (sharedReads.has(value)) readStored(key, value, revision);
 }
 
-/** @returns null for bytes that are not the JSON of an object of this kind */
+/** @returns null for bytes that are not an object of this kind */
 export function readStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
   const known = sharedReads.get(value);
   if (known?.revision === revision) return known.read;
   const read = known?.read
-    ? atRevision(known.read, value, revision)
+    ? { ...known.read, object: objectAt(known.read.object, revision) }
     : decodeStored(key, value, revision);
   if (known !== undefined) sharedReads.set(value, { revision, read });
   return read;
 }
 
-/** The result for the same bytes at another revision. */
-function atRevision(read: ReadObject, value: Uint8Array, revision: number): ReadObject {
-  const { metadata: given } = read.object;
-  const metadata = STORED in given
-    ? leaveManagedFields(given, value, revision)
-    : Object.freeze({ ...given, resourceVersion: formatResourceVersion(revision) });
-  return { ...read, object: Object.freeze({ ...read.object, metadata }) };
+/** The same frozen object with another resourceVersion. */
+export function objectAt(object: KubeObject, revision: number): KubeObject {
+  return Object.freeze({ ...object, metadata: metadataAt(object.metadata, revision) });
 }
 
 function decodeStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
+  const row = rowOfPrefix(prefixOfKey(key) ?? "");
   try {
-    const row = rowOfPrefix(prefixOfKey(key) ?? "");
-    const similar = row === pods ? readSimilarPod(value, revision) : null;
-    if (similar !== null) return { object: similar, isFilled: false, isConverted: false };
-    const text = decoder.decode(value);
-    const parsed = parseExactJson(text);
-    if (!hasMetadata(parsed)) return null;
-    // A text in place of a part of a schema would make the definition unreadable.
-    const isFolded = text.length > 2 * MAX_STORED_NESTING && row !== customResourceDefinitions &&
-      fold(parsed);
-    const read = row === undefined ? parsed : converted(row, parsed);
-    if (read === null) return null;
-    // Custom objects are validated by schemas that are stored objects themselves, so only their
-    // metadata is checked here.
-    const checked = row === undefined
-      ? checkDecoded(OBJECT_META, read.metadata)
-      : checkAs(row, read);
-    if (checked.kind === "error") return null;
-    const isFilled = row !== undefined && (fillZeroValues(row.typeName, read) || read !== parsed) ||
-      isFolded;
-    const model = row === pods && !isFilled ? { ...read, metadata: { ...read.metadata } } : null;
-    const isLean = read === parsed && !isFolded && read.metadata.managedFields !== undefined;
-    if (isLean && !Object.hasOwn(read.metadata, "__proto__")) {
-      read.metadata = leaveManagedFields(read.metadata, value, revision);
-    }
-    const object = freezeStored(read, revision);
-    if (model !== null) similarPods = new SimilarReader(pods.typeName, model, value.length);
-    const isConverted = row?.writtenVersion === undefined
-      ? read !== parsed
-      : parsed.apiVersion !== `${row.group}/${row.writtenVersion}`;
-    return { object, isFilled, isConverted };
+    if (!hasMagic(value)) return decodeJson(row, value, revision);
+    return row === undefined ? null : decodeProtobuf(row, value, revision);
   } catch (error) {
     // Nesting that is too deep for the stack causes a RangeError.
     if (error instanceof SyntaxError || error instanceof RangeError) return null;
     throw error;
   }
+}
+
+function decodeProtobuf(row: Resource, value: Uint8Array, revision: number): ReadObject | null {
+  const decoded = decodeObject(value, SHARING);
+  const isOrdered = decoded.kind === "ok" && findVersionField(value) !== null;
+  const parsed = isOrdered ? decoded.value as KubeObject : decodeStoredValue(value);
+  if (parsed?.kind !== row.kind) return null;
+  const { managedFields } = parsed.metadata ?? {};
+  const isLean = managedFields instanceof Uint8Array;
+  if (isLean) parsed.metadata.managedFields = undefined;
+  fillZeroValues(typeOfKind(parsed.apiVersion!, row.kind)!.fullName, parsed);
+  if (isLean) parsed.metadata = leanMetadata(parsed.metadata, managedFields, revision);
+  const read = converted(row, parsed);
+  if (read?.apiVersion !== apiVersionOf(row)) return null;
+  if (read !== parsed) fillZeroValues(row.typeName, read);
+  const isConverted = hasOtherVersion(row, parsed, read);
+  return {
+    object: freezeStored(read, revision),
+    isFilled: !isOrdered || read !== parsed,
+    isConverted,
+  };
+}
+
+function decodeJson(
+  row: Resource | undefined,
+  value: Uint8Array,
+  revision: number,
+): ReadObject | null {
+  const text = decoder.decode(value);
+  const parsed = parseExactJson(text);
+  if (!hasMetadata(parsed)) return null;
+  const isDefinition = row === customResourceDefinitions;
+  // A text in place of a part of a schema would make the definition unreadable.
+  const isFolded = text.length > 2 * MAX_STORED_NESTING && !isDefinition && fold(parsed);
+  const read = row === undefined ? parsed : converted(row, parsed);
+  if (read === null) return null;
+  // Custom objects are validated by schemas that are stored objects themselves, so only their
+  // metadata is checked here.
+  const checked = row === undefined ? checkDecoded(OBJECT_META, read.metadata) : checkAs(row, read);
+  if (checked.kind === "error") return null;
+  const isFilled = row !== undefined && (fillZeroValues(row.typeName, read) || read !== parsed) ||
+    isFolded;
+  const isLean = read === parsed && !isFolded && read.metadata.managedFields !== undefined &&
+    !Object.hasOwn(read.metadata, "__proto__");
+  // They would take the longest to compare.
+  if (isLean) read.metadata.managedFields = undefined;
+  if (row !== undefined && !isDefinition) STORED_PARTS.share(planOf(row.typeName), read);
+  if (isLean) read.metadata = leanMetadata(read.metadata, value, revision);
+  const isConverted = row !== undefined && hasOtherVersion(row, parsed, read);
+  return { object: freezeStored(read, revision), isFilled, isConverted };
+}
+
+function hasOtherVersion(
+  { group, writtenVersion }: Resource,
+  parsed: KubeObject,
+  read: KubeObject,
+): boolean {
+  return writtenVersion === undefined
+    ? read !== parsed
+    : parsed.apiVersion !== `${group}/${writtenVersion}`;
 }
 
 const FOLDED_ANNOTATION = "balsa.dev/folded";
@@ -122,15 +180,6 @@ function fold(object: KubeObject): boolean {
   return true;
 }
 
-function readSimilarPod(value: Uint8Array, revision: number): KubeObject | null {
-  const reader = similarPods;
-  similarPods = null;
-  const pod: KubeObject | null = reader?.read(value) ?? null;
-  if (pod === null || inStoredVersion(pods, pod) !== pod) return null;
-  similarPods = reader;
-  return Object.freeze({ ...pod, metadata: leaveManagedFields(pod.metadata, value, revision) });
-}
-
 /** @returns null if the object has another version and does not have the types of that one */
 function converted(row: Resource, object: KubeObject): KubeObject | null {
   try {
@@ -139,55 +188,6 @@ function converted(row: Resource, object: KubeObject): KubeObject | null {
     if (error instanceof TypeError) return null;
     throw error;
   }
-}
-
-/** Of metadata whose managed fields are parsed again from these bytes on request. */
-const STORED = Symbol("stored");
-
-interface LeanMetadata {
-  readonly [STORED]: { readonly value: Uint8Array; managedFields: unknown };
-}
-
-/** One descriptor for all objects, so that they share a hidden class. */
-const MANAGED_FIELDS = {
-  enumerable: true,
-  get(this: LeanMetadata): unknown {
-    const stored = this[STORED];
-    if (stored.managedFields === undefined) {
-      const { metadata } = JSON.parse(decoder.decode(stored.value));
-      // Tidies it, as it did when the object was read.
-      checkDecoded(OBJECT_META, metadata);
-      for (const entry of metadata.managedFields ?? []) {
-        const fields = entry?.fieldsV1;
-        if (!isObject(fields)) continue;
-        entry.fieldsV1 = sharedDocument(JSON.stringify(fields), () => shareLeaves(fields));
-      }
-      stored.managedFields = deepFreeze(metadata.managedFields);
-    }
-    return stored.managedFields;
-  },
-};
-
-/**
- * Managed fields take more memory than the rest of a pod, and only writes read them.
- * @returns frozen metadata that reads like the given one
- */
-function leaveManagedFields(
-  metadata: ObjectMeta,
-  value: Uint8Array,
-  revision: number,
-): ObjectMeta {
-  const lean: Record<string | symbol, unknown> = {};
-  for (const name in metadata) {
-    if (name === "managedFields") Object.defineProperty(lean, name, MANAGED_FIELDS);
-    else lean[name] = deepFreeze(metadata[name as keyof ObjectMeta]);
-  }
-  lean.resourceVersion = formatResourceVersion(revision);
-  // Not enumerable: copies have the managed fields themselves.
-  if (STORED in metadata || metadata.managedFields !== undefined) {
-    Object.defineProperty(lean, STORED, { value: { value, managedFields: undefined } });
-  }
-  return Object.freeze(lean) as ObjectMeta;
 }
 
 function hasMetadata(object: KubeObject | null): object is KubeObject {

@@ -3,8 +3,12 @@
  * managed fields.
  */
 import assert from "node:assert/strict";
+import fc from "fast-check";
 import { copyJson } from "../../api/json_values.ts";
-import { readStored } from "./stored_reading.ts";
+import { scaled } from "../../../tests/scale.ts";
+import { encodeStored } from "./stored_bytes.ts";
+import { StoredObject } from "./stored_object.ts";
+import { readStored, shareReading } from "./stored_reading.ts";
 
 const FIELDS = { "f:spec": { 'k:{"name":"c"}': { ".": {} } } };
 const POD = {
@@ -40,4 +44,58 @@ Deno.test("stored object: decoded completely and frozen, and its copies can be c
     JSON.stringify({ ...POD, metadata: { ...POD.metadata, managedFields: "none" } }),
   );
   assert.equal(readStored("/registry/pods/default/web", broken, 7), null);
+});
+
+const read = (value: Uint8Array, revision = 7) =>
+  readStored("/registry/pods/default/web", value, revision);
+
+for (const [encoding, isProtobuf] of [["JSON", false], ["protobuf", true]] as const) {
+  Deno.test(`stored object: pods in ${encoding} share their equal values`, () => {
+    const [, second, third] = ["a", "b", "c"].map((nodeName) =>
+      read(encodeStored(copyJson({ ...POD, spec: { ...POD.spec, nodeName } }), isProtobuf))!.object
+    );
+    assert.equal(third.spec.nodeName, "c");
+    assert.equal(third.spec.containers, second.spec.containers);
+    assert.deepEqual(third.metadata.managedFields, POD.metadata.managedFields);
+  });
+
+  Deno.test(`stored object: shared bytes in ${encoding} are decoded once, also for other revisions`, () => {
+    const value = encodeStored(copyJson(POD), isProtobuf);
+    const at = (revision: number) => read(value, revision)!.object;
+    assert.notEqual(at(7), at(7));
+    shareReading(value);
+    assert.equal(at(7), at(7));
+    assert.equal(at(7).spec, at(8).spec);
+    assert.deepEqual(copyJson(at(9)), {
+      ...POD,
+      metadata: { ...POD.metadata, resourceVersion: "9" },
+    });
+    assert(Object.isFrozen(at(10)) && Object.isFrozen(at(10).metadata));
+  });
+}
+
+Deno.test("stored object: damaged protobuf is unreadable, or is served as it is decoded", () => {
+  const value = encodeStored(copyJson(POD), true);
+  const edits = fc.array(fc.tuple(fc.nat(value.length - 1), fc.nat(40)), {
+    minLength: 1,
+    maxLength: 3,
+  });
+  fc.assert(
+    fc.property(edits, (all) => {
+      const damaged = value.slice();
+      for (const [at, byte] of all) damaged[at] = byte;
+      const stored = new StoredObject("/registry/pods/default/web", damaged, 7);
+      if (stored.isUnreadable) return;
+      const label = {
+        ...stored.object,
+        metadata: { ...stored.object.metadata, labels: { a: "b" } },
+      };
+      const next = read(encodeStored(label, true, stored.version))!.object;
+      assert.deepEqual(next.spec, stored.object.spec);
+      assert.deepEqual(next.metadata.labels, { a: "b" });
+    }),
+    { numRuns: scaled(10_000) },
+  );
+  const secret = { ...copyJson(POD), kind: "Secret" };
+  assert.equal(read(encodeStored(secret, true)), null);
 });

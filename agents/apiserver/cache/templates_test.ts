@@ -20,7 +20,7 @@ function draftOf(name: string, field = "f:spec") {
 
 function put(cache: ResourceCache, draft: ReturnType<typeof draftOf>, revision: number) {
   const [key, value] = [PREFIX + draft.metadata.name, encodeUtf8(JSON.stringify(draft))];
-  const stored = new StoredObject(key, value, revision, { draft, layout: null });
+  const stored = new StoredObject(key, value, revision, draft);
   cache.put(stored);
   return stored;
 }
@@ -34,18 +34,4 @@ Deno.test("templates: a new object shares parts with the last one that has its f
   assert.deepEqual(second, draftOf("b"));
   assert.equal(second.spec.containers[0], first.spec.containers[0]);
   assert.notEqual(other.spec.containers[0], first.spec.containers[0]);
-});
-
-Deno.test("encodings: pass to the next version, and are freed with the history", () => {
-  const cache = newCache(2);
-  const first = put(cache, draftOf("a"), 1);
-  first.protobuf(() => "first");
-  put(cache, draftOf("a"), 2);
-  const third = put(cache, draftOf("a"), 3);
-  assert.equal(third.protobuf<string>((_, earlier) => `from ${earlier}`), "from first");
-  assert.equal(first.protobuf(() => "again"), "again");
-  put(cache, draftOf("b"), 4);
-  assert.equal(third.protobuf(() => "again"), "from first");
-  put(cache, draftOf("c"), 5);
-  assert.equal(third.protobuf(() => "again"), "again");
 });

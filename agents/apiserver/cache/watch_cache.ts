@@ -7,6 +7,7 @@
 import { Buffer } from "node:buffer";
 import type { Store, StoreEvent, WatchHandle, WatchNotice } from "../../../store/mod.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import { forgetParts } from "../../api/parts.ts";
 import { formatSize } from "../../machine/memory_limit.ts";
 import type { Limits } from "../../runtime/limits.ts";
 import type { Clock, Log } from "../interfaces.ts";
@@ -94,6 +95,7 @@ export class WatchCache {
     this.#options = options;
     options.capacity?.onShortage(() => {
       for (const cache of this.#caches.values()) cache.shed();
+      forgetParts();
     });
   }
 
@@ -411,7 +413,7 @@ export class WatchCache {
 function takeOwn({ key, cache, put }: OwnWrite, value: Uint8Array, revision: number): number {
   if (put === null) return cache.delete(key, revision);
   const retained = cache.pack(hasOwnBuffer(value) ? value : put.value);
-  put.stored = new StoredObject(key, retained, revision, put);
+  put.stored = new StoredObject(key, retained, revision, put.draft);
   cache.put(put.stored);
   return 0;
 }

@@ -2,13 +2,14 @@
  * The two writes of the API server: put or delete one object if its key has the expected revision.
  * The calling verb retries after a conflict.
  */
+import { Buffer } from "node:buffer";
 import type { RequestOp, Store, TxnRequest } from "../../../store/mod.ts";
 import type { Resource } from "../../api/resource.ts";
+import { hasMagic } from "../../api/schema/protobuf.ts";
 import { becomesTooDeep, TOO_DEEP } from "../../api/nesting.ts";
 import { badRequest, requestEntityTooLarge } from "../../api/status.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { sharedJson } from "../cache/shared_specs.ts";
-import { encodeStored, type StoredBytes } from "../cache/stored_bytes.ts";
+import { canBeProtobuf, encodeStored } from "../cache/stored_bytes.ts";
 import { type ConversionDependencies, convertDraft } from "../custom/webhook.ts";
 import type { OwnWrite, WrittenDraft } from "../cache/own_writes.ts";
 import { StoredObject } from "../cache/stored_object.ts";
@@ -33,6 +34,8 @@ export interface CommitDependencies extends ConversionDependencies {
   readonly capacity?: Capacity;
   /** True if stored bytes have to be rewritten although the object is unchanged. */
   readonly isStale: (key: string) => boolean;
+  /** True if built-in kinds are written as protobuf now; otherwise they are JSON like all others. */
+  readonly storesProtobuf: () => boolean;
 }
 
 export interface PutParts {
@@ -54,13 +57,18 @@ export interface PutParts {
 export function commitPut(deps: CommitDependencies, parts: PutParts): Promise<StoredObject | null> {
   const { resource, draft } = parts;
   refuseDeep(resource, draft, parts.before);
-  if (resource.storedAs !== undefined) {
-    if (resource.custom?.callsWebhook) return commitConverted(deps, parts);
-    const kept = resource.storedAs.toStored(draft);
-    return commitBytes(deps, { ...parts, draft: kept }, encodeStored(kept));
-  }
-  const { before } = parts;
-  return commitBytes(deps, parts, encodeStored(draft, { spec: sharedJson(draft.spec), before }));
+  if (resource.storedAs === undefined) return commitDraft(deps, parts);
+  if (resource.custom?.callsWebhook) return commitConverted(deps, parts);
+  return commitDraft(deps, { ...parts, draft: resource.storedAs.toStored(draft) });
+}
+
+/** True if a write would store the object in another encoding than it has. */
+export function hasOtherEncoding(
+  deps: Pick<CommitDependencies, "storesProtobuf">,
+  resource: Resource,
+  { value }: StoredObject,
+): boolean {
+  return hasMagic(value) !== (deps.storesProtobuf() && canBeProtobuf(resource));
 }
 
 /**
@@ -107,42 +115,41 @@ async function commitConverted(
   await convertDraft(deps, resource, draft);
   refuseDeep(resource, resource.storedAs!.toStored(draft), parts.before);
   const kept = copyJson(resource.storedAs!.toStored(draft));
-  return await commitBytes(deps, { ...parts, draft: kept }, encodeStored(kept));
+  return await commitDraft(deps, { ...parts, draft: kept });
 }
 
-/** Like `commitPut`, for a draft that is already encoded. */
-export function commitBytes(
-  deps: Pick<
-    CommitDependencies,
-    "capacity" | "eventLeases" | "store" | "watchCache" | "writeMetrics"
-  >,
-  parts: PutParts,
-  bytes: StoredBytes,
-): Promise<StoredObject | null> {
-  if (bytes.value.length > BODY_LIMIT_BYTES) throw requestEntityTooLarge(BODY_LIMIT_BYTES);
+/** Like `commitPut`, for a draft in the storage version. */
+function commitDraft(deps: CommitDependencies, parts: PutParts): Promise<StoredObject | null> {
+  const { before, draft, key, resource } = parts;
+  const isProtobuf = deps.storesProtobuf() && canBeProtobuf(resource);
+  const value = encodeStored(draft, isProtobuf, isProtobuf ? before?.version : undefined);
+  if (value.length > BODY_LIMIT_BYTES) throw requestEntityTooLarge(BODY_LIMIT_BYTES);
+  // Objects can differ in ways that protobuf does not, such as an empty list and an absent one.
+  const isSame = isProtobuf && before?.size === value.length && !deps.isStale(key) &&
+    Buffer.compare(before.value, value) === 0;
+  if (isSame) return Promise.resolve(before);
   if (deps.capacity?.isShort) {
-    const { draft, key, resource } = parts;
     const oldBytes = cacheOf(deps.watchCache, resource).get(key)?.size ?? null;
     // The store rejects these two as conflicts, which clients handle.
     const isConflict = (oldBytes === null) !== (parts.expectedRevision === 0);
-    if (!isConflict) deps.capacity.admit({ resource, draft, bytes: bytes.value.length, oldBytes });
+    if (!isConflict) deps.capacity.admit({ resource, draft, bytes: value.length, oldBytes });
   }
-  if (parts.resource.plural !== "events") return putBytes(deps, parts, bytes, 0n);
+  if (resource.plural !== "events") return putBytes(deps, parts, value, 0n);
   // A put without a lease would remove the object's time to live.
-  return deps.eventLeases.take().then((lease) => putBytes(deps, parts, bytes, lease));
+  return deps.eventLeases.take().then((lease) => putBytes(deps, parts, value, lease));
 }
 
 function putBytes(
   deps: Pick<CommitDependencies, "store" | "watchCache" | "writeMetrics">,
   { resource, key, draft, expectedRevision }: PutParts,
-  { value, layout }: StoredBytes,
+  value: Uint8Array,
   lease: bigint,
 ): Promise<StoredObject | null> {
   const keyBytes = encodeKey(key);
   const cache = cacheOf(deps.watchCache, resource);
   const old = () => expectedRevision === 0 ? null : cache.get(key)?.object ?? null;
   const reserved = reservationsOf(resource, { key, old, next: draft });
-  const put: WrittenDraft = { value, layout, draft, stored: null };
+  const put: WrittenDraft = { value, draft, stored: null };
   const write: OwnWrite = { key, keyBytes, cache, put, isNotified: false };
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "put", key: keyBytes, value, lease };
@@ -158,7 +165,7 @@ function putBytes(
       if (response.kind !== "txn") throw storeError(response, groupResourceOf(resource), "write");
       if (!response.succeeded) return deps.watchCache.waitFor(response.revision).then(nothing);
       if (put.stored?.revision === response.revision) return put.stored;
-      return new StoredObject(key, value, response.revision, put);
+      return new StoredObject(key, value, response.revision, draft);
     },
   );
 }

@@ -150,12 +150,23 @@ const COUNTS: ReplicaCounts = {
   bounded: ["readyReplicas", "currentReplicas", "updatedReplicas", "availableReplicas"],
 };
 
-function withNewDefaults(stored: KubeObject): KubeObject {
+function withNewDefaults(read: KubeObject): KubeObject {
+  const stored = withClaimKinds(read);
   const strategy = (stored as StatefulSet).spec?.updateStrategy;
   const rolling = strategy?.rollingUpdate;
   if (rolling?.partition === undefined || rolling.maxUnavailable !== undefined) return stored;
   const updateStrategy = { ...strategy, rollingUpdate: { ...rolling, maxUnavailable: 1 } };
   return { ...stored, spec: { ...stored.spec, updateStrategy } };
+}
+
+/** Protobuf has the apiVersion and kind of an object only in its envelope. */
+function withClaimKinds(stored: KubeObject): KubeObject {
+  const claims = (stored as StatefulSet).spec?.volumeClaimTemplates ?? [];
+  if (claims.every(({ kind }) => kind !== undefined)) return stored;
+  const volumeClaimTemplates = claims.map((claim) => (
+    { apiVersion: "v1", kind: "PersistentVolumeClaim", ...claim }
+  ));
+  return { ...stored, spec: { ...stored.spec, volumeClaimTemplates } };
 }
 
 export const statefulSetRules: Rules = {

@@ -14,7 +14,8 @@ import { apiVersionOf } from "../../../api/resource_names.ts";
 import { type SliceClock, TimeSlice } from "../../time_slice.ts";
 import type { ByteStream } from "../../requests/message.ts";
 import type { Format, Representation } from "./negotiate.ts";
-import { objectFrame, storedFrame } from "./protobuf.ts";
+import { objectFrame } from "./protobuf.ts";
+import { envelopeParts } from "./served_protobuf.ts";
 import { type IncludeObject, partialOf, tableOf } from "../../requests/table.ts";
 
 /** Options for the encoding of events. */
@@ -74,6 +75,7 @@ async function* encodeBatches(parts: WatchStreamParts): AsyncIterator<Uint8Array
     }
     let frames: Uint8Array[] = [];
     let size = 0;
+    let isWhole = true;
     const slice = new TimeSlice(parts.clock);
     const failure = parts.convert === undefined ? null : await convertBatch(parts, batch);
     if (failure !== null) {
@@ -81,25 +83,25 @@ async function* encodeBatches(parts: WatchStreamParts): AsyncIterator<Uint8Array
       return;
     }
     for (const event of batch) {
-      const frame = sharedFrameOf(parts, event, isFirst);
-      if (event.type !== "BOOKMARK") isFirst = false;
-      // A large frame is a piece of its own, so that it is not copied.
-      if (frame.length >= LARGEST_PIECE && size > 0) {
-        yield joinBytes(frames.splice(0), size);
-        size = 0;
+      for (const frame of framePartsOf(parts, event, isFirst)) {
+        // A large frame is a piece of its own, so that it is not copied.
+        if (frame.length >= LARGEST_PIECE && size > 0) {
+          yield joinBytes(frames.splice(0), size);
+          size = 0;
+        }
+        frames.push(frame);
+        size += frame.length;
       }
-      frames.push(frame);
-      size += frame.length;
+      if (event.type !== "BOOKMARK") isFirst = false;
       if (size < LARGEST_PIECE) continue;
       const piece = joinBytes(frames, size);
-      frames = [];
-      size = 0;
+      [frames, size, isWhole] = [[], 0, false];
       yield piece;
       if (slice.isOver) await slice.next();
     }
     if (size === 0) continue;
     const bytes = joinBytes(frames, size);
-    if (frames.length === batch.length && parts.representation.shape === "object") {
+    if (isWhole && parts.representation.shape === "object") {
       const { resource, representation: { format } } = parts;
       lastPiece = { resource, format, batch, bytes };
     }
@@ -122,6 +124,14 @@ function isLastPiece(
   const last = lastPiece;
   if (last?.resource !== resource || last.format !== format || shape !== "object") return false;
   return last.batch.length === batch.length && last.batch.every((event, i) => event === batch[i]);
+}
+
+function framePartsOf(parts: FrameParts, event: WatchEvent, isFirst: boolean): Uint8Array[] {
+  const { resource, representation: { format, shape } } = parts;
+  const isStored = format === "protobuf" && shape === "object" && resource.storedAs === undefined;
+  return isStored && event instanceof ObjectEvent
+    ? envelopeParts(event.stored.protobuf, event.stored.revision, event.type)
+    : [sharedFrameOf(parts, event, isFirst)];
 }
 
 /** The large frame that was encoded last. */
@@ -161,12 +171,8 @@ async function convertBatch(
 function frameOf(parts: FrameParts, event: WatchEvent, isFirst: boolean): Uint8Array {
   const { resource } = parts;
   const { format, shape } = parts.representation;
-  if (event instanceof ObjectEvent && shape === "object") {
-    if (format === "protobuf") {
-      return storedFrame(resource, event.type, event.stored);
-    }
-    if (format === "json" && resource.storedAs === undefined) return event.frame;
-  }
+  const isStored = format === "json" && shape === "object" && resource.storedAs === undefined;
+  if (isStored && event instanceof ObjectEvent) return event.frame;
   const served = event instanceof ObjectEvent && resource.storedAs !== undefined
     ? resource.storedAs.fromStored(event.object)
     : event.object;

@@ -16,8 +16,7 @@ import { pods } from "../../../api/resources.ts";
 import { badRequest, conflict, done, invalid, uidConflict } from "../../../api/status.ts";
 import { admitWhole } from "../../admission/admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
-import { encodeStored } from "../../cache/stored_bytes.ts";
-import { commitBytes } from "../../storage/commit.ts";
+import { commitPut } from "../../storage/commit.ts";
 import type { VerbResponse } from "../../storage/responses.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
 import { mayRetry } from "../../storage/retry.ts";
@@ -127,9 +126,9 @@ async function bindOne(
       draft.metadata.annotations = { ...pod.metadata.annotations, ...annotations };
     }
     if (labels !== undefined) draft.metadata.labels = { ...pod.metadata.labels, ...labels };
-    const parts = { resource: pods, key: stored.key, draft, expectedRevision: stored.revision };
-    const bytes = encodeStored(draft, { before: stored });
-    if (await commitBytes(deps, parts, bytes) !== null) return;
+    const { key, revision: expectedRevision } = stored;
+    const parts = { resource: pods, key, draft, expectedRevision, before: stored };
+    if (await commitPut(deps, parts) !== null) return;
     if (!mayRetry(deps.clock, attempt, startMillis)) throw conflict(BINDING, name);
   }
 }

@@ -1,0 +1,161 @@
+/**
+ * Parts: frozen values that many objects share, such as a container, a probe or a list of volumes.
+ * The results of pure functions of a part are remembered with it. All of this can be forgotten at any
+ * time; a forgotten part is an ordinary frozen value.
+ */
+import { deepFreeze } from "./json_values.ts";
+import type { Json } from "./patch/outcome.ts";
+
+/** Of the values, their keys and their results together; everything is forgotten beyond it. */
+const LIMIT_BYTES = 24 * 1024 * 1024;
+/** V8 hashes longer strings only by their length. */
+export const LONGEST_KEY = 16_000;
+/** Estimated memory of a part or a result, and of each character of its key. */
+const [ENTRY_BYTES, CHARACTER_BYTES] = [200, 4];
+/** Of one part; a further result replaces one of them. */
+const MAX_RESULTS = 16;
+
+interface Result {
+  readonly compute: unknown;
+  readonly inputs: readonly unknown[];
+  readonly value: unknown;
+}
+
+export class Part {
+  readonly id: number = nextId++;
+  /** Its protobuf as the field of its table. */
+  protobuf: Uint8Array | null = null;
+  readonly results: Result[] = [];
+
+  constructor(readonly table: PartTable, readonly bytes: number) {}
+}
+
+const parts = new Map<unknown, Part>();
+const filledTables = new Set<Map<string, Json>>();
+/** Hashes of keys that came once. Most such values never come again. */
+const seen = new Int32Array(1 << 15);
+let [limitBytes, usedBytes, nextId] = [LIMIT_BYTES, 0, 0];
+
+/** The shared values of one field, by their JSON or protobuf. */
+export class PartTable {
+  readonly #values = new Map<string, Json>();
+
+  /**
+   * @param field the field whose values it has
+   * @param complete changes a value before it is frozen, and depends on nothing else
+   * @param items the table of the items, if those of a list are shared too
+   * @param remembers false if the values only save memory, and have no results
+   */
+  constructor(
+    readonly field: object,
+    readonly complete: (value: Json) => void,
+    readonly items: PartTable | null = null,
+    readonly remembers = true,
+  ) {}
+
+  find(key: string): Json | undefined {
+    return this.#values.get(key);
+  }
+
+  /**
+   * Shares a value if its key has come before.
+   * @param value private, or frozen and complete
+   */
+  offer(key: string, value: Json): void {
+    if (limitBytes === 0 || key.length > LONGEST_KEY || !hasComeBefore(key)) return;
+    if (Object.isExtensible(value)) this.complete(value);
+    const bytes = ENTRY_BYTES + CHARACTER_BYTES * key.length;
+    use(bytes);
+    // A slice would retain the whole text that it was cut from.
+    this.#values.set(` ${key}`.slice(1), deepFreeze(value));
+    filledTables.add(this.#values);
+    if (this.remembers) parts.set(value, new Part(this, bytes));
+  }
+}
+
+function hasComeBefore(key: string): boolean {
+  let hash = key.length;
+  for (let at = 0; at < key.length; at++) hash = Math.imul(hash, 31) + key.charCodeAt(at) | 0;
+  const place = Math.imul(hash, 0x9e3779b1) >>> 17;
+  if (seen[place] === hash) return true;
+  seen[place] = hash;
+  return false;
+}
+
+function use(bytes: number): void {
+  if (usedBytes + bytes > limitBytes) forgetParts(limitBytes);
+  usedBytes += bytes;
+}
+
+/** @param nextLimitBytes 0 = no value is shared from now on */
+export function forgetParts(nextLimitBytes: number = LIMIT_BYTES): void {
+  parts.clear();
+  for (const values of filledTables) values.clear();
+  filledTables.clear();
+  seen.fill(0);
+  [limitBytes, usedBytes] = [nextLimitBytes, 0];
+}
+
+export function partOf(value: unknown): Part | undefined {
+  return parts.get(value);
+}
+
+export function findResult(
+  { results }: Part,
+  compute: unknown,
+  inputs: readonly unknown[],
+): Result | undefined {
+  for (let at = 0; at < results.length; at++) {
+    const result = results[at];
+    if (result.compute !== compute) continue;
+    let same = 0;
+    while (same < inputs.length && inputs[same] === result.inputs[same]) same++;
+    if (same === inputs.length) return result;
+  }
+  return undefined;
+}
+
+export function addResult({ results }: Part, result: Result): void {
+  results[results.length < MAX_RESULTS ? results.length : nextId++ % MAX_RESULTS] = result;
+  use(ENTRY_BYTES + (typeof result.value === "string" ? result.value.length : 0));
+}
+
+/**
+ * Calls a function, unless the value is a part for which it was called with identical inputs.
+ * @param compute pure; its result must not be changed
+ */
+export function remember<Value, Inputs extends readonly unknown[], Made>(
+  compute: (value: Value, ...inputs: Inputs) => Made,
+  value: Value,
+  ...inputs: Inputs
+): Made {
+  const part = parts.get(value);
+  if (part === undefined) return compute(value, ...inputs);
+  const known = findResult(part, compute, inputs);
+  if (known !== undefined) return known.value as Made;
+  const made = compute(value, ...inputs);
+  addResult(part, { compute, inputs, value: made });
+  return made;
+}
+
+/**
+ * Like `remember`, for another value of the same field. That of a part is a part.
+ * @param change does not modify the value; its result has all defaults
+ */
+export function derive<Value, Inputs extends readonly unknown[]>(
+  change: (value: Value, ...inputs: Inputs) => Value,
+  value: Value,
+  ...inputs: Inputs
+): Value {
+  const part = parts.get(value);
+  if (part === undefined) return change(value, ...inputs);
+  const known = findResult(part, change, inputs);
+  if (known !== undefined) return known.value as Value;
+  const made = change(value, ...inputs);
+  addResult(part, { compute: change, inputs, value: made });
+  if (made !== value) {
+    use(part.bytes);
+    parts.set(deepFreeze(made), new Part(part.table, part.bytes));
+  }
+  return made;
+}
