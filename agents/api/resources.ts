@@ -11,6 +11,7 @@ import { jobRules } from "./kinds/batch/job.ts";
 import { componentStatusRules } from "./kinds/core/component_status.ts";
 import { configMapRules, secretRules, serviceAccountRules } from "./kinds/core/config.ts";
 import { endpointsRules } from "./kinds/core/endpoints.ts";
+import { fromStoredDefinition, STORED_DEFINITION } from "./kinds/extensions/stored_definition.ts";
 import { eventRules, eventStoredAs, eventV1Rules } from "./kinds/core/event.ts";
 import { namespaceRules } from "./kinds/core/namespace.ts";
 import { nodeRules } from "./kinds/core/node.ts";
@@ -41,6 +42,7 @@ import { networkingRows } from "./rows/networking.ts";
 import { optionalResources } from "./rows/optional.ts";
 import { schedulingRows } from "./rows/scheduling.ts";
 import { persistentVolumeClaims, persistentVolumes, storageRows } from "./rows/storage.ts";
+import { readVersionOf } from "./stored_versions.ts";
 
 export * from "./rows/access.ts";
 export * from "./rows/autoscaling.ts";
@@ -362,8 +364,8 @@ export function findResource(group: string, version: string, plural: string): Re
 }
 
 /**
- * Converts an object that an earlier release has stored in another version of its kind, or with
- * fewer defaults.
+ * Converts an object that an earlier release or kube-apiserver has stored in another version of its
+ * kind, or with fewer defaults.
  * @param row the resource of the stored version.
  * @returns the same object if it has the version and the defaults of the row.
  */
@@ -372,6 +374,9 @@ export function inStoredVersion(row: Resource, object: KubeObject): KubeObject {
   if (row.group === "" || version === undefined || version === row.version) {
     return row.rules.withNewDefaults?.(object) ?? object;
   }
+  if (object.apiVersion === STORED_DEFINITION) return fromStoredDefinition(object);
+  const apiVersion = readVersionOf(object);
+  if (apiVersion !== object.apiVersion) return { ...object, apiVersion };
   return findResource(row.group, version, row.plural)?.storedAs?.toStored(object) ?? object;
 }
 

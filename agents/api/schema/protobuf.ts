@@ -9,6 +9,7 @@ import { isDeeperThan, MAX_NESTING, MAX_STORED_NESTING, TOO_DEEP } from "../nest
 import { LONGEST_KEY, type PartTable } from "../parts.ts";
 import { objectMaker } from "../plain_objects.ts";
 import { formatQuantity, parseQuantity } from "../quantity.ts";
+import { readVersionOf } from "../stored_versions.ts";
 import { TextCache } from "../text/text_cache.ts";
 import { END_SECOND, FIRST_SECOND, formatDuration, formatInstant } from "../time.ts";
 import { typeOfKind } from "./fields.ts";
@@ -150,7 +151,13 @@ export function decodeEnvelope(bytes: Uint8Array): Decoded<Envelope> {
 export function decodeObject(bytes: Uint8Array, options: DecodeOptions = PLAIN): Decoded<Draft> {
   const envelope = decodeEnvelope(bytes);
   if (envelope.kind === "malformed") return envelope;
-  const { apiVersion, kind, raw } = envelope.value;
+  return decodeContent(envelope.value, options);
+}
+
+function decodeContent(
+  { apiVersion, kind, raw }: Envelope,
+  options: DecodeOptions,
+): Decoded<Draft> {
   const type = typeOfKind(apiVersion, kind);
   if (type === undefined) {
     const message = `no kind ${JSON.stringify(kind)} is registered for version ${
@@ -162,9 +169,12 @@ export function decodeObject(bytes: Uint8Array, options: DecodeOptions = PLAIN):
   return guarded(() => readFields(plan, new Reader(raw, options), { apiVersion, kind }, 0));
 }
 
-/** Like `decodeObject`, with the limits of stored objects. */
+/** Like `decodeObject`, with the limits and versions of stored objects. */
 export function decodeStoredProtobuf(bytes: Uint8Array): Decoded<Draft> {
-  return decodeObject(bytes, { ...PLAIN, maxNesting: MAX_STORED_NESTING });
+  const envelope = decodeEnvelope(bytes);
+  if (envelope.kind === "malformed") return envelope;
+  const content = { ...envelope.value, apiVersion: readVersionOf(envelope.value)! };
+  return decodeContent(content, { ...PLAIN, maxNesting: MAX_STORED_NESTING });
 }
 
 /** Reads one message. @param typeName full name of a tabled type. */

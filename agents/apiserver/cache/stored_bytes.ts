@@ -9,6 +9,7 @@ import { inWrittenVersion } from "../../api/resources.ts";
 import { typeOfKind } from "../../api/schema/fields.ts";
 import { MAGIC } from "../../api/schema/protobuf.ts";
 import { encodeObject, offsetOf } from "../../api/schema/protobuf_encode.ts";
+import { envelopeVersionOf } from "../../api/stored_versions.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { NAMED_GROUPS } from "../registry.ts";
 import { entriesWithText } from "./lean_metadata.ts";
@@ -35,7 +36,11 @@ export function encodeStored(
 ): Uint8Array {
   draft.metadata.resourceVersion = undefined;
   const written = inWrittenVersion(draft);
-  return isProtobuf ? encodeProtobuf(written, before) : encodeJson(written);
+  if (!isProtobuf) return encodeJson(written);
+  const apiVersion = envelopeVersionOf(written);
+  if (apiVersion === written.apiVersion) return encodeProtobuf(written, before);
+  const { fullName } = typeOfKind(written.apiVersion!, written.kind!)!;
+  return encodeObject(fullName, { ...written, apiVersion });
 }
 
 /** The envelope of a built-in object, with an empty resourceVersion. */

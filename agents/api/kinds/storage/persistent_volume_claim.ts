@@ -250,6 +250,9 @@ export const persistentVolumeClaimRules: Rules = {
     draft.status = { ...draft.status, phase: draft.status?.phase || "Pending" };
   },
   setDefaults: (draft) => setClaimDefaults(draft as PersistentVolumeClaim),
+  // kube-apiserver stores a new claim without a phase.
+  withNewDefaults: (stored) =>
+    stored.status?.phase ? stored : { ...stored, status: { ...stored.status, phase: "Pending" } },
   prepareForCreate: (draft) => {
     draft.status = { phase: "Pending" };
     normalizeDataSources((draft as PersistentVolumeClaim).spec);
