@@ -8,6 +8,9 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { KubeObject } from "../agents/api/meta.ts";
 import { leases, nodes as nodeResource, pods as podResource } from "../agents/api/resources.ts";
+import { hasMagic } from "../agents/api/schema/protobuf.ts";
+import { decodeStoredValue } from "../agents/api/stored_value.ts";
+import { encodeStored } from "../agents/apiserver/cache/stored_bytes.ts";
 import type { Client } from "../agents/client/client.ts";
 import { openRemoteStore } from "../store/client.ts";
 import { integer } from "../store/base/flags/flag_types.ts";
@@ -163,7 +166,7 @@ function nodeOf(name: string): KubeObject {
 }
 
 /**
- * One running pod is created through the API; the others are copies of its stored bytes with other
+ * One running pod is created through the API; the others are copies of its stored value with other
  * names.
  */
 async function fill(server: TestServer, count: number): Promise<void> {
@@ -209,18 +212,20 @@ async function fill(server: TestServer, count: number): Promise<void> {
   const keyOf = (at: number) => bytes(`/registry/pods/default/pod-${at}`);
   const found = await store.range({ kind: "range", key: keyOf(0) });
   assert(found.kind === "range");
-  const text = new TextDecoder().decode(found.kvs[0].value);
+  const text = JSON.stringify(decodeStoredValue(found.kvs[0].value));
+  const isProtobuf = hasMagic(found.kvs[0].value);
   const uid = model.metadata.uid!;
   let next = 1;
   const write = async () => {
     while (next < count) {
       const at = next++;
-      const value = text.replace('"pod-0"', `"pod-${at}"`).replace(uid, crypto.randomUUID())
+      const copy = text.replace('"pod-0"', `"pod-${at}"`).replace(uid, crypto.randomUUID())
         .replace('"node-0"', `"${nodeName(at)}"`)
         .replaceAll("10.42.0.2", `10.${42 + (at >> 16)}.${(at >> 8) & 255}.${at & 255}`);
+      const value = encodeStored(JSON.parse(copy), isProtobuf);
       // A busy server may seem unavailable; repeating the write is harmless.
       while (
-        (await store.put({ kind: "put", key: keyOf(at), value: bytes(value) })).kind !== "put"
+        (await store.put({ kind: "put", key: keyOf(at), value })).kind !== "put"
       );
     }
   };

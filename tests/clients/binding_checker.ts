@@ -5,6 +5,7 @@
  */
 import type { KubeObject } from "../../agents/api/meta.ts";
 import { milliOf, unitsOf } from "../../agents/api/quantity.ts";
+import { decodeStoredValue } from "../../agents/api/stored_value.ts";
 import type { Store, StoreEvent } from "../../store/mod.ts";
 
 const PODS = "/registry/pods/";
@@ -44,7 +45,7 @@ class Books {
 
   take({ type, kv }: StoreEvent): void {
     const key = decoder.decode(kv.key);
-    const object = type === "put" ? JSON.parse(decoder.decode(kv.value)) as KubeObject : null;
+    const object = type === "put" ? decodeStoredValue(kv.value) : null;
     if (key.startsWith(NODES)) this.#takeNode(key.slice(NODES.length), object);
     else if (key.startsWith(PODS)) this.#takePod(key.slice(PODS.length), object, kv.modRevision);
   }

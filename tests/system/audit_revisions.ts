@@ -1,6 +1,7 @@
 /** Matches the revisions of a cluster's store with the events of its audit log. */
 import assert from "node:assert/strict";
 import type { KubeObject } from "../../agents/api/meta.ts";
+import { decodeStoredValue } from "../../agents/api/stored_value.ts";
 import { decodeKey, groupResourceOfKey } from "../../agents/apiserver/registry.ts";
 import { storeSocket } from "../../agents/up/snapshots/store_socket.ts";
 import { openRemoteStore } from "../../store/client.ts";
@@ -28,7 +29,7 @@ export async function watchRevisions(dataDir: string) {
   assert(!("kind" in store), JSON.stringify(store));
   const changes: Change[] = [];
   const bytes = (text: string) => new TextEncoder().encode(text);
-  const decode = (value: Uint8Array): KubeObject => JSON.parse(new TextDecoder().decode(value));
+  const decode = (value: Uint8Array): KubeObject => decodeStoredValue(value)!;
   const range = { key: bytes("/registry/"), rangeEnd: bytes("/registry0") };
   store.watch({ ...range, startRevision: 1, prevKv: true }, (notice) => {
     for (const { type, kv, prevKv } of notice.kind === "events" ? notice.events : []) {

@@ -1,18 +1,16 @@
 /** Reads the objects of an etcd snapshot. */
 import type { KubeObject } from "../../api/meta.ts";
-import { decodeObject, hasMagic } from "../../api/schema/protobuf.ts";
+import { decodeStoredValue } from "../../api/stored_value.ts";
+import { isEncrypted } from "../../apiserver/registry.ts";
 import { fileProblem } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readLatestValues, type SnapshotValue } from "../../../store/mod.ts";
-import { parseExactJson } from "../../api/large_integers.ts";
 import type { SkippedRow } from "../simulation/workload.ts";
 
 /** Frequent objects that are irrelevant to scheduling. */
 const LEFT_OUT = /\/(events|leases|secrets|configmaps|endpointslices|managedfields)\//;
 /** The simulation needs these objects; unreadable objects of other kinds are ignored. */
 const NEEDED = /\/(pods|minions)\//;
-/** Prefix of values that the API server encrypted. */
-const SEALED = /^k8s:enc:/;
 
 /**
  * The objects of an etcd snapshot, without Secrets.
@@ -50,28 +48,11 @@ function readValues(path: string): ReturnType<typeof readLatestValues> {
 function readObject(
   { value, revision }: SnapshotValue,
 ): { readonly object: KubeObject } | { readonly reason: string } {
-  const decoded = hasMagic(value) ? decodeObject(value) : parseJson(value);
-  if (decoded.kind === "malformed") return { reason: decoded.message };
-  const object = decoded.value as unknown as KubeObject;
-  const metadata = { ...object.metadata, resourceVersion: String(revision) };
-  return { object: { ...object, metadata } };
-}
-
-function parseJson(
-  value: Uint8Array,
-): { readonly kind: "ok"; readonly value: unknown } | {
-  readonly kind: "malformed";
-  readonly message: string;
-} {
-  const text = new TextDecoder().decode(value);
-  if (SEALED.test(text)) return { kind: "malformed", message: "the object is encrypted" };
-  try {
-    const object = parseExactJson(text);
-    if (typeof object?.kind === "string" && typeof object.metadata === "object") {
-      return { kind: "ok", value: object };
-    }
-  } catch {
-    // Reported below.
+  const object = decodeStoredValue(value);
+  if (typeof object?.kind !== "string") {
+    const isSealed = isEncrypted(value);
+    return { reason: isSealed ? "the object is encrypted" : "this is not a Kubernetes object" };
   }
-  return { kind: "malformed", message: "this is not a Kubernetes object" };
+  object.metadata.resourceVersion = String(revision);
+  return { object };
 }

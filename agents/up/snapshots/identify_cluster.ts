@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
 import { denoPorts } from "../../../store/mod.ts";
+import { decodeStoredValue } from "../../api/stored_value.ts";
 import { nullIfMissing } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { withStore } from "./store_access.ts";
@@ -26,8 +27,8 @@ export async function identifyCluster(dataDir: string, config: RemoteStoreConfig
     if (response.kind !== "range") throw unanswered(response.kind);
     // Stores of several clusters can have the same ID, because it is computed from names and
     // addresses.
-    const stored = new TextDecoder().decode(response.kvs[0]?.value);
-    const uid = /"uid":"([^"]+)"/.exec(stored)?.[1];
+    const [stored] = response.kvs;
+    const uid = stored && decodeStoredValue(stored.value)?.metadata.uid;
     // Missing at the first start of the cluster, unreadable if an etcd encrypts it.
     if (uid === undefined) {
       return await notedCluster(dataDir) ?? store.status().clusterId.toString(16);

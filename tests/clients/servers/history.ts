@@ -2,6 +2,7 @@
  * Compares the events that writers and watchers received with the store's history of a namespace.
  */
 import assert from "node:assert/strict";
+import { decodeStoredValue } from "../../../agents/api/stored_value.ts";
 import type { Store, WatchNotice } from "../../../store/mod.ts";
 import type { Received, Written } from "./load.ts";
 
@@ -25,7 +26,7 @@ export function readHistory(
         const name = decoder.decode(kv.key).slice(prefix.length);
         const revision = kv.modRevision;
         if (type === "put") {
-          const value = JSON.parse(decoder.decode(kv.value)).data.value;
+          const value = decodeStoredValue(kv.value)!.data.value;
           values.set(name, value);
           told.push({ type: kv.version === 1 ? "ADDED" : "MODIFIED", name, revision, value });
         } else told.push({ type: "DELETED", name, revision, value: values.get(name)! });
