@@ -84,6 +84,8 @@ export interface ApiServerConfig {
   readonly signInClient: SignInClient;
   /** Access without authentication, subject to authorization. Default all. */
   readonly anonymous: AnonymousAccess;
+  /** Encoding of built-in kinds in the store, if the storage version permits it. Default protobuf. */
+  readonly storageMediaType?: "application/vnd.kubernetes.protobuf" | "application/json";
   /** Lifetime of Events in seconds. Default 3600. */
   readonly eventTtlSeconds: number;
   /** Maximum number of changes per resource for watches that resume. Default 16384. */
@@ -160,6 +162,7 @@ export const DEFAULT_CONFIG: Omit<ApiServerConfig, "pkiDirectory"> = {
   jwtIssuers: [],
   signInClient: { secret: null, scopes: [] },
   anonymous: "all",
+  storageMediaType: "application/vnd.kubernetes.protobuf",
   eventTtlSeconds: 3600,
   watchHistory: 16384,
   watchQueue: 8192,

@@ -54,7 +54,7 @@ import { createPipeline, type Handler, type Pipeline } from "./pipeline/pipeline
 import { withSessions } from "./pipeline/sessions.ts";
 import { createPort } from "./in_process.ts";
 import { rowOfPrefix } from "./registry.ts";
-import { showServer } from "./identity_lease.ts";
+import { leaseNameOf, showServer } from "./identity_lease.ts";
 import { followPki, type PkiFollower } from "./renewal.ts";
 import { ServerRecords } from "./server_records.ts";
 import type { Clock, ComponentHealth, KubeletPort, Log, Random } from "./interfaces.ts";
@@ -65,6 +65,8 @@ import { cachedObject, prefixOf } from "./cache/lookup.ts";
 import type { Capacity } from "./storage/capacity.ts";
 import { WriteMetrics } from "./storage/write_metrics.ts";
 import { LeasePool } from "./storage/lease_pool.ts";
+import { VersionFollower } from "./storage_version/follow.ts";
+import { readRecord } from "./storage_version/start.ts";
 import { INDEXED_FIELDS } from "./verbs/selection.ts";
 import { bookmarkOf } from "./verbs/watch.ts";
 
@@ -155,13 +157,12 @@ export async function createApiServer(
   const pkiOptions = pkiOptionsOf(config, clusterIp);
   let pki = await openPki({ ...pkiOptions, nowMillis: clock.nowMillis() });
   const kubelets = openKubelets(config, ports, () => pki);
-  const { encryption } = config;
-  const encrypted = encryption === null ? null : await encryptStore(ports.store, encryption, ports);
+  const { encrypted, version } = await openStorage(config, ports);
   const signIn = new SignIn(() => clock.nowMillis(), () => pki.ca.key);
   const issuers = openIssuers(config, ports);
   const own = { encrypted, issuers, kubelets, serviceAccountKey: pki.serviceAccountKey, signIn };
   const records = await openRecords(config, ports);
-  const deps = await openDependencies(config, { ...ports, ...own, manifests, records });
+  const deps = await openDependencies(config, { ...ports, ...own, manifests, records, version });
   const stopBookmarks = startBookmarks(deps, ports);
   const { aggregation, stopChecks } = await begin(deps, pki, serviceCidrs);
   const stopReloading = manifests.follow();
@@ -179,7 +180,7 @@ export async function createApiServer(
       debugged: config.profiling ? guards.flow : undefined,
       serverAddress: () => formatHostPort(config.advertiseAddress, listener?.port ?? config.port),
       metrics: createMetrics(deps, [guards, aggregation, manifests, ports]),
-      checks: healthChecks(ports.store, encrypted, () => isClosing),
+      checks: healthChecks(ports.store, { encrypted, version }, () => isClosing),
     }),
     connect: createConnect(deps, kubelets),
   });
@@ -197,7 +198,7 @@ export async function createApiServer(
       listener = listening;
       const use = (next: Pki) => showPki(pki = next, listening, deps);
       renewal = followPki(pkiOptions, pki, { clock, log, use });
-      retire = await introduce(deps, config, { clusterIp, port: listening.port });
+      retire = await introduce(deps, config, { clusterIp, port: listening.port, version });
       return listening.port;
     },
     async close() {
@@ -215,6 +216,29 @@ export async function createApiServer(
   };
 }
 
+interface OpenStorage {
+  /** The store with decrypted values; null if none are encrypted. */
+  readonly encrypted: EncryptedStore | null;
+  readonly version: VersionFollower;
+}
+
+/** Errors: rejects with StartupError if this server can't read the store's data. */
+async function openStorage(
+  { encryption, storageMediaType }: ApiServerConfig,
+  { clock, log, store }: ApiServerPorts,
+): Promise<OpenStorage> {
+  const found = await readRecord(store);
+  const encrypted = encryption && await encryptStore(store, encryption, { clock, log });
+  const allowsProtobuf = storageMediaType !== "application/json";
+  const deps = { store: encrypted ?? store, clock, log, allowsProtobuf };
+  try {
+    return { encrypted, version: await VersionFollower.open(found, deps) };
+  } catch (error) {
+    encrypted?.stop();
+    throw error;
+  }
+}
+
 /**
  * Publishes this server's address in the cluster, and renews it.
  * @returns removes it
@@ -223,15 +247,18 @@ export async function createApiServer(
 async function introduce(
   deps: Dependencies,
   { advertiseAddress, hostname = advertiseAddress }: ApiServerConfig,
-  { clusterIp, port }: { readonly clusterIp: string; readonly port: number },
+  { clusterIp, port, version }: Pick<OpenStorage, "version"> & {
+    readonly clusterIp: string;
+    readonly port: number;
+  },
 ): Promise<() => Promise<void>> {
   const records = new ServerRecords(deps, { clusterIp, address: advertiseAddress }, { port });
   await records.start();
-  const stopShowing = await showServer(deps, {
-    hostname,
-    address: formatHostPort(advertiseAddress, port),
-  });
+  const identity = { hostname, address: formatHostPort(advertiseAddress, port) };
+  const stopShowing = await showServer(deps, identity);
+  const stopFollowing = version.follow(await leaseNameOf(identity));
   return async () => {
+    stopFollowing();
     await stopShowing();
     await records.stop();
   };
@@ -347,11 +374,11 @@ function measureOf(kubelets: KubeletPort, watchCache: WatchCache) {
 
 function healthChecks(
   store: Store,
-  encrypted: EncryptedStore | null,
+  { encrypted, version }: OpenStorage,
   isClosing: () => boolean,
 ): HealthChecks {
   return {
-    etcd: () => storeProblem(store),
+    etcd: () => storeProblem(store) ?? version.problem,
     "etcd-disk": () => store.status().diskProblem ?? null,
     shutdown: () => isClosing() ? "shutting down" : null,
     ...(encrypted?.isConfigured ? { "kms-providers": () => encrypted.problem() } : {}),
@@ -365,15 +392,13 @@ function storeProblem(store: Store): string | null {
 
 async function openDependencies(
   config: ApiServerConfig,
-  ports: ApiServerPorts & {
+  ports: ApiServerPorts & OpenStorage & {
     readonly serviceAccountKey: string;
     readonly signIn: SignIn;
     readonly manifests: StaticManifests;
     readonly records: Records;
     readonly issuers: TokenSource;
     readonly kubelets: KubeletPort;
-    /** The store with decrypted values; null if none are encrypted. */
-    readonly encrypted: EncryptedStore | null;
   },
 ): Promise<Dependencies> {
   const { clock, random, log, components = () => [] } = ports;
@@ -423,7 +448,7 @@ async function openDependencies(
     tokens,
     authenticator,
     omitsUnreadMarks: ports.isTrial === true,
-    storesProtobuf: () => false,
+    storesProtobuf: () => ports.version.storesProtobuf(),
     isStale: (key) => encrypted?.isStale(key) ?? false,
     usage: new UsageCollector({ measure: measureOf(ports.kubelets, watchCache), clock }),
     components: () => [...components(), { name: "etcd-0", problem: storeProblem(store) }],

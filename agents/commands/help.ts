@@ -12,7 +12,7 @@ Operate a cluster:
   status, ui          Show the state of a cluster, as text or in a browser
   snapshot, config    Save and restore a cluster; check its configuration files
   token, member       Manage join tokens and servers
-  upgrade             Upgrade all machines to a release archive, or undo that
+  upgrade, storage-version  Upgrade all machines, or the format of their data
   certificate, secrets-encrypt  Rotate certificates; encrypt stored Secrets
 Ask about any Kubernetes cluster:
   explain, advise     Explain where a pod runs; predict the effect of a change

@@ -21,6 +21,10 @@ export const COMMANDS: CommandList = {
     needsLinux: true,
     load: () => import("./upgrade.ts"),
   },
+  "storage-version": {
+    summary: "Show or change the format in which the cluster stores its objects",
+    load: () => import("./storage_version.ts"),
+  },
   server: {
     summary: "Run a server of the cluster on this machine: control plane and store member",
     needsLinux: true,

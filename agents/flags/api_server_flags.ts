@@ -8,6 +8,7 @@ import {
 } from "../../store/base/flags/flag_table.ts";
 import {
   boolean,
+  choice,
   file,
   integer,
   list,
@@ -45,6 +46,8 @@ import {
 } from "./authorization_flags.ts";
 import { address, portRange, seconds, serverNames, serviceRange } from "./types.ts";
 
+const STORAGE_MEDIA_TYPES = ["application/vnd.kubernetes.protobuf", "application/json"] as const;
+
 /** `GROUP/VERSION=true`. Not in types.ts: it loads all kinds, which would delay other commands. */
 const apiSwitch = single<ApiSwitch>("API=true|false", (given) => {
   const [name, value = ""] = given.split("=", 2);
@@ -73,6 +76,7 @@ const SERVER_FLAGS = {
   "runtime-config": [list(apiSwitch), "", "APIs to enable or disable: GROUP/VERSION=true|false, or api/all, api/ga, api/beta, api/alpha"],
   "profiling": [boolean, "true", "serve /debug/pprof and /debug/api_priority_and_fairness to authorized users"],
   "event-ttl": [seconds, "1h", "how long Events are kept", "eventTtlSeconds"],
+  "storage-media-type": [choice(STORAGE_MEDIA_TYPES, "TYPE"), "application/vnd.kubernetes.protobuf", "encoding of built-in kinds in the store from storage version 2; application/json is for programs that read the store"],
   "default-watch-cache-size": [integer(16, 10_000_000), "16384", "maximum number of recent changes cached per resource, from which watches can resume; fewer for large objects", "watchHistory"],
 } as const satisfies FlagTable;
 

@@ -146,3 +146,11 @@ export const CHECK_FLAGS = {
   "server": [optional(serverUrl), "", "a server of the cluster, to compare clocks with"],
   "cri": [optional(socket), "", "socket of the container runtime (default: the usual socket of CRI-O or containerd)"],
 } as const satisfies FlagTable;
+
+// deno-fmt-ignore
+export const STORAGE_VERSION_FLAGS = {
+  ...ADMIN_FLAGS,
+  "datastore-endpoint": [endpoints, "", "URLs of the datastore of balsa apiserver, which has no data directory"],
+  ...datastoreFiles,
+  "timeout": [seconds, "15s", "time limit for all servers to respond"],
+} as const satisfies FlagTable;

@@ -18,7 +18,7 @@ export const TEARDOWN_FLAGS = {
 // deno-fmt-ignore
 export const UPGRADE_FLAGS = {
   "undo": [boolean, "false", "return to the release before the upgrade, unless that is confirmed; the data stays"],
-  "confirm": [boolean, "false", "keep the new release: this ends --undo, and permits the next upgrade"],
+  "confirm": [boolean, "false", "keep the new release: this ends --undo, raises the storage version, and permits the next upgrade"],
   "skip-nodes": [list(nodeName), "", "nodes to leave out, such as stopped ones"],
   "timeout": [seconds, "30s", "time limit for each service to restart and become healthy"],
 } as const satisfies FlagTable;

@@ -127,7 +127,6 @@ export async function prepareApiServer(
     const metrics = () => [...deps.metrics?.() ?? [], ...counters.lines()];
     const { store } = deps.datastore;
     const shared = { store, pkiDirectory: config.pkiDirectory, log };
-    await noteOwnFile(store, config.security.encryptionFile);
     const encryption = server.encryption ?? await followRing(shared);
     const authority = await takeAuthority(shared);
     const api = await create({ ...server, encryption }, config.tokenAuthFile, {
@@ -136,6 +135,7 @@ export async function prepareApiServer(
       takeWaiting: held?.take,
     });
     try {
+      await noteOwnFile(store, config.security.encryptionFile);
       const url = `https://${formatHostPort(host, await api.listen())}`;
       const listeners: (() => Promise<unknown>)[] = [];
       const renew = async () => {

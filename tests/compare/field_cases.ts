@@ -49,6 +49,11 @@ export async function leastObjects(): Promise<LeastObject[]> {
   return await objectsOf(LEAST, NAMES.least);
 }
 
+/** The objects of `tests/support/objects.yaml`. */
+export async function richObjects(): Promise<LeastObject[]> {
+  return await objectsOf(RICH, NAMES.rich);
+}
+
 async function objectsOf(file: URL, name: string): Promise<LeastObject[]> {
   return parse(await Deno.readTextFile(file)).map((object: Json) => {
     const [version, group = ""] = object.apiVersion.split("/").reverse();
@@ -130,7 +135,7 @@ function changesOf(
  */
 export async function richCases(isUpdate: boolean): Promise<Case[]> {
   const counts = new Map<string, number>();
-  return (await objectsOf(RICH, NAMES.rich)).map((shared) => {
+  return (await richObjects()).map((shared) => {
     const count = (counts.get(shared.place) ?? 0) + 1;
     counts.set(shared.place, count);
     // Several objects of a cluster-scoped kind can exist at the same time.

@@ -145,16 +145,9 @@ async function startKubernetes(
   ]);
   const find = (name: `kube-${"apiserver" | "controller-manager" | "scheduler"}`) =>
     programs === undefined ? requireTool(name) : join(programs, name);
-  const gates = await gatesOf(find("kube-apiserver"));
-  const hasWorkloads = gates.includes("GenericWorkload");
-  const versions = [...OPTIONAL_VERSIONS, ...(hasWorkloads ? [WORKLOAD_VERSION] : [])];
-  run("kube-apiserver", find("kube-apiserver"), [
-    ...await apiServerFlags(directory, pki, port, etcd),
-    ...["--feature-gates", gates, `--enable-aggregator-routing=${runsPods}`],
-    ...["--runtime-config", versions.map((version) => `${version}=true`).join(",")],
-  ]);
-  const peer = await connect("kubernetes", kubeconfig);
-  await untilReady(peer, join(directory, "kube-apiserver.log"));
+  const place = { directory, pki, port, etcd, kubeconfig, program: find("kube-apiserver") };
+  const routing = [`--enable-aggregator-routing=${runsPods}`];
+  const { gates, peer } = await startKubeApiServer(place, routing, stops);
   const headers = { "content-type": "application/json" };
   await peer.send("POST", "/apis/storage.k8s.io/v1/storageclasses", LOCAL_PATH, headers);
   const common = [
@@ -188,6 +181,39 @@ async function startKubernetes(
   const provisioner = runControllerManager({ client, clock: systemClock, config });
   stops.push(() => provisioner.stop());
   return peer;
+}
+
+interface ApiServerPlace {
+  /** For its log. */
+  readonly directory: string;
+  /** Balsa's directory of keys. */
+  readonly pki: string;
+  readonly port: number;
+  /** URL. */
+  readonly etcd: string;
+  /** An existing file, with this port. */
+  readonly kubeconfig: string;
+  readonly program: string;
+}
+
+/** With Balsa's APIs and feature gates. @param stops receives the function that ends it */
+export async function startKubeApiServer(
+  { directory, etcd, kubeconfig, pki, port, program }: ApiServerPlace,
+  flags: readonly string[],
+  stops: Stop[],
+): Promise<{ readonly peer: Peer; readonly gates: string }> {
+  const gates = await gatesOf(program);
+  const hasWorkloads = gates.includes("GenericWorkload");
+  const versions = [...OPTIONAL_VERSIONS, ...(hasWorkloads ? [WORKLOAD_VERSION] : [])];
+  const log = join(directory, "kube-apiserver.log");
+  stops.push(spawn(program, [
+    ...await apiServerFlags(directory, pki, port, etcd),
+    ...["--feature-gates", gates, ...flags],
+    ...["--runtime-config", versions.map((version) => `${version}=true`).join(",")],
+  ], log));
+  const peer = await connect("kubernetes", kubeconfig);
+  await untilReady(peer, log);
+  return { peer, gates };
 }
 
 /** The value of `--feature-gates`, without the gates that this release does not know. */

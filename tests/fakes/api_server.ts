@@ -139,6 +139,9 @@ export async function startFakeApi(
     kubelets,
     threads,
     ...(components === undefined ? {} : { components }),
+  }).catch(async (error) => {
+    await Deno.remove(directory, { recursive: true });
+    throw error;
   });
   const fake: FakeApi = {
     server,

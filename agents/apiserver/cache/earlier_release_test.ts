@@ -48,7 +48,7 @@ apiTest("objects of the first release: sent defaults are not a change", async (a
   const found = await client.get(nodes, { name: "n1" });
   const sent = await client.update<KubeObject>(nodes, bare);
   assert.equal(sent.metadata.resourceVersion, found.metadata.resourceVersion);
-});
+}, { storageMediaType: "application/json" });
 
 apiTest("stored objects: existing invalid fields don't block other changes", async (api) => {
   const PODS = "/api/v1/namespaces/default/pods";

@@ -1,6 +1,7 @@
 /** Tests of resources that are written to the store in an older version than the served one. */
 import assert from "node:assert/strict";
 import { apiTest, type FakeApi, storeObject } from "../../../tests/fakes/api_server.ts";
+import { decodeStoredValue } from "../../api/stored_value.ts";
 import { encodeKey } from "../registry.ts";
 
 const GROUPS = "/apis/scheduling.k8s.io/v1beta1/namespaces/default/podgroups";
@@ -18,11 +19,14 @@ const GROUP = {
   },
 };
 
-async function storedAt(api: FakeApi, key: string) {
+async function storedValue(api: FakeApi, key: string): Promise<Uint8Array> {
   const found = await api.store.range({ kind: "range", key: encodeKey(`/registry/${key}`) });
   assert.ok(found.kind === "range");
-  return JSON.parse(new TextDecoder().decode(found.kvs[0].value));
+  return found.kvs[0].value;
 }
+
+const storedAt = async (api: FakeApi, key: string) =>
+  decodeStoredValue(await storedValue(api, key))!;
 
 apiTest("a PodGroup is written as v1alpha2, and read as v1beta1 without loss", async (api) => {
   assert.deepEqual((await api.ask("POST", GROUPS, GROUP)).json.spec, GROUP.spec);
@@ -35,7 +39,8 @@ apiTest("a PodGroup is written as v1alpha2, and read as v1beta1 without loss", a
   assert.equal(stored.apiVersion, "scheduling.k8s.io/v1alpha2");
   assert.equal(stored.spec.disruptionMode, "PodGroup");
   // As another server, or this one after a restart, reads the bytes.
-  await storeObject(api, KEY, stored);
+  const key = encodeKey(`/registry/${KEY}`);
+  await api.store.put({ kind: "put", key, value: (await storedValue(api, KEY)).slice() });
   const { revision } = api.store;
   const read = (await api.ask("GET", `${GROUPS}/g`)).json;
   assert.deepEqual([read.spec, read.status], [json.spec, json.status]);

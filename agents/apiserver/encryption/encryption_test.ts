@@ -7,6 +7,7 @@ import { createDecipheriv } from "node:crypto";
 import fc from "fast-check";
 import { type FakeApi, readEvents, withApi } from "../../../tests/fakes/api_server.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
+import { decodeStoredValue } from "../../api/stored_value.ts";
 import { aesCbc, aesGcm, openCipher } from "./ciphers.ts";
 import { type EncryptionRule, parseEncryption } from "./config.ts";
 import { until } from "../../../tests/until.ts";
@@ -138,10 +139,11 @@ Deno.test("encryption: the store contains no plain text, and clients read the de
     const decipher = createDecipheriv("aes-256-gcm", FIRST, body.subarray(0, 12));
     decipher.setAAD(new TextEncoder().encode(KEY));
     decipher.setAuthTag(body.subarray(body.length - 16));
-    const plain = decipher.update(body.subarray(12, body.length - 16), undefined, "utf8");
-    assert.equal(JSON.parse(plain + decipher.final("utf8")).kind, "Secret");
+    const plain = decipher.update(body.subarray(12, body.length - 16));
+    assert.equal(decipher.final().length, 0);
+    assert.equal(decodeStoredValue(plain)?.kind, "Secret");
     const account = await rawOf(store, "/registry/serviceaccounts/default/default");
-    assert.equal(textOf(account)[0], "{", "what nobody asked to seal is plain");
+    assert.equal(decodeStoredValue(account)?.kind, "ServiceAccount", "other kinds stay plain");
   });
 });
 
@@ -155,7 +157,7 @@ Deno.test("encryption: writes use the first key, reads accept all, and an unchan
     [[gcm(["two", SECOND], ["one", FIRST])], "k8s:enc:aesgcm:v1:two:"],
     [[cbc("three", FIRST), gcm(["two", SECOND])], "k8s:enc:aescbc:v1:three:"],
     [[box("four", SECOND), cbc("three", FIRST)], "k8s:enc:secretbox:v1:four:"],
-    [[PLAIN, box("four", SECOND)], "{"],
+    [[PLAIN, box("four", SECOND)], "k8s\0"],
   ];
   for (const [providers, head] of stages) {
     await withEncryption(store, rulesOf(["*."], ...providers), async (api) => {

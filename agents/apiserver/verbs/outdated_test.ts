@@ -33,5 +33,5 @@ Deno.test("update: a patch without changes stores an object in the storage versi
     assert.equal((await stored()).apiVersion, "scheduling.k8s.io/v1alpha2");
     assert.equal(migrated.generation, made.json.metadata.generation);
     assert.deepEqual(await migrate(), migrated);
-  });
+  }, { storageMediaType: "application/json" });
 });

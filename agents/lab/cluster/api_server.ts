@@ -49,6 +49,8 @@ export async function startApiServer(
   const config = {
     ...DEFAULT_CONFIG,
     pkiDirectory,
+    // Entries of images are searched as text.
+    storageMediaType: "application/json" as const,
     ...isTrial && { watchHistory: TRIAL_HISTORY },
     enabledAdmission: admission,
     disabledAdmission: DISABLED_ADMISSION.filter((name) => !admission.includes(name)),

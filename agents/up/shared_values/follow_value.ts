@@ -2,13 +2,14 @@
  * Applies each version of a shared value on one server, and reports this, as commands wait for it.
  */
 import type { Store } from "../../../store/mod.ts";
-import { type Log, logOnce } from "../../machine/log.ts";
+import { followKey } from "../../apiserver/storage/follow_key.ts";
+import { systemClock } from "../../machine/clock.ts";
+import type { Log } from "../../machine/log.ts";
 import { digestIn } from "./sealed_value.ts";
-import { encode, readKey, serversOf } from "./store_keys.ts";
+import { encode, serversOf } from "./store_keys.ts";
 
 /** Time to live of a server's entry in the store. */
 const RECORD_SECONDS = 60;
-const RETRY_MILLIS = 1_000;
 
 interface Following {
   readonly store: Store;
@@ -24,44 +25,13 @@ interface Following {
 export function followValue({ key, log, store, take, ...first }: Following): () => void {
   const id = crypto.randomUUID();
   let current = first.current;
-  let isOver = false;
-  let wake = Promise.withResolvers<void>();
-  const look = async () => {
-    const { revision, text } = await readKey(store, key);
-    if (text !== null) {
-      if (text !== current) await take(text);
-      current = text;
-      await acknowledge(store, serversOf(key).prefix + id, digestIn(text));
-    }
-    return revision;
-  };
-  const wait = async () => {
-    wake = Promise.withResolvers();
-    const startRevision = await look() + 1;
-    if (isOver) return;
-    const watch = store.watch({ key: encode(key), startRevision }, ({ kind }) => {
-      if (kind !== "progress") wake.resolve();
-    });
-    await wake.promise;
-    watch.cancel();
-  };
-  const warn = logOnce((message) =>
-    log("warn", `failed to apply ${key}; trying again`, { message })
-  );
-  const run = async () => {
-    while (!isOver) {
-      await wait().catch(async ({ message }: Error) => {
-        if (isOver) return;
-        warn(message);
-        await new Promise((resolve) => setTimeout(resolve, RETRY_MILLIS));
-      });
-    }
-  };
-  void run();
-  return () => {
-    isOver = true;
-    wake.resolve();
-  };
+  return followKey({ store, log, clock: systemClock }, key, async (kv) => {
+    if (kv === undefined) return;
+    const text = new TextDecoder().decode(kv.value);
+    if (text !== current) await take(text);
+    current = text;
+    await acknowledge(store, serversOf(key).prefix + id, digestIn(text));
+  });
 }
 
 async function acknowledge(store: Store, key: string, digest: string): Promise<void> {

@@ -3,6 +3,7 @@
  * API server's caches watch.
  */
 import type { Store, StoreFailure } from "../../../store/mod.ts";
+import { readValue } from "../../apiserver/storage/follow_key.ts";
 
 /** Keys that encrypt Secrets. */
 export const ENCRYPTION_KEY = "/balsa/encryption/keys";
@@ -31,13 +32,8 @@ export interface Stored {
 
 /** Errors: rejects if the store does not respond. */
 export async function readKey(store: Store, key: string): Promise<Stored> {
-  const response = await store.range({ kind: "range", key: encode(key) });
-  if (response.kind !== "range") {
-    throw new Error(`the store does not respond: ${reasonOf(response)}`);
-  }
-  const [found] = response.kvs;
-  const text = found === undefined ? null : new TextDecoder().decode(found.value);
-  return { text, revision: response.revision };
+  const { kv, revision } = await readValue(store, key);
+  return { text: kv === undefined ? null : new TextDecoder().decode(kv.value), revision };
 }
 
 export function reasonOf(failure: StoreFailure): string {

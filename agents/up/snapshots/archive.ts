@@ -141,7 +141,10 @@ async function readHeadLine(path: string): Promise<Uint8Array> {
     // Reported below.
   }
   if (head?.format !== FORMAT) {
-    throw new StartupError(`${path} is not a snapshot of balsa snapshot save`);
+    throw new StartupError(
+      `${path} is not a snapshot of balsa snapshot save`,
+      "for a snapshot of etcd, see agents/docs/migration.md",
+    );
   }
   if (head.version !== ARCHIVE_VERSION) {
     throw new StartupError(

@@ -28,10 +28,12 @@ import { SERVER_SLICES, serverUrls } from "../server/known_servers.ts";
 import type { SnapshotPlace } from "../snapshots/contract.ts";
 import { knownCluster } from "../snapshots/identify_cluster.ts";
 import { ownSnapshots } from "../snapshots/plan_snapshots.ts";
+import { readVersion, withVersionAccess } from "../storage_version/change.ts";
 import { NAMESPACE, reportOf, serverReports } from "../upgrade/mailbox.ts";
 import type { Report } from "../upgrade/orders.ts";
 import { observeLimits } from "./observe_limits.ts";
 import {
+  type ClusterFacts,
   type ClusterStatus,
   type ObservedServer,
   planStatus,
@@ -86,6 +88,7 @@ export function observeStatus(
           () => [],
         ),
     );
+    const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
     try {
       await Promise.all(followed.map(({ ready }) => ready));
       let goesOn = true;
@@ -104,6 +107,7 @@ export function observeStatus(
           ),
           ...times,
           limits: await observeLimits(dataDir, urls),
+          storage: await storage(),
           checks: planCheck(await readFacts(dataDir, null)),
           lastSnapshotMillis: await lastSnapshot(),
           sinceMillis: mtime?.getTime() ?? 0,
@@ -114,6 +118,12 @@ export function observeStatus(
       for (const { informer } of followed) informer.stop();
     }
   });
+}
+
+/** A store that does not respond is reported as a problem of its servers. */
+function observeStorage(dataDir: string): Promise<ClusterFacts["storage"]> {
+  return withVersionAccess(dataDir, readVersion)
+    .then(({ step, version }) => ({ version, step }), () => undefined);
 }
 
 /** PURE. The reports for `balsa upgrade`, without those of removed servers. */

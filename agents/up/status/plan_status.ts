@@ -5,8 +5,10 @@ import { isReady, isSimulated, nodeProblem, type Problem, stateOf } from "../../
 import { traitsOf } from "../../api/placement.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";
 import { workloadProblems } from "../../api/workload_problems.ts";
+import type { VersionRecord } from "../../apiserver/storage_version/record.ts";
 import { CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
 import type { CheckResult } from "../machine/plan_check.ts";
+import { describeVersion } from "../storage_version/plan_change.ts";
 import type { Report } from "../upgrade/orders.ts";
 
 export interface ObservedServer {
@@ -46,6 +48,8 @@ export interface ClusterFacts {
   readonly workloads?: readonly KubeObject[];
   /** Of the servers and agents that run from a release archive; absent = none. */
   readonly releases?: readonly Pick<Report, "previous" | "release">[];
+  /** Absent = the store does not respond. */
+  readonly storage?: VersionRecord;
   /** Results of `balsa check` on this machine. */
   readonly checks: readonly CheckResult[];
   /** Null = no snapshot was found. */
@@ -64,6 +68,8 @@ export interface ClusterStatus {
   readonly lastSnapshot: string | null;
   /** The release of an upgrade that can still be undone; null = none. */
   readonly unconfirmedRelease: string | null;
+  /** Null = unknown. */
+  readonly storage: VersionRecord | null;
   readonly problems: readonly Problem[];
 }
 
@@ -109,6 +115,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
     certificates: checks.find(({ subject }) => subject === "certificates")?.detail ?? "unknown",
     lastSnapshot: lastSnapshotMillis === null ? null : formatTime(lastSnapshotMillis),
     unconfirmedRelease: facts.releases?.find(({ previous }) => previous !== null)?.release ?? null,
+    storage: facts.storage ?? null,
     problems: [
       ...quorum === null
         ? [
@@ -209,6 +216,13 @@ export function formatStatusJson(status: ClusterStatus): string {
   return JSON.stringify(status, null, 2).split("\n").map(escapeControls).join("\n");
 }
 
+function describeStorage({ storage, unconfirmedRelease }: ClusterStatus): string {
+  if (storage === null) return "unknown";
+  const canRaise = storage.version === 1 && !storage.step && unconfirmedRelease === null;
+  const advice = "; balsa storage-version 2 makes writes faster, and excludes earlier releases";
+  return describeVersion(storage) + (canRaise ? advice : "");
+}
+
 /** @returns lines of text; control characters in names and messages are escaped */
 export function formatStatus(status: ClusterStatus): readonly string[] {
   const { certificates, dataDir, lastSnapshot, nodes, pods, problems, servers } = status;
@@ -225,6 +239,7 @@ export function formatStatus(status: ClusterStatus): readonly string[] {
     ["pods", states.join(", ") || "none"],
     ["certificates", certificates],
     ["snapshot", lastSnapshot === null ? "none" : `last at ${lastSnapshot}`],
+    ["storage", describeStorage(status)],
     ["directory", dataDir],
   ];
   // Not a problem: the exit code must allow a script to check the cluster before it confirms.

@@ -33,6 +33,7 @@ const GOOD: ClusterFacts = {
   pods: [pod("web", { phase: "Running" }), pod("new", waiting("ContainerCreating"))],
   checks: [{ state: "ok", subject: "certificates", detail: "the first expires in 300 days" }],
   lastSnapshotMillis: NOW - 3_600_000,
+  storage: { version: 2 },
   sinceMillis: NOW - 40 * 86_400_000,
   nowMillis: NOW,
 };
@@ -50,10 +51,24 @@ Deno.test("a healthy cluster fits on a screen", () => {
     "pods          1 Running, 1 Pending",
     "certificates  the first expires in 300 days",
     "snapshot      last at 2026-06-09T23:00:00Z",
+    "storage       version 2",
     "directory     /var/lib/balsa",
     "",
     "all is well",
   ]);
+});
+
+Deno.test("the storage version is shown with the next step, and is not a problem", () => {
+  const lineOf = (facts: Partial<ClusterFacts>) => {
+    const lines = formatStatus(planStatus({ ...GOOD, ...facts }));
+    assert.equal(lines.at(-1), "all is well");
+    return lines.find((line) => line.startsWith("storage"))!.slice(14);
+  };
+  const releases = [{ release: "new", previous: "old" }];
+  assert.match(lineOf({ storage: { version: 1 } }), /^version 1; balsa storage-version 2 /);
+  assert.equal(lineOf({ storage: { version: 1 }, releases }), "version 1");
+  assert.match(lineOf({ storage: { version: 2, step: "rewriting" } }), /storage-version 1$/);
+  assert.equal(lineOf({ storage: undefined }), "unknown");
 });
 
 Deno.test("an upgrade is named until it is confirmed, and is not a problem", () => {

@@ -60,6 +60,11 @@ export async function readUpgradeState(
   return state;
 }
 
+/** True if the server of this directory has a previous release, to which `--undo` returns. */
+export async function canUndo(dataDir: string): Promise<boolean> {
+  return Boolean((await readState<UpgradeState>(join(dataDir, FILE)))?.previous);
+}
+
 /** The service calls it only while no step runs. */
 export async function changeState(service: LocalService, change: Partial<UpgradeState>) {
   const state = { ...await readUpgradeState(service), ...change };

@@ -4,10 +4,12 @@
  */
 import { join } from "node:path";
 import { ARCHIVES_DIRECTORY } from "../../apiserver/http/release_archives.ts";
+import { NEWEST_VERSION } from "../../apiserver/storage_version/record.ts";
 import { sleep, systemClock as clock, within } from "../../machine/clock.ts";
 import { messageOf } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { acquireLeadership, type Leadership } from "../../runtime/election/leader_election.ts";
+import { changeVersion, withVersionAccess } from "../storage_version/change.ts";
 import { ClusterServices } from "./cluster_services.ts";
 import { NAMESPACE } from "./mailbox.ts";
 import { type Archive, offerArchives, readArchives } from "./offer_archives.ts";
@@ -128,9 +130,15 @@ class Upgrade {
     for (const service of due) {
       await this.cluster.order(service, { kind: "confirm" }, this.stepMillis);
     }
-    if (due.length === 0) return this.print("there is nothing to confirm");
-    this.print(`confirmed ${due[0].report.release}${this.#exceptions}`);
-    this.print("on the upgraded machines, the earlier releases in /opt can be deleted");
+    const { print, request: { dataDir, timeout } } = this;
+    if (due.length > 0) {
+      print(`confirmed ${due[0].report.release}${this.#exceptions}`);
+      print("on the upgraded machines, the earlier releases in /opt can be deleted");
+    }
+    // Only now: no server can return to a release that reads less.
+    const change = { wanted: NEWEST_VERSION, timeoutMillis: timeout * 1000, print };
+    const isRaised = await withVersionAccess(dataDir, (access) => changeVersion(access, change));
+    if (due.length === 0 && !isRaised) print("there is nothing to confirm");
   }
 
   get #exceptions(): string {

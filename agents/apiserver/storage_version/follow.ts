@@ -1,0 +1,98 @@
+/** Applies the cluster's storage version on one server, and acknowledges the steps of a change. */
+import type { KeyValue, Store } from "../../../store/mod.ts";
+import { serviceUnavailable } from "../../api/status.ts";
+import { encodeUtf8 } from "../../api/text/utf8.ts";
+import type { Clock, Log } from "../interfaces.ts";
+import { encodeKey } from "../registry.ts";
+import { expectKind, followKey } from "../storage/follow_key.ts";
+import {
+  type Acknowledgement,
+  ACKNOWLEDGEMENTS,
+  decodeRecord,
+  isUnchanged,
+  NEWEST_VERSION,
+  type StorageVersion,
+  type StoredRecord,
+  VERSION_KEY,
+  writtenVersionOf,
+} from "./record.ts";
+import { rewriteAsJson, writeFence } from "./rewrite.ts";
+import { establishVersion } from "./start.ts";
+
+export interface VersionDeps {
+  /** With decrypted values. */
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** False = objects are written as JSON in every version. */
+  readonly allowsProtobuf: boolean;
+}
+
+export class VersionFollower {
+  readonly #deps: VersionDeps;
+  #written: StorageVersion = 1;
+  #problem: string | null = null;
+
+  private constructor(deps: VersionDeps) {
+    this.#deps = deps;
+  }
+
+  /** Errors: rejects with StartupError, without a write, if the server can't read the data. */
+  static async open(found: StoredRecord, deps: VersionDeps): Promise<VersionFollower> {
+    const follower = new VersionFollower(deps);
+    await follower.#use(await establishVersion(deps.store, found, deps.allowsProtobuf));
+    return follower;
+  }
+
+  /** Why this server must not write; null = it can. */
+  get problem(): string | null {
+    return this.#problem;
+  }
+
+  /** Errors: throws ApiError 503 if the cluster has changed to a version that is unknown here. */
+  storesProtobuf(): boolean {
+    if (this.#problem !== null) throw serviceUnavailable(this.#problem);
+    return this.#written >= 2 && this.#deps.allowsProtobuf;
+  }
+
+  /** @param name of this server's Lease. @returns stops it */
+  follow(name: string): () => void {
+    return followKey(this.#deps, VERSION_KEY, (kv) => this.#take(kv, name));
+  }
+
+  /** The only place where a server starts or stops to write a version. */
+  async #use(record: StoredRecord): Promise<void> {
+    const { allowsProtobuf, store } = this.#deps;
+    const written = writtenVersionOf(record);
+    if (written >= 2 && allowsProtobuf) await writeFence(store, record);
+    this.#written = written;
+  }
+
+  async #take(kv: KeyValue | undefined, name: string): Promise<void> {
+    const { log, store } = this.#deps;
+    const record = this.#decode(kv);
+    // A server that started during the change was not waited for.
+    const hasMissedChange = record.version < this.#written;
+    await this.#use(record);
+    const isRewriting = record.step === "rewriting" || hasMissedChange;
+    const problem = isRewriting ? await rewriteAsJson(store, record) : undefined;
+    if (problem !== undefined) log("error", "failed to return to storage version 1", { problem });
+    if (record.step === undefined) return;
+    const member = BigInt.asUintN(64, store.status().memberId).toString(16);
+    const acknowledgement: Acknowledgement = { reads: NEWEST_VERSION, member, problem };
+    const value = encodeUtf8(JSON.stringify(acknowledgement));
+    const success = [{ kind: "put", key: encodeKey(ACKNOWLEDGEMENTS + name), value } as const];
+    const compare = [isUnchanged(record)];
+    expectKind(await store.txn({ kind: "txn", compare, success, failure: [] }), "txn");
+  }
+
+  #decode(kv: KeyValue | undefined): StoredRecord {
+    try {
+      this.#problem = null;
+      return decodeRecord(kv);
+    } catch (error) {
+      this.#problem = (error as Error).message;
+      throw error;
+    }
+  }
+}

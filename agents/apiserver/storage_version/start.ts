@@ -1,0 +1,93 @@
+/** Finds the storage version when a server starts, before its first write. */
+import type { KeyValue, Store } from "../../../store/mod.ts";
+import { hasMagic } from "../../api/schema/protobuf.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { readRegistry } from "../cache/read_registry.ts";
+import { readStored } from "../cache/stored_reading.ts";
+import {
+  decodeKey,
+  encodeKey,
+  encodePrefixEnd,
+  isEncrypted,
+  prefixOfKey,
+  REGISTRY_ROOT,
+  rowOfPrefix,
+  unreadable,
+} from "../registry.ts";
+import { expectKind, readValue } from "../storage/follow_key.ts";
+import {
+  decodeRecord,
+  encodeRecord,
+  isUnchanged,
+  NEWEST_VERSION,
+  type StorageVersion,
+  type StoredRecord,
+  VERSION_KEY,
+} from "./record.ts";
+import { FENCE_KEY } from "./rewrite.ts";
+
+/** Every kube-apiserver writes this key, and Balsa does not. */
+const UPSTREAM_KEY = `${REGISTRY_ROOT}ranges/servicenodeports`;
+
+/** Errors: rejects with StartupError if this release does not know the version. */
+export async function readRecord(store: Pick<Store, "range">): Promise<StoredRecord> {
+  return decodeRecord((await readValue(store, VERSION_KEY)).kv);
+}
+
+/**
+ * Records the version of a new cluster, or of one that kube-apiserver has written.
+ * @param store with decrypted values
+ * @param allowsProtobuf false = a new cluster gets version 1
+ * Errors: rejects with StartupError, without a write, if the server can't read the data.
+ */
+export async function establishVersion(
+  store: Store,
+  found: StoredRecord,
+  allowsProtobuf: boolean,
+): Promise<StoredRecord> {
+  const { kv: fence } = await readValue(store, FENCE_KEY);
+  if (fence !== undefined) rejectUnreadable([fence]);
+  if (found.modRevision > 0) return found;
+  const version = await firstVersion(store, fence, allowsProtobuf);
+  if (version === null) return found;
+  const value = encodeRecord({ version });
+  const success = [{ kind: "put", key: encodeKey(VERSION_KEY), value } as const];
+  const compare = [isUnchanged(found)];
+  const response = await store.txn({ kind: "txn", compare, success, failure: [] });
+  const { revision, succeeded } = expectKind(response, "txn");
+  return succeeded ? { version, modRevision: revision } : await readRecord(store);
+}
+
+/** @returns null if servers of earlier releases can share the store: it stays as they left it */
+async function firstVersion(
+  store: Store,
+  fence: KeyValue | undefined,
+  allowsProtobuf: boolean,
+): Promise<StorageVersion | null> {
+  const isProtobuf = fence !== undefined && hasMagic(fence.value);
+  if (isProtobuf || (await readValue(store, UPSTREAM_KEY)).kv !== undefined) {
+    rejectUnreadable((await readRegistry(store)).kvs);
+    return isProtobuf ? 2 : 1;
+  }
+  if (fence !== undefined || !allowsProtobuf) return null;
+  const range = { key: encodeKey(REGISTRY_ROOT), rangeEnd: encodePrefixEnd(REGISTRY_ROOT) };
+  const response = await store.range({ kind: "range", ...range, limit: 1, keysOnly: true });
+  return expectKind(response, "range").kvs.length === 0 ? NEWEST_VERSION : null;
+}
+
+/** Keys of kinds that are not served, and upstream's own records, are not read. */
+function rejectUnreadable(kvs: readonly KeyValue[]): void {
+  const bad = kvs.map((kv) => ({ ...kv, key: decodeKey(kv.key) })).filter((kv) => {
+    const prefix = prefixOfKey(kv.key) ?? "";
+    const isServed = rowOfPrefix(prefix) !== undefined || prefix.includes(".");
+    return isServed && readStored(kv.key, kv.value, kv.modRevision) === null;
+  });
+  if (bad.length === 0) return;
+  const more = bad.length > 1 ? `, and ${bad.length - 1} more` : "";
+  throw new StartupError(
+    `can't read the datastore, and changed nothing: ${unreadable(bad[0]).message}${more}`,
+    isEncrypted(bad[0].value)
+      ? "set --encryption-provider-config to the cluster's file, and start its KMS plugins"
+      : "write these objects again with the server that stored them, or delete their keys",
+  );
+}
