@@ -10,7 +10,7 @@
  * scale. The kernel adds that, and doubts a score that subtracting it would lower.
  */
 
-import { putRow } from "../rows/masks.ts";
+import { hasRow, putRow } from "../rows/masks.ts";
 import { type AmountColumns, evennessOf } from "./amount_columns.ts";
 import { BLOCK_ROWS, type Layout } from "./layout.ts";
 
@@ -26,7 +26,8 @@ const MEMORY_RATIO = 8;
 const CPU_FREE = 16;
 const MEMORY_FREE = 24;
 const DIFFERENCE = 32;
-const UNEVENNESS = 40;
+/** The score of the balance, less 50, in 1024ths, if the pod made the shares equal. */
+const BEST_BALANCE = 40;
 const STEP_LANES = 48;
 
 const single = new Float32Array(1);
@@ -75,6 +76,11 @@ export class Estimates {
   readonly #shares: Int16Array;
   /** Mask of the rows that lack cpu or memory. */
   readonly #odd: Int32Array;
+  /** Mask of the rows whose ratios differ from those of the step before in their block. */
+  readonly #unlike: Int32Array;
+  /** The rows that have changed since `refresh`, as a mask and as a list. */
+  readonly #isOutdated: Int32Array;
+  readonly #outdated: number[] = [];
   #smallestCpu = Infinity;
   #smallestMemory = Infinity;
   /** True if the smallest node may be another one. */
@@ -86,6 +92,8 @@ export class Estimates {
     this.#floors = new Int16Array(buffer, layout.floors, 3 * capacity / BLOCK_ROWS);
     this.#shares = new Int16Array(buffer, layout.shares, STEP_LANES * capacity / 8);
     this.#odd = new Int32Array(buffer, layout.odd, capacity / 32);
+    this.#unlike = new Int32Array(buffer, layout.unlike, capacity / 32);
+    this.#isOutdated = new Int32Array(capacity / 32);
   }
 
   /** Notes allocatable amounts that a row gains or loses. */
@@ -93,8 +101,25 @@ export class Estimates {
     if (cpuMilli <= this.#smallestCpu || memoryBytes <= this.#smallestMemory) this.#isStale = true;
   }
 
-  /** Follows the amounts of a row. */
-  update(row: number): void {
+  /** Notes a change of a row. Pods that a shared column decides never need its estimates. */
+  outdate(row: number): void {
+    if (hasRow(this.#isOutdated, row)) return;
+    putRow(this.#isOutdated, row, true);
+    this.#outdated.push(row);
+  }
+
+  /** Follows all changes; to be called before the kernels read the estimates. */
+  refresh(nodes: Nodes): void {
+    if (this.#isStale) this.#findSmallest(nodes);
+    const outdated = this.#outdated;
+    while (outdated.length > 0) {
+      const row = outdated.pop()!;
+      putRow(this.#isOutdated, row, false);
+      this.#update(row);
+    }
+  }
+
+  #update(row: number): void {
     const amounts = this.#amounts;
     const cpu = amounts.cpuAllocatable[row];
     const memory = amounts.memoryAllocatable[row];
@@ -111,23 +136,24 @@ export class Estimates {
     putRow(this.#odd, row, !isPlain);
     if (!isPlain) return;
     const shares = this.#shares;
-    const at = (row >> 3) * STEP_LANES + (row & 7);
+    const at = laneOf(row);
     const [perCpu, perMemory] = [1 / cpu, 1 / memory];
     const difference = Math.min(1, cpuUsed * perCpu) - Math.min(1, memoryUsed * perMemory);
     shares[at + CPU_RATIO] = nearest(HIGHEST * this.#smallestCpu * perCpu);
     shares[at + MEMORY_RATIO] = nearest(HIGHEST * this.#smallestMemory * perMemory);
+    this.#compareRatios(row);
+    this.#compareRatios(row + 8);
     shares[at + CPU_FREE] = nearest(WHOLE * Math.max(0, 1 - cpuScored * perCpu));
     shares[at + MEMORY_FREE] = nearest(WHOLE * Math.max(0, 1 - memoryScored * perMemory));
     shares[at + DIFFERENCE] = nearest(WHOLE * difference);
-    shares[at + UNEVENNESS] = 50 - evennessOf(cpuUsed, cpu, memoryUsed, memory);
+    shares[at + BEST_BALANCE] = 512 * (150 - evennessOf(cpuUsed, cpu, memoryUsed, memory));
   }
 
   /**
    * @param scored what the mean adds to a node
    * @param added what the balance adds, and what is free on every open row
    */
-  requestsOf(scored: CpuAndMemory, added: CpuAndMemory, nodes: Nodes): EstimatedRequests {
-    if (this.#isStale) this.#findSmallest(nodes);
+  requestsOf(scored: CpuAndMemory, added: CpuAndMemory): EstimatedRequests {
     const unit = WHOLE * 2 ** 15 / HIGHEST;
     const cpuScored = unit * scored.cpuMilli / this.#smallestCpu;
     const memoryScored = unit * scored.memoryBytes / this.#smallestMemory;
@@ -146,6 +172,15 @@ export class Estimates {
       cpuAdded: nearest(cpuAdded / scale),
       memoryAdded: nearest(memoryAdded / scale),
     };
+  }
+
+  #compareRatios(row: number): void {
+    if (row % BLOCK_ROWS < 8) return;
+    const shares = this.#shares;
+    const at = laneOf(row);
+    const isAlike = shares[at + CPU_RATIO] === shares[at + CPU_RATIO - STEP_LANES] &&
+      shares[at + MEMORY_RATIO] === shares[at + MEMORY_RATIO - STEP_LANES];
+    putRow(this.#unlike, row, !isAlike);
   }
 
   #setKey(at: number, free: number): void {
@@ -167,8 +202,12 @@ export class Estimates {
     this.#isStale = false;
     if (cpu === this.#smallestCpu && memory === this.#smallestMemory) return;
     [this.#smallestCpu, this.#smallestMemory] = [cpu, memory];
-    for (let row = 0; row < rows; row++) this.update(row);
+    for (let row = 0; row < rows; row++) this.outdate(row);
   }
+}
+
+function laneOf(row: number): number {
+  return (row >> 3) * STEP_LANES + (row & 7);
 }
 
 /** As `Math.round`, which has a branch. */

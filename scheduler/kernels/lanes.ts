@@ -56,7 +56,6 @@ interface Kernels {
   add(steps: number, one: number, other: number, amount: number): void;
   count(steps: number, mask: number): number;
   nth(mask: number, rank: number): number;
-  listCounted(rows: number, column: number): number;
   setScores(strategy: number, ...endsAndWeights: number[]): void;
   best(steps: number, stride: number, scale: number, hasTable: number, ...requests: number[]): void;
 }
@@ -118,20 +117,10 @@ export class Lanes {
     this.#doubles = new Float64Array(buffer);
   }
 
-  /** Follows the amounts of a row. @param isRoomy whether it accepts one more pod */
+  /** Notes that the amounts of a row have changed. @param isRoomy whether it accepts one more pod */
   update(row: number, isRoomy: boolean): void {
     putRow(this.#roomy, row, isRoomy);
-    this.estimates.update(row);
-  }
-
-  /** @returns the rows whose count is not 0 */
-  listCounted(counts: Int32Array, rows: number): number[] {
-    const words = this.#words;
-    const at = this.#layout.counts / 4;
-    words.set(counts.subarray(0, Math.ceil(rows / BLOCK_ROWS) * BLOCK_ROWS), at);
-    const list = new Array<number>(this.#kernels.listCounted(rows, 4 * at));
-    for (let i = 0; i < list.length; i++) list[i] = words[at + i];
-    return list;
+    this.estimates.outdate(row);
   }
 
   /** Starts a decision with the rows that have room for a pod, apart from extended resources. */
@@ -144,6 +133,7 @@ export class Lanes {
     this.#mean = this.#balance = null;
     this.#meanWeight = this.#balanceWeight = 0;
     if (this.#guests.length > 0) this.#guests.length = 0;
+    this.estimates.refresh(nodes);
     this.open.set(this.#roomy);
     const { amounts } = this;
     this.#fit(0, amounts.cpuAllocatable, amounts.cpuRequested, requests.cpuMilli);
@@ -236,7 +226,7 @@ export class Lanes {
     const [mean, balance] = [this.#mean?.columns, this.#balance?.columns];
     if (!this.#isEstimable(mean) || !this.#isEstimable(balance)) return NO_ESTIMATE;
     const scored = mean ? { cpuMilli: mean[0].request, memoryBytes: mean[1].request } : added;
-    return this.estimates.requestsOf(scored, added, this.#nodes);
+    return this.estimates.requestsOf(scored, added);
   }
 
   #isEstimable(columns: readonly ResourceColumn[] | undefined): boolean {

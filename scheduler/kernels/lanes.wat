@@ -1,9 +1,9 @@
 ;; The passes of a decision over all rows, in 128-bit lanes; nothing relaxed. A step is eight rows,
 ;; and one byte of a mask. `lanes.ts` calls them, and `layout.ts` has the addresses:
-;;      0  the totals of one step                256  the resources of the mean
-;;     16  the first step with the best total    512  the resources of the balance
-;;     32  the curve, by percent                1024  the mean, by two percentages
-;;    160  the estimates of one step: the shares of cpu and memory, and the evenness
+;;      0  two masks by step of one block        512  the resources of the balance
+;;     16  the first step with the best total    768  the bounds of one block
+;;     32  the curve, by percent                 896  whether each is in doubt
+;;    256  the resources of the mean            1024  the mean, by two percentages
 ;; A resource is 32 bytes: the addresses of its allocatable and requested amounts, then the pod's
 ;; request and the weight as doubles.
 (module
@@ -12,6 +12,8 @@
   (import "table" "open" (global $open i32))
   (import "table" "odd" (global $odd i32))
   (import "table" "ties" (global $ties i32))
+  ;; A mask: the rows whose node has another size than that of the step before in their block.
+  (import "table" "unlike" (global $unlike i32))
   ;; 16 bits by row: the sum of the scores that `best` does not compute.
   (import "table" "offsets" (global $offsets i32))
   ;; Six vectors by step; `estimates.ts` names them.
@@ -161,33 +163,6 @@
           (br $row))))
     (i32.add (i32.shl (local.get $step) (i32.const 3)) (i32.wrap_i64 (i64.ctz (local.get $rows)))))
 
-  ;; Replaces a column of 32 bits by the list of its rows that are not 0, reading 16 at a time.
-  ;; Out: their number.
-  (func (export "listCounted") (param $rows i32) (param $column i32) (result i32)
-    (local $row i32) (local $at i32) (local $put i32) (local $found i32)
-    (local.set $put (local.tee $at (local.get $column)))
-    (loop $sixteen
-      (local.set $found
-        (i8x16.bitmask
-          (i8x16.ne (v128.const i64x2 0 0)
-            (i8x16.narrow_i16x8_s
-              (i16x8.narrow_i32x4_s
-                (v128.load (local.get $at)) (v128.load offset=16 (local.get $at)))
-              (i16x8.narrow_i32x4_s
-                (v128.load offset=32 (local.get $at)) (v128.load offset=48 (local.get $at)))))))
-      (if (local.get $found)
-        (then
-          (loop $next
-            (i32.store (local.get $put) (i32.add (local.get $row) (i32.ctz (local.get $found))))
-            (local.set $put (i32.add (local.get $put) (i32.const 4)))
-            (br_if $next
-              (local.tee $found
-                (i32.and (local.get $found) (i32.sub (local.get $found) (i32.const 1))))))))
-      (local.set $at (i32.add (local.get $at) (i32.const 64)))
-      (br_if $sixteen
-        (i32.lt_u (local.tee $row (i32.add (local.get $row) (i32.const 16))) (local.get $rows))))
-    (i32.shr_u (i32.sub (local.get $put) (local.get $column)) (i32.const 2)))
-
   ;; ---- The scores of resources, exactly, for two rows; $at is eight times the first.
 
   ;; 0 = LeastAllocated, 1 = MostAllocated, 2 = RequestedToCapacityRatio.
@@ -328,53 +303,40 @@
     (i8x16.swizzle (f64x2.add (local.get $sum) (v128.const f64x2 0x1.8p52 0x1.8p52))
       (v128.const i8x16 0 1 8 9 0 0 0 0 0 0 0 0 0 0 0 0)))
 
-  ;; ---- The same for one row from its estimates; only those in doubt are computed again.
+  ;; ---- The best rows
 
-  ;; An estimate is in doubt if its low byte is less than this.
-  (global $margin (mut i32) (i32.const 0))
+  ;; Of the first two resources of a score: their amounts on a row. $field is 0 for the allocatable
+  ;; ones, and 4 for the requested ones.
+  (func $both (param $resource i32) (param $field i32) (param $at i32) (result v128)
+    (local.set $resource (i32.add (local.get $resource) (local.get $field)))
+    (v128.load64_lane 1 (i32.add (i32.load offset=32 (local.get $resource)) (local.get $at))
+      (v128.load64_zero (i32.add (i32.load (local.get $resource)) (local.get $at)))))
 
-  ;; The percentage of a resource of the mean.
-  (func $percent (param $estimate i32) (param $resource i32) (param $at i32) (result i32)
-    (local $offered f64) (local $part f64)
-    (if (i32.ge_u (i32.and (local.get $estimate) (i32.const 255)) (global.get $margin))
-      (then (return (i32.shr_u (local.get $estimate) (i32.const 8)))))
-    (local.set $offered (f64.load (i32.add (i32.load (local.get $resource)) (local.get $at))))
-    (local.set $part
-      (f64.add (f64.load offset=8 (local.get $resource))
-        (f64.load (i32.add (i32.load offset=4 (local.get $resource)) (local.get $at)))))
-    (if (f64.gt (local.get $part) (local.get $offered))
-      (then (local.set $part (local.get $offered))))
-    (if (i32.eqz (global.get $strategy))
-      (then (local.set $part (f64.sub (local.get $offered) (local.get $part)))))
-    (i32.trunc_f64_s (f64.div (f64.mul (local.get $part) (f64.const 100)) (local.get $offered))))
+  ;; The same with the pod, but at most what is offered.
+  (func $bothUsed (param $resource i32) (param $at i32) (param $offered v128) (result v128)
+    (f64x2.pmin (local.get $offered)
+      (f64x2.add (call $both (local.get $resource) (i32.const 4) (local.get $at))
+        (v128.load64_lane offset=40 1 (local.get $resource)
+          (v128.load64_zero offset=8 (local.get $resource))))))
 
-  ;; The evenness of cpu and memory with the pod.
-  (func $evennessOfTwo (param $estimate i32) (param $at i32) (result i32)
-    (if (i32.ge_u (i32.and (local.get $estimate) (i32.const 255)) (global.get $margin))
-      (then (return (i32.shr_u (local.get $estimate) (i32.const 8)))))
-    (i32.trunc_sat_f64_s
-      (f64.mul (f64.const 100)
-        (f64.sub (f64.const 1)
-          (f64.abs
-            (f64.mul (f64.const 0.5)
-              (f64x2.extract_lane 0
-                (f64x2.sub
-                  (call $share (i32.const 512) (local.get $at) (v128.const i64x2 -1 -1))
-                  (call $share (i32.const 544) (local.get $at) (v128.const i64x2 -1 -1))))))))))
-
-  ;; Out: the weighted sum of both scores.
-  (func $fromEstimates (param $row i32) (param $hasTable i32) (result i32)
-    (local $at i32) (local $lane i32) (local $sum i32) (local $cpu i32) (local $memory i32)
+  ;; As $exactly, for one row that has estimates: its cpu and memory are the two lanes.
+  (func $exactlyOne (param $row i32) (param $hasTable i32) (result i32)
+    (local $at i32) (local $sum i32) (local $cpu i32) (local $memory i32)
+    (local $offered v128) (local $part v128)
     (local.set $at (i32.shl (local.get $row) (i32.const 3)))
-    (local.set $lane (i32.shl (i32.and (local.get $row) (i32.const 7)) (i32.const 1)))
     (if (global.get $meanWeight)
       (then
-        (local.set $cpu
-          (call $percent (i32.load16_u offset=160 (local.get $lane)) (i32.const 256)
-            (local.get $at)))
-        (local.set $memory
-          (call $percent (i32.load16_u offset=176 (local.get $lane)) (i32.const 288)
-            (local.get $at)))
+        (local.set $offered (call $both (i32.const 256) (i32.const 0) (local.get $at)))
+        (local.set $part (call $bothUsed (i32.const 256) (local.get $at) (local.get $offered)))
+        (if (i32.eqz (global.get $strategy))
+          (then (local.set $part (f64x2.sub (local.get $offered) (local.get $part)))))
+        (local.set $part
+          (f64x2.add (v128.const f64x2 0x1.8p52 0x1.8p52)
+            (f64x2.floor
+              (f64x2.div (f64x2.mul (local.get $part) (v128.const f64x2 100 100))
+                (local.get $offered)))))
+        (local.set $cpu (i32x4.extract_lane 0 (local.get $part)))
+        (local.set $memory (i32x4.extract_lane 2 (local.get $part)))
         (local.set $sum
           (i32.mul (global.get $meanWeight)
             (if (result i32) (local.get $hasTable)
@@ -383,48 +345,76 @@
                   (i32.add (i32.shl (local.get $cpu) (i32.const 7)) (local.get $memory))))
               (else (i32.shr_u (i32.add (local.get $cpu) (local.get $memory)) (i32.const 1))))))))
     (if (i32.eqz (global.get $balanceWeight)) (then (return (local.get $sum))))
+    (local.set $offered (call $both (i32.const 512) (i32.const 0) (local.get $at)))
+    (local.set $part
+      (f64x2.div (call $bothUsed (i32.const 512) (local.get $at) (local.get $offered))
+        (local.get $offered)))
     (i32.add (local.get $sum)
       (i32.mul (global.get $balanceWeight)
         (i32.shr_u
           (i32.add
-            (i32.load16_s offset=80
-              (i32.add (i32.mul (i32.shr_u (local.get $row) (i32.const 3)) (i32.const 96))
-                (i32.add (global.get $shares) (local.get $lane))))
-            (call $evennessOfTwo (i32.load16_u offset=192 (local.get $lane)) (local.get $at)))
+            (i32.sub
+              (i32.shr_u
+                (i32.load16_u offset=80
+                  (i32.add (i32.mul (i32.shr_u (local.get $row) (i32.const 3)) (i32.const 96))
+                    (i32.add (global.get $shares)
+                      (i32.shl (i32.and (local.get $row) (i32.const 7)) (i32.const 1)))))
+                (i32.const 9))
+              (i32.const 100))
+            (i32.trunc_f64_s
+              (f64.mul (f64.const 100)
+                (f64.sub (f64.const 1)
+                  (f64.abs
+                    (f64.mul (f64.const 0.5)
+                      (f64.sub (f64x2.extract_lane 0 (local.get $part))
+                        (f64x2.extract_lane 1 (local.get $part)))))))))
           (i32.const 1)))))
 
-  ;; ---- The best rows
-
-  ;; Makes the totals of some rows of a step exact. Out: the best total so far.
-  (func $settle (param $step i32) (param $rows i32) (param $bar i32)
+  ;; Compares the exact totals of some rows of a block with the best one so far, and corrects the
+  ;; block's ties. Out: the new best total.
+  (func $settle (param $step i32) (param $rows i64) (param $best i32)
     (param $isEstimated i32) (param $hasTable i32) (result i32)
-    (local $lane i32) (local $row i32) (local $pair i32) (local $total i32)
+    (local $lane i32) (local $row i32) (local $pair i32) (local $total i32) (local $ofPair i32)
+    (local $equals i64)
     (local.set $pair (i32.const -1))
+    (local.set $equals (i64.load (i32.add (global.get $ties) (local.get $step))))
     (loop $next
-      (local.set $lane (i32.ctz (local.get $rows)))
-      (local.set $row (i32.add (i32.shl (local.get $step) (i32.const 3)) (local.get $lane)))
-      (if (local.get $isEstimated)
+      (local.set $lane (i32.wrap_i64 (i64.ctz (local.get $rows))))
+      (local.set $total (i32.load16_s offset=768 (i32.shl (local.get $lane) (i32.const 1))))
+      (if
+        (i32.and (i32.ge_s (local.get $total) (local.get $best))
+          (i32.load16_s offset=896 (i32.shl (local.get $lane) (i32.const 1))))
         (then
-          (i32.store16 (i32.shl (local.get $lane) (i32.const 1))
-            (i32.add (call $fromEstimates (local.get $row) (local.get $hasTable))
+          (local.set $row (i32.add (i32.shl (local.get $step) (i32.const 3)) (local.get $lane)))
+          (local.set $total
+            (i32.add
               (i32.load16_s
-                (i32.add (global.get $offsets) (i32.shl (local.get $row) (i32.const 1)))))))
-        (else
-          (if (i32.ne (local.get $pair) (i32.and (local.get $row) (i32.const -2)))
-            (then
-              (local.set $pair (i32.and (local.get $row) (i32.const -2)))
-              (v128.store32_lane 0 (i32.shl (i32.and (local.get $lane) (i32.const 6)) (i32.const 1))
-                (i16x8.add (call $exactly (i32.shl (local.get $pair) (i32.const 3)))
-                  (v128.load32_zero
-                    (i32.add (global.get $offsets) (i32.shl (local.get $pair) (i32.const 1))))))))))
-      (local.set $total (i32.load16_s (i32.shl (local.get $lane) (i32.const 1))))
-      (if (i32.gt_s (local.get $total) (local.get $bar))
+                (i32.add (global.get $offsets) (i32.shl (local.get $row) (i32.const 1))))
+              (if (result i32) (local.get $isEstimated)
+                (then (call $exactlyOne (local.get $row) (local.get $hasTable)))
+                (else
+                  (if (i32.ne (local.get $pair) (i32.and (local.get $row) (i32.const -2)))
+                    (then
+                      (local.set $pair (i32.and (local.get $row) (i32.const -2)))
+                      (local.set $ofPair
+                        (i32x4.extract_lane 0
+                          (call $exactly (i32.shl (local.get $pair) (i32.const 3)))))))
+                  (i32.extend16_s
+                    (i32.shr_u (local.get $ofPair) (i32.shl (local.get $row) (i32.const 4))))))))))
+      (if (i32.gt_s (local.get $total) (local.get $best))
         (then
-          (local.set $bar (local.get $total))
+          (local.set $best (local.get $total))
+          (local.set $equals (i64.const 0))
           (i32.store (i32.const 16) (local.get $step))))
+      (local.set $equals
+        (i64.or (local.get $equals)
+          (i64.shl (i64.extend_i32_u (i32.eq (local.get $total) (local.get $best)))
+            (i64.extend_i32_u (local.get $lane)))))
       (br_if $next
-        (local.tee $rows (i32.and (local.get $rows) (i32.sub (local.get $rows) (i32.const 1))))))
-    (local.get $bar))
+        (i64.ne (i64.const 0)
+          (local.tee $rows (i64.and (local.get $rows) (i64.sub (local.get $rows) (i64.const 1)))))))
+    (i64.store (i32.add (global.get $ties) (local.get $step)) (local.get $equals))
+    (local.get $best))
 
   ;; The means of eight rows from the table, by their percentages of cpu and memory.
   (func $lookUp (param $cpu v128) (param $memory v128) (result v128)
@@ -440,6 +430,19 @@
     (v128.load8_lane offset=1024 14 (i16x8.extract_lane_u 7 (local.get $at))
       (v128.const i64x2 0 0))))))))))
 
+  ;; Gives a block without estimates its bounds: the highest scores, and all in doubt.
+  (func $boundRoughly (param $offsetsAt i32)
+    (local $put i32)
+    (loop $eight
+      (v128.store offset=768 (local.get $put)
+        (i16x8.add (v128.load (i32.add (local.get $offsetsAt) (local.get $put)))
+          (i16x8.splat
+            (i32.mul (i32.const 100)
+              (i32.add (global.get $meanWeight) (global.get $balanceWeight))))))
+      (v128.store offset=896 (local.get $put) (v128.const i64x2 -1 -1))
+      (br_if $eight
+        (i32.ne (local.tee $put (i32.add (local.get $put) (i32.const 16))) (i32.const 128)))))
+
   ;; Writes the mask of the open rows with the best total. Each row gets an upper bound, which is
   ;; its total unless it is in doubt. Only rows that can change the best total so far, or may or may
   ;; not equal it, are computed exactly.
@@ -449,15 +452,17 @@
   (func (export "best") (param $steps i32) (param $stride i32) (param $scale i32)
     (param $hasTable i32)
     (param $cpuScored i32) (param $memoryScored i32) (param $cpuAdded i32) (param $memoryAdded i32)
-    (local $step i32) (local $at i32) (local $offsetsAt i32) (local $rows i32) (local $near i32)
+    (local $step i32) (local $at i32) (local $offsetsAt i32) (local $put i32)
+    (local $equals i64) (local $unsettled i64)
     (local $isEstimated i32) (local $isUsed i32) (local $best i32) (local $block i64)
     (local $cpuScores v128) (local $memoryScores v128) (local $cpuAdds v128)
     (local $memoryAdds v128)
     (local $scales v128) (local $error v128) (local $meanWeights v128) (local $balanceWeights v128)
-    (local $margin v128) (local $top v128) (local $cpuRatio v128) (local $memoryRatio v128)
+    (local $margin v128) (local $balance v128) (local $cpuLow v128) (local $memoryLow v128)
     (local $cpu v128) (local $memory v128) (local $even v128) (local $doubt v128)
-    (local $total v128) (local $bar v128) (local $low v128) (local $hasBalance i32)
-    (local $addsLess i32) (local $tiesAt i32)
+    (local $total v128) (local $bar v128) (local $percents v128) (local $hasBalance i32)
+    (local $addsLess i32) (local $isAlike i32)
+    (local $cpuPart v128) (local $memoryPart v128) (local $skew v128)
     (local.set $cpuScores (i16x8.splat (local.get $cpuScored)))
     (local.set $memoryScores (i16x8.splat (local.get $memoryScored)))
     (local.set $cpuAdds (i16x8.splat (local.get $cpuAdded)))
@@ -465,8 +470,6 @@
     (local.set $scales (i16x8.splat (local.get $scale)))
     (local.set $error (i16x8.shl (local.get $scales) (i32.const 1)))
     (local.set $margin (i16x8.shl (local.get $scales) (i32.const 2)))
-    (global.set $margin (i32.shl (local.get $scale) (i32.const 2)))
-    (local.set $top (i16x8.add (local.get $margin) (i16x8.splat (i32.const 51200))))
     (local.set $meanWeights (i16x8.splat (global.get $meanWeight)))
     (local.set $balanceWeights (i16x8.splat (global.get $balanceWeight)))
     (local.set $isUsed (global.get $strategy))
@@ -474,132 +477,141 @@
     (local.set $addsLess
       (i32.or (i32.ne (local.get $cpuScored) (local.get $cpuAdded))
         (i32.ne (local.get $memoryScored) (local.get $memoryAdded))))
-    (local.set $low (i16x8.splat (i32.const 255)))
-    (local.set $tiesAt (global.get $ties))
+    (local.set $percents (i16x8.splat (i32.const 0xff00)))
     (local.set $bar (i16x8.splat (local.tee $best (i32.const -32768))))
     (loop $blocks
       (local.set $block (i64.load (i32.add (global.get $open) (local.get $step))))
-      (if (i64.eqz (local.get $block))
+      (local.set $isEstimated
+        (i32.and (i32.ne (local.get $scale) (i32.const 0))
+          (i64.eqz
+            (i64.and (local.get $block) (i64.load (i32.add (global.get $odd) (local.get $step)))))))
+      (local.set $at (i32.add (global.get $shares) (i32.mul (local.get $step) (i32.const 96))))
+      (local.set $offsetsAt
+        (i32.add (global.get $offsets) (i32.mul (local.get $step) (local.get $stride))))
+      (local.set $put (i32.const 0))
+      (local.set $equals (i64.const 0))
+      (local.set $unsettled (local.get $block))
+      (block $bounded
+        (br_if $bounded (i64.eqz (local.get $block)))
+        (if (i32.eqz (local.get $isEstimated))
+          (then
+            (call $boundRoughly (local.get $offsetsAt))
+            (br $bounded)))
+        (local.set $isAlike
+          (i32.sub (i32.const 0)
+            (i64.eqz (i64.load (i32.add (global.get $unlike) (local.get $step))))))
+        (loop $eight
+          ;; What the pod adds to the shares; the same for all steps if their nodes are alike.
+          (if (i32.eqz (i32.and (local.get $put) (local.get $isAlike)))
+            (then
+              (local.set $cpuPart
+                (i16x8.mul (local.get $scales)
+                  (i16x8.q15mulr_sat_s (v128.load (local.get $at)) (local.get $cpuScores))))
+              (local.set $memoryPart
+                (i16x8.mul (local.get $scales)
+                  (i16x8.q15mulr_sat_s (v128.load offset=16 (local.get $at))
+                    (local.get $memoryScores))))
+              (local.set $skew (i16x8.sub (local.get $cpuPart) (local.get $memoryPart)))
+              (if (local.get $addsLess)
+                (then
+                  (local.set $skew
+                    (i16x8.mul (local.get $scales)
+                      (i16x8.sub
+                        (i16x8.q15mulr_sat_s (v128.load (local.get $at)) (local.get $cpuAdds))
+                        (i16x8.q15mulr_sat_s (v128.load offset=16 (local.get $at))
+                          (local.get $memoryAdds)))))))))
+          ;; The free shares with the pod, or those in use, in 256ths of a percent.
+          (local.set $cpu (v128.load offset=32 (local.get $at)))
+          (local.set $memory (v128.load offset=48 (local.get $at)))
+          (if (local.get $isUsed)
+            (then
+              (local.set $cpu
+                (i16x8.sub (i16x8.splat (i32.const 25600))
+                  (i16x8.sub_sat_u (local.get $cpu)
+                    (i16x8.add_sat_u (local.get $cpuPart) (local.get $error)))))
+              (local.set $memory
+                (i16x8.sub (i16x8.splat (i32.const 25600))
+                  (i16x8.sub_sat_u (local.get $memory)
+                    (i16x8.add_sat_u (local.get $memoryPart) (local.get $error))))))
+            (else
+              (local.set $cpu
+                (i16x8.sub_sat_u (i16x8.add (local.get $cpu) (local.get $error))
+                  (local.get $cpuPart)))
+              (local.set $memory
+                (i16x8.sub_sat_u (i16x8.add (local.get $memory) (local.get $error))
+                  (local.get $memoryPart)))))
+          ;; A score is in doubt if it is lower for the lowest shares that the estimates allow.
+          (local.set $cpuLow (i16x8.sub_sat_u (local.get $cpu) (local.get $margin)))
+          (local.set $memoryLow (i16x8.sub_sat_u (local.get $memory) (local.get $margin)))
+          (if (local.get $hasTable)
+            (then
+              (local.set $doubt
+                (i16x8.ne (v128.const i64x2 0 0)
+                  (v128.and (local.get $percents)
+                    (v128.or (v128.xor (local.get $cpu) (local.get $cpuLow))
+                      (v128.xor (local.get $memory) (local.get $memoryLow))))))
+              ;; A curve can be higher at the lower percentage.
+              (local.set $total
+                (v128.bitselect (i16x8.splat (i32.const 100))
+                  (call $lookUp (i16x8.shr_u (local.get $cpu) (i32.const 8))
+                    (i16x8.shr_u (local.get $memory) (i32.const 8)))
+                  (local.get $doubt))))
+            (else
+              (local.set $total
+                (i16x8.shr_u
+                  (i16x8.add (v128.and (local.get $cpu) (local.get $percents)) (local.get $memory))
+                  (i32.const 9)))
+              (local.set $doubt
+                (i16x8.gt_s (local.get $total)
+                  (i16x8.shr_u
+                    (i16x8.add (v128.and (local.get $cpuLow) (local.get $percents))
+                      (local.get $memoryLow))
+                    (i32.const 9))))))
+          (local.set $total
+            (i16x8.add (i16x8.mul (local.get $total) (local.get $meanWeights))
+              (v128.load (i32.add (local.get $offsetsAt) (local.get $put)))))
+          (if (local.get $hasBalance)
+            (then
+              ;; The score in 1024ths: it falls with the difference of the shares in use.
+              (local.set $even
+                (i16x8.sub (v128.load offset=80 (local.get $at))
+                  (i16x8.abs (i16x8.add (v128.load offset=64 (local.get $at)) (local.get $skew)))))
+              (local.set $balance
+                (i16x8.shr_u (i16x8.add (local.get $even) (local.get $margin)) (i32.const 10)))
+              (local.set $doubt
+                (v128.or (local.get $doubt)
+                  (i16x8.gt_s (local.get $balance)
+                    (i16x8.shr_u (i16x8.sub_sat_u (local.get $even) (local.get $margin))
+                      (i32.const 10)))))
+              (local.set $total
+                (i16x8.add (local.get $total)
+                  (i16x8.mul (local.get $balanceWeights) (local.get $balance))))))
+          (v128.store offset=768 (local.get $put) (local.get $total))
+          (v128.store offset=896 (local.get $put) (local.get $doubt))
+          ;; Low byte: rows that equal the bar. High byte: rows above it, or in doubt at it.
+          (i32.store16 (i32.shr_u (local.get $put) (i32.const 3))
+            (i8x16.bitmask
+              (i8x16.narrow_i16x8_s
+                (i16x8.eq (local.get $total) (local.get $bar))
+                (i16x8.gt_s (i16x8.sub (local.get $total) (local.get $doubt)) (local.get $bar)))))
+          (local.set $at (i32.add (local.get $at) (i32.const 96)))
+          (br_if $eight
+            (i32.ne (local.tee $put (i32.add (local.get $put) (i32.const 16))) (i32.const 128))))
+        (local.set $total
+          (i8x16.swizzle (v128.load (i32.const 0))
+            (v128.const i8x16 0 2 4 6 8 10 12 14 1 3 5 7 9 11 13 15)))
+        (local.set $equals (i64.and (local.get $block) (i64x2.extract_lane 0 (local.get $total))))
+        (local.set $unsettled
+          (i64.and (local.get $block) (i64x2.extract_lane 1 (local.get $total)))))
+      (i64.store (i32.add (global.get $ties) (local.get $step))
+        (i64.and (local.get $equals) (i64.xor (local.get $unsettled) (i64.const -1))))
+      (if (i64.ne (local.get $unsettled) (i64.const 0))
         (then
-          (i64.store (i32.add (global.get $ties) (local.get $step)) (i64.const 0))
-          (local.set $step (i32.add (local.get $step) (i32.const 8))))
-        (else
-          (local.set $isEstimated
-            (i32.and (i32.ne (local.get $scale) (i32.const 0))
-              (i64.eqz
-                (i64.and (local.get $block)
-                  (i64.load (i32.add (global.get $odd) (local.get $step)))))))
-          (local.set $at (i32.add (global.get $shares) (i32.mul (local.get $step) (i32.const 96))))
-          (local.set $offsetsAt
-            (i32.add (global.get $offsets) (i32.mul (local.get $step) (local.get $stride))))
-          (loop $eight
-            (if (local.get $isEstimated)
-              (then
-                ;; The free shares with the pod, or those in use, in 256ths of a percent.
-                (local.set $cpuRatio (v128.load (local.get $at)))
-                (local.set $memoryRatio (v128.load offset=16 (local.get $at)))
-                (local.set $cpu
-                  (i16x8.mul (local.get $scales)
-                    (i16x8.q15mulr_sat_s (local.get $cpuRatio) (local.get $cpuScores))))
-                (local.set $memory
-                  (i16x8.mul (local.get $scales)
-                    (i16x8.q15mulr_sat_s (local.get $memoryRatio) (local.get $memoryScores))))
-                (local.set $even (i16x8.sub (local.get $cpu) (local.get $memory)))
-                (if (local.get $isUsed)
-                  (then
-                    (local.set $cpu
-                      (i16x8.sub (i16x8.splat (i32.const 25600))
-                        (i16x8.sub_sat_u (v128.load offset=32 (local.get $at))
-                          (i16x8.add_sat_u (local.get $cpu) (local.get $error)))))
-                    (local.set $memory
-                      (i16x8.sub (i16x8.splat (i32.const 25600))
-                        (i16x8.sub_sat_u (v128.load offset=48 (local.get $at))
-                          (i16x8.add_sat_u (local.get $memory) (local.get $error))))))
-                  (else
-                    (local.set $cpu
-                      (i16x8.sub_sat_u
-                        (i16x8.add (v128.load offset=32 (local.get $at)) (local.get $error))
-                        (local.get $cpu)))
-                    (local.set $memory
-                      (i16x8.sub_sat_u
-                        (i16x8.add (v128.load offset=48 (local.get $at)) (local.get $error))
-                        (local.get $memory)))))
-                ;; The low byte is the distance from the next lower percent.
-                (local.set $doubt (i8x16.min_u (local.get $cpu) (local.get $memory)))
-                (local.set $total (v128.load (local.get $offsetsAt)))
-                (if (local.get $hasBalance)
-                  (then
-                    (if (local.get $addsLess)
-                      (then
-                        (local.set $even
-                          (i16x8.mul (local.get $scales)
-                            (i16x8.sub
-                              (i16x8.q15mulr_sat_s (local.get $cpuRatio) (local.get $cpuAdds))
-                              (i16x8.q15mulr_sat_s (local.get $memoryRatio)
-                                (local.get $memoryAdds)))))))
-                    ;; The evenness with the pod: 100 less half the difference of the shares in use.
-                    (local.set $even
-                      (i16x8.shr_u
-                        (i16x8.sub (local.get $top)
-                          (i16x8.abs
-                            (i16x8.add (v128.load offset=64 (local.get $at)) (local.get $even))))
-                        (i32.const 1)))
-                    (local.set $doubt (i8x16.min_u (local.get $doubt) (local.get $even)))
-                    (local.set $total
-                      (i16x8.add (local.get $total)
-                        (i16x8.mul (local.get $balanceWeights)
-                          (i16x8.shr_u
-                            (i16x8.add (v128.load offset=80 (local.get $at))
-                              (i16x8.shr_u (local.get $even) (i32.const 8)))
-                            (i32.const 1)))))))
-                (local.set $doubt
-                  (i16x8.gt_s (local.get $margin) (v128.and (local.get $doubt) (local.get $low))))
-                (v128.store (i32.const 160) (local.get $cpu))
-                (v128.store (i32.const 176) (local.get $memory))
-                (v128.store (i32.const 192) (local.get $even))
-                (local.set $cpu (i16x8.shr_u (local.get $cpu) (i32.const 8)))
-                (local.set $memory (i16x8.shr_u (local.get $memory) (i32.const 8)))
-                (local.set $total
-                  (i16x8.add (local.get $total)
-                    (i16x8.mul (local.get $meanWeights)
-                      (if (result v128) (local.get $hasTable)
-                        ;; A curve can be higher at the lower percentage.
-                        (then
-                          (v128.bitselect (i16x8.splat (i32.const 100))
-                            (call $lookUp (local.get $cpu) (local.get $memory)) (local.get $doubt)))
-                        (else
-                          (i16x8.shr_u (i16x8.add (local.get $cpu) (local.get $memory))
-                            (i32.const 1))))))))
-              (else
-                (local.set $doubt (v128.const i64x2 -1 -1))
-                (local.set $total
-                  (i16x8.add (v128.load (local.get $offsetsAt))
-                    (i16x8.mul (i16x8.splat (i32.const 100))
-                      (i16x8.add (local.get $meanWeights) (local.get $balanceWeights)))))))
-            (local.set $rows (i32.wrap_i64 (local.get $block)))
-            (local.set $block (i64.shr_u (local.get $block) (i64.const 8)))
-            ;; Low byte: rows that equal the bar. High byte: rows above it, or in doubt at it.
-            (local.set $near
-              (i8x16.bitmask
-                (i8x16.narrow_i16x8_s
-                  (i16x8.eq (local.get $total) (local.get $bar))
-                  (i16x8.gt_s (i16x8.sub (local.get $total) (local.get $doubt)) (local.get $bar)))))
-            (if (i32.and (i32.shr_u (local.get $near) (i32.const 8)) (local.get $rows))
-              (then
-                (v128.store (i32.const 0) (local.get $total))
-                (local.set $best
-                  (call $settle (local.get $step)
-                    (i32.and (i32.shr_u (local.get $near) (i32.const 8)) (local.get $rows))
-                    (local.get $best) (local.get $isEstimated) (local.get $hasTable)))
-                (local.set $bar (i16x8.splat (local.get $best)))
-                (local.set $near
-                  (i16x8.bitmask (i16x8.eq (v128.load (i32.const 0)) (local.get $bar))))))
-            (i32.store8 (i32.add (local.get $tiesAt) (local.get $step))
-              (i32.and (local.get $near) (local.get $rows)))
-            (local.set $at (i32.add (local.get $at) (i32.const 96)))
-            (local.set $offsetsAt (i32.add (local.get $offsetsAt) (local.get $stride)))
-            (local.set $step (i32.add (local.get $step) (i32.const 1)))
-            (br_if $eight (i32.and (local.get $step) (i32.const 7))))))
-      (br_if $blocks (i32.lt_u (local.get $step) (local.get $steps))))
+          (local.set $best
+            (call $settle (local.get $step) (local.get $unsettled) (local.get $best)
+              (local.get $isEstimated) (local.get $hasTable)))
+          (local.set $bar (i16x8.splat (local.get $best)))))
+      (br_if $blocks
+        (i32.lt_u (local.tee $step (i32.add (local.get $step) (i32.const 8))) (local.get $steps))))
     ;; The steps before had a lower best total.
     (memory.fill (global.get $ties) (i32.const 0) (i32.load (i32.const 16)))))

@@ -37,9 +37,9 @@ function tableOf(dice: Dice): NodeTable {
     (1 + Math.floor(most * least) + dice.roll(Math.ceil(most * (1 - least)))) * scale;
   const [twinned, lacking, alike] = [25, 30, 40].map((percent) => dice.chance(percent));
   const common = dice.chance(50) ? [amount(1), amount(wide)] : [most, most * wide];
-  const loads = dice.pick([1, 5, 130]);
+  const [loads, others] = [dice.pick([1, 5, 130]), dice.pick([0, 1])];
   for (let row = 1 + dice.roll(400); row > 0; row--) {
-    const offered = alike ? common : [amount(1), amount(wide)];
+    const offered = alike && !dice.chance(others) ? common : [amount(1), amount(wide)];
     const cpuMilli = lacking && dice.chance(2) ? 0 : offered[0];
     const memoryBytes = lacking && dice.chance(2) ? 0 : twinned ? cpuMilli * wide : offered[1];
     const other = dice.pick([0, 4, 8]);

@@ -19,14 +19,13 @@ const PARTS = {
   amounts: 8 * 8,
   /** Four more, into which a decision copies the extended resources that it reads. */
   guests: 4 * 8,
-  /** A copy of a column of counts. */
-  counts: 4,
   /** Three columns of 16 bits. */
   keys: 3 * 2,
   shares: 6 * 2,
   offsets: 2,
   roomy: 1 / 8,
   odd: 1 / 8,
+  unlike: 1 / 8,
   open: 1 / 8,
   rest: 1 / 8,
   kind: 1 / 8,

@@ -6,25 +6,8 @@
 import { ABSENT } from "../rows/intern.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { Column } from "../rows/partition.ts";
+import type { RowCounts } from "../rows/row_counts.ts";
 import { type Cycle, type Kinds, zerosFor } from "./plugin.ts";
-
-/** Pods by row, from the pod index. */
-interface Counted {
-  readonly counts: Int32Array;
-  readonly total: number;
-}
-
-/** @returns the rows whose count is not 0 */
-export function rowsWithPods(table: NodeTable, { counts, total }: Counted): readonly number[] {
-  if (table.lanes !== null && total > 0) return table.lanes.listCounted(counts, table.rows);
-  const rows: number[] = [];
-  for (let row = 0, left = total; left > 0; row++) {
-    if (counts[row] === 0) continue;
-    left -= counts[row];
-    rows.push(row);
-  }
-  return rows;
-}
 
 /** @returns `Uint8Array[rows]`: 1 if a node has every key. Not to be written. */
 export function havingKeys(table: NodeTable, keys: readonly string[]): Uint8Array {
@@ -97,11 +80,8 @@ const EMPTY = new Int32Array(0);
 /** A live column of counts that was summed, with its last seen values. */
 interface Source {
   readonly key: string;
-  /** The holder, because the column itself may be replaced by a longer one. */
-  readonly counted: Counted;
+  readonly pods: RowCounts;
   readonly factor: number;
-  /** The rows that had pods when the column was added. */
-  readonly rows: readonly number[];
   seen: Int32Array;
 }
 
@@ -137,36 +117,37 @@ export class DomainSums {
   }
 
   /** Adds counts of every row, times a factor. */
-  addColumn(key: string, counted: Counted, factor: number): void {
+  addColumn(key: string, pods: RowCounts, factor: number): void {
     const ids = this.#table.labelIds(key);
     const sums = this.of(key);
-    const { counts } = counted;
-    const rows = rowsWithPods(this.#table, counted);
+    const { rows, counts } = pods;
+    let total = 0;
     for (let i = 0; i < rows.length; i++) {
-      const row = rows[i];
-      if (ids[row] === 0) continue;
-      sums[ids[row]] += factor * counts[row];
-      this.total += factor * counts[row];
+      const id = ids[rows[i]];
+      if (id === ABSENT) continue;
+      sums[id] += factor * counts[i];
+      total += counts[i];
     }
-    this.#sources.push({ key, counted, factor, rows, seen: EMPTY });
+    this.total += factor * total;
+    this.#sources.push({ key, pods, factor, seen: EMPTY });
   }
 
-  /** Distinguishes the rows with different sums, as the columns were added. */
+  /** Distinguishes the rows with different sums. No pod must have changed since `addColumn`. */
   divide(kinds: DomainKinds): void {
-    for (const { key, rows } of this.#sources) kinds.addDomains(key, rows);
+    for (const { key, pods } of this.#sources) kinds.addDomains(key, pods.rows);
   }
 
   /** Records the values of the added columns, so that `refresh` can detect changes. */
   remember(): void {
     for (const source of this.#sources) {
-      source.seen = source.counted.counts.slice(0, this.#table.rows);
+      source.seen = source.pods.spread(new Int32Array(this.#table.rows));
     }
   }
 
   /** Adds the changes of one row of the added columns. */
   refresh(row: number): void {
-    for (const { key, counted, factor, seen } of this.#sources) {
-      const delta = counted.counts[row] - seen[row];
+    for (const { key, pods, factor, seen } of this.#sources) {
+      const delta = pods.at(row) - seen[row];
       if (delta === 0) continue;
       seen[row] += delta;
       this.addRow(key, row, factor * delta);

@@ -112,18 +112,20 @@ function sumForFilter(cycle: Cycle): FilterSums {
   if (all !== null) {
     const counter = table.index.counter(all);
     counters.push(counter);
-    for (const term of spec.requiredAffinity) sums.liked.addColumn(term.topologyKey, counter, 1);
+    for (const term of spec.requiredAffinity) {
+      sums.liked.addColumn(term.topologyKey, counter.pods, 1);
+    }
   }
   for (const term of spec.requiredAntiAffinity) {
     const query = queryOfTerm(table, term);
     if (query === null) continue;
     const counter = table.index.counter(query);
     counters.push(counter);
-    sums.disliked.addColumn(term.topologyKey, counter, 1);
+    sums.disliked.addColumn(term.topologyKey, counter.pods, 1);
   }
   for (const column of termsMeaning(cycle)) {
     if (column.kind === "requiredAnti") {
-      sums.untolerated.addColumn(column.term.topologyKey, column, 1);
+      sums.untolerated.addColumn(column.term.topologyKey, column.pods, 1);
     }
   }
   return sums;
@@ -266,13 +268,13 @@ function sumForScore(cycle: Cycle, hardWeight: number): ScoreSums {
     if (query === null) continue;
     const counter = table.index.counter(query);
     counters.push(counter);
-    sums.addColumn(term.topologyKey, counter, weight);
+    sums.addColumn(term.topologyKey, counter.pods, weight);
   }
   const worth = { requiredAnti: 0, required: hardWeight, preferred: 1, preferredAnti: -1 };
   for (const column of termsMeaning(cycle)) {
     const { kind, term, weight } = column;
     const factor = kind === "required" ? worth.required : worth[kind] * weight;
-    if (factor !== 0) sums.addColumn(term.topologyKey, column, factor);
+    if (factor !== 0) sums.addColumn(term.topologyKey, column.pods, factor);
   }
   return { sums, counters };
 }

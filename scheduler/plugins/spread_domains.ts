@@ -8,7 +8,7 @@ import type { NodeTable } from "../rows/node_table.ts";
 import type { PodCounter, PodQuery } from "../rows/pod_index.ts";
 import type { PodSpecRow, Requirement, SpreadConstraint } from "../rows/pod_row.ts";
 import { demandsNode, matchesLabels } from "../rows/selector.ts";
-import { isSingular, rowsWithPods } from "./domains.ts";
+import { isSingular } from "./domains.ts";
 import { type Cycle, zerosFor } from "./plugin.ts";
 import { isRepelled } from "./tolerations.ts";
 
@@ -70,9 +70,9 @@ export class SpreadDomains {
   readonly ids: Int32Array;
   /** Matching pods on rows that count, by label value id. */
   readonly counts: Int32Array;
-  /** Matching pods by row, as of the last `refresh`; empty if the selector matches none. */
+  /** Matching pods by row, as of the last `refresh`; empty if nothing reads them. */
   readonly pods: Int32Array;
-  /** The rows that had matching pods at the start. */
+  /** The rows that have matching pods now. */
   readonly rowsWithPods: readonly number[];
   readonly #table: NodeTable;
   readonly #spec: PodSpecRow;
@@ -83,6 +83,8 @@ export class SpreadDomains {
   /** Fewest pods of a domain and how many domains have as few; -1 = to be found again. */
   #fewest = -1;
   #atFewest = 0;
+  /** Domains with pods; Infinity = unknown after a change. */
+  #occupied = 0;
 
   /**
    * @param eligible `Uint8Array[rows]`: rows that count; null = `counts` is not needed
@@ -102,21 +104,25 @@ export class SpreadDomains {
     const ids = table.labelIds(constraint.topologyKey);
     this.ids = ids;
     this.counts = eligible === null ? NO_COUNTS : zerosFor(cycle, table.labelSpan);
-    if (previous?.constraint.selector === constraint.selector) {
-      this.#pods = previous.#pods;
-      this.rowsWithPods = previous.rowsWithPods;
-    } else {
-      this.#pods = matchingPods(table, spec.namespace, constraint.selector);
-      this.rowsWithPods = this.#pods === null ? [] : rowsWithPods(table, this.#pods);
-    }
-    this.pods = this.#pods === null ? NO_COUNTS : zerosFor(cycle, table.rows);
-    const { counts, pods, rowsWithPods: rows } = this;
-    const counted = this.#pods?.counts ?? NO_COUNTS;
+    this.#pods = previous?.constraint.selector === constraint.selector
+      ? previous.#pods
+      : matchingPods(table, spec.namespace, constraint.selector);
+    const pods = this.#pods?.pods;
+    this.rowsWithPods = pods?.rows ?? [];
+    // Only a run that is kept is refreshed.
+    const isRead = eligible === null || cycle.lender === undefined;
+    this.pods = pods !== undefined && isRead ? pods.spread(zerosFor(cycle, table.rows)) : NO_COUNTS;
+    if (pods === undefined || eligible === null) return;
+    const { counts } = this;
+    const { rows, counts: byRow } = pods;
+    let occupied = 0;
     for (let i = 0; i < rows.length; i++) {
-      const row = rows[i];
-      pods[row] = counted[row];
-      if (eligible !== null && eligible[row] !== 0) counts[ids[row]] += counted[row];
+      if (eligible[rows[i]] === 0) continue;
+      const id = ids[rows[i]];
+      if (counts[id] === 0) occupied++;
+      counts[id] += byRow[i];
     }
+    this.#occupied = occupied;
   }
 
   get #present(): Int32Array {
@@ -157,7 +163,7 @@ export class SpreadDomains {
   /** @returns whether the row's pod count has changed. */
   refresh(row: number): boolean {
     if (this.#pods === null) return false;
-    const now = this.#pods.counts[row];
+    const now = this.#pods.pods.at(row);
     const delta = now - this.pods[row];
     if (delta === 0) return false;
     this.pods[row] = now;
@@ -175,6 +181,7 @@ export class SpreadDomains {
     const before = this.counts[id];
     const after = before + delta;
     this.counts[id] = after;
+    this.#occupied = Infinity;
     if (this.#fewest < 0) return;
     if (before === this.#fewest) this.#atFewest--;
     if (after < this.#fewest) {
@@ -185,13 +192,19 @@ export class SpreadDomains {
   }
 
   #findFewest(): void {
+    const present = this.#present;
+    if (this.#occupied < present.length) {
+      [this.#fewest, this.#atFewest] = [0, present.length - this.#occupied];
+      return;
+    }
     let fewest = Infinity;
     let count = 0;
-    for (const id of this.#present) {
-      if (this.counts[id] < fewest) {
-        fewest = this.counts[id];
+    for (let i = 0; i < present.length; i++) {
+      const pods = this.counts[present[i]];
+      if (pods < fewest) {
+        fewest = pods;
         count = 1;
-      } else if (this.counts[id] === fewest) count++;
+      } else if (pods === fewest) count++;
     }
     this.#fewest = fewest;
     this.#atFewest = count;

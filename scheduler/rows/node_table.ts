@@ -41,7 +41,7 @@ interface Placed {
 
 const FIRST_CAPACITY = 64;
 /** From this capacity on a table has lanes, whose memory is expensive to create. */
-const LANES_FROM = 256;
+const LANES_FROM = 128;
 
 /** Sums this large may have lost small amounts to rounding. */
 const INEXACT_SUM = 2 ** 52;
@@ -407,7 +407,6 @@ export class NodeTable implements LabelColumns {
       column.requested = grown(column.requested, capacity);
     }
     this.#labels.grow(capacity);
-    this.index.grow(capacity);
     this.attachments.grow(capacity);
     this.gpus.grow(capacity);
   }

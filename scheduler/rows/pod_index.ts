@@ -1,18 +1,18 @@
 /**
  * Counts of pods by row: how many match a selector, and how many have an affinity term. Spreading
- * and pod affinity read these columns instead of pods. At most `MAX_COUNTERS` selectors are
- * counted; the least recently used one is dropped, and counted again on its next use. Columns of
+ * and pod affinity read these instead of pods. If the counters of selectors get too many or too
+ * large, the least recently used ones are dropped, and counted again on their next use. Columns of
  * terms are removed with the last pod that has the term.
  */
 
 import type { Labels, PodRow, PodSpecRow, PodTemplate, PodTerm, Requirement } from "./pod_row.ts";
 import { matchesLabels } from "./selector.ts";
 import { ByLabel, BySelector, labelNames, requiredLabels } from "./by_label.ts";
-import { grown } from "./columns.ts";
+import { RowCounts } from "./row_counts.ts";
 
-export const MAX_COUNTERS = 512;
-/** With more counters, pods are filed by template and label, and new counters read only those. */
-const FEW_COUNTERS = 16;
+export const MAX_COUNTERS = 8192;
+/** How many counters may count pods on a row, on average. */
+export const MAX_COUNTERS_PER_ROW = 512;
 
 /** Which pods a counter counts. */
 export interface PodQuery {
@@ -31,9 +31,10 @@ export interface PodQuery {
 export interface PodCounter {
   readonly key: string;
   readonly query: PodQuery;
-  counts: Int32Array;
-  total: number;
-  /** False once dropped: a newer counter has its column. */
+  readonly pods: RowCounts;
+  /** Increases with each use of any counter. */
+  lastUse: number;
+  /** False once dropped: it doesn't follow changes any more. */
   live: boolean;
 }
 
@@ -48,13 +49,11 @@ export interface TermColumn {
   readonly weight: number;
   /** Increases with each new column. */
   readonly order: number;
-  counts: Int32Array;
-  total: number;
+  readonly pods: RowCounts;
 }
 
 /** The part of the node table that the index uses. */
 export interface PodSource {
-  readonly capacity: number;
   readonly rows: number;
   podsAt(row: number): readonly PodRow[];
 }
@@ -84,7 +83,17 @@ interface TemplateTerm {
   readonly weight: number;
 }
 
-function termsOf(spec: PodSpecRow): readonly TemplateTerm[] {
+const NO_TERMS: readonly TemplateTerm[] = [];
+/** The pods of a group that is tried come and go many times. */
+const knownTerms = new WeakMap<PodTemplate, readonly TemplateTerm[]>();
+
+function termsOf(template: PodTemplate): readonly TemplateTerm[] {
+  if (!hasOwnTerms(template.spec)) return NO_TERMS;
+  if (!knownTerms.has(template)) knownTerms.set(template, listTerms(template.spec));
+  return knownTerms.get(template)!;
+}
+
+function listTerms(spec: PodSpecRow): readonly TemplateTerm[] {
   const named = (kind: TermKind, term: PodTerm, weight: number): TemplateTerm => ({
     key: `${kind}/${weight}/${JSON.stringify(term)}`,
     kind,
@@ -99,11 +108,17 @@ function termsOf(spec: PodSpecRow): readonly TemplateTerm[] {
   ];
 }
 
-const NO_TERMS: readonly TemplateTerm[] = [];
-
 function hasOwnTerms(spec: PodSpecRow): boolean {
   return spec.requiredAntiAffinity.length > 0 || spec.requiredAffinity.length > 0 ||
     spec.preferredAffinity.length > 0 || spec.preferredAntiAffinity.length > 0;
+}
+
+/** The placed pods of one template, and where they are counted. */
+interface Placed {
+  /** By twice the row, plus 1 for terminating pods. */
+  readonly places: RowCounts;
+  counters: PodCounter[];
+  readonly terms: readonly TermColumn[];
 }
 
 /** Selector counters and term columns over the rows of one table. */
@@ -111,52 +126,33 @@ export class PodIndex {
   /** Incremented when a term column is added or removed. */
   termSetGeneration = 0;
   readonly #source: PodSource;
-  /** In order of last use, oldest first. */
   readonly #counters = new Map<string, PodCounter>();
   readonly #terms = new Map<string, TermColumn>();
-  #termsOf = new WeakMap<PodTemplate, readonly TemplateTerm[]>();
-  /** Counters that match a template; emptied whenever the set of counters changes. */
-  #countersOf = new WeakMap<PodTemplate, readonly PodCounter[]>();
   readonly #countersByLabel = new BySelector<PodCounter>();
   readonly #termsByLabel = new BySelector<TermColumn>();
   readonly #templatesByLabel = new ByLabel<PodTemplate>();
-  /** Numbers of pods by template, then by twice the row, plus 1 for terminating pods. */
-  #places: Map<PodTemplate, Map<number, number>> | null = null;
+  readonly #placed = new Map<PodTemplate, Placed>();
+  /** False until there is a counter or a term; pods are not followed before that. */
+  #isInUse = false;
+  #uses = 0;
+  /** The rows of all counters. */
+  #cells = 0;
 
   constructor(source: PodSource) {
     this.#source = source;
   }
 
-  /** @returns the live counter of a query, counting all pods when it is new. */
+  /** @returns the live counter of a query, counting the matching pods when it is new. */
   counter(query: PodQuery): PodCounter {
     const key = query.key ?? JSON.stringify(query);
-    let counter = this.#counters.get(key);
-    if (counter !== undefined) {
-      this.touch(counter);
-      return counter;
-    }
-    const [dropped] = this.#counters.size < MAX_COUNTERS ? [] : this.#counters.values();
-    const counts = dropped?.counts.fill(0) ?? new Int32Array(this.#source.capacity);
-    counter = { key, query, counts, total: 0, live: true };
-    if (this.#counters.size > FEW_COUNTERS) this.#countByTemplate(counter);
-    else this.#countAll(counter);
-    this.#counters.set(key, counter);
-    this.#countersByLabel.add(selectorOf(query), counter);
-    if (this.#counters.size > MAX_COUNTERS) {
-      const oldest = this.#counters.values().next().value!;
-      oldest.live = false;
-      this.#counters.delete(oldest.key);
-      this.#countersByLabel.delete(oldest);
-    }
-    this.#countersOf = new WeakMap();
+    const counter = this.#counters.get(key) ?? this.#addCounter(key, query);
+    this.touch(counter);
     return counter;
   }
 
   /** Marks a counter as used just now. */
   touch(counter: PodCounter): void {
-    if (this.#counters.size <= MAX_COUNTERS / 2) return;
-    this.#counters.delete(counter.key);
-    this.#counters.set(counter.key, counter);
+    counter.lastUse = ++this.#uses;
   }
 
   /** Every affinity term that some placed pod carries. */
@@ -172,128 +168,99 @@ export class PodIndex {
   /** @returns the columns of terms that match pods of this spec, oldest first. */
   termsMeaning(spec: PodSpecRow, namespaceLabels: Labels): TermColumn[] {
     if (this.#terms.size === 0) return [];
-    return this.#termsByLabel.candidates(spec.labels).filter(({ term }) =>
-      matchesTerm(term, spec, namespaceLabels)
-    ).sort((a, b) => a.order - b.order);
+    const terms = this.#termsByLabel.candidates(spec.labels)
+      .filter(({ term }) => matchesTerm(term, spec, namespaceLabels));
+    return terms.length < 2 ? terms : terms.sort((a, b) => a.order - b.order);
   }
 
-  /** Called by the table when a pod is put on a row (1) or taken off it (-1). */
+  /** Called by the table after a pod was put on a row (1) or taken off it (-1). */
   change(pod: PodRow, row: number, sign: 1 | -1): void {
-    if (this.#places !== null) this.#changePlaces(pod, row, sign);
+    // Queries and terms don't depend on the surroundings of a template.
     const template = pod.template.plain ?? pod.template;
-    for (const counter of this.#matching(template)) {
-      if (counter.query.skipTerminating && pod.terminating) continue;
-      counter.counts[row] += sign;
-      counter.total += sign;
+    if (!this.#isInUse) return hasOwnTerms(template.spec) ? this.#begin() : undefined;
+    const placed = this.#placed.get(template) ?? this.#addTemplate(template);
+    const { places, counters, terms } = placed;
+    places.add(2 * row + Number(pod.terminating), sign);
+    for (let i = 0; i < counters.length; i++) {
+      const { query, pods } = counters[i];
+      if (!(pod.terminating && query.skipTerminating)) this.#cells += pods.add(row, sign);
     }
-    const terms = this.#templateTerms(template);
-    if (terms.length > 0) this.#changeTerms(terms, row, sign);
+    for (let i = 0; i < terms.length; i++) terms[i].pods.add(row, sign);
+    if (places.rows.length === 0) this.#removeTemplate(template, placed);
+    this.#trim();
   }
 
-  grow(capacity: number): void {
-    for (const counter of this.#counters.values()) {
-      counter.counts = grown(counter.counts, capacity);
+  #begin(): void {
+    this.#isInUse = true;
+    for (let row = 0; row < this.#source.rows; row++) {
+      for (const pod of this.#source.podsAt(row)) this.change(pod, row, 1);
     }
-    for (const column of this.#terms.values()) column.counts = grown(column.counts, capacity);
   }
 
-  #changeTerms(terms: readonly TemplateTerm[], row: number, sign: 1 | -1): void {
-    for (const { key, kind, term, weight } of terms) {
-      let column = this.#terms.get(key);
-      if (column === undefined) {
-        const counts = new Int32Array(this.#source.capacity);
-        column = { key, kind, term, weight, order: this.termSetGeneration, counts, total: 0 };
-        this.#termsByLabel.add(term.selector, column);
-        this.#terms.set(key, column);
-        this.termSetGeneration++;
+  #addCounter(key: string, query: PodQuery): PodCounter {
+    if (!this.#isInUse) this.#begin();
+    this.#trim();
+    const counter = { key, query, pods: new RowCounts(), lastUse: 0, live: true };
+    const selector = selectorOf(query);
+    const label = this.#templatesByLabel.rarest(requiredLabels(selector));
+    for (const template of this.#templatesByLabel.of([label])) {
+      if (!matchesQuery(query, template.spec)) continue;
+      const { places: { rows: places, counts }, counters } = this.#placed.get(template)!;
+      counters.push(counter);
+      for (let i = 0; i < places.length; i++) {
+        if (query.skipTerminating && (places[i] & 1) === 1) continue;
+        this.#cells += counter.pods.add(places[i] >> 1, counts[i]);
       }
-      column.counts[row] += sign;
-      column.total += sign;
-      if (column.total !== 0) continue;
-      this.#terms.delete(key);
+    }
+    this.#counters.set(key, counter);
+    this.#countersByLabel.add(selector, counter);
+    return counter;
+  }
+
+  /** Drops the older half of the counters if they exceed a limit. */
+  #trim(): void {
+    const { size } = this.#counters;
+    if (size < MAX_COUNTERS && this.#cells <= MAX_COUNTERS_PER_ROW * this.#source.rows) return;
+    const byAge = [...this.#counters.values()].sort((a, b) => a.lastUse - b.lastUse);
+    for (const counter of byAge.slice(0, size >> 1)) {
+      counter.live = false;
+      this.#cells -= counter.pods.rows.length;
+      this.#counters.delete(counter.key);
+      this.#countersByLabel.delete(counter);
+    }
+    for (const placed of this.#placed.values()) {
+      placed.counters = placed.counters.filter(({ live }) => live);
+    }
+  }
+
+  #addTemplate(template: PodTemplate): Placed {
+    const { spec } = template;
+    const counters = this.#countersByLabel.candidates(spec.labels)
+      .filter(({ query }) => matchesQuery(query, spec));
+    const terms = termsOf(template).map((it) => this.#terms.get(it.key) ?? this.#addTerm(it));
+    const placed = { places: new RowCounts(), counters, terms };
+    this.#placed.set(template, placed);
+    for (const name of labelNames(spec.labels)) this.#templatesByLabel.add(name, template);
+    return placed;
+  }
+
+  #removeTemplate(template: PodTemplate, { terms }: Placed): void {
+    this.#placed.delete(template);
+    for (const name of labelNames(template.spec.labels)) {
+      this.#templatesByLabel.delete(name, template);
+    }
+    for (const column of terms) {
+      if (column.pods.rows.length > 0 || !this.#terms.delete(column.key)) continue;
       this.#termsByLabel.delete(column);
       this.termSetGeneration++;
     }
   }
 
-  #changePlaces({ template: varied, terminating }: PodRow, row: number, sign: 1 | -1): void {
-    // Queries don't depend on the surroundings of a template.
-    const template = varied.plain ?? varied;
-    const places = this.#places!;
-    const place = 2 * row + Number(terminating);
-    let own = places.get(template);
-    if (own === undefined) {
-      places.set(template, own = new Map());
-      for (const name of labelNames(template.spec.labels)) {
-        this.#templatesByLabel.add(name, template);
-      }
-    }
-    const count = (own.get(place) ?? 0) + sign;
-    if (count !== 0) own.set(place, count);
-    else own.delete(place);
-    if (own.size > 0) return;
-    places.delete(template);
-    for (const name of labelNames(template.spec.labels)) {
-      this.#templatesByLabel.delete(name, template);
-    }
-  }
-
-  #countByTemplate(counter: PodCounter): void {
-    if (this.#places === null) {
-      this.#places = new Map();
-      for (let row = 0; row < this.#source.rows; row++) {
-        for (const pod of this.#source.podsAt(row)) this.#changePlaces(pod, row, 1);
-      }
-    }
-    const { query, counts } = counter;
-    const label = this.#templatesByLabel.rarest(requiredLabels(selectorOf(query)));
-    for (const template of this.#templatesByLabel.of([label])) {
-      if (!matchesQuery(query, template.spec)) continue;
-      for (const [place, count] of this.#places.get(template)!) {
-        if (query.skipTerminating && (place & 1) === 1) continue;
-        counts[place >> 1] += count;
-        counter.total += count;
-      }
-    }
-  }
-
-  #countAll(counter: PodCounter): void {
-    const { query, counts } = counter;
-    const known = new Map<PodTemplate, boolean>();
-    for (let row = 0; row < this.#source.rows; row++) {
-      for (const pod of this.#source.podsAt(row)) {
-        if (query.skipTerminating && pod.terminating) continue;
-        let matches = known.get(pod.template);
-        if (matches === undefined) {
-          matches = matchesQuery(query, pod.template.spec);
-          known.set(pod.template, matches);
-        }
-        if (!matches) continue;
-        counts[row]++;
-        counter.total++;
-      }
-    }
-  }
-
-  #matching(template: PodTemplate): readonly PodCounter[] {
-    if (this.#counters.size === 0) return [];
-    let counters = this.#countersOf.get(template);
-    if (counters === undefined) {
-      counters = this.#countersByLabel.candidates(template.spec.labels).filter(({ query }) =>
-        matchesQuery(query, template.spec)
-      );
-      this.#countersOf.set(template, counters);
-    }
-    return counters;
-  }
-
-  #templateTerms(template: PodTemplate): readonly TemplateTerm[] {
-    if (!hasOwnTerms(template.spec)) return NO_TERMS;
-    let terms = this.#termsOf.get(template);
-    if (terms === undefined) {
-      terms = termsOf(template.spec);
-      this.#termsOf.set(template, terms);
-    }
-    return terms;
+  #addTerm({ key, kind, term, weight }: TemplateTerm): TermColumn {
+    const order = this.termSetGeneration++;
+    const column = { key, kind, term, weight, order, pods: new RowCounts() };
+    this.#termsByLabel.add(term.selector, column);
+    this.#terms.set(key, column);
+    return column;
   }
 }
