@@ -56,6 +56,14 @@ function indexOf(budgets: Budgets): BudgetIndex {
   return index;
 }
 
+/** True if evicting the pod breaks a budget, whichever other pods are evicted. */
+export function isProtected(pod: PodRow, budgets: Budgets): boolean {
+  return budgets.length > 0 &&
+    indexOf(budgets).of(pod.template.spec).some((budget) =>
+      budget.disruptionsAllowed <= 0 && !budget.disruptedPods.includes(pod.name)
+    );
+}
+
 /** Splits potential victims by whether evicting them, in this order, would break a budget. */
 export function splitByBudget(
   pods: readonly PodRow[],

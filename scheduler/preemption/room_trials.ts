@@ -9,9 +9,10 @@ import { FEASIBLE, verdictOrdinal } from "../plugins/plugin.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { matchesLabels } from "../rows/selector.ts";
+import { isProtected } from "./budgets.ts";
 import { type Demand, demandsOf, fewestVictims, fitOf, heldBy, lackOf } from "./room.ts";
 import { MAX_EXACT_AMOUNT } from "./room.ts";
-import { lowestCosts, priorityOf, selectVictims, startOf } from "./trial.ts";
+import { costsOfEquals, priorityOf, selectVictims, startOf } from "./trial.ts";
 import { tryRow, WITHOUT_VICTIMS } from "./trial.ts";
 import type { Candidate, Trial, TrialInput, Tried } from "./trial.ts";
 
@@ -149,16 +150,21 @@ export class RoomTrials {
 
   /** @returns costs that no choice of at least this many victims on the row is below */
   #boundOf(row: number, victims: number): readonly number[] {
+    const { table, pod, budgets } = this.#input;
     let lowest = Infinity;
     let lastStart = 0;
-    for (const other of this.#input.table.podsAt(row)) {
+    let violations = victims;
+    for (const other of table.podsAt(row)) {
       const priority = priorityOf(other);
+      if (violations > 0 && priority < priorityOf(pod) && !isProtected(other, budgets)) {
+        violations--;
+      }
       // The start counts only if all victims have the lowest priority.
       if (priority < lowest) lastStart = 0;
       if (priority > lowest) continue;
       lowest = priority;
       lastStart = Math.max(lastStart, startOf(other));
     }
-    return lowestCosts(victims, lowest, lastStart);
+    return costsOfEquals({ count: victims, violations, priority: lowest, startMs: lastStart });
   }
 }

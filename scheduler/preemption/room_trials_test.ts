@@ -64,7 +64,7 @@ class World {
 
   podOf(spec: PodSpecRow): PodRow {
     const name = `p${++this.#serial}`;
-    const startMs = this.dice.roll(1000) * 1e5 + this.#serial;
+    const startMs = 1e5 * (1 + this.dice.roll(4));
     return { ...EMPTY_POD, uid: name, name, startMs, template: this.placer.templates.intern(spec) };
   }
 
@@ -103,7 +103,8 @@ function fits({ placer, withDevice }: World, pod: PodRow, row: number, staying: 
 
 function modelOf(world: World, pod: PodRow, row: number): Candidate | null {
   const pods = world.placer.table.podsAt(row)
-    .toSorted((a, b) => priorityOf(b) - priorityOf(a) || a.startMs - b.startMs);
+    .toSorted((a, b) => a.name < b.name ? -1 : 1)
+    .sort((a, b) => priorityOf(b) - priorityOf(a) || a.startMs - b.startMs);
   const staying = pods.filter((it) => priorityOf(it) >= priorityOf(pod));
   if (fits(world, pod, row, pods) || !fits(world, pod, row, staying)) return null;
   const potential = pods.slice(staying.length);
@@ -154,7 +155,9 @@ Deno.test("the node and its victims are the cheapest of a scalar model", () => {
       if (input === null) continue;
       const { nodeName, victims } = preempt({ ...input, profile: world.profile });
       const all = table.nodes.flatMap((_, row) => modelOf(world, input.pod, row) ?? []);
-      const best = all.find((one) => !all.some(({ costs }) => costsLess(costs, one.costs)));
+      const cheapest = all.filter((one) => !all.some(({ costs }) => costsLess(costs, one.costs)));
+      // The seed decides between nodes with equal costs.
+      const best = cheapest.find(({ row }) => table.nodeName(row) === nodeName) ?? cheapest[0];
       const expected = best === undefined ? ["", []] : [table.nodeName(best.row), best.victims];
       assert.deepEqual([nodeName, victims], expected, `seed ${seed}, pod ${i}`);
       cleared += Number(nodeName !== "");
@@ -176,4 +179,32 @@ Deno.test("a pod that lacks only room lifts no pod from the nodes that it can cl
   const entry = { pod, profile: world.profile } as QueuedPod;
   const { preemption } = world.placer.preempt(entry, world.placer.decide(entry), "");
   assert.equal(preemption.victims.length, 1);
+});
+
+Deno.test("if no budget allows an eviction, victims are selected on few nodes", () => {
+  const placer = new Placer({});
+  const { table, templates, profiles } = placer;
+  const podOf = (name: string, priority: number, startMs: number): PodRow => {
+    const requests = { ...EMPTY_SPEC.requests, cpuMilli: 1000 };
+    const template = templates.intern({ ...EMPTY_SPEC, requests, priority, labels: { a: "b" } });
+    return { ...EMPTY_POD, uid: name, name, startMs, template };
+  };
+  const allocatable = { ...EMPTY_NODE.allocatable, cpuMilli: 1000 };
+  for (let i = 0; i < 100; i++) {
+    table.setNode({ ...EMPTY_NODE, name: `n${i}`, allocatable, allowedPods: 9 });
+    table.addPod(podOf(`p${i}`, 0, 1 + i), `n${i}`);
+  }
+  const selector = [{ key: "a", operator: "Exists", values: [] }] as const;
+  const { namespace } = EMPTY_SPEC;
+  const budgets = [{ namespace, selector, disruptionsAllowed: 0, disruptedPods: [] }];
+  const [pod, profile] = [podOf("new", 1, 0), profiles.get("default-scheduler")!];
+  const { filtering, verdicts } = placer.decide({ pod, profile });
+  const memory: TrialMemory = new WeakMap();
+  const input = { table, pod, profile, filtering, budgets, memory, nominations: new Map() };
+  assert.equal(preempt({ ...input, verdicts: verdicts() }).nodeName, "n99");
+  const selected = table.nodes.filter((_, row) => {
+    const found = memory.get(filtering)!.found(row);
+    return typeof found === "object" && found.victims !== null;
+  });
+  assert.equal(selected.length, 1);
 });

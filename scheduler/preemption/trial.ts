@@ -67,9 +67,11 @@ export function startOf(pod: PodRow): number {
   return pod.startMs === 0 ? Infinity : pod.startMs;
 }
 
+/** A total order, as that of the pods on a row depends on earlier trials. */
 function byImportance(a: PodRow, b: PodRow): number {
   if (priorityOf(a) !== priorityOf(b)) return priorityOf(b) - priorityOf(a);
-  return startOf(a) === startOf(b) ? 0 : startOf(a) - startOf(b);
+  if (startOf(a) !== startOf(b)) return startOf(a) - startOf(b);
+  return (a.name === b.name ? a.uid < b.uid : a.name < b.name) ? -1 : 1;
 }
 
 /** One trial on one row: removes pods, adds them again, and checks whether the pod fits. */
@@ -249,9 +251,13 @@ export function costsOf(victims: readonly PodRow[], violations: number): readonl
   return [violations, highest, sum, victims.length, -firstStart];
 }
 
-/** @returns the costs of victims that break no budget and all have one priority and start */
-export function lowestCosts(count: number, priority: number, startMs: number): readonly number[] {
-  return [0, priority, count * (priority + PRIORITY_LIFT), count, -startMs];
+/** @returns the costs of victims that all have one priority and start */
+export function costsOfEquals(
+  { count, violations, priority, startMs }: Readonly<
+    Record<"count" | "violations" | "priority" | "startMs", number>
+  >,
+): readonly number[] {
+  return [violations, priority, count * (priority + PRIORITY_LIFT), count, -startMs];
 }
 
 export function costsLess(a: readonly number[], b: readonly number[]): boolean {
