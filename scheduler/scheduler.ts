@@ -229,8 +229,9 @@ export class Scheduler {
     this.#groups.remove(uid);
     const pod = known ?? waiting;
     if (pod === undefined) return;
-    this.#placer.unreserve(uid);
+    const isFreed = this.#placer.unreserve(uid);
     this.#placer.nominated.set(pod, "");
+    if (isFreed) this.notify({ resource: "claim", key: "", freed: true }, nowMs);
     if (known !== undefined) this.#notify(podGone(pod, undefined, nodeName), nowMs);
     else this.#endNomination(pod, nowMs);
     if (this.#groups.topologyOf(pod.group) !== "") this.#notifyGroup(pod.group, nowMs);

@@ -228,3 +228,20 @@ Deno.test("a deletion on a full node retries a pod that can then preempt on anot
   const [action] = end("rival");
   assert.deepEqual(action.kind === "reject" && action.victims.map(({ uid }) => uid), ["victim"]);
 });
+
+Deno.test("a pod that is deleted during its binding frees its devices for a waiting pod", () => {
+  const scheduler = new Scheduler();
+  const { devices, templates } = scheduler;
+  scheduler.setNode({ ...EMPTY_NODE, name: "n", allowedPods: 9 }, 0);
+  devices.setClass("gpu", deviceClass("gpu"));
+  devices.setSlice(slice([device("d", { pool: "n" })], { name: "n", reach: onNode("n") }));
+  for (const name of ["first", "second"]) {
+    devices.setClaim(`default/${name}`, claim(name, [ask("r")]));
+    const claims = [`default/${name}`];
+    const template = templates.intern({ ...EMPTY_SPEC, devices: { ...NO_DEVICES, claims } });
+    scheduler.setPending({ ...EMPTY_POD, uid: name, name, template }, "default-scheduler", 0);
+  }
+  assert.deepEqual(scheduler.plan(0, 9).map(({ kind }) => kind), ["bind", "reject"]);
+  scheduler.removePod("first", 1);
+  assert.deepEqual(scheduler.plan(1, 9).map(({ kind }) => kind), ["bind"]);
+});
