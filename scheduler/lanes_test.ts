@@ -1,11 +1,13 @@
 /**
  * Compares a scheduler that decides in lanes with one that runs the plugins' loops on every row, on
- * large clusters that fill, empty and change, with every scoring strategy. Run one case with
- * `SEED=n`.
+ * large clusters that fill, empty and change, with every scoring strategy, volumes, devices and
+ * budgets. Run one case with `SEED=n`.
  */
 
 import assert from "node:assert/strict";
 import { scaled } from "../tests/scale.ts";
+import { ask, claim, device, deviceClass, onNode } from "../tests/support/scheduler/devices.ts";
+import { slice } from "../tests/support/scheduler/devices.ts";
 import { Dice } from "../tests/support/scheduler/generate.ts";
 import { largeNode, largeSpec } from "../tests/support/scheduler/large_clusters.ts";
 import { randomLandscape, randomProfile } from "../tests/support/scheduler/large_clusters.ts";
@@ -13,6 +15,7 @@ import { decide, FIRST_OF_EQUALS, Scratch } from "./decide/decide.ts";
 import { buildProfile, EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "./mod.ts";
 import type { Action, PodSpecRow, ProfileConfig } from "./mod.ts";
 import { MAX_COUNTERS } from "./rows/pod_index.ts";
+import { NO_DEVICES } from "./rows/pod_row.ts";
 
 const STEPS = 500;
 const HOST = "kubernetes.io/hostname";
@@ -29,7 +32,26 @@ function summaryOf(action: Action): unknown[] {
   return [uid, action.message, action.nominatedNode, action.victims.map((it) => it.uid)];
 }
 
-function compare(seed: number, counts: { bound: number; rejected: number; victims: number }): void {
+function addDevicesAndBudgets(schedulers: readonly Scheduler[], nodes: number, dice: Dice): void {
+  const names = Array.from({ length: nodes }, (_, i) => `n${i}`).filter(() => dice.chance(20));
+  const budgets = Array.from({ length: 20 }, (_, i) => ({
+    namespace: dice.pick(["one", "two"]),
+    selector: [{ key: "workload", operator: "In", values: [`w${i}`] }] as const,
+    disruptionsAllowed: dice.roll(2),
+    disruptedPods: [],
+  }));
+  for (const scheduler of schedulers) {
+    scheduler.devices.setClass("gpu", deviceClass("gpu"));
+    for (const name of names) {
+      scheduler.devices.setSlice(
+        slice([device("d", { pool: name })], { name, reach: onNode(name) }),
+      );
+    }
+    budgets.forEach((budget, i) => scheduler.setBudget(`b${i}`, budget));
+  }
+}
+
+function compare(seed: number, counts: Record<string, number>): void {
   const dice = new Dice(seed);
   const [landscape, config] = [randomLandscape(dice), randomProfile(dice)];
   const both = [
@@ -46,13 +68,17 @@ function compare(seed: number, counts: { bound: number; rejected: number; victim
   };
   for (let i = 0; i < size; i++) setNode(`n${i}`, 0);
   const specs = Array.from({ length: 80 }, () => largeSpec(dice, landscape));
+  addDevicesAndBudgets(both, size, dice);
   for (let step = 0; step < STEPS; step++) {
     const now = 20 * step;
     if (dice.chance(6)) setNode(`n${dice.roll(size + 20)}`, now);
     const [gone, ended] = [`n${dice.roll(50 * size)}`, `u${dice.roll(5 * STEPS)}`];
     each((it) => (it.removeNode(gone, now), it.removePod(ended, now)));
-    const [spec, uid] = [dice.pick(specs), `u${step}`];
+    const uid = `u${step}`;
+    const claims = dice.chance(10) ? [`default/${uid}`] : [];
+    const spec = { ...dice.pick(specs), devices: { ...NO_DEVICES, claims } };
     each((it) => {
+      if (claims.length > 0) it.devices.setClaim(claims[0], claim(uid, [ask("r")]));
       const pod = { ...EMPTY_POD, uid, name: uid, template: it.templates.intern(spec) };
       it.setPending(pod, "default-scheduler", now);
     });
@@ -60,6 +86,8 @@ function compare(seed: number, counts: { bound: number; rejected: number; victim
     assert.deepEqual(actions.map(summaryOf), expected.map(summaryOf), `step ${step}`);
     for (const action of actions) {
       counts[action.kind === "bind" ? "bound" : "rejected"]++;
+      const { claims } = action.entry.pod.template.spec.devices;
+      if (action.kind === "bind") counts.devices += claims.length;
       if (action.kind === "bind") continue;
       // A pod with victims stays, so that its nomination counts for the others.
       if (action.victims.length === 0) each((it) => it.removePod(action.entry.pod.uid, now));
@@ -71,7 +99,7 @@ function compare(seed: number, counts: { bound: number; rejected: number; victim
 Deno.test("nodes, victims and messages in lanes equal those of the loops", () => {
   const only = Deno.env.get("SEED");
   const all = Array.from({ length: scaled(120) }, (_, i) => i + 1);
-  const counts = { bound: 0, rejected: 0, victims: 0 };
+  const counts = { bound: 0, rejected: 0, victims: 0, devices: 0 };
   for (const seed of only === undefined ? all : [Number(only)]) {
     try {
       compare(seed, counts);
@@ -79,7 +107,7 @@ Deno.test("nodes, victims and messages in lanes equal those of the loops", () =>
       throw new Error(`replay with SEED=${seed} deno test -A scheduler/lanes`, { cause: error });
     }
   }
-  const isVaried = counts.bound > counts.rejected && counts.victims > 0;
+  const isVaried = counts.bound > counts.rejected && counts.victims > 0 && counts.devices > 0;
   assert.ok(isVaried || only !== undefined, JSON.stringify(counts));
 });
 

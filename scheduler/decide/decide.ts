@@ -325,7 +325,7 @@ export function pickRow(scratch: Scratch, seed: number): number {
 }
 
 /** @returns how many rows have each verdict. */
-function countVerdicts(verdicts: Uint32Array, rows: number): Map<number, number> {
+export function countVerdicts(verdicts: Uint32Array, rows: number): Map<number, number> {
   const histogram = new Map<number, number>();
   for (let row = 0; row < rows;) {
     const from = row;

@@ -6,10 +6,10 @@
 
 import type { Lanes } from "../kernels/lanes.ts";
 import { FEASIBLE, MAX_NODE_SCORE, normaliseScores, UNRESOLVABLE } from "../plugins/plugin.ts";
-import type { Feasible, FilterRun, Kinds, ScoreRun } from "../plugins/plugin.ts";
+import type { Feasible, FilterRun, ScoreRun } from "../plugins/plugin.ts";
 import { hasRow, listRows, putRow } from "../rows/masks.ts";
 import type { NodeTable } from "../rows/node_table.ts";
-import type { Partition } from "../rows/partition.ts";
+import { Partition } from "../rows/partition.ts";
 import type { Scratch } from "./scratch.ts";
 
 /** A plugin takes as long for one row alone as for this many in a loop. */
@@ -18,6 +18,7 @@ const LOOP_ROWS = 6;
 const FEW = 64;
 /** A verdict for the rows that a filter is to skip. */
 const CLOSED = UNRESOLVABLE;
+const NO_KINDS = new Partition(0, []);
 
 export class OpenRows implements Feasible {
   /** Valid after `recount`. */
@@ -111,9 +112,10 @@ export class OpenRows implements Feasible {
    */
   #sample(run: FilterRun | ScoreRun): Partition | null {
     const { rows, derived } = this.#table;
-    const isFew = this.count * FEW <= rows;
-    if (run.kinds === undefined || !(isFew || derived.isLasting)) return null;
-    const kinds = isFew ? this.#allApart() : run.kinds();
+    if (run.kinds === undefined) return null;
+    if (this.count * FEW <= rows) return this.#setAllApart();
+    if (!derived.isLasting) return null;
+    const kinds = run.kinds();
     const apart = kinds.apart.reduce((sum, { length }) => sum + length, 0);
     if (apart * LOOP_ROWS > rows) return null;
     const partition = derived.partition(kinds.columns);
@@ -142,8 +144,10 @@ export class OpenRows implements Feasible {
     return partition;
   }
 
-  #allApart(): Kinds {
-    return { columns: [], apart: [Array.from(this.rows.subarray(0, this.count))] };
+  #setAllApart(): Partition {
+    this.#apart = this.#samples = listRows(this.mask, this.#scratch.samples);
+    this.scalarRows += LOOP_ROWS * this.#samples;
+    return NO_KINDS;
   }
 
   #addToKind({ masks, rows, starts }: Partition, kind: number, amount: number): void {

@@ -28,6 +28,8 @@ export class RowClasses {
   readonly #prefixes: readonly Map<number, number>[];
   readonly #classOf: Int32Array;
   readonly #totalOf: Float64Array;
+  /** Successive rows mostly move to the same class. */
+  #lastFound = 0;
 
   /** @param depth length of the tuples */
   constructor(rows: number, depth: number) {
@@ -69,7 +71,9 @@ export class RowClasses {
       this.#totalOf[row] = total;
       return;
     }
-    const to = this.#find(values);
+    const last = this.list[this.#lastFound];
+    const isLast = last !== undefined && sameValues(last.values, values);
+    const to = isLast ? this.#lastFound : this.#lastFound = this.#find(values);
     if (at >= 0) this.list[at].rows.remove(row, this.#totalOf[row]);
     this.list[to].rows.add(row, total);
     this.#classOf[row] = to;

@@ -7,7 +7,7 @@
 
 import { diagnose, filterRows, pickRank, prepareFilters, prepareScores } from "./decide.ts";
 import { filterNominated, filterRow } from "./decide.ts";
-import { countHelpable, HOLE, uniformTotal } from "./decide.ts";
+import { countHelpable, countVerdicts, uniformTotal } from "./decide.ts";
 import type { DecideInput, Diagnosis, Filtering, NominatedInput } from "./decide.ts";
 import type { PreparedFilter, PreparedScore, Scratch } from "./decide.ts";
 import type { TermColumn } from "../rows/pod_index.ts";
@@ -86,7 +86,7 @@ export class SharedColumn {
   #seen: number;
   readonly #verdicts: Uint32Array;
   /** Verdict -> number of rows with it, of the filters that depend on one row alone. */
-  readonly #histogram = new Map<number, number>();
+  readonly #histogram: Map<number, number>;
   readonly #classes: RowClasses;
   readonly #values: Float64Array;
   readonly #out: Float64Array;
@@ -125,13 +125,13 @@ export class SharedColumn {
     const depth = raws + this.#classings.reduce((sum, { columns }) => sum + columns.length, 0);
     this.#values = new Float64Array(depth);
     this.#classes = new RowClasses(rows, depth);
-    this.#verdicts = new Uint32Array(rows).fill(HOLE);
-    this.#histogram.set(HOLE, rows);
+    this.#verdicts = new Uint32Array(rows);
     this.#out = new Float64Array(rows);
     this.#classVerdicts = new Uint32Array(0);
     this.#feasible = { rows: new Int32Array(0), sizes: new Int32Array(0), count: 0 };
     this.#offsets = new Float64Array(0);
     this.#fill(rows);
+    this.#histogram = countVerdicts(this.#verdicts, rows);
   }
 
   /** @returns a column for the pod's template, null when its decisions can't be shared. */
@@ -249,7 +249,7 @@ export class SharedColumn {
 
   #fill(rows: number): void {
     const all = { from: 0, to: rows };
-    const verdicts = new Uint32Array(rows);
+    const verdicts = this.#verdicts;
     filterRows(this.#table, this.#localFiltering, verdicts, all);
     if (this.checksNominations) filterNominated(this.#nominated, verdicts);
     const totals = new Float64Array(rows).fill(this.#parts.uniform);
@@ -282,19 +282,15 @@ export class SharedColumn {
         if (raw !== null) score.run.score(raw, this.#verdicts, range);
       }
     }
-    // Only now: scores skip a row whose verdict is not `FEASIBLE`.
-    this.#verdicts[row] = known;
-    this.#place(row, verdict, total);
-  }
-
-  /** Records a row's verdict, and its total and class if it is feasible so far. */
-  #place(row: number, verdict: number, total: number): void {
-    const known = this.#verdicts[row];
     if (known !== verdict) {
-      this.#verdicts[row] = verdict;
       this.#count(known, -1);
       this.#count(verdict, 1);
     }
+    this.#place(row, verdict, total);
+  }
+
+  /** Records a row's total and class if it is feasible so far. */
+  #place(row: number, verdict: number, total: number): void {
     if (verdict !== FEASIBLE) return this.#classes.take(row);
     const values = this.#values;
     let depth = 0;

@@ -30,6 +30,7 @@ export class ParkedPods {
   readonly #described = new Map<string, Alike>();
   /** Null after a change; most events move no pod. */
   #listed: readonly Alike[] | null = null;
+  #last: { readonly entry: QueuedPod; readonly kind: string } | null = null;
 
   get waitingCount(): number {
     return this.#waiting.size;
@@ -60,7 +61,11 @@ export class ParkedPods {
     const { uid } = entry.pod;
     this.#forgetKind(uid);
     (entry.gate === "" ? this.#waiting : this.#gated).set(uid, entry);
-    const kind = kindOf(entry);
+    // Equal pods are mostly rejected one after another, and then share the text and its hash.
+    if (!this.#last || !isAlike(this.#last.entry, entry)) {
+      this.#last = { entry, kind: kindOf(entry) };
+    }
+    const { kind } = this.#last;
     let uids = this.#alike.get(kind);
     if (uids === undefined) this.#alike.set(kind, uids = new Set());
     uids.add(uid);
@@ -105,6 +110,13 @@ export class ParkedPods {
     uids.delete(uid);
     if (uids.size === 0) this.#alike.delete(kind);
   }
+}
+
+/** @returns true only if both have the same `kindOf` */
+function isAlike(a: QueuedPod, b: QueuedPod): boolean {
+  return a.rejectedBy === b.rejectedBy && a.pod.template === b.pod.template &&
+    a.profile === b.profile && a.pod.group === b.pod.group && a.gatedBy === b.gatedBy &&
+    !a.awaitedRoom === !b.awaitedRoom;
 }
 
 function kindOf({ pod, profile, rejectedBy, gatedBy, awaitedRoom }: QueuedPod): string {

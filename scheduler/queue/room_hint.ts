@@ -5,7 +5,7 @@
  * of the event, so the pod is skipped only if its attempt would fail.
  */
 
-import type { Outcome } from "../decide/decide.ts";
+import type { Outcome, PreparedFilter } from "../decide/decide.ts";
 import { EXTENDER } from "../extenders/request.ts";
 import { CUSTOM_POLICY } from "../plugins/custom_policy.ts";
 import { verdictOrdinal } from "../plugins/plugin.ts";
@@ -18,6 +18,9 @@ import { meetsNodeDemand } from "../rows/selector.ts";
 import type { QueuedPod } from "./queued_pod.ts";
 
 const CORDON = { key: "node.kubernetes.io/unschedulable", value: "", effect: "NoSchedule" };
+
+/** Equal pods share their filters. */
+const knownDemands = new WeakMap<PreparedFilter, readonly Demand[]>();
 
 /** @returns the room that a rejected pod waits for; null if other changes may help it, too */
 export function awaitedRoom(
@@ -35,7 +38,9 @@ export function awaitedRoom(
     if (plugins.has(profile.filters[verdictOrdinal(mark) - 1].name)) return null;
   }
   const fit = fitOf(filtering);
-  return fit === undefined ? null : demandsOf(pod.template.spec, fit);
+  if (fit === undefined) return null;
+  if (!knownDemands.has(fit)) knownDemands.set(fit, demandsOf(pod.template.spec, fit));
+  return knownDemands.get(fit)!;
 }
 
 export class RoomHint {
