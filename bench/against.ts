@@ -1,13 +1,13 @@
 /**
  * `deno task bench NAME --against COMMIT` runs a bench alternately in the tree of a commit and in
  * this one. The commit's tree gets this tree's benches and test harness, so that only the product
- * differs. All results stay in a temporary directory.
+ * differs. A result is written only with `--json`.
  */
 import { cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { BUNDLE_VARIABLE } from "../tests/system/bundle.ts";
-import { ratioTable } from "./ratios.ts";
-import { type DataItem, readResult } from "./result.ts";
+import { ratioTable, rowsAgainst } from "./ratios.ts";
+import { type DataItem, readResult, writeResult } from "./result.ts";
 
 /** A mistake of the user, or a failed run; its message is complete. */
 export class ComparisonError extends Error {}
@@ -15,13 +15,16 @@ export class ComparisonError extends Error {}
 export interface Comparison {
   readonly commit: string;
   readonly rounds: number;
+  /** Where the rows of this tree are written, with the values of the commit; absent = nowhere. */
+  readonly json?: string;
   /** The flags of the bench itself. */
   readonly flags: readonly string[];
 }
 
 export const AGAINST_HELP = `To compare this tree with a commit, add to the flags of any bench:
   --against COMMIT  run it alternately in both trees, and print medians and ratios
-  --against-runs N  runs in each tree (default 3)`;
+  --against-runs N  runs in each tree (default 3)
+  --json FILE       also write this tree's rows, each with the commit's median as "Against"`;
 
 /** Directories that define the load. */
 const SHARED = ["bench", "tests"];
@@ -42,7 +45,7 @@ export function parseComparison(args: readonly string[]): Comparison | null {
     if (name === undefined) flags.push(args[at]);
     else given[name] = value ?? args[++at] ?? "";
   }
-  if ("json" in given) throw new ComparisonError("--against writes no result: omit --json");
+  if (given.json === "") throw new ComparisonError("--json needs a file");
   if (!/^[^-]/.test(given.against)) {
     throw new ComparisonError("--against needs a commit, such as HEAD~1");
   }
@@ -51,7 +54,8 @@ export function parseComparison(args: readonly string[]): Comparison | null {
       `--against-runs needs a whole number from 1, not "${given["against-runs"]}"`,
     );
   }
-  return { commit: given.against, rounds: Number(given["against-runs"]), flags };
+  const json = "json" in given ? { json: given.json } : {};
+  return { commit: given.against, rounds: Number(given["against-runs"]), flags, ...json };
 }
 
 /**
@@ -63,7 +67,7 @@ export function parseComparison(args: readonly string[]): Comparison | null {
 export async function compareTrees(
   root: string,
   file: string,
-  { commit, rounds, flags }: Comparison,
+  { commit, rounds, flags, json }: Comparison,
 ): Promise<string[][]> {
   const directory = await Deno.makeTempDir({ prefix: "balsa-against-" });
   try {
@@ -77,6 +81,9 @@ export async function compareTrees(
         console.log(`\nRound ${round} of ${rounds}: ${tree.name}`);
         tree.rounds.push(await measure(tree, file, flags, directory));
       }
+    }
+    if (json !== undefined) {
+      await writeResult("", rowsAgainst(commit, earlier.rounds, now.rounds), json);
     }
     return ratioTable(commit, earlier.rounds, now.rounds);
   } finally {

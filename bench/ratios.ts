@@ -49,11 +49,37 @@ export function ratioTable(commit: string, earlier: Rounds, now: Rounds): string
   return table;
 }
 
+/** @returns each row of this tree from its median round, with the earlier median if there is one */
+export function rowsAgainst(commit: string, earlier: Rounds, now: Rounds): DataItem[] {
+  const before = Map.groupBy(earlier.flat(), nameOf);
+  const medianOf = (items: DataItem[]) =>
+    items.toSorted((a, b) => mainOf(a)! - mainOf(b)!)[items.length >> 1];
+  return [...Map.groupBy(now.flat(), nameOf)].map(([name, items]) => {
+    const item = medianOf(items);
+    const Against = before.has(name) ? mainOf(medianOf(before.get(name)!)) : undefined;
+    if (Against === undefined) return item;
+    return {
+      ...item,
+      data: { ...item.data, Against },
+      labels: { ...item.labels, Against: commit },
+    };
+  });
+}
+
+function nameOf({ labels }: DataItem): string {
+  return Object.entries(labels).filter(([name]) => !OF_THE_RUN.has(name))
+    .map(([name, value]) => name === "Name" ? value : `${name} ${value}`).join(", ");
+}
+
+function mainOf({ data }: DataItem): number | undefined {
+  // Only a row with `Min` is a summary of samples; in others, `Perc50` is of single events.
+  return "Min" in data ? data.Perc50 ?? data.Average : data.Average ?? data.Rate;
+}
+
 function seriesOf(rounds: Rounds): Map<string, Series> {
   const all = new Map<string, Series>();
   for (const item of rounds.flat()) {
-    const row = Object.entries(item.labels).filter(([name]) => !OF_THE_RUN.has(name))
-      .map(([name, value]) => name === "Name" ? value : `${name} ${value}`).join(", ");
+    const row = nameOf(item);
     for (const [unit, value] of valuesOf(item)) {
       const id = `${row}\n${unit}`;
       if (!all.has(id)) all.set(id, { row, unit, values: [] });
@@ -63,9 +89,9 @@ function seriesOf(rounds: Rounds): Map<string, Series> {
   return all;
 }
 
-function valuesOf({ data, unit }: DataItem): [unit: string, value: number][] {
-  // Only a row with `Min` is a summary of samples; in others, `Perc50` is of single events.
-  const main = "Min" in data ? data.Perc50 ?? data.Average : data.Average ?? data.Rate;
+function valuesOf(item: DataItem): [unit: string, value: number][] {
+  const { data, unit } = item;
+  const main = mainOf(item);
   const values: [string, number][] = main === undefined ? [] : [[unit, main]];
   for (const [name, value] of Object.entries(data)) {
     if (name in COSTS && COSTS[name] !== unit) values.push([COSTS[name], value]);

@@ -1,7 +1,7 @@
 /** Tests of the comparison of two trees' results, and of its flags. */
 import assert from "node:assert/strict";
 import { parseComparison } from "./against.ts";
-import { ratioTable } from "./ratios.ts";
+import { ratioTable, rowsAgainst } from "./ratios.ts";
 import { type DataItem, summarize } from "./result.ts";
 
 function row(Name: string, unit: string, value: number, more = {}): DataItem {
@@ -21,6 +21,16 @@ Deno.test("a ratio above 1 is better for rates and for costs, and states its dir
     ["stalls", "ms/s", "60.0", "20.0", "3.00", "v1 / now, above 1 is better"],
     ["used", "%", "10.0", "20.0", "2.00", "now / v1"],
   ]);
+});
+
+Deno.test("a written row is that of the median round, with the earlier median", () => {
+  const rounds = (...values: number[]) => values.map((value) => [row("a", "µs", value)]);
+  const now = [...rounds(3, 1, 2), [row("new", "µs", 7)]];
+  const written = rowsAgainst("v1", rounds(10, 90, 20), now);
+  assert.deepEqual(
+    written.map(({ data, labels }) => [labels.Name, data.Perc50, data.Against, labels.Against]),
+    [["a", 2, 20, "v1"], ["new", 7, undefined, undefined]],
+  );
 });
 
 Deno.test("rows of only one tree are reported, and labels separate rows of one name", () => {
@@ -48,5 +58,6 @@ Deno.test("the flags of a comparison are separated from those of the bench", () 
   assert.throws(() => parseComparison(["--against"]), /needs a commit/);
   assert.throws(() => parseComparison(["--against", "--quick"]), /needs a commit/);
   assert.throws(() => parseComparison(["--against=v1", "--against-runs", "0"]), /whole number/);
-  assert.throws(() => parseComparison(["--against=v1", "--json", "a"]), /omit --json/);
+  assert.equal(parseComparison(["--against=v1", "--json", "a"])?.json, "a");
+  assert.throws(() => parseComparison(["--against=v1", "--json"]), /needs a file/);
 });

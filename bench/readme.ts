@@ -308,27 +308,28 @@ function formatThreads(result: BenchResult): string {
 }
 
 function formatDecisions(result: BenchResult): string {
-  const rows = result.dataItems.flatMap(({ data, labels, unit }) => {
-    const { Name, Metric } = labels;
-    const value = `${formatNumber(data.Perc50)} ${unit}`;
-    if (Metric === "plan" || Metric === "case") return [];
-    if (Metric !== "decide") return [`| ${Name}, ${Metric} | ${value} | |`];
-    return [`| ${Name} | ${value} | ${formatNumber(1e6 / data.Perc50)} |`];
-  });
-  const head = "| pods | time per decision | decisions/s |\n|---|---|---|";
-  const cases = formatCases(result.dataItems.filter(({ labels }) => labels.Metric === "case"));
-  return `${cases}${head}\n${rows.join("\n")}\n\n${placeOf(result)} Medians.\n`;
-}
-
-function formatCases(items: readonly DataItem[]): string {
-  if (items.length === 0) return "";
-  const peer = items.find(({ labels }) => "Peer" in labels)?.labels.Peer ?? "peer";
-  const rows = items.map(({ data, labels: { Name } }) => {
+  const commit = result.dataItems.find(({ labels }) => "Against" in labels)?.labels.Against;
+  const tableOf = (head: string[], cellsOf: (item: DataItem) => string[] | null): string => {
+    const rows = result.dataItems.flatMap((item) => {
+      const cells = cellsOf(item);
+      if (cells === null) return [];
+      const { Perc50, Against } = item.data;
+      const earlier = Against ? [formatNumber(Against), `${formatNumber(Against / Perc50)}×`] : [];
+      return [[...cells, `${formatNumber(Perc50)} ${item.unit}`, ...earlier]];
+    });
+    const all = [...head, "now", ...commit === undefined ? [] : [commit, "ratio"]];
+    if (rows.length === 0) return "";
+    return [all, all.map(() => "---"), ...rows].map((it) => `| ${it.join(" | ")} |\n`).join("");
+  };
+  const cases = tableOf(["case", ""], ({ labels: { Name, Metric } }) => {
     const what = CASES.find(({ id }) => id === Name)?.name ?? "";
-    const values = [data.Perc50, data.Peer, data.Ratio].map((it) => it ? formatNumber(it) : "");
-    return `| \`${Name}\` | ${what} | ${values.join(" | ")} |`;
+    return Metric === "case" ? [`\`${Name}\``, what] : null;
   });
-  return `| case | | µs/pod | ${peer} | ratio |\n|---|---|---|---|---|\n${rows.join("\n")}\n\n`;
+  const simple = tableOf(["simple pods"], ({ labels: { Name, Metric } }) => {
+    if (Metric === "plan" || Metric === "case") return null;
+    return [Metric === "decide" ? Name : `${Name}, ${Metric}`];
+  });
+  return `${cases}\n${simple}\n${placeOf(result)} Medians.\n`;
 }
 
 /** Values at the highest demand; the difference is the largest at any demand. */

@@ -6,11 +6,11 @@
  */
 import { EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../scheduler/mod.ts";
 import type { NodeRow, PodRow, PodSpecRow, PodTerm, Requirement } from "../scheduler/mod.ts";
-import { file, integer } from "../store/base/flags/flag_types.ts";
+import { integer } from "../store/base/flags/flag_types.ts";
 import { CASES, measureCase } from "./decisions/cases.ts";
 import { cpuMillis, mix } from "./decisions/meters.ts";
 import { jsonFlag, onlyFlag, readFlags } from "./flags.ts";
-import { type BenchResult, type DataItem, printTable, summarize, writeResult } from "./result.ts";
+import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
 
 const MEGABYTE = 1024 * 1024;
 const GIGABYTE = 1024 * MEGABYTE;
@@ -271,22 +271,6 @@ function runCases(cases: typeof CASES, options: DecisionsOptions): DataItem[] {
   return items;
 }
 
-/** Adds the times of the same cases in another commit. Errors: throws if it decided differently. */
-function withPeer(items: readonly DataItem[], peer: BenchResult): DataItem[] {
-  return items.map((item) => {
-    const { data, labels } = item;
-    const other = peer.dataItems.find((one) => one.labels.Name === labels.Name);
-    if (labels.Metric !== "case" || other === undefined) return item;
-    if (other.labels.Hash !== labels.Hash) {
-      throw new Error(
-        `${labels.Name}: ${peer.commit} decided differently, or ran with other flags`,
-      );
-    }
-    const times = { Peer: other.data.Perc50, Ratio: other.data.Perc50 / data.Perc50 };
-    return { ...item, data: { ...data, ...times }, labels: { ...labels, Peer: peer.commit } };
-  });
-}
-
 export function benchDecisions(options: DecisionsOptions): DataItem[] {
   const isWanted = (id: string) => options.only.length === 0 || options.only.includes(id);
   return [
@@ -305,12 +289,9 @@ if (import.meta.main) {
     "rounds": [integer(1), "5", "times that simple pods are measured; the median counts"],
     "big": [integer(1), "1000000", "nodes of the large table", "bigNodes"],
     "json": jsonFlag("decisions"),
-    "peer": [file, "", "results of another commit, whose times of the cases are added"],
     "only": onlyFlag(PARTS),
   }, PARTS);
-  const peer = options.peer ? JSON.parse(Deno.readTextFileSync(options.peer)) : null;
-  const measured = benchDecisions(options);
-  const items = peer === null ? measured : withPeer(measured, peer);
+  const items = benchDecisions(options);
   if (options.only.length === 0 || options.json) {
     console.log(await writeResult("decisions", items, options.json ?? undefined));
   }

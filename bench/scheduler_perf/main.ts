@@ -67,10 +67,7 @@ interface Source {
   readonly config: string | null;
 }
 
-/**
- * Without names, every workload that has a threshold; also over HTTPS if it has a threshold for
- * that.
- */
+/** Without names, every workload with each of its `benchClients`. */
 function chosen(
   { testCases, config }: Source,
   patterns: readonly string[],
@@ -82,12 +79,9 @@ function chosen(
       .map((selected) => ({ selected, client }));
   }
   return TEST_CASES.flatMap(({ name }) => selectWorkloads(TEST_CASES, name))
-    .flatMap((selected): Run[] => [
-      ...(selected.workload.floor === undefined ? [] : [{ selected, client: "direct" as const }]),
-      ...(selected.workload.httpsFloor === undefined
-        ? []
-        : [{ selected, client: "https" as const }]),
-    ]);
+    .flatMap((selected) =>
+      (selected.workload.benchClients ?? []).map((client) => ({ selected, client }))
+    );
 }
 
 /**
@@ -114,7 +108,7 @@ async function runApart(
   }
 }
 
-function report(items: readonly DataItem[], testCases: readonly TestCase[]): void {
+function report(items: readonly DataItem[]): void {
   const find = (row: DataItem, metric: string) =>
     items.find(({ labels: { Name, Client, Metric } }) =>
       Name === row.labels.Name && Client === row.labels.Client && Metric === metric
@@ -129,7 +123,6 @@ function report(items: readonly DataItem[], testCases: readonly TestCase[]): voi
       "p50",
       "p90",
       "p99",
-      "floor",
       "attempt p50/p99 ms",
       "stall ms",
       "CPU µs",
@@ -139,7 +132,6 @@ function report(items: readonly DataItem[], testCases: readonly TestCase[]): voi
     ...rows.map((row) => {
       const { data, labels: { Name, Client } } = row;
       const attempt = find(row, "SchedulingAttemptDuration");
-      const { workload } = selectWorkloads(testCases, Name.slice(0, Name.lastIndexOf("/")))[0];
       return [
         Name,
         Client,
@@ -147,7 +139,6 @@ function report(items: readonly DataItem[], testCases: readonly TestCase[]): voi
         number(data.Perc50),
         number(data.Perc90),
         number(data.Perc99),
-        number(Client === "https" ? workload.httpsFloor : workload.floor),
         `${number(attempt?.Perc50, 1)}/${number(attempt?.Perc99, 1)}`,
         [find(row, "LongestStall"), find(row, "LongestServerStall")]
           .flatMap((data) => data === undefined ? [] : [number(data.Average)]).join("+"),
@@ -179,7 +170,7 @@ async function main(): Promise<number> {
     "workload": [
       repeatable(name),
       "",
-      "workload, or the beginning of some workloads' names; repeatable (default: those with a floor)",
+      "workload, or the beginning of some workloads' names; repeatable (default: one size of most)",
     ],
     "config": [
       file,
@@ -209,7 +200,7 @@ async function main(): Promise<number> {
     const items = runs.length === 1 && samples === 1
       ? await runWorkload(runs[0].selected, runs[0].client)
       : await runAll(runs, { samples, json, config });
-    if (items.length > 0) report(items, source.testCases);
+    if (items.length > 0) report(items);
     console.log(`written to ${await writeResult("scheduler", items, json)}`);
     return 0;
   } catch (error) {

@@ -138,10 +138,8 @@ export type Params = Readonly<Record<string, number>>;
 export interface Workload {
   readonly name: string;
   readonly params: Params;
-  /** Pods per second that the mean of a direct run should reach; absent = not checked. */
-  readonly floor?: number;
-  /** The same over HTTPS. */
-  readonly httpsFloor?: number;
+  /** The clients with which `deno task bench scheduler` runs it by default; absent = none. */
+  readonly benchClients?: readonly ("direct" | "https")[];
 }
 
 export interface TestCase {

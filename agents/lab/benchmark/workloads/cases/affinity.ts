@@ -93,7 +93,7 @@ const nodeAffinity: TestCase = {
     {
       name: "5000Nodes_10000Pods",
       params: { initNodes: 5000, initPods: 5000, measurePods: 10_000 },
-      floor: 6000,
+      benchClients: ["direct"],
     },
   ],
 };
@@ -107,7 +107,7 @@ const antiAffinity: TestCase = {
     {
       name: "5000Nodes_2000Pods",
       params: { initNodes: 5000, initPods: 1000, measurePods: 2000 },
-      floor: 3000,
+      benchClients: ["direct"],
     },
   ],
 };
@@ -135,7 +135,7 @@ function paired(name: string, podTemplate: Template, nodes: CreateNodes): TestCa
     operations: inTwoNamespaces(nodes),
     workloads: [
       { name: "5Nodes", params: few(10) },
-      { name: "5000Nodes_5000Pods", params: FIVE_THOUSAND, floor: 3000 },
+      { name: "5000Nodes_5000Pods", params: FIVE_THOUSAND, benchClients: ["direct"] },
     ],
   };
 }
@@ -165,7 +165,7 @@ const mixed: TestCase = {
     {
       name: "5000Nodes_5000Pods",
       params: { initNodes: 5000, initPods: 2000, measurePods: 5000 },
-      floor: 4000,
+      benchClients: ["direct"],
     },
   ],
 };

@@ -27,7 +27,7 @@ const gang: TestCase = {
     {
       name: "5000Nodes_10Gangs",
       params: { initNodes: 5000, initPods: 1000, measurePods: 50_000, gangSize: 5000 },
-      floor: 3000,
+      benchClients: ["direct"],
     },
   ],
 };

@@ -33,19 +33,18 @@ const basic: TestCase = {
     {
       name: "5000Nodes_10000Pods",
       params: { initNodes: 5000, initPods: 1000, measurePods: 10_000 },
-      floor: 8000,
-      httpsFloor: 2500,
+      benchClients: ["direct", "https"],
     },
     {
       name: "5000Nodes_50000Pods",
       params: { initNodes: 5000, initPods: 5000, measurePods: 50_000 },
-      floor: 8000,
+      benchClients: ["direct"],
     },
     {
       name: "100000Nodes_100000Pods",
       params: { initNodes: 100_000, initPods: 1000, measurePods: 100_000 },
       // All pods in less than 30 seconds.
-      floor: 3334,
+      benchClients: ["direct"],
     },
   ],
 };
@@ -64,7 +63,7 @@ const hollow: TestCase = {
     {
       name: "5000Nodes_10000Pods",
       params: { initNodes: 5000, initPods: 1000, measurePods: 10_000 },
-      floor: 3500,
+      benchClients: ["direct"],
     },
   ],
 };
@@ -79,7 +78,11 @@ const daemonSet: TestCase = {
   ],
   workloads: [
     { name: "5Nodes", params: { initNodes: 5, measurePods: 10 } },
-    { name: "15000Nodes", params: { initNodes: 15_000, measurePods: 30_000 }, floor: 6000 },
+    {
+      name: "15000Nodes",
+      params: { initNodes: 15_000, measurePods: 30_000 },
+      benchClients: ["direct"],
+    },
   ],
 };
 
@@ -101,7 +104,7 @@ const preemptionBasic: TestCase = {
     {
       name: "5000Nodes",
       params: { initNodes: 5000, initPods: 20_000, measurePods: 5000 },
-      floor: 2000,
+      benchClients: ["direct"],
     },
   ],
 };
@@ -120,7 +123,7 @@ const preemptionAsync: TestCase = {
     {
       name: "5000Nodes",
       params: { initNodes: 5000, initPods: 20_000, measurePods: 5000 },
-      floor: 2000,
+      benchClients: ["direct"],
     },
   ],
 };
@@ -143,7 +146,7 @@ const unschedulable: TestCase = {
     {
       name: "5kNodes/100Init/10kPods",
       params: { initNodes: 5000, initPods: 100, measurePods: 10_000 },
-      floor: 4000,
+      benchClients: ["direct"],
     },
     {
       name: "5kNodes/20kInit/10kPods",
@@ -172,7 +175,7 @@ const backlog: TestCase = {
     {
       name: "5000Nodes_10000Waiting",
       params: { initNodes: 5000, waitingPods: 10_000, measurePods: 10_000 },
-      floor: 4000,
+      benchClients: ["direct"],
     },
   ],
 };
@@ -196,7 +199,7 @@ const mixedChurn: TestCase = {
     {
       name: "5000Nodes_10000Pods",
       params: { initNodes: 5000, measurePods: 10_000 },
-      floor: 4000,
+      benchClients: ["direct"],
     },
   ],
 };
