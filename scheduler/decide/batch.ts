@@ -44,6 +44,8 @@ export class BatchDecider {
     const { pod: { nominatedNode }, table } = input;
     this.wasShared = false;
     const column = this.#columnOf(input);
+    // It mostly fits on its node, which says nothing about the cost of equal pods.
+    if (column === undefined && nominatedNode !== "") return decide(original, this.#scratch);
     // If filters depend on other rows, the nomination of another pod changes more than its own row.
     const isAlone = column === undefined ||
       (!column.checksNominations && hasNominatedRivals(input));
@@ -85,7 +87,8 @@ export class BatchDecider {
       if (advice !== "drop" && column.repair(nominations)) return column;
       columns.delete(template);
     }
-    return advice === "create" ? this.#make(columns, input, room) : undefined;
+    const isWanted = advice === "create" && input.pod.nominatedNode === "";
+    return isWanted ? this.#make(columns, input, room) : undefined;
   }
 
   /**

@@ -32,6 +32,19 @@
     (local.set $wanted (i16x8.splat (local.get $key)))
     (local.set $end (i32.add (local.tee $mask (global.get $open)) (local.get $steps)))
     (loop $blocks
+      ;; Eight blocks at once, if all have enough. After the last block it may read other floors.
+      (if (local.get $keys)
+        (then
+          (if (i16x8.all_true (i16x8.gt_s (v128.load (local.get $floors)) (local.get $wanted)))
+            (then
+              (local.set $keys (i32.add (local.get $keys) (i32.const 1024)))
+              (local.set $floors (i32.add (local.get $floors) (i32.const 16)))
+              (local.set $allocatable (i32.add (local.get $allocatable) (i32.const 4096)))
+              (local.set $requested (i32.add (local.get $requested) (i32.const 4096)))
+              (br_if $blocks
+                (i32.lt_u (local.tee $mask (i32.add (local.get $mask) (i32.const 64)))
+                  (local.get $end)))
+              (return)))))
       (local.set $unsure (local.tee $rows (i64.load (local.get $mask))))
       (block $compared
         (br_if $compared (i32.eqz (local.get $keys)))

@@ -43,5 +43,6 @@ export function layoutOf(capacity: number): Layout {
     starts[name] = end;
     end += bytes * capacity;
   }
-  return { ...starts, end } as Layout;
+  // The last floors are read as a whole vector.
+  return { ...starts, end: end + 16 } as Layout;
 }

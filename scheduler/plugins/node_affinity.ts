@@ -121,6 +121,7 @@ export function createNodeAffinity(args: NodeAffinityArgs = {}): Plugin {
       };
     },
     prepareScore({ table, spec }) {
+      if (addedPreferred.length + spec.preferredNodeTerms.length === 0) return null;
       const terms = [...addedPreferred, ...meaningful(spec.preferredNodeTerms)];
       if (terms.length === 0) return null;
       const key = JSON.stringify(["preferred", terms]);

@@ -117,10 +117,11 @@ export class SpreadDomains {
     const { rows, counts: byRow } = pods;
     let occupied = 0;
     for (let i = 0; i < rows.length; i++) {
-      if (eligible[rows[i]] === 0) continue;
       const id = ids[rows[i]];
-      if (counts[id] === 0) occupied++;
-      counts[id] += byRow[i];
+      const amount = eligible[rows[i]] * byRow[i];
+      // Without a branch: the sign is set if the sum was 0 and is not any more.
+      occupied += (counts[id] - 1 & -amount) >>> 31;
+      counts[id] += amount;
     }
     this.#occupied = occupied;
   }
