@@ -151,6 +151,9 @@ const MISTAKES: readonly (readonly [args: string, line: RegExp])[] = [
     "secrets-encrypt rotate -d @directory",
     /rotate: no kubeconfig at \S+kubeconfig; is the cluster/,
   ],
+  ["storage-version 3", /there is no storage version 3; choose 1 or 2$/],
+  ["storage-version 2 -d @directory", /no running cluster uses \S+; start it/],
+  ["storage-version -d . --datastore-endpoint http://127.0.0.1:1", /both name a cluster/],
   ["config validate kubelet", /"kubelet" takes no configuration file; choose up, server or agent$/],
   ["version now", /^balsa version: unexpected argument "now"$/],
 ];

@@ -9,9 +9,10 @@ import type { Resource } from "../../agents/api/resource.ts";
 import * as rows from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { freePort } from "../free_port.ts";
-import { until } from "../until.ts";
+import { TIMEOUT, until } from "../until.ts";
 import {
   BALSA,
+  balsa,
   clientOf,
   HOLLOW,
   NO_NETWORK,
@@ -143,7 +144,7 @@ async function runGang(client: Client): Promise<void> {
 }
 
 systemTest(
-  "381aeae3 runs the PodGroups and Workloads that this release has stored",
+  "381aeae3 runs the PodGroups and Workloads that this release has stored, after the way back",
   [],
   () =>
     withDirectory(async (directory) => {
@@ -156,6 +157,14 @@ systemTest(
         ));
       const [older, newer] = await withRelease(BALSA, dataDir, async (client) => {
         await storeNewObjects(client);
+        const { code, stderr } = await balsa(
+          "storage-version",
+          "1",
+          "--data-dir",
+          dataDir,
+          TIMEOUT,
+        );
+        assert.equal(code, 0, stderr);
         return [
           await read(client, rows.podGroupsV1alpha2, rows.workloadsV1alpha2),
           await read(client, rows.podGroups, rows.workloads),

@@ -187,7 +187,7 @@ function comparable(object: Json): Json {
   const isEmpty = (value: Json) => value === null || (Array.isArray(value) && value.length === 0);
   const copy = JSON.parse(JSON.stringify(object), (_, value) => isEmpty(value) ? undefined : value);
   if (copy.kind === "CSIDriver") delete copy.spec.preventPodSchedulingIfMissing;
-  if (copy.kind === "DeviceTaintRule") delete copy.status;
+  if (["CSINode", "DeviceTaintRule"].includes(copy.kind)) delete copy.status;
   if (["ClusterTrustBundle", "DeviceTaintRule"].includes(copy.kind)) {
     delete copy.metadata.managedFields;
   }

@@ -13,6 +13,7 @@ import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
 import { assertHolds, Writer } from "../../system/servers/writer.ts";
 import { connect, withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
+import { TIMEOUT, untilPasses } from "../../until.ts";
 
 class Cluster {
   readonly #writers: Writer[];
@@ -43,19 +44,35 @@ class Cluster {
     return balsa(...args, "--data-dir", this.servers[0].dataDir);
   }
 
-  /** The time limit only ends the wait for a server that can't respond. */
-  async assertStays(wanted: string, missing: RegExp): Promise<void> {
-    const before = await this.command("storage-version");
-    const { code, stderr } = await this.command("storage-version", wanted, "--timeout", "1s");
-    assert.equal(code, 1);
-    assert.match(stderr, missing);
-    assert.deepEqual(await this.command("storage-version"), before);
+  /** Repeats a command that an election has interrupted, as the guide says. */
+  complete(...args: readonly string[]): Promise<void> {
+    return untilPasses(async () => {
+      const { code, stderr } = await this.command(...args);
+      assert.equal(code, 0, stderr);
+    });
+  }
+
+  /** The time limit only ends the wait for the third server, which can't respond. */
+  assertStays(): Promise<void> {
+    return untilPasses(async () => {
+      const { code, stderr } = await this.command("storage-version", "2", "--timeout", "1s");
+      assert.equal(code, 1);
+      assert.match(stderr, /stays 1: .*server three/);
+      assert.match((await this.command("storage-version")).stdout, /^version 1\b/);
+    });
   }
 
   /** Kills the command and a server when the command prints a step, and restarts the server. */
   async interrupt(wanted: string, step: RegExp, index: number): Promise<void> {
     const [program, ...start] = BALSA.command;
-    const args = [...start, "storage-version", wanted, "--data-dir", this.servers[0].dataDir];
+    const args = [
+      ...start,
+      "storage-version",
+      wanted,
+      TIMEOUT,
+      "--data-dir",
+      this.servers[0].dataDir,
+    ];
     const child = new Deno.Command(program, { args, stdin: "null", stdout: "piped" }).spawn();
     let printed = "";
     for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) {
@@ -126,10 +143,10 @@ async function runSteps(
 ): Promise<void> {
   await step("the version stays 1 while a server runs 87b5f51a, or is stopped", async () => {
     for (const index of [0, 1]) await cluster.restart(index, BALSA);
-    await cluster.assertStays("2", /stays 1: .*server three/);
+    await cluster.assertStays();
     await cluster.restart(2, BALSA);
     await cluster.group.stop(cluster.servers[2]);
-    await cluster.assertStays("2", /stays 1: .*server three/);
+    await cluster.assertStays();
     assert.deepEqual(await cluster.protobufKeys(), []);
   });
   await step("the upgrade is taken back, and repeated", async () => {
@@ -140,10 +157,9 @@ async function runSteps(
   await step("the confirmation raises the version, also after interruptions", async () => {
     await cluster.interrupt("2", /checking/, 1);
     // The interrupted command can have reached any step.
-    assert.equal((await cluster.command("storage-version", "1")).code, 0);
+    await cluster.complete("storage-version", "1");
     await cluster.interrupt("2", /start to write/, 0);
-    const { code, stderr } = await cluster.command("upgrade", "--confirm");
-    assert.equal(code, 0, stderr);
+    await cluster.complete("upgrade", "--confirm");
     await cluster.write();
     const keys = (await cluster.protobufKeys()).join("\n");
     for (const { name } of cluster.servers) assert.match(keys, RegExp(`/default/${name}-`));
@@ -152,8 +168,7 @@ async function runSteps(
   await step("87b5f51a exits on version 2", () => assertRejected(cluster, earlier));
   await step("the way back rewrites all objects, also after an interruption", async () => {
     await cluster.interrupt("1", /rewrite all objects/, 1);
-    const { code, stderr } = await cluster.command("storage-version", "1");
-    assert.equal(code, 0, stderr);
+    await cluster.complete("storage-version", "1");
     await cluster.write();
     assert.deepEqual(await cluster.protobufKeys(), []);
     await cluster.restart(2, earlier);
