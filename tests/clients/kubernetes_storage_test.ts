@@ -20,7 +20,7 @@ import { balsa, HOLLOW, run, startBalsa, startCluster } from "../system/cluster.
 import { commandOf } from "../system/bundle.ts";
 import { connect, Etcdctl, startAlone, withDirectory } from "../system/store/member_process.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
-import { until } from "../until.ts";
+import { until, untilPasses } from "../until.ts";
 
 /** kube-apiserver 1.34 does not serve them in the versions that 1.36 stores. */
 const NEWER = [rows.podCertificateRequests, rows.podGroups, rows.workloads]
@@ -112,8 +112,16 @@ async function send(peer: Peer, row: Resource, name: string, body?: Json): Promi
   const root = row.group === "" ? "/api/v1" : `/apis/${row.group}/${version}`;
   const path = `${root}${row.namespaced ? "/namespaces/default" : ""}/${row.plural}${name}`;
   const sent = body && { ...body, apiVersion: root.replace(/^\/apis?\//, "") };
+  return await sendTo(peer, path, sent);
+}
+
+async function sendTo(peer: Peer, path: string, body?: Json): Promise<Json> {
   const method = body === undefined ? "GET" : "POST";
-  const response = await peer.send(method, path, sent, JSON_BODY);
+  const response = await untilPasses(async () => {
+    const response = await peer.send(method, path, body, JSON_BODY);
+    assert.notEqual(response.code, 429, "the watch cache of the resource is not loaded yet");
+    return response;
+  });
   assert(response.code < 300, `${peer.name}: ${method} ${path}: ${response.text}`);
   return response.json;
 }
@@ -171,8 +179,8 @@ async function assertServes(peer: Peer, all: readonly Sample[], expected: readon
   }));
   const differing = pairs.filter(([found, wanted]) => !isDeepStrictEqual(found, wanted));
   assert.deepEqual(differing.map(([found]) => found), differing.map(([, wanted]) => wanted));
-  const { json } = await peer.send("GET", `${CUSTOM}?fieldSelector=spec.size=small`);
-  assert.deepEqual(json.items.map(({ spec }: Json) => spec), [{ size: "small" }]);
+  const { items } = await sendTo(peer, `${CUSTOM}?fieldSelector=spec.size=small`);
+  assert.deepEqual(items.map(({ spec }: Json) => spec), [{ size: "small" }]);
   const service = all.find(({ object }) => object.spec?.type === "NodePort")!;
   const { spec: { ports } } = await read(peer, service);
   const { code, text } = await peer.send("POST", "/api/v1/namespaces/default/services", {
