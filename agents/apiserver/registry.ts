@@ -23,9 +23,9 @@ const SPECIAL_PREFIXES: Readonly<Record<string, string>> = {
 };
 
 /** Groups whose keys contain their name, as those of custom resources do. */
-export const NAMED_GROUPS: readonly string[] = ["apiextensions.k8s.io", "apiregistration.k8s.io"];
+const NAMED_GROUPS: readonly string[] = ["apiextensions.k8s.io", "apiregistration.k8s.io"];
 /** All other built-in groups: upstream stores their resources by plural alone. */
-const UNNAMED_GROUPS = new Set(
+export const UNNAMED_GROUPS: ReadonlySet<string> = new Set(
   [...resources, ...optionalResources, ...reviews].map(({ group }) => group)
     .filter((group) => !NAMED_GROUPS.includes(group)),
 );

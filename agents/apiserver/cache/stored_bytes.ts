@@ -11,7 +11,7 @@ import { MAGIC } from "../../api/schema/protobuf.ts";
 import { encodeObject, offsetOf } from "../../api/schema/protobuf_encode.ts";
 import { envelopeVersionOf } from "../../api/stored_versions.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
-import { NAMED_GROUPS } from "../registry.ts";
+import { UNNAMED_GROUPS } from "../registry.ts";
 import { entriesWithText } from "./lean_metadata.ts";
 
 /** A frozen object, and its protobuf without the resourceVersion. */
@@ -22,7 +22,7 @@ export interface StoredVersion {
 
 /** False for the resources that kube-apiserver always stores as JSON. */
 export function canBeProtobuf({ custom, group }: Resource): boolean {
-  return custom === undefined && !NAMED_GROUPS.includes(group);
+  return custom === undefined && UNNAMED_GROUPS.has(group);
 }
 
 /**
