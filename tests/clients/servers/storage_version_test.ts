@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { hasMagic } from "../../../agents/api/schema/protobuf.ts";
 import { readRegistry } from "../../../agents/apiserver/cache/read_registry.ts";
 import { decodeKey } from "../../../agents/apiserver/registry.ts";
+import { identifyCluster } from "../../../agents/up/snapshots/identify_cluster.ts";
 import { unpackCommit } from "../../../bench/up_archive.ts";
 import { BALSA, balsa, type StartWay } from "../../system/cluster.ts";
 import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
@@ -87,8 +88,17 @@ class Cluster {
     assert.match(printed, step);
   }
 
+  get #socket(): string {
+    return `unix://${join(this.servers[0].dataDir, "store.sock")}`;
+  }
+
+  /** By which the cluster finds its snapshots. */
+  id(): Promise<string> {
+    return withDirectory((empty) => identifyCluster(empty, { endpoints: [this.#socket] }));
+  }
+
   async stored() {
-    const store = await connect(`unix://${join(this.servers[0].dataDir, "store.sock")}`);
+    const store = await connect(this.#socket);
     const { kvs } = await readRegistry(store).finally(() => store.close());
     return kvs.map((kv) => ({ ...kv, key: decodeKey(kv.key) }));
   }
@@ -154,7 +164,14 @@ async function runSteps(
     for (const index of [0, 1, 2]) await cluster.restart(index, BALSA);
     assert.deepEqual(await cluster.protobufKeys(), []);
   });
+  await step("the version stays 1 while balsa upgrade --undo is possible", async () => {
+    const state = join(cluster.servers[0].dataDir, "upgrade.json");
+    await Deno.writeTextFile(state, JSON.stringify({ previous: { release: "87b5f51a" } }));
+    assert.match((await cluster.command("storage-version", "2")).stderr, /is not confirmed/);
+    await Deno.remove(state);
+  });
   await step("the confirmation raises the version, also after interruptions", async () => {
+    const id = await cluster.id();
     await cluster.interrupt("2", /checking/, 1);
     // The interrupted command can have reached any step.
     await cluster.complete("storage-version", "1");
@@ -164,6 +181,7 @@ async function runSteps(
     const keys = (await cluster.protobufKeys()).join("\n");
     for (const { name } of cluster.servers) assert.match(keys, RegExp(`/default/${name}-`));
     assert.match((await cluster.command("status")).stdout, /^storage +version 2$/m);
+    assert.equal(await cluster.id(), id);
   });
   await step("87b5f51a exits on version 2", () => assertRejected(cluster, earlier));
   await step("the way back rewrites all objects, also after an interruption", async () => {
