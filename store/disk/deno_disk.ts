@@ -18,8 +18,12 @@ const LOCK_NAME = "lock";
 const QUICK_SYNC_MILLIS = 2;
 /** This many slow syncs in a row indicate a slow disk rather than a busy machine. */
 const SLOW_SYNCS = 8;
+/** So do fewer ones that have blocked the thread for this long. */
+const BLOCKED_MILLIS = 50;
 /** A slow disk is tried again after this long. */
 const RETRY_MILLIS = 1_000;
+/** It is not tried before a sync in the background, with the wait for this thread, is this quick. */
+const RETRY_SYNC_MILLIS = 10;
 /** A sync of this many bytes most likely serves several clients, so others are waiting too. */
 const BUSY_SYNC_BYTES = 4 * 1024;
 
@@ -27,7 +31,9 @@ const BUSY_SYNC_BYTES = 4 * 1024;
 export class SyncPace {
   readonly #now: () => number;
   #slow = 0;
+  #slowMillis = 0;
   #retryAt = 0;
+  #isWorthRetry = true;
 
   /** @param now monotonic milliseconds */
   constructor(now: () => number) {
@@ -36,7 +42,7 @@ export class SyncPace {
 
   /** True if the next sync should run on the thread. */
   get onThread(): boolean {
-    return this.#slow < SLOW_SYNCS || this.#now() >= this.#retryAt;
+    return this.#isWorthRetry && this.#now() >= this.#retryAt;
   }
 
   /** Runs a sync on the thread and records its duration. */
@@ -44,8 +50,19 @@ export class SyncPace {
     const started = this.#now();
     sync();
     const ended = this.#now();
-    if (ended - started <= QUICK_SYNC_MILLIS) this.#slow = 0;
-    else if (++this.#slow >= SLOW_SYNCS) this.#retryAt = ended + RETRY_MILLIS;
+    const isQuick = ended - started <= QUICK_SYNC_MILLIS;
+    this.#slow = isQuick ? 0 : this.#slow + 1;
+    this.#slowMillis = isQuick ? 0 : this.#slowMillis + ended - started;
+    if (this.#slow < SLOW_SYNCS && this.#slowMillis < BLOCKED_MILLIS) return;
+    this.#retryAt = ended + RETRY_MILLIS;
+    this.#isWorthRetry = false;
+  }
+
+  /** Records the duration of a sync in the background. */
+  async follow(sync: Promise<void>): Promise<void> {
+    const started = this.#now();
+    await sync;
+    this.#isWorthRetry ||= this.#now() - started <= RETRY_SYNC_MILLIS;
   }
 }
 
@@ -105,7 +122,8 @@ class DenoFile implements DiskFile {
   sync(size?: "large"): Promise<void> {
     const isBusy = this.#syncsInBackground && this.#unsyncedBytes >= BUSY_SYNC_BYTES;
     this.#unsyncedBytes = 0;
-    if (size === "large" || isBusy || !this.#pace.onThread) return this.#file.syncData();
+    if (size === "large") return this.#file.syncData();
+    if (isBusy || !this.#pace.onThread) return this.#pace.follow(this.#file.syncData());
     try {
       this.#pace.run(() => this.#file.syncDataSync());
       return Promise.resolve();

@@ -99,25 +99,45 @@ Deno.test("the log opens new segments while the process has too many open files"
   }
 });
 
-Deno.test("syncs move to another thread only while the disk is slow", () => {
-  let now = 0;
-  const pace = new SyncPace(() => now);
+function fakePace() {
+  const time = { now: 0 };
+  const pace = new SyncPace(() => time.now);
   const syncs = (count: number, millis: number) => {
-    for (let i = 0; i < count; i++) pace.run(() => void (now += millis));
+    for (let i = 0; i < count; i++) pace.run(() => void (time.now += millis));
   };
-  syncs(7, 20);
+  const inBackground = (millis: number) =>
+    pace.follow(Promise.resolve().then(() => void (time.now += millis)));
+  return { inBackground, pace, syncs, time };
+}
+
+Deno.test("syncs leave the thread while the disk is slow, and return when it is fast", async () => {
+  const { inBackground, pace, syncs, time } = fakePace();
+  syncs(7, 5);
   equal(pace.onThread, true);
   syncs(1, 0.2);
-  syncs(7, 20);
+  syncs(7, 5);
   equal(pace.onThread, true, "a quick one in between starts the count again");
-  syncs(1, 20);
+  syncs(1, 5);
+  await inBackground(5);
   equal(pace.onThread, false);
-  now += 1_000;
+  time.now += 1_000;
   equal(pace.onThread, true, "a trial");
-  syncs(1, 20);
+  syncs(1, 5);
+  await inBackground(5);
   equal(pace.onThread, false, "one slow trial is enough");
-  now += 1_000;
+  time.now += 1_000;
   syncs(1, 0.2);
+  equal(pace.onThread, true);
+});
+
+Deno.test("a disk with syncs of 100 ms blocks the thread only once", async () => {
+  const { inBackground, pace, syncs } = fakePace();
+  syncs(1, 100);
+  for (let i = 0; i < 50; i++) {
+    equal(pace.onThread, false);
+    await inBackground(100);
+  }
+  await inBackground(1);
   equal(pace.onThread, true);
 });
 
