@@ -114,7 +114,7 @@ interface Sample extends Measured {
 
 async function sampleOf(row: ApiRow, side: Side, scale: ApiScale): Promise<Sample> {
   await prepare(side);
-  const measured = await row.measure({ ...side, skipsLatency: scale.skipsLatency }, scale);
+  const measured = await row.measure(side, scale);
   if (side.pids.length > 0) {
     const residentMb = side.pids.reduce((sum, pid) => sum + residentBytes(pid), 0) / 1e6;
     return { ...measured, residentMb };

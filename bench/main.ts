@@ -11,7 +11,7 @@ import { printTable } from "./result.ts";
 
 interface Bench extends Choice {
   readonly file: string;
-  readonly alias?: string;
+  readonly aliases?: readonly string[];
   /** True if it has its own `--against`, which runs both trees at the same time. */
   readonly comparesItself?: boolean;
 }
@@ -62,13 +62,8 @@ const BENCHES: readonly Bench[] = [
     id: "writes",
     file: "writes.ts",
     name: "CPU time of a pod's life and of other writes, beside a commit and kube-apiserver",
-    alias: "cores",
+    aliases: ["cores", "threads"],
     comparesItself: true,
-  },
-  {
-    id: "threads",
-    file: "threads.ts",
-    name: "CPU time per request of the busiest thread, with and without socket threads",
   },
   {
     id: "kubelet",
@@ -185,7 +180,7 @@ async function main([name, ...flags]: readonly string[]): Promise<number> {
     console.log(USAGE);
     return 0;
   }
-  const bench = BENCHES.find(({ alias, id }) => id === name || alias === name);
+  const bench = BENCHES.find(({ aliases, id }) => id === name || aliases?.includes(name));
   if (bench === undefined) {
     const close = closest(name, BENCHES.map(({ id }) => id));
     const hint = close === null ? "--list names every bench" : `did you mean ${close}?`;

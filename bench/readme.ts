@@ -94,7 +94,6 @@ function formatTable(result: BenchResult): string {
   if (dataItems.some(isOfClients)) return formatClients(result);
   if (dataItems.some(({ labels }) => "Grows" in labels)) return formatScaling(result);
   if (dataItems.some(({ labels }) => "Earlier" in labels)) return formatWrites(result);
-  if (dataItems.some(({ labels }) => "Cores" in labels)) return formatThreads(result);
   const peerName = dataItems.find((item) => item.labels.Peer !== undefined)?.labels.Peer;
   const head = peerName === undefined
     ? "| what | |\n|---|---|"
@@ -290,21 +289,6 @@ function formatScaling(result: BenchResult): string {
   });
   const head = "| cluster | µs of CPU time per | 1× | 10× | 100× |\n|---|---|---|---|---|";
   return `${head}\n${rows.join("\n")}\n\n${placeOf(result)}\n`;
-}
-
-function formatThreads(result: BenchResult): string {
-  const rows = result.dataItems.map(({ data, labels }) => {
-    const pair = (name: string) =>
-      `${formatNumber(data[`OneCore${name}`])} → ${formatNumber(data[name])}`;
-    const gain = (data.OneCoreThreadMicros / data.ThreadMicros).toFixed(2);
-    const cells = [labels.Name, pair("ThreadMicros"), `${gain}×`, pair("CpuMicros"), pair("Rate")];
-    return `| ${cells.join(" | ")} |`;
-  });
-  const head =
-    "| what | busiest thread, µs | gain | all threads, µs | requests/s on this machine |" +
-    "\n|---|---|---|---|---|";
-  const { Cores } = result.dataItems[0].labels;
-  return `${head}\n${rows.join("\n")}\n\n${placeOf(result)} Medians; BALSA_CORES=1 → ${Cores}.\n`;
 }
 
 function formatDecisions(result: BenchResult): string {

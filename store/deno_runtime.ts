@@ -15,7 +15,7 @@ export interface StoreDeps {
   readonly log: Log;
   /** Default TCP. */
   readonly network?: PeerNetwork;
-  /** Maximum number of threads for each client port; default 0, as a bundle lacks their module. */
+  /** @deprecated Has no effect: the member's thread serves all connections. */
   readonly socketThreads?: number;
 }
 

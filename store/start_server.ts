@@ -1,6 +1,5 @@
 /** Opens a member and serves its clients, with the settings of the command. */
 import type { TlsServerConfig } from "./base/http2/server.ts";
-import { readThreadLimits } from "./base/threads/cores.ts";
 import { denoDeps } from "./deno_runtime.ts";
 import { withoutSync } from "./disk/unsynced_disk.ts";
 import type { Log } from "./interfaces.ts";
@@ -42,8 +41,7 @@ export async function startServer(
   settings: ServerSettings,
   takeWaiting?: ServeConfig["takeWaiting"],
 ): Promise<RunningServer> {
-  const { socketThreads } = readThreadLimits();
-  const deps = { ...denoDeps({ logLevel: settings.logLevel }), socketThreads };
+  const deps = { ...denoDeps({ logLevel: settings.logLevel }) };
   if (settings.unsafeNoFsync) {
     deps.disk = withoutSync(deps.disk);
     deps.log("warn", "--unsafe-no-fsync: a crash of the machine can lose or damage the data");

@@ -13,11 +13,6 @@ export function readThreadFiles(pid: number, file: "children" | "comm"): string[
   });
 }
 
-/** The number of Deno's workers in a process. */
-export function workerCount(pid: number): number {
-  return readThreadFiles(pid, "comm").filter((name) => name.startsWith("worker")).length;
-}
-
 /**
  * Waits until a process has exactly one child. An open port does not prove that it has one: nginx
  * listens before it starts its worker.

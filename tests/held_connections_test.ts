@@ -28,24 +28,20 @@ function connectEarly(port: number) {
   });
 }
 
-for (const threads of [0, 1]) {
-  Deno.test(`a held connection is served by the next listener, with ${threads} threads`, async () => {
-    const port = freePort();
-    using held = holdConnections(HOST, port);
-    const socket = await connectEarly(port);
-    // The server's first frame.
-    const received = once(socket, "data");
-    const server = new Http2Server({ now: () => performance.now(), onStream: () => {} });
-    const address = { hostname: HOST, port, takeWaiting: held.take };
-    if (threads === 0) await server.listenTls(address, { cert, key });
-    else await server.listenWithThreads(address, { cert, key }, threads);
-    await received;
-    assert(socket.authorized);
-    socket.destroy();
-    await server.shutdown(0);
-    await server.endThreads();
-  });
-}
+Deno.test("a held connection is served by the next listener", async () => {
+  const port = freePort();
+  using held = holdConnections(HOST, port);
+  const socket = await connectEarly(port);
+  // The server's first frame.
+  const received = once(socket, "data");
+  const server = new Http2Server({ now: () => performance.now(), onStream: () => {} });
+  const address = { hostname: HOST, port, takeWaiting: held.take };
+  await server.listenTls(address, { cert, key });
+  await received;
+  assert(socket.authorized);
+  socket.destroy();
+  await server.shutdown(0);
+});
 
 Deno.test("a held connection without TLS is served by the next listener", async () => {
   const port = freePort();

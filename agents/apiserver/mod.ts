@@ -3,7 +3,6 @@
  * caller opens the store and parses the flags.
  */
 import type { Store } from "../../store/mod.ts";
-import type { ThreadLimits } from "../../store/base/threads/cores.ts";
 import type { ApiPort } from "../api/call.ts";
 import { formatHostPort, isUnspecified } from "../api/ip.ts";
 import type { KubeObject, UserInfo } from "../api/meta.ts";
@@ -101,8 +100,6 @@ export interface ApiServerPorts {
   readonly limits?: Limits;
   /** Limits writes and caches by the memory of the process; absent = only the store limits them. */
   readonly capacity?: Capacity;
-  /** Absent = only the calling thread is used. */
-  readonly threads?: Pick<ThreadLimits, "socketThreads">;
   /** Serves the routes of forks and advice to administrators; absent = they are not served. */
   readonly forks?: Handler;
   /**
@@ -267,13 +264,12 @@ async function introduce(
 /** The address of the listener, its certificates, and the handler of its requests. */
 function listenerOptions(
   { bindAddress, port }: ApiServerConfig,
-  { clock, intercept, log, takeWaiting, threads }: ApiServerPorts,
+  { clock, intercept, log, takeWaiting }: ApiServerPorts,
   { ca, pipeline: steps, server }: Pki & { readonly pipeline: Pipeline },
 ) {
-  const socketThreads = threads?.socketThreads;
   const pipeline = intercept === undefined ? steps : { ...steps, handle: intercept(steps.handle) };
   const clientCa = ca.certificate;
-  return { bindAddress, port, server, clientCa, pipeline, clock, log, socketThreads, takeWaiting };
+  return { bindAddress, port, server, clientCa, pipeline, clock, log, takeWaiting };
 }
 
 /** Closes the connections to authentication, authorization and admission webhooks. */

@@ -18,11 +18,7 @@ import {
 import type { KubeletClientFlags } from "../flags/apiserver_flags.ts";
 import { flagsOf } from "../../store/base/flags/flag_table.ts";
 import { holdConnections } from "../../store/base/held_connections.ts";
-import {
-  readThreadLimits,
-  readVariable,
-  WORKERS_VARIABLE,
-} from "../../store/base/threads/cores.ts";
+import { readVariable, WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
 import { systemClock } from "../machine/clock.ts";
 import { type Log } from "../machine/log.ts";
 import { StartupError } from "../machine/startup_error.ts";
@@ -224,7 +220,6 @@ async function create(
     takeWaiting,
     limits,
     capacity,
-    threads: readThreadLimits(),
     clock: systemClock,
     random: randomFrom((bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>)),
   }).catch((error) => {

@@ -13,7 +13,6 @@ import {
   type StoreOptions,
   type StorePorts,
 } from "../../store/mod.ts";
-import { readThreadLimits } from "../../store/base/threads/cores.ts";
 import { openEtcdPki } from "../apiserver/mod.ts";
 import { sleep, systemClock } from "../machine/clock.ts";
 import type { Log } from "../machine/log.ts";
@@ -115,7 +114,7 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
     autoCompactionMode: "periodic",
     autoCompactionRetention: Math.min(retentionMillisOf(config), COMPACT_AFTER_MILLIS),
   } as const;
-  const ports = { ...denoPorts(), log, socketThreads: readThreadLimits().socketThreads };
+  const ports = { ...denoPorts(), log };
   try {
     const served = await openServed(options, ports, config);
     if (config.group !== null) {

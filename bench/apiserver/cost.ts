@@ -39,7 +39,7 @@ function threadNanos(pids: readonly number[]): Map<string, number> {
  * @param requestOf for the half load, which has half as many requests
  */
 export async function measureCost(
-  server: Server & { readonly pids: readonly number[]; readonly skipsLatency?: boolean },
+  server: Server & { readonly pids: readonly number[] },
   runFull: () => Promise<FullLoad>,
   requestOf: Load["requestOf"],
 ): Promise<Cost & { readonly value: number; readonly p99Millis: number }> {
@@ -49,7 +49,7 @@ export async function measureCost(
   const micros = [...threadNanos(server.pids)]
     .map(([thread, nanos]) => (nanos - (before.get(thread) ?? 0)) / 1000 / requests);
   const half = { requests: Math.ceil(requests / 2), perSecond: requestsPerSecond / 2, requestOf };
-  const halfLoad = server.skipsLatency ? undefined : await runLoad(server, half);
+  const halfLoad = await runLoad(server, half);
   const measured = { value: requestsPerSecond, p99Millis, halfLoad };
   if (micros.length === 0) return measured;
   const cpuMicros = micros.reduce((sum, one) => sum + one);

@@ -17,7 +17,6 @@ export interface Side extends Server {
   readonly pids: readonly number[];
   /** Absent if the cluster runs a scheduler. */
   readonly startScheduler?: () => void;
-  readonly skipsLatency?: boolean;
 }
 
 export interface ApiScale {
@@ -31,8 +30,6 @@ export interface ApiScale {
   readonly nodes: number;
   /** Pods in a list that others must not notice. */
   readonly crowd: number;
-  /** True if the latency at half of the maximum load is not measured. */
-  readonly skipsLatency?: boolean;
 }
 
 export interface ApiRow {

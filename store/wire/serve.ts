@@ -56,8 +56,6 @@ export interface ServeConfig extends PlainHttpOptions, AccessOptions {
 export interface ServeDeps {
   readonly timer: Timer;
   readonly log: Log;
-  /** Maximum number of threads for the connections of each client port; absent = none. */
-  readonly socketThreads?: number;
 }
 
 export interface Serving {
@@ -85,11 +83,10 @@ export async function serveEtcd(
   const parts = { timer: deps.timer, refused, warn: (detail: string) => log("warn", detail) };
   const clients = clientServer(config, member, parts);
   const scrapers = httpServer(metricsHandler(member, config), parts);
-  const [{ takeWaiting, tls }, { socketThreads }] = [config, deps];
+  const { takeWaiting, tls } = config;
   const listening: Listening[] = [];
   const shutdown = async (graceMillis: number) => {
     await Promise.all([clients.shutdown(graceMillis), scrapers.shutdown(graceMillis)]);
-    await clients.endThreads();
   };
   try {
     // The same address by http and by https is one port that takes both, as in etcd.
@@ -97,10 +94,7 @@ export async function serveEtcd(
     const opened = new Map<string, Listening>();
     for (const [place, urls] of places) {
       const isBoth = new Set(urls).size > 1;
-      opened.set(
-        place,
-        await listen(clients, urls[0], { tls, isBoth, socketThreads, takeWaiting }),
-      );
+      opened.set(place, await listen(clients, urls[0], { tls, isBoth, takeWaiting }));
     }
     for (const url of config.listenClientUrls) {
       listening.push(opened.get(url.replace(/^https?:/, ""))!);
@@ -205,13 +199,12 @@ interface PortOptions extends Pick<ListenAddress, "takeWaiting"> {
   readonly tls: TlsServerConfig | undefined;
   /** True if the port accepts both plain and TLS connections, regardless of the URL's scheme. */
   readonly isBoth?: boolean;
-  readonly socketThreads?: number;
 }
 
 async function listen(
   server: Http2Server,
   url: string,
-  { tls, isBoth = false, socketThreads = 0, takeWaiting }: PortOptions,
+  { tls, isBoth = false, takeWaiting }: PortOptions,
 ): Promise<Listening> {
   const address = parseListenUrl(url);
   if (address === null) {
@@ -230,7 +223,6 @@ async function listen(
     const at = { hostname: address.hostname, port: address.port, takeWaiting };
     if (isBoth) return server.listenTcp(at, tls);
     const secure = address.kind === "https" ? tls! : null;
-    if (socketThreads > 0) return await server.listenWithThreads(at, secure, socketThreads);
     return secure === null ? server.listenTcp(at) : await server.listenTls(at, secure);
   } catch (error) {
     throw new Error(`can't listen at ${url}: ${reasonOf(error)}`, { cause: error });

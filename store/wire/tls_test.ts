@@ -108,12 +108,7 @@ async function identify(port: number, ca: string, client: Pem | null): Promise<v
   });
 }
 
-Deno.test("a client's identity comes from its certificate only if that verifies", () =>
-  checkNames(0));
-
-Deno.test("a socket thread names a client only by a verified certificate", () => checkNames(1));
-
-async function checkNames(threads: number): Promise<void> {
+Deno.test("a client's identity comes from its certificate only if that verifies", async () => {
   const ours = await authority("ours");
   const theirs = await authority("theirs");
   const own = await issue(ours, "localhost", { server: true });
@@ -127,11 +122,7 @@ async function checkNames(threads: number): Promise<void> {
     },
   });
   const [address, tls] = [{ hostname: "127.0.0.1", port: 0 }, { ...own, ca, requestCert: true }];
-  const { port, setTls } = threads === 0
-    ? await server.listenTls(address, tls)
-    : await server.listenWithThreads(address, tls, threads);
-  // The main thread serves the first connection itself.
-  using _first = await Deno.connect({ hostname: "127.0.0.1", port });
+  const { port, setTls } = await server.listenTls(address, tls);
   const good = await issue(ours, "alice");
   const cases: [string, Pem | null, string | null][] = [
     ["a verified certificate", good, "alice"],
@@ -154,9 +145,8 @@ async function checkNames(threads: number): Promise<void> {
     }
   } finally {
     await server.shutdown(0);
-    await server.endThreads();
   }
-}
+});
 
 Deno.test("client-cert-auth admits a remote store with a certificate and no other", async () => {
   const ours = await authority("ours");

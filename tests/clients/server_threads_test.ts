@@ -1,14 +1,13 @@
-/** Tests of `up` with threads, as on a machine with eight cores. */
+/** Tests of `up` as on a machine with eight cores, where another thread syncs the log. */
 import assert from "node:assert/strict";
 import { configMaps } from "../../agents/api/resources.ts";
 import { freePort } from "../free_port.ts";
 import { until } from "../until.ts";
 import { BALSA, clientOf, HOLLOW, Kubectl, makeDataDir, startCluster } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
-import { workerCount } from "../child_processes.ts";
 
 systemTest(
-  "`up` uses threads under load, and loses no write to kill -9",
+  "`up` with eight cores loses no write to kill -9",
   ["kubectl-1.36"],
   async () => {
     const dataDir = await makeDataDir();
@@ -19,7 +18,6 @@ systemTest(
     const { pid } = cluster;
     const clients = await Promise.all([1, 2, 3, 4].map(() => clientOf(cluster)));
     try {
-      assert.equal(workerCount(pid), 0, "an idle server has no threads");
       const acknowledged: string[] = [];
       let isOver = false;
       const writers = Promise.allSettled(Array.from({ length: 32 }, async (_, writer) => {
@@ -30,7 +28,6 @@ systemTest(
         }
       }));
       await until(() => acknowledged.length > 1000, 500);
-      assert(workerCount(pid) >= 1, "a socket thread");
       await cluster.shows(/BALSA_WORKERS has no effect/);
       assert.match(await kubectl.ok("get --raw /metrics"), /^balsa_apiserver_write_threads 0$/m);
       assert.match(await kubectl.ok("auth whoami"), /kubernetes-admin/);

@@ -17,7 +17,7 @@ export function isolated(command: string, directory: string): StartWay {
   const variables = [
     ...["HOME=/proc/none", `TMPDIR=${directory}`, `PATH=${Deno.env.get("PATH")}`, "NO_COLOR=1"],
     `NPM_CONFIG_REGISTRY=http://127.0.0.1:${freePort()}`,
-    // Starts the threads of larger machines.
+    // Syncs in the background, as larger machines do.
     "BALSA_CORES=4",
   ];
   return { command: ["env", "-i", ...variables, command] };

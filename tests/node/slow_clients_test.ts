@@ -14,10 +14,9 @@ import {
   type Target,
 } from "../fakes/slow_client.ts";
 import { until } from "../until.ts";
-import { BALSA, balsa, HOLLOW, run } from "../system/cluster.ts";
+import { balsa, HOLLOW, run } from "../system/cluster.ts";
 import { type LimitedCluster, withLimitedCluster } from "../system/memory_cgroup.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
-import { isSoak } from "../scale.ts";
 
 const NAMESPACE = "/api/v1/namespaces/default";
 const MAPS = `${NAMESPACE}/configmaps`;
@@ -245,20 +244,14 @@ async function leaveUnread(world: World): Promise<void> {
   assert.ok((await send(target, `GET ${MAPS}`)).items.length > 2000);
 }
 
-// With 8 cores, threads serve the sockets.
-for (const cores of isSoak ? ["1", "8"] : ["8"]) {
-  systemTest(
-    `in 1 GB, slow clients are rejected and the cluster stays usable (BALSA_CORES=${cores})`,
-    ["root", "curl"],
-    (t) =>
-      withLimitedCluster({
-        flags: [...HOLLOW, "--hollow-nodes", "1"],
-        way: { ...BALSA, env: { BALSA_CORES: cores } },
-      }, async (cluster) => {
-        const world = await prepare(cluster);
-        await t.step("unfinished bodies", () => sendUploads(world));
-        await t.step("long heads without credentials", () => sendLongHeads(world));
-        await t.step("unread responses", () => leaveUnread(world));
-      }),
-  );
-}
+systemTest(
+  "in 1 GB, slow clients are rejected and the cluster stays usable",
+  ["root", "curl"],
+  (t) =>
+    withLimitedCluster({ flags: [...HOLLOW, "--hollow-nodes", "1"] }, async (cluster) => {
+      const world = await prepare(cluster);
+      await t.step("unfinished bodies", () => sendUploads(world));
+      await t.step("long heads without credentials", () => sendLongHeads(world));
+      await t.step("unread responses", () => leaveUnread(world));
+    }),
+);

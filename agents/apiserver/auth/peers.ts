@@ -4,7 +4,6 @@
  */
 import type { TLSSocket } from "node:tls";
 import { VERSION_1_PROBLEM } from "../../../store/base/tls/certificate_chain.ts";
-import type { PeerStream } from "../../../store/base/http2/peer_stream.ts";
 import { type PeerIdentity, tlsPeer } from "../../../store/base/http2/socket.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { Log } from "../interfaces.ts";
@@ -24,12 +23,11 @@ export interface Peer {
   readonly address: string;
 }
 
-/** An HTTP/1.1 connection of this thread or of a socket thread, or an HTTP/2 client's identity. */
-type Connection = TLSSocket | PeerStream | PeerIdentity;
+/** An HTTP/1.1 connection, or an HTTP/2 client's identity. */
+type Connection = TLSSocket | PeerIdentity;
 
 function identityOf(connection: Connection): PeerIdentity {
-  if ("alpn" in connection) return connection;
-  return "peer" in connection ? connection.peer : tlsPeer(connection);
+  return "alpn" in connection ? connection : tlsPeer(connection);
 }
 
 /** Caches the client of each connection, so that all of its requests share one user. */

@@ -20,8 +20,6 @@ export interface ListenOptions extends Pick<ListenAddress, "takeWaiting"> {
   readonly server: PemPair;
   /** PEM of the CA of client certificates. */
   readonly clientCa: string;
-  /** Maximum number of threads for connections; absent = none. */
-  readonly socketThreads?: number;
   readonly pipeline: Pipeline;
   readonly clock: Clock;
   readonly log: Log;
@@ -43,7 +41,7 @@ const CLOSE_GRACE_MILLIS = 3000;
  * Errors: rejects with Deno's error if the address is in use.
  */
 export async function listen(options: ListenOptions): Promise<Listener> {
-  const { clock, log, pipeline, socketThreads = 0 } = options;
+  const { clock, log, pipeline } = options;
   const streams = new Set<ByteStream>();
   const overdue = new Overdue(clock);
   const peers = new Peers(log);
@@ -64,9 +62,7 @@ export async function listen(options: ListenOptions): Promise<Listener> {
   const { bindAddress: hostname, port, takeWaiting } = options;
   const address = { hostname, port, takeWaiting };
   const tls = tlsOf(options.server, options.clientCa);
-  const listening = socketThreads === 0
-    ? await server.listenTls(address, tls)
-    : await server.listenWithThreads(address, tls, socketThreads);
+  const listening = await server.listenTls(address, tls);
   const stopIdle = clock.every(IDLE_MILLIS, () => server.closeIdle());
   return {
     port: listening.port,
@@ -79,7 +75,6 @@ export async function listen(options: ListenOptions): Promise<Listener> {
       await Promise.all([server.shutdown(CLOSE_GRACE_MILLIS), endHttp1(CLOSE_GRACE_MILLIS)]);
       http1.closeAllConnections?.();
       http1.close();
-      await server.endThreads();
     },
   };
 }

@@ -38,7 +38,7 @@ export interface Cluster extends AsyncDisposable {
   readonly own: { readonly api: ApiServer; readonly url: string } | null;
 }
 
-export type ServerOptions = Pick<ApiServerPorts, "intercept" | "threads"> & {
+export type ServerOptions = Pick<ApiServerPorts, "intercept"> & {
   /** Absent = a durable one. */
   readonly store?: Store;
 };

@@ -2,7 +2,6 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { nodes, pods } from "../../api/resources.ts";
 import { InformerSet } from "../../client/informer_set.ts";
-import { readThreadLimits } from "../../../store/base/threads/cores.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { joinCluster, startCluster } from "./cluster.ts";
 import type { Measurements } from "./measurements.ts";
@@ -35,7 +34,7 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
     plan.cluster.kind === "given"
       ? await joinCluster(plan.cluster, directory)
       : await startCluster(directory, {
-        ...pace.store ? { store: pace.store } : { threads: readThreadLimits() },
+        ...pace.store ? { store: pace.store } : {},
         intercept: (handle) => requests.intercept(pace.intercept(handle)),
       }),
   );

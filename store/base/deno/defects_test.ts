@@ -68,14 +68,12 @@ const ROWS: readonly (readonly [string, string])[] = [
     return staysOpen;`,
   ],
   [
-    "a TLS socket refers to the accepted one, whose descriptor can be duplicated",
+    "a TLS socket refers to the accepted one",
     `const [plain, secure] = [net.createServer({ pauseOnConnect: true }), tls.createServer({ cert, key })];
     tls.connect(await listen(plain));
     const [accepted] = await once(plain, "connection");
-    const copy = new net.Socket({ fd: sockets.duplicate(accepted), readable: true, writable: true });
-    accepted.destroy();
-    secure.emit("connection", copy);
-    return sockets.acceptedSocketOf((await once(secure, "secureConnection"))[0]) === copy;`,
+    secure.emit("connection", accepted);
+    return sockets.acceptedSocketOf((await once(secure, "secureConnection"))[0]) === accepted;`,
   ],
   [
     "a request on a reused connection ignores its signal",

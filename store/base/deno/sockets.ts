@@ -5,7 +5,7 @@ import type { Server, Socket } from "node:net";
 const BACKLOG = 511;
 
 interface Private {
-  readonly _handle?: { listen?(backlog: number): number; fdForIpc?(): number } | null;
+  readonly _handle?: { listen?(backlog: number): number } | null;
   readonly _parent: Socket;
 }
 
@@ -19,15 +19,6 @@ export function resumeAccepting(server: Server): boolean {
 /** @returns the accepted socket that a TLS socket of a server wraps */
 export function acceptedSocketOf(socket: Socket): Socket {
   return (socket as Socket & Private)._parent;
-}
-
-/**
- * Sockets can't be transferred to workers, so this uses the function with which Deno sends them to
- * child processes.
- * @returns another file descriptor of the socket; negative if there is none
- */
-export function duplicate(socket: Socket): number {
-  return (socket as Socket & Private)._handle?.fdForIpc?.() ?? -1;
 }
 
 /** Closes the connections whose TLS handshake takes too long, which Deno only reports. */

@@ -1,16 +1,7 @@
-/** A `ByteSocket` as a stream, for the servers of `node:http` and `node:tls`. */
+/** A `ByteSocket` as a stream, for the servers of `node:tls`. */
 import { Buffer } from "node:buffer";
 import { Duplex } from "node:stream";
-import type { ByteSocket, PeerIdentity, SocketUser } from "./socket.ts";
-
-export type PeerStream = Duplex & { readonly peer: PeerIdentity };
-
-/** Reads the socket from now on. Like a TLS socket, the stream ends when the client has ended. */
-export function streamOf(socket: ByteSocket): PeerStream {
-  const { stream, take, ended } = adapt(socket);
-  socket.start(take, ended);
-  return Object.assign(stream, { peer: socket.peer, allowHalfOpen: false });
-}
+import type { ByteSocket, SocketUser } from "./socket.ts";
 
 /** @returns a stream that writes to the socket, and reads the bytes passed to the `SocketUser` */
 export function adapt(socket: ByteSocket): SocketUser & { readonly stream: Duplex } {

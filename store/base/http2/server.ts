@@ -4,11 +4,10 @@
  * decides. Only verified client certificates are trusted (see `client_certificate.ts`).
  * Source: RFC 9113 section 3.
  */
-import { type AddressInfo, createServer, type Server, type Socket as NetSocket } from "node:net";
+import type { AddressInfo, Server, Socket as NetSocket } from "node:net";
 import type { Server as TlsServer, TLSSocket } from "node:tls";
 import type { ConnectionBudget } from "../connection_budget.ts";
 import { HANDSHAKE_MILLIS, keepAccepting } from "../node_server.ts";
-import type { SocketThreads } from "../socket_threads/socket_threads.ts";
 import type { UnaryHandler } from "./unary.ts";
 import type { ConnectionLimits } from "./connection_options.ts";
 import { countUser } from "./counted_user.ts";
@@ -24,7 +23,6 @@ import {
   type SocketUser,
 } from "./socket.ts";
 import type { Http2Stream } from "./stream.ts";
-import { type PeerStream, streamOf } from "./peer_stream.ts";
 import { HANDSHAKE_RECORD, handToTls } from "./tls_on_plain.ts";
 import { createTlsServer, setTls, type TlsServerConfig } from "./tls_server.ts";
 
@@ -45,12 +43,12 @@ export interface Http2ServerOptions extends ConnectionLimits {
    * TLS connections that did not agree on h2, untouched, for a `node:http` server's `connection`
    * event. Takes precedence over `onHttp1`.
    */
-  readonly onHttp1Tls?: (socket: TLSSocket | PeerStream) => void;
+  readonly onHttp1Tls?: (socket: TLSSocket) => void;
   /** @returns the budget that counts a new connection until it is trusted; undefined = none */
   readonly budgetOf?: (peer: PeerIdentity) => ConnectionBudget | undefined;
   /** A connection could not be set up, violated the protocol or exceeded a limit; for a log. */
   readonly onSocketError?: (detail: string, address?: string) => void;
-  /** The process has too many open files, or a socket thread has failed; for a log. */
+  /** The process has too many open files; for a log. */
   readonly onExhausted?: (detail: string) => void;
 }
 
@@ -87,7 +85,6 @@ export class Http2Server {
   /** Connections without HTTP/2, with their user once the protocol is known. */
   readonly #others = new Map<ByteSocket, () => SocketUser | null>();
   readonly #listeners = new Set<Listening>();
-  readonly #threads: SocketThreads[] = [];
   /** Connections that had a stream since idle ones were last closed. */
   readonly #busy = new WeakSet<ConnectionDriver>();
   #closing = false;
@@ -125,38 +122,6 @@ export class Http2Server {
   ): Promise<Listening> {
     const server = this.#createTls(tls);
     return this.#listen(server, address, (next) => setTls(server, next));
-  }
-
-  /**
-   * Like `listenTcp` or `listenTls`, with socket threads for the connections.
-   * @param limit maximum number of threads
-   */
-  async listenWithThreads(
-    address: ListenAddress,
-    tls: TlsServerConfig | null,
-    limit: number,
-  ): Promise<Listening> {
-    const { SocketThreads } = await import("../socket_threads/socket_threads.ts");
-    const own = tls && this.#createTls(tls);
-    const threads = new SocketThreads(limit, tls, {
-      onRelayed: (socket) => this.#acceptRelayed(socket),
-      onOwn: (socket) => {
-        if (this.#closing) socket.destroy();
-        else if (own !== null) own.emit("connection", socket);
-        else this.#sniff(socketOfNet(socket.resume()));
-      },
-      onError: (detail, client) => this.#options.onSocketError?.(detail, client),
-      onWarning: (detail) => this.#options.onExhausted?.(detail),
-    });
-    const options = { pauseOnConnect: true, allowHalfOpen: own === null };
-    const server = createServer(options, (socket) => threads.accept(socket));
-    const listening = await this.#listen(server, address, (next) => {
-      if (own === null) return;
-      setTls(own, next);
-      threads.setTls(next);
-    });
-    this.#threads.push(threads);
-    return listening;
   }
 
   async #listen(
@@ -220,11 +185,6 @@ export class Http2Server {
     for (const driver of [...this.#drivers]) driver.destroy();
   }
 
-  /** Ends the socket threads, after `shutdown` and after the connections of `onHttp1Tls`. */
-  async endThreads(): Promise<void> {
-    await Promise.all(this.#threads.splice(0).map((threads) => threads.close()));
-  }
-
   #accepting(listener: Deno.Listener, port: number, tlsServer?: TlsServer): Listening {
     const renew = (tls: TlsServerConfig) => tlsServer && setTls(tlsServer, tls);
     const listening = { port, close: () => listener.close(), setTls: renew };
@@ -258,15 +218,6 @@ export class Http2Server {
     if (this.#closing) socket.destroy();
     else if (socket.alpnProtocol !== "h2" && onHttp1Tls !== undefined) onHttp1Tls(socket);
     else this.#serveSecure(socketOfTls(socket));
-  }
-
-  #acceptRelayed(socket: ByteSocket): void {
-    const { onHttp1Tls } = this.#options;
-    const { alpn, tls } = socket.peer;
-    if (this.#closing) socket.close();
-    else if (!tls) this.#sniff(socket);
-    else if (alpn !== "h2" && onHttp1Tls !== undefined) onHttp1Tls(streamOf(socket));
-    else this.#serveSecure(socket);
   }
 
   #serveSecure(socket: ByteSocket): void {

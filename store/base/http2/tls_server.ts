@@ -1,4 +1,4 @@
-/** The TLS settings of HTTP/2 servers, the same on the main thread and on socket threads. */
+/** The TLS settings of HTTP/2 servers. */
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
 import { closeSlowHandshakes } from "../deno/sockets.ts";
@@ -58,7 +58,7 @@ export function setTls(server: Server, tls: TlsServerConfig): void {
   setServerTls(server, pemOf(tls));
 }
 
-export function pemOf({ cert, key, ca }: TlsServerConfig) {
+function pemOf({ cert, key, ca }: TlsServerConfig) {
   const pem = (value: string | Uint8Array | undefined) =>
     value === undefined || typeof value === "string" ? value : new TextDecoder().decode(value);
   return { cert: pem(cert), key: pem(key), ca: pem(ca) };

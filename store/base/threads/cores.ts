@@ -1,7 +1,4 @@
-/**
- * The threads that a server can start beside its main thread, by the number of cores. With fewer
- * than four cores there are none: the messages between threads would cost more than they save.
- */
+/** What a server does on other threads, by the number of cores. */
 
 /** Overrides the number of cores, like GOMAXPROCS of etcd and kube-apiserver. */
 export const CORES_VARIABLE = "BALSA_CORES";
@@ -10,23 +7,16 @@ export const CORES_VARIABLE = "BALSA_CORES";
 export const WORKERS_VARIABLE = "BALSA_WORKERS";
 
 export interface ThreadLimits {
-  /** Threads for TLS and the system calls of client connections. */
-  readonly socketThreads: number;
-  /** True if the main thread continues while another one syncs the store's log. */
+  /** True if another thread syncs the store's log under load, also on a fast disk. */
   readonly syncsInBackground: boolean;
 }
 
+/** With fewer, both threads would wait for a core. */
 const MIN_CORES = 4;
 const MAX_CORES = 4096;
-/** The main thread can't keep more of them busy. */
-const MAX_SOCKET_THREADS = 4;
 
 export function planThreads(cores: number): ThreadLimits {
-  if (cores < MIN_CORES) return { socketThreads: 0, syncsInBackground: false };
-  return {
-    socketThreads: Math.min(MAX_SOCKET_THREADS, Math.floor(cores / 4)),
-    syncsInBackground: true,
-  };
+  return { syncsInBackground: cores >= MIN_CORES };
 }
 
 class CoresError extends Error {

@@ -1,13 +1,9 @@
 import assert from "node:assert/strict";
 import { parseCores, planThreads } from "./cores.ts";
 
-Deno.test("machines with fewer than four cores get no threads, others leave cores free", () => {
-  for (const cores of [1, 2, 3]) {
-    const none = { socketThreads: 0, syncsInBackground: false };
-    assert.deepEqual(planThreads(cores), none);
-  }
-  const counts = [4, 8, 16, 256].map((cores) => planThreads(cores).socketThreads);
-  assert.deepEqual(counts, [1, 2, 4, 4]);
+Deno.test("only machines with four or more cores sync a fast disk in the background", () => {
+  const plans = [1, 3, 4, 256].map((cores) => planThreads(cores).syncsInBackground);
+  assert.deepEqual(plans, [false, false, true, true]);
 });
 
 Deno.test("a number of cores is a positive whole number, or an error that names the variable", () => {

@@ -31,9 +31,7 @@ Deno.test("every file that opens a socket is in the table of listeners", () => {
   );
   const found = shipped.filter(({ code }) => OPENS_SOCKET.test(code)).map(({ path }) => path);
   const listed = Object.values(SECURE_PORTS).flatMap(({ files }): readonly string[] => files);
-  // This only assembles listeners that other files open.
-  const callers = ["store/base/socket_threads/socket_worker.ts"];
-  const all = new Set([...listed, ...Object.keys(OTHER_SOCKETS), ...callers]);
+  const all = new Set([...listed, ...Object.keys(OTHER_SOCKETS)]);
   assert.deepEqual(found.toSorted(), [...all].toSorted());
 });
 
@@ -269,36 +267,34 @@ function listeningPorts(pids: readonly number[]): number[] {
     .map((fields) => parseInt(fields[1].split(":")[1], 16));
 }
 
-for (const cores of [1, 8]) {
-  systemTest(
-    `all ports deny missing, foreign, expired and revoked certificates, with ${cores} cores`,
-    ["root", "openssl", "kubectl-1.36", ...RUNTIME_NEEDS],
-    (test) =>
-      withDirectory(async (directory) => {
-        await using world = new World(directory, cores);
-        await world.start();
-        const clients = new Clients(directory);
-        const rows = Object.entries(SECURE_PORTS).flatMap(([name, { ca, path, protocols }]) =>
-          protocols.map((protocol): Row => {
-            const port = world.ports[name as PortName];
-            return { name: `${name} (${protocol})`, port, protocol, path, ca };
-          })
+systemTest(
+  "all ports deny missing, foreign, expired and revoked certificates",
+  ["root", "openssl", "kubectl-1.36", ...RUNTIME_NEEDS],
+  (test) =>
+    withDirectory(async (directory) => {
+      await using world = new World(directory);
+      await world.start();
+      const clients = new Clients(directory);
+      const rows = Object.entries(SECURE_PORTS).flatMap(([name, { ca, path, protocols }]) =>
+        protocols.map((protocol): Row => {
+          const port = world.ports[name as PortName];
+          return { name: `${name} (${protocol})`, port, protocol, path, ca };
+        })
+      );
+      await test.step("the programs listen only on the ports of the table", () => {
+        // The fork has a process of its own.
+        const { fork: _, ...ports } = world.ports;
+        const expected = [...Object.values(ports), ...world.plainPorts];
+        assert.deepEqual(new Set(listeningPorts(world.pids)), new Set(expected));
+      });
+      for (const row of rows) await test.step(row.name, () => testInvalid(row, world, clients));
+      const verifying = rows.filter(({ ca }) => ca !== null);
+      await test.step("certificates that expire while they are used", async () => {
+        await Promise.all(
+          verifying.map(async (row) => testExpiry(row, await world.ca(row.ca!), clients)),
         );
-        await test.step("the programs listen only on the ports of the table", () => {
-          // The fork has a process of its own.
-          const { fork: _, ...ports } = world.ports;
-          const expected = [...Object.values(ports), ...world.plainPorts];
-          assert.deepEqual(new Set(listeningPorts(world.pids)), new Set(expected));
-        });
-        for (const row of rows) await test.step(row.name, () => testInvalid(row, world, clients));
-        const verifying = rows.filter(({ ca }) => ca !== null);
-        await test.step("certificates that expire while they are used", async () => {
-          await Promise.all(
-            verifying.map(async (row) => testExpiry(row, await world.ca(row.ca!), clients)),
-          );
-        });
-        await test.step("certificates whose CA is dropped while they are used", () =>
-          testRevocation(verifying.filter(({ ca }) => ca !== "servers' stores"), world, clients));
-      }),
-  );
-}
+      });
+      await test.step("certificates whose CA is dropped while they are used", () =>
+        testRevocation(verifying.filter(({ ca }) => ca !== "servers' stores"), world, clients));
+    }),
+);

@@ -48,9 +48,9 @@ export class World implements AsyncDisposable {
   readonly #way: StartWay;
   readonly #kubectl: Kubectl;
 
-  constructor(directory: string, cores: number) {
+  constructor(directory: string) {
     this.#directory = directory;
-    this.#way = { ...BALSA, env: { BALSA_CORES: String(cores), XDG_STATE_HOME: directory } };
+    this.#way = { ...BALSA, env: { XDG_STATE_HOME: directory } };
     const kubeconfig = this.#path("token.kubeconfig");
     this.#kubectl = new Kubectl("kubectl-1.36", { dataDir: directory, kubeconfig });
   }
