@@ -12,8 +12,6 @@ export interface FieldsV1 {
 /** The properties of a shared document. */
 export interface DocumentForms {
   readonly text: string;
-  /** The store's key of the last object that was created with these fields; "" if there is none. */
-  createdKey: string;
 }
 
 /** Not enumerable, so that only this file sees it. */
@@ -38,7 +36,7 @@ export function knownDocument(text: string): FieldsV1 | undefined {
 export function sharedDocument(text: string, build: () => FieldsV1): FieldsV1 {
   let document = knownDocument(text);
   if (document === undefined) {
-    const value: DocumentForms = { text, createdKey: "" };
+    const value: DocumentForms = { text };
     document = Object.freeze(Object.defineProperty(build(), FORMS, { value }));
     documents.set(text, new WeakRef(document));
     unused.register(document, text);

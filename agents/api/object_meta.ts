@@ -97,8 +97,8 @@ function validateSharedMeta(
   isQualified: boolean,
 ): void {
   problems.nonNegative("metadata.generation", metadata.generation);
-  validateLabels(problems, "metadata.labels", metadata.labels);
-  validateAnnotations(problems, "metadata.annotations", metadata.annotations);
+  problems.checkOnce(validateLabels, "metadata.labels", metadata.labels);
+  problems.checkOnce(validateAnnotations, "metadata.annotations", metadata.annotations);
   validateOwners(problems, metadata);
   const finalizers = metadata.finalizers ?? [];
   finalizers.forEach((name, index) => {

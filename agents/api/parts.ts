@@ -62,7 +62,12 @@ export class PartTable {
    * @param value private, or frozen and complete
    */
   offer(key: string, value: Json): void {
-    if (limitBytes === 0 || key.length > LONGEST_KEY || !hasComeBefore(key)) return;
+    if (key.length <= LONGEST_KEY && hasComeBefore(key)) this.add(key, value);
+  }
+
+  /** Like `offer`, for a value that is known to come again. */
+  add(key: string, value: Json): void {
+    if (limitBytes === 0) return;
     if (Object.isExtensible(value)) this.complete(value);
     const bytes = ENTRY_BYTES + CHARACTER_BYTES * key.length;
     use(bytes);
@@ -158,4 +163,22 @@ export function derive<Value, Inputs extends readonly unknown[]>(
     parts.set(deepFreeze(made), new Part(part.table, part.bytes));
   }
   return made;
+}
+
+/** `derive` for a list and each of its items. @returns the same list if no item changes */
+export function deriveItems<Item, Inputs extends readonly unknown[]>(
+  change: (item: Item, ...inputs: Inputs) => Item,
+  list: Item[],
+  ...inputs: Inputs
+): Item[] {
+  return derive(changeItems<Item, Inputs>, list, change, ...inputs);
+}
+
+function changeItems<Item, Inputs extends readonly unknown[]>(
+  list: Item[],
+  change: (item: Item, ...inputs: Inputs) => Item,
+  ...inputs: Inputs
+): Item[] {
+  const next = list.map((item) => derive(change, item, ...inputs));
+  return next.every((item, at) => item === list[at]) ? list : next;
 }

@@ -1,10 +1,12 @@
 /**
- * PURE. Replaces the parts of a new object with the equal parts of a stored one: its previous
- * version, or another object of its template. Shared parts take no further memory, and comparisons
+ * PURE. Replaces the parts of a new object with the equal parts of its previous
+ * version. Shared parts take no further memory, and comparisons
  * and encoders recognise them by identity.
  */
+import { copyJson } from "./json_values.ts";
 import type { KubeObject } from "./meta.ts";
 import type { Json } from "./patch/outcome.ts";
+import { objectMaker } from "./plain_objects.ts";
 
 /**
  * @param draft its metadata and the object itself stay private; other parts must not be changed
@@ -62,4 +64,28 @@ function shareMembers(object: Json, model: Json): boolean {
 /** Frozen parts of a draft are shared already. */
 function replace(object: Json, name: string, value: Json): void {
   if (Object.isExtensible(object) && name !== "__proto__") object[name] = value;
+}
+
+const newObject = objectMaker();
+/** In longer lists, unchanged items are only found at their previous positions. */
+const SEARCHED_ITEMS = 32;
+
+/**
+ * A private copy of a patched object, apart from the values that the previous version has in the same
+ * field. A JSON patch can move a value to a field of another type, so being frozen is not enough.
+ */
+export function copyChanged(value: Json, before: Json): Json {
+  if (value === before || typeof value !== "object" || value === null) return value;
+  if (typeof before !== "object" || before === null) return copyJson(value);
+  if (Array.isArray(value) !== Array.isArray(before)) return copyJson(value);
+  if (Array.isArray(value)) {
+    const isSearched = before.length <= SEARCHED_ITEMS;
+    return value.map((item, at) =>
+      isSearched && before.includes(item) ? item : copyChanged(item, before[at])
+    );
+  }
+  if (Object.hasOwn(value, "__proto__")) return copyJson(value);
+  const copy = newObject();
+  for (const name in value) copy[name] = copyChanged(value[name], before[name]);
+  return copy;
 }

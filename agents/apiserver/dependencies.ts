@@ -6,7 +6,6 @@ import type { AdmissionRequest } from "./requests/admission_request.ts";
 import type { Authenticator } from "./auth/authenticate.ts";
 import type { Authorizer } from "./auth/authorize.ts";
 import type { TokenAuthority } from "./auth/tokens.ts";
-import type { SharedSpecs } from "./cache/shared_specs.ts";
 import type { ConversionDependencies } from "./custom/webhook.ts";
 import type { ComponentHealth, Log } from "./interfaces.ts";
 import type { CallDependencies } from "./storage/calls.ts";
@@ -32,8 +31,6 @@ export interface AdmissionManifests {
 
 /** The API server below HTTP. */
 export interface Dependencies extends RuleContext, CallDependencies {
-  /** Of the kinds that are validated by their specs only. */
-  readonly validatedSpecs: ReadonlyMap<Resource, SharedSpecs>;
   /** True = an eviction sets no DisruptionTarget on a pod that it removes in the same instant. */
   readonly omitsUnreadMarks?: boolean;
   readonly log: Log;

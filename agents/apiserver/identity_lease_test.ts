@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { apiTest, startFakeApi } from "../../tests/fakes/api_server.ts";
+import { untilPasses } from "../../tests/until.ts";
 import { formatMicroTime } from "../api/time.ts";
 import { hasEnded } from "./identity_lease.ts";
 
@@ -18,8 +19,10 @@ Deno.test("identity lease: an API server renews its Lease until it stops", async
     assert.ok(lease.spec.holderIdentity.startsWith(`${lease.metadata.name}_`));
 
     api.clock.advance(10_000);
-    const [renewed] = (await api.ask("GET", SHOWN)).json.items;
-    assert.equal(Date.parse(renewed.spec.renewTime) - Date.parse(lease.spec.renewTime), 10_000);
+    await untilPasses(async () => {
+      const [renewed] = (await api.ask("GET", SHOWN)).json.items;
+      assert.equal(Date.parse(renewed.spec.renewTime) - Date.parse(lease.spec.renewTime), 10_000);
+    }, 1);
   } finally {
     await api.close();
   }

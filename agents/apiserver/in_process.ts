@@ -12,7 +12,7 @@ import type {
   WatchStream,
 } from "../api/call.ts";
 import type { KubeObject, UserInfo } from "../api/meta.ts";
-import { pods } from "../api/resources.ts";
+import { copySharing } from "../api/request_parts.ts";
 import { unknownPath } from "../api/status.ts";
 import { readElsewhere } from "./aggregation/port_call.ts";
 import type { Aggregation } from "./aggregation/services.ts";
@@ -33,11 +33,7 @@ import { servedStream } from "./cache/served_stream.ts";
  * stored ones before anything is changed, unless the resource has its own rule.
  */
 function ownCopy({ resource, subresource, verb }: ApiCall, object: KubeObject): KubeObject {
-  const isGenerated = object.metadata?.generateName && !object.metadata.name;
-  if (verb === "create" && resource === pods && subresource === "" && isGenerated) {
-    // Each attempt to generate a name makes its own copy.
-    return { ...object, metadata: { ...object.metadata } };
-  }
+  if (verb === "create" && subresource === "") return copySharing(resource, object);
   if (subresource !== "status" || resource.rules.prepareForStatusUpdate !== undefined) {
     return copyJson(object);
   }

@@ -32,7 +32,6 @@ import { Registration } from "./aggregation/register.ts";
 import { Aggregation } from "./aggregation/services.ts";
 import { type EncryptedStore, encryptStore } from "./encryption/encrypted_store.ts";
 import { WatchCache } from "./cache/watch_cache.ts";
-import { createValidatedSpecs } from "./cache/shared_specs.ts";
 import { APISERVER } from "./auth/authorize.ts";
 import { createOwn } from "./verbs/own_writes.ts";
 import { applyDefinitions, followDefinitions } from "./bootstrap/definitions.ts";
@@ -424,7 +423,6 @@ async function openDependencies(
     served: new ServedResources(definitions, new WebhookConversion(), config.runtimeConfig),
     store,
     watchCache,
-    validatedSpecs: createValidatedSpecs(),
     clock,
     random,
     log,

@@ -11,8 +11,19 @@ import {
 } from "../../agents/apiserver/mod.ts";
 import type { ApiResponse } from "../../agents/apiserver/requests/message.ts";
 import type { UserInfo } from "../../agents/api/meta.ts";
+import { forgetParts } from "../../agents/api/parts.ts";
+import { findResource } from "../../agents/api/resources.ts";
+import { bodiesOf, isLossless, warmUp } from "../support/warm_parts.ts";
 import { seededFill } from "../../agents/lab/simulation/random.ts";
 import { MemoryStore } from "../../store/memory_store.ts";
+
+/**
+ * How the creates of tests arrive. By default in JSON, and the server knows their parts; `protobuf`:
+ * likewise, where that loses nothing; `cold`: the server remembers no parts.
+ */
+export const PARTS_VARIABLE = "BALSA_TEST_PARTS";
+const PARTS_MODE = Deno.env.get(PARTS_VARIABLE);
+if (PARTS_MODE === "cold") forgetParts(0);
 
 export const ADMIN: UserInfo = {
   name: "kubernetes-admin",
@@ -118,6 +129,8 @@ export async function startFakeApi(
     readonly log?: Log;
     /** The server's existing data; absent = an empty store. */
     readonly store?: MemoryStore;
+    /** False = creates are sent as they are, whatever `PARTS_VARIABLE` selects. */
+    readonly warmsParts?: boolean;
   } = {},
 ): Promise<FakeApi> {
   const {
@@ -127,6 +140,7 @@ export async function startFakeApi(
     startMillis,
     log = () => {},
     store = new MemoryStore(),
+    warmsParts = PARTS_MODE !== "cold",
     ...config
   } = overrides;
   const directory = await Deno.makeTempDir();
@@ -147,7 +161,14 @@ export async function startFakeApi(
     server,
     store,
     clock,
-    ask: (method, url, body, options) => ask(server, { method, url, body, options }),
+    ask: (method, url, body, options) =>
+      ask(server, {
+        method,
+        url,
+        body,
+        options,
+        ...warmsParts && method === "POST" ? warmed(url, body, options) : {},
+      }),
     async close() {
       await server.close();
       await Deno.remove(directory, { recursive: true });
@@ -211,6 +232,26 @@ export function apiTest(
   options: FakeApiOptions = {},
 ): void {
   Deno.test(name, () => withApi(run, options));
+}
+
+const COLLECTION = /^\/(?:api|apis\/([^/]+))\/([^/]+)\/(?:namespaces\/[^/]+\/)?(\w+)(?:\?|$)/;
+/** Larger values don't become parts. */
+const WARMED_BYTES = 16_000;
+
+/** Lets the server know the parts of a create. @returns the request in protobuf, if that is selected */
+function warmed(url: string, body: unknown, options: AskOptions = {}) {
+  const [, group = "", version = "", plural = ""] = COLLECTION.exec(url) ?? [];
+  const row = findResource(group, version, plural);
+  const isPlain = typeof body === "object" && !(body instanceof Uint8Array) && !options.headers;
+  if (row === undefined || !isPlain || JSON.stringify(body).length > WARMED_BYTES) return {};
+  const bodies = bodiesOf(row, body!);
+  const sent = PARTS_MODE === "protobuf" && isLossless(row, bodies) ? bodies[1] : bodies[0];
+  warmUp(row, sent);
+  if (sent === bodies[0]) return {};
+  return {
+    body: sent.bytes,
+    options: { ...options, headers: { "content-type": sent.contentType } },
+  };
 }
 
 async function ask(

@@ -5,6 +5,7 @@ import type { KubeObject } from "../../agents/api/meta.ts";
 import type { FieldError, Resource } from "../../agents/api/resource.ts";
 import { fillZeroValues } from "../../agents/api/schema/zero_values.ts";
 import { fieldErrorBody } from "../../agents/api/status.ts";
+import { assertSameWarm } from "./warm_parts.ts";
 
 /** A draft named x with its defaults. */
 export function prepared(row: Resource, parts: Record<string, unknown>): KubeObject {
@@ -24,6 +25,7 @@ export function worded(errors: readonly FieldError[] = []): string[] {
 
 export function problems(row: Resource, object: KubeObject): string[] {
   const { validate, validateCreate = validate } = row.rules;
+  assertSameWarm(row, object);
   return worded(validateCreate?.(object));
 }
 

@@ -4,11 +4,31 @@
  */
 import { semanticEqual } from "../json_values.ts";
 import type { NameCheck } from "../names.ts";
+import { addResult, findResult, partOf } from "../parts.ts";
 import type { FieldError } from "../resource.ts";
 
 /** Collects field errors; the validators of a kind share one instance per object. */
 export class Problems {
   readonly errors: FieldError[] = [];
+
+  /**
+   * Runs a check, unless the value is a part that has passed it with identical inputs.
+   * @param check reads nothing but its arguments, and the path only for messages
+   * @param inputs never change; an object among them is a part, or a result of one
+   */
+  checkOnce<Value, Inputs extends readonly unknown[]>(
+    check: (problems: Problems, path: string, value: Value, ...inputs: Inputs) => unknown,
+    path: string,
+    value: Value,
+    ...inputs: Inputs
+  ): void {
+    const part = partOf(value);
+    if (part !== undefined && findResult(part, check, inputs) !== undefined) return;
+    const before = this.errors.length;
+    check(this, path, value, ...inputs);
+    if (part === undefined || this.errors.length > before) return;
+    addResult(part, { compute: check, inputs, value: true });
+  }
 
   required(path: string, detail = ""): void {
     this.errors.push({ type: "required", path, detail });

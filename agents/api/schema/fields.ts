@@ -134,6 +134,19 @@ export function groupTypes(key: string): ReadonlyMap<string, TypeInfo> | undefin
  * @returns undefined for kinds without a table. Options and Status are found under any group.
  */
 export function typeOfKind(apiVersion: string, kind: string): TypeInfo | undefined {
+  const known = lastOfKind.get(kind);
+  if (known?.apiVersion === apiVersion) return known.type;
+  const type = findType(apiVersion, kind);
+  // Only kinds of the tables are keys.
+  if (type !== undefined && apiVersion.length < 256) {
+    lastOfKind.set(type.name, { apiVersion, type });
+  }
+  return type;
+}
+
+const lastOfKind = new Map<string, { readonly apiVersion: string; readonly type: TypeInfo }>();
+
+function findType(apiVersion: string, kind: string): TypeInfo | undefined {
   const slash = apiVersion.indexOf("/");
   const group = slash < 0 ? "core" : apiVersion.slice(0, slash);
   // A user's `apps.example.com` is not `apps`.

@@ -7,11 +7,12 @@ import { documentText } from "../field_documents.ts";
 import { sortedKeys } from "../json_values.ts";
 import { partOf } from "../parts.ts";
 import { ProtoReader } from "../../../store/base/protobuf.ts";
+import { shortLived } from "../../../store/base/short_lived.ts";
 import { joinBytes } from "../../../store/base/join_bytes.ts";
 import { parseDuration, parseTime } from "../time.ts";
 import { compareAsUtf8 } from "./go_utf8.ts";
 import { MAGIC } from "./protobuf.ts";
-import { type Plan, planOf, type Slot } from "./protobuf_plan.ts";
+import { type Plan, planOf, type Slot, type UnsetFields } from "./protobuf_plan.ts";
 import { ProtobufWriter } from "./protobuf_wire.ts";
 import { SCHEMA_TYPE, type SchemaChoice } from "./schema_choices.ts";
 
@@ -33,19 +34,22 @@ export interface EncodedVersion {
 }
 
 /**
- * One object in its envelope.
+ * One object in its envelope, as `shortLived` bytes.
  * @param typeName full name of the object's type; the object contains apiVersion and kind.
  * @param before the bytes of the values that the object shares with it are copied
  */
 export function encodeObject(typeName: string, object: Json, before?: EncodedVersion): Uint8Array {
-  return viewOf(() => {
+  const view = viewOf(() => {
     writeIdentity(writer, object);
     const start = writer.open(2, 2);
     if (before === undefined) writeFields(planOf(typeName), object, 0);
     else writeChanges(planOf(typeName), object, before);
     writer.close(start, 2);
     writer.raw(ENVELOPE_TAIL);
-  }).slice();
+  });
+  const bytes = shortLived(view.length);
+  bytes.set(view);
+  return bytes;
 }
 
 function writeIdentity(
@@ -106,23 +110,43 @@ function viewOf(write: () => void): Uint8Array {
 }
 
 /** @param base the first free place of `values` */
-function writeFields({ byName, isWrapped, slots }: Plan, object: Json, base: number): void {
+function writeFields(plan: Plan, object: Json, base: number): void {
+  const { byName, isWrapped, slots } = plan;
   if (isWrapped) {
     for (const item of object ?? []) writer.stringField(1, item);
     return;
   }
   const top = base + slots.length;
   while (values.length < top) values.push(undefined);
+  const { bytes, offsets } = plan.unset ??= encodeUnset(plan, top);
   // An object has few of its type's fields, and looking for an absent one is slow.
   for (const name in object) {
     const slot = byName.get(name);
     if (slot !== undefined) values[base + slot.position] = object[name];
   }
+  const hasInline = slots.length !== byName.size;
+  let done = 0;
   for (let i = 0; i < slots.length; i++) {
     const value = values[base + i];
+    if (value === undefined && !(hasInline && slots[i].isInline)) continue;
     values[base + i] = undefined;
+    if (offsets[i] > done) writer.copy(bytes, done, offsets[i]);
+    done = offsets[i + 1];
     writeSlot(slots[i], object, value, top);
   }
+  if (done < bytes.length) writer.copy(bytes, done, bytes.length);
+}
+
+function encodeUnset({ slots }: Plan, base: number): UnsetFields {
+  const start = writer.size;
+  const offsets = [0];
+  for (const slot of slots) {
+    if (slot.isAlwaysWritten && !slot.isInline) writeUnset(slot, base);
+    offsets.push(writer.size - start);
+  }
+  const bytes = writer.finish(start);
+  writer.truncate(start);
+  return { bytes, offsets };
 }
 
 function writeSlot(slot: Slot, object: Json, value: Json, base: number): void {

@@ -54,7 +54,15 @@ export class Slot {
   }
 }
 
+/** The bytes of a message without any field set, and the offset of each field in them. */
+export interface UnsetFields {
+  readonly bytes: Uint8Array;
+  readonly offsets: readonly number[];
+}
+
 export interface Plan {
+  /** Set by the encoder. */
+  unset: UnsetFields | null;
   /** Creates an empty object for a message of this type. */
   readonly create: ReturnType<typeof objectMaker>;
   /** In JSON a bare list of strings. */
@@ -82,7 +90,7 @@ function buildPlan(type: TypeInfo): Plan {
     .fill(undefined);
   for (const slot of slots) byNumber[slot.number] = slot;
   const byName = new Map(slots.filter((one) => !one.isInline).map((one) => [one.name, one]));
-  return { create: objectMaker(), isWrapped: type.wrapped, slots, byNumber, byName };
+  return { unset: null, create: objectMaker(), isWrapped: type.wrapped, slots, byNumber, byName };
 }
 
 /** The same text as V8 keeps the names of properties, which are compared by their address. */

@@ -58,7 +58,10 @@ export class Sharing {
   /** @param isWhole true for a list or map, false for one message */
   #value(slot: Slot, table: PartTable | null, value: Json, isWhole: boolean, mode: Mode): Json {
     if (typeof value !== "object" || value === null) return value;
-    if (mode === "share" && !Object.isExtensible(value)) return value;
+    // Managed fields are replaced instead of changed.
+    const isKept = mode === "share" || slot.name === "managedFields";
+    if (isKept && !Object.isExtensible(value)) return value;
+    if (slot.name === "managedFields") return other(value, mode);
     let key = "";
     if (table !== null) {
       if (mode !== "share" && partOf(value)?.table === table) return value;
@@ -66,8 +69,7 @@ export class Sharing {
       if (known !== undefined) return known;
     }
     let next: Json;
-    // Managed fields have documents that are shared already.
-    if (slot.kind !== "message" || slot.container === "map" || slot.name === "managedFields") {
+    if (slot.kind !== "message" || slot.container === "map") {
       next = other(value, mode);
     } else if (!isWhole) next = this.#message(slot.plan, value, mode);
     else if (!Array.isArray(value)) next = other(value, mode);

@@ -3,6 +3,8 @@
  * are left unchanged.
  * Source: plugin/pkg/admission/defaulttolerationseconds.
  */
+import { derive } from "../../api/parts.ts";
+import { sharedList } from "../../api/request_parts.ts";
 import { pods } from "../../api/resources.ts";
 import type { AdmissionPlugin } from "./admission.ts";
 
@@ -21,20 +23,25 @@ export const defaultTolerationSeconds: AdmissionPlugin = {
     const isWritten = operation === "CREATE" || operation === "UPDATE";
     if (resource !== pods || !isWritten || subresource !== "") return;
     const spec = (request.object!.spec ??= {});
-    const existing: readonly Toleration[] = spec.tolerations ?? [];
-    const missing = TAINTS.filter((key) => !existing.some((item) => covers(item, key)));
-    if (missing.length === 0) return;
-    spec.tolerations = [
-      ...existing,
-      ...missing.map((key) => ({
-        key,
-        operator: "Exists",
-        effect: "NoExecute",
-        tolerationSeconds: TOLERATION_SECONDS,
-      })),
-    ];
+    const tolerations = spec.tolerations?.length > 0
+      ? derive(withDefaults, spec.tolerations)
+      : sharedList("tolerations", "defaults", () => withDefaults([]));
+    if (tolerations !== spec.tolerations) spec.tolerations = tolerations;
   },
 };
+
+function withDefaults(existing: Toleration[]): Toleration[] {
+  const missing = TAINTS.filter((key) => !existing.some((item) => covers(item, key)));
+  return missing.length === 0 ? existing : [
+    ...existing,
+    ...missing.map((key) => ({
+      key,
+      operator: "Exists",
+      effect: "NoExecute",
+      tolerationSeconds: TOLERATION_SECONDS,
+    })),
+  ];
+}
 
 function covers({ key, effect }: Toleration, taint: string): boolean {
   return (!key || key === taint) && (!effect || effect === "NoExecute");

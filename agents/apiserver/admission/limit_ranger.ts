@@ -4,6 +4,7 @@
  * Source: plugin/pkg/admission/limitranger.
  */
 import type { KubeObject } from "../../api/meta.ts";
+import { ownContainers } from "../../api/kinds/pod/defaults.ts";
 import { podTotal } from "../../api/kinds/pod/totals.ts";
 import { compareQuantities, milliOf } from "../../api/quantity.ts";
 import { limitRanges, persistentVolumeClaims, pods } from "../../api/resources.ts";
@@ -70,6 +71,9 @@ export function fillDefaults(pod: KubeObject, range: KubeObject): void {
     Object.assign(limits, item.default);
     Object.assign(requests, item.defaultRequest);
   }
+  if (pod.spec === undefined || Object.keys({ ...limits, ...requests }).length === 0) return;
+  const own = { containers: pod.spec.containers, initContainers: pod.spec.initContainers };
+  ownContainers(own);
   const notes: string[] = [];
   const fill = (container: Spec, word: string) => {
     const resources = (container.resources ??= {});
@@ -82,11 +86,13 @@ export function fillDefaults(pod: KubeObject, range: KubeObject): void {
       notes.push(`${missing.sort().join(", ")} ${part} for ${word} ${container.name}`);
     }
   };
-  for (const container of pod.spec?.containers ?? []) fill(container, "container");
-  for (const container of pod.spec?.initContainers ?? []) fill(container, "init container");
+  for (const container of own.containers ?? []) fill(container, "container");
+  for (const container of own.initContainers ?? []) fill(container, "init container");
   if (notes.length === 0) return;
-  const annotations = (pod.metadata.annotations ??= {});
-  annotations[ANNOTATION] = `LimitRanger plugin set: ${notes.join("; ")}`;
+  if (own.containers) pod.spec.containers = own.containers;
+  if (own.initContainers) pod.spec.initContainers = own.initContainers;
+  const note = `LimitRanger plugin set: ${notes.join("; ")}`;
+  pod.metadata.annotations = { ...pod.metadata.annotations, [ANNOTATION]: note };
 }
 
 /** @returns the violations of one range, with upstream's messages */

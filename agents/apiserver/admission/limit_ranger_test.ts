@@ -96,7 +96,10 @@ Deno.test("LimitRanger: init containers get the defaults and have to respect the
   const initContainers = [{ name: "i" }, { name: "big", resources: { limits: { cpu: "2" } } }];
   const draft = pod({ limits: { cpu: "1" } }, { initContainers });
   fillDefaults(draft, range(limit));
-  assert.deepEqual(initContainers[0], { name: "i", resources: { limits: { cpu: "1" } } });
+  assert.deepEqual(draft.spec.initContainers[0], {
+    name: "i",
+    resources: { limits: { cpu: "1" } },
+  });
   assert.deepEqual(findBroken(range(limit), draft, true), [
     "maximum cpu usage per Container is 1, but limit is 2",
   ]);

@@ -4,9 +4,11 @@
  * Source: plugin/pkg/admission/serviceaccount (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";
+import { derive, deriveItems } from "../../api/parts.ts";
+import { sharedList } from "../../api/request_parts.ts";
 import { pods, serviceAccounts } from "../../api/resources.ts";
 import { forbidden } from "../../api/status.ts";
-import type { Pod } from "../../api/types.ts";
+import type { Container, Pod, PodSpec, Volume } from "../../api/types.ts";
 import { namesOf } from "../auth/node_relations.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import type { Dependencies } from "../dependencies.ts";
@@ -133,25 +135,36 @@ function volumeName({ metadata }: KubeObject): string {
   return VOLUME_PREFIX + metadata.uid!.replaceAll("-", "").slice(-SUFFIX_LENGTH);
 }
 
-function mountToken(pod: KubeObject, fresh: string): void {
-  const { spec } = pod;
-  const existing = (spec.volumes ?? []).find((volume: { name: string }) =>
-    volume.name.startsWith(VOLUME_PREFIX)
-  );
-  const name: string = existing?.name ?? fresh;
-  let isMounted = false;
-  for (const container of [...(spec.initContainers ?? []), ...(spec.containers ?? [])]) {
-    const mounts: { mountPath: string }[] = container.volumeMounts ?? [];
-    if (mounts.some((mount) => mount.mountPath === MOUNT_PATH)) continue;
-    container.volumeMounts = [...mounts, { name, readOnly: true, mountPath: MOUNT_PATH }];
-    isMounted = true;
-  }
-  if (isMounted && existing === undefined) {
-    spec.volumes = [...(spec.volumes ?? []), { name, projected: tokenSources() }];
-  }
+function mountToken({ spec }: KubeObject, fresh: string): void {
+  const { containers, initContainers, volumes }: PodSpec = spec;
+  const existing = volumes?.find(({ name }) => name.startsWith(VOLUME_PREFIX));
+  const name = existing?.name ?? fresh;
+  if (initContainers) spec.initContainers = deriveItems(withToken, initContainers, name);
+  if (containers) spec.containers = deriveItems(withToken, containers, name);
+  const isMounted = spec.containers !== containers || spec.initContainers !== initContainers;
+  if (!isMounted || existing !== undefined) return;
+  spec.volumes = volumes ? derive(withVolume, volumes, name) : tokenVolumes(name);
 }
 
-function tokenSources(): Record<string, unknown> {
+function withToken(container: Container, name: string): Container {
+  const volumeMounts = derive(withMount, container.volumeMounts, name);
+  return volumeMounts === container.volumeMounts ? container : { ...container, volumeMounts };
+}
+
+function withMount(mounts: Container["volumeMounts"], name: string): Container["volumeMounts"] {
+  if (mounts?.some(({ mountPath }) => mountPath === MOUNT_PATH)) return mounts;
+  return [...mounts ?? [], { name, readOnly: true, mountPath: MOUNT_PATH }];
+}
+
+function withVolume(volumes: Volume[], name: string): Volume[] {
+  return [...volumes, ...tokenVolumes(name)];
+}
+
+function tokenVolumes(name: string): Volume[] {
+  return sharedList("volumes", `token ${name}`, () => [{ name, projected: tokenSources() }]);
+}
+
+function tokenSources(): Volume["projected"] {
   const namespacePath = {
     path: "namespace",
     fieldRef: { apiVersion: "v1", fieldPath: "metadata.namespace" },

@@ -7,7 +7,6 @@ import {
   storageVersionMigrations,
 } from "../../api/resources.ts";
 import { prefixOfKey, spliceResourceVersion, storagePrefix } from "../registry.ts";
-import { sharedJson, SharedSpecs } from "./shared_specs.ts";
 import { encodeStored } from "./stored_bytes.ts";
 import { ChangeRing } from "./change_ring.ts";
 import { OrderedKeys } from "./ordered_keys.ts";
@@ -187,15 +186,4 @@ Deno.test("storage keys: contain the group only for custom resources and API reg
     "/registry/apiextensions.k8s.io/customresourcedefinitions/",
     "/registry/example.com/widgets/",
   ]);
-});
-
-Deno.test("shared specs: found by their JSON, and frozen", () => {
-  const specs = new SharedSpecs();
-  const spec = { containers: [{ name: "c" }] };
-  const text = JSON.stringify(spec);
-  assert.equal(specs.find(text), undefined);
-  specs.add(text, spec);
-  assert.equal(specs.find(text), spec);
-  assert(Object.isFrozen(spec.containers[0]));
-  assert.equal(sharedJson({ ...spec }), undefined);
 });

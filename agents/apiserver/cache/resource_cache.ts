@@ -116,7 +116,7 @@ export class ResourceCache {
 
   /** The bytes to retain for an object; those of Events are compressed. */
   pack(value: Uint8Array): Uint8Array | PackedValue {
-    return this.#packed?.add(value) ?? value;
+    return this.#packed?.add(value) ?? (hasOwnBuffer(value) ? value : value.slice());
   }
 
   put(stored: StoredObject): void {
@@ -152,7 +152,7 @@ export class ResourceCache {
 
   /** Adds an object of the initial state, without notifying watchers. */
   load(key: string, value: Uint8Array, revision: number): void {
-    const stored = new StoredObject(key, this.pack(value), revision);
+    const stored = new StoredObject(key, this.#packed?.add(value) ?? value, revision);
     this.#objects.set(key, stored);
     this.#keys.add(key);
     this.#isIndexComplete = false;
@@ -390,6 +390,14 @@ export class ResourceCache {
     return before !== null && now !== null && !before.isUnreadable && !now.isUnreadable &&
       before.object.spec !== undefined && before.object.spec === now.object.spec;
   }
+}
+
+/**
+ * A store in this process keeps each large value in a buffer with its key, and the cache shares it.
+ * Other values are views, which would retain a whole segment or message in memory.
+ */
+export function hasOwnBuffer(value: Uint8Array): boolean {
+  return value.buffer.byteLength - value.length < 1024;
 }
 
 /** True if the old or the new version of the object is unreadable. */

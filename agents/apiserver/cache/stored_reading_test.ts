@@ -19,7 +19,7 @@ const POD = {
     namespace: "default",
     uid: "u",
     creationTimestamp: "2026-01-01T00:00:00Z",
-    managedFields: [{ manager: "kubectl", operation: "Apply", fieldsV1: FIELDS }],
+    managedFields: [{ manager: "kubectl", operation: "Apply" as const, fieldsV1: FIELDS }],
     generation: 2,
   },
   spec: { containers: [{ name: "c", image: "c:1", resources: {} }] },

@@ -15,7 +15,7 @@ import { decodeKey, encodeKey, encodePrefixEnd, prefixOfKey, REGISTRY_ROOT } fro
 import { CacheMetrics } from "./cache_metrics.ts";
 import { type OwnWrite, OwnWrites } from "./own_writes.ts";
 import { readRegistry, type RegistryState } from "./read_registry.ts";
-import { ResourceCache } from "./resource_cache.ts";
+import { hasOwnBuffer, ResourceCache } from "./resource_cache.ts";
 import { StoredObject } from "./stored_object.ts";
 
 /** The memory of the process, as the caches need it. */
@@ -335,10 +335,7 @@ export class WatchCache {
     if (type !== "put") return cache.delete(key, modRevision);
     const loaded = this.#loaded.get(key);
     if (loaded?.value === value && !loaded.isUnreadable) cache.put(loaded.at(modRevision));
-    else {
-      const retained = cache.pack(hasOwnBuffer(value) ? value : value.slice());
-      cache.put(new StoredObject(key, retained, modRevision));
-    }
+    else cache.put(new StoredObject(key, cache.pack(value), modRevision));
     return 0;
   }
 
@@ -416,14 +413,6 @@ function takeOwn({ key, cache, put }: OwnWrite, value: Uint8Array, revision: num
   put.stored = new StoredObject(key, retained, revision, put.draft);
   cache.put(put.stored);
   return 0;
-}
-
-/**
- * A store in this process keeps each large value in a buffer with its key, and the cache shares it.
- * Other values are views, which would retain a whole segment or message in memory.
- */
-function hasOwnBuffer(value: Uint8Array): boolean {
-  return value.buffer.byteLength - value.length < 1024;
 }
 
 /**

@@ -100,6 +100,10 @@ export class AuditTrail {
     this.annotations.set("authorization.k8s.io/reason", decision.reason ?? "");
   }
 
+  get hasRequestObject(): boolean {
+    return isAtLeast(this.#plan.level, "Request");
+  }
+
   /** @param object as the client sent it, before defaulting */
   requested(object: unknown): void {
     const metadata = (object as KubeObject | null)?.metadata;
@@ -107,7 +111,7 @@ export class AuditTrail {
       const { name, namespace, uid, resourceVersion } = metadata;
       this.#objectMeta = { ...textsOf({ name, namespace, uid, resourceVersion }) };
     }
-    if (isAtLeast(this.#plan.level, "Request")) this.#requestJson = this.#format(object);
+    if (this.hasRequestObject) this.#requestJson = this.#format(object);
   }
 
   /** @param getResponse called only if the policy requires the response */

@@ -2,6 +2,7 @@
  * Collects a request's body in one buffer, whose size counts against the user's budget. A list of
  * pieces would take far more than their bytes if the client sends them one by one.
  */
+import { shortLived } from "../../../store/base/short_lived.ts";
 import { type ApiError, badRequest, requestEntityTooLarge } from "../../api/status.ts";
 import { BODY_LIMIT_BYTES } from "../body_limit.ts";
 import type { Holding } from "../requests/budget.ts";
@@ -110,7 +111,7 @@ export class BodyBuffer {
       this.fail(error);
       return false;
     }
-    const larger = new Uint8Array(wanted);
+    const larger = size === this.#declaredBytes ? shortLived(wanted) : new Uint8Array(wanted);
     if (this.#size > 0) larger.set(this.#content());
     this.#buffer = larger;
     return true;

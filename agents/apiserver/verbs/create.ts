@@ -4,20 +4,20 @@
  */
 import type { CallTarget } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import type { FieldError, Resource } from "../../api/resource.ts";
+import type { FieldError, Resource, Rules } from "../../api/resource.ts";
 import { alreadyExists, badRequest, generateNameConflict, invalid } from "../../api/status.ts";
 import { admit, releasing, warn } from "../admission/admission.ts";
 import { validateDraft } from "../admission/validate_draft.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 import type { Random } from "../interfaces.ts";
-import { copyJson } from "../../api/json_values.ts";
+import { remember } from "../../api/parts.ts";
+import { copyAroundParts, shareSpec } from "../../api/request_parts.ts";
+import { nextStage } from "../stages.ts";
 import { commitPut, dryRunResponse } from "../storage/commit.ts";
 import type { VerbResponse } from "../storage/responses.ts";
-import { type Dependencies, ruleContextOf, type WriteDependencies } from "../dependencies.ts";
+import { ruleContextOf, type WriteDependencies } from "../dependencies.ts";
 import { apiVersionOf, groupResourceOf } from "../../api/resource_names.ts";
 import { cacheOf, keyOf } from "../cache/lookup.ts";
-import { sharedJson } from "../cache/shared_specs.ts";
-import { rememberTemplate, shareWithTemplate } from "../cache/templates.ts";
 import { type ChangeOptions, trackDraft } from "./apply/managed.ts";
 import { fillDraft, formatTime, validateMeta } from "./meta_rules.ts";
 
@@ -45,9 +45,9 @@ export async function createObject(
   if (base === "") {
     // Another server can allocate the chosen number at the same time.
     const { takesNumbers = false } = resource.rules;
-    const copyOf = takesNumbers ? copyJson : (object: KubeObject) => object;
     for (let attempt = 1;; attempt++) {
-      const response = await createNamed(deps, target, copyOf(draft), options);
+      const copy = takesNumbers ? copyAroundParts(resource, draft) : draft;
+      const response = await createNamed(deps, target, copy, options);
       if (response !== null) return response;
       const { namespace } = target;
       const taken = cacheOf(deps.watchCache, resource)
@@ -59,7 +59,7 @@ export async function createObject(
     }
   }
   for (let attempt = 1;; attempt++) {
-    const copy = copyJson(draft);
+    const copy = copyAroundParts(resource, draft);
     const response = await createNamed(deps, target, copy, options);
     if (response !== null) return response;
     if (attempt === GENERATE_ATTEMPTS) {
@@ -76,17 +76,32 @@ async function createNamed(
   options: ChangeOptions,
 ): Promise<VerbResponse | null> {
   const { resource, namespace } = target;
-  const pending = prepareDraft(deps, target, draft, options);
-  if (pending !== undefined) await pending;
+  prepareDraft(deps, resource, draft);
+  await nextStage();
+  trackDraft(deps.clock, { target, options, draft, old: null });
+  await nextStage();
+  const request: AdmissionRequest = {
+    ...target,
+    operation: "CREATE",
+    name: draft.metadata.name || draft.metadata.generateName || "",
+    object: draft,
+    old: null,
+    options,
+    dryRun: options.dryRun === true,
+  };
+  await releasing(request, async () => {
+    await admit(deps, request);
+    const errors = evaluateDraft(deps, request, draft);
+    await nextStage();
+    await validateDraft(deps, request, errors);
+  });
   const key = keyOf({ resource, namespace, name: draft.metadata.name! });
   if (options.dryRun) {
     if (cacheOf(deps.watchCache, resource).get(key) !== undefined) return null;
     return await dryRunResponse(deps, { resource, draft, created: true });
   }
   const stored = await commitPut(deps, { resource, key, draft, expectedRevision: 0 });
-  if (stored === null) return null;
-  rememberTemplate(key, draft);
-  return { kind: "stored", stored, created: true };
+  return stored === null ? null : { kind: "stored", stored, created: true };
 }
 
 /** Sets kind, apiVersion and namespace to those of the request, or rejects other values. */
@@ -151,15 +166,7 @@ function generateName(random: Random, base: string): string {
   return base.slice(0, MAX_GENERATED_BASE) + random.suffix(GENERATED_SUFFIX_LENGTH);
 }
 
-/** Returns a Promise only if admission waits. */
-function prepareDraft(
-  deps: WriteDependencies,
-  target: CallTarget,
-  draft: KubeObject,
-  options: ChangeOptions,
-): void | Promise<void> {
-  const { resource } = target;
-  const { rules } = resource;
+function prepareDraft(deps: WriteDependencies, resource: Resource, draft: KubeObject): void {
   const { metadata } = draft;
   delete metadata.deletionTimestamp;
   delete metadata.deletionGracePeriodSeconds;
@@ -168,31 +175,16 @@ function prepareDraft(
   metadata.creationTimestamp = formatTime(deps.clock.nowMillis());
   // An ignored resourceVersion must be removed: the rules treat an object with one as an update.
   delete metadata.resourceVersion;
-  rules.setDefaults?.(draft);
+  resource.rules.setDefaults?.(draft);
   fillDraft(resource, draft);
-  trackDraft(deps.clock, { target, options, draft, old: null });
-  const request: AdmissionRequest = {
-    ...target,
-    operation: "CREATE",
-    name: metadata.name || metadata.generateName || "",
-    object: draft,
-    old: null,
-    options,
-    dryRun: options.dryRun === true,
-  };
-  return releasing(request, () => {
-    const pending = admit(deps, request);
-    if (pending !== undefined) return pending.then(() => evaluateDraft(deps, request, draft));
-    return evaluateDraft(deps, request, draft);
-  });
 }
 
-/** Errors: throws ApiError 422. */
+/** Completes an admitted draft. @returns its errors */
 function evaluateDraft(
   deps: WriteDependencies,
   request: AdmissionRequest,
   draft: KubeObject,
-): void | Promise<void> {
+): readonly FieldError[] {
   const { resource, user } = request;
   const { rules } = resource;
   // A webhook can have replaced the draft's metadata.
@@ -205,33 +197,20 @@ function evaluateDraft(
   fillDraft(resource, draft);
   if (rules.generationFields?.length !== 0) metadata.generation = 1;
   // No later step changes the draft.
-  shareWithTemplate(cacheOf(deps.watchCache, resource), draft);
-  const errors = [...validateContent(deps.validatedSpecs, resource, draft)];
+  if (rules.isEvaluatedBySpec) shareSpec(resource, draft);
+  const isValid = rules.isEvaluatedBySpec && remember(isValidSpec, draft.spec, rules);
+  const errors = isValid ? [] : [...contentErrors(rules, draft)];
   if (errors.length === 0 || !rules.validatesMetaLast) {
     errors.unshift(...validateMeta(resource, draft, null));
   }
   request.name = metadata.name ?? "";
-  return validateDraft(deps, request, errors);
+  return errors;
 }
 
-/**
- * Runs the kind's validation; an object whose spec has passed it before shares that spec instead.
- */
-function validateContent(
-  validatedSpecs: Dependencies["validatedSpecs"],
-  resource: Resource,
-  draft: KubeObject,
-): readonly FieldError[] {
-  const validate = resource.rules.validateCreate ?? resource.rules.validate;
-  const known = validatedSpecs.get(resource);
-  if (known === undefined) return validate?.(draft) ?? [];
-  const text = sharedJson(draft.spec) ?? JSON.stringify(draft.spec);
-  const shared = known.find(text);
-  if (shared !== undefined) {
-    draft.spec = shared;
-    return [];
-  }
-  const errors = validate?.(draft) ?? [];
-  if (errors.length === 0) known.add(text, draft.spec);
-  return errors;
+function contentErrors(rules: Rules, draft: KubeObject): readonly FieldError[] {
+  return (rules.validateCreate ?? rules.validate)?.(draft) ?? [];
+}
+
+function isValidSpec(spec: KubeObject["spec"], rules: Rules): boolean {
+  return contentErrors(rules, { metadata: {}, spec }).length === 0;
 }

@@ -80,6 +80,8 @@ function stampConditions(draft: KubeObject, old: KubeObject, context?: RuleConte
   const now = formatTime(context.nowMillis);
   const before = new Map(conditionsOf(old).map((condition) => [condition.type, condition]));
   for (const condition of conditionsOf(draft)) {
+    // A frozen one is unchanged.
+    if (!Object.isExtensible(condition)) continue;
     condition.lastUpdateTime ??= now;
     const known = before.get(condition.type);
     condition.lastTransitionTime ??= known !== undefined && known.status === condition.status

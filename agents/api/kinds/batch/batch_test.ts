@@ -1,5 +1,6 @@
 /** Tests of Jobs, CronJobs, DaemonSets, StatefulSets and PodDisruptionBudgets. */
 import assert from "node:assert/strict";
+import { assertSameWarm } from "../../../../tests/support/warm_parts.ts";
 import type { KubeObject } from "../../meta.ts";
 import type { Resource } from "../../resource.ts";
 import { cronJobs, daemonSets, disruptionBudgets, jobs, statefulSets } from "../../resources.ts";
@@ -19,6 +20,7 @@ function created(row: Resource, spec: Record<string, unknown>): KubeObject {
 }
 
 function problemsOf(row: Resource, object: KubeObject): string[] {
+  assertSameWarm(row, object);
   return (row.rules.validate?.(object) ?? []).map((e) => `${e.path}: ${fieldErrorBody(e)}`);
 }
 

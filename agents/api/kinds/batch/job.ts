@@ -53,11 +53,14 @@ function setDefaults(draft: KubeObject): void {
   labelLikeTemplate(job, job);
 }
 
-/** A job without labels gets those of its pods: the same map, as in a Go server. */
+/** Labels that jobs got from their templates. A Go server has one map for both. */
+const inherited = new WeakSet<object>();
+
+/** A job without labels gets those of its pods. */
 function labelLikeTemplate({ metadata }: KubeObject, { spec }: Job): void {
   const labels = spec.template?.metadata?.labels;
   if (labels !== undefined && Object.keys(metadata.labels ?? {}).length === 0) {
-    metadata.labels = labels;
+    inherited.add(metadata.labels = { ...labels });
   }
 }
 
@@ -69,7 +72,7 @@ function prepareForCreate(draft: KubeObject, context: RuleContext): void {
   const uid = job.metadata.uid ??= context.newUid();
   const { template } = job.spec;
   const own = template.metadata?.labels;
-  if (job.metadata.labels === own) delete job.metadata.labels;
+  if (inherited.has(job.metadata.labels ?? {})) delete job.metadata.labels;
   // Validation rejects other values of the client.
   template.metadata = {
     ...template.metadata,

@@ -16,7 +16,10 @@ const MODES = ["Proxy", "VIP"];
 export function setLoadBalancerDefaults(draft: KubeObject): void {
   const { spec, status } = draft as Service;
   if (spec?.type !== "LoadBalancer") return;
-  for (const item of status?.loadBalancer?.ingress ?? []) if (item.ip) item.ipMode ??= "VIP";
+  const ingress = status?.loadBalancer?.ingress;
+  if (!ingress?.some(({ ip, ipMode }) => ip && !ipMode)) return;
+  const filled = ingress.map((item) => item.ip ? { ...item, ipMode: item.ipMode ?? "VIP" } : item);
+  draft.status = { ...status, loadBalancer: { ...status!.loadBalancer, ingress: filled } };
 }
 
 /** Address and name of one entry. */

@@ -7,6 +7,7 @@ import { equalJson } from "../../json_values.ts";
 import type { ObjectMeta } from "../../meta.ts";
 import type { AppArmorProfile, Pod, PodSpec } from "../../schema/generated/core_v1.ts";
 import type { Problems } from "../problems.ts";
+import { ownContainers } from "./defaults.ts";
 import { placedContainers } from "./validate_windows.ts";
 
 /** Before a container's name. */
@@ -39,6 +40,7 @@ const hasAppArmor = ({ annotations = {} }: ObjectMeta): boolean =>
  */
 export function copyAppArmor({ metadata, spec }: Pod): string[] {
   if (!hasAppArmor(metadata) || spec.os?.name === "windows") return [];
+  ownContainers(spec);
   const ofPod = spec.securityContext?.appArmorProfile;
   return placedContainers("spec", spec).flatMap(([, container]) => {
     const key = APP_ARMOR + container.name;

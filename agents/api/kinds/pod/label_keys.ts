@@ -4,6 +4,8 @@
  * unchanged.
  * Source: mutatePodAffinity, mutateTopologySpreadConstraints of pkg/registry/core/pod (v1.36).
  */
+import { copyJson } from "../../json_values.ts";
+import { remember } from "../../parts.ts";
 import type {
   Pod,
   PodAffinityTerm,
@@ -30,9 +32,20 @@ function extendTerm(term: PodAffinityTerm, labels: Labels): void {
   extend(term.labelSelector, term.mismatchLabelKeys, { operator: "NotIn", labels });
 }
 
+function hasKeys(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return "matchLabelKeys" in value || "mismatchLabelKeys" in value ||
+    Object.values(value).some(hasKeys);
+}
+
 /** Spells out the label keys of a new pod. */
 export function spellOutLabelKeys({ metadata, spec }: Pod): void {
   const labels = metadata.labels ?? {};
+  // They can be shared with other pods.
+  if (remember(hasKeys, spec.affinity)) spec.affinity = copyJson(spec.affinity);
+  if (remember(hasKeys, spec.topologySpreadConstraints)) {
+    spec.topologySpreadConstraints = copyJson(spec.topologySpreadConstraints);
+  }
   for (const affinity of [spec.affinity?.podAffinity, spec.affinity?.podAntiAffinity]) {
     const required: readonly PodAffinityTerm[] =
       affinity?.requiredDuringSchedulingIgnoredDuringExecution ?? [];

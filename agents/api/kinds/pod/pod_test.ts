@@ -3,9 +3,12 @@ import assert from "node:assert/strict";
 import type { KubeObject } from "../../meta.ts";
 import { fieldErrorBody } from "../../status.ts";
 import type { Pod, PodSpec } from "../../schema/generated/core_v1.ts";
-import { imageTag, setPodDefaults, setPodTemplateDefaults } from "./defaults.ts";
+import { imageTag } from "./container_defaults.ts";
+import { setPodDefaults, setPodTemplateDefaults } from "./defaults.ts";
 import { podRules } from "./pod.ts";
 import { qosClassOf } from "./qos.ts";
+import { pods } from "../../resources.ts";
+import { assertSameWarm } from "../../../../tests/support/warm_parts.ts";
 
 const RBD_KEYRING = "/etc/ceph/keyring";
 
@@ -21,6 +24,7 @@ function podOf(spec: Partial<PodSpec> = {}): Pod {
 }
 
 function problemsOf(pod: Pod): string[] {
+  assertSameWarm(pods, pod);
   return (podRules.validate?.(pod) ?? []).map((e) => `${e.path}: ${fieldErrorBody(e)}`);
 }
 

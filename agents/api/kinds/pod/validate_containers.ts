@@ -3,6 +3,7 @@
  * Source: validateContainers, validateInitContainers, validateContainerCommon (v1.36).
  */
 import { checkDns1123Label, checkPortName, checkPortNumber } from "../../names.ts";
+import { partOf, remember } from "../../parts.ts";
 import type {
   Container,
   ContainerPort,
@@ -35,13 +36,27 @@ const NOT_FOR_EPHEMERAL = [
   "lifecycle",
 ] as const;
 
-interface Context {
-  readonly spec: PodSpec;
-  /** The sound ones by name. */
-  readonly volumes: ReadonlyMap<string, Volume>;
-  readonly names: Set<string>;
+/** Everything outside of a container that its checks read, except for the names of the others. */
+interface Surroundings {
+  readonly volumes: readonly Volume[];
+  readonly soundVolumes: ReadonlyMap<string, Volume>;
+  readonly restartPolicy: PodSpec["restartPolicy"];
+  readonly graceSeconds: number | undefined;
+  readonly isOwnUsers: boolean;
   /** Names of the pod's resource claims. */
   readonly claims: ReadonlySet<string>;
+}
+
+const NO_CLAIMS: ReadonlySet<string> = new Set();
+
+function surroundingsOf(
+  volumes: readonly Volume[],
+  soundVolumes: ReadonlyMap<string, Volume>,
+  restartPolicy: PodSpec["restartPolicy"],
+  graceSeconds: number | undefined,
+  isOwnUsers: boolean,
+): Surroundings {
+  return { volumes, soundVolumes, restartPolicy, graceSeconds, isOwnUsers, claims: NO_CLAIMS };
 }
 
 /** Regular, init and ephemeral containers of one spec. */
@@ -51,20 +66,28 @@ export function validateContainers(
   spec: PodSpec,
   volumes: ReadonlyMap<string, Volume>,
 ): void {
-  const claims = new Set((spec.resourceClaims ?? []).map((claim) => claim.name));
-  const context: Context = { spec, volumes, names: new Set(), claims };
+  const { resourceClaims, restartPolicy, terminationGracePeriodSeconds: grace } = spec;
+  const inputs = [volumes, restartPolicy, grace, spec.hostUsers === false] as const;
+  const isShared = partOf(spec.volumes) !== undefined && resourceClaims === undefined &&
+    problems.errors.length === 0;
+  const around = isShared ? remember(surroundingsOf, spec.volumes!, ...inputs) : {
+    ...surroundingsOf(spec.volumes ?? [], ...inputs),
+    claims: new Set(resourceClaims?.map(({ name }) => name)),
+  };
+  const names = new Set<string>();
   const regular = spec.containers ?? [];
   if (regular.length === 0) problems.required(`${path}.containers`);
   regular.forEach((container, index) => {
     const at = `${path}.containers[${index}]`;
-    validateContainer(problems, at, container, context);
-    validateProbes(problems, at, container, spec.terminationGracePeriodSeconds);
-    validateRestartRules(problems, at, container);
+    validateName(problems, at, container, names);
+    if (isShared) problems.checkOnce(validateRegularContainer, at, container, around);
+    else validateRegularContainer(problems, at, container, around);
   });
   validateHostPorts(problems, `${path}.containers`, regular);
   (spec.initContainers ?? []).forEach((container, index) => {
     const at = `${path}.initContainers[${index}]`;
-    validateContainer(problems, at, container, context);
+    validateName(problems, at, container, names);
+    validateContainer(problems, at, container, around);
     if (container.restartPolicy !== undefined || !container.restartPolicyRules?.length) {
       validateRestartRules(problems, at, container);
     } else {
@@ -73,12 +96,24 @@ export function validateContainers(
     }
     validateInitContainer(problems, at, container, spec);
   });
-  const known = new Set(context.names);
+  const known = new Set(names);
   (spec.ephemeralContainers ?? []).forEach((container, index) => {
     const at = `${path}.ephemeralContainers[${index}]`;
-    validateContainer(problems, at, container, context);
+    validateName(problems, at, container, names);
+    validateContainer(problems, at, container, around);
     validateEphemeralContainer(problems, at, container, known);
   });
+}
+
+function validateRegularContainer(
+  problems: Problems,
+  at: string,
+  container: Container,
+  around: Surroundings,
+): void {
+  validateContainer(problems, at, container, around);
+  validateProbes(problems, at, container, around.graceSeconds);
+  validateRestartRules(problems, at, container);
 }
 
 function validateInitContainer(
@@ -125,37 +160,40 @@ function validateEphemeralContainer(
   });
 }
 
+/** @param names of the containers before it; its own is added */
+function validateName(
+  problems: Problems,
+  at: string,
+  { name = "" }: Container,
+  names: Set<string>,
+): void {
+  if (name === "") problems.required(`${at}.name`);
+  else problems.checkName(`${at}.name`, name, checkDns1123Label);
+  if (names.has(name)) problems.duplicate(`${at}.name`, name);
+  names.add(name);
+}
+
 function validateContainer(
   problems: Problems,
   at: string,
   container: Container,
-  context: Context,
+  around: Surroundings,
 ): void {
-  const { spec } = context;
-  const { name = "", image } = container;
-  if (name === "") problems.required(`${at}.name`);
-  else problems.checkName(`${at}.name`, name, checkDns1123Label);
-  if (context.names.has(name)) problems.duplicate(`${at}.name`, name);
-  context.names.add(name);
-  if (!image) problems.required(`${at}.image`);
+  const { resources, securityContext } = container;
+  if (!container.image) problems.required(`${at}.image`);
   const messagePath = `${at}.terminationMessagePolicy`;
   problems.oneOf(messagePath, container.terminationMessagePolicy, MESSAGE_POLICIES);
-  validatePorts(problems, `${at}.ports`, container.ports ?? []);
-  validateEnv(problems, `${at}.env`, container.env ?? [], spec.volumes ?? []);
-  validateEnvFrom(problems, `${at}.envFrom`, container.envFrom ?? []);
-  validateMounts(problems, at, container, context.volumes);
+  problems.checkOnce(validatePorts, `${at}.ports`, container.ports ?? []);
+  validateEnv(problems, `${at}.env`, container.env ?? [], around.volumes);
+  problems.checkOnce(validateEnvFrom, `${at}.envFrom`, container.envFrom ?? []);
+  validateMounts(problems, at, container, around.soundVolumes);
   problems.oneOf(`${at}.imagePullPolicy`, container.imagePullPolicy, PULL_POLICIES);
-  validateContainerResources(problems, `${at}.resources`, container.resources);
-  const restarts = { restartPolicy: spec.restartPolicy ?? "Always" };
+  problems.checkOnce(validateContainerResources, `${at}.resources`, resources);
+  const restarts = { restartPolicy: around.restartPolicy ?? "Always" };
   validateResizePolicy(problems, `${at}.resizePolicy`, container.resizePolicy ?? [], restarts);
-  validateClaimUses(problems, `${at}.resources.claims`, container.resources, context.claims);
-  const isOwnUsers = spec.hostUsers === false;
-  validateContainerSecurity(
-    problems,
-    `${at}.securityContext`,
-    container.securityContext,
-    isOwnUsers,
-  );
+  validateClaimUses(problems, `${at}.resources.claims`, resources, around.claims);
+  const securityPath = `${at}.securityContext`;
+  problems.checkOnce(validateContainerSecurity, securityPath, securityContext, around.isOwnUsers);
 }
 
 function validatePorts(problems: Problems, path: string, ports: readonly ContainerPort[]): void {

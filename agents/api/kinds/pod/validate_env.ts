@@ -33,27 +33,38 @@ export function validateEnv(
   env: readonly EnvVar[],
   volumes: readonly Volume[],
 ): void {
-  env.forEach(({ name, value, valueFrom }, index) => {
+  env.forEach((variable, index) => {
     const at = `${path}[${index}]`;
-    if (!name) problems.required(`${at}.name`);
-    else problems.checkName(`${at}.name`, name, checkEnvName);
-    if (valueFrom === undefined) return;
-    const from = `${at}.valueFrom`;
-    validateSource(problems, from, valueFrom, volumes);
-    const count = SOURCES.filter((field) => valueFrom[field] !== undefined).length;
-    if (count === 0) {
-      problems.invalid(
-        from,
-        "",
-        "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, " +
-          "`secretKeyRef` or `fileKeyRef`",
-      );
-    } else if (value) {
-      problems.invalid(from, "", "may not be specified when `value` is not empty");
-    } else if (count > 1) {
-      problems.invalid(from, "", "may not have more than one field specified at a time");
-    }
+    // Only such a reference depends on the volumes.
+    if (variable.valueFrom?.fileKeyRef) validateVariable(problems, at, variable, volumes);
+    else problems.checkOnce(validateVariable, at, variable);
   });
+}
+
+function validateVariable(
+  problems: Problems,
+  at: string,
+  { name, value, valueFrom }: EnvVar,
+  volumes: readonly Volume[] = [],
+): void {
+  if (!name) problems.required(`${at}.name`);
+  else problems.checkName(`${at}.name`, name, checkEnvName);
+  if (valueFrom === undefined) return;
+  const from = `${at}.valueFrom`;
+  validateSource(problems, from, valueFrom, volumes);
+  const count = SOURCES.filter((field) => valueFrom[field] !== undefined).length;
+  if (count === 0) {
+    problems.invalid(
+      from,
+      "",
+      "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, " +
+        "`secretKeyRef` or `fileKeyRef`",
+    );
+  } else if (value) {
+    problems.invalid(from, "", "may not be specified when `value` is not empty");
+  } else if (count > 1) {
+    problems.invalid(from, "", "may not have more than one field specified at a time");
+  }
 }
 
 function validateSource(

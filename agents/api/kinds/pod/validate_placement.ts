@@ -38,7 +38,7 @@ export function validatePlacement(problems: Problems, path: string, spec: PodSpe
   if (podAntiAffinity !== undefined) {
     validatePodAffinity(problems, `${at}.podAntiAffinity`, podAntiAffinity);
   }
-  validateTolerations(problems, `${path}.tolerations`, spec.tolerations ?? []);
+  problems.checkOnce(validateTolerations, `${path}.tolerations`, spec.tolerations ?? []);
   validateSpreading(
     problems,
     `${path}.topologySpreadConstraints`,

@@ -36,8 +36,7 @@ export function validateProbes(
     const probe = container[field];
     if (probe === undefined) continue;
     const path = `${at}.${field}`;
-    validateHandler(problems, path, probe, graceSeconds);
-    for (const time of TIMES) problems.nonNegative(`${path}.${time}`, probe[time]);
+    problems.checkOnce(validateProbe, path, probe, graceSeconds);
     if (field !== "readinessProbe" && probe.successThreshold !== 1) {
       problems.invalid(`${path}.successThreshold`, probe.successThreshold ?? 0, "must be 1");
     }
@@ -49,6 +48,16 @@ export function validateProbes(
       problems.invalid(gracePath, grace, "must not be set for readinessProbes");
     }
   }
+}
+
+function validateProbe(
+  problems: Problems,
+  path: string,
+  probe: Probe,
+  graceSeconds: number | undefined,
+): void {
+  validateHandler(problems, path, probe, graceSeconds);
+  for (const time of TIMES) problems.nonNegative(`${path}.${time}`, probe[time]);
 }
 
 type Handler = Pick<Probe, "exec" | "httpGet" | "tcpSocket" | "grpc"> & LifecycleHandler;

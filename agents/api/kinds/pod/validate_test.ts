@@ -5,6 +5,8 @@
 import assert from "node:assert/strict";
 import type { Container, Pod, PodSpec, Volume } from "../../schema/generated/core_v1.ts";
 import { worded } from "../../../../tests/support/kinds.ts";
+import { assertSameWarm } from "../../../../tests/support/warm_parts.ts";
+import { pods } from "../../resources.ts";
 import { podRules } from "./pod.ts";
 
 function podOf(spec: Partial<PodSpec>, annotations: Record<string, string> = {}): Pod {
@@ -131,6 +133,7 @@ const REFUSED: readonly (readonly [spec: Partial<PodSpec>, error: string])[] = [
 
 Deno.test("pod: rejects invalid values with upstream's field and cause", () => {
   for (const [spec, expected] of REFUSED) {
+    assertSameWarm(pods, podOf(spec));
     const found = worded(podRules.validate?.(podOf(spec)));
     assert.ok(found.some((error) => error.startsWith(expected)), `${expected}\n${found}`);
   }
@@ -156,6 +159,7 @@ Deno.test("pod: accepts valid values in all of these fields", () => {
       restartPolicyRules: [{ action: "Restart", exitCodes: { operator: "In", values: [1] } }],
     }],
   };
+  assertSameWarm(pods, podOf(spec));
   assert.deepEqual(worded(podRules.validate?.(podOf(spec))), []);
 });
 

@@ -3,6 +3,7 @@
  * Source: ValidateVolumes (v1.36).
  */
 import { checkDns1123Label, checkDns1123Subdomain } from "../../names.ts";
+import { partOf, remember } from "../../parts.ts";
 import { parseQuantity } from "../../quantity.ts";
 import { validateTemplateMeta } from "../../object_meta.ts";
 import type {
@@ -11,7 +12,7 @@ import type {
   ServiceAccountTokenProjection,
   Volume,
 } from "../../schema/generated/core_v1.ts";
-import type { Problems } from "../problems.ts";
+import { Problems } from "../problems.ts";
 import { validateClaimSpec } from "../storage/persistent_volume_claim.ts";
 import {
   validateDriverName,
@@ -45,12 +46,27 @@ export function validateVolumes(
   problems: Problems,
   path: string,
   volumes: readonly Volume[],
+): ReadonlyMap<string, Volume> {
+  const allSound = partOf(volumes) === undefined ? null : remember(byNameIfSound, volumes);
+  return allSound ?? soundVolumes(problems, path, volumes);
+}
+
+function byNameIfSound(volumes: readonly Volume[]): ReadonlyMap<string, Volume> | null {
+  const problems = new Problems();
+  const sound = soundVolumes(problems, "", volumes);
+  return problems.errors.length === 0 ? sound : null;
+}
+
+function soundVolumes(
+  problems: Problems,
+  path: string,
+  volumes: readonly Volume[],
 ): Map<string, Volume> {
   const sound = new Map<string, Volume>();
   volumes.forEach((volume, index) => {
     const at = `${path}[${index}]`;
     const before = problems.errors.length;
-    validateSource(problems, at, volume);
+    problems.checkOnce(validateSource, at, volume);
     if (!volume.name) problems.required(`${at}.name`);
     else problems.checkName(`${at}.name`, volume.name, checkDns1123Label);
     if (sound.has(volume.name)) problems.duplicate(`${at}.name`, volume.name);

@@ -2,7 +2,7 @@
  * PURE. Warnings about the containers of a pod: environment, ports, amounts.
  * Source: pkg/api/pod/warnings.go (v1.36).
  */
-import type { Container, ContainerPort, PodSpec } from "../../schema/generated/core_v1.ts";
+import type { Container, ContainerPort, EnvVar, PodSpec } from "../../schema/generated/core_v1.ts";
 import { fractionWarnings } from "./amounts.ts";
 
 const BYTES = ["memory", "ephemeral-storage"] as const;
@@ -26,7 +26,7 @@ export function containersOf(spec: PodSpec, at: string): readonly LocatedContain
   return found;
 }
 
-export function amountWarnings({ container: { resources }, path }: LocatedContainer): string[] {
+export function amountWarnings(resources: Container["resources"], path: string): string[] {
   const { limits, requests } = resources ?? {};
   return BYTES.flatMap((name) => [
     ...fractionWarnings(`${path}.resources.limits`, limits, [name]),
@@ -35,7 +35,7 @@ export function amountWarnings({ container: { resources }, path }: LocatedContai
 }
 
 /** A variable that is set again without use of its former value. */
-export function environmentWarnings({ container: { env = [] }, path }: LocatedContainer): string[] {
+export function environmentWarnings(env: readonly EnvVar[], path: string): string[] {
   if (env.length < 2) return [];
   const seen = new Set<string>();
   return env.flatMap(({ name, value = "", valueFrom }, index) => {

@@ -4,6 +4,7 @@
  */
 import { equalJson } from "../../json_values.ts";
 import type { ObjectMeta } from "../../meta.ts";
+import { partOf, remember } from "../../parts.ts";
 import type {
   PodAffinity,
   PodSpec,
@@ -72,12 +73,14 @@ export function podWarnings(
   const hasAnnotations = metadata.annotations !== undefined;
   const { affinity, dnsConfig, hostAliases, overhead, volumes } = spec;
   const warnings: string[] = [];
-  const add = (texts: readonly string[]) => void warnings.push(...texts);
+  const add = (texts: readonly string[]) => {
+    for (const text of texts) warnings.push(text);
+  };
   if (affinity ?? spec.nodeSelector ?? spec.topologySpreadConstraints) {
     add(placementWarnings(path, spec));
   }
   if (hasAnnotations) add(oldAnnotationWarnings(annotations, metadata));
-  if (volumes) add(volumeWarnings(`${path}.volumes`, volumes));
+  if (volumes) add(warningsOf(volumeWarnings, volumes, `${path}.volumes`));
   if (hostAliases ?? spec.imagePullSecrets) add(referenceWarnings(path, spec));
   if (overhead) {
     add(fractionWarnings(`${path}.overhead`, overhead, ["memory", "ephemeral-storage"]));
@@ -87,8 +90,9 @@ export function podWarnings(
   for (const located of containers) {
     const parts = { metadata, spec, isTemplate: at !== "" };
     if (hasAnnotations) add(profileWarnings(annotations, parts, located));
-    if (located.container.resources) add(amountWarnings(located));
-    if (located.container.env) add(environmentWarnings(located));
+    const { env, resources } = located.container;
+    if (resources) add(warningsOf(amountWarnings, resources, located.path));
+    if (env) add(warningsOf(environmentWarnings, env, located.path));
   }
   add(portWarnings(containers));
   if ((spec.terminationGracePeriodSeconds ?? 0) < 0) {
@@ -108,6 +112,19 @@ export function podWarnings(
     add(addressWarnings(`${path}.hostAliases[${index}].ip`, ip))
   );
   return warnings;
+}
+
+type Find<Value> = (value: Value, path: string) => readonly string[];
+
+/** A part remembers that it has none. */
+function warningsOf<Value>(find: Find<Value>, value: Value, path: string): readonly string[] {
+  return partOf(value) !== undefined && remember(hasNone<Value>, value, find)
+    ? []
+    : find(value, path);
+}
+
+function hasNone<Value>(value: Value, find: Find<Value>): boolean {
+  return find(value, "").length === 0;
 }
 
 export function templateWarnings(at: string, template: PodTemplateSpec | undefined): string[] {
@@ -147,7 +164,7 @@ function placementWarnings(path: string, spec: PodSpec): string[] {
   ];
 }
 
-function volumeWarnings(path: string, volumes: readonly Volume[]): string[] {
+function volumeWarnings(volumes: readonly Volume[], path: string): string[] {
   const warnings: string[] = [];
   volumes.forEach((volume, index) => {
     for (const type in volume) {

@@ -3,6 +3,7 @@
  * Source: WarningsOnCreate and WarningsOnUpdate of the apps, batch and core registries (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";
+import { remember } from "../../parts.ts";
 import { checkDns1123Label } from "../../names.ts";
 import type { StatefulSet } from "../../schema/generated/apps_v1.ts";
 import type { CronJob, JobSpec } from "../../schema/generated/batch_v1.ts";
@@ -50,19 +51,17 @@ export const daemonSetWarnings: Warnings = (object, old) =>
 export const podTemplateWarnings: Warnings = (object, old) =>
   isChanged(object, old) ? templateWarnings("template", object.template) : [];
 
-/** Warnings by spec: pods of one template share their spec, so that it is checked once. */
-const ofSpecs = new WeakMap<object, readonly string[]>();
+function specWarnings(spec: KubeObject["spec"]): string[] {
+  return podWarnings("", { spec });
+}
 
 /** Updates of pods are frequent and rarely made by users. */
 export const podObjectWarnings: Warnings = (object, old) => {
   if (old !== null) return [];
   const { metadata, spec } = object;
-  const isPlain = metadata.annotations === undefined && spec !== undefined;
-  let found = isPlain ? ofSpecs.get(spec) : undefined;
-  if (found === undefined) {
-    found = podWarnings("", object);
-    if (isPlain) ofSpecs.set(spec, found);
-  }
+  const found = metadata.annotations === undefined
+    ? remember(specWarnings, spec)
+    : podWarnings("", object);
   const named = nameWarnings(object, "this is used in the Pod's hostname");
   return named.length === 0 ? found : [...named, ...found];
 };

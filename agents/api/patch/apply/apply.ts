@@ -359,7 +359,8 @@ export function trackUpdate(parts: UpdateParts): readonly ManagedFieldsEntry[] |
     throw error;
   }
   const manager: Manager = { ...parts.manager, operation: "Update" };
-  const taken = union(union(compared.modified, compared.added), compared.removed);
+  const written = union(compared.modified, compared.added);
+  const taken = union(written, compared.removed);
   if (live !== null && isEmptySet(taken)) return live;
   // Most updates don't concern the other managers, whose entries are shared without being parsed.
   const others = live?.filter((entry) => !concerns(entry, manager, taken)) ?? [];
@@ -368,7 +369,7 @@ export function trackUpdate(parts: UpdateParts): readonly ManagedFieldsEntry[] |
   const id = managerId(manager);
   takeFromOthers(managers, id, taken);
   const known = managers.get(id);
-  const changed = withoutTop(union(compared.modified, compared.added), parts.ignored);
+  const changed = withoutTop(written, parts.ignored);
   const gained = difference(changed, UNOWNED);
   const kept = known === undefined ? EMPTY_SET : difference(known.fields, compared.removed);
   const time = isEmptySet(gained) ? known?.time ?? parts.time : parts.time;

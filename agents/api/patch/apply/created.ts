@@ -5,12 +5,13 @@
  * manager owns are those of util/managedfields/internal/stripmeta.go (v1.36).
  */
 import { type FieldsV1, sharedDocument, shareLeaves } from "../../field_documents.ts";
-import { sortedKeys, sortTexts } from "../../json_values.ts";
+import { sortedKeys } from "../../json_values.ts";
+import { partOf, remember } from "../../parts.ts";
 import { TextCache } from "../../text/text_cache.ts";
 import { isObject } from "../merge_patch.ts";
 import type { Json } from "../outcome.ts";
 import type { Shape } from "./shape.ts";
-import { itemsByElement, memberShape } from "./walk.ts";
+import { elementOf, memberShape } from "./walk.ts";
 
 /** Bookkeeping at the top of an object, and in its metadata. */
 const UNOWNED_TOP = ["apiVersion", "kind"];
@@ -63,6 +64,12 @@ function isZero(value: Json): boolean {
  * @returns a comma and the member; empty if it has no owned fields
  */
 function memberText(shape: Shape, name: string, value: Json, isKnown: boolean): string {
+  return typeof value === "object"
+    ? remember(writeMember, value, shape, name, isKnown)
+    : writeMember(value, shape, name, isKnown);
+}
+
+function writeMember(value: Json, shape: Shape, name: string, isKnown: boolean): string {
   const inner = memberShape(shape, name);
   if (inner === undefined || value === undefined) return "";
   const isStruct = isKnown && shape.kind === "map";
@@ -76,7 +83,8 @@ function memberText(shape: Shape, name: string, value: Json, isKnown: boolean): 
   } else if (isTree && (inner.kind === "map" || inner.kind === "untyped")) {
     fields = mapText(inner, value, isStruct && shape.isPlain(name));
   }
-  return fields === null ? "" : labelOf(name) + fields;
+  if (fields === null) return "";
+  return partOf(value) === undefined ? labelOf(name) + fields : [labelOf(name), fields].join("");
 }
 
 /** @returns null if a struct that existed before has no owned fields */
@@ -98,14 +106,30 @@ function listText(
   value: readonly Json[],
   isKnown: boolean,
 ): string {
-  const byElement = itemsByElement(shape, value);
+  const items = value.map((item, at): Item =>
+    partOf(item) === undefined ? itemOf(item, shape, at) : remember(itemOf, item, shape)
+  );
+  items.sort((a, b) => a.element < b.element ? -1 : 1);
   let members = "";
-  for (const element of sortTexts([...byElement.keys()])) {
-    const items = byElement.get(element)!;
-    const isOne = items.length === 1 && isObject(items[0]);
-    members += `,${JSON.stringify(element)}:${isOne ? mapText(shape.item, items[0], false) : "{}"}`;
+  for (let at = 0; at < items.length; at++) {
+    const { element, text } = items[at];
+    if (element === items[at + 1]?.element) continue;
+    members += element === items[at - 1]?.element ? `,${JSON.stringify(element)}:{}` : text;
   }
   return enclose(members, isKnown);
+}
+
+/** The path element of a list's item, and its member after a comma. */
+interface Item {
+  readonly element: string;
+  readonly text: string;
+}
+
+function itemOf(item: Json, shape: Extract<Shape, { kind: "keyed" | "set" }>, position = 0): Item {
+  const element = elementOf(shape, item, position);
+  const fields = isObject(item) ? mapText(shape.item, item, false) : "{}";
+  // Joining makes a flat string; each object would otherwise visit the pieces of a part again.
+  return { element, text: [",", JSON.stringify(element), ":", fields].join("") };
 }
 
 /** @param members each after a comma */

@@ -44,7 +44,6 @@ const labels = new TextCache<string>({ entries: 4096, chars: 128 * 1024 });
 
 /** `"f:name":` */
 function labelOf(element: string): string {
-  if (element[0] !== "f") return `${JSON.stringify(element)}:`;
   let label = labels.get(element);
   if (label === undefined) labels.set(element, label = `${JSON.stringify(element)}:`);
   return label;
@@ -144,8 +143,17 @@ function treeOf({ children, owned }: FieldSet): FieldsV1 {
   const tree: FieldsV1 = owned && children.size > 0 ? { ".": LEAF } : {};
   for (const element of sortTexts([...children.keys()])) {
     const child = children.get(element)!;
-    tree[element] = child.children.size === 0 ? LEAF : Object.freeze(treeOf(child));
+    tree[element] = child.children.size === 0 ? LEAF : subtreeOf(child as Branch);
   }
+  return tree;
+}
+
+/** Documents that differ, for example in a pod's address, share their other branches. */
+const subtrees = new TextCache<FieldsV1>({ entries: 4096, chars: 1024 * 1024 });
+
+function subtreeOf(branch: Branch): FieldsV1 {
+  let tree = subtrees.get(branch.text);
+  if (tree === undefined) subtrees.set(branch.text, tree = Object.freeze(treeOf(branch)));
   return tree;
 }
 
@@ -153,12 +161,19 @@ function treeOf({ children, owned }: FieldSet): FieldsV1 {
 export function union(a: FieldSet, b: FieldSet): FieldSet {
   if (a === b || isEmptySet(b)) return a;
   if (isEmptySet(a)) return b;
-  const children = new Map(a.children);
+  const children = copyOf(a.children);
   for (const [element, right] of b.children) {
     const left = children.get(element);
     children.set(element, left === undefined ? right : union(left, right));
   }
   return fieldNode(a.owned || b.owned, children);
+}
+
+/** The constructor of Map takes three times as long. */
+function copyOf(children: ReadonlyMap<string, FieldSet>): Map<string, FieldSet> {
+  const copy = new Map<string, FieldSet>();
+  children.forEach((child, element) => copy.set(element, child));
+  return copy;
 }
 
 /** Fields of both sets. */
@@ -185,7 +200,7 @@ export function difference(a: FieldSet, b: FieldSet): FieldSet {
     if (left === undefined) continue;
     const rest = difference(left, right);
     if (rest === left) continue;
-    children ??= new Map(a.children);
+    children ??= copyOf(a.children);
     if (isEmptySet(rest)) children.delete(element);
     else children.set(element, rest);
   }

@@ -33,10 +33,10 @@ const ANCIENT = "ancient-changes";
 export function managerId(manager: Manager): string {
   const { name, operation, apiVersion, subresource } = manager;
   return JSON.stringify({
-    ...(name === "" ? {} : { manager: name }),
+    manager: name || undefined,
     operation,
-    ...(operation === "Apply" ? {} : { apiVersion }),
-    ...(subresource === "" ? {} : { subresource }),
+    apiVersion: operation === "Apply" ? undefined : apiVersion,
+    subresource: subresource || undefined,
   });
 }
 
@@ -112,16 +112,14 @@ export function formatManagers(
 }
 
 function formatEntry(managed: Managed): ManagedFieldsEntry {
-  const { fields, source } = managed;
-  return {
-    ...(managed.name === "" ? {} : { manager: managed.name }),
-    operation: managed.operation,
-    apiVersion: managed.apiVersion,
-    ...(managed.time === "" ? {} : { time: managed.time }),
-    fieldsType: "FieldsV1",
-    fieldsV1: source?.fields === fields ? source.document : formatFields(fields),
-    ...(managed.subresource === "" ? {} : { subresource: managed.subresource }),
-  };
+  const { fields, name, operation, source, subresource, time } = managed;
+  const entry: ManagedFieldsEntry = name === "" ? { operation } : { manager: name, operation };
+  entry.apiVersion = managed.apiVersion;
+  if (time !== "") entry.time = time;
+  entry.fieldsType = "FieldsV1";
+  entry.fieldsV1 = source?.fields === fields ? source.document : formatFields(fields);
+  if (subresource !== "") entry.subresource = subresource;
+  return entry;
 }
 
 function compareText(a = "", b = ""): number {

@@ -3,6 +3,7 @@
  * Source: structured-merge-diff's typed package (tofieldset, compare).
  */
 import { equalJson } from "../../json_values.ts";
+import { TextCache } from "../../text/text_cache.ts";
 import { isObject } from "../merge_patch.ts";
 import type { Json } from "../outcome.ts";
 import { withGoEscapes } from "./element_text.ts";
@@ -72,6 +73,8 @@ export function elementOf(shape: Associative, item: Json, position: number): str
       : "associative list with keys may not have non-map elements";
     throw new BadValue("", `element ${position}: ${detail}`);
   }
+  const only = shape.keys.length === 1 ? item[shape.keys[0]] : undefined;
+  if (typeof only === "string") return elementOfText(shape.keys[0], only);
   const key: Record<string, unknown> = {};
   let isAny = false;
   for (const name of shape.keys) {
@@ -87,6 +90,21 @@ export function elementOf(shape: Associative, item: Json, position: number): str
     `element ${position}: associative list with keys has an element that omits all key fields ` +
       `[${names}] (and doesn't have default values for any key fields)`,
   );
+}
+
+const textElements = new TextCache<{ name: string; element: string }>({
+  entries: 4096,
+  chars: 128 * 1024,
+});
+
+/** For most lists: one key, whose values many objects have. */
+function elementOfText(name: string, value: string): string {
+  let known = textElements.get(value);
+  if (known?.name !== name) {
+    const element = "k:" + withGoEscapes(JSON.stringify({ [name]: value }));
+    textElements.set(value, known = { name, element });
+  }
+  return known.element;
 }
 
 /**
@@ -115,9 +133,13 @@ export function located<T>(element: string, run: () => T): T {
   try {
     return run();
   } catch (error) {
-    if (!(error instanceof BadValue)) throw error;
-    throw new BadValue(formatElement(element) + error.path, error.detail);
+    throw locate(element, error);
   }
+}
+
+function locate(element: string, error: unknown): unknown {
+  if (!(error instanceof BadValue)) return error;
+  return new BadValue(formatElement(element) + error.path, error.detail);
 }
 
 /**
@@ -176,6 +198,14 @@ class Differences {
   #added: Map<string, FieldSet> | null = null;
   #modified: Map<string, FieldSet> | null = null;
   #removed: Map<string, FieldSet> | null = null;
+
+  compare(element: string, shape: Shape, before: Json, after: Json): void {
+    try {
+      this.add(element, compareNode(shape, before, after));
+    } catch (error) {
+      throw locate(element, error);
+    }
+  }
 
   add(element: string, { added, modified, removed }: Comparison): void {
     if (added !== EMPTY_SET) (this.#added ??= new Map()).set(element, added);
@@ -239,8 +269,7 @@ function compareMembers(shape: Shape, before: Json, after: Json): Differences {
       if (was === undefined && old !== undefined) was = {};
       if (is === undefined && next !== undefined) is = {};
     }
-    const element = fieldElement(name);
-    found.add(element, located(element, () => compareNode(inner, was, is)));
+    found.compare(fieldElement(name), inner, was, is);
   };
   for (const name in next) {
     visit(name, old !== undefined && Object.hasOwn(old, name) ? old[name] : undefined, next[name]);
@@ -257,7 +286,7 @@ function compareItems(shape: Associative, before: Json, after: Json): Difference
   const next = itemsByElement(shape, Array.isArray(after) ? after : []);
   const visit = (element: string, was: readonly Json[] = [], is: readonly Json[] = []) => {
     if (was.length <= 1 && is.length <= 1) {
-      found.add(element, located(element, () => compareNode(shape.item, was[0], is[0])));
+      found.compare(element, shape.item, was[0], is[0]);
     } else if (was.length >= 2 && is.length >= 2) {
       if (!equalJson(was, is)) found.add(element, MODIFIED);
     } else found.add(element, was.length >= 2 ? REMOVED : ADDED);

@@ -74,7 +74,7 @@ class ImagePolicy {
       this.#deps.log("warn", "the image policy webhook failed", { error: message });
       if (!defaultAllow) throw refused(message);
       annotate(request, `${AUDIT_PREFIX}failed-open`, "true");
-      (pod.metadata.annotations ??= {})[FAILED_OPEN] = "true";
+      pod.metadata.annotations = { ...pod.metadata.annotations, [FAILED_OPEN]: "true" };
       return;
     }
     for (const [key, value] of Object.entries(verdict.auditAnnotations)) {

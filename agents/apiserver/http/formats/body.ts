@@ -1,12 +1,14 @@
 /** Reads request bodies: JSON, YAML, CBOR, Kubernetes protobuf; patches; delete options. */
-import { Buffer, isAscii } from "node:buffer";
+import { isAscii } from "node:buffer";
 import type { DeleteOptions, PatchType, WriteOptions } from "../../../api/call.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { unknownMembers } from "../../../api/patch/json_patch.ts";
 import { isDeeperThan, MAX_NESTING, TOO_DEEP } from "../../../api/nesting.ts";
 import { decodeCbor, isSelfDescribed } from "../../../api/schema/cbor.ts";
-import { decodeObject, hasMagic } from "../../../api/schema/protobuf.ts";
+import { REQUEST_PARTS } from "../../../api/request_parts.ts";
+import { decodeObject, type DecodeOptions, hasMagic, PLAIN } from "../../../api/schema/protobuf.ts";
+import { planOf } from "../../../api/schema/protobuf_plan.ts";
 import { findDuplicates } from "../../../api/schema/duplicates.ts";
 import { checkAs, strictMessage } from "../../../api/schema/strict.ts";
 import {
@@ -18,6 +20,7 @@ import {
 import { decodeText } from "../../../api/text/decode_text.ts";
 import type { ParsedYaml } from "../../../api/text/yaml.ts";
 import { BODY_LIMIT_BYTES } from "../../body_limit.ts";
+import { latin1Of } from "../../cache/stored_reading.ts";
 import { PATCH_TYPES } from "../../verbs/patch.ts";
 import { parseJson, parseYamlBody } from "./bounded.ts";
 import { MEDIA_TYPES } from "./negotiate.ts";
@@ -37,6 +40,8 @@ const DELETE_OPTIONS = {
   typeName: "io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions",
 };
 
+const WITH_PARTS: DecodeOptions = { ...PLAIN, sharing: REQUEST_PARTS, textOf: latin1Of };
+
 const decoder = new TextDecoder("utf-8", { fatal: true });
 
 export interface DecodedBody {
@@ -51,6 +56,8 @@ export interface BodyParts {
   /** The expected type of the body. */
   readonly type: Pick<Resource, "kind" | "version" | "typeName" | "custom">;
   readonly validation: WriteOptions["fieldValidation"];
+  /** True if values that have come before are replaced with parts, which have their defaults. */
+  readonly sharesParts?: boolean;
   /** Its content, if another thread has parsed it. */
   readonly yaml?: ReadYaml;
 }
@@ -66,7 +73,9 @@ export function decodeBody(parts: BodyParts): DecodedBody {
   refuseLargeBody(bytes);
   const type = mediaType(parts.contentType);
   if (type === MEDIA_TYPES.protobuf || (type === "" && hasMagic(bytes))) {
-    const decoded = decodeObject(bytes);
+    const shared = parts.sharesParts ? decodeObject(bytes, WITH_PARTS) : null;
+    // Without parts, the decoder also accepts fields that are out of order.
+    const decoded = shared?.kind === "ok" ? shared : decodeObject(bytes);
     if (decoded.kind === "malformed") throw badRequest(decoded.message);
     return { object: decoded.value as KubeObject, warnings: [] };
   }
@@ -106,6 +115,7 @@ function checkBody(
   const duplicates = validation === "Ignore" ? [] : findDuplicates();
   const checked = checkAs(type, value);
   if (checked.kind === "error") throw badRequest(subject + checked.message);
+  if (parts.sharesParts) REQUEST_PARTS.share(planOf(type.typeName), value);
   if (validation === "Ignore") return [];
   // Upstream parses custom resources before it prunes them, so duplicates are reported first; for
   // other kinds it does both together.
@@ -132,7 +142,7 @@ function mediaType(contentType: string | undefined): string {
 
 function readText(bytes: Uint8Array): string {
   // Most bodies are ASCII and need no decoder, whose call takes as long as parsing a small body.
-  if (isAscii(bytes)) return Buffer.prototype.latin1Slice.call(bytes);
+  if (isAscii(bytes)) return latin1Of(bytes);
   try {
     return decoder.decode(bytes);
   } catch {

@@ -51,6 +51,9 @@ export function decodeCall(
         contentType,
         type: subresource ?? resource,
         validation: options.fieldValidation,
+        // An audit event has the object as it was sent.
+        sharesParts: verb === "create" && route.subresource === "" &&
+          resource.custom === undefined && !request.trail?.hasRequestObject,
         yaml,
       });
       for (const text of decoded.warnings) warn(target, text);
