@@ -6,6 +6,8 @@ import type { ClusterOutcome, ClusterRequest } from "./member/cluster.ts";
 import type { MemberRecord } from "./member/membership.ts";
 import { LocalStore } from "./member/local_store.ts";
 import type { StoreOptions } from "./member/config.ts";
+import type { VersionOutcome } from "./member/version_change.ts";
+import type { StorageVersion } from "./mvcc/storage_version.ts";
 import type { Store } from "./store.ts";
 import type { TlsServerConfig } from "./base/http2/server.ts";
 import { serveEtcd } from "./wire/serve.ts";
@@ -19,6 +21,11 @@ export { denoPorts, type StorePorts } from "./former_names.ts";
 export type { StoreConfig, StoreOptions, TlsFiles } from "./member/config.ts";
 export { validateConfig, withDefaults } from "./member/config.ts";
 export { MemberError, type MemberErrorKind } from "./member/member_error.ts";
+export {
+  appendCheckedDelta,
+  applyCheckedDelta,
+  resultLengthOf,
+} from "./mvcc/storage/checked_delta.ts";
 export { resetCluster } from "./member/reset.ts";
 export { type Restored, type RestoreOptions, restoreSnapshot } from "./member/restore.ts";
 
@@ -70,6 +77,8 @@ export interface StoreGroup {
   list(): readonly MemberRecord[];
   /** Made by the leader, which may be another member. */
   change(request: ClusterRequest): Promise<ClusterOutcome>;
+  /** Raises the storage version if all members can read it, or lowers it and waits for their files. */
+  changeStorageVersion(version: StorageVersion): Promise<VersionOutcome>;
 }
 
 /**
@@ -109,6 +118,7 @@ export async function openServedStore(
         ownId: member.id,
         list: () => member.membership.list(),
         change: (request) => cluster.change(request),
+        changeStorageVersion: (version) => opened.versions.change(version),
       },
     };
   } catch (error) {

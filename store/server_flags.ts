@@ -12,7 +12,16 @@ import {
   formatFlags,
   parseFlags,
 } from "./base/flags/flag_table.ts";
-import { boolean, choice, file, integer, list, name, single } from "./base/flags/flag_types.ts";
+import {
+  boolean,
+  choice,
+  file,
+  integer,
+  list,
+  name,
+  optional,
+  single,
+} from "./base/flags/flag_types.ts";
 import {
   type InitialMember,
   type StoreConfig,
@@ -20,6 +29,7 @@ import {
   validateConfig,
   withDefaults,
 } from "./member/config.ts";
+import { isStorageVersion } from "./mvcc/storage_version.ts";
 import type { LogLevel } from "./interfaces.ts";
 import type { AccessOptions } from "./base/http/access.ts";
 import { parseListenUrl } from "./wire/listen_url.ts";
@@ -75,6 +85,7 @@ export const MEMBER_FLAGS = {
   "auto-compaction-mode": [choice(["periodic", "revision"]), "periodic", "unit of --auto-compaction-retention: time or revisions"],
   "auto-compaction-retention": [retention, "0", "history that automatic compaction keeps: hours, a duration such as 30m, or revisions; 0 = all"],
   "max-request-bytes": [integer(1024, 64 * 1024 * 1024), "1572864", "largest client request in bytes"],
+  "storage-version": [optional(integer(1, 2)), "", "change the data format of all members: 2 = with deltas, 1 = for earlier releases (default: unchanged; 2 for a new store)"],
   "unsafe-no-fsync": [boolean, "false", "never sync the disk, for tests: a crash of the machine can lose or damage the data"],
   "log-level": [choice(["debug", "info", "warn", "error"]), "info", "lowest level that is logged"],
 } as const satisfies FlagTable;
@@ -214,6 +225,7 @@ export function settingsOf(flags: ServerFlags): ServerSettings {
       electionTimeoutMillis: flags.electionTimeout,
       quotaBytes: quotaBackendBytes,
       maxRequestBytes: flags.maxRequestBytes,
+      ...(isStorageVersion(flags.storageVersion) ? { storageVersion: flags.storageVersion } : {}),
       autoCompactionMode: flags.autoCompactionMode,
       autoCompactionRetention: retentionOf(flags),
     },

@@ -84,6 +84,8 @@ export interface StoreStatus {
   readonly problem?: string | null;
   /** Why the disk of this process's member takes no more data, or null; absent as `problem`. */
   readonly diskProblem?: string | null;
+  /** The storage version, as this process's member has applied it; absent as `problem`. */
+  readonly formatVersion?: number;
   /** The quota of this process's member, negative if it has none; absent as `problem`. */
   readonly quotaBytes?: number;
   /** True if a member has raised the NOSPACE alarm; absent as `problem`. */

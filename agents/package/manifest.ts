@@ -1,7 +1,6 @@
 /** `manifest.json` of a release archive: its version, data formats and files. */
 import { join } from "node:path";
-import { SNAPSHOT_VERSION } from "../../store/disk/snapshot_file.ts";
-import { WAL_VERSION } from "../../store/disk/wal_record.ts";
+import { NEWEST_VERSION } from "../../store/mvcc/storage_version.ts";
 import { PROTOCOL_VERSION } from "../../store/peer/codec.ts";
 import { resources } from "../api/resources.ts";
 import { optionalResources } from "../api/rows/optional.ts";
@@ -23,15 +22,17 @@ export async function describeRelease(
     if (Deno.lstatSync(path).isSymlink) links[name] = Deno.readLinkSync(path);
     else files[name] = await hashFile(path);
   }
+  // An upgraded store writes these until its storage version is raised.
+  const storeFiles = { storeLog: 1, storeSnapshot: 1 };
   const formats = {
-    storeLog: WAL_VERSION,
-    storeSnapshot: SNAPSHOT_VERSION,
+    ...storeFiles,
     storeProtocol: PROTOCOL_VERSION,
     clusterSnapshot: ARCHIVE_VERSION,
   };
   const storage = objectVersions();
   for (const [name, version] of Object.entries(formats)) {
-    const reads = Array.from({ length: version }, (_, i) => `v${i + 1}`);
+    const newest = name in storeFiles ? NEWEST_VERSION : version;
+    const reads = Array.from({ length: newest }, (_, i) => `v${i + 1}`);
     storage[name] = { writes: `v${version}`, reads };
   }
   const versions = { version: BALSA_VERSION, kubernetes: KUBERNETES_VERSION };

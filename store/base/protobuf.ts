@@ -49,6 +49,12 @@ export class ProtoWriter {
     this.bytes[this.length++] = value;
   }
 
+  /** Four bytes, little-endian. */
+  fixed32(value: number): void {
+    this.reserve(4);
+    for (let shift = 0; shift < 32; shift += 8) this.bytes[this.length++] = value >>> shift;
+  }
+
   raw(source: Uint8Array): void {
     const { length } = source;
     this.reserve(length);

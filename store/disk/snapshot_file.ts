@@ -5,6 +5,7 @@
  */
 import type { Disk, DiskFile } from "../interfaces.ts";
 import { crc32c } from "../crc32c.ts";
+import { isStorageVersion } from "../mvcc/storage_version.ts";
 import {
   alignFrame,
   FRAME_HEADER_BYTES,
@@ -13,11 +14,10 @@ import {
   sealFrame,
   writeSafeInteger,
 } from "./record.ts";
-import type { SnapshotMarker } from "./wal_record.ts";
+import { type SnapshotMarker, unknownVersion } from "./wal_record.ts";
 
 /** Snapshots that are kept, so that one unreadable file does not stop a member. */
 export const KEPT_SNAPSHOTS = 2;
-export const SNAPSHOT_VERSION = 1;
 const HEAD_FIXED_BYTES = 24;
 /** No chunk is longer; a longer length read from a disk is damage. */
 export const MAX_CHUNK_BYTES = 64 * 1024 * 1024;
@@ -26,6 +26,8 @@ export const MAX_CHUNK_BYTES = 64 * 1024 * 1024;
 export interface SnapshotHead extends SnapshotMarker {
   /** The membership as of `index`, encoded by the member. */
   readonly membership: Uint8Array;
+  /** The storage version of the chunks; default 1. */
+  readonly version?: number;
 }
 
 /** @returns the name of a snapshot; names sort by index, then term */
@@ -253,7 +255,7 @@ export function openSnapshotFile(
 function encodeHead(head: SnapshotHead): Uint8Array {
   const bytes = new Uint8Array(HEAD_FIXED_BYTES + head.membership.length);
   const view = new DataView(bytes.buffer);
-  view.setUint32(0, SNAPSHOT_VERSION, true);
+  view.setUint32(0, head.version ?? 1, true);
   writeSafeInteger(view, 8, head.index);
   writeSafeInteger(view, 16, head.term);
   bytes.set(head.membership, HEAD_FIXED_BYTES);
@@ -264,9 +266,7 @@ function decodeHead(bytes: Uint8Array): SnapshotHead | string {
   if (bytes.length < HEAD_FIXED_BYTES) return "the head is cut short";
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const version = view.getUint32(0, true);
-  if (version !== SNAPSHOT_VERSION) {
-    return `format version ${version} is not ${SNAPSHOT_VERSION}`;
-  }
+  if (!isStorageVersion(version)) return unknownVersion(version);
   return {
     index: readSafeInteger(view, 8),
     term: readSafeInteger(view, 16),

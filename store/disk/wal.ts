@@ -6,6 +6,8 @@
  * Zeros are written ahead of the log. They make small syncs faster, and are a reserve for deletes
  * when the disk is full. Ahead of large writes they would only double the bytes, so there they are a
  * hole, and the reserve is the start of the next segment, the spare.
+ *
+ * A segment has one storage version, so a release that lacks it rejects the log.
  * Source: Ongaro's thesis section 3.8; Rebello et al., "Can Applications Recover from fsync
  * Failures?" (ATC '20).
  */
@@ -53,6 +55,8 @@ export interface WalWrite {
   readonly entries: readonly Entry[];
   /** Names a snapshot whose file is already durable; a received one can be followed by entries. */
   readonly marker: SnapshotMarker | null;
+  /** The storage version that the entries and that snapshot need; default 1. */
+  readonly version?: number;
 }
 
 /** "noSpace": nothing was lost; free some space and call `retry`. */
@@ -62,6 +66,7 @@ export type WalOutcome = "durable" | "noSpace";
 export interface ClosedSegment {
   readonly path: string;
   readonly lastIndex: number;
+  readonly version: number;
 }
 
 /** The segment that is written to, as creation or recovery leaves it. */
@@ -90,6 +95,8 @@ export class Wal {
   readonly #directory: string;
   readonly #options: WalOptions;
   readonly #closed: ClosedSegment[];
+  /** Released segments that a power loss could bring back. */
+  readonly #removing = new Set<ClosedSegment>();
   #current: OpenSegment;
   #position: number;
   #sequence: number;
@@ -98,6 +105,7 @@ export class Wal {
   #hardState: HardState;
   #batch = new BatchBuffer(BUFFER_BYTES);
   #batchHasHardState = false;
+  #batchVersion = 1;
   #spaceLow = false;
   #hasSpare: boolean;
   #zeros: ZerosState | null;
@@ -138,6 +146,22 @@ export class Wal {
     return this.#closed.length + 1;
   }
 
+  /** The highest storage version of a segment on the disk, or of the batch that is being written. */
+  get version(): number {
+    const all = [...this.#removing, ...this.#closed, this.#current.head];
+    const next = this.#batch.isEmpty ? 1 : this.#batchVersion;
+    return Math.max(next, ...all.map(({ version }) => version));
+  }
+
+  /**
+   * @returns the index that kept snapshots must pass before all segments above a storage version
+   * are released; Infinity if none is retained, or if the current one is such a segment
+   */
+  lastIndexAbove(version: number): number {
+    if (this.#current.head.version > version) return Infinity;
+    return this.#closed.findLast((segment) => segment.version > version)?.lastIndex ?? Infinity;
+  }
+
   /**
    * Makes one batch durable. The caller waits for the outcome before the next call.
    * @returns "noSpace" when the batch still has to be written by `retry`
@@ -148,7 +172,8 @@ export class Wal {
     if (!this.#batch.isEmpty) throw new Error("the log's last batch is still waiting for space");
     this.#batchHasHardState = false;
     if (write.hardState !== null) this.#addHardState(write.hardState);
-    const { entries, marker } = write;
+    const { entries, marker, version = 1 } = write;
+    this.#batchVersion = version;
     // Recovery reads in order: a leader's snapshot first, then the entries that continue it.
     const continues = marker !== null && entries.length > 0 && marker.index < entries[0].index;
     if (continues) this.#batch.marker(marker);
@@ -176,13 +201,15 @@ export class Wal {
    * @param index of the oldest snapshot that is kept
    */
   async release(index: number): Promise<void> {
-    let removed = false;
+    const removed: ClosedSegment[] = [];
     while (this.#closed.length > 0 && this.#closed[0].lastIndex < index) {
-      const { path } = this.#closed.shift()!;
-      await this.#disk.removeLarge(path);
-      removed = true;
+      const segment = this.#closed.shift()!;
+      removed.push(segment);
+      this.#removing.add(segment);
+      await this.#disk.removeLarge(segment.path);
     }
-    if (removed) await this.#disk.syncDirectory(this.#directory);
+    if (removed.length > 0) await this.#disk.syncDirectory(this.#directory);
+    for (const segment of removed) this.#removing.delete(segment);
   }
 
   close(): void {
@@ -198,7 +225,8 @@ export class Wal {
   async #flush(): Promise<WalOutcome> {
     if (this.#batch.isEmpty) return "durable";
     try {
-      if (this.#position >= this.#options.segmentBytes) await this.#rotate();
+      const isFull = this.#position >= this.#options.segmentBytes;
+      if (isFull || this.#current.head.version !== this.#batchVersion) await this.#rotate();
       await this.#writeBatch().catch((error) => this.#writeIntoSpare(error));
     } catch (error) {
       if (!isDiskFull(error)) throw writeError(error, this.#current.file.path);
@@ -272,10 +300,12 @@ export class Wal {
     const current = await createSegment(this.#disk, this.#directory, {
       ...this.#current.head,
       segment: this.#current.head.segment + 1,
+      version: this.#batchVersion,
       salt: this.#options.newSalt(),
     }, this.#options.segmentBytes);
-    this.#closed.push({ path: this.#current.file.path, lastIndex: this.#lastIndex });
-    this.#current.file.close();
+    const { file, head: { version } } = this.#current;
+    this.#closed.push({ path: file.path, lastIndex: this.#lastIndex, version });
+    file.close();
     this.#current = current;
     this.#hasSpare = false;
     this.#position = current.position;
@@ -310,11 +340,16 @@ export class Wal {
 export async function createWal(
   disk: Disk,
   directory: string,
-  parts: { readonly identity: WalIdentity; readonly options: WalOptions },
+  parts: {
+    readonly identity: WalIdentity;
+    readonly options: WalOptions;
+    readonly version?: number;
+  },
 ): Promise<Wal> {
   const current = await createSegment(disk, directory, {
     ...parts.identity,
     segment: 1,
+    version: parts.version ?? 1,
     salt: parts.options.newSalt(),
   }, parts.options.segmentBytes);
   return new Wal({

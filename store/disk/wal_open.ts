@@ -75,7 +75,7 @@ export async function openWal(
   const closed: ClosedSegment[] = [];
   for (const { head, lastIndex } of findSkipped(disk, directory, names, snapshotIndex)) {
     replay.head(head);
-    closed.push({ path: `${directory}/${names[closed.length]}`, lastIndex });
+    closed.push({ path: `${directory}/${names[closed.length]}`, lastIndex, version: head.version });
   }
   using buffer = new SegmentBuffer();
   for (const name of names.slice(closed.length)) {
@@ -93,7 +93,7 @@ export async function openWal(
     if (apply !== undefined && following >= TAIL_SEGMENTS) await replay.applyCommitted(apply);
     replay.copyOutOf(bytes.buffer);
     if (isLast) return await resume({ disk, directory, options, closed, zeros }, scan, replay);
-    closed.push({ path, lastIndex: replay.lastIndex });
+    closed.push({ path, lastIndex: replay.lastIndex, version: scan.head!.version });
   }
   throw new Error("openWal needs an existing log");
 }

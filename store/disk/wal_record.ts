@@ -3,11 +3,9 @@
  * header.
  * Source: own layout; little-endian, integers of eight bytes.
  */
+import { isStorageVersion, NEWEST_VERSION } from "../mvcc/storage_version.ts";
 import type { Entry, HardState } from "../raft/types.ts";
 import { FRAME_HEADER_BYTES, readSafeInteger, sealFrame, writeSafeInteger } from "./record.ts";
-
-/** Incremented when the format changes; an unknown version is rejected with its number. */
-export const WAL_VERSION = 1;
 
 const RECORD_HEAD = 1;
 const RECORD_HARD_STATE = 2;
@@ -28,6 +26,8 @@ export interface SnapshotMarker {
 /** First record of a segment. */
 export interface SegmentHead {
   readonly segment: number;
+  /** The storage version of its entries, and of the snapshots that it names. */
+  readonly version: number;
   /** Seeds this segment's checksums, so that no client can forge a frame inside a value. */
   readonly salt: number;
   readonly clusterId: bigint;
@@ -40,6 +40,10 @@ export interface RecordVisitor {
   hardState(hardState: HardState): void;
   entry(entry: Entry): void;
   marker(marker: SnapshotMarker): void;
+}
+
+export function unknownVersion(version: number): string {
+  return `format version ${version} is not one of 1 to ${NEWEST_VERSION}, which this release reads`;
 }
 
 /** One frame under construction; its memory is kept from batch to batch. */
@@ -65,7 +69,7 @@ export class BatchBuffer {
 
   head(head: SegmentHead): void {
     const at = this.#reserve(HEAD_BYTES, RECORD_HEAD);
-    this.#view.setUint16(at + 2, WAL_VERSION, true);
+    this.#view.setUint16(at + 2, head.version, true);
     this.#view.setUint32(at + 4, head.salt, true);
     writeSafeInteger(this.#view, at + 8, head.segment);
     this.#view.setBigUint64(at + 16, head.clusterId, true);
@@ -141,8 +145,9 @@ export function decodeBatch(
     if (left < MARKER_BYTES) return "a record is cut short";
     if (type === RECORD_HEAD && left >= HEAD_BYTES) {
       const version = view.getUint16(at + 2, true);
-      if (version !== WAL_VERSION) return `format version ${version} is not ${WAL_VERSION}`;
+      if (!isStorageVersion(version)) return unknownVersion(version);
       visitor.head({
+        version,
         salt: view.getUint32(at + 4, true),
         segment: readSafeInteger(view, at + 8),
         clusterId: view.getBigUint64(at + 16, true),

@@ -20,6 +20,7 @@ import {
 import { openWal, type WalContents, walExists, type WalOpened } from "../disk/wal_open.ts";
 import type { SnapshotMarker } from "../disk/wal_record.ts";
 import type { StateMachine } from "../mvcc/state_machine.ts";
+import { NEWEST_VERSION, type StorageVersion } from "../mvcc/storage_version.ts";
 import type { Disk, Log, Timer } from "../interfaces.ts";
 import type { ConfState, Entry, HardState, RaftInitialState } from "../raft/types.ts";
 import type { StoreConfig } from "./config.ts";
@@ -97,7 +98,11 @@ export async function bootstrap(parts: BootstrapParts): Promise<BootstrapOutcome
       );
     }
     const identity = parts.joined ?? newIdentity(config);
-    const wal = await createWal(disk, logDirectory, { identity, options });
+    const wal = await createWal(disk, logDirectory, {
+      identity,
+      options,
+      version: firstVersion(config),
+    });
     return await beginEmpty(parts, { wal, identity, snapshotDirectory });
   }
   const places = { logDirectory, snapshotDirectory, options };
@@ -159,6 +164,12 @@ function refuseDamage(
   return refuse(config, `the log is damaged: ${path} at offset ${offset}: ${detail};`);
 }
 
+/** Several members begin with version 1, as they can be of different releases; see `open.ts`. */
+function firstVersion(config: StoreConfig): StorageVersion {
+  const isAlone = config.initialClusterState === "new" && config.initialCluster.length === 1;
+  return isAlone ? config.storageVersion ?? NEWEST_VERSION : 1;
+}
+
 function newIdentity(config: StoreConfig): WalIdentity {
   const members = initialMembers(config);
   const memberId = computeMemberId(config.advertisePeerUrls, config.initialClusterToken);
@@ -206,7 +217,8 @@ async function beginEmpty(
   const members = initialMembers(parts.config);
   const membership = new Membership(members);
   const conf = confOf(members.map((member) => member.id));
-  const head = { ...FIRST, membership: membership.encode(conf) };
+  const version = parts.machine.state.storageVersion = firstVersion(parts.config);
+  const head = { ...FIRST, version, membership: membership.encode(conf) };
   const writer = new SnapshotWriter(parts.disk, snapshotDirectory, head);
   const reader = parts.machine.openSnapshot();
   for (let chunk = reader.next(65536); chunk !== undefined; chunk = reader.next(65536)) {
@@ -215,7 +227,7 @@ async function beginEmpty(
   reader.close();
   await writer.finish();
   const hardState = { term: FIRST.term, vote: 0n, commit: FIRST.index };
-  if (await wal.append({ hardState, entries: [], marker: FIRST }) === "noSpace") {
+  if (await wal.append({ hardState, entries: [], marker: FIRST, version }) === "noSpace") {
     throw new MemberError(
       "disk",
       `no space left on the disk of ${parts.config.dataDirectory}; free some space there`,

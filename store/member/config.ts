@@ -2,6 +2,7 @@
  * A member's configuration, its defaults and its validation.
  * Source: etcd's flags of the same names (server/embed/config.go).
  */
+import { isStorageVersion, type StorageVersion } from "../mvcc/storage_version.ts";
 
 export interface TlsFiles {
   /** `--peer-cert-file` / `--cert-file` */
@@ -64,6 +65,11 @@ export interface StoreConfig {
   readonly managesSpace?: boolean;
   /** With `managesSpace`: the bytes of writes after which history is compacted, however new. */
   readonly maxHistoryBytes?: number;
+  /**
+   * `--storage-version`: the version that the store changes to once this member runs, as soon as all
+   * members can. By default a new store gets the newest, and an existing one keeps its own.
+   */
+  readonly storageVersion?: StorageVersion;
   /** `--max-request-bytes`, default 1.5 MiB. */
   readonly maxRequestBytes: number;
   /** `--auto-compaction-mode`, default "periodic". */
@@ -168,6 +174,7 @@ export function validateConfig(config: StoreConfig): string[] {
     isIntegerIn(config.electionTimeoutMillis, 50, 50_000),
     "--election-timeout must be 50 to 50000 milliseconds",
   );
+  require(isStorageVersion(config.storageVersion ?? 1), "--storage-version must be 1 or 2");
   require(isIntegerIn(config.snapshotCount, 1, 1e9), "--snapshot-count must be at least 1");
   require(
     isIntegerIn(config.quotaBytes, -(2 ** 50), 2 ** 50),

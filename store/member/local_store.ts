@@ -166,6 +166,7 @@ export function memberStatus(member: Member): StoreStatus {
     isLearner: member.membership.get(member.id)?.isLearner ?? false,
     problem,
     diskProblem,
+    formatVersion: machine.storageVersion,
     quotaBytes: member.config.quotaBytes,
     hasSpaceAlarm: machine.alarms("noSpace").length > 0,
     errors: [...alarms, problem, diskProblem, raft.leader === 0n ? "no leader" : null]

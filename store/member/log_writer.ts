@@ -4,20 +4,25 @@
  */
 import type { Wal } from "../disk/wal.ts";
 import type { SnapshotMarker } from "../disk/wal_record.ts";
+import { versionOfEntries } from "../entry_version.ts";
 import type { Entry, HardState } from "../raft/types.ts";
 
 export class LogWriter {
   readonly #wal: Wal;
+  readonly #versionOf: () => number;
   #busy = false;
   #stopped = false;
   #hardState: HardState | null = null;
   #marker: SnapshotMarker | null = null;
+  #markerVersion = 1;
   #spaceWaiter: (() => void) | null = null;
   /** Resolves once the current write has ended; doesn't reject. */
   #ended: Promise<void> = Promise.resolve();
 
-  constructor(wal: Wal) {
+  /** @param versionOf returns the storage version of the state machine */
+  constructor(wal: Wal, versionOf: () => number) {
     this.#wal = wal;
+    this.#versionOf = versionOf;
   }
 
   /** True if a write is under way. */
@@ -36,8 +41,9 @@ export class LogWriter {
   }
 
   /** The snapshot of `marker` is durable and the log has to name it. */
-  mark(marker: SnapshotMarker): void {
+  mark(marker: SnapshotMarker, storageVersion: number): void {
     this.#marker = marker;
+    this.#markerVersion = storageVersion;
   }
 
   /**
@@ -61,11 +67,14 @@ export class LogWriter {
     const marker = received ?? this.#marker;
     const hardState = this.#hardState;
     this.#hardState = null;
+    const ownVersion = marker !== null && received === null ? this.#markerVersion : 1;
     // A received snapshot is newer than any of this member's own.
     this.#marker = null;
     try {
       if (prepare !== null) await prepare();
-      let outcome = await this.#wal.append({ hardState, entries, marker });
+      // After `prepare`, the state machine has the version of the received snapshot.
+      const version = Math.max(this.#versionOf(), ownVersion, versionOfEntries(entries));
+      let outcome = await this.#wal.append({ hardState, entries, marker, version });
       while (outcome === "noSpace") {
         if (this.#stopped) return "stopped";
         await new Promise<void>((resolve) => this.#spaceWaiter = resolve);

@@ -11,6 +11,7 @@ import { isPut, someOp } from "../mvcc/request_check.ts";
 import { COMMAND, type CommandKind } from "../mvcc/command.ts";
 import type { Identity } from "../mvcc/outcome.ts";
 import { decodeTxn } from "../mvcc/request_codec.ts";
+import { NEWEST_VERSION } from "../mvcc/storage_version.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
 import type { Disk, Log, PeerHost, Peers, Timer } from "../interfaces.ts";
 import { LogContradiction } from "../raft/contradiction.ts";
@@ -77,6 +78,8 @@ export class Member {
   #stopTicks: () => void = () => {};
   #wakeScheduled = false;
   #compacting = true;
+  /** The storage version of the last snapshot that this member began. */
+  #snapshotVersion = 1;
   #isSpaceReported = false;
   #failure: StoreFailure | null = null;
   #error: MemberError | null = null;
@@ -96,7 +99,7 @@ export class Member {
     this.config = config;
     this.#timer = parts.timer;
     this.#log = parts.log;
-    this.#writer = new LogWriter(started.wal);
+    this.#writer = new LogWriter(started.wal, () => this.machine.storageVersion);
     this.#proposals = new Proposals({
       memberId: this.id,
       firstId: random.nextInt(2 ** 31) * 2 ** 20,
@@ -121,7 +124,7 @@ export class Member {
       membership: started.membership,
       applied: started.initial.trimmed ?? started.initial.snapshot,
       onApplied: (bytes) => {
-        this.#snapshotter.count(1, bytes);
+        this.#snapshotter.count(1, bytes, this.machine.takeRebuiltBytes());
         this.#compacting = true;
       },
       onTerm: (term) => {
@@ -179,6 +182,12 @@ export class Member {
     return this.#isDiskFull ? `no space left on the disk of ${dataDirectory}` : null;
   }
 
+  /** The highest storage version in this member's files, and in those that it is about to write. */
+  get writtenVersion(): number {
+    const snapshot = this.#snapshotter.pendingIndex === null ? 1 : this.#snapshotVersion;
+    return Math.max(this.#parts.started.wal.version, this.#proposals.version, snapshot);
+  }
+
   /** True if a write is pending; background work then takes small steps. */
   get isWriting(): boolean {
     return this.#proposals.isWaitedFor;
@@ -231,9 +240,20 @@ export class Member {
     done: Done,
   ): void {
     const refusal = this.#failure ?? this.#refusal(kind, body) ??
-      this.#proposals.add(kind, body, identity, done);
+      this.#enqueue(kind, body, identity, done);
     if (refusal !== null) this.#timer.soon(() => done(refusal));
     else if (!this.#writer.busy) this.#wake();
+  }
+
+  #enqueue(
+    kind: CommandKind,
+    body: Uint8Array,
+    identity: Identity | undefined,
+    done: Done,
+  ): StoreFailure | null {
+    const short = kind === COMMAND.txn ? this.machine.shortenTxn(body) : null;
+    if (short === null) return this.#proposals.add(kind, body, identity, done);
+    return this.#proposals.add(COMMAND.deltaTxn, short, identity, done);
   }
 
   /** Like `submit`, but without a waiting caller and without forwarding to another leader. */
@@ -330,8 +350,12 @@ export class Member {
   /** Calls the leader outside Raft. @returns null if there is no other member that responds */
   async callLeader(request: PeerRequest): Promise<PeerResponse | null> {
     const { leader } = this.#raft;
-    if (leader === 0n || leader === this.id) return null;
-    const bytes = await this.#peers?.call(leader, encodeObject(request));
+    return leader === 0n || leader === this.id ? null : await this.call(leader, request);
+  }
+
+  /** @returns null if the other member does not respond, or does not know the request */
+  async call(id: bigint, request: PeerRequest): Promise<PeerResponse | null> {
+    const bytes = await this.#peers?.call(id, encodeObject(request));
     return bytes ? decodeObject(bytes) : null;
   }
 
@@ -524,15 +548,17 @@ export class Member {
     // A snapshot would slow the replay of the log at a start, and hold back its compactions.
     const isReplayed = this.#applier.index >= this.#parts.started.initial.hardState.commit;
     const canStart = isReplayed && !this.#applier.isInstalling;
-    if (canStart && this.#snapshotter.isDue(this.#raft.wantsSnapshot, machine.largeValueBytes)) {
+    const isWanted = this.#raft.wantsSnapshot || this.#replacesNewerFiles();
+    if (canStart && this.#snapshotter.isDue(isWanted, machine.largeValueBytes)) {
       const { index, term } = this.#applier;
       const { conf } = this.#raft;
-      const head = { index, term, conf, membership: this.membership.encode(conf) };
+      const version = this.#snapshotVersion = machine.storageVersion;
+      const head = { index, term, conf, version, membership: this.membership.encode(conf) };
       this.#snapshotter.start(head, machine.openSnapshot());
     }
     if (this.#snapshotter.isRunning) {
       this.#snapshotter.step(this.isWriting)?.then((marker) => {
-        if (marker !== null) this.#writer.mark(marker);
+        if (marker !== null) this.#writer.mark(marker, this.#snapshotVersion);
         this.#wake();
       }, (error) => this.fail(error));
     }
@@ -541,6 +567,14 @@ export class Member {
     const keys = COMPACT_KEYS[this.isWriting ? "busy" : "idle"];
     if (this.#compacting) this.#compacting = machine.compactStep(keys);
     return this.#snapshotter.isRunning || lagging || this.#compacting;
+  }
+
+  /** True if a snapshot now is one of the two that replace the files of a higher storage version. */
+  #replacesNewerFiles(): boolean {
+    const { storageVersion } = this.machine;
+    if (storageVersion === NEWEST_VERSION) return false;
+    const lastNewer = this.#parts.started.wal.lastIndexAbove(storageVersion);
+    return this.applied > Math.max(lastNewer, this.#snapshotter.newest?.index ?? 0);
   }
 
   get #isLeader(): boolean {
@@ -642,6 +676,8 @@ export class Member {
 
 /** True if a command is rejected on a full disk; the others free space or are needed for that. */
 function addsData(kind: CommandKind, body: Uint8Array): boolean {
+  // Another version needs a new segment.
+  if (kind === COMMAND.storageVersion) return true;
   if (kind !== COMMAND.txn) return kind === COMMAND.put || kind === COMMAND.leaseGrant;
   const request = decodeTxn(body);
   return "success" in request && someOp(request, isPut);

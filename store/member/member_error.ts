@@ -3,6 +3,7 @@
  * directory or flag at fault and what to do about it.
  */
 import { isDiskFull } from "../disk/disk_full.ts";
+import { DeltaMismatch } from "../mvcc/delta_txn.ts";
 import { LogContradiction } from "../raft/contradiction.ts";
 import { reasonOf } from "../platform_error.ts";
 
@@ -43,6 +44,11 @@ export function memberErrorOf(error: unknown, dataDirectory: string): MemberErro
   const detail = error instanceof Error ? error.message : String(error);
   if (error instanceof LogContradiction) {
     return new MemberError("data", contradictionMessage(error, dataDirectory), { cause: error });
+  }
+  if (error instanceof DeltaMismatch) {
+    const message = `the data in ${dataDirectory} differs from what was written: ${detail}; ` +
+      recoveryAdvice(dataDirectory);
+    return new MemberError("data", message, { cause: error });
   }
   const platform = findPlatformError(error);
   if (platform === null) {

@@ -5,6 +5,7 @@
 import type { StoreDeps } from "../deno_runtime.ts";
 import type { WalIdentity } from "../disk/wal.ts";
 import { StateMachine } from "../mvcc/state_machine.ts";
+import { NEWEST_VERSION } from "../mvcc/storage_version.ts";
 import { tcpNetwork } from "../peer/tcp_peers.ts";
 import { reasonOf } from "../platform_error.ts";
 import type { Disk, Peers } from "../interfaces.ts";
@@ -20,12 +21,14 @@ import { describeMember, parseDescription } from "./description.ts";
 import { type FirstStart, runFirstStart, startsEmpty } from "./first_start.ts";
 import { decodeObject, encodeObject, type PeerResponse } from "./peer_calls.ts";
 import { startUpkeep } from "./upkeep.ts";
+import { VersionChanges } from "./version_change.ts";
 
 /** A started member and its components. */
 export interface OpenedMember {
   readonly member: Member;
   readonly leases: Leases;
   readonly cluster: Cluster;
+  readonly versions: VersionChanges;
   /** Stops the member and unlocks the data directory. */
   close(): Promise<void>;
 }
@@ -57,10 +60,10 @@ export async function openMember(options: StoreOptions, deps: StoreDeps): Promis
   }
 }
 
-/** Adds advice to disk errors; the others already have it. */
+/** Adds advice to errors of the disk and the data; the others already have it. */
 function openError(error: unknown, dataDirectory: string): unknown {
   const found = memberErrorOf(error, dataDirectory);
-  return found.kind === "disk" ? found : error;
+  return found.kind === "disk" || found.kind === "data" ? found : error;
 }
 
 /** @returns a function that unlocks the directory, or null while another process holds it */
@@ -77,14 +80,10 @@ function claimDirectory(directory: string, disk: Disk): (() => void) | null {
   }
 }
 
-async function start(
-  config: StoreConfig,
-  deps: StoreDeps,
-  release: () => void,
-): Promise<OpenedMember> {
+/** Loads or creates the member's data. */
+async function load(config: StoreConfig, deps: StoreDeps, isNew: boolean) {
   const machine = new StateMachine();
   const isJoining = config.initialClusterState === "existing";
-  const isNew = !hasLog(deps.disk, config.dataDirectory);
   let etcdDatabase = findEtcdDatabase(deps.disk, config.dataDirectory);
   const fill = () => {
     if (etcdDatabase === null) return;
@@ -109,17 +108,29 @@ async function start(
   if (outcome.kind === "refused") {
     throw new MemberError("data", `the store can't start: ${outcome.problem}`);
   }
-  const member = new Member({ config, ...deps, machine, started: outcome.parts });
+  return { machine, described, started: outcome.parts };
+}
+
+async function start(
+  config: StoreConfig,
+  deps: StoreDeps,
+  release: () => void,
+): Promise<OpenedMember> {
+  const isNew = !hasLog(deps.disk, config.dataDirectory);
+  const { described, machine, started } = await load(config, deps, isNew);
+  const member = new Member({ config, ...deps, machine, started });
+  const versions = new VersionChanges(member, deps);
   const leases = new Leases(member, deps);
   const cluster = new Cluster(member, deps);
   startUpkeep(member, deps.timer);
-  const parts = { config, deps, started: outcome.parts, member };
+  const parts = { config, deps, started, member };
   const peers = await startPeers(
     parts,
-    async (request) => await leases.respond(request) ?? await cluster.respond(request),
+    async (request) =>
+      versions.respond(request) ?? await leases.respond(request) ?? await cluster.respond(request),
   );
   // They can be as large as the store, and Raft has its own list, which it trims.
-  outcome.parts.initial = { ...outcome.parts.initial, entries: [] };
+  started.initial = { ...started.initial, entries: [] };
   const first = startsEmpty(member)
     ? await firstStartOf({ config, deps, member, described })
     : null;
@@ -136,12 +147,18 @@ async function start(
     await member.close();
     throw member.error;
   }
+  if (isNew && config.initialClusterState === "new") {
+    const version = config.storageVersion ?? NEWEST_VERSION;
+    if (version > machine.storageVersion) void versions.pursue(version, false);
+  } else if (config.storageVersion !== undefined) void versions.pursue(config.storageVersion, true);
   return {
     member,
     leases,
     cluster,
+    versions,
     async close() {
       await member.close();
+      versions.close();
       release();
     },
   };

@@ -1,9 +1,11 @@
 /**
  * Pending commands: collects them into batches and waits for their outcomes.
  *
- *   entry data := proposer's member id u64, batch id u64, batch of store/mvcc/command.ts
+ *   entry data := proposer's member id u64, batch id u56, storage version u8 (`entry_version.ts`),
+ *                 batch of store/mvcc/command.ts
  */
-import { appendCommand, type CommandKind } from "../mvcc/command.ts";
+import { VERSION_BYTE, versionOfData } from "../entry_version.ts";
+import { appendCommand, type CommandKind, versionOfCommand } from "../mvcc/command.ts";
 import type { ApplyOutcome, Identity } from "../mvcc/outcome.ts";
 import { ProtoWriter } from "../base/protobuf.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
@@ -93,6 +95,13 @@ export class Proposals {
     return this.hasQueued || this.#waiting.size > 0;
   }
 
+  /** The highest storage version of the commands that have no outcome yet. */
+  get version(): number {
+    const batches = [...this.#sealed, ...this.#waiting.values().map(({ batch }) => batch)];
+    const open = this.#dones.length > 0 ? versionOfData(this.#writer.view()) : 1;
+    return batches.reduce((most, { data }) => Math.max(most, versionOfData(data)), open);
+  }
+
   /** Adds one command to the current batch. @returns null, or the reason for rejecting it */
   add(
     kind: CommandKind,
@@ -112,6 +121,10 @@ export class Proposals {
       identity === undefined ? { kind, requestId } : { kind, requestId, identity },
       body,
     );
+    const version = versionOfCommand(kind, body);
+    if (version > (this.#writer.bytes[VERSION_BYTE] || 1)) {
+      this.#writer.bytes[VERSION_BYTE] = version;
+    }
     this.#dones.push(done);
     this.#queuedBytes += body.length;
     if (this.#writer.length >= BATCH_BYTES || this.#dones.length >= BATCH_COMMANDS) this.#seal();
@@ -186,7 +199,7 @@ export class Proposals {
   complete(data: Uint8Array): Batch | undefined {
     const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
     if (view.getBigUint64(0, true) !== this.#memberId) return undefined;
-    const id = Number(view.getBigUint64(8, true));
+    const id = Number(BigInt.asUintN(56, view.getBigUint64(8, true)));
     const batch = this.#waiting.get(id)?.batch;
     if (batch !== undefined) this.#waiting.delete(id);
     return batch;

@@ -57,7 +57,13 @@ export async function resetCluster(
     const draft = `${dataDirectory}/reset-${stamp}`;
     const made = await bootstrap({
       ...parts,
-      config: { ...config, initialClusterToken, dataDirectory: draft, initialClusterState: "new" },
+      config: {
+        ...config,
+        initialClusterToken,
+        dataDirectory: draft,
+        initialClusterState: "new",
+        storageVersion: machine.storageVersion,
+      },
     });
     if (made.kind === "refused") throw new Error(`can't reset: ${made.problem}`);
     made.parts.wal.close();

@@ -29,6 +29,12 @@ const FLUSH_BYTES = 4 * 1024 * 1024;
 /** Time between attempts on a full disk; each attempt costs a copy of small tables. */
 const FULL_DISK_REST_MILLIS = 1_000;
 
+/**
+ * A start restores the values of deltas in the log, which takes time but no memory. It restores at
+ * most this many times `snapshotLogBytes`, or the size of the snapshot.
+ */
+const REBUILT_PER_LOG_BYTE = 4;
+
 export interface SnapshotPolicy {
   readonly snapshotCount: number;
   readonly snapshotLogBytes: number;
@@ -49,6 +55,7 @@ export class Snapshotter {
   #kept: SnapshotMarker[];
   #entries = 0;
   #bytes = 0;
+  #rebuiltBytes = 0;
   #lastBytes = 0;
   #running: Running | null = null;
   /** A sync of the unfinished or the finished file is under way. */
@@ -95,22 +102,25 @@ export class Snapshotter {
     return (this.#running?.head ?? this.#adopting)?.index ?? null;
   }
 
-  /** Counts the entries applied since the last snapshot. */
-  count(entries: number, bytes: number): void {
+  /** Counts the entries applied since the last snapshot, and the values of their deltas. */
+  count(entries: number, bytes: number, rebuiltBytes = 0): void {
+    this.#rebuiltBytes += rebuiltBytes;
     this.#entries += entries;
     this.#bytes += bytes;
   }
 
   /**
-   * True if a snapshot should start. A snapshot waits until the log is larger than it, so snapshots
-   * write no more bytes than the log.
+   * True if a snapshot should start. A snapshot waits until the log, or the values of its deltas,
+   * are larger than it, so snapshots write no more bytes than clients do.
    * @param isWanted a follower needs one, so it is written regardless of cost
    * @param largeBytes the size of the large values in all retained versions
    */
   isDue(isWanted: boolean, largeBytes = 0): boolean {
     if (this.pendingIndex !== null || this.#timer.now() < this.#restsUntil) return false;
-    if (isWanted || this.#bytes < this.#lastBytes) return isWanted;
     const { snapshotCount, snapshotLogBytes } = this.#policy;
+    const rebuiltLimit = Math.max(this.#lastBytes, REBUILT_PER_LOG_BYTE * snapshotLogBytes);
+    if (isWanted || this.#rebuiltBytes >= rebuiltLimit) return true;
+    if (this.#bytes < this.#lastBytes) return false;
     // A start reads large values as fast from the log as from a snapshot. Copying them is only
     // worthwhile after a compaction, when the snapshot is much smaller than the files it replaces.
     const isMostlyCopy = 2 * largeBytes > this.#lastBytes + this.#bytes;
@@ -125,6 +135,7 @@ export class Snapshotter {
       this.#running = { head, reader, writer };
       this.#entries = 0;
       this.#bytes = 0;
+      this.#rebuiltBytes = 0;
     } catch (error) {
       reader.close();
       this.#giveUp(error);

@@ -17,12 +17,13 @@ import {
   decodeUserRole,
 } from "./admin_codec.ts";
 import type { RequestAuth } from "./auth/request_auth.ts";
-import { COMMAND } from "./command.ts";
+import { COMMAND, malformed } from "./command.ts";
 import type { Executor } from "./executor.ts";
 import type { Lease } from "./lease/lease_table.ts";
 import { type ApplyOutcome, type Identity, isFailure } from "./outcome.ts";
 import type { MachineState } from "./machine_state.ts";
 import { compareBytes } from "./storage/kv.ts";
+import { isStorageVersion } from "./storage_version.ts";
 import type { StoreFailure } from "./types.ts";
 
 export class AdminApplier {
@@ -48,6 +49,8 @@ export class AdminApplier {
         return this.#leaseCheckpoint(body);
       case COMMAND.alarm:
         return this.#alarm(body);
+      case COMMAND.storageVersion:
+        return this.#setVersion(body);
       default:
         return this.#state.auth.checkAdmin(identity) ?? this.#auth(kind, body) ??
           { kind: "authChanged", authRevision: this.#state.auth.revision };
@@ -114,6 +117,14 @@ export class AdminApplier {
     const request = decodeAlarm(body);
     if ("kind" in request) return request;
     return { kind: "alarms", alarms: this.#state.alarms.apply(request) };
+  }
+
+  /** Only members propose it, so it needs no permission. */
+  #setVersion(body: Uint8Array): ApplyOutcome {
+    const [version] = body;
+    if (body.length !== 1 || !isStorageVersion(version)) return malformed("storage version");
+    this.#state.storageVersion = version;
+    return { kind: "versionSet" };
   }
 
   /** @returns the failure of an auth command, undefined when it is done. */

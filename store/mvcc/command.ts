@@ -10,6 +10,7 @@
  */
 import { EMPTY_BYTES, ProtoWriter, putVarint, varintSize } from "../base/protobuf.ts";
 import type { Identity } from "./outcome.ts";
+import { DELTAS_VERSION } from "./storage_version.ts";
 import type { StoreFailure } from "./types.ts";
 
 /** Kind bytes; they are stored in logs, so numbers must not be reused. */
@@ -23,6 +24,8 @@ export const COMMAND = {
   leaseCheckpoint: 7, // LeaseCheckpointRequest
   alarm: 8, // AlarmRequest
   // 9 was an empty command.
+  deltaTxn: 10, // TxnRequest with a delta for its value (`delta_txn.ts`)
+  storageVersion: 11, // the version, one byte
   authEnable: 16, // AuthEnableRequest
   authDisable: 17, // AuthDisableRequest
   userAdd: 18, // AuthUserAddRequest, hashedPassword set
@@ -38,6 +41,15 @@ export const COMMAND = {
 
 export type CommandName = keyof typeof COMMAND;
 export type CommandKind = typeof COMMAND[CommandName];
+
+/**
+ * @returns the storage version that a member needs for a command. Raising the version needs the new
+ * one, so that no member can miss it.
+ */
+export function versionOfCommand(kind: CommandKind, body: Uint8Array): number {
+  if (kind === COMMAND.storageVersion) return body[0];
+  return kind === COMMAND.deltaTxn ? DELTAS_VERSION : 1;
+}
 
 export interface CommandHeader {
   readonly kind: CommandKind;

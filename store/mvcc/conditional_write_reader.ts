@@ -44,6 +44,11 @@ export class ConditionalWriteReader implements RevisionCheck {
     return !reader.failed && reader.position === end && this.#isSameKey() ? action : undefined;
   }
 
+  /** The only revision for which the comparison holds; -1 if there are several. */
+  get requiredRevision(): number {
+    return this.#result === RESULT.equal ? this.#modRevision : -1;
+  }
+
   holds(modRevision: number): boolean {
     if (this.#result === RESULT.equal) return modRevision === this.#modRevision;
     if (this.#result === RESULT.notEqual) return modRevision !== this.#modRevision;

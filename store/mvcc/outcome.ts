@@ -36,6 +36,7 @@ export type AdminOutcome =
   | { readonly kind: "lease"; readonly id: bigint; readonly ttlSeconds: number }
   | { readonly kind: "revoked"; readonly revision: number }
   | { readonly kind: "checkpointed" }
+  | { readonly kind: "versionSet" }
   | { readonly kind: "alarms"; readonly alarms: readonly AlarmMember[] }
   | { readonly kind: "authChanged"; readonly authRevision: number };
 

@@ -2,11 +2,14 @@
  * Serialises the whole state at one revision, and restores it.
  *
  *   stream := "BALSAKV1", { type byte, u32 length little endian, payload }*
- *   1 meta   { revision 1, compact 2, finished compaction 3, auth enabled 4, auth revision 5 }
+ *   1 meta   { revision 1, compact 2, finished compaction 3, auth enabled 4, auth revision 5,
+ *              storage version 6 }
  *   2 lease  { id 1, ttl 2, remaining 3 }      3 user { name 1, hash 2, no password 3, role 4* }
  *   4 role   { name 1, permission 2* }         5 alarm { member 1, type 2 }
  *   6 record: flags (1 tombstone, 2 base), varint sub, mvccpb.KeyValue; base first, then history
  *   7 end    { number of records 1 }
+ *   8 record as a delta, from storage version 2 on: flags, varint sub, { KeyValue without its value
+ *     1, length of the whole KeyValue 2, its delta from the key's next record 3 }
  *
  * Integrity (a CRC) is added by the layer that stores the stream.
  */
@@ -18,15 +21,16 @@ import { malformed } from "./command.ts";
 import { restoreLease, writeLease } from "./lease/lease_codec.ts";
 import { type LeaseCopy, type LeaseNumbers, LeaseTable } from "./lease/lease_table.ts";
 import { ALARM_TYPES } from "./outcome.ts";
-import { ProtoReader, ProtoWriter } from "../base/protobuf.ts";
+import { EMPTY_BYTES, ProtoReader, ProtoWriter } from "../base/protobuf.ts";
 import type { HistoryWalk } from "./storage/history.ts";
 import { Kv } from "./storage/kv.ts";
-import { restoreRecord } from "./storage/restore_record.ts";
+import { type RestoredRecord, restoreRecord } from "./storage/restore_record.ts";
+import { DELTAS_VERSION, isStorageVersion, type StorageVersion } from "./storage_version.ts";
 import type { StoreFailure } from "./types.ts";
 import type { MachineState } from "./machine_state.ts";
 
 const MAGIC = new TextEncoder().encode("BALSAKV1");
-const FRAME = { meta: 1, lease: 2, user: 3, role: 4, alarm: 5, record: 6, end: 7 } as const;
+const FRAME = { meta: 1, lease: 2, user: 3, role: 4, alarm: 5, record: 6, end: 7, delta: 8 };
 const FRAME_HEADER = 5;
 const TOMBSTONE = 1;
 const BASE = 2;
@@ -47,6 +51,7 @@ class StateReader implements SnapshotViewer {
   readonly #kv: Kv;
   readonly #encoder = new SnapshotEncoder();
   readonly #leases: LeaseCopy;
+  readonly #hasDeltas: boolean;
   #lease = 0;
   #walk: HistoryWalk;
   #inBase = true;
@@ -60,8 +65,9 @@ class StateReader implements SnapshotViewer {
   };
 
   constructor(state: MachineState) {
-    const { kv, leases, auth, alarms } = state;
+    const { kv, leases } = state;
     this.#kv = kv;
+    this.#hasDeltas = state.storageVersion >= DELTAS_VERSION;
     this.revision = kv.revision;
     // A segment half emptied is in no stream; its rest must be moved before it can be read.
     kv.compaction.settle();
@@ -69,7 +75,7 @@ class StateReader implements SnapshotViewer {
     this.#walk = kv.history.walkBase();
     const { revision, compactRevision } = kv;
     const { finishedRevision } = kv.compaction;
-    this.#encoder.begin({ revision, compactRevision, finishedRevision, auth, alarms });
+    this.#encoder.begin({ ...state, revision, compactRevision, finishedRevision });
     this.#leases = leases.copy();
   }
 
@@ -100,9 +106,16 @@ class StateReader implements SnapshotViewer {
       this.#ended = true;
       return;
     }
-    const record = history.recordOf(version, this.#reuse);
-    const isDeleted = versions.isTombstone(version);
-    this.#encoder.record(record, history.subOf(version), { isDeleted, isBase: this.#inBase });
+    const sub = history.subOf(version);
+    const flags = { isDeleted: versions.isTombstone(version), isBase: this.#inBase };
+    const { large } = history;
+    const successor = this.#hasDeltas ? large.successorOf(version) : 0;
+    // A version that was replaced after the snapshot began has its source outside of it.
+    if (successor === 0 || versions.revisionOf(successor) > this.revision) {
+      return this.#encoder.record(history.recordOf(version, this.#reuse), sub, flags);
+    }
+    const replaced = { length: large.lengthOf(version), delta: large.deltaOf(version)! };
+    this.#encoder.record(history.headOf(version), sub, flags, replaced);
   }
 
   close(): void {
@@ -116,6 +129,8 @@ export interface SnapshotParts extends Pick<MachineState, "auth" | "alarms"> {
   readonly revision: number;
   readonly compactRevision: number;
   readonly finishedRevision: number;
+  /** Default 1. */
+  readonly storageVersion?: StorageVersion;
 }
 
 /**
@@ -145,13 +160,17 @@ export class SnapshotEncoder {
     record: Uint8Array,
     sub: number,
     { isDeleted, isBase }: { readonly isDeleted: boolean; readonly isBase: boolean },
+    replaced?: RestoredRecord["replaced"],
   ): void {
     const writer = this.#writer;
     this.#records++;
-    frame(writer, FRAME.record, () => {
+    frame(writer, replaced === undefined ? FRAME.record : FRAME.delta, () => {
       writer.byte((isDeleted ? TOMBSTONE : 0) | (isBase ? BASE : 0));
       writer.varint(sub);
-      writer.raw(record);
+      if (replaced === undefined) return writer.raw(record);
+      writer.bytesField(1, record);
+      writer.int64Field(2, replaced.length);
+      writer.bytesField(3, replaced.delta);
     });
   }
 
@@ -183,13 +202,14 @@ function frame(writer: ProtoWriter, type: number, fill: () => void): void {
 
 /** Writes all small parts first, so that later changes don't affect them. */
 function writeSmallParts(writer: ProtoWriter, parts: SnapshotParts): void {
-  const { auth, alarms } = parts;
+  const { auth, alarms, storageVersion = 1 } = parts;
   frame(writer, FRAME.meta, () => {
     writer.int64Field(1, parts.revision);
     writer.int64Field(2, parts.compactRevision);
     writer.int64Field(3, parts.finishedRevision);
     writer.boolField(4, auth.enabled);
     writer.int64Field(5, auth.revision);
+    if (storageVersion > 1) writer.int64Field(6, storageVersion);
   });
   for (const name of auth.userNames()) {
     const user = auth.user(name)!;
@@ -231,6 +251,7 @@ export class StateRestore {
       leases: new LeaseTable(options.minLeaseTtlSeconds),
       auth: new Auth(),
       alarms: new AlarmSet(),
+      storageVersion: 1,
     };
   }
 
@@ -281,11 +302,12 @@ export class StateRestore {
       case FRAME.alarm:
         return this.#readAlarm(payload);
       case FRAME.record:
-        return this.#readRecord(payload);
+      case FRAME.delta:
+        return this.#readRecord(payload, type === FRAME.delta);
       case FRAME.end: {
         const [count] = readNumbers(payload, 1) ?? [-1];
         this.#ended = true;
-        return count === this.#records;
+        return count === this.#records && this.state.kv.history.large.unlinkedCount === 0;
       }
       default:
         return false;
@@ -293,9 +315,12 @@ export class StateRestore {
   }
 
   #readMeta(payload: Uint8Array): boolean {
-    const numbers = readNumbers(payload, 5);
+    const numbers = readNumbers(payload, 6);
     if (numbers === undefined || numbers[0] < 1) return false;
     const [revision, compactRevision, finishedRevision, enabled, authRevision] = numbers;
+    const storageVersion = numbers[5] || 1;
+    if (!isStorageVersion(storageVersion)) return false;
+    this.state.storageVersion = storageVersion;
     this.#meta = { revision, compactRevision, finishedRevision };
     this.state.auth.enabled = enabled !== 0;
     this.state.auth.revision = authRevision;
@@ -341,7 +366,7 @@ export class StateRestore {
     return true;
   }
 
-  #readRecord(payload: Uint8Array): boolean {
+  #readRecord(payload: Uint8Array, isDelta: boolean): boolean {
     let at = 1;
     let sub = 0;
     for (let scale = 1; at < payload.length; scale *= 128) {
@@ -352,10 +377,13 @@ export class StateRestore {
     const { kv, leases } = this.state;
     const flags = payload[0];
     this.#records++;
-    return restoreRecord({
+    const rest = payload.subarray(at);
+    const parts = isDelta ? readDelta(rest) : { record: rest, replaced: undefined };
+    return parts !== undefined && restoreRecord({
       kv,
       leases,
-      record: payload.subarray(at),
+      record: parts.record,
+      replaced: parts.replaced,
       sub,
       tombstone: (flags & TOMBSTONE) !== 0,
       base: (flags & BASE) !== 0,
@@ -371,6 +399,19 @@ export class StateRestore {
     kv.compaction.finishedRevision = this.#meta.finishedRevision;
     return undefined;
   }
+}
+
+/** @returns undefined when malformed */
+function readDelta(bytes: Uint8Array): Pick<RestoredRecord, "record" | "replaced"> | undefined {
+  const reader = new ProtoReader(bytes);
+  let [record, length, delta] = [EMPTY_BYTES, 0, EMPTY_BYTES];
+  while (reader.next()) {
+    if (reader.field === 1) record = reader.bytes();
+    else if (reader.field === 2) length = reader.int64();
+    else if (reader.field === 3) delta = reader.bytes();
+    else reader.skip();
+  }
+  return reader.failed ? undefined : { record, replaced: { length, delta } };
 }
 
 /** Reads int64 fields 1..count; undefined when malformed. */

@@ -1,7 +1,7 @@
 /**
  * The replicated state machine: applies commands in log order, and serves all reads. Deterministic:
  * it reads no clock and gives the same results on all members. Malformed input from a client or
- * peer doesn't throw.
+ * peer doesn't throw; a delta that fails its checksum does, as this member's data then differs.
  * Source: the order of checks is etcd's: alarms, then auth, then the request itself.
  */
 import type {
@@ -19,6 +19,7 @@ import type {
 import { AdminApplier } from "./admin_applier.ts";
 import { BatchReader, COMMAND, CommandView, malformed } from "./command.ts";
 import { ConditionalWriteReader } from "./conditional_write_reader.ts";
+import { DeltaTxns } from "./delta_txn.ts";
 import { Executor } from "./executor.ts";
 import { openHash } from "./hash.ts";
 import { LeaseTable } from "./lease/lease_table.ts";
@@ -52,6 +53,7 @@ import type { MachineState } from "./machine_state.ts";
 import { Kv } from "./storage/kv.ts";
 import { selectRange } from "./storage/range.ts";
 import { openRangeCursor } from "./storage/range_cursor.ts";
+import { DELTAS_VERSION, type StorageVersion } from "./storage_version.ts";
 import type {
   RangeRequest,
   RangeResponse,
@@ -71,6 +73,7 @@ export class StateMachine {
   readonly #command = new CommandView();
   readonly #put = new PutReader();
   readonly #conditional = new ConditionalWriteReader();
+  readonly #deltas = new DeltaTxns();
   readonly #point = new RangeReader();
   readonly #headers = new HeaderEncoder();
   #state: MachineState;
@@ -89,6 +92,7 @@ export class StateMachine {
       leases: new LeaseTable(this.#options.minLeaseTtlSeconds),
       auth: new Auth(),
       alarms: new AlarmSet(),
+      storageVersion: 1,
     };
     this.#executor = new Executor(this.#state.kv, this.#state.leases);
     this.#requestAuth = new RequestAuth(this.#state);
@@ -103,6 +107,26 @@ export class StateMachine {
 
   get compactRevision(): number {
     return this.#state.kv.compactRevision;
+  }
+
+  get storageVersion(): StorageVersion {
+    return this.#state.storageVersion;
+  }
+
+  /**
+   * @param request bytes of a TxnRequest that is about to be proposed
+   * @returns the body of an equivalent `deltaTxn`, valid until the next call; null if there is none
+   */
+  shortenTxn(request: Uint8Array): Uint8Array | null {
+    const { kv, storageVersion } = this.#state;
+    return storageVersion < DELTAS_VERSION ? null : this.#deltas.shorten(request, kv);
+  }
+
+  /** @returns the bytes of the values that were restored from deltas since the last call */
+  takeRebuiltBytes(): number {
+    const bytes = this.#deltas.rebuiltBytes;
+    this.#deltas.rebuiltBytes = 0;
+    return bytes;
   }
 
   /** The replicated leases; a restore replaces the table. `LeaseClock` tracks their time. */
@@ -185,8 +209,9 @@ export class StateMachine {
     if (kind === COMMAND.compaction) this.#hub.publish();
     const outcome = kind === COMMAND.put
       ? this.#applyPut(bytes, bodyStart, end, identity)
-      : (kind === COMMAND.txn ? this.#applyConditional(bytes, bodyStart, end) : undefined) ??
-        this.#applyOther(kind, bytes.subarray(bodyStart, end), identity);
+      : kind === COMMAND.txn
+      ? this.#applyTxn(bytes, bodyStart, end, identity)
+      : this.#applyOther(kind, bytes.subarray(bodyStart, end), identity);
     if (kv.changes.length > 0) this.#hub.collect();
     return outcome;
   }
@@ -207,6 +232,20 @@ export class StateMachine {
     if (request.kind !== "put") return request;
     return checkPut(request) ?? alarms.checkGrowth() ?? this.#requestAuth.put(request, identity) ??
       this.#executor.put(request);
+  }
+
+  #applyTxn(
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    identity: Identity | undefined,
+  ): ApplyOutcome {
+    const outcome = this.#applyConditional(bytes, start, end);
+    if (outcome !== undefined) return outcome;
+    const request = decodeTxn(bytes.subarray(start, end));
+    if (request.kind !== "txn") return request;
+    return checkTxn(request, this.#options.maxTxnOps) ?? this.#state.alarms.checkTxn(request) ??
+      this.#requestAuth.txn(request, identity) ?? this.#executor.txn(request);
   }
 
   /** @returns undefined for any other transaction, which is then not applied */
@@ -232,11 +271,11 @@ export class StateMachine {
       return checkDeleteRange(request) ?? alarms.checkData() ??
         this.#requestAuth.deleteRange(request, identity) ?? this.#executor.deleteRange(request);
     }
-    if (kind === COMMAND.txn) {
-      const request = decodeTxn(body);
-      if (request.kind !== "txn") return request;
-      return checkTxn(request, this.#options.maxTxnOps) ?? alarms.checkTxn(request) ??
-        this.#requestAuth.txn(request, identity) ?? this.#executor.txn(request);
+    // Whatever the storage version: it can have been lowered since the command was proposed.
+    if (kind === COMMAND.deltaTxn) {
+      const request = this.#deltas.expand(body, this.#state.kv);
+      if (request === null) return malformed("delta");
+      return this.#applyTxn(request, 0, request.length, identity);
     }
     return this.#admin.apply(kind, body, identity);
   }
@@ -316,7 +355,7 @@ export class StateMachine {
     return openSnapshot(this.#state);
   }
 
-  /** The state itself, for exports in other formats; read only, and only in this turn. */
+  /** The state itself, for exports in other formats and for a first start; only in this turn. */
   get state(): MachineState {
     return this.#state;
   }
@@ -348,7 +387,8 @@ export class StateMachine {
 
   /** The size of all retained versions with large values, as a snapshot has them. */
   get largeValueBytes(): number {
-    return this.#state.kv.history.large.wholeBytes;
+    const { large } = this.#state.kv.history;
+    return this.storageVersion < DELTAS_VERSION ? large.wholeBytes : large.storedBytes;
   }
 
   size(): SizeStatus {

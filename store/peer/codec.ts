@@ -3,8 +3,13 @@
  * malformed input decodes to null.
  *
  *   frame := length u32 (of what follows), type u8, body; integers little-endian
+ *
+ * The first byte of a message has its type, and in the upper half the storage version of its
+ * entries, less one. A release that lacks the version finds an unknown type.
  */
 import { readSafeInteger, writeSafeInteger } from "../disk/record.ts";
+import { versionOfEntries } from "../entry_version.ts";
+import { NEWEST_VERSION } from "../mvcc/storage_version.ts";
 import type { ConfState, Entry, Message, MessageType, SnapshotMeta } from "../raft/types.ts";
 
 /** The error for a removed member's connections; other releases compare this text. */
@@ -116,7 +121,7 @@ export function encodeMessages(messages: readonly Message[]): Uint8Array {
   view.setUint32(0, messages.length, true);
   let at = 4;
   messages.forEach((message, i) => {
-    bytes[at] = TYPES.indexOf(message.type);
+    bytes[at] = TYPES.indexOf(message.type) | versionOfEntries(message.entries) - 1 << 4;
     bytes[at + 1] = message.reject ? 1 : 0;
     view.setBigUint64(at + 4, message.from, true);
     view.setBigUint64(at + 12, message.to, true);
@@ -164,7 +169,7 @@ export function decodeMessages(bytes: Uint8Array): Message[] | null {
   for (let i = 0; i < count; i++) {
     if (at + MESSAGE_BYTES > bytes.length) return null;
     const start = at;
-    const type = TYPES[bytes[start]];
+    const type = bytes[start] >>> 4 < NEWEST_VERSION ? TYPES[bytes[start] & 15] : undefined;
     const entryCount = view.getUint32(start + 68, true);
     const confLength = view.getUint32(start + 72, true);
     at += MESSAGE_BYTES;

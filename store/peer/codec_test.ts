@@ -1,6 +1,7 @@
 /** Tests of the peer protocol. */
 import { deepEqual, equal } from "node:assert/strict";
 import fc from "fast-check";
+import { VERSION_BYTE } from "../entry_version.ts";
 import type { Message } from "../raft/types.ts";
 import {
   decodeHello,
@@ -100,4 +101,14 @@ Deno.test("rejects a greeting of another version", () => {
   deepEqual(decodeHello(bytes), hello);
   bytes[0]++;
   equal(decodeHello(bytes), null);
+});
+
+Deno.test("a message with deltas has a type that earlier releases reject, as this one does later ones", () => {
+  const [plain] = fc.sample(message, 1);
+  const data = new Uint8Array(40).with(VERSION_BYTE, 2);
+  const entries = [{ term: 1, index: 1, kind: "normal", data } as const];
+  const bytes = encodeMessages([{ ...plain, type: "append", entries }]);
+  equal(bytes[4], 16);
+  deepEqual(decodeMessages(bytes)?.[0].entries, entries);
+  equal(decodeMessages(bytes.with(4, 32)), null);
 });

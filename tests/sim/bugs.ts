@@ -8,14 +8,19 @@ import { Member } from "../../store/member/member.ts";
 import { memberErrorOf } from "../../store/member/member_error.ts";
 import { Membership } from "../../store/member/membership.ts";
 import { LocalStore } from "../../store/member/local_store.ts";
+import { Proposals } from "../../store/member/proposals.ts";
 import { Reads } from "../../store/member/reads.ts";
 import { Snapshotter } from "../../store/member/snapshotter.ts";
+import { VERSION_BYTE } from "../../store/entry_version.ts";
 import { Wal } from "../../store/disk/wal.ts";
 import { encodeCompaction } from "../../store/mvcc/admin_codec.ts";
 import { AdminApplier } from "../../store/mvcc/admin_applier.ts";
 import { AlarmSet } from "../../store/mvcc/alarm.ts";
 import { Auth } from "../../store/mvcc/auth/auth.ts";
 import { COMMAND } from "../../store/mvcc/command.ts";
+import { ConditionalWriteReader } from "../../store/mvcc/conditional_write_reader.ts";
+import { DeltaTxns } from "../../store/mvcc/delta_txn.ts";
+import { LargeRecords } from "../../store/mvcc/storage/large_records.ts";
 import { LeaseClock } from "../../store/mvcc/lease/lease_clock.ts";
 import { StateMachine } from "../../store/mvcc/state_machine.ts";
 import { WatchHub } from "../../store/mvcc/watch/watch_hub.ts";
@@ -572,6 +577,65 @@ const RULE_BUGS: readonly Bug[] = [
   },
 ];
 
+const DELTA_BUGS: readonly Bug[] = [
+  {
+    name: "a delta is made from the key's newest value, whichever revision is compared",
+    faults: ["delay", "slowsync"],
+    patch: () =>
+      wrap(DeltaTxns.prototype, "shorten", (original) =>
+        function (request, kv) {
+          const reader = new ConditionalWriteReader();
+          reader.read(request, 0, request.length);
+          const versions = { isTombstone: () => false, revisionOf: () => reader.requiredRevision };
+          const newestOf = kv.newestOf.bind(kv);
+          return original.call(this, request, { history: kv.history, newestOf, versions });
+        }),
+  },
+  {
+    name: "a snapshot's delta is restored with a damaged byte",
+    faults: CRASHES,
+    patch: () =>
+      wrap(LargeRecords.prototype, "addDelta", (original) =>
+        function (version, length, delta) {
+          original.call(this, version, length, delta.with(30, delta[30] ^ 1));
+        }),
+  },
+  {
+    name: "deltas are proposed at storage version 1, in entries that are not marked",
+    faults: [],
+    patch: () => {
+      const deltas = new DeltaTxns();
+      const undo = wrap(StateMachine.prototype, "shortenTxn", () =>
+        function (request) {
+          return deltas.shorten(request, this.state.kv);
+        });
+      const undoMark = wrap(Proposals.prototype, "take", (original) =>
+        function () {
+          const batch = original.call(this);
+          if (batch !== undefined) batch.data[VERSION_BYTE] = 0;
+          return batch;
+        });
+      return () => (undoMark(), undo());
+    },
+  },
+  {
+    name: "a member that does not report its versions counts as upgraded",
+    faults: ["upgrade"],
+    patch: () =>
+      wrap(Member.prototype, "call", (original) =>
+        async function (id, request) {
+          const assumed = { readable: 2, applied: this.machine.storageVersion, written: 1 };
+          const response = await original.call(this, id, request);
+          return response ?? (request.ask === "storageVersion" ? assumed : null);
+        }),
+  },
+  {
+    name: "the way back ends while a member has segments with deltas",
+    faults: ["upgrade"],
+    patch: () => wrapGetter(Wal.prototype, "version", () => 1),
+  },
+];
+
 /** Every bug there is. */
 export const BUGS: readonly Bug[] = [
   ...RAFT_BUGS,
@@ -582,4 +646,5 @@ export const BUGS: readonly Bug[] = [
   ...WATCH_BUGS,
   ...LEASE_BUGS,
   ...RULE_BUGS,
+  ...DELTA_BUGS,
 ];

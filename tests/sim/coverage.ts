@@ -25,6 +25,12 @@ export class Coverage {
   autoCompactions = 0;
   alarmsRaised = 0;
   authChanges = 0;
+  /** By each member. */
+  deltasApplied = 0;
+  versionsRaised = 0;
+  versionsLowered = 0;
+  /** Machines that returned to the earlier release. */
+  downgrades = 0;
   /** Requests rejected by an alarm or by auth. */
   refusedByRule = 0;
   messages = 0;

@@ -8,6 +8,8 @@ import type { SimRandom } from "./world/random.ts";
 
 const KEYS = 16;
 const PAIRS = 4;
+/** Keys with long values, which are written as an API server does. */
+const OBJECTS = 4;
 /** Values of one client are `client + CLIENT_STRIDE * n`. */
 const CLIENT_STRIDE = 64;
 
@@ -40,6 +42,7 @@ export class OpMaker {
     const random = this.#random;
     const key = `k${String(random.nextInt(KEYS)).padStart(2, "0")}`;
     const dice = random.nextInt(100);
+    if (dice < 8) return this.#update(`o${random.nextInt(OBJECTS)}`, history);
     if (dice < 30) return this.#put(key);
     if (dice < 48) return this.#get(key);
     if (dice < 58) return { ...this.#get(key), serializable: true };
@@ -79,6 +82,20 @@ export class OpMaker {
     const condition = this.#condition(key, item);
     const success = [this.#put(key)];
     return { kind: "txn", compare: [condition], success, failure: [this.#get(key)] };
+  }
+
+  /** Replaces the revision that the observers know; otherwise reads the key. */
+  #update(key: string, history: History): KvOp {
+    const random = this.#random;
+    const value = history.lastChangeOf(key);
+    const size = (key === "o0" ? 2_100 : 400) + random.nextInt(100);
+    const put = { ...this.#put(key), size, prevKv: false };
+    return {
+      kind: "txn",
+      compare: [{ key, target: "mod", result: "equal", value, size: 9 }],
+      success: [random.chance(0.05) ? this.#delete(key, "") : put],
+      failure: random.chance(0.5) ? [this.#get(key)] : [],
+    };
   }
 
   #condition(key: string, item: Item | undefined): Condition {

@@ -67,6 +67,10 @@ Deno.test(`${SEEDS} seeds of a simulated minute hold, and exercise what they sho
   );
   ok(total.alarmsRaised > SEEDS / 4, `${total.alarmsRaised} alarms`);
   ok(total.authChanges > SEEDS / 3, `${total.authChanges} changes of auth`);
+  ok(total.deltasApplied > 100 * SEEDS, `${total.deltasApplied} deltas`);
+  ok(total.versionsRaised > SEEDS / 20, `${total.versionsRaised} storage versions raised`);
+  ok(total.versionsLowered > SEEDS / 20, `${total.versionsLowered} storage versions lowered`);
+  ok(total.downgrades > SEEDS / 20, `${total.downgrades} downgrades`);
   ok(total.refusedByRule > 20 * SEEDS, `${total.refusedByRule} refusals by alarms and auth`);
   ok(total.watchResumes > 5 * SEEDS, `${total.watchResumes} watches resumed`);
   ok(total.searchesGivenUp < total.keysSearched / 20, `${total.searchesGivenUp} searches given up`);

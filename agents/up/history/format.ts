@@ -6,20 +6,22 @@
  *   file   := version u32, CRC-32 of the rest u32, length of the index u32, zstd(index), zstd(values)
  *   index  := protobuf fields, for each change: key 1, revision 2, kind 3, and for a replaced value
  *             its mod revision 4 and its length 5
- *   values := the replaced values, in the order of the index
+ *   values := the replaced values, in the order of the index; in version 2 also as checked deltas
+ *             (`store/mvcc/storage/checked_delta.ts`) from the values that replaced them
  *
  * Integers are little-endian.
  */
 import { constants, crc32, zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { ProtoReader, ProtoWriter } from "../../../store/base/protobuf.ts";
-import type { KeyValue } from "../../../store/mod.ts";
+import { appendCheckedDelta, type KeyValue } from "../../../store/mod.ts";
 
-const VERSION = 1;
+/** A file without deltas has version 1, which earlier releases read. */
+const DELTAS_VERSION = 2;
 const HEADER_BYTES = 12;
 const FASTEST = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
-/** The state of a key before a change: absent, a value, or a value that is not written to disk. */
-export const BEFORE = { absent: 1, value: 2, omitted: 3 } as const;
+/** The state of a key before a change: absent, a value, one not written to disk, or a delta. */
+export const BEFORE = { absent: 1, value: 2, omitted: 3, delta: 4 } as const;
 
 export interface Change {
   readonly key: Uint8Array;
@@ -63,22 +65,37 @@ export function parseName(name: string): FileName | null {
 export class ChangeWriter {
   readonly #index = new ProtoWriter();
   readonly #values = new ProtoWriter();
+  #version = 1;
 
   get bytes(): number {
     return this.#index.length + this.#values.length;
   }
 
-  add(key: Uint8Array, revision: number, before: KeyValue | "absent" | "omitted"): void {
+  /** @param after the key's new value, if the one before can be stored as a delta from it */
+  add(
+    key: Uint8Array,
+    revision: number,
+    before: KeyValue | "absent" | "omitted",
+    after?: Uint8Array,
+  ): void {
     const index = this.#index;
     index.bytesField(1, key);
     index.int64Field(2, revision);
-    if (typeof before !== "string") {
-      index.int64Field(4, before.modRevision);
-      index.int64Field(5, before.value.length);
-      this.#values.raw(before.value);
-    }
+    const kind = typeof before === "string" ? BEFORE[before] : this.#addValue(before, after);
     // It ends the change.
-    index.int64Field(3, typeof before === "string" ? BEFORE[before] : BEFORE.value);
+    index.int64Field(3, kind);
+  }
+
+  /** @returns the kind of the change */
+  #addValue({ modRevision, value }: KeyValue, after: Uint8Array | undefined): number {
+    const values = this.#values;
+    const start = values.length;
+    const isDelta = after !== undefined && appendCheckedDelta(values, value, after);
+    if (isDelta) this.#version = DELTAS_VERSION;
+    else values.raw(value);
+    this.#index.int64Field(4, modRevision);
+    this.#index.int64Field(5, values.length - start);
+    return isDelta ? BEFORE.delta : BEFORE.value;
   }
 
   /** A copy, which later changes leave as it is. */
@@ -98,7 +115,8 @@ export class ChangeWriter {
     const view = new DataView(file.buffer);
     file.set(index, HEADER_BYTES);
     file.set(values, HEADER_BYTES + index.length);
-    view.setUint32(0, VERSION, true);
+    view.setUint32(0, this.#version, true);
+    this.#version = 1;
     view.setUint32(8, index.length, true);
     view.setUint32(4, crc32(file.subarray(8)), true);
     return file;
@@ -110,7 +128,9 @@ export function decodeFile(file: Uint8Array): Changes {
   const view = new DataView(file.buffer, file.byteOffset, file.length);
   if (file.length < HEADER_BYTES) throw new Error("the file is incomplete");
   const version = view.getUint32(0, true);
-  if (version !== VERSION) throw new Error(`the file has version ${version}, not ${VERSION}`);
+  if (version < 1 || version > DELTAS_VERSION) {
+    throw new Error(`the file has version ${version}, not 1 or ${DELTAS_VERSION}`);
+  }
   if (view.getUint32(4, true) !== crc32(file.subarray(8))) throw new Error("the file is damaged");
   const end = HEADER_BYTES + view.getUint32(8, true);
   let values: Uint8Array | undefined;

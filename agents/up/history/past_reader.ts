@@ -1,5 +1,12 @@
 /** Reads a range of keys at a revision that the store has compacted. */
-import type { KeyValue, RangeResponse, Store, StoreFailure } from "../../../store/mod.ts";
+import {
+  applyCheckedDelta,
+  type KeyValue,
+  type RangeResponse,
+  resultLengthOf,
+  type Store,
+  type StoreFailure,
+} from "../../../store/mod.ts";
 import { decodeKey, encodeKey } from "../../apiserver/registry.ts";
 import { TimeSlice } from "../../apiserver/time_slice.ts";
 import type { Clock } from "../../machine/clock.ts";
@@ -22,7 +29,16 @@ export interface PastRange {
   readonly limit: number;
 }
 
-type Before = Pick<KeyValue, "value" | "modRevision"> | "absent" | "omitted";
+/** An earlier value of a key, as the deltas back to it from a later one. */
+interface PastValue {
+  readonly modRevision: number;
+  /** Oldest first. */
+  readonly deltas: Uint8Array[];
+  /** The later value; absent = the one in the store. */
+  whole?: Uint8Array;
+}
+
+type Before = PastValue | "absent" | "omitted";
 
 /** The keys of a range that differ between its revision and `through`, a revision of the store. */
 interface Difference extends PastRange {
@@ -115,6 +131,7 @@ export class PastReader {
     { end, from, limit }: PastRange,
   ): Promise<RangeResponse | StoreFailure | null> {
     const found = new Map<string, KeyValue>();
+    const changed = new Map<string, Uint8Array>();
     const slice = new TimeSlice(this.#clock);
     for (let [next, more] = [from, true]; more && found.size <= limit;) {
       const request = { key: encodeKey(next), rangeEnd: encodeKey(end), revision: through };
@@ -122,7 +139,8 @@ export class PastReader {
       if (page.kind !== "range") return page;
       for (const kv of page.kvs) {
         next = decodeKey(kv.key);
-        if (!before.has(next)) found.set(next, kv);
+        if (before.has(next)) changed.set(next, kv.value);
+        else found.set(next, kv);
       }
       [next, more] = [`${next}\0`, page.more];
       if (slice.isOver) await slice.next();
@@ -131,12 +149,32 @@ export class PastReader {
     const merged = [...found.keys(), ...first < 0 ? [] : keys.slice(first, first + limit + 1)];
     const kvs: KeyValue[] = [];
     for (const key of merged.sort().slice(0, limit)) {
-      const kv = found.get(key) ?? before.get(key)!;
-      if (typeof kv === "string") return null;
+      const kv = found.get(key) ?? this.#restore(key, before.get(key)!, changed.get(key));
+      if (kv === null) return null;
       kvs.push({ key: encodeKey(key), createRevision: 0, version: 0, lease: 0n, ...kv });
+      if (slice.isOver) await slice.next();
     }
     const more = merged.length > limit;
     return { kind: "range", revision: this.#store.revision, kvs, more, count: kvs.length };
+  }
+
+  /** @returns null if the history lacks the value */
+  #restore(
+    key: string,
+    before: Before,
+    current: Uint8Array = new Uint8Array(0),
+  ): Pick<KeyValue, "value" | "modRevision"> | null {
+    if (typeof before === "string") return null;
+    let value = before.whole ?? current;
+    for (const delta of before.deltas.toReversed()) {
+      const earlier = new Uint8Array(resultLengthOf(delta));
+      if (!applyCheckedDelta(delta, value, earlier)) {
+        this.#recorder.reportMismatch(key);
+        return null;
+      }
+      value = earlier;
+    }
+    return { value, modRevision: before.modRevision };
   }
 
   #cache(difference: Difference): void {
@@ -156,7 +194,8 @@ export class PastReader {
 }
 
 /**
- * The first change of a key after the revision has replaced its state at that revision.
+ * The first change of a key after the revision has replaced its state at that revision. If it has a
+ * delta, the next changes are needed too, up to a whole value.
  * @returns the memory of the added entries
  */
 function collect(changes: Changes, range: PastRange, into: Map<string, Before>): number {
@@ -165,14 +204,19 @@ function collect(changes: Changes, range: PastRange, into: Map<string, Before>):
   for (const { before, key, length, modRevision, revision, start } of changesOf(changes.index)) {
     if (revision <= range.revision || isLess(key, from) || !isLess(key, end)) continue;
     const name = decodeKey(key);
-    if (into.has(name)) continue;
+    const known = into.get(name);
+    if (typeof known === "string" || known?.whole !== undefined) continue;
     bytes += ENTRY_BYTES + key.length + length;
-    if (before !== BEFORE.value) into.set(name, before === BEFORE.absent ? "absent" : "omitted");
-    else {
-      // A view would retain the values of the whole file.
-      const value = new Uint8Array(changes.values().subarray(start, start + length));
-      into.set(name, { value, modRevision });
+    if (before === BEFORE.absent || before === BEFORE.omitted) {
+      into.set(name, before === BEFORE.absent && known === undefined ? "absent" : "omitted");
+      continue;
     }
+    const past = known ?? { modRevision, deltas: [] };
+    // A view would retain the values of the whole file.
+    const stored = new Uint8Array(changes.values().subarray(start, start + length));
+    if (before === BEFORE.delta) past.deltas.push(stored);
+    else past.whole = stored;
+    into.set(name, past);
   }
   return bytes;
 }

@@ -12,6 +12,8 @@ import { type Changes, ChangeWriter } from "./format.ts";
 const FILE_BYTES = 1024 * 1024;
 /** Less than the store's own history, which supplies the unwritten changes after a crash. */
 const FILE_MILLIS = 180_000;
+/** Every such version of a key is stored whole, which bounds the deltas that a read applies. */
+const WHOLE_EVERY = 16;
 
 /** These heartbeats would be most of the history of a large cluster. */
 export const NODE_LEASES = `${REGISTRY_ROOT}leases/kube-node-lease/`;
@@ -37,6 +39,8 @@ export class Recorder {
   #after = 0;
   #through = 0;
   #watch: WatchHandle | undefined;
+  /** True if the store's storage version permitted deltas when this file began. */
+  #usesDeltas = false;
 
   constructor(store: Store, options: HistoryOptions, deps: HistoryDeps) {
     this.#store = store;
@@ -57,6 +61,11 @@ export class Recorder {
   /** The changes after the newest file, and the revision that they reach. */
   pending(): { readonly changes: Changes; readonly through: number } {
     return { changes: this.#writer.copy(), through: this.#through };
+  }
+
+  /** An earlier value of a key could not be restored from a later one. */
+  reportMismatch(key: string): void {
+    this.#deps.log("warn", "the history of a key does not match its value in the store", { key });
   }
 
   async close(): Promise<void> {
@@ -98,13 +107,16 @@ export class Recorder {
   /** @returns false if the store has compacted the replaced value */
   #add({ kv: { key, modRevision, value, version }, prevKv }: StoreEvent): boolean {
     if (!startsWith(key, ROOT) || startsWith(key, SKIPPED)) return true;
+    if (this.#writer.bytes === 0) this.#usesDeltas = (this.#store.status().formatVersion ?? 1) > 1;
     if (prevKv === undefined) {
       this.#writer.add(key, modRevision, "absent");
       return version === 1;
     }
     // The write that first encrypts a value replaces its plain text.
     const isOmitted = startsWith(key, SECRETS) || isEncrypted(prevKv.value) || isEncrypted(value);
-    this.#writer.add(key, modRevision, isOmitted ? "omitted" : prevKv);
+    // A deletion has version 0.
+    const after = this.#usesDeltas && version % WHOLE_EVERY !== 0 ? value : undefined;
+    this.#writer.add(key, modRevision, isOmitted ? "omitted" : prevKv, after);
     return true;
   }
 

@@ -16,17 +16,24 @@ import { scaled } from "../../../tests/scale.ts";
 const [MINUTE, HOUR] = [60_000, 3_600_000];
 const PODS = "/registry/pods/";
 
+/** About 6 kB that can't be compressed much, with one changed line. */
+const longValue = (line: number) =>
+  Array.from({ length: 300 }, (_, i) => i === line ? "changed" : Math.sin(i)).join();
+
 class Bed {
   readonly directory = join(Deno.makeTempDirSync(), "history");
   readonly clock = new ManualClock();
   readonly warnings: string[] = [];
   readonly deps = { clock: this.clock, log: (_: string, text: string) => this.warnings.push(text) };
   store = new MemoryStore();
+  formatVersion = 2;
   history!: HistoryStore;
 
   async start(options: Partial<HistoryOptions> = {}): Promise<this> {
     const limits = { retentionMillis: 24 * HOUR, maxBytes: 2 ** 29, ...options };
     const watch = this.store.watch.bind(this.store);
+    const status = this.store.status();
+    this.store.status = () => ({ ...status, formatVersion: this.formatVersion });
     const watching = Promise.withResolvers<void>();
     this.store.watch = (...args) => (watching.resolve(), watch(...args));
     this.history = withHistory(this.store, { directory: this.directory, ...limits }, this.deps);
@@ -83,6 +90,7 @@ Deno.test("each revision reads as it did in the store, after compactions, restar
     .map(([prefix, name]) => `${prefix}${name}`);
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.record({ key, value: fc.string({ maxLength: 3 }) }) },
+    { weight: 10, arbitrary: fc.record({ key, value: fc.nat(299).map(longValue) }) },
     { weight: 2, arbitrary: fc.record({ key }) },
     { weight: 3, arbitrary: fc.constantFrom("wait", "restart", "crash", "read", "delete all") },
   );
@@ -117,6 +125,38 @@ Deno.test("each revision reads as it did in the store, after compactions, restar
     },
   );
   return fc.assert(isSame, { numRuns: scaled(25) });
+});
+
+Deno.test("storage version 2 stores deltas; files of version 1 precede and follow them", async () => {
+  await using bed = await new Bed().start();
+  const revisions: number[] = [];
+  for (const version of [1, 2, 1, 2]) {
+    bed.formatVersion = version;
+    for (let i = 0; i < 20; i++) {
+      revisions.push(await bed.put(`${PODS}a`, longValue(revisions.length)));
+    }
+    await bed.clock.advance(3 * MINUTE);
+  }
+  for (const [i, revision] of revisions.entries()) {
+    assert.deepEqual(await bed.at(revision), [`a=${longValue(i)}@${revision}`]);
+  }
+  await bed.history.stop();
+  const files = bed.paths.map((path) => Deno.readFileSync(path));
+  assert.deepEqual(files.map(([version]) => version), [1, 2, 1, 2]);
+  const [whole, deltas] = files.map((file) => decodeFile(file).values().length);
+  assert(deltas < whole / 5, `${deltas} of ${whole}`);
+});
+
+Deno.test("a delta is not applied to another value than it was made from", async () => {
+  await using bed = await new Bed().start();
+  const revision = await bed.put(`${PODS}a`, longValue(1));
+  await bed.put(`${PODS}a`, longValue(2));
+  await bed.history.stop();
+  bed.store = new MemoryStore();
+  for (const line of [1, 3]) await bed.put(`${PODS}a`, longValue(line));
+  await bed.start();
+  assert.equal(await bed.at(revision), revision + 1);
+  assert.deepEqual(bed.warnings, ["the history of a key does not match its value in the store"]);
 });
 
 Deno.test("the history reaches a day back, and other requests end with the store's compaction", async () => {
@@ -228,6 +268,7 @@ Deno.test("without a history, its files are removed, and no others", async () =>
 
 Deno.test("many large values that one notice replaces are written as several files", async () => {
   await using bed = await new Bed().start();
+  bed.formatVersion = 1;
   await bed.put(`${PODS}a`, "first");
   await bed.history.stop();
   const revisions: number[] = [];

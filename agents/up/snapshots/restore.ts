@@ -39,7 +39,8 @@ export async function restoreCluster(
     const how = { ports: denoPorts(), skipHashCheck: false, bumpRevision: BUMP_REVISION };
     // The store's ID is derived from this, so that restored clusters have different ones.
     const store = { dataDirectory: join(stage, "store"), initialClusterToken: crypto.randomUUID() };
-    const restored = await restoreSnapshot(database, store, how);
+    // The store is raised to the cluster's storage version when the cluster starts.
+    const restored = await restoreSnapshot(database, { ...store, storageVersion: 1 }, how);
     await Deno.remove(database);
     // It has the old cluster's address until the restored cluster starts, which replaces it.
     await Deno.remove(join(stage, "kubeconfig")).catch(() => {});

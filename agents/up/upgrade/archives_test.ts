@@ -76,17 +76,17 @@ Deno.test("a storage version is written only after a release that reads it", asy
   const own = await describeRelease(directory.path, FACTS);
   const name = "podgroups.scheduling.k8s.io";
   assert.equal(own.storage[name].writes, "v1alpha2");
-  assert.deepEqual(own.storage.storeLog, { writes: "v1", reads: ["v1"] });
+  assert.deepEqual(own.storage.storeLog, { writes: "v1", reads: ["v1", "v2"] });
   assert.equal(storageProblem(own, own), null);
   const release = (writes: string, ...reads: string[]): Manifest => ({
     ...own,
     storage: { ...own.storage, storeLog: { writes, reads }, added: { writes, reads } },
   });
-  const [reading, writing] = [release("v1", "v1", "v2"), release("v2", "v1", "v2")];
+  const [reading, writing] = [release("v1", "v1", "v3"), release("v3", "v1", "v3")];
   assert.equal(storageProblem(own, reading), null);
   assert.equal(storageProblem(reading, writing), null);
-  assert.match(storageProblem(own, writing)!, /running release can't read \(storeLog v2\)/);
-  assert.match(storageProblem(writing, own)!, /the archive can't read .* \(storeLog v2\)/);
+  assert.match(storageProblem(own, writing)!, /running release can't read \(storeLog v3\)/);
+  assert.match(storageProblem(writing, own)!, /the archive can't read .* \(storeLog v3\)/);
 });
 
 Deno.test("the API serves only files whose name is a checksum", async () => {

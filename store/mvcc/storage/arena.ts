@@ -111,6 +111,10 @@ export class Arena {
     return this.#segments[address >>> UNIT_BITS]!.words[(address & UNIT_MASK) + 2];
   }
 
+  setExtra(address: number, extra: number): void {
+    this.#segments[address >>> UNIT_BITS]!.words[(address & UNIT_MASK) + 2] = extra;
+  }
+
   /** @returns a view of the payload; it stays valid, and retains the segment's memory. */
   viewAt(address: number): Uint8Array {
     const start = this.offsetOf(address);

@@ -1,6 +1,6 @@
 /**
- * PURE. Bytes as their differences from similar bytes, the source. Deltas exist only in memory, so
- * they are trusted.
+ * PURE. Bytes as their differences from similar bytes, the source. One that was read from
+ * elsewhere must pass `isDeltaBetween` before it is applied.
  *
  *   delta := { literal length u32, copy start u32, copy length u32, literal bytes }*
  *
@@ -96,7 +96,25 @@ export function applyDelta(delta: Uint8Array, source: Uint8Array, into: Uint8Arr
   }
 }
 
-function viewOf(bytes: Uint8Array): DataView {
+/** True if a delta stays within a source of this length, and yields exactly `targetLength` bytes. */
+export function isDeltaBetween(
+  delta: Uint8Array,
+  sourceLength: number,
+  targetLength: number,
+): boolean {
+  const view = viewOf(delta);
+  let [at, written] = [0, 0];
+  while (at + STEP_BYTES <= delta.length) {
+    const literal = view.getUint32(at, true);
+    const length = view.getUint32(at + 8, true);
+    if (view.getUint32(at + 4, true) + length > sourceLength) return false;
+    at += STEP_BYTES + literal;
+    written += literal + length;
+  }
+  return at === delta.length && written === targetLength;
+}
+
+export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 

@@ -72,7 +72,11 @@ export class History {
 
   /** @returns a version's encoded KeyValue; its bytes never change, unless `allocate` reuses them */
   recordOf(version: number, allocate?: Allocate): Uint8Array {
-    if (this.large.has(version)) return this.large.recordOf(version, allocate);
+    return this.large.has(version) ? this.large.recordOf(version, allocate) : this.headOf(version);
+  }
+
+  /** As `recordOf`, without a large value. */
+  headOf(version: number): Uint8Array {
     return this.arena.viewAt(this.#versions.addressOf(version));
   }
 

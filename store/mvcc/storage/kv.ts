@@ -221,7 +221,7 @@ export class Kv {
 
   /**
    * Bytes held, and bytes of them in live use. A delta counts as its whole record, so that the quota
-   * also bounds the size of a snapshot.
+   * also bounds the size of a backup.
    */
   get dbSizeBytes(): number {
     return this.history.arena.allocatedBytes + this.history.large.wholeBytes + this.#indexBytes;

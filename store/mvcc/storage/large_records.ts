@@ -6,7 +6,7 @@
  *   stored delta := length of the record u32, delta (`delta.ts`); `extra` is the successor
  */
 import { Arena, Stream } from "./arena.ts";
-import { applyDelta, DeltaEncoder } from "./delta.ts";
+import { applyDelta, DeltaEncoder, isDeltaBetween } from "./delta.ts";
 
 /** A buffer costs about 200 bytes, so shorter values stay in the arena. */
 export const LARGE_VALUE_BYTES = 2048;
@@ -26,10 +26,12 @@ const encoder = new DeltaEncoder();
 export class LargeRecords {
   /** The sum of the records' lengths. */
   wholeBytes = 0;
+  /** Restored deltas whose successor has not been restored yet. */
+  unlinkedCount = 0;
   #bufferBytes = 0;
   readonly #pages: ((Stored | undefined)[] | undefined)[] = [];
   readonly #deltas: Arena;
-  /** In the order of their successors, which is the order in which they are freed. */
+  /** About in the order of their successors, which is the order in which they are freed. */
   readonly #stream = new Stream();
   /** Pairs of a version and its successor that wait for `shrinkReplaced`. */
   readonly #replaced: number[] = [];
@@ -51,12 +53,39 @@ export class LargeRecords {
 
   /** @param record has a buffer of its own, and is not changed afterwards */
   add(version: number, record: Uint8Array): void {
-    const page = version >>> PAGE_BITS;
-    while (this.#pages.length <= page) this.#pages.push(undefined);
-    this.#pages[page] ??= new Array(1 << PAGE_BITS).fill(undefined);
+    this.#addPageOf(version);
     this.#set(version, record.buffer);
     this.wholeBytes += record.length;
     this.#bufferBytes += record.length;
+  }
+
+  /** Restores a record of `length` bytes that is a delta. It can't be read before `link`. */
+  addDelta(version: number, length: number, delta: Uint8Array): void {
+    this.#addPageOf(version);
+    this.#storeDelta(version, 0, length, delta);
+    this.wholeBytes += length;
+    this.unlinkedCount++;
+  }
+
+  /** Gives a restored delta its source. @returns false if it was not made from that one */
+  link(version: number, successor: number): boolean {
+    const delta = this.deltaOf(version)!;
+    this.#deltas.setExtra(this.#get(version) as number, successor);
+    this.unlinkedCount--;
+    return this.has(successor) &&
+      isDeltaBetween(delta, this.lengthOf(successor), this.lengthOf(version));
+  }
+
+  /** @returns undefined unless the version's record is stored as a delta */
+  deltaOf(version: number): Uint8Array | undefined {
+    const stored = this.#get(version);
+    return typeof stored === "number" ? this.#deltas.viewAt(stored).subarray(4) : undefined;
+  }
+
+  /** @returns the source of a version's delta; 0 if it has none */
+  successorOf(version: number): number {
+    const stored = this.#get(version);
+    return typeof stored === "number" ? this.#deltas.extraAt(stored) : 0;
   }
 
   /**
@@ -79,13 +108,17 @@ export class LargeRecords {
     const record = this.recordOf(version);
     const delta = encoder.encode(record, this.recordOf(successor), record.length >>> 1);
     if (delta === null) return;
+    this.#storeDelta(version, successor, record.length, delta);
+    this.#bufferBytes -= record.length;
+  }
+
+  #storeDelta(version: number, successor: number, length: number, delta: Uint8Array): void {
     const deltas = this.#deltas;
     const address = deltas.append(this.#stream, 4 + delta.length, version, successor);
     const offset = deltas.offsetOf(address);
-    deltas.segmentOf(address).words[offset >>> 2] = record.length;
+    deltas.segmentOf(address).words[offset >>> 2] = length;
     deltas.bytesAt(address).set(delta, offset + 4);
     this.#set(version, address);
-    this.#bufferBytes -= record.length;
   }
 
   lengthOf(version: number): number {
@@ -137,6 +170,12 @@ export class LargeRecords {
     this.#deltas.free(stored);
     const { segments } = this.#stream;
     while (segments[0]?.live === 0) this.#deltas.drop(segments.shift()!);
+  }
+
+  #addPageOf(version: number): void {
+    const page = version >>> PAGE_BITS;
+    while (this.#pages.length <= page) this.#pages.push(undefined);
+    this.#pages[page] ??= new Array(1 << PAGE_BITS).fill(undefined);
   }
 
   #get(version: number): Stored | undefined {

@@ -52,6 +52,26 @@ Deno.test("old versions of a large value take a fraction of their size, also aft
   assert.equal(restored.hash(), drive.hash());
 });
 
+Deno.test("a snapshot of storage version 2 has the deltas, of the versions that it has itself", () => {
+  const drive = written();
+  const wholeBytes = drive.snapshot().length;
+  drive.send("storageVersion", Uint8Array.of(2));
+  const [reader, hash] = [drive.machine.openSnapshot(), drive.hash()];
+  drive.put("pod", valueOf(VERSIONS + 1));
+  const snapshot = reader.next(Infinity)!;
+  reader.close();
+  assert.ok(snapshot.length < wholeBytes / 5, `${snapshot.length} of ${wholeBytes}`);
+  const restored = new Drive();
+  const restore = restored.machine.openRestore();
+  assert.deepEqual([restore.push(snapshot), restore.finish()], [undefined, undefined]);
+  assertHistory(restored);
+  assert.deepEqual([restored.hash(), restored.machine.storageVersion], [hash, 2]);
+  restored.compact(restored.machine.revision);
+  restored.settle();
+  const { storedBytes, wholeBytes: left } = restored.machine.state.kv.history.large;
+  assert.equal(storedBytes, left);
+});
+
 Deno.test("a view of a large value retains only its record, and outlasts a compaction", () => {
   const drive = written();
   const { value } = read(drive, 0);

@@ -9,6 +9,8 @@ export interface RestoredRecord {
   readonly kv: Kv;
   readonly leases: LeaseTable;
   readonly record: Uint8Array;
+  /** If set, `record` lacks its value, and the whole one is this delta from the key's next record. */
+  readonly replaced?: { readonly length: number; readonly delta: Uint8Array };
   readonly sub: number;
   readonly tombstone: boolean;
   readonly base: boolean;
@@ -18,7 +20,7 @@ export interface RestoredRecord {
 
 /** @returns false when the record is malformed or out of order. */
 export function restoreRecord(restored: RestoredRecord): boolean {
-  const { kv, leases, record, tombstone, base } = restored;
+  const { kv, leases, record, replaced, tombstone, base } = restored;
   const { keys, versions, history, order } = kv;
   const fields = new RecordFields().read(record, 0, record.length);
   if (!isCanonical(record, fields, tombstone)) return false;
@@ -33,10 +35,14 @@ export function restoreRecord(restored: RestoredRecord): boolean {
   const existed = newest !== 0 && !versions.isTombstone(newest);
   const version = versions.allocate();
   const isLarge = fields.valueEnd - fields.valueStart >= LARGE_VALUE_BYTES;
-  if (isLarge) {
-    history.large.add(version, new Uint8Array(record));
-    history.large.noteReplaced(newest, version, fields.version);
-    history.large.shrinkReplaced();
+  const { large } = history;
+  if (replaced !== undefined) large.addDelta(version, replaced.length, replaced.delta);
+  else if (isLarge) large.add(version, new Uint8Array(record));
+  if (large.deltaOf(newest) !== undefined) {
+    if (!large.link(newest, version)) return false;
+  } else if (isLarge && replaced === undefined) {
+    large.noteReplaced(newest, version, fields.version);
+    large.shrinkReplaced();
   }
   const head = isLarge ? withoutValue(fields) : record;
   const had = existed ? history.readHead(newest, fields).lease : 0n;

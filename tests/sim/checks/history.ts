@@ -42,6 +42,7 @@ export interface RevisionRecord {
 export class History {
   readonly ops: OpRecord[] = [];
   readonly #revisions: (RevisionRecord | undefined)[] = [];
+  readonly #lastChanges = new Map<string, number>();
   #contiguous = 1;
   readonly #compactions = new Set<number>();
   /** Largest revision to which a client may have compacted. */
@@ -58,6 +59,11 @@ export class History {
 
   revision(revision: number): RevisionRecord | undefined {
     return this.#revisions[revision];
+  }
+
+  /** @returns the revision of a key as far as watchers know it; 0 if it does not exist */
+  lastChangeOf(key: string): number {
+    return this.#lastChanges.get(key) ?? 0;
   }
 
   /** A client requests a compaction. */
@@ -98,6 +104,9 @@ export class History {
     const known = this.#revisions[revision];
     if (known === undefined) {
       this.#revisions[revision] = { changes, firstHeard: now };
+      for (const { item, type } of changes) {
+        this.#lastChanges.set(item.key, type === "put" ? revision : 0);
+      }
       while (this.#revisions[this.#contiguous + 1] !== undefined) this.#contiguous++;
     } else if (!sameChanges(known.changes, changes)) {
       throw new Violation(

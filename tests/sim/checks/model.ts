@@ -3,6 +3,7 @@
  * store, and their effect on a naive map. It shares no code with the store.
  * Source: the etcd v3 API (KV and Txn semantics).
  */
+import { Buffer } from "node:buffer";
 import type {
   Compare,
   DeleteRangeResponse,
@@ -118,13 +119,26 @@ export function keyBytes(key: string): Uint8Array {
   return bytes;
 }
 
+/** Long values have these bytes in common, at a position that differs, so that they have deltas. */
+const COMMON = Uint8Array.from({ length: 4_096 }, (_, i) => Math.imul(i * i, 0x9e3779b1) >>> 24);
+const COMMON_FROM = 32;
+
 function valueBytes(value: number, size: number): Uint8Array {
   const bytes = new Uint8Array(size).fill(value & 0xff);
+  const start = COMMON_FROM + value % 31;
+  if (size > 2 * COMMON_FROM) bytes.set(COMMON.subarray(0, size - start - 1), start);
   for (let i = 0; i < 4; i++) {
     bytes[i] = value >>> 8 * i;
     bytes[i + 4] = size >>> 8 * i;
   }
   return bytes;
+}
+
+function isValue(bytes: Uint8Array, value: number): boolean {
+  if (bytes.length > 2 * COMMON_FROM) {
+    return Buffer.compare(bytes, valueBytes(value, bytes.length)) === 0;
+  }
+  return bytes.length === 8 || bytes[8] === (value & 0xff) && bytes.at(-1) === (value & 0xff);
 }
 
 export function toItem(kv: KeyValue): Item {
@@ -138,8 +152,7 @@ export function toItem(kv: KeyValue): Item {
     : value.length === 0
     ? 0
     : -1;
-  const intact = !known || (value[8] ?? id & 0xff) === (id & 0xff) &&
-      value[value.length - 1] === (value.length > 8 ? id & 0xff : value[value.length - 1]);
+  const intact = !known || isValue(value, id);
   return {
     key: text,
     value: intact ? id : -2,

@@ -35,6 +35,7 @@ export const FAULTS = [
   "membership",
   "quota",
   "auth",
+  "upgrade",
 ] as const;
 
 export type FaultKind = typeof FAULTS[number];
@@ -73,6 +74,7 @@ export class Faults {
     this.#stopped = true;
     this.#heal();
     this.#world.administrator.close();
+    this.#world.upgrader.close();
     Object.assign(this.#world.network.faults, {
       loss: 0,
       duplication: 0,
@@ -204,6 +206,10 @@ export class Faults {
         return this.#world.operator.changeSomething();
       case "quota":
         return this.#world.administrator.shrinkQuota(machine);
+      case "upgrade":
+        // One step alone would rarely get from one release to the other.
+        for (let i = 0; i < 4; i++) this.#later(4_000, () => this.#world.upgrader.step());
+        return;
       case "auth":
         this.#world.administrator.changeAuth();
     }

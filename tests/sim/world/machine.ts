@@ -11,6 +11,7 @@ import type { Coverage } from "../coverage.ts";
 import type { EventQueue } from "./event_queue.ts";
 import { SimClock, SimProcess } from "./process.ts";
 import { SimRandom } from "./random.ts";
+import { Release } from "./release.ts";
 import { SimDisk } from "./sim_disk.ts";
 import type { SimNetwork } from "./sim_network.ts";
 
@@ -28,7 +29,7 @@ export interface MachineParts {
   /** The members of the first cluster, or those that can describe the cluster to join. */
   readonly options: Pick<
     StoreOptions,
-    "initialCluster" | "initialClusterState" | "autoCompactionRetention"
+    "initialCluster" | "initialClusterState" | "autoCompactionRetention" | "storageVersion"
   >;
   /** A member failed with an unexpected exception or a broken invariant. */
   readonly onViolation: (error: unknown) => void;
@@ -41,6 +42,7 @@ export class Machine {
   readonly url: string;
   readonly disk: SimDisk;
   readonly clock: SimClock;
+  readonly release: Release;
   readonly #parts: MachineParts;
   readonly #random: SimRandom;
   #process: SimProcess | null = null;
@@ -73,6 +75,7 @@ export class Machine {
     this.#random = SimRandom.stream(parts.seed, `machine ${parts.name}`);
     this.disk = new SimDisk(SimRandom.stream(parts.seed, `disk ${parts.name}`));
     this.clock = new SimClock(parts.queue);
+    this.release = new Release(this.name, this.disk, parts);
   }
 
   get process(): SimProcess | null {
@@ -171,12 +174,15 @@ export class Machine {
 
   #options(): StoreOptions {
     const { options } = this.#parts;
+    const isNew = !this.disk.paths().some((path) => path.endsWith(".wal"));
     const initialCluster = options.initialClusterState === "existing"
       ? [...options.initialCluster ?? [], { name: this.name, peerUrls: [this.url] }]
       : options.initialCluster;
     return {
       ...options,
       initialCluster,
+      // Given to a later start, it would undo a change of the version.
+      storageVersion: isNew ? options.storageVersion : undefined,
       name: this.name,
       dataDirectory: DATA_DIRECTORY,
       advertisePeerUrls: [this.url],
@@ -193,7 +199,8 @@ export class Machine {
   #network(process: SimProcess): PeerNetwork {
     return {
       connect: (parts) => {
-        const { host, disk, snapshotDirectory, isRemoved, describe } = parts;
+        const { disk, snapshotDirectory, isRemoved, describe } = parts;
+        const host = this.release.limit(parts.host);
         const { url } = this;
         const endpoint = { url, process, host, disk, snapshotDirectory, isRemoved, describe };
         return Promise.resolve(this.#parts.network.connect(endpoint));
@@ -209,6 +216,7 @@ export class Machine {
     core.ready = () => {
       const handed = ready();
       if (handed.committed.length > 0) invariants.applied(core.id, handed.committed);
+      this.release.applies(handed.committed);
       if (handed.soft?.role === "leader") coverage.elections++;
       if (handed.snapshot !== null) coverage.snapshotsInstalled++;
       for (const entry of handed.committed) {

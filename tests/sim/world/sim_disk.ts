@@ -90,6 +90,10 @@ export class SimDisk {
     return [...this.#names.keys()].sort();
   }
 
+  byteAt(path: string, offset: number): number | undefined {
+    return this.#names.get(path)?.bytes[offset];
+  }
+
   /** The port as `process` sees it. */
   attach(process: SimProcess): Disk {
     return {

@@ -19,6 +19,7 @@ import type { SimProcess } from "./process.ts";
 import { Operator } from "./operator.ts";
 import { SimRandom } from "./random.ts";
 import { SimNetwork } from "./sim_network.ts";
+import { Upgrader } from "./upgrader.ts";
 
 export interface WorldOptions {
   readonly seed: number;
@@ -62,6 +63,7 @@ export class World {
   readonly watches = new Set<WatchLog>();
   readonly operator: Operator;
   readonly administrator: Administrator;
+  readonly upgrader: Upgrader;
   readonly #handles = new Set<RunningWatch>();
   /** Every core of a member that starts, before it is used. */
   onCore: (core: RaftCore, machine: Machine) => void = () => {};
@@ -80,11 +82,16 @@ export class World {
     this.seed = options.seed;
     this.operator = new Operator(this, options.members);
     this.administrator = new Administrator(this);
+    this.upgrader = new Upgrader(this);
     this.network = new SimNetwork(this.queue, SimRandom.stream(options.seed, "network"));
     const names = Array.from({ length: options.members }, () => this.#nextName());
     const initialCluster = names.map((name) => ({ name, peerUrls: [`http://${name}:2380`] }));
-    for (const name of names) {
-      this.#addMachine(name, { initialCluster, initialClusterState: "new" });
+    // Every third cluster is of the earlier release, and in the middle of its upgrade.
+    const isUpgraded = options.seed % 3 === 2;
+    const storageVersion = isUpgraded ? 1 : undefined;
+    for (const [i, name] of names.entries()) {
+      const first = { initialCluster, initialClusterState: "new", storageVersion } as const;
+      this.#addMachine(name, first).release.isEarlier = isUpgraded && i % 2 === 1;
     }
   }
 

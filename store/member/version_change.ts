@@ -1,0 +1,155 @@
+/**
+ * Changes the storage version of a store, from any of its members. It is raised only if every member
+ * can read it. After it is lowered, each member replaces its newer files by writing snapshots, and
+ * the change is finished when none has any left.
+ */
+import type { Log, Timer } from "../interfaces.ts";
+import { COMMAND } from "../mvcc/command.ts";
+import { NEWEST_VERSION, type StorageVersion } from "../mvcc/storage_version.ts";
+import type { StoreFailure } from "../mvcc/types.ts";
+import { formatId } from "./identity.ts";
+import type { Member } from "./member.ts";
+import type { PeerResponse } from "./peer_calls.ts";
+
+const ASK = "storageVersion";
+const POLL_MILLIS = 100;
+const RETRY_MILLIS = 1_000;
+
+/** A member's response to `ASK`; the names are part of the protocol. */
+interface MemberVersions {
+  /** The newest that its release reads. */
+  readonly readable: number;
+  /** In its state machine. */
+  readonly applied: number;
+  /** The newest in its files, and in its proposals that are on their way. */
+  readonly written: number;
+}
+
+export type VersionOutcome =
+  | { readonly kind: "changed" }
+  /**
+   * These members, by name, are down or run an earlier release. The version is not raised; it is
+   * lowered, but they might have newer files.
+   */
+  | { readonly kind: "unconfirmed"; readonly members: readonly string[] }
+  | StoreFailure;
+
+export class VersionChanges {
+  readonly #member: Member;
+  readonly #timer: Timer;
+  readonly #log: Log;
+  readonly #pauses = new Set<() => void>();
+
+  constructor(member: Member, deps: { readonly timer: Timer; readonly log: Log }) {
+    this.#member = member;
+    this.#timer = deps.timer;
+    this.#log = deps.log;
+  }
+
+  /** @returns the response to another member's request; null if the request is of another kind */
+  respond({ ask }: PeerResponse): PeerResponse | null {
+    return ask === ASK ? { ...this.#own() } : null;
+  }
+
+  /**
+   * Resolves when every member that responds has the version, and no newer files. It can be
+   * repeated after any outcome.
+   * @param timeoutMillis snapshots of a large store take a while
+   */
+  async change(version: StorageVersion, timeoutMillis = 600_000): Promise<VersionOutcome> {
+    const deadline = this.#timer.now() + timeoutMillis;
+    const failure = await new Promise<StoreFailure | null>((done) => this.#member.readIndex(done));
+    if (failure !== null) return failure;
+    // A member's last delta can arrive after another has responded, so the result is checked twice.
+    for (let checks = 0; this.#timer.now() < deadline;) {
+      const { found, members } = await this.#collect(version);
+      if (this.#member.stopped) return { kind: "stopped" };
+      if (members.length > 0 && version > 1) return { kind: "unconfirmed", members };
+      const isDone = found.every((one) => one.applied === version && one.written <= version);
+      checks = isDone ? checks + 1 : 0;
+      if (checks === 2) {
+        return members.length === 0 ? { kind: "changed" } : { kind: "unconfirmed", members };
+      }
+      // Repeating it advances the log of an idle store, which a new snapshot needs.
+      const failure = isDone ? null : await this.#propose(version);
+      if (failure !== null) return failure;
+      await this.#pause(POLL_MILLIS);
+    }
+    return { kind: "timeout" };
+  }
+
+  /**
+   * Repeats `change` until it succeeds, or the member stops.
+   * @param isReported false for the first version of a new store
+   */
+  async pursue(version: StorageVersion, isReported: boolean): Promise<void> {
+    const member = this.#member;
+    await member.serving;
+    for (let reported = ""; !member.stopped; await this.#pause(RETRY_MILLIS)) {
+      if (!isReported && member.machine.storageVersion === version) return;
+      const outcome = await this.change(version);
+      if (outcome.kind === "changed") {
+        return this.#log(isReported ? "warn" : "info", "every member has the storage version", {
+          version,
+        });
+      }
+      if (!isReported || outcome.kind !== "unconfirmed" || reported === outcome.members.join()) {
+        continue;
+      }
+      reported = outcome.members.join();
+      const message =
+        "the storage version waits for members that are down or of an earlier release";
+      this.#log("warn", message, { version, members: outcome.members });
+    }
+  }
+
+  #own(): MemberVersions {
+    const { machine, writtenVersion } = this.#member;
+    return { readable: NEWEST_VERSION, applied: machine.storageVersion, written: writtenVersion };
+  }
+
+  /** @returns the responses of the members that can read the version, and the names of the others */
+  async #collect(version: number): Promise<{ found: MemberVersions[]; members: string[] }> {
+    const member = this.#member;
+    const others = member.membership.list().filter(({ id }) => id !== member.id);
+    const responses = await Promise.all(others.map(({ id }) => member.call(id, { ask: ASK })));
+    const [found, members] = [[this.#own()], [] as string[]];
+    for (const [i, { id, name }] of others.entries()) {
+      const [readable, applied, written] = ["readable", "applied", "written"]
+        .map((field) => Number(responses[i]?.[field]));
+      if (readable >= version) found.push({ readable, applied, written });
+      else members.push(name || formatId(id));
+    }
+    return { found, members };
+  }
+
+  #propose(version: StorageVersion): Promise<StoreFailure | null> {
+    return new Promise((resolve) =>
+      this.#member.submit(
+        COMMAND.storageVersion,
+        Uint8Array.of(version),
+        undefined,
+        (outcome) => resolve(outcome.kind === "versionSet" ? null : outcome as StoreFailure),
+      )
+    );
+  }
+
+  /** Ends early if the member stops, so that no timer keeps its process alive. */
+  #pause(millis: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const end = () => {
+      cancel();
+      this.#pauses.delete(end);
+      resolve();
+    };
+    const cancel = this.#timer.after(millis, end);
+    if (this.#member.stopped) end();
+    else this.#pauses.add(end);
+    return promise;
+  }
+
+  /** Call it after the member has stopped. */
+  close(): void {
+    for (const end of this.#pauses) end();
+  }
+}
