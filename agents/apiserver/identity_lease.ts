@@ -8,6 +8,7 @@ import type { KubeObject } from "../api/meta.ts";
 import { leases } from "../api/resources.ts";
 import { formatMicroTime } from "../api/time.ts";
 import { within } from "../machine/clock.ts";
+import { atNextTick } from "../machine/shared_tick.ts";
 import { APISERVER } from "./auth/authorize.ts";
 import { keep } from "./bootstrap/bootstrap.ts";
 import { cacheOf, prefixOf } from "./cache/lookup.ts";
@@ -67,8 +68,15 @@ export async function showServer(
     attempt("renew this API server's Lease", () => write(deps, name, holder, identity));
   const removeEnded = () => attempt("remove Leases of ended API servers", () => removeOld(deps));
   await renew();
+  // It shares a sync with the Leases of a single server's components.
+  const renewLater = () =>
+    atNextTick(deps.clock, RENEW_MILLIS, () => {
+      stopRenewing = renewLater();
+      void renew();
+    });
+  let stopRenewing: () => void = renewLater();
   const stops = [
-    deps.clock.every(RENEW_MILLIS, renew),
+    () => stopRenewing(),
     deps.clock.every(CLEAN_UP_MILLIS, removeEnded),
   ];
   return async () => {

@@ -18,11 +18,16 @@ Deno.test("identity lease: an API server renews its Lease until it stops", async
     assert.equal(lease.spec.leaseDurationSeconds, 3600);
     assert.ok(lease.spec.holderIdentity.startsWith(`${lease.metadata.name}_`));
 
-    api.clock.advance(10_000);
-    await untilPasses(async () => {
-      const [renewed] = (await api.ask("GET", SHOWN)).json.items;
-      assert.equal(Date.parse(renewed.spec.renewTime) - Date.parse(lease.spec.renewTime), 10_000);
-    }, 1);
+    const renewalAfter = (millis: number) => {
+      api.clock.advance(10_000);
+      return untilPasses(async () => {
+        const renewed = Date.parse((await api.ask("GET", SHOWN)).json.items[0].spec.renewTime);
+        assert.ok(renewed > millis);
+        return renewed;
+      }, 1);
+    };
+    const first = await renewalAfter(Date.parse(lease.spec.renewTime));
+    assert.equal(await renewalAfter(first) - first, 10_000);
   } finally {
     await api.close();
   }

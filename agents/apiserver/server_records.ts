@@ -24,6 +24,8 @@ export class ServerRecords {
   readonly #deps: WriteDependencies;
   readonly #place: ServerPlace;
   readonly #port: number;
+  /** Of the record; 0 before the first. */
+  #lease = 0n;
   #stopRenewing: () => void = () => {};
 
   /** @param listener this server's listener, for its port */
@@ -63,7 +65,18 @@ export class ServerRecords {
     }
   }
 
+  /** Renewing a lease of the store writes nothing to its disk, so the record is kept. */
   async #renew(): Promise<void> {
+    const renewed = this.#lease === 0n ? null : await this.#deps.store.leaseKeepAlive(this.#lease);
+    const addresses = renewed?.kind === "lease" && renewed.ttlSeconds > 0
+      ? await this.#addresses()
+      : [];
+    if (addresses.includes(this.#place.address)) return await this.#publish(addresses);
+    await this.#write();
+    await this.#publish(await this.#addresses());
+  }
+
+  async #write(): Promise<void> {
     const { store } = this.#deps;
     const lease = await store.leaseGrant({ id: 0n, ttlSeconds: RECORD_SECONDS });
     if (lease.kind !== "lease") {
@@ -74,7 +87,7 @@ export class ServerRecords {
     if (response.kind !== "put") {
       throw new Error(`failed to store the endpoint: ${response.kind}`);
     }
-    await this.#publish(await this.#addresses());
+    this.#lease = lease.id;
   }
 
   #key(): Uint8Array {

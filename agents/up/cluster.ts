@@ -15,7 +15,12 @@ import { prepareApiServer, type ServingConfig, type StartedServer } from "./api_
 import { COMPONENTS, type ControlPlane } from "./components.ts";
 import { connectRuntime } from "./container_runtime.ts";
 import { labelControlPlane } from "./control_plane_label.ts";
-import { type DatastoreConfig, makeDataDirectory, openDatastore } from "./datastore.ts";
+import {
+  type Datastore,
+  type DatastoreConfig,
+  makeDataDirectory,
+  openDatastore,
+} from "./datastore.ts";
 import { noteDatastore } from "./datastore_access.ts";
 import type { DatastoreTlsFlags } from "./datastore_tls.ts";
 import { howToStop, serviceUnit } from "../machine/service_manager.ts";
@@ -291,7 +296,7 @@ async function startControlPlane(
         lines = started.metrics ?? lines;
         return proxied.add(component.user, started);
       };
-      const work = await restartable(() => inTurn(running, component.user, start));
+      const work = await restartable(() => inTurn(running, datastore, component.user, start));
       if (component.usesAuthority) onAuthority(() => work.restart());
       parts.push({ name: component.name, stop: () => work.stop() });
       if (component.healthName !== undefined) health.set(component.healthName, null);
@@ -317,6 +322,7 @@ async function startControlPlane(
  */
 async function inTurn(
   { clientOf, config, log }: Pick<ControlPlane, "clientOf" | "log"> & Pick<Starting, "config">,
+  { isOnlyServer: isAlone }: Pick<Datastore, "isOnlyServer">,
   name: string,
   start: () => Promise<Work>,
 ): Promise<Work> {
@@ -324,7 +330,7 @@ async function inTurn(
   const options = { client: clientOf(name), clock: systemClock, name, log };
   if (identity === null) return await runUnlessHeld(options, start);
   log("info", "waiting to become leader");
-  return { stop: runWhileLeading({ ...options, identity }, start) };
+  return { stop: runWhileLeading({ ...options, identity, isAlone }, start) };
 }
 
 /** Components of this process are trusted because the machine's administrator started them. */

@@ -179,6 +179,7 @@ async function inGroup(
     detail: `${group.name}, one of ${count} server${count === 1 ? "" : "s"}, ` +
       `revision ${store.revision}`,
     consistentReads: "quorum",
+    isOnlyServer: () => served.group.list().length === 1,
     etcdPort: null,
     failed: served.failed,
     close: () => {

@@ -13,6 +13,8 @@ export interface Datastore {
   readonly detail: string;
   /** "applied" if this process has the store's only member, "quorum" otherwise. */
   readonly consistentReads: "applied" | "quorum";
+  /** True while the store of this server has no other member; absent for any other store. */
+  readonly isOnlyServer?: () => boolean;
   /** Port of the etcd API on 127.0.0.1; null = none. */
   readonly etcdPort: number | null;
   /** Resolves if the built-in store fails permanently; only a new process can continue. */

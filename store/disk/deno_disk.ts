@@ -10,6 +10,7 @@ import type { Disk, DiskFile } from "../interfaces.ts";
 import { SpareFiles } from "./spare_files.ts";
 
 const ZEROS = new Uint8Array(1024 * 1024);
+const PAGE_BYTES = 4096;
 
 /** Name of the file whose lock claims a data directory. */
 const LOCK_NAME = "lock";
@@ -108,8 +109,11 @@ class DenoFile implements DiskFile {
   }
 
   allocate(length: number): void {
+    // Linux caches a file in units as large as the write that created them, and a sync after a small
+    // write counts its whole unit as written.
+    const pieceBytes = this.#unsyncedBytes < PAGE_BYTES ? PAGE_BYTES : ZEROS.length;
     for (let at = this.size(); at < length;) {
-      const count = Math.min(ZEROS.length, length - at);
+      const count = Math.min(pieceBytes - at % PAGE_BYTES, length - at);
       this.writeAt(at, ZEROS.subarray(0, count));
       at += count;
     }

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
+import { settle } from "../../machine/manual_clock.ts";
 import { encodeKey } from "../registry.ts";
 import type { WatchHandle, WatchNotice, WatchRequest } from "../../../store/mod.ts";
 
@@ -185,5 +186,37 @@ Deno.test({
     const range = { kind: "range", key, rangeEnd: encodeKey("/balsa/apiservers0") } as const;
     const left = await store.range(range);
     assert(left.kind === "range" && left.kvs.length === 0);
+  },
+});
+
+Deno.test({
+  name: "a server renews the lease of its record, and writes the record only if it is missing",
+  sanitizeOps: false,
+  sanitizeResources: false,
+  async fn() {
+    const api = await startFakeApi({
+      port: 0,
+      startMillis: Date.now(),
+      advertiseAddress: "10.0.0.2",
+    });
+    const key = encodeKey("/balsa/apiservers/10.0.0.2").slice();
+    const afterRenewal = async () => {
+      api.clock.advance(10_000);
+      await settle();
+      const found = await api.store.range({ kind: "range", key });
+      assert(found.kind === "range");
+      return found.kvs[0];
+    };
+    try {
+      await api.server.listen();
+      const first = await afterRenewal();
+      assert.deepEqual(await afterRenewal(), first);
+      await api.store.leaseRevoke(first.lease);
+      assert.notEqual((await afterRenewal()).lease, first.lease);
+      await api.store.deleteRange({ kind: "deleteRange", key });
+      assert.equal((await afterRenewal()).version, 1);
+    } finally {
+      await api.close();
+    }
   },
 });

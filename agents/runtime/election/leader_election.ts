@@ -9,6 +9,7 @@ import { ApiError, internalError } from "../../api/status.ts";
 import { formatMicroTime } from "../../api/time.ts";
 import type { Client } from "../../client/client.ts";
 import { type Cancel, type Clock, sleep } from "../../machine/clock.ts";
+import { atNextTick } from "../../machine/shared_tick.ts";
 import { CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
 import { JITTER, type LeaseTimes, leaseTimes } from "./election_config.ts";
 import {
@@ -21,6 +22,12 @@ import {
   resigned,
 } from "./plan_leader.ts";
 
+/**
+ * The lease of a leader that no other process could replace. Each renewal writes to the disk, so it
+ * is rare, and at multiples of the interval, where it shares a sync with the server's other Leases.
+ */
+const ALONE = { times: leaseTimes({ durationSeconds: 30 }), intervalMillis: 10_000 } as const;
+
 export interface ElectionOptions extends Partial<LeaseTimes> {
   readonly client: Client;
   readonly clock: Clock;
@@ -29,6 +36,8 @@ export interface ElectionOptions extends Partial<LeaseTimes> {
   readonly name: string;
   /** Unique among the candidates. */
   readonly identity: string;
+  /** True while the API ends with this process, as on the only server of a cluster. */
+  readonly isAlone?: () => boolean;
   /** Called for failed attempts, which are retried automatically. */
   readonly onFailure?: (error: ApiError) => void;
   /** Called once if the leader's clock differs. */
@@ -54,6 +63,7 @@ export async function acquireLeadership(
   const candidate = new LeaseCandidate(options);
   while (!signal?.aborted) {
     const requestedMillis = clock.nowMillis();
+    candidate.chooseTimes();
     const isHeld = await candidate.attempt();
     // A response that took too long is no proof of leadership.
     const isFresh = clock.nowMillis() - requestedMillis < candidate.renewWithinMillis;
@@ -66,19 +76,31 @@ export async function acquireLeadership(
 /** One candidate's view of the lease. */
 class LeaseCandidate {
   readonly #options: ElectionOptions;
-  readonly durationMillis: number;
-  /** Maximum time between the starts of two successful renewals. */
-  readonly renewWithinMillis: number;
-  readonly #retryMillis: number;
+  #times: LeaseTimes;
   #observed: Observed = NOTHING_SEEN;
   #hasReportedClocks = false;
 
   constructor(options: ElectionOptions) {
     this.#options = options;
-    const { durationSeconds, renewSeconds, retrySeconds } = leaseTimes(options);
-    this.durationMillis = durationSeconds * 1000;
-    this.renewWithinMillis = renewSeconds * 1000;
-    this.#retryMillis = retrySeconds * 1000;
+    this.#times = leaseTimes(options);
+  }
+
+  /** Maximum time between the starts of two successful renewals. */
+  get renewWithinMillis(): number {
+    return this.#times.renewSeconds * 1000;
+  }
+
+  /** Sets the times of the next attempts. */
+  chooseTimes(): void {
+    this.#times = this.#options.isAlone?.() ? ALONE.times : leaseTimes(this.#options);
+  }
+
+  /** @param renewedMillis when the last successful renewal began */
+  isDue(renewedMillis: number): boolean {
+    const intervalOf = (millis: number) => Math.floor(millis / ALONE.intervalMillis);
+    return this.#times !== ALONE.times ||
+      this.#observed.record?.durationSeconds !== ALONE.times.durationSeconds ||
+      intervalOf(this.#options.clock.nowMillis()) !== intervalOf(renewedMillis);
   }
 
   /**
@@ -93,7 +115,7 @@ class LeaseCandidate {
       const before = this.#observed;
       this.#observed = observe(before, lease && recordOf(lease), nowMillis);
       this.#compareClocks(before, this.#observed);
-      const candidate = { identity, durationSeconds: this.durationMillis / 1000 };
+      const candidate = { identity, durationSeconds: this.#times.durationSeconds };
       const now = formatMicroTime(nowMillis);
       const action = planElection(candidate, this.#observed, { nowMillis, now });
       if (action.kind === "wait") return false;
@@ -121,8 +143,12 @@ class LeaseCandidate {
 
   pause(): Promise<void> {
     const { clock } = this.#options;
+    const retryMillis = leaseTimes(this.#options).retrySeconds * 1000;
+    if (this.#times === ALONE.times) {
+      return new Promise((end) => atNextTick(clock, retryMillis, end));
+    }
     const spread = 1 + clock.random() * (JITTER - 1);
-    return sleep(clock, this.#retryMillis * spread);
+    return sleep(clock, retryMillis * spread);
   }
 
   #compareClocks(before: Observed, after: Observed): void {
@@ -171,6 +197,8 @@ class HeldLease implements Leadership {
   readonly #clock: Clock;
   readonly #lost = Promise.withResolvers<void>();
   #stopDeadline: Cancel = () => {};
+  #deadlineMillis = 0;
+  #renewedMillis = 0;
   #renewal: Promise<boolean> | null = null;
   #isOver = false;
 
@@ -196,14 +224,25 @@ class HeldLease implements Leadership {
       await this.#candidate.pause();
       if (this.#isOver) return;
       const requestedMillis = this.#clock.nowMillis();
+      this.#candidate.chooseTimes();
+      if (!this.#candidate.isDue(this.#renewedMillis)) continue;
+      // A shorter lease can take effect although the request fails.
+      const latestMillis = requestedMillis + this.#candidate.renewWithinMillis;
+      if (latestMillis < this.#deadlineMillis) this.#endAt(latestMillis);
       this.#renewal = this.#candidate.attempt();
       if (await this.#renewal && !this.#isOver) this.#heldSince(requestedMillis);
     }
   }
 
   #heldSince(requestedMillis: number): void {
+    this.#renewedMillis = requestedMillis;
+    this.#endAt(requestedMillis + this.#candidate.renewWithinMillis);
+  }
+
+  #endAt(deadlineMillis: number): void {
     this.#stopDeadline();
-    const left = requestedMillis + this.#candidate.renewWithinMillis - this.#clock.nowMillis();
+    this.#deadlineMillis = deadlineMillis;
+    const left = deadlineMillis - this.#clock.nowMillis();
     this.#stopDeadline = this.#clock.after(Math.max(0, left), () => {
       this.#end();
       this.#lost.resolve();

@@ -22,7 +22,7 @@ import {
 
 const LEASE = { namespace: "kube-system", name: "kube-scheduler" };
 
-type Times = Pick<ElectionOptions, "durationSeconds" | "renewSeconds" | "retrySeconds">;
+type Times = Pick<ElectionOptions, "durationSeconds" | "renewSeconds" | "retrySeconds" | "isAlone">;
 
 /** One process: it becomes a candidate again whenever it has lost or resigned leadership. */
 class Process {
@@ -264,4 +264,38 @@ Deno.test("leader election: a renewal that is in progress does not undo the rele
   await clock.advance(3_000);
   await Promise.all([leadership.resign(), clock.advance(5_000)]);
   assert.equal((await real.get(leases, LEASE)).spec.holderIdentity, undefined);
+});
+
+Deno.test("the only server renews its lease rarely, and as usual once there is another", async () => {
+  const clock = new ManualClock();
+  const api = new MemoryApi(clock);
+  let isAlone = true;
+  const process = new Process(api, clock, "a", () => {}, { isAlone: () => isAlone });
+  const read = async () => (await api.client().get(leases, LEASE)).spec!;
+  const renewalsIn = async (seconds: number) => {
+    const times = new Set([(await read()).renewTime]);
+    for (let i = 0; i < seconds; i++) {
+      await clock.advance(1_000);
+      times.add((await read()).renewTime);
+    }
+    return times.size - 1;
+  };
+  await clock.advance(500);
+  assert.deepEqual([await renewalsIn(60), (await read()).leaseDurationSeconds], [6, 30]);
+  process.isCutOff = true;
+  await clock.advance(12_000);
+  process.isCutOff = false;
+  assert.equal(await renewalsIn(2), 1);
+  isAlone = false;
+  await clock.advance(2_000);
+  assert.equal((await read()).leaseDurationSeconds, 15);
+  assert.ok(await renewalsIn(60) >= 24);
+  isAlone = true;
+  await clock.advance(3_000);
+  assert.deepEqual([process.terms, (await read()).leaseDurationSeconds], [1, 30]);
+  // A failed request might have shortened the lease.
+  [isAlone, process.isCutOff] = [false, true];
+  await clock.advance(12_100);
+  assert.equal(process.leads, null);
+  process.stop();
 });

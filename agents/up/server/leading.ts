@@ -18,6 +18,8 @@ export interface Candidate {
   /** The same after a restart, so that a server keeps a lease that it still holds. */
   readonly identity: string;
   readonly log: Log;
+  /** True while this is the only server, and has the store. */
+  readonly isAlone?: () => boolean;
 }
 
 /**
