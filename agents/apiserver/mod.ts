@@ -63,7 +63,7 @@ import { cachedObject, prefixOf } from "./cache/lookup.ts";
 import type { Capacity } from "./storage/capacity.ts";
 import { WriteMetrics } from "./storage/write_metrics.ts";
 import { LeasePool } from "./storage/lease_pool.ts";
-import { VersionFollower } from "./storage_version/follow.ts";
+import { type VersionDeps, VersionFollower } from "./storage_version/follow.ts";
 import { readRecord } from "./storage_version/start.ts";
 import { INDEXED_FIELDS } from "./verbs/selection.ts";
 import { bookmarkOf } from "./verbs/watch.ts";
@@ -86,6 +86,8 @@ export { randomFrom } from "./interfaces.ts";
 
 export interface ApiServerPorts {
   readonly store: Store;
+  /** Changes the formats of the built-in store; absent = another store, which keeps its own. */
+  readonly changeStoreVersion?: VersionDeps["changeStoreVersion"];
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -221,12 +223,12 @@ interface OpenStorage {
 /** Errors: rejects with StartupError if this server can't read the store's data. */
 async function openStorage(
   { encryption, storageMediaType }: ApiServerConfig,
-  { clock, log, store }: ApiServerPorts,
+  { changeStoreVersion, clock, log, store }: ApiServerPorts,
 ): Promise<OpenStorage> {
   const found = await readRecord(store);
   const encrypted = encryption && await encryptStore(store, encryption, { clock, log });
   const allowsProtobuf = storageMediaType !== "application/json";
-  const deps = { store: encrypted ?? store, clock, log, allowsProtobuf };
+  const deps = { store: encrypted ?? store, clock, log, allowsProtobuf, changeStoreVersion };
   try {
     return { encrypted, version: await VersionFollower.open(found, deps) };
   } catch (error) {

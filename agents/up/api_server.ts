@@ -212,6 +212,7 @@ async function create(
     staticTokens: tokenFile?.tokens ?? [],
   }, {
     store,
+    changeStoreVersion: datastore.changeVersion,
     ...(kubelets === undefined ? {} : { kubelets }),
     ...(components === undefined ? {} : { components }),
     ...(metrics === undefined ? {} : { metrics }),

@@ -136,6 +136,7 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
       store,
       detail: `one member in ${dataDirectory}${api}, revision ${store.revision}`,
       consistentReads: "applied",
+      changeVersion: served.group.changeStorageVersion,
       etcdPort: servedPort,
       failed: served.failed,
       close: () => store.close(),
@@ -179,6 +180,7 @@ async function inGroup(
     detail: `${group.name}, one of ${count} server${count === 1 ? "" : "s"}, ` +
       `revision ${store.revision}`,
     consistentReads: "quorum",
+    changeVersion: served.group.changeStorageVersion,
     isOnlyServer: () => served.group.list().length === 1,
     etcdPort: null,
     failed: served.failed,

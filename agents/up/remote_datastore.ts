@@ -1,6 +1,6 @@
 /** An external datastore. It is apart from `datastore.ts`, which loads the whole built-in store. */
 import { denoDeps, limitLog, openRemoteStore, type RemoteStoreConfig } from "../../store/client.ts";
-import type { Store, StoreFailure } from "../../store/mod.ts";
+import type { Store, StoreFailure, StoreGroup } from "../../store/mod.ts";
 import type { Log } from "../machine/log.ts";
 import { StartupError } from "../machine/startup_error.ts";
 
@@ -15,6 +15,8 @@ export interface Datastore {
   readonly consistentReads: "applied" | "quorum";
   /** True while the store of this server has no other member; absent for any other store. */
   readonly isOnlyServer?: () => boolean;
+  /** Changes the storage version of the built-in store. */
+  readonly changeVersion?: StoreGroup["changeStorageVersion"];
   /** Port of the etcd API on 127.0.0.1; null = none. */
   readonly etcdPort: number | null;
   /** Resolves if the built-in store fails permanently; only a new process can continue. */

@@ -123,6 +123,7 @@ export async function startFakeApi(
     readonly kubelets?: KubeletPort;
     readonly components?: ApiServerPorts["components"];
     readonly threads?: ApiServerPorts["threads"];
+    readonly changeStoreVersion?: ApiServerPorts["changeStoreVersion"];
     /** Initial time of the clock; certificates are valid from then. */
     readonly startMillis?: number;
     /** Gets the server's log messages; absent = they are dropped. */
@@ -137,6 +138,7 @@ export async function startFakeApi(
     kubelets = NO_KUBELETS,
     components,
     threads,
+    changeStoreVersion,
     startMillis,
     log = () => {},
     store = new MemoryStore(),
@@ -152,6 +154,7 @@ export async function startFakeApi(
     log,
     kubelets,
     threads,
+    changeStoreVersion,
     ...(components === undefined ? {} : { components }),
   }).catch(async (error) => {
     await Deno.remove(directory, { recursive: true });

@@ -1,5 +1,5 @@
 /** Applies the cluster's storage version on one server, and acknowledges the steps of a change. */
-import type { KeyValue, Store } from "../../../store/mod.ts";
+import type { KeyValue, Store, StoreGroup } from "../../../store/mod.ts";
 import { serviceUnavailable } from "../../api/status.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import type { Clock, Log } from "../interfaces.ts";
@@ -26,6 +26,8 @@ export interface VersionDeps {
   readonly log: Log;
   /** False = objects are written as JSON in every version. */
   readonly allowsProtobuf: boolean;
+  /** Of the built-in store, whose own formats follow the cluster's version. */
+  readonly changeStoreVersion?: StoreGroup["changeStorageVersion"];
 }
 
 export class VersionFollower {
@@ -40,7 +42,10 @@ export class VersionFollower {
   /** Errors: rejects with StartupError, without a write, if the server can't read the data. */
   static async open(found: StoredRecord, deps: VersionDeps): Promise<VersionFollower> {
     const follower = new VersionFollower(deps);
-    await follower.#use(await establishVersion(deps.store, found, deps.allowsProtobuf));
+    const record = await establishVersion(deps.store, found, deps.allowsProtobuf);
+    await follower.#use(record);
+    // A new store has the newest version, also if its cluster doesn't. `follow` reports failures.
+    if (record.version === 1) await follower.#changeStore(record).catch(() => {});
     return follower;
   }
 
@@ -68,6 +73,17 @@ export class VersionFollower {
     this.#written = written;
   }
 
+  /** Errors: rejects if a member of the store is down, or runs an earlier release. */
+  async #changeStore(record: StoredRecord): Promise<void> {
+    const { changeStoreVersion, store } = this.#deps;
+    if (changeStoreVersion === undefined || record.step === "checking") return;
+    const version = writtenVersionOf(record);
+    if (record.step === undefined && store.status().formatVersion === version) return;
+    const outcome = await changeStoreVersion(version);
+    if (outcome.kind !== "unconfirmed") return void expectKind(outcome, "changed");
+    throw new Error(`store members that don't respond: ${outcome.members.join(", ")}`);
+  }
+
   async #take(kv: KeyValue | undefined, name: string): Promise<void> {
     const { log, store } = this.#deps;
     const record = this.#decode(kv);
@@ -77,6 +93,7 @@ export class VersionFollower {
     const isRewriting = record.step === "rewriting" || hasMissedChange;
     const problem = isRewriting ? await rewriteAsJson(store, record) : undefined;
     if (problem !== undefined) log("error", "failed to return to storage version 1", { problem });
+    await this.#changeStore(record);
     if (record.step === undefined) return;
     const member = BigInt.asUintN(64, store.status().memberId).toString(16);
     const acknowledgement: Acknowledgement = { reads: NEWEST_VERSION, member, problem };

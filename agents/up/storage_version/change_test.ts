@@ -255,3 +255,28 @@ Deno.test("a server without the key of a cluster that encrypts everything writes
   await cluster.delete("/registry/clusterroles/view");
   await cluster.assertRefuses(/changed nothing: .*unable to transform key/);
 });
+
+Deno.test("the built-in store follows the version, and a change waits for all its members", async () => {
+  await using cluster = new Cluster();
+  const status = cluster.store.status();
+  let [formatVersion, members] = [2, [] as string[]];
+  cluster.store.status = () => ({ ...status, formatVersion });
+  const changeStoreVersion = (version: StorageVersion) => {
+    if (members.length > 0) return Promise.resolve({ kind: "unconfirmed", members } as const);
+    formatVersion = version;
+    return Promise.resolve({ kind: "changed" } as const);
+  };
+  await cluster.stop(await cluster.start({ ...AS_JSON, changeStoreVersion }));
+  assert.equal(formatVersion, 1);
+  const api = await cluster.start({ changeStoreVersion });
+  assert.equal(formatVersion, 1);
+  await cluster.change(2);
+  assert.equal(formatVersion, 2);
+  members = ["two"];
+  const lowered = cluster.change(1);
+  await until(async () => (await cluster.protobufKeys()).length === 0, 5);
+  assert.deepEqual([await cluster.version(), formatVersion], ["2 rewriting", 2]);
+  members = [];
+  await until(async () => (api.clock.advance(1_000), await cluster.version() === "1"), 5);
+  assert.deepEqual([await lowered, formatVersion], [true, 1]);
+});

@@ -114,7 +114,7 @@ async function assertRejected(cluster: Cluster, earlier: StartWay): Promise<void
     (await cluster.stored()).filter(({ key }) => SET_AT_START.test(key))
       .map(({ key, modRevision }) => `${key} ${modRevision}`);
   const before = await versions();
-  await assert.rejects(cluster.restart(2, earlier), /exited with 1:.*unable to decode key/s);
+  await assert.rejects(cluster.restart(2, earlier), /exited with 1:.*format version 2 is not 1/s);
   assert.deepEqual(await versions(), before);
   await cluster.restart(2, BALSA);
 }
