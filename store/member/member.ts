@@ -557,7 +557,7 @@ export class Member {
       this.#snapshotter.start(head, machine.openSnapshot());
     }
     if (this.#snapshotter.isRunning) {
-      this.#snapshotter.step(this.isWriting)?.then((marker) => {
+      this.#snapshotter.step(this.isWriting, this.#raft.wantsSnapshot)?.then((marker) => {
         if (marker !== null) this.#writer.mark(marker, this.#snapshotVersion);
         this.#wake();
       }, (error) => this.fail(error));

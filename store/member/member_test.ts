@@ -289,6 +289,32 @@ Deno.test("a snapshot finishes before the log has grown by its size", () => {
   ok(logged < 3_000_000, `${logged}`);
 });
 
+Deno.test("a snapshot rests while clients write, unless a follower waits for it", async () => {
+  const drive = new Drive();
+  for (let i = 0; i < 100; i++) drive.put(`k${i}`, "x".repeat(10_000));
+  const rests = async (entries: number, isAwaited: boolean) => {
+    const deps = portsOf(new FakeDisk());
+    const policy = { snapshotCount: 1, snapshotLogBytes: 1 };
+    const snapshotter = new Snapshotter({ deps, directory: "/snapshots", policy, kept: [] });
+    const head = { index: 2, term: 1, conf: confOf([1n]), membership: bytes("m") };
+    snapshotter.start(head, drive.machine.openSnapshot());
+    if (entries > 0) snapshotter.count(entries, 100);
+    await deps.timer.advance(5);
+    let sync: Promise<unknown> | null = null;
+    while (sync === null) sync = snapshotter.step(false, isAwaited);
+    const isResting = await Promise.race([sync.then(() => false), settle().then(() => true)]);
+    await deps.timer.advance(10);
+    await sync;
+    snapshotter.abort();
+    return isResting;
+  };
+  deepEqual([await rests(1, false), await rests(1, true), await rests(0, false)], [
+    true,
+    false,
+    false,
+  ]);
+});
+
 Deno.test("a start replays its log before it begins a snapshot", async () => {
   const disk = new FakeDisk();
   const { store } = await open(disk);

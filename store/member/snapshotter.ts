@@ -26,6 +26,13 @@ const BUSY_SLICE_BYTES = 64 * 1024;
 const CATCH_UP = { factor: 2, sliceBytes: 2 * 1024 * 1024 } as const;
 /** Bytes written to the disk together; the log's next sync may have to wait for them. */
 const FLUSH_BYTES = 4 * 1024 * 1024;
+/**
+ * While clients write, and the snapshot is ahead of `CATCH_UP`, it is flushed in smaller parts, and
+ * rests after each for a multiple of the time that the part took.
+ */
+const GENTLE = { flushBytes: 512 * 1024, restFactor: 2, maxRestMillis: 50 } as const;
+/** Clients count as writing for this long after an entry. */
+const WRITING_MILLIS = 100;
 /** Time between attempts on a full disk; each attempt costs a copy of small tables. */
 const FULL_DISK_REST_MILLIS = 1_000;
 
@@ -66,6 +73,10 @@ export class Snapshotter {
   #adopting: SnapshotMeta | null = null;
   /** The disk was full; nothing is started before this moment of the timer. */
   #restsUntil = 0;
+  /** When the running snapshot last saw an applied entry, and when its unflushed part began. */
+  #entryMillis = -Infinity;
+  #partMillis = 0;
+  #endRest: () => void = () => {};
 
   /** @param parts.kept snapshots whose markers the log holds, newest first */
   constructor(parts: {
@@ -105,6 +116,7 @@ export class Snapshotter {
   /** Counts the entries applied since the last snapshot, and the values of their deltas. */
   count(entries: number, bytes: number, rebuiltBytes = 0): void {
     this.#rebuiltBytes += rebuiltBytes;
+    if (this.#running !== null) this.#entryMillis = this.#timer.now();
     this.#entries += entries;
     this.#bytes += bytes;
   }
@@ -133,6 +145,7 @@ export class Snapshotter {
     try {
       const writer = new SnapshotWriter(this.#disk, this.#directory, head);
       this.#running = { head, reader, writer };
+      this.#partMillis = this.#timer.now();
       this.#entries = 0;
       this.#bytes = 0;
       this.#rebuiltBytes = 0;
@@ -145,22 +158,27 @@ export class Snapshotter {
   /**
    * Writes one slice.
    * @param isBusy whether other work waits for the thread
+   * @param isAwaited whether a follower waits for the snapshot
    * @returns null if the next slice can follow; a `Promise` if a sync is needed first, which
    *   resolves to null or to the marker of the finished snapshot
    * Errors: rejects when a write or sync fails, except on a full disk: then it is tried again
    * later.
    */
-  step(isBusy: boolean): Promise<SnapshotMarker | null> | null {
+  step(isBusy: boolean, isAwaited = false): Promise<SnapshotMarker | null> | null {
     const running = this.#running;
     if (running === null || this.#syncing) return null;
+    const behindBytes = CATCH_UP.factor * this.#bytes - running.writer.bytes;
+    const isGentle = !isAwaited && behindBytes < 0 &&
+      this.#timer.now() - this.#entryMillis < WRITING_MILLIS;
     try {
       const chunk = running.reader.view(Math.max(
-        isBusy ? BUSY_SLICE_BYTES : SLICE_BYTES,
-        Math.min(CATCH_UP.sliceBytes, CATCH_UP.factor * this.#bytes - running.writer.bytes),
+        isBusy || isGentle ? BUSY_SLICE_BYTES : SLICE_BYTES,
+        Math.min(CATCH_UP.sliceBytes, behindBytes),
       ));
       if (chunk === undefined) return this.#finish(running);
       running.writer.write(chunk);
-      return running.writer.unflushed < FLUSH_BYTES ? null : this.#flush(running);
+      const flushBytes = isGentle ? GENTLE.flushBytes : FLUSH_BYTES;
+      return running.writer.unflushed < flushBytes ? null : this.#flush(running, isGentle);
     } catch (error) {
       running.reader.close();
       running.writer.discard();
@@ -173,16 +191,19 @@ export class Snapshotter {
   /** Abandons a snapshot in progress. */
   abort(): void {
     this.#discarded = this.#syncing;
+    this.#endRest();
     if (this.#running === null || this.#syncing) return;
     this.#running.reader.close();
     this.#running.writer.abandon();
     this.#running = null;
   }
 
-  async #flush(running: Running): Promise<null> {
+  async #flush(running: Running, rests: boolean): Promise<null> {
     this.#syncing = true;
     try {
       await running.writer.flush();
+      if (rests && !this.#discarded) await this.#rest();
+      this.#partMillis = this.#timer.now();
     } catch (error) {
       running.reader.close();
       running.writer.discard();
@@ -195,6 +216,18 @@ export class Snapshotter {
     this.#discarded = false;
     if (isOvertaken) this.abort();
     return null;
+  }
+
+  #rest(): Promise<void> {
+    const millis = GENTLE.restFactor * (this.#timer.now() - this.#partMillis);
+    if (millis < 1) return Promise.resolve();
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const cancel = this.#timer.after(Math.min(millis, GENTLE.maxRestMillis), resolve);
+    this.#endRest = () => {
+      cancel();
+      resolve();
+    };
+    return promise;
   }
 
   /**
