@@ -54,7 +54,7 @@ export const WRITE_ROWS: readonly Row[] = [
   },
   { id: "deployment", name: "a pod of a Deployment, until ready", hasHollowNodes: true },
   { id: "job", name: "a pod of a Job, until it has succeeded", hasHollowNodes: true },
-  { id: "memory", name: "resident memory with running pods, and after a restart" },
+  { id: "memory", name: "resident memory with running pods, and after a restart; their files" },
 ];
 
 export interface WritesScale {
@@ -112,6 +112,8 @@ export async function benchWrites(options: WritesOptions): Promise<DataItem[]> {
       const pods = options.pods.toLocaleString("en-US");
       item("running", "MB", { Name: `resident memory with ${pods} running pods` });
       item("restarted", "MB", { Name: "resident memory after a restart with them" });
+      item("store", "MB", { Name: "the store's files with them" });
+      item("history", "MB", { Name: "the history's files with them" });
     } else {
       item(SUM, "µs", { Name: row.name });
       for (const Step of row.steps ?? []) item(Step, "µs", { Name: row.name, Step });
@@ -198,11 +200,19 @@ async function measureMemory(
       target,
     );
     await first.stop();
+    const [store, history] = ["store", "history"].map((name) => fileMb(join(first.dataDir, name)));
     const { pid } = await startUp(stack, way, 0, first.dataDir);
     while (await cpuShare(pid, 1) > 0.1);
-    sample.push({ running: data.ResidentMb, restarted: residentBytes(pid) / 1e6 });
+    sample.push({ running: data.ResidentMb, restarted: residentBytes(pid) / 1e6, store, history });
   }
   return sample;
+}
+
+function fileMb(directory: string): number {
+  return Array.from(Deno.readDirSync(directory), ({ isDirectory, name }) => {
+    const path = join(directory, name);
+    return isDirectory ? fileMb(path) : Deno.statSync(path).size / 1e6;
+  }).reduce((sum, one) => sum + one, 0);
 }
 
 /** @param against a commit, or the directory of a tree */

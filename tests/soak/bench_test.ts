@@ -186,7 +186,7 @@ systemTest("bench writes", ["go-client", "kube-apiserver", "etcd-3.5"], async ()
     peer: testKubernetes(),
     say: () => {},
   });
-  checkResults(items, 24);
+  checkResults(items, 26);
   assert(items[0].data.PeerRatio > 0 && items.every(({ data }) => data.EarlierRatio > 0));
   assert.doesNotMatch(writesTable(items).join(), /NaN|undefined|Infinity/);
 });
