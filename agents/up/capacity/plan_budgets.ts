@@ -3,11 +3,11 @@
 const MIB = 1024 * 1024;
 
 export interface Budgets {
-  /** Default of `--quota-backend-bytes`. The store is in memory, and a start needs it twice. */
+  /** Default of `--quota-backend-bytes`. The store is in memory, with the decoded objects beside it. */
   readonly quotaBytes: number;
   /** Bytes of writes that the store's history covers at most. */
   readonly historyBytes: number;
-  /** Bytes of the store's log between snapshots; a start reads them into memory. */
+  /** Bytes of the store's log between snapshots, which a start has to apply. */
   readonly logBytes: number;
   /** Stored bytes of one resource's recent changes; decoded and encoded, they take four times that. */
   readonly queueBytes: number;
