@@ -223,7 +223,8 @@ export class SimNetwork {
         random: this.#random,
         now: () => this.#queue.now,
         reach: () => this.reach(from, message.to),
-        breaks: () => this.#random.chance(this.faults.loss),
+        // Also without a fault, as transfers are too short for most faults to hit them.
+        breaks: () => this.#random.chance(Math.max(this.faults.loss, 0.005)),
         answer: (target, arrive) => this.#deliver(target, from.host.memberId, arrive),
         onDone: (resumed) => {
           this.counts.snapshots++;
