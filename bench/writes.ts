@@ -31,27 +31,24 @@ import { writesTable } from "./writes_table.ts";
 interface Row extends Choice {
   /** Those that are shown in addition to their sum. */
   readonly steps?: readonly string[];
-  /** Its part of `size`. */
-  readonly share?: number;
   readonly hasHollowNodes?: boolean;
 }
 
 const LIFE = ["create", "bind", "Event", "status: starting", "status: running", "delete"];
 
+const LISTS = ["protobuf", "JSON", "protobuf again", "JSON again"];
+
 /** As in turn_rows.go. */
 export const WRITE_ROWS: readonly Row[] = [
   { id: "life", name: "a pod's life: six writes", steps: LIFE },
   { id: "unique", name: "a life, one template per pod", steps: ["create"] },
-  { id: "serial", name: "a life, one request at a time", share: 1 / 4 },
+  { id: "serial", name: "a life, one request at a time" },
   { id: "json", name: "a life, client and watcher with JSON", steps: ["create"] },
   { id: "custom", name: "a custom resource: create, apply its status, delete" },
   { id: "lease", name: "four updates of a Lease" },
   { id: "tiny", name: "a tiny JSON pod: create, bind, get, delete" },
-  {
-    id: "list",
-    name: "a pod in four lists",
-    steps: ["protobuf", "JSON", "protobuf again", "JSON again"],
-  },
+  { id: "list", name: "four lists of a pod that was just written in protobuf", steps: LISTS },
+  { id: "list-json", name: "four lists of a pod that was written in JSON", steps: LISTS },
   { id: "deployment", name: "a pod of a Deployment, until ready", hasHollowNodes: true },
   { id: "job", name: "a pod of a Job, until it has succeeded", hasHollowNodes: true },
   { id: "memory", name: "resident memory with running pods, and after a restart; their files" },
@@ -155,7 +152,7 @@ async function startUp(
 async function measureTurns(
   program: string,
   ways: readonly StartWay[],
-  { hasHollowNodes, id, share = 1 }: Row,
+  { hasHollowNodes, id }: Row,
   { peer, size, turns, warmUp }: WritesOptions,
 ): Promise<Sample> {
   await using stack = new AsyncDisposableStack();
@@ -169,7 +166,7 @@ async function measureTurns(
     const servers = [...targets, ...more].map(({ kubeconfig, pids }) => ({ kubeconfig, pids }));
     const { code, stdout, stderr } = await run(program, [
       ...[`-servers=${JSON.stringify(servers)}`, `-rows=${id}`, `-warm-up=${warmUp}`],
-      ...[`-turns=${turns}`, `-requests=${Math.ceil(size * share)}`],
+      ...[`-turns=${turns}`, `-requests=${size}`],
       `-nodes=${hasHollowNodes ? 0 : nodes}`,
     ]);
     if (code !== 0) throw new Error(`the load failed: ${stderr}`);

@@ -1,8 +1,8 @@
 /**
  * Shared `fieldsV1` documents. They are nearly half of a pod, and the pods of a template have the
- * same. Equal documents therefore share one frozen tree with cached JSON, for as long as one is in
- * use.
+ * same. Equal documents therefore are one frozen object with its JSON, for as long as one is in use.
  */
+import { TextCache } from "./text/text_cache.ts";
 
 /** FieldsV1 as JSON carries it. */
 export interface FieldsV1 {
@@ -12,6 +12,8 @@ export interface FieldsV1 {
 /** The properties of a shared document. */
 export interface DocumentForms {
   readonly text: string;
+  /** Of a lazy document, after a member was read. */
+  tree: FieldsV1 | null;
 }
 
 /** Not enumerable, so that only this file sees it. */
@@ -36,12 +38,42 @@ export function knownDocument(text: string): FieldsV1 | undefined {
 export function sharedDocument(text: string, build: () => FieldsV1): FieldsV1 {
   let document = knownDocument(text);
   if (document === undefined) {
-    const value: DocumentForms = { text };
+    const value: DocumentForms = { text, tree: null };
     document = Object.freeze(Object.defineProperty(build(), FORMS, { value }));
     documents.set(text, new WeakRef(document));
     unused.register(document, text);
   }
   return document;
+}
+
+/**
+ * Like `sharedDocument`, but the text is parsed only when a member is read. Most never are.
+ * @param elements the names of its members, in order
+ */
+export function lazyDocument(text: string, elements: readonly string[]): FieldsV1 {
+  return sharedDocument(text, () => {
+    const document: FieldsV1 = {};
+    for (const element of elements) Object.defineProperty(document, element, memberOf(element));
+    return document;
+  });
+}
+
+/** One descriptor for all documents, so that they share a hidden class. */
+const members = new TextCache<PropertyDescriptor>({ entries: 1024, chars: 64 * 1024 });
+
+function memberOf(element: string): PropertyDescriptor {
+  let member = members.get(element);
+  if (member === undefined) {
+    member = {
+      enumerable: true,
+      get(this: FieldsV1): FieldsV1 {
+        const forms = formsOf(this)!;
+        return (forms.tree ??= shareLeaves(JSON.parse(forms.text)))[element];
+      },
+    };
+    members.set(element, member);
+  }
+  return member;
 }
 
 /** Freezes all but the root of a private tree, for `sharedDocument`. */
@@ -68,4 +100,9 @@ export function formsOf(value: unknown): DocumentForms | undefined {
 
 export function documentText(value: unknown): string {
   return formsOf(value)?.text ?? JSON.stringify(value);
+}
+
+/** True for two shared documents with different texts; a comparison of members would parse them. */
+export function areOtherDocuments(a: unknown, b: unknown): boolean {
+  return a !== b && formsOf(a) !== undefined && formsOf(b) !== undefined;
 }

@@ -1,5 +1,5 @@
 /** JSON values as a whole: copied, compared, or kept from changing. */
-import { formsOf } from "./field_documents.ts";
+import { areOtherDocuments, formsOf } from "./field_documents.ts";
 import type { Json } from "./patch/outcome.ts";
 import { objectMaker } from "./plain_objects.ts";
 
@@ -70,6 +70,7 @@ export function equalJson(a: Json, b: Json): boolean {
   if (Array.isArray(a) || Array.isArray(b)) return equalItems(a, b);
   let fields = 0;
   for (const name in a) {
+    if (name === "fieldsV1" && areOtherDocuments(a[name], b[name])) return false;
     if (!Object.hasOwn(b, name) || !equalJson(a[name], b[name])) return false;
     fields++;
   }

@@ -11,7 +11,7 @@ const LIMIT_BYTES = 24 * 1024 * 1024;
 /** V8 hashes longer strings only by their length. */
 export const LONGEST_KEY = 16_000;
 /** Estimated memory of a part or a result, and of each character of its key. */
-const [ENTRY_BYTES, CHARACTER_BYTES] = [200, 4];
+const [ENTRY_BYTES, CHARACTER_BYTES] = [300, 6];
 /** Of one part; a further result replaces one of them. */
 const MAX_RESULTS = 16;
 
@@ -25,6 +25,7 @@ export class Part {
   readonly id: number = nextId++;
   /** Its protobuf as the field of its table. */
   protobuf: Uint8Array | null = null;
+  json: Uint8Array | null = null;
   readonly results: Result[] = [];
 
   constructor(readonly table: PartTable, readonly bytes: number) {}

@@ -3,6 +3,7 @@
  * version. Shared parts take no further memory, and comparisons
  * and encoders recognise them by identity.
  */
+import { areOtherDocuments } from "./field_documents.ts";
 import { copyJson } from "./json_values.ts";
 import type { KubeObject } from "./meta.ts";
 import type { Json } from "./patch/outcome.ts";
@@ -53,7 +54,8 @@ function shareMembers(object: Json, model: Json): boolean {
     if (member === undefined) continue;
     count++;
     if (member === known) continue;
-    if (isEqual(member, known)) replace(object, name, known);
+    if (name === "fieldsV1" && areOtherDocuments(member, known)) isSame = false;
+    else if (isEqual(member, known)) replace(object, name, known);
     else isSame = false;
   }
   if (!isSame) return false;

@@ -12,8 +12,21 @@ const NOW = Promise.resolve();
 /** The groups of writes that wait for their turn, in order. */
 const groups: { readonly start: PromiseWithResolvers<void>; size: number }[] = [];
 
-/** Resolves after the sockets of this turn are read. */
-export function gatherWrites(): Promise<void> {
+let running = 0;
+/** True if the last group had several writes; the first of the next burst then waits too. */
+let wasBusy = false;
+
+/** Starts a write after the sockets of this turn are read, unless it is alone. */
+export async function inTurn<T>(write: () => Promise<T>): Promise<T> {
+  try {
+    if (++running > 1 || wasBusy) await gatherWrites();
+    return await write();
+  } finally {
+    running--;
+  }
+}
+
+function gatherWrites(): Promise<void> {
   if (groups.length === 0) setImmediate(startGroup);
   if (groups.length === 0 || groups.at(-1)!.size === WRITES_PER_TURN) {
     groups.push({ start: Promise.withResolvers(), size: 0 });
@@ -24,7 +37,9 @@ export function gatherWrites(): Promise<void> {
 }
 
 function startGroup(): void {
-  groups.shift()!.start.resolve();
+  const { size, start } = groups.shift()!;
+  wasBusy = size > 1;
+  start.resolve();
   if (groups.length > 0) setImmediate(startGroup);
 }
 

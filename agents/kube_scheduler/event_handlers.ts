@@ -33,7 +33,7 @@ export interface EventSources {
   /** The host of the current queue policy; null = there is none. */
   readonly policyQueue: () => PolicyQueue | null;
   /** Called after each group of changes. */
-  readonly onChange: () => void;
+  readonly onChange: (resource: Resource) => void;
 }
 
 export class EventHandlers {
@@ -111,7 +111,7 @@ export class EventHandlers {
       }
       this.#sources.metrics.handled(labels, started);
       if (resource !== pods && resource !== nodes) this.#sources.policyQueue()?.notify();
-      this.#sources.onChange();
+      this.#sources.onChange(resource);
     };
     this.#unsubscribe.push(this.#sources.informers.of<T>(resource).addHandler(handle));
   }

@@ -164,8 +164,8 @@ class Runner implements RunningKubeScheduler {
       devices,
       volumes,
       policyQueue: () => this.#queue?.current ?? null,
-      onChange: () => {
-        if (this.#synced) this.#wake(0);
+      onChange: (resource) => {
+        if (this.#synced && (resource !== pods || this.#hasPendingPods())) this.#wake(0);
       },
     });
   }
@@ -264,6 +264,13 @@ class Runner implements RunningKubeScheduler {
     );
     if (next !== Infinity) this.#wake(Math.max(0, next - nowMillis));
     this.#settle();
+  }
+
+  /** False if no change of a pod can cause an action, as with the pods of other schedulers. */
+  #hasPendingPods(): boolean {
+    const { active, backoff, gated, unschedulable } = this.scheduler.queue.sizes;
+    return active + backoff + gated + unschedulable > 0 || !this.#isIdle() ||
+      this.#queue !== null || this.#extenders !== null || this.#waiting.size > 0;
   }
 
   #isIdle(): boolean {

@@ -34,6 +34,9 @@ func selectTurnRow(id string) func(*server) []step {
 		return leases
 	case "list":
 		return lists
+	case "list-json":
+		usesJSON = true
+		return lists
 	case "deployment":
 		return deployments
 	case "job":

@@ -7,6 +7,7 @@ import { deepFreeze } from "../../api/json_values.ts";
 import type { ManagedFieldsEntry, ObjectMeta } from "../../api/meta.ts";
 import { isObject } from "../../api/patch/merge_patch.ts";
 import type { Json } from "../../api/patch/outcome.ts";
+import { JsonText } from "../../api/schema/json_encode.ts";
 import { decodeMessage, PLAIN } from "../../api/schema/protobuf.ts";
 import { checkDecoded } from "../../api/schema/strict.ts";
 import { formatResourceVersion } from "../registry.ts";
@@ -29,7 +30,7 @@ interface Source {
 type Lean = ObjectMeta & { readonly [SOURCE]?: Source };
 
 /** An entry whose `fieldsV1` is JSON text. */
-export type EntryWithText = Omit<ManagedFieldsEntry, "fieldsV1"> & { fieldsV1?: string };
+type EntryWithText = Omit<ManagedFieldsEntry, "fieldsV1"> & { fieldsV1?: string };
 
 /** One descriptor for all objects, so that they share a hidden class. */
 const MANAGED_FIELDS = {
@@ -71,10 +72,12 @@ function withSource(metadata: ObjectMeta, source: Source, revision: number): Obj
 }
 
 /** The managed fields for an encoding as JSON; no tree is built or retained. */
-export function entriesWithText(metadata: Lean): readonly EntryWithText[] | undefined {
+export function entriesForJson(metadata: Lean): readonly unknown[] | undefined {
   const source = metadata[SOURCE];
-  if (source?.entries === null) return decodeEntries(source.bytes);
-  return metadata.managedFields?.map(withText);
+  if (source?.entries !== null) return metadata.managedFields;
+  return decodeEntries(source.bytes).map((entry) =>
+    entry.fieldsV1 ? { ...entry, fieldsV1: new JsonText(entry.fieldsV1) } : entry
+  );
 }
 
 function withText(entry: Json): EntryWithText {

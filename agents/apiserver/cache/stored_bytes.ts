@@ -3,16 +3,17 @@
  * that a response can insert it.
  */
 import { ProtoReader } from "../../../store/base/protobuf.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { KubeObject, ObjectMeta } from "../../api/meta.ts";
+import { setOwn } from "../../api/patch/merge_patch.ts";
 import type { Resource } from "../../api/resource.ts";
 import { inWrittenVersion } from "../../api/resources.ts";
 import { typeOfKind } from "../../api/schema/fields.ts";
 import { MAGIC } from "../../api/schema/protobuf.ts";
 import { encodeObject, offsetOf } from "../../api/schema/protobuf_encode.ts";
 import { envelopeVersionOf } from "../../api/stored_versions.ts";
-import { encodeUtf8 } from "../../api/text/utf8.ts";
+import { JsonWriter } from "../../api/schema/json_encode.ts";
 import { UNNAMED_GROUPS } from "../registry.ts";
-import { entriesWithText } from "./lean_metadata.ts";
+import { entriesForJson } from "./lean_metadata.ts";
 
 /** A frozen object, and its protobuf without the resourceVersion. */
 export interface StoredVersion {
@@ -98,43 +99,27 @@ function isAtField(number: number): boolean {
   return reader.next() && reader.field === number;
 }
 
+/** The writer's memory is replaced after an object of more than this size. */
+const KEPT_BYTES = 1024 * 1024;
+let jsonWriter = new JsonWriter(16 * 1024);
+
 /** JSON that starts with kind, apiVersion and metadata, and ends with the status. */
 export function encodeJson(object: KubeObject, resourceVersion?: string): Uint8Array {
-  const { kind: _, apiVersion: __, metadata: ___, status, ...fields } = object;
-  fields.status = status;
-  const rest = JSON.stringify(fields);
-  return encodeUtf8(headOf(object, resourceVersion) + (rest === "{}" ? "}" : `,${rest.slice(1)}`));
-}
-
-/** Marks the place of a document. In a string, its quotes would be escaped. */
-const NO_DOCUMENT = '"fieldsV1":0';
-
-/** Inserts the known JSON of the managed fields, which are most of the metadata. */
-function headOf(
-  { kind, apiVersion, metadata: given }: KubeObject,
-  resourceVersion?: string,
-): string {
-  const entries = entriesWithText(given) ?? [];
+  const { kind, apiVersion, metadata: given, status } = object;
   const metadata: Record<string, unknown> = { resourceVersion };
-  const documents: string[] = [];
   for (const name in given) {
-    if (name === "resourceVersion" || name === "__proto__") continue;
-    metadata[name] = name !== "managedFields" || entries.length === 0
-      ? given[name as keyof typeof given]
-      : entries.map((entry) => {
-        if (!entry?.fieldsV1) return entry;
-        documents.push(entry.fieldsV1);
-        return { ...entry, fieldsV1: 0 };
-      });
+    if (name === "managedFields") metadata[name] = entriesForJson(given);
+    else if (name !== "resourceVersion") setOwn(metadata, name, given[name as keyof ObjectMeta]);
   }
-  const text = JSON.stringify({ kind, apiVersion, metadata }).slice(0, -1);
-  if (documents.length === 0) return text;
-  const pieces = text.split(NO_DOCUMENT);
-  if (pieces.length !== documents.length + 1) {
-    return JSON.stringify({ kind, apiVersion, metadata: { ...given, resourceVersion } }).slice(
-      0,
-      -1,
-    );
+  const ordered: Record<string, unknown> = { kind, apiVersion, metadata };
+  for (const name in object) {
+    if (name !== "metadata" && name !== "status") setOwn(ordered, name, object[name]);
   }
-  return documents.reduce((head, one, i) => `${head}"fieldsV1":${one}${pieces[i + 1]}`, pieces[0]);
+  ordered.status = status;
+  // An error must not leave bytes for the next call.
+  jsonWriter.take();
+  jsonWriter.value(ordered);
+  const bytes = jsonWriter.take().slice();
+  if (bytes.length > KEPT_BYTES) jsonWriter = new JsonWriter(16 * 1024);
+  return bytes;
 }

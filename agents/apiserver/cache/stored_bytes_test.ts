@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { copyJson } from "../../api/json_values.ts";
+import { exactInteger } from "../../api/large_integers.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { formatFields, parseFields } from "../../api/patch/apply/field_set.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
@@ -103,5 +104,22 @@ Deno.test("stored bytes: managed fields are inserted where JSON.stringify has th
       const expected = JSON.stringify(draft);
       assert.equal(new TextDecoder().decode(encodeStored(draft, false)), expected);
     }),
+  );
+});
+
+Deno.test("stored bytes: any JSON is written as JSON.stringify writes it", () => {
+  const texts = fc.string({ unit: "binary", size: "large" });
+  const values = fc.oneof(
+    fc.jsonValue(),
+    texts,
+    fc.double(),
+    fc.constant([undefined, exactInteger(2n ** 62n + 1n)]),
+  );
+  fc.assert(
+    fc.property(values, (spec) => {
+      const object = { kind: "K", apiVersion: "v1", metadata: {}, spec };
+      assert.equal(new TextDecoder().decode(encodeJson(object)), JSON.stringify(object));
+    }),
+    { numRuns: scaled(5000) },
   );
 });

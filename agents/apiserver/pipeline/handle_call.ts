@@ -11,7 +11,7 @@ import { hasProtobuf } from "../http/formats/protobuf.ts";
 import { readLongYaml } from "../http/formats/yaml_thread.ts";
 import type { Log } from "../interfaces.ts";
 import { type ApiRequest, type ApiResponse, errorResponse } from "../requests/message.ts";
-import { gatherWrites, nextStage } from "../stages.ts";
+import { inTurn, nextStage } from "../stages.ts";
 import type { VerbResponse } from "../storage/responses.ts";
 import { perform } from "../verbs/call.ts";
 import { answeredObject, recordRequest } from "./audit_response.ts";
@@ -44,22 +44,30 @@ function encoderOf(
 /**
  * Admission is part of each verb that writes, because it validates the object that will be stored.
  */
-export async function handleCall(
+export function handleCall(
+  deps: Dependencies,
+  request: ApiRequest,
+  destination: Target,
+): Promise<ApiResponse> {
+  return request.incoming === undefined
+    ? respond(deps, request, destination)
+    : inTurn(() => respond(deps, request, destination));
+}
+
+async function respond(
   deps: Dependencies,
   request: ApiRequest,
   destination: Target,
 ): Promise<ApiResponse> {
   const encode = encoderOf(deps, request, destination);
   const yaml = readLongYaml(request);
-  const hasBody = request.incoming !== undefined;
-  if (hasBody) await gatherWrites();
   let call: ApiCall;
   try {
     call = decodeCall(request, destination, yaml === null ? undefined : await yaml);
   } catch (error) {
     return withWarnings(failed(deps.log, request, error), withDeprecation(destination));
   }
-  if (hasBody) await nextStage();
+  if (request.incoming !== undefined) await nextStage();
   if (request.trail !== undefined) recordRequest(request.trail, call);
   // Verbs add theirs while they run.
   const warnings = () => withDeprecation(destination, call.warnings);

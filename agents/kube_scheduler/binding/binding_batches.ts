@@ -92,6 +92,10 @@ export class WaitingBatches {
     return first;
   }
 
+  get size(): number {
+    return this.#waiting.size;
+  }
+
   /**
    * Prepares every pod of a batch.
    * Errors: API errors fail only the batch. Resolves when no call is in progress.

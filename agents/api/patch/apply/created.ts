@@ -4,12 +4,13 @@
  * Source: structured-merge-diff's compare of an empty object with a new one; the fields that no
  * manager owns are those of util/managedfields/internal/stripmeta.go (v1.36).
  */
-import { type FieldsV1, sharedDocument, shareLeaves } from "../../field_documents.ts";
+import { type FieldsV1, lazyDocument } from "../../field_documents.ts";
 import { sortedKeys } from "../../json_values.ts";
 import { partOf, remember } from "../../parts.ts";
 import { TextCache } from "../../text/text_cache.ts";
 import { isObject } from "../merge_patch.ts";
 import type { Json } from "../outcome.ts";
+import { fieldElement } from "./field_set.ts";
 import type { Shape } from "./shape.ts";
 import { elementOf, memberShape } from "./walk.ts";
 
@@ -37,18 +38,22 @@ export function createdFields(
   ignored: readonly string[],
 ): FieldsV1 | null {
   let members = "";
+  const elements: string[] = [];
   for (const name of sortedKeys(object)) {
     if (UNOWNED_TOP.includes(name) || ignored.includes(name)) continue;
     const value = object[name];
     // The metadata as a whole has no owner, though that of custom objects is a map.
     const inner = name === "metadata" && isObject(value) ? memberShape(shape, name) : undefined;
     const fields = inner && mapText(inner, value, true, UNOWNED_META);
-    if (fields === undefined) members += memberText(shape, name, value, true);
-    else if (fields !== null) members += `,"f:metadata":${fields}`;
+    const member = fields === undefined
+      ? memberText(shape, name, value, true)
+      : fields === null
+      ? ""
+      : `,"f:metadata":${fields}`;
+    if (member !== "") elements.push(fieldElement(name));
+    members += member;
   }
-  if (members === "") return null;
-  const text = `{${members.slice(1)}}`;
-  return sharedDocument(text, () => shareLeaves(JSON.parse(text)));
+  return members === "" ? null : lazyDocument(`{${members.slice(1)}}`, elements);
 }
 
 /** True if a field has its zero value, as if it was unset. */
@@ -83,8 +88,7 @@ function writeMember(value: Json, shape: Shape, name: string, isKnown: boolean):
   } else if (isTree && (inner.kind === "map" || inner.kind === "untyped")) {
     fields = mapText(inner, value, isStruct && shape.isPlain(name));
   }
-  if (fields === null) return "";
-  return partOf(value) === undefined ? labelOf(name) + fields : [labelOf(name), fields].join("");
+  return fields === null ? "" : joined(value, labelOf(name), fields);
 }
 
 /** @returns null if a struct that existed before has no owned fields */
@@ -128,8 +132,12 @@ interface Item {
 function itemOf(item: Json, shape: Extract<Shape, { kind: "keyed" | "set" }>, position = 0): Item {
   const element = elementOf(shape, item, position);
   const fields = isObject(item) ? mapText(shape.item, item, false) : "{}";
-  // Joining makes a flat string; each object would otherwise visit the pieces of a part again.
-  return { element, text: [",", JSON.stringify(element), ":", fields].join("") };
+  return { element, text: joined(item, `,${JSON.stringify(element)}:`, fields!) };
+}
+
+/** That of a part is a flat string: each object would otherwise visit its pieces again. */
+function joined(value: Json, label: string, fields: string): string {
+  return partOf(value) === undefined ? label + fields : [label, fields].join("");
 }
 
 /** @param members each after a comma */

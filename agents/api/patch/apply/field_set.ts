@@ -4,7 +4,7 @@
  * types.
  * Source: the FieldsV1 format of meta/v1 and structured-merge-diff's fieldpath (v6).
  */
-import { type FieldsV1, formsOf, LEAF, sharedDocument } from "../../field_documents.ts";
+import { type FieldsV1, formsOf, lazyDocument } from "../../field_documents.ts";
 import { sortTexts } from "../../json_values.ts";
 import { parseExactJson } from "../../large_integers.ts";
 import { TextCache } from "../../text/text_cache.ts";
@@ -132,29 +132,15 @@ function isElement(element: string): boolean {
 
 /** The FieldsV1 document of a set, with its members in order: Go's clients compare the text. */
 export function formatFields(set: FieldSet): FieldsV1 {
-  return sharedDocument(textOf(set), () => treeOf(set));
+  const elements = sortTexts([...set.children.keys()]);
+  return lazyDocument(
+    textOf(set),
+    set.owned && elements.length > 0 ? [".", ...elements] : elements,
+  );
 }
 
 function textOf(set: FieldSet): string {
   return set.children.size === 0 ? "{}" : (set as Branch).text;
-}
-
-function treeOf({ children, owned }: FieldSet): FieldsV1 {
-  const tree: FieldsV1 = owned && children.size > 0 ? { ".": LEAF } : {};
-  for (const element of sortTexts([...children.keys()])) {
-    const child = children.get(element)!;
-    tree[element] = child.children.size === 0 ? LEAF : subtreeOf(child as Branch);
-  }
-  return tree;
-}
-
-/** Documents that differ, for example in a pod's address, share their other branches. */
-const subtrees = new TextCache<FieldsV1>({ entries: 4096, chars: 1024 * 1024 });
-
-function subtreeOf(branch: Branch): FieldsV1 {
-  let tree = subtrees.get(branch.text);
-  if (tree === undefined) subtrees.set(branch.text, tree = Object.freeze(treeOf(branch)));
-  return tree;
 }
 
 /** Fields of either set. */

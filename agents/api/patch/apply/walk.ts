@@ -92,6 +92,8 @@ export function elementOf(shape: Associative, item: Json, position: number): str
   );
 }
 
+/** Needs no escapes. */
+const PLAIN_TEXT = /^[\w./:-]*$/;
 const textElements = new TextCache<{ name: string; element: string }>({
   entries: 4096,
   chars: 128 * 1024,
@@ -101,7 +103,9 @@ const textElements = new TextCache<{ name: string; element: string }>({
 function elementOfText(name: string, value: string): string {
   let known = textElements.get(value);
   if (known?.name !== name) {
-    const element = "k:" + withGoEscapes(JSON.stringify({ [name]: value }));
+    const element = PLAIN_TEXT.test(name) && PLAIN_TEXT.test(value)
+      ? `k:{"${name}":"${value}"}`
+      : "k:" + withGoEscapes(JSON.stringify({ [name]: value }));
     textElements.set(value, known = { name, element });
   }
   return known.element;

@@ -21,7 +21,11 @@ Deno.test("protobuf: a list is complete if its objects are released before it is
     isProtobuf,
   ) => [written("small", 10, isProtobuf), written("large", 100_000, isProtobuf)]);
   for (let round = 0; round < 2; round++) {
-    const chunks = await listProtobuf(configMaps, { items, metadata: {}, isPartial: false }, {});
+    const { chunks } = await listProtobuf(
+      configMaps,
+      { items, metadata: {}, isPartial: false },
+      {},
+    );
     for (const item of items) item.release();
     const list = decodeObject(joinBytes([...chunks]));
     assert(list.kind === "ok");
@@ -60,7 +64,7 @@ Deno.test("protobuf: stored bytes with the revision equal a full encoding, in ea
         isPartial: false,
       }, {});
       const whole = { apiVersion: "v1", kind: "ConfigMapList", items: [object] };
-      assert.deepEqual(joinBytes([...list]), protobufOf(whole));
+      assert.deepEqual(joinBytes([...list.chunks]), protobufOf(whole));
     }
   }
 });

@@ -25,6 +25,11 @@ export function itemParts(envelope: Uint8Array, revision: number): Uint8Array[] 
   return [room.subarray(start, used), envelope.subarray(field.versionEnd, field.messageEnd)];
 }
 
+/** The length of `itemParts`. */
+export function itemBytesOf(envelope: Uint8Array, revision: number): number {
+  return fieldBytes(messageBytes(findVersionField(envelope)!, formatResourceVersion(revision)));
+}
+
 /** @param type of a watch event whose frame encloses the envelope */
 export function envelopeParts(envelope: Uint8Array, revision: number, type?: string): Uint8Array[] {
   const field = findVersionField(envelope)!;
