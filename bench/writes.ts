@@ -99,6 +99,7 @@ export async function benchWrites(options: WritesOptions): Promise<DataItem[]> {
           : await measureTurns(program, ways, row, { ...options, peer: ofRow }),
       );
     }
+    const first = items.length;
     const others = {
       ...earlier && { Earlier: earlier.name },
       ...ofRow && { Peer: await describeKubernetes(ofRow) },
@@ -115,6 +116,7 @@ export async function benchWrites(options: WritesOptions): Promise<DataItem[]> {
       item(SUM, "µs", { Name: row.name });
       for (const Step of row.steps ?? []) item(Step, "µs", { Name: row.name, Step });
     }
+    for (const cells of writesTable(items.slice(first)).slice(1)) say(`  ${cells.join("  ")}`);
   }
   return items;
 }
