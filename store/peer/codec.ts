@@ -110,7 +110,12 @@ export class FrameReader {
 
 /** @returns the body of a `messages` frame */
 export function encodeMessages(messages: readonly Message[]): Uint8Array {
-  let length = 4;
+  return encodeMessagesFrame(messages).subarray(PREFIX_BYTES);
+}
+
+/** @returns a whole `messages` frame, with one copy of the entries */
+export function encodeMessagesFrame(messages: readonly Message[]): Uint8Array {
+  let length = PREFIX_BYTES + 4;
   const confs = messages.map((message) => message.snapshot && encodeSnapshotMeta(message.snapshot));
   messages.forEach((message, i) => {
     length += MESSAGE_BYTES + (confs[i]?.length ?? 0);
@@ -118,8 +123,10 @@ export function encodeMessages(messages: readonly Message[]): Uint8Array {
   });
   const bytes = new Uint8Array(length);
   const view = new DataView(bytes.buffer);
-  view.setUint32(0, messages.length, true);
-  let at = 4;
+  view.setUint32(0, length - 4, true);
+  bytes[4] = FRAME.messages;
+  view.setUint32(PREFIX_BYTES, messages.length, true);
+  let at = PREFIX_BYTES + 4;
   messages.forEach((message, i) => {
     bytes[at] = TYPES.indexOf(message.type) | versionOfEntries(message.entries) - 1 << 4;
     bytes[at + 1] = message.reject ? 1 : 0;

@@ -9,6 +9,7 @@ import {
   encodeFrame,
   encodeHello,
   encodeMessages,
+  encodeMessagesFrame,
   FRAME,
   FrameReader,
 } from "./codec.ts";
@@ -111,4 +112,10 @@ Deno.test("a message with deltas has a type that earlier releases reject, as thi
   equal(bytes[4], 16);
   deepEqual(decodeMessages(bytes)?.[0].entries, entries);
   equal(decodeMessages(bytes.with(4, 32)), null);
+});
+
+Deno.test("messages are encoded into their frame directly", () => {
+  fc.assert(fc.property(fc.array(message, { maxLength: 3 }), (messages) => {
+    deepEqual(encodeMessagesFrame(messages), encodeFrame(FRAME.messages, encodeMessages(messages)));
+  }));
 });

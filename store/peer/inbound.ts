@@ -13,7 +13,7 @@ import {
   decodeMessagesTo,
   decodeNumber,
   encodeFrame,
-  encodeMessages,
+  encodeMessagesFrame,
   encodeNumber,
   FRAME,
   FrameReader,
@@ -66,7 +66,7 @@ export class Inbound {
   /** Responds on the inbound connection of a member whose address is not known yet. */
   send(messages: readonly Message[]): void {
     if (this.#socket.writableLength > MAX_BUFFERED_BYTES) return;
-    this.#socket.write(encodeFrame(FRAME.messages, encodeMessages(messages)));
+    this.#socket.write(encodeMessagesFrame(messages));
   }
 
   close(): void {

@@ -13,6 +13,7 @@ import {
   encodeFrame,
   encodeHello,
   encodeMessages,
+  encodeMessagesFrame,
   encodeNumber,
   FRAME,
   FrameReader,
@@ -79,7 +80,7 @@ export class Outbound {
       this.#parts.host.unreachable(this.#parts.id);
       return;
     }
-    socket.write(encodeFrame(FRAME.messages, encodeMessages(messages)));
+    socket.write(encodeMessagesFrame(messages));
   }
 
   call(request: Uint8Array): Promise<Uint8Array | null> {
