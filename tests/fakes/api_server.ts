@@ -122,7 +122,6 @@ export async function startFakeApi(
   overrides: Partial<ApiServerConfig> & {
     readonly kubelets?: KubeletPort;
     readonly components?: ApiServerPorts["components"];
-    readonly threads?: ApiServerPorts["threads"];
     readonly changeStoreVersion?: ApiServerPorts["changeStoreVersion"];
     /** Initial time of the clock; certificates are valid from then. */
     readonly startMillis?: number;
@@ -137,7 +136,6 @@ export async function startFakeApi(
   const {
     kubelets = NO_KUBELETS,
     components,
-    threads,
     changeStoreVersion,
     startMillis,
     log = () => {},
@@ -153,7 +151,6 @@ export async function startFakeApi(
     random: randomFrom(seededFill(7)),
     log,
     kubelets,
-    threads,
     changeStoreVersion,
     ...(components === undefined ? {} : { components }),
   }).catch(async (error) => {
