@@ -24,7 +24,7 @@ const unused = new FinalizationRegistry<string>((text) => {
   if (knownDocument(text) === undefined) documents.delete(text);
 });
 
-export const LEAF: FieldsV1 = Object.freeze({});
+const LEAF: FieldsV1 = Object.freeze({});
 
 /** @returns the shared document with this JSON, if there is one */
 export function knownDocument(text: string): FieldsV1 | undefined {

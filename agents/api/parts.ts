@@ -11,7 +11,7 @@ const LIMIT_BYTES = 24 * 1024 * 1024;
 /** V8 hashes longer strings only by their length. */
 export const LONGEST_KEY = 16_000;
 /** Estimated memory of a part or a result, and of each character of its key. */
-const [ENTRY_BYTES, CHARACTER_BYTES] = [300, 6];
+const [ENTRY_BYTES, CHARACTER_BYTES] = [300, 3];
 /** Of one part; a further result replaces one of them. */
 const MAX_RESULTS = 16;
 
@@ -88,6 +88,12 @@ function hasComeBefore(key: string): boolean {
   return false;
 }
 
+/** Counts bytes that a part retains from now on. */
+export function retained(bytes: Uint8Array): Uint8Array {
+  use(ENTRY_BYTES + bytes.length);
+  return bytes;
+}
+
 function use(bytes: number): void {
   if (usedBytes + bytes > limitBytes) forgetParts(limitBytes);
   usedBytes += bytes;
@@ -121,9 +127,10 @@ export function findResult(
   return undefined;
 }
 
-export function addResult({ results }: Part, result: Result): void {
+export function addResult({ bytes, results }: Part, result: Result): void {
   results[results.length < MAX_RESULTS ? results.length : nextId++ % MAX_RESULTS] = result;
-  use(ENTRY_BYTES + (typeof result.value === "string" ? result.value.length : 0));
+  // Other results are at most about as large as their part.
+  use(typeof result.value === "boolean" ? ENTRY_BYTES : bytes);
 }
 
 /**
@@ -159,10 +166,7 @@ export function derive<Value, Inputs extends readonly unknown[]>(
   if (known !== undefined) return known.value as Value;
   const made = change(value, ...inputs);
   addResult(part, { compute: change, inputs, value: made });
-  if (made !== value) {
-    use(part.bytes);
-    parts.set(deepFreeze(made), new Part(part.table, part.bytes));
-  }
+  if (made !== value) parts.set(deepFreeze(made), new Part(part.table, part.bytes));
   return made;
 }
 

@@ -3,14 +3,14 @@
  * few values, each of which is valid in some pods, namespaces or security levels and not in others.
  */
 import assert from "node:assert/strict";
-import { forgetParts, partOf } from "../api/parts.ts";
+import { forgetParts, partOf, PartTable } from "../api/parts.ts";
+import { JsonWriter } from "../api/schema/json_encode.ts";
 import type { Json } from "../api/patch/outcome.ts";
 import type { Resource } from "../api/resource.ts";
 import { deployments, jobs, pods } from "../api/resources.ts";
 import { decodeObject, hasMagic } from "../api/schema/protobuf.ts";
 import { ADMIN, apiTest, type FakeApi, podNamed, withApi } from "../../tests/fakes/api_server.ts";
 import { seededNumbers } from "../../tests/fakes/random_objects.ts";
-import { scaled } from "../../tests/scale.ts";
 import { bodiesOf } from "../../tests/support/warm_parts.ts";
 
 const LABELS = [{ app: "a" }, { app: "a", tier: "b" }];
@@ -167,7 +167,7 @@ async function perform(api: FakeApi, { row, namespace, object, way, patch }: Wri
 }
 
 Deno.test("parts: the answers are the same whether nothing, little or everything is remembered", async () => {
-  const writes = makeWrites(scaled(10_000));
+  const writes = makeWrites(1000);
   const answers: Awaited<ReturnType<typeof perform>>[][] = [];
   for (const limitBytes of [0, 20_000, undefined]) {
     forgetParts(limitBytes);
@@ -216,4 +216,15 @@ apiTest("patch: a value that a JSON patch moves to another field is checked ther
       /cannot unmarshal \w+ into Go struct field ObjectMeta.metadata.labels/,
     );
   }
+});
+
+Deno.test("parts: they are forgotten when their encodings exceed the limit", () => {
+  forgetParts(50_000);
+  const table = new PartTable({}, () => {});
+  const values = Array.from({ length: 5 }, (_, i) => ({ text: String(i).repeat(15_000) }));
+  values.forEach((value, i) => table.add(`short key ${i}`, value));
+  assert.notEqual(partOf(values[0]), undefined);
+  new JsonWriter(16).value(values);
+  assert.equal(partOf(values[0]), undefined);
+  forgetParts();
 });

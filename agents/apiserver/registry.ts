@@ -1,7 +1,5 @@
 /**
- * Object <-> key, stored bytes <-> object, store revision <-> resourceVersion: the one bilingual
- * file between the API and the store. Stored JSON starts with kind, apiVersion, metadata and holds
- * no resourceVersion, so a response is the stored bytes with the revision spliced in.
+ * Maps objects to keys of the store, and its revisions to resourceVersions.
  * Source: upstream's storage layout (default_storage_factory_builder.go, v1.36).
  */
 import type { KubeObject } from "../api/meta.ts";

@@ -30,6 +30,13 @@ export class GrowingBytes {
     this.length = at;
   }
 
+  /** @returns a view of the bytes so far, and starts again */
+  take(): Uint8Array {
+    const bytes = this.bytes.subarray(0, this.length);
+    this.length = 0;
+    return bytes;
+  }
+
   /** @returns a copy of the written bytes from an offset on */
   finish(start = 0): Uint8Array<ArrayBuffer> {
     return this.bytes.slice(start, this.length);

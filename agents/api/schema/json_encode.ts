@@ -3,7 +3,7 @@
  * serializer does not take frozen arrays, and its other one is slower than this.
  */
 import { formsOf } from "../field_documents.ts";
-import { partOf } from "../parts.ts";
+import { partOf, retained } from "../parts.ts";
 import type { Json } from "../patch/outcome.ts";
 import { GrowingBytes } from "./growing_bytes.ts";
 
@@ -20,13 +20,6 @@ export class JsonText {
 }
 
 export class JsonWriter extends GrowingBytes {
-  /** @returns a view of the bytes so far, and starts again */
-  take(): Uint8Array {
-    const bytes = this.bytes.subarray(0, this.length);
-    this.length = 0;
-    return bytes;
-  }
-
   value(value: Json): void {
     if (typeof value === "string") this.#string(value);
     else if (typeof value === "object" && value !== null) this.#tree(value);
@@ -40,7 +33,7 @@ export class JsonWriter extends GrowingBytes {
     const start = this.length;
     if (Array.isArray(value)) this.#list(value);
     else this.#object(value);
-    if (part !== undefined) part.json = this.finish(start);
+    if (part !== undefined) part.json = retained(this.finish(start));
   }
 
   #list(list: readonly Json[]): void {

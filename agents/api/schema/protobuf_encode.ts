@@ -5,10 +5,9 @@
  */
 import { documentText } from "../field_documents.ts";
 import { sortedKeys } from "../json_values.ts";
-import { partOf } from "../parts.ts";
+import { partOf, retained } from "../parts.ts";
 import { ProtoReader } from "../../../store/base/protobuf.ts";
 import { shortLived } from "../../../store/base/short_lived.ts";
-import { joinBytes } from "../../../store/base/join_bytes.ts";
 import { parseDuration, parseTime } from "../time.ts";
 import { compareAsUtf8 } from "./go_utf8.ts";
 import { MAGIC } from "./protobuf.ts";
@@ -61,12 +60,6 @@ function writeIdentity(
   to.stringField(1, apiVersion);
   to.stringField(2, kind);
   to.close(meta);
-}
-
-/** A message that is encoded already, in its envelope. */
-export function encodeEnvelope(identity: Identity, message: Uint8Array): Uint8Array {
-  const { head, tail } = envelopeAround(identity, message.length);
-  return joinBytes([head, message, tail]);
 }
 
 /** The bytes before and after a message of the given length. */
@@ -166,7 +159,7 @@ function writeTree(slot: Slot, value: Json, container: Slot["container"], base: 
   if (container === "one") writeValue(slot, slot.number, value, base);
   else if (container === "map") writeEntries(slot, value, sortedKeys(value), base);
   else for (let at = 0; at < value.length; at++) writeItem(slot, value[at], base);
-  if (part !== undefined) part.protobuf = writer.finish(start);
+  if (part !== undefined) part.protobuf = retained(writer.finish(start));
 }
 
 function writeItem(slot: Slot, item: Json, base: number): void {

@@ -156,13 +156,6 @@ export class ProtobufWriter extends GrowingBytes {
     this.length = size;
   }
 
-  /** @returns a view of the bytes so far, and starts again */
-  take(): Uint8Array {
-    const bytes = this.bytes.subarray(0, this.length);
-    this.length = 0;
-    return bytes;
-  }
-
   /** @param value negative ones take ten bytes, in two's complement */
   integerField(number: number, value: Integer): void {
     this.#tag(number, VARINT, 10);
