@@ -49,12 +49,12 @@ const OF_SPEC = {
   restartPolicy: ["Never"],
   terminationGracePeriodSeconds: [10],
   automountServiceAccountToken: [false],
-  resourceClaims: [[{ name: "gpu", resourceClaimName: "c" }]],
   securityContext: [{ runAsUser: 0 }, { supplementalGroups: [] }],
   tolerations: [[{ operator: "Exists" }], [{ key: "k", operator: "Exists", value: "v" }]],
   affinity: [{ podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [TERM] } }],
   topologySpreadConstraints: [[{ ...TERM, maxSkew: 1, whenUnsatisfiable: "DoNotSchedule" }]],
 };
+const CLAIMS = [{ name: "gpu", resourceClaimName: "c" }];
 const VOLUMES = [
   undefined,
   [{ name: "v" }],
@@ -88,12 +88,14 @@ function makeWrites(count: number): Write[] {
   const containers = Array.from({ length: 24 }, () => (
     { name: pick(["a", "b", "c"]), image: "i", ...some(OF_CONTAINER, 7) }
   ));
+  containers.push({ name: "a", image: "i", ...{ resources: OF_CONTAINER.resources[1] } });
   return Array.from({ length: count }, (_, i) => {
     const spec = {
       containers: [pick(containers), ...next() % 4 === 0 ? [pick(containers)] : []],
       initContainers: next() % 8 === 0 ? [pick(containers)] : undefined,
       volumes: pick(VOLUMES.slice(0, 2 + next() % 3)),
       ...some(OF_SPEC, 12),
+      ...next() % 3 === 0 ? { resourceClaims: CLAIMS } : {},
     };
     const metadata = { labels: pick(LABELS), annotations: pick(ANNOTATIONS) };
     const row = pick([pods, pods, pods, deployments, jobs]);

@@ -58,6 +58,8 @@ export interface QueueSizes {
   readonly gated: number;
 }
 
+const FIT = "NodeResourcesFit";
+
 export class SchedulingQueue {
   readonly #firstBackoffMs: number;
   readonly #longestBackoffMs: number;
@@ -306,7 +308,11 @@ export class SchedulingQueue {
     const changed = isDeletion && this.hasParked ? this.#room.takeChanged() : null;
     let moved = 0;
     for (const alike of this.#waitingFor(event)) {
-      if (!this.#isWorthRetrying(alike, event, changed)) continue;
+      if (this.#lacksRoom(alike.first, changed)) {
+        this.#awaitRoom(alike, event);
+        continue;
+      }
+      if (!this.#isWorthRetrying(alike, event)) continue;
       for (const uid of [...alike.uids]) {
         this.#requeue(this.#parked.get(uid)!, nowMs, label);
         moved++;
@@ -367,18 +373,28 @@ export class SchedulingQueue {
   }
 
   /** @param changed for a deletion, as of `RoomHint.takeChanged` */
-  #isWorthRetrying(
-    { first: entry, rejectors }: Alike,
-    event: ClusterEvent,
-    changed: readonly number[] | null = null,
-  ): boolean {
+  #lacksRoom(entry: QueuedPod, changed: readonly number[] | null): boolean {
+    return changed !== null && entry.gatedBy === "" && !this.#room.mayHelp(entry, changed);
+  }
+
+  /**
+   * A deletion can free a port or disk on a node without room. The skipped attempt would have been
+   * rejected for that, so the next deletion has to count.
+   */
+  #awaitRoom(alike: Alike, event: ClusterEvent): void {
+    if (alike.first.rejectedBy.has(FIT) || !this.#isWorthRetrying(alike, event)) return;
+    const rejectedBy = new Set([...alike.first.rejectedBy, FIT]);
+    for (const uid of [...alike.uids]) {
+      this.#parked.replace({ ...this.#parked.get(uid)!, rejectedBy });
+    }
+  }
+
+  #isWorthRetrying({ first: entry, rejectors }: Alike, event: ClusterEvent): boolean {
     const { pod, profile, priority } = entry;
     if (event.resource === "any") return entry.gate === "";
     if (event.resource === "pod" && priority > (event.upToPriority ?? Infinity)) return false;
-    if (entry.awaitedRoom && entry.gatedBy === "" && event.resource === "pod" && event.assigned) {
-      if (event.change === "add") return false;
-      if (changed !== null && !this.#room.mayHelp(entry, changed)) return false;
-    }
+    const isPlacement = event.resource === "pod" && event.assigned && event.change === "add";
+    if (isPlacement && entry.awaitedRoom && entry.gatedBy === "") return false;
     const table = this.#table;
     // An event that does not open the gate helps no pod behind it.
     if (entry.gatedBy !== "") {

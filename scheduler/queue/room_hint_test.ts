@@ -211,6 +211,14 @@ Deno.test("a pod waits until a node that it can use has enough room", () => {
   assert.equal(end("a2")[0].kind, "bind");
 });
 
+Deno.test("a pod whose port is freed on a full node is tried again when the node has room", () => {
+  const hostPorts = [{ ip: "0.0.0.0", protocol: "TCP", port: 80 }];
+  const placed = { large: ["a", asking(4000)], listener: ["a", asking(0, { hostPorts })] } as const;
+  const end = twoNodes(placed, asking(4000, { hostPorts }), true);
+  assert.deepEqual(end("listener"), []);
+  assert.equal(end("large")[0].kind, "bind");
+});
+
 Deno.test("a deletion on a full node retries a pod that can then preempt on another one", () => {
   const term = {
     topologyKey: "zone",
