@@ -11,7 +11,7 @@ import { objectMaker } from "../plain_objects.ts";
 import { formatQuantity, parseQuantity } from "../quantity.ts";
 import { readVersionOf } from "../stored_versions.ts";
 import { TextCache } from "../text/text_cache.ts";
-import { END_SECOND, FIRST_SECOND, formatDuration, formatInstant } from "../time.ts";
+import { END_SECOND, FIRST_SECOND, formatDuration, formatInstant, ZERO_SECOND } from "../time.ts";
 import { typeOfKind } from "./fields.ts";
 import { decodeGoText } from "./go_utf8.ts";
 import { type Plan, planOf, type Slot } from "./protobuf_plan.ts";
@@ -417,9 +417,6 @@ function readIntOrString(reader: Reader): Json {
   return type === 0 ? integer : text;
 }
 
-/** Go's zero time, the start of the year 1, in seconds since 1970. */
-const ZERO_TIME = -62_135_596_800;
-
 /** @returns undefined for the zero time */
 function readTime(kind: "Time" | "MicroTime", reader: Reader): string | undefined {
   if (reader.done) return undefined;
@@ -435,7 +432,7 @@ function readTime(kind: "Time" | "MicroTime", reader: Reader): string | undefine
   const carry = Math.floor(nanos / 1e9);
   seconds += carry;
   nanos -= carry * 1e9;
-  if (seconds === ZERO_TIME && nanos === 0) return undefined;
+  if (seconds === ZERO_SECOND && nanos === 0) return undefined;
   if (seconds < FIRST_SECOND || seconds >= END_SECOND) throw new Malformed("time is out of range");
   return formatInstant({ seconds, nanos }, kind === "Time" ? 0 : 6);
 }

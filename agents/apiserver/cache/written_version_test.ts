@@ -1,6 +1,7 @@
 /** Tests of resources that are written to the store in an older version than the served one. */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi, storeObject } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type FakeApi, storeObject, withApi } from "../../../tests/fakes/api_server.ts";
+import { MemoryStore } from "../../../store/memory_store.ts";
 import { decodeStoredValue } from "../../api/stored_value.ts";
 import { encodeKey } from "../registry.ts";
 
@@ -63,4 +64,33 @@ apiTest("a StorageVersionMigration is written as v1beta1", async (api) => {
   assert.equal(json.apiVersion, "storagemigration.k8s.io/v1", text);
   const { apiVersion } = await storedAt(api, "storageversionmigrations/m");
   assert.equal(apiVersion, "storagemigration.k8s.io/v1beta1");
+});
+
+Deno.test("values that protobuf can't hold are the same before and after a restart", async () => {
+  const store = new MemoryStore();
+  const path = (group: string, plural: string) => `${group}/namespaces/default/${plural}`;
+  const scaleTargetRef = { apiVersion: "apps/v1", kind: "Deployment", name: "a" };
+  const behavior = { scaleDown: { stabilizationWindowSeconds: 0 } };
+  const contents = {
+    [path("/api/v1", "configmaps")]: { data: { a: "\ud800" } },
+    [path("/apis/coordination.k8s.io/v1", "leases")]: {
+      spec: { renewTime: "0001-01-01T00:00:00.000000Z" },
+    },
+    [path("/apis/autoscaling/v2", "horizontalpodautoscalers")]: {
+      spec: { scaleTargetRef, maxReplicas: 2, behavior },
+    },
+  };
+  const answers: unknown[][] = [];
+  for (const isFirst of [true, false]) {
+    await withApi(async (api) => {
+      answers.push([]);
+      for (const [url, content] of Object.entries(contents)) {
+        if (isFirst) await api.ask("POST", url, { metadata: { name: "a" }, ...content });
+        const { json, status } = await api.ask("GET", `${url.replace("/v2/", "/v1/")}/a`);
+        assert.equal(status, 200);
+        answers.at(-1)!.push(json);
+      }
+    }, { store });
+  }
+  assert.deepEqual(answers[1], answers[0]);
 });

@@ -4,7 +4,9 @@
  * Source: pkg/apis/autoscaling/v1/conversion.go, pkg/apis/autoscaling/annotations.go (v1.36).
  */
 import type { KubeObject } from "../../meta.ts";
+import type { Json } from "../../patch/outcome.ts";
 import type { Resource } from "../../resource.ts";
+import { typeInfo } from "../../schema/fields.ts";
 import type * as v1 from "../../schema/generated/autoscaling_v1.ts";
 import type * as v2 from "../../schema/generated/autoscaling_v2.ts";
 
@@ -232,9 +234,24 @@ function withAnnotations(
   return Object.keys(annotations).length > 0 ? { ...rest, annotations } : rest;
 }
 
+const V2_TYPE = "io.k8s.api.autoscaling.v2.HorizontalPodAutoscaler";
+
+/** The text of an annotation must not depend on the encoding that its value was read from. */
+function inFieldOrder(typeName: string, value: Json): Json {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map((item) => inFieldOrder(typeName, item));
+  const fields = typeInfo(typeName)?.byName;
+  const names = fields === undefined ? Object.keys(value).sort() : [...fields.keys()];
+  return Object.fromEntries(
+    names.filter((name) => value[name] !== undefined)
+      .map((name) => [name, inFieldOrder(fields?.get(name)!.ref ?? "", value[name])]),
+  );
+}
+
 /** Converts a stored object to autoscaling/v1. */
 export function toV1(stored: KubeObject): v1.HorizontalPodAutoscaler {
-  const { spec, status, metadata, ...rest } = stored as v2.HorizontalPodAutoscaler;
+  const { metadata, ...content } = stored;
+  const { spec, status, ...rest }: v2.HorizontalPodAutoscaler = inFieldOrder(V2_TYPE, content);
   const metrics = spec?.metrics ?? [];
   const others = metrics.filter((metric) => !isCpuUtilization(metric)).map(metricToV1);
   const cpu = metrics.find(isCpuUtilization)?.resource?.target.averageUtilization;
