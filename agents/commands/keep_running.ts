@@ -1,7 +1,7 @@
 /** Runs a command until a signal, or until it fails. */
 import { guardConsole } from "../machine/log.ts";
 import { notifyReady, takeNotifySocket } from "../machine/service_manager.ts";
-import { returnFreedMemory } from "../../store/base/deno/returned_memory.ts";
+import { returnFreedMemory, trimFreedMemory } from "../../store/base/deno/returned_memory.ts";
 import type { RunningCluster } from "../up/progress.ts";
 import type { ExitCode } from "./command.ts";
 
@@ -34,6 +34,8 @@ async function runUntilSignal(
     console.log(`\n${cluster}: stopped before it was ready`);
     return 0;
   }
+  // Replaying the store's log frees every old version that it has rebuilt from a delta.
+  trimFreedMemory();
   await notifyReady();
   const reason = await Promise.race([signal, cluster.failed]);
   const hasFailed = reason instanceof Error;
