@@ -244,7 +244,7 @@ function inFieldOrder(typeName: string, value: Json): Json {
   const names = fields === undefined ? Object.keys(value).sort() : [...fields.keys()];
   return Object.fromEntries(
     names.filter((name) => value[name] !== undefined)
-      .map((name) => [name, inFieldOrder(fields?.get(name)!.ref ?? "", value[name])]),
+      .map((name) => [name, inFieldOrder(fields?.get(name)?.ref ?? "", value[name])]),
   );
 }
 
