@@ -175,7 +175,19 @@ async function failingPartIsConfined(page: Page, kubectl: Kubectl): Promise<void
   await page.waitForSelector("code-editor >>> ::-p-text(example.com/v1)");
 }
 
+/** A mark with a known state: the scheduler's Event can precede the pod's condition. */
+async function recordWarning(kubectl: Kubectl, message: string): Promise<void> {
+  const involvedObject = { kind: "Service", namespace: "default", name: "web" };
+  const lastTimestamp = new Date().toISOString().replace(/\.\d+/, "");
+  const event = { apiVersion: "v1", kind: "Event", metadata: { name: "mark" }, type: "Warning" };
+  await kubectl.ok(
+    "create -f -",
+    JSON.stringify({ ...event, involvedObject, lastTimestamp, message }),
+  );
+}
+
 async function rollbackIsShown(page: Page, kubectl: Kubectl): Promise<void> {
+  await recordWarning(kubectl, "before the rollback");
   await visit(page, "#/overview");
   await click(page, ".problems button::-p-text(Roll back)");
   await shows(page, /From revision 2: a:1[^]*1: a:1[^]*spec.nodeSelector.disk\s+nvme\s+not set/);
@@ -187,7 +199,8 @@ async function rollbackIsShown(page: Page, kubectl: Kubectl): Promise<void> {
 
 async function historyHasMarks(page: Page): Promise<void> {
   await press(page, "History");
-  const revision = await page.locator("option::-p-text(nodes are available)")
+  await page.waitForSelector("option::-p-text(nodes are available)");
+  const revision = await page.locator("option::-p-text(before the rollback)")
     .setVisibility(null).map((option) => option.getAttribute("value")!).wait();
   assert.ok(await page.$(`datalist#marks option[value="${revision}"]`));
   await page.select("select[aria-label=Change]", revision);
