@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { fillDefaults, findBroken } from "./limit_ranger.ts";
 
 const range = (limit: object) => ({ metadata: {}, spec: { limits: [limit] } });
-const pod = (resources: object, more: object = {}) => ({
+const pod = <More extends object>(resources: object, more = {} as More) => ({
   metadata: { name: "p" },
   spec: { containers: [{ name: "c", resources }], ...more },
 });
