@@ -1,4 +1,4 @@
-/** What a server does on other threads, by the number of cores. */
+/** Limits a server's use of threads by the number of cores. */
 
 /** Overrides the number of cores, like GOMAXPROCS of etcd and kube-apiserver. */
 export const CORES_VARIABLE = "BALSA_CORES";
