@@ -22,7 +22,13 @@ const SHARED = ["store/base/"];
 
 /** Only these use the store itself; all other components send requests to the API server. */
 const USES_STORE = ["agents/apiserver/", "agents/lab/", "agents/up/"];
-const STORE = ["store/mod.ts", "store/client.ts", "store/memory_store.ts"];
+const STORE = [
+  "store/mod.ts",
+  "store/client.ts",
+  "store/memory_store.ts",
+  "store/thread/",
+  "store/member/member_error.ts",
+];
 
 const TABLE: readonly Row[] = [
   { from: "store/base/deno/", to: ["store/base/deno/"], packages: true },

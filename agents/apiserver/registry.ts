@@ -8,8 +8,9 @@ import type { Resource } from "../api/resource.ts";
 import { optionalResources, resources, reviews } from "../api/resources.ts";
 import { type ApiError, internalError } from "../api/status.ts";
 import { encodeUtf8 } from "../api/text/utf8.ts";
+import { isEncrypted, REGISTRY_ROOT } from "./store_keys.ts";
 
-export const REGISTRY_ROOT = "/registry/";
+export { decodeKey, encodeKey, isEncrypted, REGISTRY_ROOT } from "./store_keys.ts";
 
 /** Plurals that differ from their names in the store. */
 const SPECIAL_PREFIXES: Readonly<Record<string, string>> = {
@@ -27,9 +28,6 @@ export const UNNAMED_GROUPS: ReadonlySet<string> = new Set(
   [...resources, ...optionalResources, ...reviews].map(({ group }) => group)
     .filter((group) => !NAMED_GROUPS.includes(group)),
 );
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /** `/registry/pods/`, `/registry/example.com/widgets/`. */
 export function storagePrefix(resource: Pick<Resource, "group" | "plural">): string {
@@ -82,15 +80,6 @@ export function rowOfPrefix(prefix: string): Resource | undefined {
   return ROWS_BY_PREFIX.get(prefix);
 }
 
-const SEALED_HEAD = encodeUtf8("k8s:enc:");
-
-/** True if stored bytes are encrypted, and not an object. */
-export function isEncrypted(value: Uint8Array): boolean {
-  if (value[0] !== SEALED_HEAD[0]) return false;
-  for (let i = 1; i < SEALED_HEAD.length; i++) if (value[i] !== SEALED_HEAD[i]) return false;
-  return true;
-}
-
 /** The error for a value that no configured key can decrypt, or that is not an object. */
 export function unreadable(
   { key, value }: { readonly key: string; readonly value: Uint8Array },
@@ -100,26 +89,6 @@ export function unreadable(
     ? "the provided value does not match any of the supported transformers"
     : "its value is not an object of this kind in JSON or protobuf";
   return internalError(`unable to ${verb} key ${JSON.stringify(key)}: ${reason}`);
-}
-
-/** Keys are short and soon forgotten: they share room, which saves most of a microsecond each. */
-const KEY_ROOM_BYTES = 16 * 1024;
-let keyRoom = new Uint8Array(KEY_ROOM_BYTES);
-let keyRoomUsed = 0;
-
-export function encodeKey(key: string): Uint8Array {
-  // A UTF-16 unit takes at most three bytes.
-  if (keyRoomUsed + 3 * key.length > keyRoom.length) {
-    keyRoom = new Uint8Array(Math.max(KEY_ROOM_BYTES, 3 * key.length));
-    keyRoomUsed = 0;
-  }
-  const start = keyRoomUsed;
-  keyRoomUsed += encoder.encodeInto(key, keyRoom.subarray(start)).written;
-  return keyRoom.subarray(start, keyRoomUsed);
-}
-
-export function decodeKey(key: Uint8Array): string {
-  return decoder.decode(key);
 }
 
 /** The end of the range of all keys that start with `prefix`. */

@@ -193,11 +193,11 @@ async function create(
   const tokenFile = tokenAuthFile === null
     ? null
     : await watchTokenFile(tokenAuthFile, { every, log });
-  const { consistentReads, store } = datastore;
+  const { consistentReads, store, thread } = datastore;
   const limits = new Limits({ clock: systemClock, log });
   const name = formatHostPort(config.advertiseAddress, config.port);
   const sharesAs = consistentReads === "quorum" ? name : null;
-  const capacity = new ServerCapacity({ store, sharesAs, limits, clock: systemClock });
+  const capacity = new ServerCapacity({ store, thread, sharesAs, limits, clock: systemClock });
   const stop = () => {
     tokenFile?.stop();
     capacity.close();

@@ -3,16 +3,9 @@
  * compacts history that no watch still needs.
  */
 import { join } from "node:path";
-import type { RemoteStoreConfig } from "../../store/client.ts";
-import {
-  denoPorts,
-  MemberError,
-  openServedStore,
-  type ServedStore,
-  type Store,
-  type StoreOptions,
-  type StorePorts,
-} from "../../store/mod.ts";
+import { denoDeps, type RemoteStoreConfig } from "../../store/client.ts";
+import { MemberError } from "../../store/member/member_error.ts";
+import type { ServedStore, Store, StoreOptions, StorePorts } from "../../store/mod.ts";
 import { openEtcdPki } from "../apiserver/mod.ts";
 import { sleep, systemClock } from "../machine/clock.ts";
 import type { Log } from "../machine/log.ts";
@@ -20,8 +13,6 @@ import { readMemoryLimit } from "../machine/memory_limit.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { planBudgets } from "./capacity/plan_budgets.ts";
 import { quotaShortage } from "./capacity/plan_shortage.ts";
-import { removeHistory } from "./history/files.ts";
-import { withHistory } from "./history/with_history.ts";
 import { COMPACT_AFTER_MILLIS, type Datastore, openRemoteDatastore } from "./remote_datastore.ts";
 import {
   type GroupConfig,
@@ -64,6 +55,10 @@ export interface DatastoreConfig {
   readonly group: GroupConfig | null;
 }
 
+/** The main thread of a server doesn't need the member's code, which takes 5 MB. */
+const openServedStore: typeof import("../../store/mod.ts").openServedStore = async (...given) =>
+  await (await import("../../store/mod.ts")).openServedStore(...given);
+
 /** Errors: rejects with StartupError. */
 export function openDatastore(config: DatastoreConfig, log: Log): Promise<Datastore> {
   const { datastoreEndpoint: endpoints, datastoreTls: tls, readDatastoreTls: readTls } = config;
@@ -93,10 +88,13 @@ async function addHistory(own: Datastore, config: DatastoreConfig, log: Log): Pr
   const retentionMillis = retentionMillisOf(config);
   const maxBytes = config.historyMaxBytes ?? HISTORY_BYTES;
   if (retentionMillis <= COMPACT_AFTER_MILLIS || maxBytes === 0) {
+    const { removeHistory } = await import("./history/files.ts");
     await removeHistory(directory, { clock: systemClock, log });
     return own;
   }
   const options = { directory, retentionMillis, maxBytes };
+  if (own.thread !== undefined) return await own.thread.startHistory(options).then(() => own);
+  const { withHistory } = await import("./history/with_history.ts");
   const store = withHistory(own.store, options, { clock: systemClock, log });
   return { ...own, store, close: () => store.stop().finally(() => own.close()) };
 }
@@ -114,7 +112,7 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
     autoCompactionMode: "periodic",
     autoCompactionRetention: Math.min(retentionMillisOf(config), COMPACT_AFTER_MILLIS),
   } as const;
-  const ports = { ...denoPorts(), log };
+  const ports = { ...denoDeps(), log };
   try {
     const served = await openServed(options, ports, config);
     if (config.group !== null) {
@@ -122,7 +120,9 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
       const datastore = await inGroup(served, { group: config.group, etcdPki, log });
       await waitForSpace(served.store, log);
       await recordStore(config.dataDir, "started");
-      return datastore;
+      // A start leaves as much garbage as the store has data, which the caches are about to copy.
+      served.thread?.collectGarbage();
+      return { ...datastore, thread: served.thread };
     }
     await waitForSpace(served.store, log);
     await recordStore(config.dataDir, "started");
@@ -199,12 +199,16 @@ async function openServed(
   options: StoreOptions,
   ports: StorePorts,
   config: DatastoreConfig,
-): Promise<ServedStore> {
+): Promise<ServedStore & Pick<Datastore, "thread">> {
   const socket = storeSocket(config.dataDir);
   const own = socket === null ? [] : [`unix://${socket}`];
   const { dataDir, group } = config;
   const served = group !== null
-    ? await openGroupStore(options, { group, etcdPki: join(dataDir, "pki", "etcd"), own }, ports)
+    ? await openGroupStore(
+      options,
+      { group, etcdPki: join(dataDir, "pki", "etcd"), own },
+      ports.log,
+    )
     : config.etcdPort === null
     ? await openServedStore(options, own, ports)
     : await openToClients(options, own, ports, { ...config, etcdPort: config.etcdPort });

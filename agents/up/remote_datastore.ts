@@ -3,6 +3,7 @@ import { denoDeps, limitLog, openRemoteStore, type RemoteStoreConfig } from "../
 import type { Store, StoreFailure, StoreGroup } from "../../store/mod.ts";
 import type { Log } from "../machine/log.ts";
 import { StartupError } from "../machine/startup_error.ts";
+import type { ThreadControl } from "./store_thread/open_on_thread.ts";
 
 /** Revisions older than this are compacted, as kube-apiserver does to its etcd. */
 export const COMPACT_AFTER_MILLIS = 300_000;
@@ -21,6 +22,8 @@ export interface Datastore {
   readonly etcdPort: number | null;
   /** Resolves if the built-in store fails permanently; only a new process can continue. */
   readonly failed?: Promise<Error>;
+  /** Absent unless the store has its own thread in this process. */
+  readonly thread?: ThreadControl;
   close(): Promise<void>;
 }
 

@@ -38,6 +38,10 @@ export class LocalStore implements Store {
     this.#caller = caller;
   }
 
+  get member(): Member {
+    return this.#member;
+  }
+
   get revision(): number {
     return this.#member.machine.revision;
   }

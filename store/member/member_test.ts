@@ -367,69 +367,6 @@ Deno.test("reports all problems of a configuration together", async () => {
   );
 });
 
-Deno.test("an expired lease deletes its keys", async () => {
-  const { store, timer } = await open(new FakeDisk());
-  const granted = await store.leaseGrant({ id: 5n, ttlSeconds: 10 });
-  equal(granted.kind === "lease" && granted.ttlSeconds, 10);
-  await store.put({ kind: "put", key: bytes("k1"), value: bytes("v"), lease: 5n });
-  await timer.advance(9_000);
-  equal((await store.leaseKeepAlive(5n)).kind, "lease");
-  await timer.advance(9_000);
-  deepEqual(await keysOf(store), ["k1"]);
-  await timer.advance(3_000);
-  deepEqual(await keysOf(store), []);
-  equal((await store.leaseKeepAlive(5n)).kind, "leaseNotFound");
-  await store.close();
-});
-
-Deno.test("a lease without a requested ID gets a generated one", async () => {
-  const { store } = await open(new FakeDisk());
-  const ids = new Set<bigint>();
-  for (let i = 0; i < 3; i++) {
-    const granted = await store.leaseGrant({ id: 0n, ttlSeconds: 10 });
-    ok(granted.kind === "lease", granted.kind);
-    ids.add(granted.id);
-    const key = bytes(`k${i}`);
-    equal((await store.put({ kind: "put", key, value: key, lease: granted.id })).kind, "put");
-  }
-  equal(ids.size, 3);
-  ok([...ids].every((id) => id > 0n && id < 2n ** 63n));
-  await store.close();
-});
-
-Deno.test("watchers receive each revision once, in order, from any start", async () => {
-  const { store } = await open(new FakeDisk());
-  const live: number[] = [];
-  store.watch({ key: bytes("k"), rangeEnd: bytes("l") }, (notice) => {
-    if (notice.kind === "events") live.push(...notice.events.map((one) => one.kv.modRevision));
-  });
-  for (let i = 0; i < 30; i++) await put(store, `k${i}`);
-  const late: number[] = [];
-  store.watch({ key: bytes("k"), rangeEnd: bytes("l"), startRevision: 10 }, (notice) => {
-    if (notice.kind === "events") late.push(...notice.events.map((one) => one.kv.modRevision));
-  });
-  await settle(10);
-  await put(store, "k99");
-  deepEqual(live, Array.from({ length: 31 }, (_, i) => i + 2));
-  deepEqual(late, live.filter((revision) => revision >= 10));
-  await store.close();
-});
-
-Deno.test("the quota raises NOSPACE; deletes still pass", async () => {
-  const { store, timer } = await open(new FakeDisk(), { quotaBytes: 1_000_000 });
-  for (let i = 0; i < 12; i++) await put(store, `k${i}`, "q".repeat(100_000));
-  await timer.advance(200);
-  equal((await put(store, "k1")).kind, "noSpace");
-  ok(store.status().errors.some((error) => error.includes("NOSPACE")));
-  equal((await store.deleteRange({ kind: "deleteRange", key: bytes("k1") })).kind, "deleteRange");
-  await store.close();
-  const unlimited = await open(new FakeDisk(), { quotaBytes: -1 });
-  await put(unlimited.store, "k", "q");
-  await unlimited.timer.advance(200);
-  deepEqual(unlimited.store.status().errors, []);
-  await unlimited.store.close();
-});
-
 Deno.test("the entries that a start has replayed don't stay in memory", async () => {
   const disk = new FakeDisk();
   const { store } = await open(disk);

@@ -22,6 +22,8 @@ export const UNCHECKED: readonly string[] = [
   "agents/kube_scheduler/policy/process/remote_policy_test.ts",
   // The cipher of an archive that is rejected.
   "agents/up/snapshots/archive_test.ts",
+  // Starts the thread through the code that it tests.
+  "agents/up/store_thread/",
   // Timers of a workload outlast it.
   "bench/scheduler_perf/",
 ];

@@ -25,6 +25,8 @@ const LIMIT_MILLIS = 30_000;
 
 export interface CapacityDeps {
   readonly store: Store;
+  /** The store's thread, which has a heap of its own. */
+  readonly thread?: { collectGarbage(): void };
   /** Name of this server; null = no other server uses the store. */
   readonly sharesAs: string | null;
   readonly limits: Limits;
@@ -56,7 +58,7 @@ export class ServerCapacity implements Capacity {
     const ofQuota = quotaBytes < 0 ? Infinity : quotaBytes * CHECK_SHARE.quota;
     this.#checkBytes = Math.min(this.queueBytes * CHECK_SHARE.queue, ofQuota);
     this.#memory = new MemoryWatch({
-      memory: processMemory(() => this.#currentLimit()),
+      memory: processMemory(() => this.#currentLimit(), () => deps.thread?.collectGarbage()),
       nowMillis: () => performance.now(),
       shed: () => this.#shed(),
     });

@@ -14,8 +14,14 @@ export interface ProcessMemory {
   collect(): void;
 }
 
-/** @param readLimit called again now and then, as the limit of a cgroup can change */
-export function processMemory(readLimit: () => MemoryLimit): ProcessMemory {
+/**
+ * @param readLimit called again now and then, as the limit of a cgroup can change
+ * @param collectOthers collects the garbage of other threads
+ */
+export function processMemory(
+  readLimit: () => MemoryLimit,
+  collectOthers: () => void,
+): ProcessMemory {
   let heapLimit: number | undefined;
   return {
     measure() {
@@ -31,6 +37,7 @@ export function processMemory(readLimit: () => MemoryLimit): ProcessMemory {
     collect() {
       // V8 does not know the cgroup's limit.
       collectGarbage("last-resort");
+      collectOthers();
       trimFreedMemory();
     },
   };

@@ -7,7 +7,7 @@ import {
   type Store,
   type StoreFailure,
 } from "../../../store/mod.ts";
-import { decodeKey, encodeKey } from "../../apiserver/registry.ts";
+import { decodeKey, encodeKey } from "../../apiserver/store_keys.ts";
 import { TimeSlice } from "../../apiserver/time_slice.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { BEFORE, type Changes, changesOf } from "./format.ts";

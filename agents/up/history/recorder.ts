@@ -3,7 +3,7 @@
  * files of the history. Secrets and values that are encrypted at rest are never written.
  */
 import type { Store, StoreEvent, WatchHandle, WatchNotice } from "../../../store/mod.ts";
-import { isEncrypted, REGISTRY_ROOT } from "../../apiserver/registry.ts";
+import { isEncrypted, REGISTRY_ROOT } from "../../apiserver/store_keys.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { type HistoryDeps, HistoryFiles, type HistoryOptions } from "./files.ts";
 import { type Changes, ChangeWriter } from "./format.ts";

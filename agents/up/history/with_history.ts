@@ -1,6 +1,6 @@
 /** A store that also serves lists of compacted revisions, from a history on disk. */
 import type { RangeRequest, Store } from "../../../store/mod.ts";
-import { decodeKey } from "../../apiserver/registry.ts";
+import { decodeKey } from "../../apiserver/store_keys.ts";
 import type { HistoryRequest } from "../../apiserver/storage/history_request.ts";
 import type { HistoryDeps, HistoryOptions } from "./files.ts";
 import { PastReader } from "./past_reader.ts";

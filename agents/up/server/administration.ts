@@ -3,10 +3,10 @@ import { join } from "node:path";
 import {
   askMembers,
   type ClusterMember,
+  denoDeps,
   type MembersResponse,
   type RemoteStoreConfig,
 } from "../../../store/client.ts";
-import { denoPorts } from "../../../store/mod.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { leases } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
@@ -155,7 +155,7 @@ function localStore(dataDir: string) {
 }
 
 function storePorts() {
-  return { ...denoPorts(), log: () => {} };
+  return { ...denoDeps(), log: () => {} };
 }
 
 function membersOf(response: MembersResponse): readonly ClusterMember[] {

@@ -4,15 +4,11 @@
  */
 import { join } from "node:path";
 import type { ClusterMember } from "../../../store/client.ts";
-import {
-  openServedStore,
-  type ServedStore,
-  type StoreOptions,
-  type StorePorts,
-} from "../../../store/mod.ts";
+import type { ServedStore, StoreOptions } from "../../../store/mod.ts";
 import { formatHostPort } from "../../api/ip.ts";
 import { type EtcdPki, openEtcdPki } from "../../apiserver/mod.ts";
 import type { Log } from "../../machine/log.ts";
+import type { StoreThread } from "../store_thread/open_on_thread.ts";
 
 const POLL_MILLIS = 200;
 const RENEW_MILLIS = 10 * 60_000;
@@ -44,7 +40,10 @@ export function peerUrlOf({ host, peerPort }: Pick<GroupConfig, "host" | "peerPo
   return `https://${formatHostPort(host, peerPort)}`;
 }
 
-/** @param own additional URLs for clients */
+/**
+ * The member is on its own thread from the start, because another server can join at any time.
+ * @param own additional URLs for clients
+ */
 export async function openGroupStore(
   options: StoreOptions,
   { group, etcdPki, own }: {
@@ -52,14 +51,15 @@ export async function openGroupStore(
     readonly etcdPki: string;
     readonly own: readonly string[];
   },
-  ports: StorePorts,
-): Promise<ServedStore> {
+  log: Log,
+): Promise<StoreThread> {
   const { bind, clientPort, host, joins, name, peerPort } = group;
   const pki = await openEtcdPki(etcdPki, Date.now(), [host]);
   const others = joins ?? [];
   const peerUrls = [peerUrlOf(group)];
-  return await openServedStore(
-    {
+  const { openOnThread } = await import("../store_thread/open_on_thread.ts");
+  return await openOnThread({
+    options: {
       ...options,
       name,
       initialCluster: [
@@ -80,10 +80,9 @@ export async function openGroupStore(
         clientCertAuth: true,
       },
     },
-    [`https://${formatHostPort(bind, clientPort)}`, ...own],
-    ports,
-    tlsOf(pki),
-  );
+    listenClientUrls: [`https://${formatHostPort(bind, clientPort)}`, ...own],
+    tls: tlsOf(pki),
+  }, log);
 }
 
 function tlsOf({ ca, server }: EtcdPki) {

@@ -3,9 +3,8 @@
  * to a server of that cluster. Joining is idempotent.
  */
 import { join } from "node:path";
-import type { ClusterMember, MembersResponse } from "../../../store/client.ts";
+import { type ClusterMember, denoDeps, type MembersResponse } from "../../../store/client.ts";
 import { askGroup } from "./ask_group.ts";
-import { denoPorts } from "../../../store/mod.ts";
 import { secrets } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import { openEtcdPki } from "../../apiserver/mod.ts";
@@ -74,7 +73,7 @@ export async function joinGroup(request: JoinRequest): Promise<readonly ClusterM
   const pki = await openEtcdPki(join(pkiDirectory, "etcd"), Date.now(), [request.host]);
   const tls = { ca: pki.ca.certificate, cert: pki.client.certificate, key: pki.client.key };
   const remote = { endpoints: keys.endpoints, tls, requestTimeoutMillis: TIMEOUT_MILLIS };
-  const ports = denoPorts({ logLevel: "error" });
+  const ports = denoDeps({ logLevel: "error" });
   const members = listOf(await askGroup(remote, { kind: "list" }, ports));
   const peerUrls = [peerUrlOf(request)];
   const former = members.find((one) => one.peerUrls.join() === peerUrls.join());

@@ -4,8 +4,7 @@
  * second one.
  */
 import { join } from "node:path";
-import { openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
-import { denoPorts } from "../../../store/mod.ts";
+import { denoDeps, openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
 import { encodeKey, encodePrefixEnd, REGISTRY_ROOT } from "../../apiserver/registry.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { unansweredDatastore } from "../remote_datastore.ts";
@@ -41,7 +40,7 @@ export async function joinSharedDatastore(
 
 /** Errors: rejects with StartupError if the datastore can't be read: it must not count as empty. */
 async function hasCluster(datastore: RemoteStoreConfig): Promise<boolean> {
-  const store = await openRemoteStore(datastore, denoPorts({ logLevel: "error" }));
+  const store = await openRemoteStore(datastore, denoDeps({ logLevel: "error" }));
   if (!("put" in store)) throw unansweredDatastore(datastore, store);
   const prefix = { key: encodeKey(REGISTRY_ROOT), rangeEnd: encodePrefixEnd(REGISTRY_ROOT) };
   const found = await store.range({ kind: "range", ...prefix, limit: 1, keysOnly: true });

@@ -1,7 +1,7 @@
 /** Publishes a shared value to all servers, and waits until they use it. */
 import { join } from "node:path";
-import { openRemoteStore } from "../../../store/client.ts";
-import { denoPorts, type Store } from "../../../store/mod.ts";
+import { denoDeps, openRemoteStore } from "../../../store/client.ts";
+import type { Store } from "../../../store/mod.ts";
 import { leases } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -75,7 +75,7 @@ export function withStore<T>(
   return administer(given, async ({ client, dataDir }) => {
     const shared = await sharedDatastore(dataDir);
     const config = shared ?? { endpoints: [`unix://${storeSocket(dataDir)}`] };
-    const store = await openRemoteStore(config, denoPorts({ logLevel: "error" }));
+    const store = await openRemoteStore(config, denoDeps({ logLevel: "error" }));
     if (!("put" in store)) {
       if (shared !== null) throw unanswered(`${shared.endpoints.join(", ")}: ${reasonOf(store)}`);
       throw new StartupError(

@@ -4,8 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
-import { denoPorts } from "../../../store/mod.ts";
+import { denoDeps, openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
 import { decodeStoredValue } from "../../api/stored_value.ts";
 import { nullIfMissing } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -20,7 +19,7 @@ const NAMESPACE = new TextEncoder().encode("/registry/namespaces/kube-system");
  * Errors: rejects with StartupError if the store does not respond.
  */
 export async function identifyCluster(dataDir: string, config: RemoteStoreConfig): Promise<string> {
-  const store = await openRemoteStore(config, denoPorts({ logLevel: "error" }));
+  const store = await openRemoteStore(config, denoDeps({ logLevel: "error" }));
   if (!("put" in store)) throw unanswered(store.kind);
   try {
     const response = await store.range({ kind: "range", key: NAMESPACE });

@@ -3,8 +3,7 @@
  * writes. An unfinished file is deleted.
  */
 import { join } from "node:path";
-import { readSnapshot } from "../../../store/client.ts";
-import { denoPorts } from "../../../store/mod.ts";
+import { denoDeps, readSnapshot } from "../../../store/client.ts";
 import { nullIfMissing } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { BALSA_VERSION } from "../../machine/version.ts";
@@ -37,7 +36,7 @@ export async function saveSnapshot(request: SnapshotRequest): Promise<SavedSnaps
   const { dataDir, label, passphrase, place } = request;
   const { draftDirectory } = place;
   return await withStore(dataDir, async (store) => {
-    const ports = denoPorts({ logLevel: "error" });
+    const ports = denoDeps({ logLevel: "error" });
     const { revision, bytes } = await readSnapshot(store, ports).catch(({ message }) => {
       throw new StartupError(message, "check that the datastore runs");
     });

@@ -1,7 +1,6 @@
 /** Reaches the store of a data directory, whether its cluster runs or not. */
 import { join } from "node:path";
-import type { RemoteStoreConfig } from "../../../store/client.ts";
-import { denoPorts, openServedStore } from "../../../store/mod.ts";
+import { denoDeps, type RemoteStoreConfig } from "../../../store/client.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { sharedDatastore } from "../datastore_access.ts";
 import { storeSocket } from "./store_socket.ts";
@@ -33,7 +32,8 @@ export async function withStore<T>(
       "set --data-dir to its directory",
     );
   }
-  const ports = denoPorts({ logLevel: "error" });
+  const ports = denoDeps({ logLevel: "error" });
+  const { openServedStore } = await import("../../../store/mod.ts");
   const opened = await openServedStore({ dataDirectory }, own.endpoints, ports)
     .catch((error) => {
       throw new StartupError(

@@ -1,6 +1,6 @@
 /** Reads and changes the storage version of a running cluster, by the steps of `plan_change.ts`. */
-import { openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
-import { denoPorts, type KeyValue, type Store } from "../../../store/mod.ts";
+import { denoDeps, openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
+import type { KeyValue, Store } from "../../../store/mod.ts";
 import { decodeStoredValue } from "../../api/stored_value.ts";
 import { decodeKey, encodePrefixEnd, REGISTRY_ROOT } from "../../apiserver/registry.ts";
 import {
@@ -57,7 +57,7 @@ export async function withVersionAccess<T>(
     throw new StartupError(`no running cluster uses ${own}`, advice);
   }
   const config = shared ?? { endpoints: [`unix://${storeSocket(own!)}`] };
-  const store = await openRemoteStore(config, denoPorts({ logLevel: "error" }));
+  const store = await openRemoteStore(config, denoDeps({ logLevel: "error" }));
   if (!("put" in store)) throw unanswered(`${config.endpoints.join(", ")}: ${reasonOf(store)}`);
   const members = async () =>
     (own === null ? [] : await listMembers(own))

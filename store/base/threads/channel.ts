@@ -2,14 +2,14 @@
  * Ordered messages between two threads, in one ring of shared memory per direction. A message to a
  * busy thread needs no system call, unlike `postMessage`.
  *
- *   record := id u32, kind u8, isPartial u8, unused u16, length u32, unused u32, bytes, padding
+ *   record := id u32, kind u8, isPartial u8, unused u16, length u32, shift u32, bytes, padding
  *
- * Records start at multiples of eight, because V8 copies shared memory byte by byte unless source
- * and target are equally aligned.
+ * V8 copies shared memory byte by byte unless source and target are equally aligned. So records start
+ * at multiples of eight, and their bytes start `shift` bytes after the head.
  */
 import { joinBytes } from "../join_bytes.ts";
 
-/** `bytes` is valid only during the call, unless that calls `retain`. */
+/** `bytes` is valid only during the call, unless it fills its whole buffer. */
 export type OnMessage = (kind: number, id: number, bytes: Uint8Array) => void;
 
 /** One side's rings; `postMessage` can send it to another thread. */
@@ -22,6 +22,8 @@ export interface ChannelEnd {
 const [WRITTEN, READ, DOORBELL] = [0, 16, 32];
 const COUNTER_BYTES = 192;
 const HEAD_BYTES = 16;
+/** The memory of a waiting message, apart from its bytes. */
+const UNSENT_BYTES = 256;
 const PARTIAL = 0x100;
 const RING_BYTES = 1024 * 1024;
 const NOTHING = new Uint8Array(0);
@@ -51,11 +53,14 @@ interface Unsent {
 }
 
 export class Channel {
+  /** Called when no message waits for room any more. */
+  onDrain: () => void = () => {};
   readonly #incoming: Ring;
   readonly #outgoing: Ring;
   readonly #onMessage: OnMessage;
   /** Messages that wait for room in the ring. */
   #unsent: Unsent[] = [];
+  #unsentBytes = 0;
   #written = 0;
   #isPublishing = false;
   /** A private copy of the records that are being read. */
@@ -71,22 +76,24 @@ export class Channel {
     void this.#readLoop();
   }
 
+  /** The size of the messages that wait for room in the ring. */
+  get unsentBytes(): number {
+    return this.#unsentBytes;
+  }
+
   /**
-   * Copies a message of any length. Sending doesn't block: callers limit how many of their messages
-   * are unacknowledged.
+   * Copies a message of any length. Sending doesn't block: callers limit `unsentBytes`.
    * @param kind 0 to 255
    * @param id an unsigned 32-bit integer
+   * @param isConstant true if the bytes never change, so that they can wait without a copy
    */
-  send(kind: number, id: number, bytes: Uint8Array = NOTHING): void {
+  send(kind: number, id: number, bytes: Uint8Array = NOTHING, isConstant = false): void {
     if (this.#isClosed) return;
     const rest = this.#unsent.length === 0 ? this.#write(kind, id, bytes) : bytes;
     if (rest === null) return;
-    if (this.#unsent.push({ kind, id, bytes: new Uint8Array(rest) }) === 1) void this.#writeLoop();
-  }
-
-  /** Keeps the bytes of the message that is being delivered valid. */
-  retain(): void {
-    this.#copy = NOTHING;
+    this.#unsentBytes += UNSENT_BYTES + rest.length;
+    const unsent = { kind, id, bytes: isConstant ? rest : new Uint8Array(rest) };
+    if (this.#unsent.push(unsent) === 1) void this.#writeLoop();
   }
 
   /** Stops sending and receiving on this side. */
@@ -104,13 +111,15 @@ export class Channel {
       const free = bytes.length - ((this.#written - Atomics.load(counters, READ)) | 0);
       const room = Math.min(free, bytes.length - at) - HEAD_BYTES;
       if (room < 0) return rest;
-      const length = Math.min(room, rest.length);
+      const shift = room === 0 ? 0 : rest.byteOffset & 7;
+      const length = Math.min(room - shift, rest.length);
       const isPartial = length < rest.length;
       words[at >> 2] = id;
       words[(at >> 2) + 1] = isPartial ? kind | PARTIAL : kind;
       words[(at >> 2) + 2] = length;
-      bytes.set(isPartial ? rest.subarray(0, length) : rest, at + HEAD_BYTES);
-      this.#written = (this.#written + recordBytes(length)) | 0;
+      words[(at >> 2) + 3] = shift;
+      bytes.set(isPartial ? rest.subarray(0, length) : rest, at + HEAD_BYTES + shift);
+      this.#written = (this.#written + recordBytes(shift + length)) | 0;
       this.#publishSoon();
       if (!isPartial) return null;
       rest = rest.subarray(length);
@@ -130,15 +139,18 @@ export class Channel {
 
   async #writeLoop(): Promise<void> {
     const { counters } = this.#outgoing;
+    // `onDrain` must not run during `send`.
+    await Promise.resolve();
     while (!this.#isClosed) {
       const read = Atomics.load(counters, READ);
       const blocked = this.#unsent.findIndex((message) => {
         const rest = this.#write(message.kind, message.id, message.bytes);
+        this.#unsentBytes -= message.bytes.length + (rest === null ? UNSENT_BYTES : -rest.length);
         if (rest !== null) message.bytes = rest;
         return rest !== null;
       });
       this.#unsent = blocked < 0 ? [] : this.#unsent.slice(blocked);
-      if (blocked < 0) return;
+      if (blocked < 0) return this.onDrain();
       await Atomics.waitAsync(counters, READ, read).value;
     }
   }
@@ -166,8 +178,9 @@ export class Channel {
     const words = new Uint32Array(copy.buffer, 0, end >> 2);
     for (let at = 0; at < end && !this.#isClosed;) {
       const [id, kind, length] = [words[at >> 2], words[(at >> 2) + 1], words[(at >> 2) + 2]];
-      const bytes = copy.subarray(at + HEAD_BYTES, at + HEAD_BYTES + length);
-      at += recordBytes(length);
+      const shift = words[(at >> 2) + 3];
+      const bytes = copy.subarray(at + HEAD_BYTES + shift, at + HEAD_BYTES + shift + length);
+      at += recordBytes(shift + length);
       if (kind & PARTIAL) this.#parts.push(bytes.slice());
       else if (this.#parts.length === 0) this.#onMessage(kind, id, bytes);
       else this.#onMessage(kind, id, joinBytes([...this.#parts.splice(0), bytes]));
@@ -178,15 +191,4 @@ export class Channel {
 /** A multiple of the head's length, so that a head always fits before the end of the ring. */
 function recordBytes(length: number): number {
   return HEAD_BYTES + ((length + HEAD_BYTES - 1) & -HEAD_BYTES);
-}
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
-
-export function encodeJson(value: unknown): Uint8Array {
-  return encoder.encode(JSON.stringify(value));
-}
-
-export function decodeJson<T>(bytes: Uint8Array): T {
-  return JSON.parse(decoder.decode(bytes));
 }

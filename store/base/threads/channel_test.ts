@@ -21,13 +21,15 @@ Deno.test("messages of any length arrive whole and in order through a ring of an
         // Waiting for shared memory does not keep the event loop running.
         const timer = setInterval(() => {}, 1000);
         for (const [[kind, id, bytes], pauses] of steps) {
-          const reused = bytes.slice();
+          const reused = new Uint8Array(new ArrayBuffer(bytes.length + 8), id % 8, bytes.length);
+          reused.set(bytes);
           sender.send(kind, id, reused);
           reused.fill(0);
           if (pauses) await new Promise((resolve) => setTimeout(resolve, 0));
         }
         await done.promise;
         clearInterval(timer);
+        assert.equal(sender.unsentBytes, 0);
         sender.close();
         receiver.close();
         assert.deepEqual(received, steps.map(([sent]) => sent));

@@ -1,7 +1,7 @@
 /** Starts a worker with a channel to it. */
 import { Channel, type ChannelEnd, createChannel, type OnMessage } from "./channel.ts";
 
-/** The first and only message that a worker receives by `postMessage`. */
+/** The first message that a worker receives by `postMessage`. */
 export interface WorkerStart<Settings> {
   readonly end: ChannelEnd;
   readonly settings: Settings;
@@ -13,7 +13,7 @@ export interface WorkerChannel {
   terminate(): void;
 }
 
-interface WorkerHandlers {
+export interface WorkerHandlers {
   readonly onMessage: OnMessage;
   /** Called if the worker can't load, or throws. */
   readonly onError: (message: string) => void;
