@@ -88,6 +88,8 @@ export class SharedColumn {
   /** Verdict -> number of rows with it, of the filters that depend on one row alone. */
   readonly #histogram: Map<number, number>;
   readonly #classes: RowClasses;
+  /** The columns whose values are the class of a row. */
+  readonly #valueColumns: readonly ArrayLike<number>[];
   readonly #values: Float64Array;
   readonly #out: Float64Array;
   readonly #range = { from: 0, to: 0 };
@@ -121,17 +123,21 @@ export class SharedColumn {
       ...parts.beyond.map(({ run }) => run.classing!()),
       ...parts.byClass.flatMap(({ classing }) => classing ?? []),
     ];
-    const raws = parts.byClass.filter(({ raw }) => raw !== null).length;
-    const depth = raws + this.#classings.reduce((sum, { columns }) => sum + columns.length, 0);
-    this.#values = new Float64Array(depth);
-    this.#classes = new RowClasses(rows, depth);
+    this.#valueColumns = [
+      ...parts.byClass.flatMap(({ raw }) => raw === null ? [] : [raw]),
+      ...this.#classings.flatMap(({ columns }) => columns),
+    ];
+    this.#values = new Float64Array(this.#valueColumns.length);
+    this.#classes = new RowClasses(rows, this.#values.length);
     this.#verdicts = new Uint32Array(rows);
     this.#out = new Float64Array(rows);
     this.#classVerdicts = new Uint32Array(0);
     this.#feasible = { rows: new Int32Array(0), sizes: new Int32Array(0), count: 0 };
     this.#offsets = new Float64Array(0);
-    this.#fill(rows);
+    filterRows(table, this.#localFiltering, this.#verdicts, { from: 0, to: rows });
+    if (this.checksNominations) filterNominated(this.#nominated, this.#verdicts);
     this.#histogram = countVerdicts(this.#verdicts, rows);
+    if (this.#histogram.has(FEASIBLE)) this.#fill(rows);
   }
 
   /** @returns a column for the pod's template, null when its decisions can't be shared. */
@@ -247,11 +253,10 @@ export class SharedColumn {
     return terms.length === this.#terms.length && terms.every((it, i) => it === this.#terms[i]);
   }
 
+  /** Scores the feasible rows, and sorts them into classes. */
   #fill(rows: number): void {
     const all = { from: 0, to: rows };
     const verdicts = this.#verdicts;
-    filterRows(this.#table, this.#localFiltering, verdicts, all);
-    if (this.checksNominations) filterNominated(this.#nominated, verdicts);
     const totals = new Float64Array(rows).fill(this.#parts.uniform);
     for (const { run, weight } of this.#parts.fixed) {
       run.score(this.#out, verdicts, all);
@@ -293,11 +298,7 @@ export class SharedColumn {
   #place(row: number, verdict: number, total: number): void {
     if (verdict !== FEASIBLE) return this.#classes.take(row);
     const values = this.#values;
-    let depth = 0;
-    for (const { raw } of this.#parts.byClass) if (raw !== null) values[depth++] = raw[row];
-    for (const { columns } of this.#classings) {
-      for (const column of columns) values[depth++] = column[row];
-    }
+    for (let i = 0; i < values.length; i++) values[i] = this.#valueColumns[i][row];
     this.#classes.put(row, values, total);
   }
 

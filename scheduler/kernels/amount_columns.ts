@@ -6,6 +6,10 @@ import type { PodSpecRow } from "../rows/pod_row.ts";
 export const EXACT_CAPACITY = Math.floor(Number.MAX_SAFE_INTEGER / 100);
 
 const COLUMNS = 8;
+/** Doubles between two columns. Without a gap, all cells of a row would share one set of the cache. */
+const GAP = 8;
+/** The bytes that the columns need beyond those of their rows. */
+export const GAP_BYTES = 8 * GAP * COLUMNS;
 
 export class AmountColumns {
   readonly capacity: number;
@@ -21,9 +25,13 @@ export class AmountColumns {
   readonly #all: Float64Array;
 
   /** @param at the address in the buffer */
-  constructor(capacity: number, buffer = new ArrayBuffer(8 * COLUMNS * capacity), at = 0) {
+  constructor(
+    capacity: number,
+    buffer = new ArrayBuffer(8 * COLUMNS * capacity + GAP_BYTES),
+    at = 0,
+  ) {
     this.capacity = capacity;
-    this.#all = new Float64Array(buffer, at, COLUMNS * capacity);
+    this.#all = new Float64Array(buffer, at, COLUMNS * (capacity + GAP));
     this.cpuAllocatable = this.#column(0);
     this.cpuRequested = this.#column(1);
     this.cpuNonzero = this.#column(2);
@@ -52,7 +60,8 @@ export class AmountColumns {
   }
 
   #column(index: number): Float64Array {
-    return this.#all.subarray(index * this.capacity, (index + 1) * this.capacity);
+    const start = index * (this.capacity + GAP);
+    return this.#all.subarray(start, start + this.capacity);
   }
 }
 

@@ -137,7 +137,8 @@ export class Estimates {
     if (!isPlain) return;
     const shares = this.#shares;
     const at = laneOf(row);
-    const [perCpu, perMemory] = [1 / cpu, 1 / memory];
+    const perCpu = 1 / cpu;
+    const perMemory = 1 / memory;
     const difference = Math.min(1, cpuUsed * perCpu) - Math.min(1, memoryUsed * perMemory);
     shares[at + CPU_RATIO] = nearest(HIGHEST * this.#smallestCpu * perCpu);
     shares[at + MEMORY_RATIO] = nearest(HIGHEST * this.#smallestMemory * perMemory);

@@ -1,5 +1,7 @@
 /** Where the columns of a table lie in the memory of `lanes.wat`, in bytes. */
 
+import { GAP_BYTES } from "./amount_columns.ts";
+
 /** Capacities are multiples of this. */
 export const BLOCK_ROWS = 64;
 
@@ -41,7 +43,7 @@ export function layoutOf(capacity: number): Layout {
   let end = HEAD_BYTES;
   for (const [name, bytes] of Object.entries(PARTS)) {
     starts[name] = end;
-    end += bytes * capacity;
+    end += bytes * capacity + (name === "amounts" ? GAP_BYTES : 0);
   }
   // The last floors are read as a whole vector.
   return { ...starts, end: end + 16 } as Layout;

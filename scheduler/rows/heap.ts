@@ -1,19 +1,27 @@
 /**
  * A binary heap whose items can be found and removed by key. If an item's rank changes, the caller
- * has to add it again.
+ * has to add it again. Items that arrive in order, as most pods do, wait in a list beside the heap,
+ * and leave it in constant time.
  */
 
 interface Slot<T> {
   readonly key: string;
   readonly item: T;
+  /** In the heap, or `LISTED`. */
   place: number;
+  previous: Slot<T> | null;
+  next: Slot<T> | null;
 }
+
+const LISTED = -1;
 
 export class KeyedHeap<T> {
   readonly #keyOf: (item: T) => string;
   readonly #before: (a: T, b: T) => boolean;
   readonly #slots: Slot<T>[] = [];
   readonly #byKey = new Map<string, Slot<T>>();
+  #head: Slot<T> | null = null;
+  #tail: Slot<T> | null = null;
 
   /** @param before whether `a` is popped before `b`. */
   constructor(keyOf: (item: T) => string, before: (a: T, b: T) => boolean) {
@@ -22,17 +30,17 @@ export class KeyedHeap<T> {
   }
 
   get size(): number {
-    return this.#slots.length;
+    return this.#byKey.size;
   }
 
   /** @returns all items, in no order. */
   *items(): Iterable<T> {
-    for (const { item } of this.#slots) yield item;
+    for (const { item } of this.#byKey.values()) yield item;
   }
 
   /** @returns the next item, or undefined if empty. */
   peek(): T | undefined {
-    return this.#slots[0]?.item;
+    return this.#first?.item;
   }
 
   get(key: string): T | undefined {
@@ -43,16 +51,21 @@ export class KeyedHeap<T> {
   add(item: T): void {
     const key = this.#keyOf(item);
     this.remove(key);
-    const slot = { key, item, place: this.#slots.length };
+    const slot: Slot<T> = { key, item, place: LISTED, previous: null, next: null };
     this.#byKey.set(key, slot);
-    this.#slots.push(slot);
-    this.#up(slot);
+    const tail = this.#tail;
+    if (tail !== null && this.#before(item, tail.item)) {
+      slot.place = this.#slots.push(slot) - 1;
+      return this.#up(slot);
+    }
+    this.#link(tail, slot);
+    this.#tail = slot;
   }
 
   /** Removes the first item. */
   pop(): T | undefined {
-    const first = this.#slots[0];
-    if (first !== undefined) this.#drop(first);
+    const first = this.#first;
+    if (first !== null) this.#drop(first);
     return first?.item;
   }
 
@@ -63,8 +76,24 @@ export class KeyedHeap<T> {
     return slot?.item;
   }
 
+  get #first(): Slot<T> | null {
+    const head = this.#head;
+    if (this.#slots.length === 0) return head;
+    const top = this.#slots[0];
+    return head === null || this.#before(top.item, head.item) ? top : head;
+  }
+
+  /** Makes two slots neighbours in the list; null is its end. */
+  #link(previous: Slot<T> | null, next: Slot<T> | null): void {
+    if (previous === null) this.#head = next;
+    else previous.next = next;
+    if (next === null) this.#tail = previous;
+    else next.previous = previous;
+  }
+
   #drop(slot: Slot<T>): void {
     this.#byKey.delete(slot.key);
+    if (slot.place === LISTED) return this.#link(slot.previous, slot.next);
     const last = this.#slots.pop()!;
     if (last === slot) return;
     last.place = slot.place;

@@ -13,7 +13,7 @@ import { Lanes } from "../kernels/lanes.ts";
 import type { NodeRow, Taint } from "./node_row.ts";
 import { PodIndex } from "./pod_index.ts";
 import { NO_VOLUMES } from "./pod_row.ts";
-import type { PodRow, Resources, ScalarAmount } from "./pod_row.ts";
+import type { PodRow, PodSpecRow, Resources, ScalarAmount } from "./pod_row.ts";
 import { ChangeLog, NO_ROW } from "./change_log.ts";
 import { countHolder } from "./holders.ts";
 import type { Holders } from "./holders.ts";
@@ -525,14 +525,18 @@ export class NodeTable implements LabelColumns {
       if (sign > 0) this.#priorities.add(spec.priority);
       else this.#priorities.remove(spec.priority);
     }
-    this.#countScalars(spec.requests.scalars, row, sign);
-    for (const { ip, protocol, port } of spec.hostPorts) {
-      countHolder(this.ports, { thing: `${protocol}/${port}`, row, way: ip }, sign);
-    }
+    if (requests.scalars.length > 0) this.#countScalars(requests.scalars, row, sign);
+    if (spec.hostPorts.length > 0) this.#countPorts(spec.hostPorts, row, sign);
     const gpu = gpuDemandIn(spec);
     if (gpu !== undefined) this.gpus.change(pod, gpu, row, sign);
     if (spec.volumes !== NO_VOLUMES) this.attachments.change(spec.volumes, row, sign);
     this.#changed(row);
+  }
+
+  #countPorts(ports: PodSpecRow["hostPorts"], row: number, sign: 1 | -1): void {
+    for (const { ip, protocol, port } of ports) {
+      countHolder(this.ports, { thing: `${protocol}/${port}`, row, way: ip }, sign);
+    }
   }
 
   #countScalars(scalars: readonly ScalarAmount[], row: number, sign: 1 | -1): void {

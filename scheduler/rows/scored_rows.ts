@@ -29,6 +29,8 @@ export class ScoredRows {
   /** Emptied sets to be used again. */
   readonly #spare: ScoreSet[] = [];
   #best: ScoreSet | null = null;
+  /** The set of the last `add`: successive rows mostly get the same score. */
+  #last: ScoreSet | null = null;
   /** Rows held. */
   size = 0;
 
@@ -42,13 +44,7 @@ export class ScoredRows {
   }
 
   add(row: number, score: number): void {
-    let set = this.#sets.get(score);
-    if (set === undefined) {
-      const { bits, groups } = this.#spare.pop() ?? this.#make();
-      set = { score, bits, groups, count: 0 };
-      this.#sets.set(score, set);
-      if (this.#best === null || score > this.#best.score) this.#best = set;
-    }
+    const set = this.#last?.score === score ? this.#last : this.#last = this.#setOf(score);
     set.bits[row >> 5] |= 1 << (row & 31);
     set.groups[row >> GROUP_SHIFT]++;
     set.count++;
@@ -57,19 +53,30 @@ export class ScoredRows {
 
   /** Removes a row; it must be here with that score. */
   remove(row: number, score: number): void {
-    const set = this.#sets.get(score)!;
+    const set = this.#best!.score === score ? this.#best! : this.#sets.get(score)!;
     set.bits[row >> 5] &= ~(1 << (row & 31));
     set.groups[row >> GROUP_SHIFT]--;
     this.size--;
     if (--set.count > 0) return;
     this.#sets.delete(score);
     this.#spare.push(set);
+    if (set === this.#last) this.#last = null;
     if (set === this.#best) this.#findBest();
   }
 
   /** @returns any row, -1 when there is none. */
   any(): number {
     return this.#best === null ? -1 : nthRow([this.#best], 0);
+  }
+
+  #setOf(score: number): ScoreSet {
+    const known = this.#sets.get(score);
+    if (known !== undefined) return known;
+    const { bits, groups } = this.#spare.pop() ?? this.#make();
+    const set = { score, bits, groups, count: 0 };
+    this.#sets.set(score, set);
+    if (this.#best === null || score > this.#best.score) this.#best = set;
+    return set;
   }
 
   #make() {

@@ -82,6 +82,7 @@ Deno.test("a keyed heap agrees with a sorted list", () => {
       (a, b) => a.rank !== b.rank ? a.rank < b.rank : a.key < b.key,
     );
     const known = new Map<number, number>();
+    const inOrder = () => [...known].sort(([a, x], [b, y]) => x - y || a - b);
     for (const { key, rank, add } of steps) {
       if (add) {
         heap.add({ key, rank });
@@ -90,8 +91,9 @@ Deno.test("a keyed heap agrees with a sorted list", () => {
         assert.equal(heap.remove(`${key}`)?.rank, known.get(key));
         known.delete(key);
       }
+      assert.equal(heap.peek()?.key, inOrder()[0]?.[0]);
     }
-    const sorted = [...known].sort(([a, x], [b, y]) => x - y || a - b);
+    const sorted = inOrder();
     assert.equal(heap.size, sorted.length);
     assert.deepEqual(sorted.map(() => heap.pop()!.key), sorted.map(([key]) => key));
   }));
