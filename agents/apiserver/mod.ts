@@ -178,7 +178,7 @@ export async function createApiServer(
       debugged: config.profiling ? guards.flow : undefined,
       serverAddress: () => formatHostPort(config.advertiseAddress, listener?.port ?? config.port),
       metrics: createMetrics(deps, [guards, aggregation, manifests, ports]),
-      checks: healthChecks(ports.store, { encrypted, version }, () => isClosing),
+      checks: healthChecks(deps, { encrypted, version }, () => isClosing),
     }),
     connect: createConnect(deps, kubelets),
   });
@@ -370,12 +370,12 @@ function measureOf(kubelets: KubeletPort, watchCache: WatchCache) {
 }
 
 function healthChecks(
-  store: Store,
+  { store, watchCache }: Pick<Dependencies, "store" | "watchCache">,
   { encrypted, version }: OpenStorage,
   isClosing: () => boolean,
 ): HealthChecks {
   return {
-    etcd: () => storeProblem(store) ?? version.problem,
+    etcd: () => storeProblem(store) ?? version.problem ?? watchCache.problem,
     "etcd-disk": () => store.status().diskProblem ?? null,
     shutdown: () => isClosing() ? "shutting down" : null,
     ...(encrypted?.isConfigured ? { "kms-providers": () => encrypted.problem() } : {}),

@@ -4,6 +4,7 @@
  * stage. That halves the time of decoding, admission and validation.
  */
 import { setImmediate } from "node:timers";
+import { currentWork, noteWork } from "../machine/turns/current_work.ts";
 
 /** Further writes wait for the next turn, so that other work can run between them. */
 const WRITES_PER_TURN = 64;
@@ -45,5 +46,8 @@ function startGroup(): void {
 
 /** Resolves after the other writes have finished their current stage. */
 export function nextStage(): Promise<void> {
+  const work = currentWork();
+  // This runs directly before the caller continues.
+  NOW.then(() => noteWork(work));
   return NOW;
 }

@@ -17,6 +17,7 @@ import {
   objectKey,
   ObjectStore,
 } from "./lister.ts";
+import { runAs } from "../machine/turns/current_work.ts";
 
 export type Change<T extends KubeObject = KubeObject> =
   | { readonly type: "add"; readonly object: T; readonly old?: undefined }
@@ -296,6 +297,12 @@ export class Informer<T extends KubeObject = KubeObject> {
 
   #notify(changes: readonly Change<T>[]): void {
     if (changes.length === 0) return;
+    const more = changes.length === 1 ? "" : ` and ${changes.length - 1} more`;
+    const object = `${this.resource.plural} ${objectKey(changes[0].object)}${more}`;
+    runAs({ component: "informer", object }, () => this.#callHandlers(changes));
+  }
+
+  #callHandlers(changes: readonly Change<T>[]): void {
     for (const handler of this.#handlers) {
       try {
         handler(changes);

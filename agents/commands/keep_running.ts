@@ -4,6 +4,7 @@ import { notifyReady, takeNotifySocket } from "../machine/service_manager.ts";
 import { returnFreedMemory, trimFreedMemory } from "../../store/base/deno/returned_memory.ts";
 import type { RunningCluster } from "../up/progress.ts";
 import type { ExitCode } from "./command.ts";
+import { watchMainThread } from "../machine/turns/watchdog.ts";
 
 /** Time limit for stopping; acknowledged writes are never lost. */
 const STOP_MILLIS = 5_000;
@@ -18,9 +19,11 @@ export async function keepRunning(
   guardConsole();
   takeNotifySocket();
   const stopReturning = returnFreedMemory();
+  const stopWatching = watchMainThread();
   try {
     return await runUntilSignal(start);
   } finally {
+    stopWatching();
     await stopReturning();
   }
 }

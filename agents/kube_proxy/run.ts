@@ -109,6 +109,7 @@ class KubeProxy implements RunningKubeProxy {
       warn: (message, error) => log("warn", message, { error }),
     });
     this.#loop = new SyncLoop({
+      component: "kube-proxy",
       clock,
       sync: () => this.#syncOnce(),
       warn: (error) =>

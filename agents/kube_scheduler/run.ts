@@ -37,6 +37,7 @@ import { gpuAnnotations } from "./gpu_shares.ts";
 import { PodReporter } from "./pod_reporter.ts";
 import { EventHandlers } from "./event_handlers.ts";
 import { VolumeBinder } from "./volume_binder.ts";
+import { runAs } from "../machine/turns/current_work.ts";
 
 /** Number of decisions between two reads of the clock. */
 const CHUNK = 32;
@@ -44,6 +45,7 @@ const CHUNK = 32;
 const SLICE_MILLIS = 8;
 /** Maximum number of pods bound by one request. */
 const BATCH = 512;
+const PLANNING = { component: "scheduler", object: "" };
 const BINDER = 'running Bind plugin "DefaultBinder"';
 
 type RejectAction = Action & { readonly kind: "reject" };
@@ -230,7 +232,7 @@ class Runner implements RunningKubeScheduler {
     this.#wakeUpMillis = dueMillis;
     this.#wakeUp = this.#clock.after(delayMillis, () => {
       this.#wakeUp = undefined;
-      this.#plan();
+      runAs(PLANNING, () => this.#plan());
     });
   }
 

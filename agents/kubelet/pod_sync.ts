@@ -113,6 +113,7 @@ export class PodSync {
       removeLogs: (uid) => removeLogs(logRoot, uid),
     });
     this.#stopWorkers = runWorkers({
+      component: "kubelet",
       queue: this.#queue,
       workers: Infinity,
       work: (uid) => this.#work(uid),

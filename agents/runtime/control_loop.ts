@@ -15,6 +15,7 @@ import { runWorkers, WorkQueue } from "./work_queue.ts";
 import type { Action, Controller, Failure, View, Watch } from "./controller.ts";
 import { Expectations } from "./expectations.ts";
 import { needsServer, type Outcome, perform, performHere } from "./perform.ts";
+import { currentWork, runAs } from "../machine/turns/current_work.ts";
 
 export interface ControlLoopOptions {
   readonly client: Client;
@@ -112,11 +113,15 @@ export class ControlLoop {
     for (const watch of controller.watches) {
       const informer = informers.of(watch.resource);
       const isNeeded = watch.keysOf !== undefined && watch.keysIn === undefined;
-      const observe = (changes: readonly Change[]) => this.#observe(watch, changes);
+      const observe = (changes: readonly Change[]) =>
+        runAs({ component: controller.name, object: currentWork().object }, () => {
+          this.#observe(watch, changes);
+        });
       this.#unwatch.push(informer.addHandler(observe, isNeeded ? "add" : "skip"));
     }
     this.#stopWorkers = runWorkers({
       queue: this.#queue,
+      component: controller.name,
       workers: controller.workers,
       work: (key) => this.#work(key),
       onError: (key, error) => this.#report(key, error),

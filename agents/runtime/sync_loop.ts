@@ -5,9 +5,12 @@
  */
 import type { Cancel, Clock } from "../machine/clock.ts";
 import { logOnce, messageOf } from "../machine/log.ts";
+import { runAs } from "../machine/turns/current_work.ts";
 
 export interface SyncLoopOptions {
   readonly clock: Clock;
+  /** Its name in reports of long turns. Default: "other". */
+  readonly component?: string;
   /** Errors: rejects if it has to run again. */
   readonly sync: () => Promise<void>;
   /** Logs why a run failed; not called again for the same reason until a run succeeds. */
@@ -78,7 +81,8 @@ export class SyncLoop {
     while (this.#isDue && !this.#isStopped) {
       this.#isDue = false;
       try {
-        await this.#options.sync();
+        const { component = "other", sync } = this.#options;
+        await runAs({ component, object: "" }, sync);
         this.#failures = 0;
         this.#failure = null;
       } catch (error) {

@@ -6,6 +6,7 @@
 import type { Cancel, Clock } from "../machine/clock.ts";
 import { stderrLog } from "../machine/log.ts";
 import type { QueueObserver } from "./queue_metrics.ts";
+import { runAs } from "../machine/turns/current_work.ts";
 
 export interface WorkQueueOptions {
   readonly clock: Clock;
@@ -171,6 +172,8 @@ export class WorkQueue {
 
 export interface WorkerOptions {
   readonly queue: WorkQueue;
+  /** Its name in reports of long turns. Default: "other". */
+  readonly component?: string;
   /** Number of concurrent keys, 1 or more. */
   readonly workers: number;
   /**
@@ -196,7 +199,7 @@ function logError(key: string, error: unknown): void {
  * @returns stops the queue and waits for the runs in progress.
  */
 export function runWorkers(options: WorkerOptions): () => Promise<void> {
-  const { queue, workers, onError = logError } = options;
+  const { queue, workers, component = "other", onError = logError } = options;
   // A bug with one object must not end the process, which has other work.
   const failed = (key: string, error: unknown) => {
     onError(key, error);
@@ -204,7 +207,7 @@ export function runWorkers(options: WorkerOptions): () => Promise<void> {
   };
   const attempt = (key: string): Promise<void> | void => {
     try {
-      return options.work(key);
+      return runAs({ component, object: key }, () => options.work(key));
     } catch (error) {
       failed(key, error);
     }

@@ -52,6 +52,7 @@ import { serveLogs } from "./server_pods/serve_logs.ts";
 import { linkConfiguration } from "./snapshots/link_configuration.ts";
 import { refuseLostStore } from "./store_presence.ts";
 import { type SnapshotPolicy, startSnapshots } from "./snapshots/schedule.ts";
+import { markRunning } from "../machine/turns/watchdog.ts";
 
 const RUN_ONCE = "run on the leading server";
 const PAUSED = "paused while another process holds its Lease";
@@ -257,6 +258,7 @@ async function startControlPlane(
     return { value, detail: value.detail };
   });
   parts.push({ name: "store", stop: () => datastore.close(), failed: datastore.failed });
+  parts.push({ name: "mark", stop: await markRunning(join(config.dataDir, "running")) });
   const kubelets = new KubeletDirectory();
   const metrics: (() => readonly string[])[] = [];
   const wanted = COMPONENTS.filter(({ isWanted = () => true }) => isWanted(config));

@@ -112,6 +112,7 @@ async function followServers(
   let text = "";
   let servers: readonly ServerAddress[] = [];
   const loop = new SyncLoop({
+    component: "dns",
     clock,
     async sync() {
       const found = await readResolvConf();

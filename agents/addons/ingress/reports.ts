@@ -49,6 +49,7 @@ export class Reports {
       component: "ingress-controller",
     });
     this.#loop = new SyncLoop({
+      component: "ingress",
       clock,
       sync: () => this.#writeStatuses(),
       warn: (reason) => log("warn", "ingress: failed to write statuses; trying again", { reason }),

@@ -83,6 +83,7 @@ class Enforcer implements RunningNetworkPolicy {
       warn: (message, reason) => log("warn", message, { reason }),
     });
     this.#loop = new SyncLoop({
+      component: "network-policy",
       clock,
       sync: () => this.#sync(),
       warn: (reason) => {

@@ -53,6 +53,8 @@ export interface WatchCacheOptions {
 const RELOAD_DELAY_MILLIS = 1000;
 /** Maximum time that a read waits for the caches; upstream's blockTimeout. */
 const WAIT_MILLIS = 3000;
+/** Interval of reads after one has failed. */
+const RETRY_MILLIS = 250;
 /** Interval of progress requests to the store's watch while reads wait for it. */
 const PROGRESS_MILLIS = 100;
 /**
@@ -89,6 +91,9 @@ export class WatchCache {
   /** The last revision for which the current watch received a progress request. */
   #requestedRevision = 0;
   readonly #revisionNow = new Joined(() => this.#storeRevision());
+  /** Not null while reads fail. */
+  #stopRetry: (() => void) | null = null;
+  #retry: Promise<boolean> | null = null;
   #isClosed = false;
 
   constructor(options: WatchCacheOptions) {
@@ -175,7 +180,29 @@ export class WatchCache {
   async waitFresh(): Promise<boolean> {
     if (this.isFresh) return true;
     const revision = await this.#linearizableRevision();
-    return revision !== null && await this.waitFor(revision);
+    const isReached = revision !== null && await this.waitFor(revision);
+    this.#noteRead(isReached);
+    return isReached;
+  }
+
+  /** Why consistent reads fail; null = the last one succeeded. */
+  get problem(): string | null {
+    if (this.#stopRetry === null || this.isFresh) return null;
+    return "reads fail: the watch cache is behind the store, or the store has no quorum";
+  }
+
+  /** A server that is not ready gets no requests, so it repeats a failed read by itself. */
+  #noteRead(hasSucceeded: boolean): void {
+    if (hasSucceeded === (this.#stopRetry === null)) return;
+    this.#stopRetry?.();
+    this.#stopRetry = hasSucceeded || this.#isClosed
+      ? null
+      : this.#options.clock.every(RETRY_MILLIS, () => this.#retryRead());
+  }
+
+  #retryRead(): void {
+    if (this.isFresh) return this.#noteRead(true);
+    this.#retry ??= this.waitFresh().catch(() => false).finally(() => this.#retry = null);
   }
 
   /** @returns true after the caches have reached a revision, false on timeout */
@@ -260,6 +287,7 @@ export class WatchCache {
 
   close(): void {
     this.#isClosed = true;
+    this.#stopRetry?.();
     this.#stopProgressRequests?.();
     this.#handle?.cancel();
     for (const cache of this.#caches.values()) cache.closeWatchers();

@@ -27,6 +27,8 @@ import type { AuditTrail } from "../requests/trail.ts";
 import type { VerbResponse } from "../storage/responses.ts";
 import type { Calls } from "../storage/calls.ts";
 import { answeredObject, recordRequest } from "./audit_response.ts";
+import { runAs } from "../../machine/turns/current_work.ts";
+import { workOfCall } from "./noted_work.ts";
 
 /** The audit log and the metrics, which requests and calls share. */
 export interface Records {
@@ -72,9 +74,8 @@ export class CallPipeline implements Calls {
       const authorized = this.#authorize(call, trail);
       if (authorized !== undefined) await authorized;
       if (trail !== undefined) recordRequest(trail, typed(call));
-      const response = await perform(
-        trail === undefined ? call : { ...call, auditAnnotations: trail.annotations },
-      );
+      const audited = trail === undefined ? call : { ...call, auditAnnotations: trail.annotations };
+      const response = await runAs(workOfCall(call), () => perform(audited));
       code = "created" in response && response.created ? 201 : 200;
       trail?.responded(() => answeredObject(call.resource, response));
       return response;

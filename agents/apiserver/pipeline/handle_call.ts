@@ -16,6 +16,8 @@ import type { VerbResponse } from "../storage/responses.ts";
 import { perform } from "../verbs/call.ts";
 import { answeredObject, recordRequest } from "./audit_response.ts";
 import { holdVerbResponse } from "./hold_response.ts";
+import { runAs } from "../../machine/turns/current_work.ts";
+import { workOfCall, workOfRequest } from "./noted_work.ts";
 
 type Target = Pick<ResourceDestination, "query" | "route" | "verb">;
 
@@ -51,7 +53,7 @@ export function handleCall(
 ): Promise<ApiResponse> {
   return request.incoming === undefined
     ? respond(deps, request, destination)
-    : inTurn(() => respond(deps, request, destination));
+    : inTurn(() => runAs(workOfRequest(request), () => respond(deps, request, destination)));
 }
 
 async function respond(
@@ -73,13 +75,13 @@ async function respond(
   const warnings = () => withDeprecation(destination, call.warnings);
   let answered: VerbResponse;
   try {
-    answered = await perform(deps, call);
+    answered = await runAs(workOfCall(call), () => perform(deps, call));
     holdVerbResponse(request, answered);
   } catch (error) {
     return withWarnings(failed(deps.log, request, error), warnings());
   }
   request.trail?.responded(() => answeredObject(destination.route.resource, answered));
-  return encode(answered, warnings());
+  return runAs(workOfRequest(request), () => encode(answered, warnings()));
 }
 
 function offerOf(resource: Resource) {

@@ -49,6 +49,8 @@ import type { ResourceRoute } from "../http/route.ts";
 import { notFoundAt } from "../http/unserved.ts";
 import type { Dependencies } from "../dependencies.ts";
 import { watchObjects } from "../verbs/watch.ts";
+import { runAs } from "../../machine/turns/current_work.ts";
+import { workOfRequest } from "./noted_work.ts";
 
 /** An authenticated request to its response, without a socket. */
 export type Handler = (request: ApiRequest) => Promise<ApiResponse>;
@@ -224,6 +226,14 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
 
 /** Errors: throws or rejects with ApiError. */
 function answer(
+  parts: PipelineParts,
+  request: ApiRequest,
+  destination: Destination,
+): ApiResponse | Promise<ApiResponse> {
+  return runAs(workOfRequest(request), () => dispatch(parts, request, destination));
+}
+
+function dispatch(
   parts: PipelineParts,
   request: ApiRequest,
   destination: Destination,

@@ -172,6 +172,7 @@ class Fleet {
     if (hasNodes) await this.#pods.whenSynced();
     if (this.#stopped) return;
     this.#stopWorkers = runWorkers({
+      component: "kubelet",
       queue: this.#queue,
       workers: this.#config.concurrency,
       work: (key) => this.#work(key),

@@ -8,6 +8,7 @@ import { PLATFORM } from "../../machine/platform.ts";
 import { droppedLines } from "../../machine/log.ts";
 import { formatLabels, formatMetric } from "../metrics_text.ts";
 import { clientLines } from "./client_metrics.ts";
+import { longTurnCounts } from "../../machine/turns/long_turns.ts";
 
 /** @param component.leads null for a component without leader election */
 export function processMetrics(
@@ -33,6 +34,9 @@ const BUILD = formatLabels({
 export function processLines(): string[] {
   const started = (Date.now() - performance.now()) / 1000;
   const { user, system } = cpuUsage();
+  const turns = Array.from(longTurnCounts(), ([component, value]) => {
+    return { labels: formatLabels({ component }), value };
+  });
   return [
     ...gauge("kubernetes_build_info", "The Kubernetes version that is implemented.", 1, BUILD),
     ...formatMetric({
@@ -51,6 +55,11 @@ export function processLines(): string[] {
       type: "counter",
       help: "Lines that could not be written to standard output or error.",
     }, [{ labels: "", value: droppedLines() }]),
+    ...formatMetric({
+      name: "balsa_long_turns_total",
+      type: "counter",
+      help: "Turns of the event loop that delayed all other work by 0.5 s or more.",
+    }, turns),
     ...clientLines(),
   ];
 }

@@ -54,6 +54,7 @@ export function runManifests(
 ): () => Promise<void> {
   const manifests = new Manifests(directory, deps);
   const loop = new SyncLoop({
+    component: "manifests",
     clock: deps.clock,
     sync: () => manifests.poll(),
     warn: (reason) => deps.log("warn", `failed to apply manifests: ${reason}`),

@@ -1,0 +1,82 @@
+/**
+ * A thread that logs the current work of a turn that does not end. It takes 10 MB, so it runs only
+ * for a while after a long turn, and after a start whose predecessor was killed or has crashed.
+ */
+import { existsSync } from "node:fs";
+import { threadCpuUsage } from "node:process";
+import { systemClock } from "../clock.ts";
+import { stderrLog } from "../log.ts";
+import type { Work } from "./current_work.ts";
+import { MAX_OBJECT_LENGTH, watchTurns } from "./long_turns.ts";
+import { SharedWork } from "./shared_work.ts";
+
+const RUN_MILLIS = 10 * 60_000;
+
+let running: { readonly worker: Worker; readonly shared: SharedWork } | null = null;
+let untilMillis = 0;
+let isWatching = false;
+
+/** @returns resolves when the thread runs, or has failed */
+function startThread(): Promise<void> {
+  untilMillis = performance.now() + RUN_MILLIS;
+  if (running !== null) return Promise.resolve();
+  const worker = new Worker(new URL("./watchdog_worker.ts", import.meta.url), { type: "module" });
+  running = { worker, shared: new SharedWork() };
+  worker.postMessage(running.shared.buffer);
+  return new Promise((resolve) => {
+    worker.onmessage = () => resolve();
+    worker.onerror = (event) => {
+      event.preventDefault();
+      stderrLog("warn")("warn", "the watchdog's thread failed", { reason: event.message });
+      resolve();
+    };
+  });
+}
+
+function stopThread(): void {
+  running?.worker.terminate();
+  running = null;
+}
+
+/**
+ * Watches the turns of this process's main thread.
+ * @returns a function that stops it
+ */
+export function watchMainThread(): () => void {
+  isWatching = true;
+  const stop = watchTurns({
+    clock: systemClock,
+    log: stderrLog("warn"),
+    cpuMillis() {
+      const { system, user } = threadCpuUsage();
+      return (system + user) / 1000;
+    },
+    watchdog: {
+      tick(hadLongTurn) {
+        if (hadLongTurn) void startThread();
+        else if (performance.now() > untilMillis) stopThread();
+        running?.shared.beat();
+      },
+      publish({ component, object }: Work) {
+        running?.shared.write(`${component} ${object.slice(0, MAX_OBJECT_LENGTH)}`);
+      },
+    },
+  });
+  return () => {
+    isWatching = false;
+    stop();
+    stopThread();
+  };
+}
+
+/**
+ * Creates a file that exists while the process runs. If the last process has left it, this one can
+ * hang on the same object, so the thread is started first.
+ * @returns a function that removes the file
+ */
+export async function markRunning(path: string): Promise<() => Promise<void>> {
+  if (isWatching && existsSync(path)) await startThread();
+  // A full disk must not prevent the start.
+  await Deno.writeTextFile(path, "", { mode: 0o600 }).catch(() => {});
+  return () => Deno.remove(path).catch(() => {});
+}
