@@ -33,6 +33,8 @@ export const FRAME = {
 export const MAX_FRAME_BYTES = 128 * 1024 * 1024;
 /** A peer that is further behind loses messages, which bounds this member's memory. */
 export const MAX_BUFFERED_BYTES = 64 * 1024 * 1024;
+/** A frame gets this much memory on the word of its prefix, and more only as its bytes arrive. */
+const TRUSTED_BYTES = 1024 * 1024;
 const PREFIX_BYTES = 5;
 const MESSAGE_BYTES = 76;
 const ENTRY_BYTES = 21;
@@ -69,11 +71,15 @@ export function encodeFrame(type: number, ...parts: readonly Uint8Array[]): Uint
   return frame;
 }
 
-/** Cuts a byte stream into frames. */
+/** Cuts a byte stream into frames, with one copy of each. */
 export class FrameReader {
-  #bytes = new Uint8Array(64 * 1024);
-  #end = 0;
-  #onFrame: (type: number, body: Uint8Array) => void;
+  readonly #prefix = new Uint8Array(PREFIX_BYTES);
+  readonly #onFrame: (type: number, body: Uint8Array) => void;
+  /** Null while the prefix is read. */
+  #body: Uint8Array | null = null;
+  #bodyLength = 0;
+  /** Bytes of the prefix or the body that have arrived. */
+  #filled = 0;
 
   /** @param onFrame gets the type and a copy of the body */
   constructor(onFrame: (type: number, body: Uint8Array) => void) {
@@ -82,29 +88,33 @@ export class FrameReader {
 
   /** @returns false for a malformed stream, which must be closed */
   push(chunk: Uint8Array): boolean {
-    this.#append(chunk);
-    const view = new DataView(this.#bytes.buffer);
-    let at = 0;
-    while (this.#end - at >= PREFIX_BYTES) {
-      const length = view.getUint32(at, true);
-      if (length < 1 || length > MAX_FRAME_BYTES) return false;
-      if (this.#end - at < 4 + length) break;
-      this.#onFrame(this.#bytes[at + 4], this.#bytes.slice(at + PREFIX_BYTES, at + 4 + length));
-      at += 4 + length;
+    for (let at = 0;;) {
+      const target = this.#body ?? this.#prefix;
+      const count = Math.min(target.length - this.#filled, chunk.length - at);
+      target.set(chunk.subarray(at, at += count), this.#filled);
+      if ((this.#filled += count) < target.length) return true;
+      if (this.#body !== null) this.#endPart(this.#body);
+      else if (!this.#beginBody()) return false;
     }
-    this.#bytes.copyWithin(0, at, this.#end);
-    this.#end -= at;
+  }
+
+  #beginBody(): boolean {
+    const length = new DataView(this.#prefix.buffer).getUint32(0, true);
+    if (length < 1 || length > MAX_FRAME_BYTES) return false;
+    this.#bodyLength = length - 1;
+    this.#body = new Uint8Array(Math.min(this.#bodyLength, TRUSTED_BYTES));
+    this.#filled = 0;
     return true;
   }
 
-  #append(chunk: Uint8Array): void {
-    if (this.#end + chunk.length > this.#bytes.length) {
-      const grown = new Uint8Array(Math.max(this.#bytes.length * 2, this.#end + chunk.length));
-      grown.set(this.#bytes.subarray(0, this.#end));
-      this.#bytes = grown;
+  #endPart(body: Uint8Array): void {
+    if (body.length < this.#bodyLength) {
+      this.#body = new Uint8Array(Math.min(this.#bodyLength, 4 * body.length));
+      return this.#body.set(body);
     }
-    this.#bytes.set(chunk, this.#end);
-    this.#end += chunk.length;
+    this.#body = null;
+    this.#filled = 0;
+    this.#onFrame(this.#prefix[4], body);
   }
 }
 

@@ -1,5 +1,6 @@
 /** Tests of the peer protocol. */
 import { deepEqual, equal } from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import { VERSION_BYTE } from "../entry_version.ts";
 import type { Message } from "../raft/types.ts";
@@ -118,4 +119,17 @@ Deno.test("messages are encoded into their frame directly", () => {
   fc.assert(fc.property(fc.array(message, { maxLength: 3 }), (messages) => {
     deepEqual(encodeMessagesFrame(messages), encodeFrame(FRAME.messages, encodeMessages(messages)));
   }));
+});
+
+Deno.test("frames of several megabytes arrive whole, in reads of any size", () => {
+  const bodies = [5_000_003, 0, 1024 * 1024, 7].map((length) =>
+    new Uint8Array(length).map((_, at) => at % 251)
+  );
+  const stream = Buffer.concat(bodies.map((body) => encodeFrame(FRAME.call, body)));
+  for (const size of [4_099, 65_536, stream.length]) {
+    const seen: Uint8Array[] = [];
+    const reader = new FrameReader((_, body) => seen.push(body));
+    for (let at = 0; at < stream.length; at += size) reader.push(stream.subarray(at, at + size));
+    deepEqual(seen.map((body, i) => Buffer.compare(body, bodies[i])), [0, 0, 0, 0]);
+  }
 });

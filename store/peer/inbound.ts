@@ -21,6 +21,7 @@ import {
   REMOVED,
 } from "./codec.ts";
 import { IncomingSnapshot } from "./snapshot_transfer.ts";
+import { free, writeFrame } from "./socket.ts";
 
 /** Input before a peer has identified itself; later frames can have many megabytes. */
 const GREETING_BYTES = 4 * 1024;
@@ -41,7 +42,7 @@ export class Inbound {
     let unidentifiedBytes = 0;
     socket.on("data", (chunk: Buffer) => {
       if (!reader.push(chunk)) this.#refuse("no frames of a peer");
-      if (this.#peerId !== null) return;
+      if (this.#peerId !== null) return free(chunk);
       if (unidentifiedBytes > GREETING_BYTES) socket.destroy();
       unidentifiedBytes += chunk.length;
       if (unidentifiedBytes > GREETING_BYTES && socket.writable) {
@@ -66,7 +67,7 @@ export class Inbound {
   /** Responds on the inbound connection of a member whose address is not known yet. */
   send(messages: readonly Message[]): void {
     if (this.#socket.writableLength > MAX_BUFFERED_BYTES) return;
-    this.#socket.write(encodeMessagesFrame(messages));
+    writeFrame(this.#socket, encodeMessagesFrame(messages));
   }
 
   close(): void {

@@ -21,7 +21,7 @@ import {
   REMOVED,
 } from "./codec.ts";
 import { OutgoingSnapshot } from "./snapshot_transfer.ts";
-import { dial } from "./socket.ts";
+import { dial, writeFrame } from "./socket.ts";
 
 const FIRST_BACKOFF_MILLIS = 50;
 const MAX_BACKOFF_MILLIS = 2_000;
@@ -80,7 +80,7 @@ export class Outbound {
       this.#parts.host.unreachable(this.#parts.id);
       return;
     }
-    socket.write(encodeMessagesFrame(messages));
+    writeFrame(socket, encodeMessagesFrame(messages));
   }
 
   call(request: Uint8Array): Promise<Uint8Array | null> {

@@ -19,6 +19,22 @@ export interface Endpoint {
 }
 
 const DEFAULT_PEER_PORT = 2380;
+/** Smaller buffers are left to V8. */
+const FREED_BYTES = 8 * 1024;
+
+/**
+ * Frees a large buffer that has no other use. V8 would do so much later, and until then each new
+ * buffer costs new pages of the kernel.
+ */
+export function free(bytes: Uint8Array): void {
+  const buffer = bytes.buffer as ArrayBuffer;
+  if (bytes.length >= FREED_BYTES && bytes.length === buffer.byteLength) buffer.transfer(0);
+}
+
+/** Writes a frame that has no other use. */
+export function writeFrame(socket: Socket, frame: Uint8Array): void {
+  socket.write(frame, (error) => error || free(frame));
+}
 
 /** @returns where to connect or listen; the URL was validated before */
 export function endpointOf(url: string): Endpoint {
