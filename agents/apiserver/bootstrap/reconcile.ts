@@ -10,7 +10,7 @@ import type {
   Subject,
 } from "../../api/schema/generated/rbac_v1.ts";
 import { copyJson, equalJson } from "../../api/json_values.ts";
-import { missingRights } from "../auth/rbac/rules.ts";
+import { missingRights } from "../auth/rbac/missing_rights.ts";
 
 const AUTO_UPDATE = "rbac.authorization.kubernetes.io/autoupdate";
 
@@ -43,7 +43,7 @@ export function reconcile(found: KubeObject, wanted: KubeObject): Reconciliation
 function completeRole(role: ClusterRole, wanted: ClusterRole): void {
   if (wanted.aggregationRule === undefined) {
     delete role.aggregationRule;
-    const missing = missingRights(role.rules ?? [], wanted.rules ?? []);
+    const missing = [...missingRights(role.rules ?? [], wanted.rules ?? [])];
     if (missing.length > 0) role.rules = [...role.rules ?? [], ...copyJson(missing)];
     return;
   }

@@ -9,8 +9,9 @@ import type { PolicyRule } from "../../../api/schema/generated/rbac_v1.ts";
 import { defaultClusterRoles } from "../../bootstrap/bootstrap_roles.ts";
 import { parseBindings } from "./parse_policy.ts";
 import { CLUSTER_BINDINGS } from "./policy/bindings.ts";
-import { compactRules, formatRule, missingRights } from "./rules.ts";
+import { compactRules, formatRule } from "./rules.ts";
 import { untilPasses } from "../../../../tests/until.ts";
+import { missingRights } from "./missing_rights.ts";
 
 const RBAC = "/apis/rbac.authorization.k8s.io/v1";
 const POD = "/api/v1/namespaces/default/pods";
@@ -67,7 +68,7 @@ Deno.test("RBAC rules: finds the permissions that a set of rules doesn't cover",
     nonResourceURLs: ["/logs/*"],
   }];
   const missing = (...wanted: PolicyRule[]) =>
-    compactRules(missingRights(held, wanted)).map(formatRule);
+    compactRules([...missingRights(held, wanted)]).map(formatRule);
   assert.deepEqual(missing(rule("get", "pods"), rule("list", "nodes/status")), []);
   assert.deepEqual(missing(rule("get,create,delete", "pods")), [
     '{APIGroups:[""], Resources:["pods"], Verbs:["create" "delete"]}',
@@ -76,8 +77,8 @@ Deno.test("RBAC rules: finds the permissions that a set of rules doesn't cover",
     '{NonResourceURLs:["/metrics"], Verbs:["get"]}',
   ]);
   const named = { ...rule("get", "secrets"), resourceNames: ["a"] };
-  assert.equal(missingRights([named], [rule("get", "secrets")]).length, 1);
-  assert.equal(missingRights([rule("get", "secrets")], [named]).length, 0);
+  assert.equal([...missingRights([named], [rule("get", "secrets")])].length, 1);
+  assert.equal([...missingRights([rule("get", "secrets")], [named])].length, 0);
 });
 
 apiTest("RBAC: all access is denied without a binding", async (api) => {

@@ -12,7 +12,8 @@ import type {
   Subject,
 } from "../../../api/schema/generated/rbac_v1.ts";
 import type { AccessAttributes, Decision } from "../authorize.ts";
-import { compactRules, formatRule, missingRights, ruleAllows } from "./rules.ts";
+import { compactRules, formatRule, ruleAllows } from "./rules.ts";
+import { missingRights } from "./missing_rights.ts";
 
 /** Objects by name, fresh enough to decide on. */
 export interface RoleSource {
@@ -24,6 +25,10 @@ export interface RoleSource {
 }
 
 const NO_OPINION: Decision = { allowed: false };
+/** Of one check for escalation; about a tenth of a second. */
+const MAX_COMPARISONS = 2_000_000;
+/** Characters of the missing permissions that a denial lists. */
+const MAX_SHOWN_LENGTH = 65_536;
 const ACCOUNT_PREFIX = "system:serviceaccount:";
 
 /** A binding that reaches a user, and its role's rules. */
@@ -73,9 +78,21 @@ export class RoleAuthorizer {
     namespace: string,
     rules: readonly PolicyRule[],
   ): string | null {
-    const missing = missingRights(this.rulesOf(user, namespace), rules);
-    if (missing.length === 0) return null;
+    const allowance = { left: MAX_COMPARISONS };
+    const missing: PolicyRule[] = [];
+    let length = 0;
+    for (const right of missingRights(this.rulesOf(user, namespace), rules, allowance)) {
+      missing.push(right);
+      length += formatRule(right).length;
+      if (length > MAX_SHOWN_LENGTH) break;
+    }
+    const isComplete = allowance.left >= 0 && length <= MAX_SHOWN_LENGTH;
+    if (missing.length === 0) {
+      return isComplete ? null : "the rules have too many combinations to compare them with the " +
+        `permissions of user ${JSON.stringify(user.name)}; divide them among several roles`;
+    }
     const shown = [...new Set(compactRules(missing).map(formatRule))].sort();
+    if (!isComplete) shown.push("and possibly more");
     const groups = user.groups.map((group) => JSON.stringify(group)).join(" ");
     return `user ${JSON.stringify(user.name)} (groups=[${groups}]) is attempting to grant ` +
       `RBAC permissions not currently held:\n${shown.join("\n")}`;

@@ -1,7 +1,6 @@
 /**
- * Evaluates a role's rules, and finds the permissions of one set of rules that another lacks.
- * Source: pkg/apis/rbac/v1/evaluation_helpers.go, component-helpers
- * auth/rbac/validation/policy_comparator.go (v1.36).
+ * Evaluates a role's rules, and formats them for messages.
+ * Source: pkg/apis/rbac/v1/evaluation_helpers.go (v1.36).
  */
 import type { PolicyRule } from "../../../api/schema/generated/rbac_v1.ts";
 import type { AccessAttributes } from "../authorize.ts";
@@ -29,65 +28,11 @@ function resourceAllowed(
     resources.includes(`*/${subresource}`);
 }
 
-function urlAllowed(urls: readonly string[] | undefined, path: string): boolean {
+export function urlAllowed(urls: readonly string[] | undefined, path: string): boolean {
   return urls?.some((url) =>
     url === ALL || url === path ||
     (url.endsWith(ALL) && path.startsWith(url.replace(/\*+$/, "")))
   ) ?? false;
-}
-
-/**
- * The permissions of `wanted` that no rule of `held` covers, one rule each.
- * @returns an empty list if all are covered
- */
-export function missingRights(
-  held: readonly PolicyRule[],
-  wanted: readonly PolicyRule[],
-): PolicyRule[] {
-  return wanted.flatMap(singleRights).filter((right) =>
-    !held.some((rule) => ruleCovers(rule, right))
-  );
-}
-
-function singleRights(rule: PolicyRule): PolicyRule[] {
-  const { verbs, apiGroups = [], resources = [], resourceNames = [], nonResourceURLs = [] } = rule;
-  const names = resourceNames.length === 0 ? [undefined] : resourceNames;
-  const rights: PolicyRule[] = [];
-  for (const verb of verbs) {
-    for (const url of nonResourceURLs) rights.push({ verbs: [verb], nonResourceURLs: [url] });
-    for (const group of apiGroups) {
-      for (const resource of resources) {
-        for (const name of names) {
-          rights.push({
-            verbs: [verb],
-            apiGroups: [group],
-            resources: [resource],
-            ...(name === undefined ? {} : { resourceNames: [name] }),
-          });
-        }
-      }
-    }
-  }
-  return rights;
-}
-
-/** True if a rule contains a single permission. */
-function ruleCovers(rule: PolicyRule, right: PolicyRule): boolean {
-  const holds = (list: readonly string[] | undefined, value: string) =>
-    list !== undefined && (list.includes(ALL) || list.includes(value));
-  if (!holds(rule.verbs, right.verbs[0])) return false;
-  const url = right.nonResourceURLs?.[0];
-  if (url !== undefined) return urlAllowed(rule.nonResourceURLs, url);
-  const [group] = right.apiGroups!;
-  const [resource] = right.resources!;
-  const anyParent = resource.includes("/")
-    ? `*/${resource.slice(resource.indexOf("/") + 1)}`
-    : resource;
-  const isResource = holds(rule.resources, resource) || (rule.resources ?? []).includes(anyParent);
-  if (!holds(rule.apiGroups, group) || !isResource) return false;
-  const names = rule.resourceNames ?? [];
-  return names.length === 0 ||
-    (right.resourceNames !== undefined && names.includes(right.resourceNames[0]));
 }
 
 /**
