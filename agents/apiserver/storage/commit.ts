@@ -15,7 +15,7 @@ import type { OwnWrite, WrittenDraft } from "../cache/own_writes.ts";
 import { StoredObject } from "../cache/stored_object.ts";
 import { copyJson, deepFreeze } from "../../api/json_values.ts";
 import { encodeKey } from "../registry.ts";
-import { type Reservations, reservationsOf } from "./reservations.ts";
+import { condense, fitsTransaction, type Reservations, reservationsOf } from "./reservations.ts";
 import type { VerbResponse } from "./responses.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import type { Capacity } from "./capacity.ts";
@@ -154,7 +154,7 @@ function putBytes(
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "put", key: keyBytes, value, lease };
   const startMillis = performance.now();
-  return deps.store.txn(onlyAt(keyBytes, expectedRevision, operation, reserved)).then(
+  return transact(deps.store, onlyAt(keyBytes, expectedRevision, operation), reserved).then(
     (response) => {
       deps.writeMetrics.observe(
         resource,
@@ -190,7 +190,7 @@ export function commitDelete(
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "deleteRange", key: keyBytes };
   const startMillis = performance.now();
-  return deps.store.txn(onlyAt(keyBytes, revision, operation, reserved)).then((response) => {
+  return transact(deps.store, onlyAt(keyBytes, revision, operation), reserved).then((response) => {
     deps.writeMetrics.observe(resource, "delete", startMillis);
     deps.watchCache.writes.remove(write);
     if (response.kind !== "txn") throw storeError(response, groupResourceOf(resource), "delete");
@@ -199,19 +199,27 @@ export function commitDelete(
   });
 }
 
-/** An operation on a key that must be at a given revision, with its reservations. */
-function onlyAt(
-  key: Uint8Array,
-  revision: number,
-  operation: RequestOp,
-  { compare, operations }: Reservations,
-): TxnRequest {
-  return {
-    kind: "txn",
-    compare: [{ key, target: "mod", result: "equal", value: revision }, ...compare],
-    success: [operation, ...operations],
-    failure: [],
-  };
+/** An operation on a key that must be at a given revision. */
+function onlyAt(key: Uint8Array, revision: number, operation: RequestOp): TxnRequest {
+  const compare = [{ key, target: "mod", result: "equal", value: revision }] as const;
+  return { kind: "txn", compare, success: [operation], failure: [] };
+}
+
+/** Performs a write and its reservations in one transaction. */
+function transact(
+  store: Store,
+  write: TxnRequest,
+  reserved: Reservations,
+): ReturnType<Store["txn"]> {
+  if (reserved.operations.length === 0) return store.txn(write);
+  const send = ({ compare, operations }: Reservations) =>
+    store.txn({
+      ...write,
+      compare: [...write.compare, ...compare],
+      success: [...write.success, ...operations],
+    });
+  if (fitsTransaction(reserved)) return send(reserved);
+  return condense(store, reserved).then((result) => "kind" in result ? result : send(result));
 }
 
 function nothing(): null {

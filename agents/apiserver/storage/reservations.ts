@@ -4,14 +4,18 @@
  * number; this makes their choice binding. Numbers of objects from before these keys existed are
  * held by the pools alone.
  */
-import type { Compare, RequestOp } from "../../../store/mod.ts";
+import type { Compare, RequestOp, Store, StoreFailure } from "../../../store/mod.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { services } from "../../api/resources.ts";
-import { encodeKey } from "../registry.ts";
+import { decodeKey, encodeKey, encodePrefixEnd } from "../registry.ts";
 
 /** Outside the prefix that the caches watch. */
 const ROOT = "/balsa/reserved";
+/** etcd's default of 128 comparisons or operations in a transaction, less the object's own. */
+const MAX_OPERATIONS = 127;
+/** A nested transaction has what its parents leave of that limit; this allows three levels. */
+const NESTED_OPERATIONS = 42;
 
 export interface Reservations {
   /** True only if no other object has reserved the numbers of this write. */
@@ -48,6 +52,43 @@ export function reservationsOf(
       ...freed.map((key): RequestOp => ({ kind: "deleteRange", key })),
     ],
   };
+}
+
+/** True if the reservations can be added to a transaction as they are. */
+export function fitsTransaction({ operations }: Reservations): boolean {
+  return operations.length <= MAX_OPERATIONS;
+}
+
+/**
+ * Equivalent reservations that fit into one transaction. The numbers are compared here, with the
+ * keys at one revision; the transaction requires that none has been reserved since then.
+ */
+export async function condense(
+  store: Pick<Store, "range">,
+  { compare, operations }: Reservations,
+): Promise<Reservations | StoreFailure> {
+  if (compare.length === 0) return { compare, operations: nested(operations) };
+  const range = { key: encodeKey(`${ROOT}/`), rangeEnd: encodePrefixEnd(`${ROOT}/`) };
+  const found = await store.range({ kind: "range", ...range, keysOnly: true });
+  if (found.kind !== "range") return found;
+  const reserved = new Set(found.kvs.map(({ key }) => decodeKey(key)));
+  const isTaken = compare.some(({ key }) => reserved.has(decodeKey(key)));
+  // No key has a revision below 0, so the transaction fails as it does for a single number.
+  const value = isTaken ? 0 : found.revision + 1;
+  return {
+    compare: [{ ...range, target: "mod", result: "less", value }],
+    operations: nested(operations),
+  };
+}
+
+function nested(operations: readonly RequestOp[]): readonly RequestOp[] {
+  if (operations.length <= NESTED_OPERATIONS) return operations;
+  const groups: RequestOp[] = [];
+  for (let at = 0; at < operations.length; at += NESTED_OPERATIONS) {
+    const success = operations.slice(at, at + NESTED_OPERATIONS);
+    groups.push({ kind: "txn", compare: [], success, failure: [] });
+  }
+  return nested(groups);
 }
 
 /** Keys of a service's cluster IPs and node ports. */
