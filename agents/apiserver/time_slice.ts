@@ -68,3 +68,14 @@ export async function forEachInSlices(
     }
   }
 }
+
+/** Work that yields wherever it can pause. */
+export type Steps<T> = Generator<void, T>;
+
+export async function runInSlices<T>(steps: Steps<T>, clock: SliceClock): Promise<T> {
+  for (const slice = new TimeSlice(clock);;) {
+    const { done, value } = steps.next();
+    if (done) return value;
+    if (slice.isOver) await slice.next();
+  }
+}

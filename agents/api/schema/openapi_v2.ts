@@ -61,26 +61,26 @@ function extensions(writer: ProtobufWriter, number: number, source: Json): void 
 }
 
 /**
+ * Yields after each path and definition.
  * @param document the result of `buildOpenApiV2`.
  * @returns bytes of gnostic's Document message.
  */
-export function encodeOpenApiV2(document: Json): Uint8Array {
+export function* encodeOpenApiV2(document: Json): Generator<void, Uint8Array> {
   const writer = new ProtobufWriter();
   string(writer, 1, document.swagger);
   message(writer, 2, (info) => {
     string(info, 1, document.info.title);
     string(info, 2, document.info.version);
   });
-  message(writer, 8, (paths) => {
-    for (const [path, item] of Object.entries<Json>(document.paths)) {
-      named(paths, 2, path, (inner) => pathItem(inner, item));
-    }
-  });
-  message(writer, 9, (definitions) => {
-    for (const [name, definition] of Object.entries<Json>(document.definitions)) {
-      named(definitions, 1, name, (inner) => schema(inner, definition));
-    }
-  });
+  const [paths, definitions] = [new ProtobufWriter(), new ProtobufWriter()];
+  for (const [path, item] of Object.entries<Json>(document.paths)) {
+    yield named(paths, 2, path, (inner) => pathItem(inner, item));
+  }
+  writer.bytesField(8, paths.finish());
+  for (const [name, definition] of Object.entries<Json>(document.definitions)) {
+    yield named(definitions, 1, name, (inner) => schema(inner, definition));
+  }
+  writer.bytesField(9, definitions.finish());
   return writer.finish();
 }
 

@@ -48,7 +48,7 @@ export function buildOpenApiV3(
   };
 }
 
-/** The URL of a document; its hash changes with the text. */
+/** The URL of a document; its hash changes with the text, or with a hash of it. */
 export function openApiV3Url(path: string, text: string): string {
   return `/openapi/v3/${path}?hash=${hashText(text)}`;
 }

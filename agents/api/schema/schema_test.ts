@@ -286,6 +286,9 @@ Deno.test("OpenAPI v2: the document is complete, and its protobuf begins with th
   for (const [, name] of JSON.stringify(document).matchAll(/"#\/definitions\/([^"]+)"/g)) {
     assert.ok(names.has(name), name);
   }
-  const bytes = encodeOpenApiV2(document);
+  const steps = encodeOpenApiV2(document);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  const bytes = step.value;
   assert.equal(new TextDecoder().decode(bytes.subarray(2, 5)), "2.0");
 });

@@ -22,3 +22,23 @@ export function ofResources<T>(
     return made;
   };
 }
+
+/**
+ * Like `ofResources`, for a document that takes several turns. One is made at a time; requests that
+ * need a newer one share the next.
+ */
+export function laterOfResources<T>(
+  served: ServedResources,
+  make: () => Promise<T>,
+  beside: () => string,
+): () => Promise<T> {
+  const current = ofResources(served, make, beside);
+  let made: Promise<unknown> = Promise.resolve();
+  let next: Promise<T> | null = null;
+  return () => {
+    if (next !== null) return next;
+    const result = next = made.then(() => (next = null, current()));
+    made = result.then(() => {}, () => {});
+    return result;
+  };
+}

@@ -6,8 +6,6 @@
 import type { Resource } from "../../../api/resource.ts";
 import { buildOpenApiV2, encodeOpenApiV2 } from "../../../api/schema/openapi_v2.ts";
 import {
-  buildOpenApiV3,
-  hashText,
   openApiV3Url,
   openApiV3Versions,
   type VersionDocument,
@@ -24,7 +22,9 @@ import {
   jsonResponse,
   textResponse,
 } from "../../requests/message.ts";
-import { ofResources } from "./of_resources.ts";
+import { laterOfResources, ofResources } from "./of_resources.ts";
+import { buildV2, buildV3, type Encoded, encodeJson } from "./in_steps.ts";
+import { runInSlices, type Steps, TimeSlice } from "../../time_slice.ts";
 
 const V2_TYPE = "application/com.github.proto-openapi.spec.v2@v1.0+protobuf";
 /**
@@ -38,30 +38,35 @@ const NO_BYTES = new Uint8Array(0);
 export type OpenApiResponse = ApiResponse | Promise<ApiResponse> | null;
 
 interface Parts {
-  readonly deps: Pick<Dependencies, "served">;
+  readonly deps: Pick<Dependencies, "clock" | "served">;
   readonly aggregation: Pick<Aggregation, "documents" | "forward">;
 }
 
-/** Texts of the version 3 documents; those of built-in groups are created once. */
+/** The version 3 document of a local group and version. */
+interface Local extends VersionDocument {
+  readonly rows: Resource[];
+  encoded?: Promise<Encoded>;
+}
+
+/** The version 3 documents; each is kept until one of its resources changes. */
 class Documents {
-  readonly #own: VersionDocument[];
-  readonly #texts = new Map<string, string>();
-  readonly #added: () => { versions: VersionDocument[]; texts: Map<string, string> };
-  readonly index: () => unknown;
+  readonly #local: () => ReadonlyMap<string, Local>;
+  /** Documents are made one at a time. */
+  #made: Promise<unknown> = Promise.resolve();
+  readonly index: () => Promise<unknown>;
 
   constructor(readonly parts: Parts) {
-    const { deps, aggregation } = parts;
-    this.#own = openApiV3Versions(deps.served.builtIn);
-    this.#added = ofResources(deps.served, () => ({
-      versions: openApiV3Versions(deps.served.custom),
-      texts: new Map(),
-    }));
-    this.index = ofResources(deps.served, () => this.#makeIndex(), () => revisionOf(aggregation));
+    const { deps: { served }, aggregation } = parts;
+    let known: ReadonlyMap<string, Local> = new Map();
+    this.#local = ofResources(served, (rows) => known = groupRows(rows, known));
+    this.index = laterOfResources(served, () => this.#makeIndex(), () => revisionOf(aggregation));
   }
 
   answer(path: string, request: ApiRequest): OpenApiResponse {
-    const text = this.#text(path);
-    if (text !== undefined) return textResponse(200, text, JSON_TYPE);
+    const local = this.#local().get(path);
+    if (local !== undefined) {
+      return this.#encode(local).then(({ bytes }) => bytesResponse(200, bytes, JSON_TYPE));
+    }
     const { aggregation } = this.parts;
     for (const { service, v3, converted } of aggregation.documents.openApi) {
       if (Object.hasOwn(v3, path)) return aggregation.forward(service, request);
@@ -73,10 +78,12 @@ class Documents {
     return null;
   }
 
-  #makeIndex(): unknown {
+  async #makeIndex(): Promise<unknown> {
     const urls: Record<string, string> = {};
-    for (const { path } of [...this.#own, ...this.#added().versions]) {
-      urls[path] = openApiV3Url(path, this.#text(path)!);
+    const slice = new TimeSlice(this.parts.deps.clock);
+    for (const local of this.#local().values()) {
+      urls[local.path] = openApiV3Url(local.path, (await this.#encode(local)).hash);
+      if (slice.isOver) await slice.next();
     }
     for (const { service, v3, converted } of this.parts.aggregation.documents.openApi) {
       for (const [path, url] of Object.entries(v3)) urls[path] ??= url;
@@ -88,20 +95,37 @@ class Documents {
     return { paths: Object.fromEntries(paths) };
   }
 
-  #text(path: string): string | undefined {
-    const own = this.#own.find((entry) => entry.path === path);
-    const { builtIn, custom } = this.parts.deps.served;
-    if (own !== undefined) return this.#make(this.#texts, builtIn, own);
-    const { versions, texts } = this.#added();
-    const added = versions.find((entry) => entry.path === path);
-    return added === undefined ? undefined : this.#make(texts, custom, added);
+  #encode(local: Local): Promise<Encoded> {
+    if (local.encoded !== undefined) return local.encoded;
+    function* steps(): Steps<Encoded> {
+      return yield* encodeJson(yield* buildV3(local.rows, local), 3);
+    }
+    local.encoded = this.#made.then(() => runInSlices(steps(), this.parts.deps.clock));
+    this.#made = local.encoded.then(() => {}, () => {});
+    return local.encoded;
   }
+}
 
-  #make(texts: Map<string, string>, custom: readonly Resource[], of: VersionDocument): string {
-    let text = texts.get(of.path);
-    if (text === undefined) texts.set(of.path, text = JSON.stringify(buildOpenApiV3(custom, of)));
-    return text;
+/** @returns the documents by path; those of `known` if they have the same resources */
+function groupRows(
+  all: readonly Resource[],
+  known: ReadonlyMap<string, Local>,
+): Map<string, Local> {
+  const found = new Map<string, Local>();
+  for (const row of all) {
+    const [version] = openApiV3Versions([row]);
+    if (!found.has(version.path)) found.set(version.path, { ...version, rows: [] });
+    const { rows } = found.get(version.path)!;
+    // Built-in resources come first, and hide custom ones of their group and version.
+    if (rows.length === 0 || !rows[0].custom === !row.custom) rows.push(row);
   }
+  for (const [path, { rows }] of found) {
+    const before = known.get(path);
+    const isSame = before?.rows.length === rows.length &&
+      rows.every((row, at) => row === before.rows[at]);
+    if (isSame) found.set(path, before);
+  }
+  return found;
 }
 
 function revisionOf({ documents }: Parts["aggregation"]): string {
@@ -115,36 +139,40 @@ type Add = (
 
 export function addOpenApi(get: Add, parts: Parts): void {
   const documents = new Documents(parts);
-  get("/openapi/v3", () => jsonResponse(200, documents.index()));
+  get("/openapi/v3", async () => jsonResponse(200, await documents.index()));
   get("/openapi/v3/:path{.+}", (request, { path }) => documents.answer(path, request));
   addV2(get, parts);
 }
 
 function addV2(get: Add, { deps, aggregation }: Parts): void {
-  const own = ofResources(deps.served, buildOpenApiV2);
-  const make = () =>
-    aggregation.documents.openApi.reduce<OpenApiV2>(
-      (merged, { v2 }) => v2 === null ? merged : mergeOpenApiV2(merged, v2),
-      own(),
-    );
-  const beside = () => revisionOf(aggregation);
-  const documentOf = ofResources(deps.served, make, beside);
-  const jsonOf = ofResources(deps.served, () => JSON.stringify(documentOf()), beside);
-  const encodedOf = ofResources(deps.served, () => encodeOpenApiV2(documentOf()), beside);
-  const etagOf = ofResources(deps.served, () => hashText(jsonOf()), beside);
-  get("/openapi/v2", (request) => {
+  const { clock, served } = deps;
+  let own: OpenApiV2 | undefined;
+  function* steps(): Steps<Encoded & { readonly protobuf: () => Promise<Uint8Array> }> {
+    let document = yield* buildV2(own ??= buildOpenApiV2(served.builtIn), served.custom);
+    for (const { v2 } of [...aggregation.documents.openApi]) {
+      if (v2 !== null) document = mergeOpenApiV2(document, v2);
+      yield;
+    }
+    let encoded: Promise<Uint8Array> | undefined;
+    const protobuf = () => encoded ??= runInSlices(encodeOpenApiV2(document), clock);
+    return { ...yield* encodeJson(document, 2), protobuf };
+  }
+  const make = () => runInSlices(steps(), clock);
+  const documentOf = laterOfResources(served, make, () => revisionOf(aggregation));
+  get("/openapi/v2", async (request) => {
     const accept = request.header("accept") ?? JSON_TYPE;
     const isProtobuf = accept.includes("proto-openapi.spec.v2");
     if (!isProtobuf && !/application\/json|\*\/\*/.test(accept)) {
       throw notAcceptable([JSON_TYPE, V2_TYPE]);
     }
-    const etag = `"${etagOf()}${isProtobuf ? "-protobuf" : ""}"`;
+    const { bytes, hash, protobuf } = await documentOf();
+    const etag = `"${hash}${isProtobuf ? "-protobuf" : ""}"`;
     const headers = ["etag", etag, "vary", "Accept"];
     const response = request.header("if-none-match") === etag
       ? { ...bytesResponse(200, NO_BYTES, JSON_TYPE), status: 304 }
       : isProtobuf
-      ? bytesResponse(200, encodedOf(), V2_RESPONSE)
-      : textResponse(200, jsonOf(), JSON_TYPE);
+      ? bytesResponse(200, await protobuf(), V2_RESPONSE)
+      : bytesResponse(200, bytes, JSON_TYPE);
     return { ...response, headers };
   });
 }

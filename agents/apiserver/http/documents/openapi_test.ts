@@ -1,0 +1,75 @@
+/** Tests of the OpenAPI documents of many custom resources, which are built in time slices. */
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { apiTest, type FakeApi } from "../../../../tests/fakes/api_server.ts";
+import { CRDS } from "../../../../tests/fakes/widgets.ts";
+import { settle } from "../../../machine/manual_clock.ts";
+import { runInSlices } from "../../time_slice.ts";
+import { encodeJson } from "./in_steps.ts";
+
+const COUNT = 20;
+
+async function define(api: FakeApi, index: number, group = "example.com"): Promise<void> {
+  const schema = { openAPIV3Schema: { type: "object" } };
+  await api.ask("POST", CRDS, {
+    metadata: { name: `k${index}s.${group}` },
+    spec: {
+      group,
+      scope: "Namespaced",
+      names: { plural: `k${index}s`, kind: `K${index}` },
+      versions: [{ name: "v1", served: true, storage: true, schema }],
+    },
+  });
+  await settle();
+}
+
+/** Requests a document with the shortest slices. @returns also the turns of other work meanwhile */
+async function readInTurns(api: FakeApi, path: string) {
+  let turns = 0;
+  const other = setInterval(() => turns++, 0);
+  api.clock.sliceMillis = 0;
+  try {
+    return { ...await api.ask("GET", path), turns };
+  } finally {
+    api.clock.sliceMillis = Infinity;
+    clearInterval(other);
+  }
+}
+
+for (const path of ["/openapi/v2", "/openapi/v3/apis/example.com/v1"]) {
+  apiTest(`${path}: other work runs between custom resources`, async (api) => {
+    for (let index = 0; index < COUNT; index++) await define(api, index);
+    const { json, turns } = await readInTurns(api, path);
+    assert.ok(turns >= COUNT / 2, `${turns}`);
+    const names = Object.keys(json.definitions ?? json.components.schemas);
+    assert.equal(names.filter((name) => name.startsWith("com.example.v1.")).length, 2 * COUNT);
+  });
+}
+
+apiTest("/openapi/v3: a new definition rebuilds only its own group", async (api) => {
+  for (let index = 0; index < COUNT; index++) await define(api, index);
+  const path = "/openapi/v3/apis/example.com/v1";
+  const read = async () => (await api.ask("GET", path)).response.body as { bytes: Uint8Array };
+  const urlOf = async () =>
+    (await api.ask("GET", "/openapi/v3")).json.paths["apis/example.com/v1"].serverRelativeURL;
+  const [url, { bytes }] = [await urlOf(), await read()];
+  await define(api, 0, "example.org");
+  assert.ok((await read()).bytes === bytes && await urlOf() === url);
+  await define(api, COUNT);
+  assert.notEqual(await urlOf(), url);
+});
+
+apiTest("/openapi/v2: a request during a build sees the definitions before it", async (api) => {
+  await define(api, 0);
+  api.clock.sliceMillis = 0;
+  const first = api.ask("GET", "/openapi/v2");
+  await define(api, 1);
+  assert.match((await api.ask("GET", "/openapi/v2")).text, /com\.example\.v1\.K1/);
+  assert.equal((await first).status, 200);
+});
+
+Deno.test("a document that is encoded in steps has the text of JSON.stringify", () =>
+  fc.assert(fc.asyncProperty(fc.jsonValue(), fc.nat(3), async (value, depth) => {
+    const { bytes } = await runInSlices(encodeJson(value, depth), { sliceMillis: Infinity });
+    assert.equal(new TextDecoder().decode(bytes), JSON.stringify(value));
+  })));
