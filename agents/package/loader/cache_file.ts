@@ -33,11 +33,11 @@ export function cachePathOf(program: string, argument = ""): string | null {
   return directory ? `${directory}/balsa${program}/${command}` : null;
 }
 
-/** @returns an empty cache if the file is missing, damaged, or of another build */
+/** @returns an empty cache if the file is missing, damaged, of another build, or not private */
 export function readCache(path: string | null, build: string): CodeCache {
   if (path === null) return EMPTY;
   try {
-    const bytes = Deno.readFileSync(path);
+    const bytes = readOwnFile(path);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     // V8 does not verify the code that it is given.
     if (view.getUint32(0) !== crc32(bytes.subarray(4))) return EMPTY;
@@ -52,6 +52,19 @@ export function readCache(path: string | null, build: string): CodeCache {
   } catch {
     return EMPTY;
   }
+}
+
+/**
+ * The cache directory can be another user's, as with `sudo -E`.
+ * Errors: throws if the file can't be read, or another user can change it.
+ */
+function readOwnFile(path: string): Uint8Array {
+  using file = Deno.openSync(path);
+  const { mode, size, uid } = file.statSync();
+  if (uid !== Deno.uid() || (mode! & 0o022) !== 0) throw new Error(`${path} is not private`);
+  const bytes = new Uint8Array(size);
+  for (let at = 0; at < size;) at += file.readSync(bytes.subarray(at)) ?? size;
+  return bytes;
 }
 
 /** Replaces the file at once, because other processes may be reading it. */

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { copy, filesIn, temporaryDirectory, write } from "../files.ts";
+import { readCache, writeCache } from "./cache_file.ts";
+import { asAnotherUser } from "../../../tests/fakes/another_user.ts";
 import { REQUIRE } from "./module_script.ts";
 
 const BUNDLE = {
@@ -90,4 +92,17 @@ Deno.test("a command that fails writes no cache, and one that can't write it sti
   assert.throws(() => Deno.statSync(bundle.cache), Deno.errors.NotFound);
   write(join(bundle.path, "deno/balsa"), "not a directory");
   assert.equal(bundle.run(), OUTPUT);
+});
+
+Deno.test("a cache that another user can change is ignored", () => {
+  using directory = temporaryDirectory();
+  const path = join(directory.path, "up");
+  const script = { text: Uint8Array.of(1), code: Uint8Array.of(2) };
+  writeCache(path, "1", { isSettled: true, scripts: new Map([["a", script]]) });
+  for (const [mode, size] of [[0o620, 0], [0o602, 0], [0o600, 1]]) {
+    Deno.chmodSync(path, mode);
+    assert.equal(readCache(path, "1").scripts.size, size);
+  }
+  using _ = asAnotherUser();
+  assert.equal(readCache(path, "1").scripts.size, 0);
 });

@@ -9,6 +9,7 @@ import { describeRelease } from "../../package/manifest.ts";
 import { readArchives } from "./offer_archives.ts";
 import { findUnpacked, unpack } from "./prepare_release.ts";
 import { hashFile, type Manifest, parseManifest, storageProblem } from "./release.ts";
+import { asAnotherUser } from "../../../tests/fakes/another_user.ts";
 
 const FACTS = { commit: "0123456789", platform: PLATFORM, deno: "2" };
 
@@ -99,4 +100,23 @@ Deno.test("the API serves only files whose name is a checksum", async () => {
   assert.equal(await status(sha256, "-1"), 404);
   assert.equal(await status("b".repeat(64), "0"), 404);
   assert.equal(await status("../key", "0"), 404);
+});
+
+Deno.test("an unpacked release that another user can change is not used", async () => {
+  using directory = temporaryDirectory();
+  const [{ path, sha256, unpacked }] = await readArchives([await pack(directory.path)]);
+  const root = join(directory.path, unpacked.names[1]);
+  await unpack(path, sha256, root);
+  const isUsed = async () => await findUnpacked(unpacked, directory.path) !== null;
+  for (const part of ["", "dist", "dist/main.js", "manifest.json"].map((it) => join(root, it))) {
+    const { mode } = Deno.statSync(part);
+    for (const bit of [0o020, 0o002]) {
+      Deno.chmodSync(part, mode! | bit);
+      assert.equal(await isUsed(), false, part);
+    }
+    Deno.chmodSync(part, mode!);
+  }
+  assert.equal(await isUsed(), true);
+  using _ = asAnotherUser();
+  assert.equal(await isUsed(), false);
 });

@@ -3,7 +3,7 @@
  * root, so it is signed with the key of the cluster's CA, which no permission of the API reveals.
  */
 import { Buffer } from "node:buffer";
-import { sign, verify, X509Certificate } from "node:crypto";
+import { createPrivateKey, type KeyObject, sign, verify, X509Certificate } from "node:crypto";
 import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import type { Role } from "../machine/install.ts";
 import type { Unpacked } from "./release.ts";
@@ -73,8 +73,14 @@ export function signOrder(
   authority: { readonly key: string; readonly chain: string },
 ): string {
   const text = JSON.stringify(order);
-  const signature = sign("sha256", Buffer.from(PURPOSE + text), authority.key).toString("base64");
+  const key = createPrivateKey(authority.key);
+  const signature = sign(digestOf(key), Buffer.from(PURPOSE + text), key).toString("base64");
   return JSON.stringify({ text, signature, chain: authority.chain });
+}
+
+/** Ed25519 has a digest of its own. */
+function digestOf({ asymmetricKeyType }: KeyObject): string | null {
+  return asymmetricKeyType === "ed25519" ? null : "sha256";
 }
 
 export interface Recipient {
@@ -110,9 +116,10 @@ function authenticate(signed: string, { ca, certificate }: Recipient): Order | n
       for (const link of links) if (link.verify(publicKey)) trusted.add(link);
     }
     const own = new X509Certificate(certificate);
+    const message = Buffer.from(PURPOSE + text);
     const isSigned = [...trusted].some(({ publicKey }) =>
       own.verify(publicKey) &&
-      verify("sha256", Buffer.from(PURPOSE + text), publicKey, Buffer.from(signature, "base64"))
+      verify(digestOf(publicKey), message, publicKey, Buffer.from(signature, "base64"))
     );
     return isSigned ? JSON.parse(text) : null;
   } catch {

@@ -1,5 +1,6 @@
 /** Tests of the orders that a service accepts. */
 import assert from "node:assert/strict";
+import { generateKeyPairSync } from "node:crypto";
 import fc from "fast-check";
 import {
   certifyAuthority,
@@ -8,6 +9,12 @@ import {
   type PemPair,
 } from "../../apiserver/auth/certificates.ts";
 import { type Order, type Recipient, signOrder, verifyOrder } from "./orders.ts";
+import {
+  basicConstraints,
+  encodeName,
+  keyUsage,
+  signCertificate,
+} from "../../apiserver/auth/certificate_der.ts";
 
 const TIMES = { nowMillis: Date.now(), lifetimeMillis: 86_400_000 };
 const UNSIGNED = /not signed by the CA/;
@@ -62,4 +69,28 @@ Deno.test("after a rotation, the new CA signs orders and the replaced one can't"
   assert.match(String(verifyOrder(signOrder(ORDER, { key: ca.key, chain }), renewed)), UNSIGNED);
   const unlinked = signOrder(ORDER, { key: other.key, chain: other.certificate });
   assert.match(String(verifyOrder(unlinked, renewed)), UNSIGNED);
+});
+
+Deno.test("CAs with RSA, P-384 and Ed25519 keys sign orders", async () => {
+  const pairs = [
+    generateKeyPairSync("rsa", { modulusLength: 2048 }),
+    generateKeyPairSync("ec", { namedCurve: "P-384" }),
+    generateKeyPairSync("ed25519"),
+  ];
+  for (const { privateKey, publicKey } of pairs) {
+    const key = String(privateKey.export({ type: "pkcs8", format: "pem" }));
+    const subject = {
+      name: encodeName("ca"),
+      publicKey: publicKey.export({ type: "spki", format: "der" }),
+      notBeforeMillis: TIMES.nowMillis,
+      notAfterMillis: TIMES.nowMillis + TIMES.lifetimeMillis,
+    };
+    const extensions = [basicConstraints(true), keyUsage("both")];
+    const own = signCertificate(subject, { name: subject.name, key }, extensions);
+    const { certificate } = await issue({ certificate: own, key }, "system:node:n1");
+    const node = { ...NODE, ca: own, certificate };
+    const order = signOrder(ORDER, { key, chain: "" });
+    assert.deepEqual(verifyOrder(order, node), ORDER);
+    assert.match(String(verifyOrder(order.replace("confirm", "prepare"), node)), UNSIGNED);
+  }
 });

@@ -90,6 +90,8 @@ export async function unpack(file: string, sha256: string, tree: string): Promis
   await Deno.mkdir(tree);
   const flags = ["--strip-components=1", "--no-same-owner", "--no-same-permissions"];
   await mustRun(["tar", "--extract", ...flags, `--file=${file}`, `--directory=${tree}`]);
+  // Regardless of the umask.
+  await mustRun(["chmod", "-R", "go-w", tree]);
   const manifest = parseManifest(await Deno.readTextFile(join(tree, MANIFEST)));
   if (manifest?.platform !== PLATFORM) throw new Error(`the archive is not for ${PLATFORM}`);
   const path = await findDifference(tree, manifest);
@@ -107,10 +109,14 @@ async function place(tree: string, manifest: Manifest): Promise<string> {
     }
     if (await findUnpacked({ ...unpacked, names: [name] }, RELEASES) !== null) return root;
   }
-  throw new Error(`${join(RELEASES, unpacked.names.at(-1)!)} exists with other files; delete it`);
+  throw new Error(
+    `${
+      join(RELEASES, unpacked.names.at(-1)!)
+    } has other files, or other users can change it; delete it`,
+  );
 }
 
-/** @returns null unless a directory has that manifest, and exactly its files */
+/** @returns null unless a directory has that manifest, exactly its files, and no other writer */
 export async function findUnpacked(
   { digest, names }: Unpacked,
   parent: string,
@@ -118,9 +124,26 @@ export async function findUnpacked(
   for (const root of names.map((name) => join(parent, name))) {
     const manifest = parseManifest(await Deno.readTextFile(join(root, MANIFEST)).catch(() => ""));
     if (manifest === null || unpackedOf(manifest).digest !== digest) continue;
-    if (await findDifference(root, manifest) === null) return { root, manifest };
+    if (await isOwnTree(root) && await findDifference(root, manifest) === null) {
+      return { root, manifest };
+    }
   }
   return null;
+}
+
+/** True if only this user can change the directory and its contents. */
+async function isOwnTree(root: string): Promise<boolean> {
+  // The target of a link could be below another user's directory.
+  if ((await Deno.lstat(root)).isSymlink) return false;
+  const paths = [root];
+  for (const path of paths) {
+    const { isDirectory, isSymlink, mode, uid } = await Deno.lstat(path);
+    if (uid !== Deno.uid() || (!isSymlink && (mode! & 0o022) !== 0)) return false;
+    if (isDirectory) {
+      for await (const { name } of Deno.readDir(path)) paths.push(join(path, name));
+    }
+  }
+  return true;
 }
 
 /** @returns the first path that is changed, missing or not listed; null = none */
