@@ -26,15 +26,30 @@ const LONGEST_TIMER_MILLIS = 2_147_483_647;
 export const systemClock: Clock = {
   nowMillis: () => Date.now(),
   after(delayMillis, action) {
-    const id = setTimeout(action, Math.min(Math.max(0, delayMillis), LONGEST_TIMER_MILLIS));
+    let id: ReturnType<typeof setTimeout>;
+    const wait = (millis: number) => {
+      id = millis > LONGEST_TIMER_MILLIS
+        ? setTimeout(() => wait(millis - LONGEST_TIMER_MILLIS), LONGEST_TIMER_MILLIS)
+        : setTimeout(action, Math.max(0, millis));
+    };
+    wait(delayMillis);
     return () => clearTimeout(id);
   },
   every(intervalMillis, action) {
+    if (intervalMillis > LONGEST_TIMER_MILLIS) return repeatLong(intervalMillis, action);
     const id = setInterval(action, intervalMillis);
     return () => clearInterval(id);
   },
   random: () => Math.random(),
 };
+
+function repeatLong(intervalMillis: number, action: () => void): Cancel {
+  let cancel = systemClock.after(intervalMillis, () => {
+    cancel = repeatLong(intervalMillis, action);
+    action();
+  });
+  return () => cancel();
+}
 
 /**
  * Waits on a clock.
