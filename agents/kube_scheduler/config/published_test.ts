@@ -30,3 +30,20 @@ Deno.test("a scheduler's configuration is published, and the leader's lease is u
   assert.deepEqual(profile.scores!.at(-1), { name: "NodeResourcesAllocatable", weight: 7 });
   assert.equal((await client.get(leases, lease)).spec.holderIdentity, "one");
 });
+
+Deno.test("a published configuration that can't be parsed gives the defaults and a warning", async () => {
+  const port = new MemoryApi(new ManualClock());
+  const client = createInProcessClient({ port, user: { name: "test", groups: [] } });
+  const given = parseSchedulerConfig(FILE);
+  assert(given.kind === "ok");
+  const [{ error }, lines] = [console, [] as string[]];
+  console.error = (line) => void lines.push(line);
+  try {
+    await runningConfig(client);
+    await publishConfiguration(client, Object.assign({ laterSetting: 1 }, given.document));
+    assert.deepEqual(await runningConfig(client), {});
+  } finally {
+    console.error = error;
+  }
+  assert.match(lines.join("\n"), /^warning: .* assumes the default scheduler .*laterSetting.*$/);
+});

@@ -56,12 +56,18 @@ export async function findExplanation(
 
 /**
  * The configuration of the cluster's scheduler. If it has unknown settings of a newer version, the
- * defaults apply.
+ * defaults apply, with a warning.
  */
 export async function runningConfig(client: Pick<Client, "get">): Promise<SchedulerConfig> {
   const text = await publishedConfiguration(client);
   const parsed = parseSchedulerConfig(text, { allowsExtenders: true });
-  if (parsed.kind === "error") return {};
+  if (parsed.kind === "error") {
+    console.error(
+      "warning: the result assumes the default scheduler configuration, because the cluster's " +
+        `can't be parsed: ${parsed.problems.join("; ")}`,
+    );
+    return {};
+  }
   for (const { urlPrefix } of parsed.extenders) {
     console.error(`warning: the result ignores the scheduler's extender ${urlPrefix}`);
   }
