@@ -10,6 +10,7 @@ import type { ConversionDependencies } from "./custom/webhook.ts";
 import type { ComponentHealth, Log } from "./interfaces.ts";
 import type { CallDependencies } from "./storage/calls.ts";
 import type { UsageCollector } from "./usage/usage_collector.ts";
+import type { ListQueue } from "./storage/list_queue.ts";
 
 /** One step of a plugin; a plain function, so that calling all of them takes a microsecond. */
 export type AdmissionStep = (
@@ -39,6 +40,8 @@ export interface Dependencies extends RuleContext, CallDependencies {
   readonly admission: AdmissionChain;
   readonly manifests: AdmissionManifests;
   readonly authorizer: Authorizer;
+  /** For lists that can read the history on disk, and for other long lists of the store. */
+  readonly listQueues: { readonly history: ListQueue; readonly store: ListQueue };
   readonly tokens: TokenAuthority;
   readonly authenticator: Authenticator;
   /** For admission plugins that need a namespace, which is admitted like any other. */

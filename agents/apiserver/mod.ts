@@ -79,6 +79,7 @@ export {
   type Pki,
   renewLeaves,
 } from "./auth/ca.ts";
+import { ListQueue } from "./storage/list_queue.ts";
 export { ADDRESS_TYPES, DEFAULT_KUBELET_CLIENT } from "./kubelets/remote_kubelets.ts";
 export type { Capacity, SizedWrite } from "./storage/capacity.ts";
 export type * from "./interfaces.ts";
@@ -436,6 +437,7 @@ async function openDependencies(
       random,
       watchCache,
     }),
+    listQueues: { history: new ListQueue(), store: new ListQueue() },
     manifests: ports.manifests,
     webhooks: new WebhookCaller(config.webhookCredentials, "localPrograms" in config.admission),
     eventLeases: new LeasePool({ store, clock, ttlSeconds: config.eventTtlSeconds }),

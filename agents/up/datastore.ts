@@ -76,7 +76,13 @@ export function openDatastore(config: DatastoreConfig, log: Log): Promise<Datast
   }
   return endpoints.length > 0
     ? openRemoteDatastore({ endpoints, tls, readTls }, log)
-    : openOwn(config, log).then((own) => addHistory(own, config, log));
+    : openWithHistory(config, log);
+}
+
+async function openWithHistory(config: DatastoreConfig, log: Log): Promise<Datastore> {
+  const { makeRoomForStore } = await import("./history/files.ts");
+  await makeRoomForStore(join(config.dataDir, "history"), { clock: systemClock, log });
+  return await addHistory(await openOwn(config, log), config, log);
 }
 
 const retentionMillisOf = ({ historyRetention }: DatastoreConfig) =>

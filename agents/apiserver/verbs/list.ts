@@ -29,9 +29,12 @@ import type { VerbResponse } from "../storage/responses.ts";
 import { waitForVersion } from "./get.ts";
 import { malformedVersion } from "./malformed_version.ts";
 import { selectionOf } from "./selection.ts";
+import { laterStart } from "./past_lists.ts";
 
 /** Number of objects between two checks of the time. */
 const OBJECTS_PER_CHECK = 100;
+/** Keys per request to the store, for a list without a limit. */
+const PAGE_KEYS = 1000;
 
 type ListResponse = Extract<VerbResponse, { kind: "list" }>;
 
@@ -43,7 +46,10 @@ interface Page {
   readonly isIndexed?: boolean;
 }
 
-type ListDependencies = Pick<Dependencies, "clock" | "store" | "watchCache">;
+type ListDependencies = Pick<
+  Dependencies,
+  "authorizer" | "clock" | "listQueues" | "store" | "watchCache"
+>;
 
 /** A selection that counts the objects that it is compared with. */
 type CountedSelection = Selection & { tested: number };
@@ -203,11 +209,16 @@ function pageFromCache(
   return { items, isIndexed, nextKey: items.length < limit ? null : items.pop()!.key };
 }
 
-/** A page of the past, from the store's history. */
-async function pageAt(
-  deps: ListDependencies,
-  parts: ListParts & { readonly revision: number; readonly from: string },
-): Promise<ListResponse> {
+type PastParts = ListParts & { readonly revision: number; readonly from: string };
+
+/** A page of the past. Pages of the usual size don't wait for other lists. */
+function pageAt(deps: ListDependencies, parts: PastParts): Promise<ListResponse> {
+  if (!parts.isExact && parts.limit > 0 && parts.limit <= PAGE_KEYS) return readPage(deps, parts);
+  const queue = parts.isExact ? deps.listQueues.history : deps.listQueues.store;
+  return queue.run(deps.clock, () => readPage(deps, parts));
+}
+
+async function readPage(deps: ListDependencies, parts: PastParts): Promise<ListResponse> {
   const { selection, limit, revision, target } = parts;
   const rangeEnd = encodePrefixEnd(selection.keyPrefix);
   const items: StoredObject[] = [];
@@ -217,6 +228,7 @@ async function pageAt(
     deps.watchCache.metrics.readStore(prefixOf(target.resource), false, millis);
     return servePage(deps.watchCache, { ...parts, page: { items, nextKey, isFromStore: true } });
   };
+  const start = parts.isExact ? await laterStart(deps, target, revision) : Infinity;
   let from = parts.from > selection.keyPrefix ? parts.from : selection.keyPrefix;
   for (;;) {
     const request = {
@@ -224,11 +236,13 @@ async function pageAt(
       key: encodeKey(from),
       rangeEnd,
       revision,
-      limit: limit === 0 ? 1000 : limit + 1,
+      limit: limit === 0 ? PAGE_KEYS : limit + 1,
     } as const;
     const withHistory: HistoryRequest = { ...request, withHistory: true };
-    const response = await deps.store.range(parts.isExact ? withHistory : request);
-    if (response.kind === "compacted") throw expiredAt(parts, response.compactRevision);
+    const response = await deps.store.range(start === null ? withHistory : request);
+    if (response.kind === "compacted") {
+      throw expiredAt(parts, Math.min(response.compactRevision, start ?? Infinity));
+    }
     if (response.kind === "futureRevision") throw expiredAt(parts);
     if (response.kind !== "range") {
       throw storeError(response, groupResourceOf(target.resource), "list");
@@ -247,7 +261,7 @@ async function pageAt(
 }
 
 /** @param oldest the first revision at which the list can be read, if it is known */
-function expiredAt(parts: ListParts & { revision: number; from: string }, oldest = 0): Error {
+function expiredAt(parts: PastParts, oldest = 0): Error {
   if (!parts.options.continue) {
     const error = continueExpired();
     if (parts.isExact && oldest > 0) {

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import type { Clock } from "../../machine/clock.ts";
 import type { Log } from "../../machine/log.ts";
 import { type Changes, decodeFile, type FileName, formatName, parseName } from "./format.ts";
+import { readDiskSpace, reserveOf } from "./disk_reserve.ts";
 
 /** A power loss can damage files this much older than the newest; Linux writes within 35 s. */
 const UNSYNCED_MILLIS = 60_000;
@@ -26,6 +27,8 @@ export interface HistoryOptions {
 export interface HistoryDeps {
   readonly clock: Clock;
   readonly log: Log;
+  /** Default: asks the file system. */
+  readonly readDiskSpace?: typeof readDiskSpace;
 }
 
 const diskBytes = ({ bytes }: FileName) => Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES;
@@ -37,9 +40,13 @@ export class HistoryFiles {
   readonly #files: FileName[] = [];
   readonly #unwritten = new Map<FileName, Uint8Array>();
   #bytes = 0;
+  /** Of the files whose removal is pending. */
+  #removingBytes = 0;
   /** Files are written and removed in order. */
   #work: Promise<void> = Promise.resolve();
   #isFailing = false;
+  /** True if the lack of space has been logged. */
+  #isShort = false;
 
   constructor(options: HistoryOptions, deps: HistoryDeps) {
     this.#options = options;
@@ -85,6 +92,7 @@ export class HistoryFiles {
     if (this.#unwritten.size < MAX_UNWRITTEN) this.#writeLater(file, bytes);
     else this.#writeNow(file, bytes);
     this.prune();
+    this.#keepReserve();
   }
 
   #writeLater(file: FileName, bytes: Uint8Array): void {
@@ -128,6 +136,30 @@ export class HistoryFiles {
     this.#removeWhile(({ millis }) => millis < oldestMillis || this.#bytes > maxBytes);
   }
 
+  /** Removes the oldest files while the disk has less free space than its reserve. */
+  #keepReserve(): void {
+    this.#work = this.#work.then(async () => {
+      const { directory } = this.#options;
+      const space = await (this.#deps.readDiskSpace ?? readDiskSpace)(directory);
+      const lackingBytes = space === null
+        ? 0
+        : reserveOf(space) - space.freeBytes - this.#removingBytes;
+      if (lackingBytes <= 0) return;
+      const keptBytes = this.#bytes - lackingBytes;
+      this.#removeWhile(() => this.#bytes > keptBytes);
+      if (this.#isShort) return;
+      this.#isShort = true;
+      this.#deps.log("warn", "the disk is nearly full; the history loses its oldest revisions", {
+        directory,
+      });
+    });
+  }
+
+  /** Frees the space of all files for a store that can't write. */
+  yieldSpace(reason: string): void {
+    if (this.#files.length > 0) this.#failed(new Error(reason));
+  }
+
   clear(): void {
     this.#removeWhile(() => true);
   }
@@ -147,7 +179,11 @@ export class HistoryFiles {
   }
 
   #remove(file: FileName): void {
-    this.#work = this.#work.then(() => Deno.remove(this.#pathOf(file))).catch(() => {});
+    this.#removingBytes += diskBytes(file);
+    this.#work = this.#work.then(async () => {
+      await Deno.remove(this.#pathOf(file)).catch(() => {});
+      this.#removingBytes -= diskBytes(file);
+    });
   }
 
   /** On a full disk, the store needs the space more. */
@@ -171,4 +207,13 @@ export async function removeHistory(directory: string, deps: HistoryDeps): Promi
   const files = new HistoryFiles({ directory, retentionMillis: 0, maxBytes: 0 }, deps);
   await files.load("", 0);
   await files.settle();
+}
+
+/** Removes the history before a start, which would fail for lack of space. */
+export async function makeRoomForStore(directory: string, deps: HistoryDeps): Promise<void> {
+  const space = await (deps.readDiskSpace ?? readDiskSpace)(directory);
+  if (space === null || space.freeBytes >= reserveOf(space) / 2) return;
+  if ((await Array.fromAsync(Deno.readDir(directory)).catch(() => [])).length === 0) return;
+  deps.log("warn", "discarded the history, because the disk is nearly full", { directory });
+  await removeHistory(directory, deps);
 }

@@ -5,6 +5,7 @@
 import type { Store, StoreEvent, WatchHandle, WatchNotice } from "../../../store/mod.ts";
 import { isEncrypted, REGISTRY_ROOT } from "../../apiserver/store_keys.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
+import type { Cancel } from "../../machine/clock.ts";
 import { type HistoryDeps, HistoryFiles, type HistoryOptions } from "./files.ts";
 import { type Changes, ChangeWriter } from "./format.ts";
 
@@ -12,6 +13,8 @@ import { type Changes, ChangeWriter } from "./format.ts";
 const FILE_BYTES = 1024 * 1024;
 /** Less than the store's own history, which supplies the unwritten changes after a crash. */
 const FILE_MILLIS = 180_000;
+/** Interval of the checks for a full disk; a store that rejects writes causes no new file. */
+const DISK_MILLIS = 5_000;
 /** Every such version of a key is stored whole, which bounds the deltas that a read applies. */
 const WHOLE_EVERY = 16;
 
@@ -33,7 +36,7 @@ export class Recorder {
   readonly #store: Store;
   readonly #deps: HistoryDeps;
   readonly #clusterId: string;
-  readonly #stopTimer: () => void;
+  readonly #timers: readonly Cancel[];
   #writer = new ChangeWriter();
   /** The writer has the revisions above `#after`, up to and including `#through`. */
   #after = 0;
@@ -50,7 +53,10 @@ export class Recorder {
     const { revision } = store;
     this.started = this.files.load(this.#clusterId, revision)
       .then(() => this.#follow(this.files.all.at(-1)?.through ?? revision));
-    this.#stopTimer = deps.clock.every(FILE_MILLIS, () => this.#flush());
+    this.#timers = [
+      deps.clock.every(FILE_MILLIS, () => this.#flush()),
+      deps.clock.every(DISK_MILLIS, () => this.#checkDisk()),
+    ];
   }
 
   /** The oldest revision whose state can be restored. */
@@ -69,11 +75,17 @@ export class Recorder {
   }
 
   async close(): Promise<void> {
-    this.#stopTimer();
+    for (const cancel of this.#timers) cancel();
     await this.started;
     this.#watch?.cancel();
     this.#flush();
     await this.files.settle();
+  }
+
+  #checkDisk(): void {
+    const { diskProblem } = this.#store.status();
+    // Before the watch starts, the files are still being loaded.
+    if (diskProblem && this.#watch !== undefined) this.files.yieldSpace(diskProblem);
   }
 
   #follow(revision: number): void {

@@ -8,12 +8,13 @@ import { decodeKey, encodeKey, encodePrefixEnd } from "../../apiserver/registry.
 import type { HistoryRequest } from "../../apiserver/storage/history_request.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { until } from "../../../tests/until.ts";
-import { type HistoryOptions, removeHistory } from "./files.ts";
+import { type HistoryOptions, makeRoomForStore, removeHistory } from "./files.ts";
 import { decodeFile } from "./format.ts";
 import { type HistoryStore, withHistory } from "./with_history.ts";
 import { scaled } from "../../../tests/scale.ts";
 
 const [MINUTE, HOUR] = [60_000, 3_600_000];
+const MIB = 2 ** 20;
 const PODS = "/registry/pods/";
 
 /** About 6 kB that can't be compressed much, with one changed line. */
@@ -24,7 +25,13 @@ class Bed {
   readonly directory = join(Deno.makeTempDirSync(), "history");
   readonly clock = new ManualClock();
   readonly warnings: string[] = [];
-  readonly deps = { clock: this.clock, log: (_: string, text: string) => this.warnings.push(text) };
+  readonly deps = {
+    clock: this.clock,
+    log: (_: string, text: string) => this.warnings.push(text),
+    readDiskSpace: () => Promise.resolve({ freeBytes: this.freeBytes(), totalBytes: 16 * MIB }),
+  };
+  freeBytes = () => Infinity;
+  diskProblem: string | null = null;
   store = new MemoryStore();
   formatVersion = 2;
   history!: HistoryStore;
@@ -33,7 +40,11 @@ class Bed {
     const limits = { retentionMillis: 24 * HOUR, maxBytes: 2 ** 29, ...options };
     const watch = this.store.watch.bind(this.store);
     const status = this.store.status();
-    this.store.status = () => ({ ...status, formatVersion: this.formatVersion });
+    this.store.status = () => ({
+      ...status,
+      formatVersion: this.formatVersion,
+      diskProblem: this.diskProblem,
+    });
     const watching = Promise.withResolvers<void>();
     this.store.watch = (...args) => (watching.resolve(), watch(...args));
     this.history = withHistory(this.store, { directory: this.directory, ...limits }, this.deps);
@@ -283,4 +294,41 @@ Deno.test("many large values that one notice replaces are written as several fil
     assert.deepEqual(await bed.at(revisions[i]), [`a=${`${i}`.padEnd(600_000)}@${revisions[i]}`]);
   }
   assert.deepEqual(bed.warnings, []);
+});
+
+Deno.test("the history leaves a quarter of a small disk free", async () => {
+  await using bed = await new Bed().start();
+  const used = () => bed.paths.reduce((sum, path) => sum + Deno.statSync(path).size, 0);
+  bed.freeBytes = () => 7 * MIB - used();
+  for (let i = 0; i < 150; i++) {
+    await bed.put(`${PODS}a`, crypto.getRandomValues(new Uint8Array(48 * 1024)).toBase64());
+  }
+  await bed.history.stop();
+  assert.ok(used() > MIB && used() <= 3 * MIB, `${used()}`);
+  assert.deepEqual(bed.warnings, [
+    "the disk is nearly full; the history loses its oldest revisions",
+  ]);
+});
+
+Deno.test("the history is discarded within seconds when the store's disk is full", async () => {
+  await using bed = await new Bed().start();
+  await bed.put(`${PODS}a`, "0");
+  await bed.history.stop();
+  await bed.start();
+  bed.diskProblem = "no space left on the disk";
+  await bed.clock.advance(5_000);
+  await until(() => bed.paths.length === 0);
+  assert.deepEqual(bed.warnings, ["discarded the history, because its files can't be written"]);
+});
+
+Deno.test("before a start, the history is removed only if the disk is nearly full", async () => {
+  await using bed = await new Bed().start();
+  await bed.put(`${PODS}a`, "0");
+  await bed.history.stop();
+  for (const [freeBytes, files] of [[3 * MIB, 1], [MIB, 0], [MIB, 0]]) {
+    bed.freeBytes = () => freeBytes;
+    await makeRoomForStore(bed.directory, bed.deps);
+    assert.equal(bed.paths.length, files);
+  }
+  assert.deepEqual(bed.warnings, ["discarded the history, because the disk is nearly full"]);
 });
