@@ -80,7 +80,11 @@ function* search(
   /** Depths with the sets of rules that cover all combinations from there. */
   const complete = new Set<string>();
   let found = 0;
-  function* visit(depth: number, rules: readonly Held[], chosen: object): Generator<PolicyRule> {
+  function* visit(
+    depth: number,
+    rules: readonly Held[],
+    chosen: Partial<PolicyRule>,
+  ): Generator<PolicyRule> {
     const key = `${depth}:${rules.map(({ id }) => id)}`;
     if (complete.has(key)) return;
     const before = found;
@@ -92,7 +96,7 @@ function* search(
       if (!isLast) yield* visit(depth + 1, rules.filter(test), { ...chosen, [field]: [value] });
       else if (!rules.some(test)) {
         found++;
-        yield { ...chosen, [field]: [value] } as PolicyRule;
+        yield { verbs: [], ...chosen, [field]: [value] };
       }
     }
     if (found === before) complete.add(key);
