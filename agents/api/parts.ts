@@ -108,8 +108,12 @@ export function forgetParts(nextLimitBytes: number = LIMIT_BYTES): void {
   [limitBytes, usedBytes] = [nextLimitBytes, 0];
 }
 
+/**
+ * V8 merges a string that is looked up in a map with all equal ones. Large objects would then take
+ * less memory than after a restart, which they might not survive.
+ */
 export function partOf(value: unknown): Part | undefined {
-  return parts.get(value);
+  return typeof value === "object" ? parts.get(value) : undefined;
 }
 
 export function findResult(
@@ -142,7 +146,7 @@ export function remember<Value, Inputs extends readonly unknown[], Made>(
   value: Value,
   ...inputs: Inputs
 ): Made {
-  const part = parts.get(value);
+  const part = partOf(value);
   if (part === undefined) return compute(value, ...inputs);
   const known = findResult(part, compute, inputs);
   if (known !== undefined) return known.value as Made;
@@ -160,7 +164,7 @@ export function derive<Value, Inputs extends readonly unknown[]>(
   value: Value,
   ...inputs: Inputs
 ): Value {
-  const part = parts.get(value);
+  const part = partOf(value);
   if (part === undefined) return change(value, ...inputs);
   const known = findResult(part, change, inputs);
   if (known !== undefined) return known.value as Value;

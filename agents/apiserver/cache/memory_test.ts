@@ -13,6 +13,7 @@ import { MemoryStore } from "../../../store/memory_store.ts";
 import type { WatchHandle, WatchNotice, WatchRequest } from "../../../store/mod.ts";
 import { encodeKey } from "../registry.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
+import { collectGarbage } from "../../machine/collect_garbage.ts";
 import { WatchCache } from "./watch_cache.ts";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
@@ -44,6 +45,20 @@ apiTest("watch cache: drops old versions of large objects after two minutes", as
   for (let at = 0; at < 100; at++) await write("small", `${at}`);
   api.clock.advance(600_000);
   assert.equal(await watchFrom(last), 200, "many small changes are kept");
+});
+
+apiTest("watch cache: equal large objects take as much memory as after a restart", async (api) => {
+  const data = { value: "a".repeat(LARGE_BYTES) };
+  const heapAfter = async (first: number, end: number) => {
+    for (let at = first; at < end; at++) {
+      await api.ask("POST", MAPS, { metadata: { name: `m${at}` }, data });
+    }
+    collectGarbage("last-resort");
+    return Deno.memoryUsage().heapUsed;
+  };
+  const before = await heapAfter(0, 1);
+  const copies = (await heapAfter(1, 41) - before) / LARGE_BYTES;
+  assert(copies > 20, `40 objects have ${copies} copies of their data`);
 });
 
 function bytesOf({ response: { body } }: TestResponse): Uint8Array {

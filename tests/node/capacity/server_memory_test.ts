@@ -20,7 +20,7 @@ systemTest(
     try {
       const first = await group.start("one");
       let client = await clientOf(first, SLOW);
-      const create = (i: number) => client.create(configMaps, configMapOf(`c${i}`, 1_000_000, i));
+      const create = (i: number) => client.create(configMaps, configMapOf(`c${i}`, 1_000_000));
       const { count, message } = await fill(create, { most: 600, rejections: 4, streams: 4 });
       assert.match(message, /out of memory/);
       assert(count > 100, `only ${count} objects fit`);
