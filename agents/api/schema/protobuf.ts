@@ -70,7 +70,7 @@ export const PLAIN: DecodeOptions = {
   maxNesting: MAX_NESTING,
 };
 
-class Reader extends ProtobufReader {
+export class Reader extends ProtobufReader {
   #text: string | null = null;
 
   constructor(bytes: Uint8Array, readonly options: DecodeOptions = PLAIN) {
@@ -80,6 +80,14 @@ class Reader extends ProtobufReader {
   /** The bytes from an offset to the position, as a key. */
   keyFrom(start: number): string {
     return (this.#text ??= this.options.textOf(this.data)).slice(start, this.position);
+  }
+
+  /** Limits reading to the bytes from an offset to the position. @returns the argument for `leave` */
+  reenter(start: number): number {
+    const outer = this.end;
+    this.end = this.position;
+    this.position = start;
+    return outer;
   }
 
   viewFrom(start: number): Uint8Array {
@@ -97,7 +105,7 @@ class Reader extends ProtobufReader {
   }
 }
 
-function guarded<T>(read: () => T): Decoded<T> {
+export function guarded<T>(read: () => T): Decoded<T> {
   try {
     return { kind: "ok", value: read() };
   } catch (error) {
@@ -187,7 +195,7 @@ export function decodeMessage(
 }
 
 /** @param highest field number that `into` might have already */
-function readFields(
+export function readFields(
   { byNumber }: Plan,
   reader: Reader,
   into: Draft,

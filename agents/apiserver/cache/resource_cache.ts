@@ -126,6 +126,7 @@ export class ResourceCache {
     if (previous === null) this.#keys.add(key);
     else {
       for (const reader of this.#readers) reader.keep(previous);
+      if (this.#watchers.size > 0 || this.#isIndexing) stored.decodeAfter(previous);
       // Only a slow watch reads that version again.
       previous.releaseJson();
     }
@@ -366,9 +367,13 @@ export class ResourceCache {
     for (const stored of this.#objects.values()) this.#reindex(null, stored);
   }
 
+  get #isIndexing(): boolean {
+    return this.#options.indexOf !== undefined && this.#isIndexComplete;
+  }
+
   #reindex(before: StoredObject | null, now: StoredObject | null): void {
-    const { indexOf } = this.#options;
-    if (indexOf === undefined || !this.#isIndexComplete || this.#isSameSpec(before, now)) return;
+    if (!this.#isIndexing || this.#isSameSpec(before, now)) return;
+    const indexOf = this.#options.indexOf!;
     const old = before === null || before.isUnreadable ? null : indexOf(before.object);
     const fresh = now === null || now.isUnreadable ? null : indexOf(now.object);
     if (old === fresh) return;

@@ -13,7 +13,13 @@ import { decodeStoredValue } from "../../api/stored_value.ts";
 import { changedObject, seededNumbers } from "../../../tests/fakes/random_objects.ts";
 import { scaled } from "../../../tests/scale.ts";
 import { storagePrefix } from "../registry.ts";
-import { canBeProtobuf, encodeJson, encodeProtobuf, encodeStored } from "./stored_bytes.ts";
+import {
+  canBeProtobuf,
+  encodeJson,
+  encodeProtobuf,
+  encodeStored,
+  type StoredVersion,
+} from "./stored_bytes.ts";
 import { readStored } from "./stored_reading.ts";
 
 const STORED = [...resources, ...optionalResources]
@@ -67,6 +73,19 @@ Deno.test("stored bytes: every kind is read alike from JSON and protobuf, with a
         assert.deepEqual(plain(encodeJson(object, "7")), expected, resource.kind);
         assert.deepEqual(plain(encodeJson(copyJson(object), "7")), expected, resource.kind);
       }
+    }
+  }
+});
+
+Deno.test("stored bytes: each version of every kind is read alike with and without the previous one", () => {
+  for (const resource of STORED.filter(({ writtenVersion }) => writtenVersion === undefined)) {
+    const key = `${storagePrefix(resource)}a`;
+    let [before, revision]: [StoredVersion | undefined, number] = [undefined, 1];
+    for (const version of versionsOf(resource, scaled(50))) {
+      const value = encodeProtobuf(version);
+      const read = readStored(key, value, ++revision, before)!;
+      assert.deepEqual(read, readStored(key, value, revision), resource.kind);
+      before = read.isFilled ? undefined : { object: read.object, value };
     }
   }
 });

@@ -14,6 +14,7 @@ import { apiVersionOf } from "../../api/resource_names.ts";
 import { customResourceDefinitions, inStoredVersion } from "../../api/resources.ts";
 import { typeOfKind } from "../../api/schema/fields.ts";
 import { decodeObject, type DecodeOptions, hasMagic } from "../../api/schema/protobuf.ts";
+import { decodeChanges } from "../../api/schema/protobuf_changes.ts";
 import { planOf, type Slot } from "../../api/schema/protobuf_plan.ts";
 import { VARINT } from "../../api/schema/protobuf_wire.ts";
 import { Sharing } from "../../api/schema/sharing.ts";
@@ -23,7 +24,7 @@ import { decodeStoredValue } from "../../api/stored_value.ts";
 import { parseExactJson } from "../../api/large_integers.ts";
 import { freezeStored, prefixOfKey, rowOfPrefix } from "../registry.ts";
 import { leanMetadata, metadataAt } from "./lean_metadata.ts";
-import { findVersionField } from "./stored_bytes.ts";
+import { findVersionField, type StoredVersion } from "./stored_bytes.ts";
 
 const OBJECT_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
 
@@ -74,13 +75,21 @@ export function decodeShared(key: string, value: Uint8Array, revision: number): 
   if (sharedReads.has(value)) readStored(key, value, revision);
 }
 
-/** @returns null for bytes that are not an object of this kind */
-export function readStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
+/**
+ * @param before an earlier version, whose unchanged fields are not decoded again
+ * @returns null for bytes that are not an object of this kind
+ */
+export function readStored(
+  key: string,
+  value: Uint8Array,
+  revision: number,
+  before?: StoredVersion,
+): ReadObject | null {
   const known = sharedReads.get(value);
   if (known?.revision === revision) return known.read;
   const read = known?.read
     ? { ...known.read, object: objectAt(known.read.object, revision) }
-    : decodeStored(key, value, revision);
+    : decodeStored(key, value, revision, before);
   if (known !== undefined) sharedReads.set(value, { revision, read });
   return read;
 }
@@ -90,11 +99,16 @@ export function objectAt(object: KubeObject, revision: number): KubeObject {
   return Object.freeze({ ...object, metadata: metadataAt(object.metadata, revision) });
 }
 
-function decodeStored(key: string, value: Uint8Array, revision: number): ReadObject | null {
+function decodeStored(
+  key: string,
+  value: Uint8Array,
+  revision: number,
+  before?: StoredVersion,
+): ReadObject | null {
   const row = rowOfPrefix(prefixOfKey(key) ?? "");
   try {
     if (!hasMagic(value)) return decodeJson(row, value, revision);
-    return row === undefined ? null : decodeProtobuf(row, value, revision);
+    return row === undefined ? null : decodeProtobuf(row, value, revision, before);
   } catch (error) {
     // Nesting that is too deep for the stack causes a RangeError.
     if (error instanceof SyntaxError || error instanceof RangeError) return null;
@@ -102,8 +116,15 @@ function decodeStored(key: string, value: Uint8Array, revision: number): ReadObj
   }
 }
 
-function decodeProtobuf(row: Resource, value: Uint8Array, revision: number): ReadObject | null {
-  const decoded = decodeObject(value, SHARING);
+function decodeProtobuf(
+  row: Resource,
+  value: Uint8Array,
+  revision: number,
+  before?: StoredVersion,
+): ReadObject | null {
+  const decoded = before === undefined
+    ? decodeObject(value, SHARING)
+    : decodeChanges(row.typeName, value, before, SHARING);
   const isOrdered = decoded.kind === "ok" && findVersionField(value) !== null;
   const parsed = isOrdered ? decoded.value as KubeObject : decodeStoredValue(value);
   if (parsed?.kind !== row.kind) return null;

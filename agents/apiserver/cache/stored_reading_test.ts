@@ -6,6 +6,8 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { copyJson } from "../../api/json_values.ts";
 import { scaled } from "../../../tests/scale.ts";
+import { forgetParts } from "../../api/parts.ts";
+import { ResourceCache } from "./resource_cache.ts";
 import { encodeStored } from "./stored_bytes.ts";
 import { StoredObject } from "./stored_object.ts";
 import { readStored, shareReading } from "./stored_reading.ts";
@@ -74,8 +76,35 @@ for (const [encoding, isProtobuf] of [["JSON", false], ["protobuf", true]] as co
   });
 }
 
+Deno.test("stored object: another server's update is decoded if it is watched, and only its changes", () => {
+  const key = "/registry/pods/default/web";
+  const options = { prefix: "/registry/pods/", ringCapacity: 9, watcherCapacity: 9, revision: 0 };
+  const cache = new ResourceCache(options);
+  const write = (revision: number, changes: object) => {
+    const value = encodeStored(copyJson({ ...POD, ...changes }), true);
+    cache.put(new StoredObject(key, value, revision));
+    return cache.get(key)!.object;
+  };
+  // Parts would be shared in any case.
+  forgetParts(0);
+  try {
+    assert.notEqual(write(1, {}).spec, write(2, {}).spec);
+    const selection = { keyPrefix: options.prefix };
+    cache.watch({ kind: "after", revision: 2 }, { selection, wantsBookmarks: false });
+    const [created, running] = [write(3, {}), write(4, { status: { phase: "Running" } })];
+    const bound = write(5, { spec: { ...POD.spec, nodeName: "a" } });
+    assert.equal(running.spec, created.spec);
+    assert.equal(bound.spec.containers, created.spec.containers);
+    assert.deepEqual([running.status, bound.status], [{ phase: "Running" }, {}]);
+    assert.deepEqual([bound.spec.nodeName, bound.metadata.resourceVersion], ["a", "5"]);
+  } finally {
+    forgetParts();
+  }
+});
+
 Deno.test("stored object: damaged protobuf is unreadable, or is served as it is decoded", () => {
   const value = encodeStored(copyJson(POD), true);
+  const before = new StoredObject("/registry/pods/default/web", value, 6);
   const edits = fc.array(fc.tuple(fc.nat(value.length - 1), fc.nat(40)), {
     minLength: 1,
     maxLength: 3,
@@ -85,7 +114,11 @@ Deno.test("stored object: damaged protobuf is unreadable, or is served as it is 
       const damaged = value.slice();
       for (const [at, byte] of all) damaged[at] = byte;
       const stored = new StoredObject("/registry/pods/default/web", damaged, 7);
+      const changed = new StoredObject(stored.key, damaged, 7);
+      changed.decodeAfter(before);
+      assert.equal(changed.isUnreadable, stored.isUnreadable);
       if (stored.isUnreadable) return;
+      assert.deepEqual([changed.object, changed.isVerbatim], [stored.object, stored.isVerbatim]);
       const label = {
         ...stored.object,
         metadata: { ...stored.object.metadata, labels: { a: "b" } },
