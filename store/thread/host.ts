@@ -62,8 +62,8 @@ export class StoreHost {
   #served!: ServedStore;
   #member!: Member;
   #history: History | null = null;
-  /** Texts of the state that the user has. */
-  #sent = { status: "", members: "" };
+  /** The state that the user has. */
+  #sent: Required<MemberState> = { revision: -1, status: {}, members: [] };
   #droppedLines = 0;
 
   constructor(end: ChannelEnd, deps: HostDeps) {
@@ -191,21 +191,35 @@ export class StoreHost {
 
   #sendState(): void {
     const { group, store } = this.#served;
+    const { revision } = store;
     const [status, members] = [store.status(), group.list()];
     const before = this.#sent;
-    this.#sent = {
-      status: `${store.revision} ${Object.values(status).join()}`,
-      members: members.map((member) => Object.values(member).join()).join("\n"),
-    };
-    const hasSameMembers = this.#sent.members === before.members;
-    if (hasSameMembers && this.#sent.status === before.status) return;
+    this.#sent = { revision, status, members };
+    const changed = changesOf(status, before.status);
+    // A member's record is replaced when it changes.
+    const hasSameMembers = isSame(members, before.members);
+    if (hasSameMembers && changed === null && revision === before.revision) return;
     const state = {
-      revision: store.revision,
-      status,
+      revision,
+      status: changed ?? {},
       members: hasSameMembers ? undefined : members,
     };
     this.#line.send(RESPONSE.state, 0, state satisfies MemberState);
   }
+}
+
+/** @returns the properties with other values; null if there are none */
+function changesOf<T extends object>(now: T, before: Partial<T>): Partial<T> | null {
+  let changed: Partial<T> | null = null;
+  for (const name in now) {
+    if (!isSame(now[name], before[name])) (changed ??= {} as Partial<T>)[name] = now[name];
+  }
+  return changed;
+}
+
+function isSame(a: unknown, b: unknown): boolean {
+  if (!Array.isArray(a) || !Array.isArray(b)) return a === b;
+  return a.length === b.length && a.every((item, at) => item === b[at]);
 }
 
 function noticeOf(notice: HubNotice): WatchNotice {

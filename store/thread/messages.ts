@@ -48,7 +48,8 @@ export interface OpenRequest {
 /** The properties that the user reads synchronously. */
 export interface MemberState {
   readonly revision: number;
-  readonly status: StoreStatus;
+  /** Only the properties that have changed. */
+  readonly status: Partial<StoreStatus>;
   /** Absent if they have not changed. */
   readonly members?: readonly MemberRecord[];
 }

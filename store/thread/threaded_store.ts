@@ -260,7 +260,7 @@ export class ThreadedStore implements Store {
   #update({ members = this.members, revision, status }: MemberState): void {
     this.revision = revision;
     this.members = members;
-    this.#status = status;
+    this.#status = { ...this.#status, ...status };
     this.#silentSince = this.#deps.now();
   }
 
