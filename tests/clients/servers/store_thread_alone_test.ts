@@ -96,7 +96,10 @@ async function checkSlowSyncs(server: BalsaProcess & { readonly kubeconfig: stri
   await startFault(server);
   await writers[0].more(3);
   const millis: number[] = [];
-  for (const goal = writers[0].acknowledged.length + 12; writers[0].acknowledged.length < goal;) {
+  for (
+    const goal = writers[0].acknowledged.length + (isSoak ? 200 : 12);
+    writers[0].acknowledged.length < goal;
+  ) {
     const start = performance.now();
     await client.get(configMaps, place);
     millis.push(performance.now() - start);
@@ -107,6 +110,7 @@ async function checkSlowSyncs(server: BalsaProcess & { readonly kubeconfig: stri
   const blocked = server.printed().match(/a sync blocks its thread/g) ?? [];
   assert(blocked.length <= 1, `${blocked.length} syncs blocked their thread`);
   const p99 = millis.sort((a, b) => a - b)[Math.floor(millis.length * 0.99)];
+  console.log(`${millis.length} reads have a p99 of ${p99.toFixed(1)} ms`);
   if (isSoak) assert(p99 < 10, `reads have a p99 of ${p99} ms`);
 }
 
