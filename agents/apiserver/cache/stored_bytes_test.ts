@@ -20,7 +20,7 @@ import {
   encodeStored,
   type StoredVersion,
 } from "./stored_bytes.ts";
-import { readStored } from "./stored_reading.ts";
+import { type ReadObject, readStored } from "./stored_reading.ts";
 
 const STORED = [...resources, ...optionalResources]
   .filter((one) => one.storedAs === undefined && canBeProtobuf(one));
@@ -83,7 +83,7 @@ Deno.test("stored bytes: each version of every kind is read alike with and witho
     let [before, revision]: [StoredVersion | undefined, number] = [undefined, 1];
     for (const version of versionsOf(resource, scaled(50))) {
       const value = encodeProtobuf(version);
-      const read = readStored(key, value, ++revision, before)!;
+      const read: ReadObject = readStored(key, value, ++revision, before)!;
       assert.deepEqual(read, readStored(key, value, revision), resource.kind);
       before = read.isFilled ? undefined : { object: read.object, value };
     }
