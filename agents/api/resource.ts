@@ -157,12 +157,24 @@ export interface Rules {
     | "ipAddress";
 }
 
+/** Conversion between the versions of a CustomResourceDefinition. */
+export interface Conversion {
+  /** A private copy of a stored object, pruned and with the defaults of its own version. */
+  decode(stored: KubeObject): KubeObject;
+  /** Gives a private object an API version, and prunes it by that version's schema. */
+  fit(object: KubeObject, apiVersion: string): KubeObject;
+  /** The frozen result of the webhook for an object; undefined if none was called. */
+  converted(object: KubeObject, apiVersion: string): KubeObject | undefined;
+  remember(object: KubeObject, converted: KubeObject): void;
+}
+
 /** A type without a generated table, defined by the schema in its CustomResourceDefinition. */
 export interface CustomType {
   /** The kind of a list, if it is not the kind with the suffix `List`. */
   readonly listKind?: string;
   /** True if a webhook converts between the versions, so that reading objects is asynchronous. */
   readonly callsWebhook: boolean;
+  readonly conversion: Conversion;
   /** Drops fields that are not in the schema; normalises and checks the metadata. */
   readonly check: (object: object) => CheckedDecode;
   /** The type's structure for server-side apply. */

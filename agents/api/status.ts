@@ -209,14 +209,19 @@ export function applyConflict(message: string, causes: StatusCause[]): ApiError 
   return failure({ code: 409, reason: "Conflict", message, details: { causes } });
 }
 
+/** A 422 lists no more errors than this, so a validation can stop when it has more. */
+export const MAX_CAUSES = 1_000;
+
 /** 422: the object breaks its kind's rules. @param of.resource here names the kind. */
 export function invalid(
   of: { readonly group: string; readonly kind: string },
   name: string,
-  errors: readonly FieldError[],
+  all: readonly FieldError[],
 ): ApiError {
   const kind = { group: of.group, resource: of.kind };
+  const errors = all.slice(0, MAX_CAUSES);
   const lines = [...new Set(errors.map((error) => `${error.path}: ${fieldErrorBody(error)}`))];
+  if (all.length > MAX_CAUSES) lines.push("and further errors");
   const list = lines.length === 1 ? lines[0] : `[${lines.join(", ")}]`;
   const tail = lines.length === 0 ? "" : `: ${list}`;
   const message = `${qualified(kind)} ${JSON.stringify(name)} is invalid${tail}`;

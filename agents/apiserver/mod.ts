@@ -36,7 +36,6 @@ import { APISERVER } from "./auth/authorize.ts";
 import { createOwn } from "./verbs/own_writes.ts";
 import { applyDefinitions, followDefinitions } from "./bootstrap/definitions.ts";
 import { ServedResources } from "./custom/served_resources.ts";
-import { WebhookConversion } from "./custom/webhook.ts";
 import { type ApiServerConfig, switchesOf, validateConfig } from "./config.ts";
 import { bootstrapFlow } from "./bootstrap/flow.ts";
 import { openGuards } from "./guards.ts";
@@ -423,7 +422,7 @@ async function openDependencies(
   const authorizer = chainAuthorizers(config.authorizers, own, { clock, log });
   const definitions = watchCache.cache(prefixOf(customResourceDefinitions));
   const deps: Dependencies = {
-    served: new ServedResources(definitions, new WebhookConversion(), config.runtimeConfig),
+    served: new ServedResources(definitions, config.runtimeConfig),
     store,
     watchCache,
     clock,

@@ -1,4 +1,5 @@
 /** An admission webhook: an HTTPS server with a certificate of its own CA. */
+import { Buffer } from "node:buffer";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import type { TLSSocket } from "node:tls";
@@ -63,9 +64,7 @@ export async function startWebhookServer(
     const chunks: Uint8Array[] = [];
     incoming.on("data", (chunk: Uint8Array) => chunks.push(chunk));
     incoming.on("end", () => {
-      const document = JSON.parse(new TextDecoder().decode(
-        Uint8Array.from(chunks.flatMap((chunk) => [...chunk])),
-      ));
+      const document = JSON.parse(Buffer.concat(chunks).toString());
       const { apiVersion, kind, request = document } = document;
       const path = incoming.url ?? "";
       const socket = incoming.socket as TLSSocket;
@@ -85,6 +84,8 @@ export async function startWebhookServer(
       outgoing.end(text);
     });
   });
+  // A caller that writes while an idle connection is closed gets an error.
+  server.keepAliveTimeout = 0;
   server.on("secureConnection", () => opened++);
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as AddressInfo;

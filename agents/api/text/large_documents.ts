@@ -2,6 +2,7 @@
  * Parses documents as large as the dump of a cluster. The YAML parser reads about 1 MB per second,
  * and its syntax tree takes 80 times the memory of the text.
  */
+import { append } from "../lists.ts";
 import { parseExactJson } from "../large_integers.ts";
 import { isObject } from "../patch/merge_patch.ts";
 import { parseYaml } from "./yaml.ts";
@@ -76,7 +77,7 @@ function listOf(text: string): unknown {
       // Throws the error with its line in the whole text.
       return parseYaml(`items:${text.slice(0, offset).replace(/[^\n]+/g, "")}${item}`).value;
     }
-    items.push(...part.items as unknown[]);
+    append(items, part.items as unknown[]);
     offset += item.length;
   }
   return { ...head, ...tail, items };

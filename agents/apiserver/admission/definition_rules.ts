@@ -3,6 +3,7 @@
  * Does not reject parts that an update leaves unchanged.
  * Source: apiextensions-apiserver's apis/apiextensions/validation and schema/defaulting (v1.36).
  */
+import { append } from "../../api/lists.ts";
 import { namePlacesOnce } from "../../api/kinds/extensions/shared_places.ts";
 import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom_resource_definition.ts";
 import { faultyPlaces } from "../../api/kinds/extensions/structural_schema.ts";
@@ -52,7 +53,7 @@ export async function definitionErrors(
     if (faults === null) continue;
     const check = new SchemaCheck(schema, at, faults);
     while (check.step()) if (slice.isOver) await slice.next();
-    errors.push(...check.result());
+    append(errors, check.result());
   }
   return namePlacesOnce(errors, versions);
 }
@@ -135,7 +136,7 @@ class SchemaCheck {
    */
   step(): boolean {
     const part = this.#pending.pop();
-    if (part !== undefined) this.#pending.push(...this.#visit(part).reverse());
+    if (part !== undefined) append(this.#pending, this.#visit(part).reverse());
     return this.#pending.length > 0;
   }
 
@@ -157,7 +158,7 @@ class SchemaCheck {
       const path = `${at}.default`;
       const errors = defaultErrors(whole, path);
       const isValid = errors.length === 0 && !isFaulty;
-      this.#ofDefaults.push(...isValid ? this.#defaultRules.check(schema, isRoot, path) : errors);
+      append(this.#ofDefaults, isValid ? this.#defaultRules.check(schema, isRoot, path) : errors);
     }
     const limit = declaredCount(schema);
     const inner = {
@@ -222,7 +223,7 @@ class SchemaCheck {
 function defaultErrors(schema: Schema, path: string): FieldError[] {
   const value = copyJson(schema.default);
   const found = validateValue(schema, value);
-  if (found.length === 0 && isEmbedded(schema)) found.push(...objectErrors(schema, value));
+  if (found.length === 0 && isEmbedded(schema)) append(found, objectErrors(schema, value));
   const errors = found.map((error) => ({
     ...error,
     path: error.path === "<nil>" || error.path === "" ? path : `${path}.${error.path}`,

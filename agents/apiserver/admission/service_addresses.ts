@@ -3,6 +3,7 @@
  * the Services are the record.
  * Source: pkg/registry/core/service/storage/alloc.go and ipallocator's offsets (v1.36).
  */
+import { append } from "../../api/lists.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { parseAddress } from "../../api/ip.ts";
 import { familyOf } from "../../api/kinds/core/service_addresses.ts";
@@ -125,7 +126,7 @@ export class ServiceAddresses implements AdmissionPlugin {
     if (spec.type !== "ExternalName") this.#giveIps(spec, claimant);
     this.#givePorts(spec, claimant);
     if (request.dryRun || errors.length > 0) releases.forEach((release) => release());
-    else (request.releases ??= []).push(...releases);
+    else append(request.releases ??= [], releases);
     if (errors.length > 0) throw invalid(services, object.metadata.name ?? "", errors);
   };
 

@@ -3,24 +3,25 @@
  * Several servers can do this concurrently, because every write is conditional on its version.
  * Source: apiextensions-apiserver's controllers (v1.36).
  */
-import { setCondition } from "../../api/conditions.ts";
+import { findCondition, setCondition } from "../../api/conditions.ts";
 import {
   CLEANUP_FINALIZER,
   type CustomResourceDefinition,
 } from "../../api/kinds/extensions/custom_resource_definition.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
+import { apiVersionOf } from "../../api/resource_names.ts";
 import { customResourceDefinitions } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import { APISERVER } from "../auth/authorize.ts";
 import { follow, rounds } from "../follow.ts";
-import { copyJson, equalJson } from "../../api/json_values.ts";
+import { copyJson } from "../../api/json_values.ts";
 import { storagePrefix } from "../registry.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { waitFresh } from "../storage/store_errors.ts";
 import { cacheOf, prefixOf } from "../cache/lookup.ts";
 import { deleteOwn, updateOwn } from "../verbs/own_writes.ts";
-import { planStatus } from "../custom/plan_definition.ts";
+import { planStatus, type Taken, takenBy } from "../custom/plan_definition.ts";
 
 /** Interval of checks for objects that wait for finalizers, and of retries. */
 const CHECK_MILLIS = 1_000;
@@ -41,10 +42,31 @@ export function followDefinitions(deps: WriteDependencies): void {
     // One timer for all definitions.
     cancelCheck = deps.clock.after(CHECK_MILLIS, round);
   });
+  let served = endWatches(deps, new Map());
   follow(deps, { resource: customResourceDefinitions }, () => {
+    served = endWatches(deps, served);
     isChanged = true;
     round();
   });
+}
+
+/**
+ * Ends the watches of custom resources whose definition has another spec or is deleted: they would
+ * continue with the previous schemas.
+ * @param before the result of the previous call
+ */
+function endWatches(
+  deps: WriteDependencies,
+  before: ReadonlyMap<string, Definition>,
+): ReadonlyMap<string, Definition> {
+  const current = new Map(allDefinitions(deps).map((one) => [one.metadata.name!, one]));
+  for (const [name, { metadata, spec }] of before) {
+    const now = current.get(name)?.metadata;
+    if (now?.uid === metadata.uid && now?.generation === metadata.generation) continue;
+    const prefix = storagePrefix({ group: spec!.group, plural: spec!.names.plural });
+    deps.watchCache.cache(prefix).closeWatchers();
+  }
+  return current;
 }
 
 /**
@@ -57,9 +79,10 @@ export async function applyDefinitions(
   names: readonly string[] = allDefinitions(deps).map(({ metadata }) => metadata.name!),
 ): Promise<string[]> {
   const unfinished: string[] = [];
+  const takenIn = takenNames(deps);
   for (const name of names) {
     try {
-      if (!await settle(deps, name)) unfinished.push(name);
+      if (!await settle(deps, name, takenIn)) unfinished.push(name);
     } catch (error) {
       // Another writer was faster, or the store is unavailable.
       const isTransient = error instanceof ApiError;
@@ -76,6 +99,20 @@ function allDefinitions(deps: WriteDependencies): Definition[] {
     .readable({ keyPrefix: prefixOf(customResourceDefinitions) }) as Definition[];
 }
 
+/** The names that are taken in a group; computed once for each state of the definitions. */
+function takenNames(deps: WriteDependencies): (group: string) => Taken {
+  const known = new Map<string, Taken>();
+  let generation = deps.served.generation;
+  return (group) => {
+    if (generation !== deps.served.generation) known.clear();
+    generation = deps.served.generation;
+    if (!known.has(group)) {
+      known.set(group, takenBy(allDefinitions(deps).filter(({ spec }) => spec?.group === group)));
+    }
+    return known.get(group)!;
+  };
+}
+
 function currentDefinition(deps: WriteDependencies, name: string): Definition | undefined {
   const stored = cacheOf(deps.watchCache, customResourceDefinitions)
     .get(prefixOf(customResourceDefinitions) + name);
@@ -83,14 +120,15 @@ function currentDefinition(deps: WriteDependencies, name: string): Definition | 
 }
 
 /** @returns false if the definition waits for its objects */
-async function settle(deps: WriteDependencies, name: string): Promise<boolean> {
+async function settle(
+  deps: WriteDependencies,
+  name: string,
+  takenIn: (group: string) => Taken,
+): Promise<boolean> {
   const definition = currentDefinition(deps, name);
   if (definition === undefined) return true;
   if (definition.metadata.deletionTimestamp !== undefined) return await empty(deps, definition);
-  const { group } = definition.spec!;
-  const others = allDefinitions(deps)
-    .filter(({ metadata, spec }) => metadata.name !== name && spec?.group === group);
-  const status = planStatus(definition, others, deps.nowMillis);
+  const status = planStatus(definition, () => takenIn(definition.spec!.group), deps.nowMillis);
   if (status !== null) await writeStatus(deps, definition, status);
   return true;
 }
@@ -110,15 +148,30 @@ function targetOf(definition: Definition, subresource: string) {
   return { resource, subresource, namespace: "", name, user: APISERVER };
 }
 
+const IN_PROGRESS = {
+  reason: "InstanceDeletionInProgress",
+  message: "CustomResource deletion is in progress",
+};
+const FAILED = "InstanceDeletionFailed";
+
+function terminatingReason(definition: Definition | undefined): string | undefined {
+  return findCondition(definition?.status?.conditions, "Terminating")?.reason;
+}
+
+/** Writes only another reason: each write starts a round, in which the message can differ again. */
 async function reportTerminating(
   deps: WriteDependencies,
-  definition: Definition,
-  verdict: { readonly status: "True" | "False"; readonly reason: string; readonly message: string },
+  name: string,
+  verdict: typeof IN_PROGRESS,
 ): Promise<void> {
-  const known = definition.status?.conditions;
-  const conditions = setCondition(known, { type: "Terminating", ...verdict }, deps.nowMillis);
-  if (equalJson(conditions, known)) return;
+  const definition = currentDefinition(deps, name);
+  if (definition === undefined || terminatingReason(definition) === verdict.reason) return;
+  const next = { type: "Terminating", status: "True", ...verdict } as const;
+  const conditions = setCondition(definition.status?.conditions, next, deps.nowMillis);
   await writeStatus(deps, definition, { ...definition.status!, conditions });
+  if (verdict.reason !== FAILED) return;
+  const message = "failed to delete the objects of a CustomResourceDefinition; trying again";
+  deps.log("warn", message, { name, error: verdict.message });
 }
 
 /**
@@ -126,46 +179,52 @@ async function reportTerminating(
  * @returns false if objects remain
  */
 async function empty(deps: WriteDependencies, definition: Definition): Promise<boolean> {
-  const { finalizers = [] } = definition.metadata;
+  const { finalizers = [], name = "" } = definition.metadata;
   if (!finalizers.includes(CLEANUP_FINALIZER)) return true;
-  await reportTerminating(deps, definition, {
-    status: "True",
-    reason: "InstanceDeletionInProgress",
-    message: "CustomResource deletion is in progress",
-  });
-  const { group, names } = definition.spec!;
-  const prefix = storagePrefix({ group, plural: names.plural });
+  if (terminatingReason(definition) !== FAILED) await reportTerminating(deps, name, IN_PROGRESS);
+  const { group, names: { plural } } = definition.spec!;
+  const prefix = storagePrefix({ group, plural });
   const cache = deps.watchCache.cache(prefix);
-  const row = deps.served.custom.find((one) => one.group === group && one.plural === names.plural);
-  if (row !== undefined) await deleteAll(deps, row, prefix);
+  const rows = deps.served.versionsOf({ group, plural });
+  if (rows.length > 0) {
+    const failure = await deleteAll(deps, rows, prefix);
+    const message = `could not issue all deletes: ${failure?.message}`;
+    await reportTerminating(deps, name, failure ? { reason: FAILED, message } : IN_PROGRESS);
+  }
   // Waiting for finalizers needs no request to the store.
-  if (row !== undefined && cache.size > 0) return false;
+  if (rows.length > 0 && cache.size > 0) return false;
   await waitFresh(deps.watchCache);
-  if (row !== undefined && cache.size > 0) return false;
+  if (rows.length > 0 && cache.size > 0) return false;
   const current = cacheOf(deps.watchCache, customResourceDefinitions)
     .get(prefixOf(customResourceDefinitions) + definition.metadata.name!)?.object;
   if (current === undefined) return true;
   const draft = copyJson(current);
   draft.metadata.finalizers = finalizers.filter((one) => one !== CLEANUP_FINALIZER);
   await updateOwn(deps, targetOf(definition, ""), draft);
-  // These watchers receive no further events.
-  cache.closeWatchers();
   return true;
 }
 
+/**
+ * Deletes each object in the version that it is stored in: the conversion webhook is often
+ * uninstalled together with the definition.
+ * @param rows all versions, served or not
+ * @returns the first failure
+ */
 async function deleteAll(
   deps: WriteDependencies,
-  resource: Resource,
+  rows: readonly Resource[],
   prefix: string,
-): Promise<void> {
+): Promise<ApiError | undefined> {
   for (const { object } of deps.watchCache.cache(prefix).select({ keyPrefix: prefix })) {
     const { name = "", namespace = "", deletionTimestamp } = object.metadata;
     if (deletionTimestamp !== undefined) continue;
-    const target = { resource, subresource: "", namespace, name, user: APISERVER };
+    const resource = rows.find((row) => apiVersionOf(row) === object.apiVersion) ?? rows[0];
     try {
-      await deleteOwn(deps, target);
+      await deleteOwn(deps, { resource, subresource: "", namespace, name, user: APISERVER });
     } catch (error) {
-      if (!(error instanceof ApiError) || error.status.code !== 404) throw error;
+      if (!(error instanceof ApiError)) throw error;
+      if (error.status.code !== 404) return error;
     }
   }
+  return undefined;
 }

@@ -1,79 +1,96 @@
 /**
- * Converts objects between their storage version and the requested version. Webhooks are called
- * elsewhere; their results are cached by object.
- * Source: apiextensions-apiserver's apiserver/conversion (v1.36).
+ * Converts objects between the versions of a definition. Webhooks are called elsewhere; their results
+ * are cached by object. An object is read with the defaults of the version that it is stored in, and
+ * a conversion prunes but adds no defaults.
+ * Source: apiextensions-apiserver's apiserver/conversion and customresource_handler.go (v1.36).
  */
 import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom_resource_definition.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import type { Resource } from "../../api/resource.ts";
+import type { Conversion, Resource } from "../../api/resource.ts";
 import { copyJson, deepFreeze } from "../../api/json_values.ts";
 import { dropNulls, hasDefaults, pruneObject, type Schema, setDefaults } from "./schema/prune.ts";
 
-/** Conversion between a definition's versions, other than changing `apiVersion`. */
-export interface Conversion {
-  /** The object as converted by a webhook; undefined if none was called. */
-  converted(object: KubeObject, apiVersion: string): KubeObject | undefined;
-}
+/** For one state of a definition: with other schemas or another webhook, the results differ. */
+export class DefinitionConversion implements Conversion {
+  readonly #schemas: ReadonlyMap<string, Schema>;
+  readonly #made = new WeakMap<KubeObject, Map<string, KubeObject>>();
 
-const NO_WEBHOOK: Conversion = { converted: () => undefined };
+  constructor({ spec }: CustomResourceDefinition) {
+    this.#schemas = new Map(spec!.versions.map(({ name, schema }) => [
+      `${spec!.group}/${name}`,
+      schema?.openAPIV3Schema ?? { type: "object" },
+    ]));
+  }
 
-interface Parts {
-  readonly definition: CustomResourceDefinition;
-  readonly version: { readonly name: string };
-  readonly schema: Schema;
-  readonly conversion: Conversion;
+  decode(stored: KubeObject): KubeObject {
+    const made = copyJson(stored);
+    const schema = this.#schemas.get(stored.apiVersion!);
+    if (schema === undefined) return made;
+    pruneObject(schema, made);
+    if (!hasDefaults(schema)) return made;
+    dropNulls(schema, made);
+    setDefaults(schema, made);
+    return made;
+  }
+
+  fit(object: KubeObject, apiVersion: string): KubeObject {
+    const schema = this.#schemas.get(apiVersion)!;
+    object.apiVersion = apiVersion;
+    pruneObject(schema, object);
+    dropNulls(schema, object);
+    return object;
+  }
+
+  converted(object: KubeObject, apiVersion: string): KubeObject | undefined {
+    return this.#made.get(object)?.get(apiVersion);
+  }
+
+  remember(object: KubeObject, made: KubeObject): void {
+    const known = this.#made.get(object) ?? new Map<string, KubeObject>();
+    known.set(made.apiVersion!, made);
+    this.#made.set(object, known);
+  }
 }
 
 /** @returns undefined if objects are stored as they are served */
-export function storedAsOf(parts: Parts): Resource["storedAs"] {
-  const { definition, version, schema } = parts;
-  const { group, versions } = definition.spec!;
+export function storedAsOf(
+  definition: CustomResourceDefinition,
+  version: string,
+  conversion: Conversion,
+): Resource["storedAs"] {
+  const { group, versions, names } = definition.spec!;
   const storage = versions.find((row) => row.storage)!.name;
-  const stored = definition.status?.storedVersions ?? [];
-  const isPlain = storage === version.name && stored.length === 1 && stored[0] === storage &&
-    (definition.metadata.generation ?? 1) === 1;
-  if (isPlain) return undefined;
+  if (storage === version && isStoredAsServed(definition)) return undefined;
   const shown = new WeakMap<KubeObject, KubeObject>();
-  const apiVersion = `${group}/${version.name}`;
+  const [apiVersion, storedVersion] = [`${group}/${version}`, `${group}/${storage}`];
   const callsWebhook = definition.spec!.conversion?.strategy === "Webhook";
-  const conversion = callsWebhook ? parts.conversion : NO_WEBHOOK;
-  const schemas = new Map(versions.map(({ name, schema }) => [
-    `${group}/${name}`,
-    (schema?.openAPIV3Schema ?? { type: "object" }) as Schema,
-  ]));
   return {
     group,
     version: storage,
-    plural: definition.spec!.names.plural,
+    plural: names.plural,
     fromStored: (object) => {
-      const known = shown.get(object);
+      const known = shown.get(object) ?? conversion.converted(object, apiVersion);
       if (known !== undefined) return known;
-      const changed = conversion.converted(object, apiVersion);
-      const made = copyJson(changed ?? object);
-      // Defaults are those of the version that the object is stored in.
-      if (changed === undefined) fillDefaults(schemas.get(object.apiVersion!) ?? schema, made);
-      made.apiVersion = apiVersion;
-      pruneObject(schema, made);
+      const made = conversion.decode(object);
+      const isOwn = object.apiVersion === apiVersion;
+      if (!isOwn) conversion.fit(made, apiVersion);
       // An object that the webhook has not converted yet is returned unchanged, and not cached.
-      const isFinal = !callsWebhook || changed !== undefined || object.apiVersion === apiVersion;
-      if (isFinal) shown.set(object, made);
+      if (isOwn || !callsWebhook) shown.set(object, made);
       return deepFreeze(made);
     },
-    toStored: (object) => {
-      const changed = conversion.converted(object, `${group}/${storage}`);
-      if (changed !== undefined) return changed;
-      const storedSchema = schemas.get(`${group}/${storage}`)!;
-      const kept = { ...object, apiVersion: `${group}/${storage}` };
-      if (version.name === storage || !hasDefaults(storedSchema)) return kept;
-      const made = copyJson(kept);
-      fillDefaults(storedSchema, made);
-      return made;
-    },
+    toStored: (object) =>
+      version === storage
+        ? { ...object, apiVersion }
+        : conversion.converted(object, storedVersion) ??
+          conversion.fit(copyJson(object), storedVersion),
   };
 }
 
-function fillDefaults(schema: Schema, object: KubeObject): void {
-  if (!hasDefaults(schema)) return;
-  dropNulls(schema, object);
-  setDefaults(schema, object);
+/** True if all objects have the present fields and defaults of the storage version. */
+function isStoredAsServed({ metadata, spec, status }: CustomResourceDefinition): boolean {
+  const { name, schema } = spec!.versions.find((row) => row.storage)!;
+  const stored = status?.storedVersions ?? [];
+  if ((metadata.generation ?? 1) !== 1 || stored.length !== 1 || stored[0] !== name) return false;
+  // A write in another version adds no defaults of this one.
+  return spec!.versions.length === 1 || !hasDefaults(schema?.openAPIV3Schema ?? {});
 }

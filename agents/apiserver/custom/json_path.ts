@@ -3,6 +3,7 @@
  * Regular expressions and functions are not supported.
  * Source: client-go's util/jsonpath (v1.36).
  */
+import { append } from "../../api/lists.ts";
 import { parseExactJson } from "../../api/large_integers.ts";
 
 type Step = (values: readonly unknown[]) => unknown[];
@@ -76,7 +77,7 @@ class PathParser {
   parse(): Step[] {
     if (this.text.startsWith("$")) this.#at++;
     const steps: Step[] = [];
-    while (this.#at < this.text.length) steps.push(...this.#step());
+    while (this.#at < this.text.length) append(steps, this.#step());
     return steps;
   }
 
@@ -164,7 +165,7 @@ class PathParser {
     }
     if (this.#take(/@/) === null) throw this.#unexpected();
     const steps: Step[] = [];
-    while (/[.[]/.test(this.text[this.#at] ?? "")) steps.push(...this.#step());
+    while (/[.[]/.test(this.text[this.#at] ?? "")) append(steps, this.#step());
     return (item) => steps.reduce((values, step) => step(values), [item] as unknown[])[0];
   }
 }

@@ -4,6 +4,7 @@
  * Source: apiextensions-apiserver's registry/customresource/{strategy,validator}.go and
  * apiserver/schema/objectmeta/validation.go (v1.36).
  */
+import { append } from "../../api/lists.ts";
 import type { CustomResourceDefinitionVersion } from "../../api/kinds/extensions/custom_resource_definition.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { checkDns1035Label, checkPathSegment } from "../../api/names.ts";
@@ -46,19 +47,19 @@ export class ObjectChecks {
     const value = bodyOf(draft);
     const before = old === undefined ? undefined : bodyOf(old);
     const errors = validateValue(schema, value, before);
-    if (scale !== undefined) errors.push(...checkScale(scale, value));
+    if (scale !== undefined) append(errors, checkScale(scale, value));
     this.#hasEmbedded ??= hasEmbedded(schema);
     if (this.#hasEmbedded) {
       const problems = new Problems();
       checkEmbedded(problems, schema, value, "");
-      errors.push(...problems.errors);
+      append(errors, problems.errors);
     }
     // A list that already contained duplicates may retain them.
     const duplicates = validateLists(schema, value);
     if (
       duplicates.length > 0 && (before === undefined || validateLists(schema, before).length === 0)
     ) {
-      errors.push(...duplicates);
+      append(errors, duplicates);
     }
     if (!this.#rules.areThere) return errors;
     const isBlocked = errors.some(({ type }) => BLOCKING.includes(type));

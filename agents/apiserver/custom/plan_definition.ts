@@ -6,6 +6,7 @@
 import { isConditionTrue, setCondition } from "../../api/conditions.ts";
 import { equalJson } from "../../api/json_values.ts";
 import { approvalOf } from "../../api/kinds/extensions/approval.ts";
+import { hasInvalidBundle } from "../../api/kinds/extensions/conversion_bundle.ts";
 import type {
   CustomResourceDefinition,
   CustomResourceDefinitionNames,
@@ -15,13 +16,14 @@ type Status = NonNullable<CustomResourceDefinition["status"]>;
 type Condition = NonNullable<Status["conditions"]>[number];
 type Verdict = Pick<Condition, "type" | "status" | "reason" | "message">;
 
-interface Taken {
+/** The names that the definitions of a group hold. */
+export interface Taken {
   readonly resources: ReadonlySet<string>;
   readonly kinds: ReadonlySet<string>;
 }
 
-function takenBy(others: readonly CustomResourceDefinition[]): Taken {
-  const names = others.map(({ status }) => status?.acceptedNames).filter((one) =>
+export function takenBy(definitions: readonly CustomResourceDefinition[]): Taken {
+  const names = definitions.map(({ status }) => status?.acceptedNames).filter((one) =>
     one !== undefined
   );
   return {
@@ -36,16 +38,17 @@ function takenBy(others: readonly CustomResourceDefinition[]): Taken {
 
 /**
  * The status that a definition should have.
- * @param others all other definitions of its group.
+ * @param taken called only if the definition wants names that it does not hold
  * @returns null if it is up to date
  */
 export function planStatus(
   definition: CustomResourceDefinition,
-  others: readonly CustomResourceDefinition[],
+  taken: () => Taken,
   nowMillis: number,
 ): Status | null {
   const { status } = definition;
-  const { names, verdict } = acceptNames(definition, takenBy(others));
+  const holdsNames = equalJson(definition.spec!.names, status?.acceptedNames);
+  const { names, verdict } = acceptNames(definition, holdsNames ? takenBy([]) : taken());
   const verdicts = [...approve(definition), verdict, ...establish(definition, verdict)];
   const conditions = verdicts.reduce(
     (known, next) => setCondition(known, next, nowMillis),
@@ -121,8 +124,12 @@ function approve({ spec, metadata }: CustomResourceDefinition): Verdict[] {
 }
 
 /** The condition Established remains True once it is set. */
-function establish({ status }: CustomResourceDefinition, names: Verdict): Verdict[] {
+function establish({ spec, status }: CustomResourceDefinition, names: Verdict): Verdict[] {
   if (isConditionTrue(status?.conditions, "Established")) return [];
+  if (names.status === "True" && hasInvalidBundle(spec)) {
+    const message = "The conversion webhook CABundle is invalid";
+    return [{ type: "Established", status: "False", reason: "InvalidCABundle", message }];
+  }
   if (names.status === "True") {
     return [{
       type: "Established",

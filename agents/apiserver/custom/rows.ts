@@ -10,11 +10,11 @@ import type {
   CustomResourceDefinitionVersion,
 } from "../../api/kinds/extensions/custom_resource_definition.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import type { CustomType, Resource, Rules, Subresource } from "../../api/resource.ts";
+import type { Conversion, CustomType, Resource, Rules, Subresource } from "../../api/resource.ts";
 import { ALL_VERBS, PART_VERBS, scaleOf } from "../../api/row.ts";
 import { checkDecoded, type CheckedDecode } from "../../api/schema/strict.ts";
 import { columnsOf } from "./columns.ts";
-import { type Conversion, storedAsOf } from "./convert.ts";
+import { storedAsOf } from "./convert.ts";
 import { parseJsonPath } from "./json_path.ts";
 import { ObjectChecks } from "./object_checks.ts";
 import { dropNulls, pruneObject, type Schema, setDefaults } from "./schema/prune.ts";
@@ -60,12 +60,13 @@ function rowOf(
   const custom: CustomType = {
     ...(names.listKind ? { listKind: names.listKind } : {}),
     callsWebhook: spec!.conversion?.strategy === "Webhook",
+    conversion,
     check: (object) => checkObject(schema, object as Record<string, unknown>),
     shape: shapeOfObject(schema),
     schema: schema as Readonly<Record<string, unknown>>,
     ...scalePaths(version),
   };
-  const storedAs = storedAsOf({ definition, version, schema, conversion });
+  const storedAs = storedAsOf(definition, version.name, conversion);
   return {
     group,
     version: version.name,

@@ -3,15 +3,16 @@
  * The latter are made again only of definitions that changed.
  */
 import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom_resource_definition.ts";
-import type { Resource } from "../../api/resource.ts";
+import type { Conversion, Resource } from "../../api/resource.ts";
 import { findResource } from "../../api/resources.ts";
 import type { ResourceCache } from "../cache/resource_cache.ts";
-import type { Conversion } from "./convert.ts";
+import { DefinitionConversion } from "./convert.ts";
 import { rowsOf } from "./rows.ts";
 import { type ApiSwitch, planServed } from "../runtime_config.ts";
 
 interface Known {
   readonly definition: CustomResourceDefinition;
+  readonly conversion: Conversion;
   readonly resources: readonly Resource[];
   /** Also the versions that are not served; made on first use. */
   versions?: readonly Resource[];
@@ -28,7 +29,6 @@ export class ServedResources {
 
   constructor(
     readonly cache: ResourceCache,
-    readonly conversion: Conversion,
     switches: readonly ApiSwitch[],
   ) {
     const { on, off } = planServed(switches);
@@ -64,11 +64,11 @@ export class ServedResources {
   }
 
   /** All versions of a custom resource's definition, served or not, sorted like `custom`. */
-  versionsOf({ group, plural }: Resource): readonly Resource[] {
+  versionsOf({ group, plural }: Pick<Resource, "group" | "plural">): readonly Resource[] {
     this.#refresh();
     const known = this.#known.get(`${plural}.${group}`);
     if (known === undefined) return [];
-    return known.versions ??= rowsOf(known.definition, this.conversion, false)
+    return known.versions ??= rowsOf(known.definition, known.conversion, false)
       .concat(known.resources).sort(byName);
   }
 
@@ -87,9 +87,7 @@ export class ServedResources {
       const before = this.#known.get(name);
       known.set(
         name,
-        before?.definition === definition
-          ? before
-          : { definition, resources: rowsOf(definition, this.conversion) },
+        before?.definition === definition ? before : knownOf(definition),
       );
     }
     this.#known = known;
@@ -98,6 +96,11 @@ export class ServedResources {
       this.#custom.map((one) => [`${one.group}/${one.version}/${one.plural}`, one]),
     );
   }
+}
+
+function knownOf(definition: CustomResourceDefinition): Known {
+  const conversion = new DefinitionConversion(definition);
+  return { definition, conversion, resources: rowsOf(definition, conversion) };
 }
 
 function byName(a: Resource, b: Resource): number {

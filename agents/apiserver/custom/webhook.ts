@@ -17,7 +17,6 @@ import { cacheOf, prefixOf } from "../cache/lookup.ts";
 import type { Clock, Random } from "../interfaces.ts";
 import type { WebhookCaller } from "../outgoing/webhook_caller.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
-import type { Conversion } from "./convert.ts";
 import type { ServedResources } from "./served_resources.ts";
 
 /** Needed to read an object in the requested version: a definition's webhook may convert it. */
@@ -33,28 +32,14 @@ const TIMEOUT_SECONDS = 30;
 /** Maximum number of objects in one request. */
 const BATCH = 500;
 
-/** Objects converted by webhooks, by the original object. */
-export class WebhookConversion implements Conversion {
-  readonly #made = new WeakMap<KubeObject, Map<string, KubeObject>>();
-
-  converted(object: KubeObject, apiVersion: string): KubeObject | undefined {
-    return this.#made.get(object)?.get(apiVersion);
-  }
-
-  remember(object: KubeObject, made: KubeObject): void {
-    const known = this.#made.get(object) ?? new Map<string, KubeObject>();
-    known.set(made.apiVersion!, made);
-    this.#made.set(object, known);
-  }
-}
-
 /** Converts stored objects to the version of a row. Errors: rejects with ApiError 500. */
 export function convertStored(
   deps: ConversionDependencies,
   resource: Resource,
   objects: readonly KubeObject[],
 ): Promise<void> {
-  return convert(deps, resource, objects, apiVersionOf(resource));
+  const prepare = (stored: KubeObject) => resource.custom!.conversion.decode(stored);
+  return convert(deps, resource, objects, { wanted: apiVersionOf(resource), prepare });
 }
 
 /**
@@ -67,48 +52,63 @@ export function convertDraft(
   draft: KubeObject,
 ): Promise<void> {
   const { group, version } = resource.storedAs ?? resource;
-  return convert(deps, resource, [draft], `${group}/${version}`);
+  return convert(deps, resource, [draft], { wanted: `${group}/${version}` });
 }
 
 /**
- * A copy of an object of any version in the version of a row, pruned by that row's schema.
- * @param object must not be changed afterwards
+ * Copies of objects of any version in the version of a row, pruned by that row's schema.
+ * @param objects must not be changed afterwards
  * Errors: rejects with ApiError 500.
  */
-export async function convertObject(
+export async function convertObjects(
   deps: ConversionDependencies,
   resource: Resource,
-  object: KubeObject,
-): Promise<KubeObject> {
+  objects: readonly KubeObject[],
+): Promise<KubeObject[]> {
   const wanted = apiVersionOf(resource);
-  await convert(deps, resource, [object], wanted);
-  const made = copyJson(deps.served.conversion.converted(object, wanted) ?? object);
-  const checked = resource.custom!.check(made);
-  if (checked.kind === "error") throw internalError(checked.message);
-  return made;
+  const { check, conversion } = resource.custom!;
+  await convert(deps, resource, objects, { wanted });
+  return objects.map((object) => {
+    const made = copyJson(conversion.converted(object, wanted) ?? object);
+    const checked = check(made);
+    if (checked.kind === "error") throw internalError(checked.message);
+    return made;
+  });
+}
+
+interface Wanted {
+  /** The API version. */
+  readonly wanted: string;
+  /** Makes the object that the webhook receives. Default: the object itself. */
+  readonly prepare?: (object: KubeObject) => KubeObject;
 }
 
 async function convert(
   deps: ConversionDependencies,
   resource: Resource,
   objects: readonly KubeObject[],
-  wanted: string,
+  { wanted, prepare = (object) => object }: Wanted,
 ): Promise<void> {
-  const { conversion } = deps.served;
+  const { conversion } = resource.custom!;
   const waiting = objects.filter((object) =>
     object.apiVersion !== wanted && conversion.converted(object, wanted) === undefined
   );
   for (let at = 0; at < waiting.length; at += BATCH) {
-    await ask(deps, resource, waiting.slice(at, at + BATCH), wanted);
+    const batch = waiting.slice(at, at + BATCH);
+    const made = await ask(deps, resource, batch.map(prepare), wanted);
+    batch.forEach((object, index) =>
+      conversion.remember(object, deepFreeze(conversion.fit(made[index], wanted)))
+    );
   }
 }
 
+/** @returns private objects */
 async function ask(
   deps: ConversionDependencies,
   resource: Resource,
   objects: readonly KubeObject[],
   wanted: string,
-): Promise<void> {
+): Promise<KubeObject[]> {
   const fail = (message: string) => {
     const from = objects[0].apiVersion;
     return internalError(
@@ -137,9 +137,7 @@ async function ask(
     const problem = differs(object, made[index], wanted);
     if (problem !== null) throw fail(`invalid converted object at index ${index}: ${problem}`);
   });
-  objects.forEach((object, index) => {
-    (deps.served.conversion as WebhookConversion).remember(object, joined(object, made[index]));
-  });
+  return objects.map((object, index) => joined(object, made[index]));
 }
 
 interface Review {
@@ -205,12 +203,12 @@ function joined(object: KubeObject, made: KubeObject): KubeObject {
   const metadata = { ...copyJson(object.metadata) };
   delete metadata.labels;
   delete metadata.annotations;
-  return deepFreeze({
+  return {
     ...made,
     metadata: {
       ...metadata,
       ...(labels === undefined ? {} : { labels }),
       ...(annotations === undefined ? {} : { annotations }),
     },
-  });
+  };
 }

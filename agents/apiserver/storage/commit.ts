@@ -10,10 +10,10 @@ import { becomesTooDeep, TOO_DEEP } from "../../api/nesting.ts";
 import { badRequest, requestEntityTooLarge } from "../../api/status.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { canBeProtobuf, encodeStored } from "../cache/stored_bytes.ts";
-import { type ConversionDependencies, convertDraft } from "../custom/webhook.ts";
+import { type ConversionDependencies, convertDraft, convertStored } from "../custom/webhook.ts";
 import type { OwnWrite, WrittenDraft } from "../cache/own_writes.ts";
 import { StoredObject } from "../cache/stored_object.ts";
-import { copyJson, deepFreeze } from "../../api/json_values.ts";
+import { copyJson, deepFreeze, equalJson } from "../../api/json_values.ts";
 import { encodeKey } from "../registry.ts";
 import { condense, fitsTransaction, type Reservations, reservationsOf } from "./reservations.ts";
 import type { VerbResponse } from "./responses.ts";
@@ -47,6 +47,8 @@ export interface PutParts {
   readonly expectedRevision: number;
   /** The version at that revision, if it is available. */
   readonly before?: StoredObject;
+  /** True if only the conversion to the storage version shows whether the object changes. */
+  readonly mightBeSame?: boolean;
 }
 
 /**
@@ -59,7 +61,7 @@ export function commitPut(deps: CommitDependencies, parts: PutParts): Promise<St
   refuseDeep(resource, draft, parts.before);
   if (resource.storedAs === undefined) return commitDraft(deps, parts);
   if (resource.custom?.callsWebhook) return commitConverted(deps, parts);
-  return commitDraft(deps, { ...parts, draft: resource.storedAs.toStored(draft) });
+  return commitChanged(deps, parts, resource.storedAs.toStored(draft));
 }
 
 /** True if a write would store the object in another encoding than it has. */
@@ -99,9 +101,11 @@ export async function dryRunResponse(
   const { custom, storedAs } = resource;
   if (created) refuseDeep(resource, draft);
   let object = draft;
-  if (custom?.callsWebhook && storedAs !== undefined) await convertDraft(deps, resource, draft);
-  else if (custom !== undefined && storedAs !== undefined) {
-    object = storedAs.fromStored(storedAs.toStored(draft));
+  if (custom !== undefined && storedAs !== undefined) {
+    if (custom.callsWebhook) await convertDraft(deps, resource, draft);
+    const stored = storedAs.toStored(draft);
+    if (custom.callsWebhook) await convertStored(deps, resource, [stored]);
+    object = storedAs.fromStored(stored);
   }
   return { kind: "plain", object: deepFreeze(object), created };
 }
@@ -115,7 +119,18 @@ async function commitConverted(
   await convertDraft(deps, resource, draft);
   refuseDeep(resource, resource.storedAs!.toStored(draft), parts.before);
   const kept = copyJson(resource.storedAs!.toStored(draft));
-  return await commitDraft(deps, { ...parts, draft: kept });
+  return await commitChanged(deps, parts, kept);
+}
+
+/** @param draft in the storage version */
+function commitChanged(
+  deps: CommitDependencies,
+  parts: PutParts,
+  draft: KubeObject,
+): Promise<StoredObject | null> {
+  const { before, key, mightBeSame } = parts;
+  const isSame = mightBeSame && equalJson(draft, before!.object) && !deps.isStale(key);
+  return isSame ? Promise.resolve(before!) : commitDraft(deps, { ...parts, draft });
 }
 
 /** Like `commitPut`, for a draft in the storage version. */

@@ -37,10 +37,6 @@ export async function createObject(
 ): Promise<VerbResponse> {
   const { resource } = target;
   adoptIdentity(target, draft);
-  // Upstream ignores 0 and values that are not numbers.
-  if (Number(draft.metadata.resourceVersion) > 0) {
-    throw badRequest("resourceVersion should not be set on objects to be created");
-  }
   const base = draft.metadata.name ? "" : draft.metadata.generateName ?? "";
   if (base === "") {
     // Another server can allocate the chosen number at the same time.
@@ -76,9 +72,12 @@ async function createNamed(
   options: ChangeOptions,
 ): Promise<VerbResponse | null> {
   const { resource, namespace } = target;
+  const { resourceVersion } = draft.metadata;
+  // Upstream ignores 0 and values that are not numbers.
+  const hasVersion = Number(resourceVersion) > 0;
   prepareDraft(deps, resource, draft);
   await nextStage();
-  trackDraft(deps.clock, { target, options, draft, old: null });
+  trackDraft(deps, { target, options, draft, old: null });
   await nextStage();
   const request: AdmissionRequest = {
     ...target,
@@ -94,10 +93,15 @@ async function createNamed(
     const errors = evaluateDraft(deps, request, draft);
     await nextStage();
     await validateDraft(deps, request, errors);
+    // Upstream checks this in its storage, which a dry run does not reach.
+    if (hasVersion && !options.dryRun) {
+      throw badRequest("resourceVersion should not be set on objects to be created");
+    }
   });
   const key = keyOf({ resource, namespace, name: draft.metadata.name! });
   if (options.dryRun) {
     if (cacheOf(deps.watchCache, resource).get(key) !== undefined) return null;
+    if (hasVersion) draft.metadata.resourceVersion = resourceVersion;
     return await dryRunResponse(deps, { resource, draft, created: true });
   }
   const stored = await commitPut(deps, { resource, key, draft, expectedRevision: 0 });
@@ -199,12 +203,10 @@ function evaluateDraft(
   // No later step changes the draft.
   if (rules.isEvaluatedBySpec) shareSpec(resource, draft);
   const isValid = rules.isEvaluatedBySpec && remember(isValidSpec, draft.spec, rules);
-  const errors = isValid ? [] : [...contentErrors(rules, draft)];
-  if (errors.length === 0 || !rules.validatesMetaLast) {
-    errors.unshift(...validateMeta(resource, draft, null));
-  }
+  const errors = isValid ? [] : contentErrors(rules, draft);
   request.name = metadata.name ?? "";
-  return errors;
+  if (errors.length > 0 && rules.validatesMetaLast) return errors;
+  return [...validateMeta(resource, draft, null), ...errors];
 }
 
 function contentErrors(rules: Rules, draft: KubeObject): readonly FieldError[] {

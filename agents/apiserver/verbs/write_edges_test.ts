@@ -107,3 +107,26 @@ apiTest("scale: a PUT must name the object, and its UID if it has one", async (a
     assert.equal(response.status, code, response.text);
   }
 });
+
+apiTest("create: a resourceVersion is rejected last, and not in a dry run", async (api) => {
+  const post = (query: string, name: string) =>
+    api.ask("POST", `/api/v1/namespaces/default/configmaps${query}`, {
+      metadata: { name, resourceVersion: "5" },
+    });
+  const dry = await post("?dryRun=All", "a");
+  assert.deepEqual([dry.status, dry.json.metadata.resourceVersion], [201, "5"]);
+  assert.equal((await post("?dryRun=All", "A_")).status, 422);
+  assert.equal((await post("", "A_")).status, 422);
+  assert.match((await post("", "a")).json.message, /^resourceVersion should not be set/);
+  assert.equal((await api.ask("GET", "/api/v1/namespaces/default/configmaps/a")).status, 404);
+});
+
+apiTest("create: the response to large YAML says that JSON works", async (api) => {
+  const body = new TextEncoder().encode(`metadata: {name: a}\ndata: {a: ${"x".repeat(300_000)}}`);
+  const headers = { "content-type": "application/yaml" };
+  const response = await api.ask("POST", "/api/v1/namespaces/default/configmaps", body, {
+    headers,
+  });
+  assert.equal(response.status, 413);
+  assert.match(response.json.message, /262144 for YAML; send the object as JSON/);
+});

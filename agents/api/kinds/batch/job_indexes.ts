@@ -38,7 +38,7 @@ export function firstShared(left: string, right: string): number {
     rights.filter(([first, last]) => from <= last && first <= to)
       .map(([first]) => Math.max(from, first))
   );
-  return shared.length === 0 ? -1 : Math.min(...shared);
+  return shared.length === 0 ? -1 : shared.reduce((a, b) => Math.min(a, b));
 }
 
 function intervalsOf(text: string): (readonly [from: number, to: number])[] {

@@ -2,6 +2,7 @@
  * Defaults and validation of Endpoints, the predecessor of EndpointSlice.
  * Source: pkg/registry/core/endpoint, ValidateEndpoints (v1.36).
  */
+import { append } from "../../lists.ts";
 import type { KubeObject } from "../../meta.ts";
 import {
   checkDns1123Label,
@@ -67,7 +68,7 @@ function validate(draft: KubeObject): FieldError[] {
 function endpointsCell(object: KubeObject): string {
   const list: string[] = [];
   for (const { addresses = [], ports = [] } of (object as Endpoints).subsets ?? []) {
-    if (ports.length === 0) list.push(...addresses.map((address) => address.ip));
+    if (ports.length === 0) append(list, addresses.map((address) => address.ip));
     for (const { port } of ports) {
       for (const { ip } of addresses) {
         list.push(ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`);

@@ -20,6 +20,7 @@ import { validateClientConfig } from "../admission/webhooks.ts";
 import { restoreFields } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { approvalOf, APPROVED_ANNOTATION } from "./approval.ts";
+import { hasInvalidBundle } from "./conversion_bundle.ts";
 import { definitionColumns } from "./definition_columns.ts";
 import { findField } from "./field_path.ts";
 import { namePlacesOnce } from "./shared_places.ts";
@@ -400,6 +401,11 @@ function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
   if (isConditionTrue(status?.conditions, "Established")) {
     problems.immutable("spec.scope", now?.scope, before?.scope);
     problems.immutable("spec.names.kind", now?.names?.kind, before?.names?.kind);
+    if (hasInvalidBundle(now) && !hasInvalidBundle(before)) {
+      const { caBundle } = now.conversion!.webhook!.clientConfig!;
+      const detail = "unable to load root certificates: the bundle has no valid PEM certificate";
+      problems.invalid("spec.conversion.webhookClientConfig.caBundle", caBundle, detail);
+    }
   }
   validateSchemas(problems, now?.versions ?? [], before?.versions ?? []);
   problems.immutable("spec.group", now?.group, before?.group);

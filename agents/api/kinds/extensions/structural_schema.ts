@@ -4,6 +4,7 @@
  * Source: apiextensions-apiserver's apiserver/schema/validation.go and apis/apiextensions/validation
  * (v1.36).
  */
+import { append } from "../../lists.ts";
 import { compileRegex } from "../../regex.ts";
 import type { JSONSchemaProps } from "../../schema/generated/apiextensions_v1.ts";
 import { Problems } from "../problems.ts";
@@ -62,9 +63,9 @@ export function validateStructuralSchema(
   at: string,
 ): void {
   const { general, structure, unsupported } = inspect(schema, at);
-  if (unsupported === undefined) problems.errors.push(...structure.errors);
+  if (unsupported === undefined) append(problems.errors, structure.errors);
   else if (general.errors.length === 0) problems.invalid(at, "", unsupported);
-  problems.errors.push(...general.errors);
+  append(problems.errors, general.errors);
 }
 
 /** @returns the paths of a structural schema's errors; null if the schema is not structural */

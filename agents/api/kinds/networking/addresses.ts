@@ -2,6 +2,7 @@
  * Defaults and validation of ServiceCIDR and IPAddress.
  * Source: ValidateServiceCIDR, ValidateIPAddress (v1.36).
  */
+import { append } from "../../lists.ts";
 import { checkCanonicalBlock, parseBlock } from "../../ip.ts";
 import type { KubeObject } from "../../meta.ts";
 import { checkDns1123Subdomain, checkPathSegment } from "../../names.ts";
@@ -46,7 +47,7 @@ function validateServiceCidrUpdate(draft: KubeObject, old: KubeObject): FieldErr
   const now = (draft as ServiceCIDR).spec?.cidrs ?? [];
   const before = (old as ServiceCIDR).spec?.cidrs ?? [];
   const grows = before.length === 1 && now.length === 2;
-  if (grows) problems.errors.push(...validateServiceCidr(draft));
+  if (grows) append(problems.errors, validateServiceCidr(draft));
   if (now.length !== before.length && !grows) {
     problems.invalid("spec.cidrs", now, "field is immutable");
     return problems.errors;

@@ -16,12 +16,10 @@ import {
   difference,
   EMPTY_SET,
   equalSets,
-  fieldNode,
   type FieldSet,
   formatPaths,
   intersection,
   isEmptySet,
-  LEAF_SET,
   union,
   withoutTop,
 } from "./field_set.ts";
@@ -30,6 +28,7 @@ import {
   capManagers,
   concerns,
   formatManagers,
+  hasSecondEntry,
   hasValidHead,
   type Manager,
   managerId,
@@ -37,9 +36,12 @@ import {
   MAX_UPDATE_MANAGERS,
   parseManagers,
   setFields,
+  UNOWNED,
 } from "./managers.ts";
-import { mergeValues, removeFields, withStructs } from "./merge.ts";
+import { mergeValues } from "./merge.ts";
+import { prune } from "./prune.ts";
 import { type Shape, shapeOfType } from "./shape.ts";
+import { compareInVersions, type Converting, NO_VERSIONS, type OtherVersions } from "./versions.ts";
 import { BadValue, compareValues, type Comparison, fieldsOf } from "./walk.ts";
 
 /** One field that another manager owns with another value. */
@@ -79,37 +81,25 @@ export const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 const BEFORE_APPLY = "before-first-apply";
 const OBJECT_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
 
-/** Identity and bookkeeping, which have no owner. */
-const UNOWNED: FieldSet = namedSet({
-  apiVersion: LEAF_SET,
-  kind: LEAF_SET,
-  metadata: namedSet({
-    name: LEAF_SET,
-    namespace: LEAF_SET,
-    creationTimestamp: LEAF_SET,
-    selfLink: LEAF_SET,
-    uid: LEAF_SET,
-    generation: LEAF_SET,
-    managedFields: LEAF_SET,
-    resourceVersion: LEAF_SET,
-  }, true),
-});
-
-function namedSet(fields: Record<string, FieldSet>, owned = false): FieldSet {
-  return fieldNode(owned, new Map(Object.entries(fields).map(([name, set]) => [`f:${name}`, set])));
+/** Applies a configuration to an object whose managers have its API version. */
+export function applyConfig(parts: ApplyParts): ApplyOutcome {
+  return applyInVersions(parts, NO_VERSIONS).next().value as ApplyOutcome;
 }
 
-/** Applies a configuration. */
-export function applyConfig(parts: ApplyParts): ApplyOutcome {
+/** Applies a configuration to an object whose managers can have other API versions. */
+export function* applyInVersions(
+  parts: ApplyParts,
+  versions: OtherVersions,
+): Converting<ApplyOutcome> {
   try {
-    return apply(parts);
+    return yield* apply(parts, versions);
   } catch (error) {
     if (error instanceof BadValue) return { kind: "malformed", message: error.message };
     throw error;
   }
 }
 
-function apply(parts: ApplyParts): ApplyOutcome {
+function* apply(parts: ApplyParts, versions: OtherVersions): Converting<ApplyOutcome> {
   const { live, time } = parts;
   const config = withoutIgnored(parts);
   const shape = parts.shape ?? shapeOfType(parts.typeName);
@@ -117,31 +107,41 @@ function apply(parts: ApplyParts): ApplyOutcome {
   const manager: Manager = { ...parts.manager, operation: "Apply" };
   const id = managerId(manager);
   const { managers, read, unread } = managersOf(parts, shape, base);
-  read((entry) => concerns(entry, manager, EMPTY_SET));
+  const isDoubled = hasSecondEntry([...unread]);
+  read((entry) => isDoubled || concerns(entry, manager, EMPTY_SET));
   const last = managers.get(id);
   let needsMerge = live !== null;
   const fields = difference(fieldsOf(shape, config, () => needsMerge = true), UNOWNED);
   const merged = needsMerge ? mergeValues(shape, base, config) : config;
   setFields(managers, { ...manager, time, fields });
   // Usually a manager applies the same fields again.
-  const isPruned = last !== undefined && !isEmptySet(difference(last.fields, fields));
+  const isPruned = last !== undefined &&
+    (versions.has(last.apiVersion) || !isEmptySet(difference(last.fields, fields)));
   if (isPruned) read(() => true);
-  const next = isPruned ? prune({ shape, merged, last: last.fields, managers }) : merged;
+  const { apiVersion } = manager;
+  const next = isPruned
+    ? yield* prune({ apiVersion, shape, versions, merged, last, managers })
+    : merged;
   // A new object has no other managers.
   const compared = compareValues(shape, live === null ? next : base, next);
-  const taken = union(union(compared.modified, compared.added), compared.removed);
-  read((entry) => concerns(entry, manager, taken));
-  const conflicts = conflictsOf(managers, id, compared);
+  const taken = takenBy(compared);
+  read((entry) => versions.has(entry.apiVersion!) || concerns(entry, manager, taken));
+  const isCompared = versions.size > 0 && !isEmptySet(taken) &&
+    managers.size > Number(managers.has(id));
+  const changes = isCompared ? yield* compareInVersions(versions, base, next) : undefined;
+  const conflicts = conflictsOf(managers, id, (version) => changes?.get(version) ?? compared);
   if (conflicts.length > 0) {
     const isForced = parts.force || isAllowed(parts, conflicts);
     if (!isForced) return { kind: "conflict", conflicts: refusedOf(parts, conflicts) };
   }
-  takeFromOthers(managers, id, taken);
+  takeFromOthers(managers, id, takenByVersion(taken, changes));
   const stored = parts.isTidy && !isPruned ? next : decoded(parts, next);
   const tidy = parts.shape === undefined ? withoutNotedFields(parts.typeName, stored) : stored;
   const isSame = live !== null && equalJson(base, tidy);
-  const isOwned = last === undefined ? isEmptySet(fields) : equalSets(last.fields, fields);
-  if (isSame && isOwned && conflicts.length === 0) {
+  const isOwned = last === undefined
+    ? isEmptySet(fields)
+    : last.apiVersion === apiVersion && equalSets(last.fields, fields);
+  if (isSame && isOwned && !isDoubled && conflicts.length === 0) {
     if (tidy === stored) return { kind: "unchanged" };
     // Defaulting and validation see the empty fields; the managers keep their timestamps.
     return { kind: "applied", object: { ...stored, metadata: live.metadata } };
@@ -188,7 +188,10 @@ function managersOf(parts: ApplyParts, shape: Shape, base: Json): LiveManagers {
   const unread = new Set(entries.every(hasValidHead) ? entries : []);
   const managers: Managers = new Map();
   if (unread.size === 0 && parts.live !== null) {
-    const fields = difference(compareValues(shape, {}, base).added, UNOWNED);
+    const fields = difference(
+      withoutTop(compareValues(shape, {}, base).added, parts.ignored),
+      UNOWNED,
+    );
     const { apiVersion, subresource } = parts.manager;
     const manager = { name: BEFORE_APPLY, operation: "Update" as const, apiVersion, subresource };
     setFields(managers, { ...manager, time: parts.time, fields });
@@ -203,7 +206,7 @@ function managersOf(parts: ApplyParts, shape: Shape, base: Json): LiveManagers {
   return { managers, unread, read };
 }
 
-function withoutManagers(object: KubeObject): Json {
+export function withoutManagers(object: KubeObject): Json {
   const { managedFields: _, ...metadata } = object.metadata;
   return { ...object, metadata };
 }
@@ -237,51 +240,46 @@ function lastApplied(config: KubeObject): string {
   return JSON.stringify({ ...config, metadata: kept }) + "\n";
 }
 
-interface PruneParts {
-  readonly shape: Shape;
-  readonly merged: Json;
-  /** The fields that this manager applied before. */
-  readonly last: FieldSet;
-  /** All managers, including this one with its new set. */
-  readonly managers: Managers;
-}
-
-/** Removes fields that the manager no longer applies, unless another manager owns them. */
-function prune({ shape, merged, last, managers }: PruneParts): Json {
-  const named = (fields: FieldSet) => withStructs(shape, fields);
-  const lastNamed = named(last);
-  const pruned = removeFields(shape, merged, lastNamed);
-  // Every configuration has a name, so the metadata always stays.
-  let owned = UNOWNED;
-  for (const managed of managers.values()) owned = union(owned, managed.fields);
-  const mergedSet = named(fieldsOf(shape, merged));
-  const kept = union(named(fieldsOf(shape, pruned)), named(owned));
-  const restored = removeFields(shape, merged, difference(mergedSet, kept));
-  // Removing an item also removes the unowned items below it; these are restored.
-  const restoredSet = named(fieldsOf(shape, restored));
-  const gone = intersection(difference(mergedSet, restoredSet), lastNamed);
-  return removeFields(shape, merged, gone);
-}
-
-function conflictsOf(managers: Managers, self: string, compared: Comparison): ApplyConflict[] {
-  const changed = union(compared.modified, compared.added);
+function conflictsOf(
+  managers: Managers,
+  self: string,
+  comparedIn: (apiVersion: string) => Comparison,
+): ApplyConflict[] {
   const conflicts: ApplyConflict[] = [];
   for (const id of [...managers.keys()].sort()) {
     if (id === self) continue;
     const manager = managers.get(id)!;
-    for (const path of formatPaths(intersection(manager.fields, changed))) {
+    const { modified, added } = comparedIn(manager.apiVersion);
+    const changed = union(
+      intersection(manager.fields, modified),
+      intersection(manager.fields, added),
+    );
+    for (const path of formatPaths(changed)) {
       conflicts.push({ manager, path });
     }
   }
   return conflicts;
 }
 
+/** The fields that a change takes from their managers. */
+function takenBy({ modified, added, removed }: Comparison): FieldSet {
+  return union(union(modified, added), removed);
+}
+
+type TakenIn = (apiVersion: string) => FieldSet;
+
+/** @param taken in the request's version */
+function takenByVersion(taken: FieldSet, changes?: ReadonlyMap<string, Comparison>): TakenIn {
+  if (changes === undefined) return () => taken;
+  const sets = new Map(Array.from(changes, ([version, compared]) => [version, takenBy(compared)]));
+  return (apiVersion) => sets.get(apiVersion) ?? taken;
+}
+
 /** Removes changed and deleted fields from other managers; managers without fields are deleted. */
-function takeFromOthers(managers: Managers, self: string, taken: FieldSet): void {
-  if (isEmptySet(taken)) return;
+function takeFromOthers(managers: Managers, self: string, takenIn: TakenIn): void {
   for (const [id, managed] of [...managers]) {
     if (id === self) continue;
-    const fields = difference(managed.fields, taken);
+    const fields = difference(managed.fields, takenIn(managed.apiVersion));
     if (fields !== managed.fields) setFields(managers, { ...managed, fields });
   }
 }
@@ -312,8 +310,7 @@ function lastAppliedPaths(parts: ApplyParts): readonly string[] {
   if (!isObject(object) || object.apiVersion !== parts.manager.apiVersion) return [];
   const shape = parts.shape ?? shapeOfType(parts.typeName);
   try {
-    const { added, modified, removed } = compareValues(shape, object, withoutManagers(parts.live!));
-    const differing = union(union(added, modified), removed);
+    const differing = takenBy(compareValues(shape, object, withoutManagers(parts.live!)));
     return formatPaths(difference(fieldsOf(shape, object), differing));
   } catch (error) {
     if (error instanceof BadValue) return [];
@@ -332,6 +329,8 @@ export interface UpdateParts {
   readonly manager: Omit<Manager, "operation">;
   readonly time: string;
   readonly ignored: readonly string[];
+  /** The change in the other API versions of the managers. */
+  readonly changes?: ReadonlyMap<string, Comparison>;
 }
 
 /**
@@ -363,11 +362,13 @@ export function trackUpdate(parts: UpdateParts): readonly ManagedFieldsEntry[] |
   const taken = union(written, compared.removed);
   if (live !== null && isEmptySet(taken)) return live;
   // Most updates don't concern the other managers, whose entries are shared without being parsed.
-  const others = live?.filter((entry) => !concerns(entry, manager, taken)) ?? [];
+  const takenIn = takenByVersion(taken, parts.changes);
+  const others = live?.filter((entry) => !concerns(entry, manager, takenIn(entry.apiVersion!))) ??
+    [];
   const managers = sent ?? parseManagers(live?.filter((entry) => !others.includes(entry)));
   if (managers === null) return undefined;
   const id = managerId(manager);
-  takeFromOthers(managers, id, taken);
+  takeFromOthers(managers, id, takenIn);
   const known = managers.get(id);
   const changed = withoutTop(written, parts.ignored);
   const gained = difference(changed, UNOWNED);
@@ -382,6 +383,7 @@ export function trackUpdate(parts: UpdateParts): readonly ManagedFieldsEntry[] |
 function liveEntries({ old, next, manager }: UpdateParts): readonly ManagedFieldsEntry[] | null {
   const live = old?.metadata.managedFields;
   if (!live?.length || live.length >= MAX_UPDATE_MANAGERS || !live.every(hasValidHead)) return null;
+  if (hasSecondEntry(live)) return null;
   const sent = next.metadata.managedFields;
   return manager.subresource !== "" || sent === undefined || equalJson(sent, live) ? live : null;
 }

@@ -4,7 +4,15 @@
  */
 import { type FieldsV1, formsOf } from "../../field_documents.ts";
 import type { ManagedFieldsEntry } from "../../meta.ts";
-import { type FieldSet, formatFields, isEmptySet, parseFields, union } from "./field_set.ts";
+import {
+  fieldNode,
+  type FieldSet,
+  formatFields,
+  isEmptySet,
+  LEAF_SET,
+  parseFields,
+  union,
+} from "./field_set.ts";
 
 export interface Manager {
   readonly name: string;
@@ -28,6 +36,26 @@ export type Managers = Map<string, Managed>;
 /** If there are more managers of updates, the oldest share one entry. */
 export const MAX_UPDATE_MANAGERS = 10;
 const ANCIENT = "ancient-changes";
+
+/** Identity and bookkeeping, which have no owner. */
+export const UNOWNED: FieldSet = namedSet({
+  apiVersion: LEAF_SET,
+  kind: LEAF_SET,
+  metadata: namedSet({
+    name: LEAF_SET,
+    namespace: LEAF_SET,
+    creationTimestamp: LEAF_SET,
+    selfLink: LEAF_SET,
+    uid: LEAF_SET,
+    generation: LEAF_SET,
+    managedFields: LEAF_SET,
+    resourceVersion: LEAF_SET,
+  }, true),
+});
+
+function namedSet(fields: Record<string, FieldSet>, owned = false): FieldSet {
+  return fieldNode(owned, new Map(Object.entries(fields).map(([name, set]) => [`f:${name}`, set])));
+}
 
 /** Applying in another version is the same manager; updating is not. */
 export function managerId(manager: Manager): string {
@@ -57,6 +85,18 @@ export function hasValidHead(entry: ManagedFieldsEntry): boolean {
   const { operation, apiVersion, fieldsType } = entry;
   if (operation !== "Apply" && operation !== "Update") return false;
   return Boolean(apiVersion) && fieldsType === "FieldsV1";
+}
+
+/**
+ * True if a write of a Scale has left a second entry of a manager, which has no time. Parsing keeps
+ * the later one.
+ */
+export function hasSecondEntry(entries: readonly ManagedFieldsEntry[]): boolean {
+  if (entries.every(({ time }) => time)) return false;
+  const ids = entries.map((one) =>
+    `${one.operation} ${one.apiVersion} ${one.subresource} ${one.manager}`
+  );
+  return new Set(ids).size < ids.length;
 }
 
 function parseEntry(entry: ManagedFieldsEntry): Managed | null {

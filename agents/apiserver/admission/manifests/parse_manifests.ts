@@ -3,6 +3,7 @@
  * defaults and the validation of those in the API, and can't refer to any object of the API.
  * Source: apiserver's admission/plugin/{manifest,webhook/manifest,policy/manifest} (v1.37).
  */
+import { append } from "../../../api/lists.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { validateObjectMeta } from "../../../api/object_meta.ts";
 import type { Resource } from "../../../api/resource.ts";
@@ -56,7 +57,7 @@ export function parseManifests(
     try {
       for (const object of objectsOf(text)) {
         const own = addObject(found, { path, object });
-        problems.push(...own.map((problem) => `${path}: ${problem}`));
+        append(problems, own.map((problem) => `${path}: ${problem}`));
       }
     } catch (error) {
       if (!(error instanceof SyntaxError)) throw error;
@@ -113,7 +114,7 @@ function addObject(found: Map<Resource, Map<string, Placed>>, placed: Placed): s
   const other = found.get(row)!.get(name);
   if (other !== undefined) problems.push(`the name is already used in ${other.path}`);
   found.get(row)!.set(name, placed);
-  problems.push(...objectProblems(row, object));
+  append(problems, objectProblems(row, object));
   return problems.map((problem) => `${row.kind} "${name}": ${problem}`);
 }
 
@@ -126,7 +127,7 @@ function objectProblems(row: Resource, object: KubeObject): string[] {
     ...validateObjectMeta(object, row),
     ...(rules.validateCreate ?? rules.validate)?.(object) ?? [],
   ];
-  errors.push(...expressionErrors(row, object, null, errors));
+  append(errors, expressionErrors(row, object, null, errors));
   const problems = errors.map((error) => `${error.path}: ${fieldErrorBody(error)}`);
   if (!object.metadata.name?.endsWith(STATIC_SUFFIX)) {
     problems.push(`the name must end with "${STATIC_SUFFIX}"`);

@@ -7,8 +7,9 @@ import { copyJson } from "../../../api/json_values.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
-import { type ConversionDependencies, convertObject } from "../../custom/webhook.ts";
+import { type ConversionDependencies, convertObjects } from "../../custom/webhook.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
+import { toOtherVersion } from "../../storage/other_version.ts";
 import { hasOwnKind } from "./request_place.ts";
 import { checkedAs, takeDraft } from "./take_draft.ts";
 
@@ -35,7 +36,7 @@ export class ShownRequest {
     const { object, old, resource: own } = this.#request;
     if (this.#isSame(resource)) return { resource, object, old };
     if (!own.custom?.callsWebhook) {
-      const show = (one: KubeObject | null) => one && throughStored(own, resource, one);
+      const show = (one: KubeObject | null) => one && toOtherVersion(own, resource, one);
       return { resource, object: show(object), old: show(old) };
     }
     const converted = this.#converted ??= new Map();
@@ -55,8 +56,8 @@ export class ShownRequest {
     const expected = { apiVersion: apiVersionOf(resource), kind: resource.kind };
     const next = checkedAs(resource, expected, changed);
     resource.rules.setDefaults?.(next);
-    if (!own.custom?.callsWebhook) return takeDraft(request, throughStored(resource, own, next));
-    return convertObject(this.#deps, own, next).then((back) => takeDraft(request, back));
+    if (!own.custom?.callsWebhook) return takeDraft(request, toOtherVersion(resource, own, next));
+    return convertObjects(this.#deps, own, [next]).then(([back]) => takeDraft(request, back));
   }
 
   /** A subresource with its own kind, such as a Scale, is the same in all versions. */
@@ -69,20 +70,9 @@ export class ShownRequest {
     // Conversions are cached by object, and the draft still changes.
     const [shown, shownOld] = await Promise.all(
       [object && copyJson(object), old].map((one) =>
-        one && convertObject(this.#deps, resource, one)
+        one && convertObjects(this.#deps, resource, [one]).then(([made]) => made)
       ),
     );
     return { resource, object: shown, old: shownOld };
   }
-}
-
-/** Converts an object without a webhook. */
-function throughStored(from: Resource, to: Resource, object: KubeObject): KubeObject {
-  const { resourceVersion } = object.metadata;
-  const stored = from.storedAs?.toStored(object) ?? object;
-  // A conversion can be cached by the object, but a draft changes.
-  const shown = to.storedAs?.fromStored({ ...stored }) ?? stored;
-  return resourceVersion === undefined
-    ? shown
-    : { ...shown, metadata: { ...shown.metadata, resourceVersion } };
 }

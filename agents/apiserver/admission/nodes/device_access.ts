@@ -7,6 +7,7 @@
  * Source: pkg/registry/resource/utils.go (v1.36), DRAAdminAccess and
  * DRAResourceClaimGranularStatusAuthorization.
  */
+import { append } from "../../../api/lists.ts";
 import { equalJson } from "../../../api/json_values.ts";
 import type { KubeObject, UserInfo } from "../../../api/meta.ts";
 import type { FieldError } from "../../../api/resource.ts";
@@ -74,10 +75,10 @@ function statusErrors(
   const path = index < 0 ? undefined : `status.allocation.devices.results[${index}].adminAccess`;
   const errors = adminErrors(request, deps.watchCache, path);
   if (!equalJson(bound(now), bound(before))) {
-    errors.push(...bindingErrors(request, deps.authorizer));
+    append(errors, bindingErrors(request, deps.authorizer));
   }
   if (now.allocation !== undefined) {
-    errors.push(...driverErrors(request, deps.authorizer, { now, before }));
+    append(errors, driverErrors(request, deps.authorizer, { now, before }));
   }
   return errors;
 }

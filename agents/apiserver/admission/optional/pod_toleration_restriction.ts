@@ -3,6 +3,7 @@
  * allowlist. A toleration is removed only if another one covers it. Off by default.
  * Source: plugin/pkg/admission/podtolerationrestriction, pkg/util/tolerations (v1.36).
  */
+import { append } from "../../../api/lists.ts";
 import { equalJson } from "../../../api/json_values.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { namespaces, pods } from "../../../api/resources.ts";
@@ -35,8 +36,9 @@ export function podTolerationRestriction(
       const spec = (request.object!.spec ??= {});
       const given: Toleration[] = [];
       if (request.operation === "CREATE") {
-        given.push(
-          ...tolerationsIn(deps.watchCache, request.namespace, DEFAULTS) ?? cluster.default,
+        append(
+          given,
+          tolerationsIn(deps.watchCache, request.namespace, DEFAULTS) ?? cluster.default,
         );
       }
       if (qosClassOf(spec) !== "BestEffort") given.push(MEMORY_PRESSURE);

@@ -3,6 +3,7 @@
  * another authorizer allows.
  * Source: plugin/pkg/auth/authorizer/rbac, pkg/registry/rbac/validation (v1.36).
  */
+import { append } from "../../../api/lists.ts";
 import type { KubeObject, UserInfo } from "../../../api/meta.ts";
 import type {
   ClusterRole,
@@ -57,7 +58,7 @@ export class RoleAuthorizer {
   /** All rules that reach a user in a namespace; "" = those of the whole cluster. */
   rulesOf(user: UserInfo, namespace: string): PolicyRule[] {
     const rules: PolicyRule[] = [];
-    for (const grant of this.#grants(user, namespace)) rules.push(...grant.rules);
+    for (const grant of this.#grants(user, namespace)) append(rules, grant.rules);
     return rules;
   }
 

@@ -140,7 +140,10 @@ function textType(schema: Schema): SeenType {
   }
   const maxSize = maxLength !== undefined || allowed.length === 0
     ? maxCharacters(schema)
-    : Math.max(...allowed.map((value) => typeof value === "string" ? byteLength(value) : 0));
+    : allowed.reduce(
+      (most: number, value) => Math.max(most, typeof value === "string" ? byteLength(value) : 0),
+      0,
+    );
   return { type: { kind: "string", maxSize }, leastBytes: 2 };
 }
 

@@ -3,7 +3,16 @@
  * Source: kube-openapi pkg/schemaconv; apiextensions' x-kubernetes-list-type and -map-type.
  */
 import { type Shape, shapeOfType } from "../../../api/patch/apply/shape.ts";
-import { hasDefault, HEADER, isEmbedded, isOpen, itemsOf, type Schema, valuesOf } from "./prune.ts";
+import {
+  hasDefault,
+  HEADER,
+  isEmbedded,
+  isObject,
+  isOpen,
+  itemsOf,
+  type Schema,
+  valuesOf,
+} from "./prune.ts";
 
 const SCALAR: Shape = { kind: "scalar" };
 const ATOMIC: Shape = { kind: "atomic" };
@@ -20,12 +29,12 @@ function shapeOf(schema: Schema): Shape {
   if (items !== undefined || schema.type === "array") return shapeOfList(schema, items);
   const values = valuesOf(schema);
   const hasFields = schema.properties !== undefined || values !== undefined || isEmbedded(schema);
+  if (schema["x-kubernetes-map-type"] === "atomic") return ATOMIC;
   if (!hasFields) {
     return schema.type === "object" || isOpen(schema) || schema.type === undefined
       ? UNTYPED
       : SCALAR;
   }
-  if (schema["x-kubernetes-map-type"] === "atomic") return ATOMIC;
   const members = new Map<string, Shape | undefined>();
   const { properties = {} } = schema;
   return {
@@ -69,4 +78,34 @@ function shapeOfList(schema: Schema, items: Schema | undefined): Shape {
     default:
       return ATOMIC;
   }
+}
+
+/**
+ * The first map or list in a place of another type. Pruning reports its members as unknown fields.
+ * @returns such as `.spec.ports: expected list, got map`
+ */
+export function misplacedIn(
+  schema: Schema | undefined,
+  value: unknown,
+  at = "",
+): string | undefined {
+  if (schema === undefined || typeof value !== "object" || value === null) return undefined;
+  const found = isObject(value) ? "map" : "list";
+  const expected = schema.type === "object"
+    ? "map"
+    : schema.type === "array"
+    ? "list"
+    : schema.type;
+  if (expected !== undefined && expected !== found) {
+    return `${at}: expected ${expected}, got ${found}`;
+  }
+  const { properties = {} } = schema;
+  for (const [name, part] of Object.entries(value)) {
+    const inner = Object.hasOwn(properties, name) ? properties[name] : valuesOf(schema);
+    const message = found === "map"
+      ? misplacedIn(inner, part, `${at}.${name}`)
+      : misplacedIn(itemsOf(schema), part, `${at}[${name}]`);
+    if (message !== undefined) return message;
+  }
+  return undefined;
 }

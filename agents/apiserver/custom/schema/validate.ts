@@ -5,6 +5,8 @@
  * Source: kube-openapi's validation/validate and validation/errors, apiextensions-apiserver's
  * validation/ratcheting.go (v1.36).
  */
+import { append } from "../../../api/lists.ts";
+import { MAX_CAUSES } from "../../../api/status.ts";
 import { equalJson } from "../../../api/json_values.ts";
 import { int64Of, type Integer } from "../../../api/large_integers.ts";
 import type { FieldError } from "../../../api/resource.ts";
@@ -51,7 +53,7 @@ class Validation {
       const found = results(anyOf);
       if (!found.some((result) => result.length === 0)) {
         errors.push(invalid("", "", `${name} must validate at least one schema (anyOf)`));
-        errors.push(...fewest(found));
+        append(errors, fewest(found));
       }
     }
     if (oneOf.length > 0) {
@@ -61,13 +63,13 @@ class Validation {
         const reason = valid === 0 ? "Found none valid" : `Found ${valid} valid alternatives`;
         const detail = `${name} must validate one and only one schema (oneOf). ${reason}`;
         errors.push(invalid("", "", detail));
-        if (valid === 0) errors.push(...fewest(found));
+        if (valid === 0) append(errors, fewest(found));
       }
     }
     if (allOf.length > 0) {
       const found = results(allOf);
       const valid = found.filter((result) => result.length === 0).length;
-      errors.push(...found.flat());
+      append(errors, found.flat());
       if (valid !== allOf.length) {
         const reason = valid === 0 ? ". None validated" : "";
         errors.push(invalid("", "", `${name} must validate all the schemas (allOf)${reason}`));
@@ -86,9 +88,8 @@ class Validation {
     const before = Array.isArray(old) ? twins(schema, value, old) : undefined;
     if (items !== undefined) {
       value.forEach((item, index) => {
-        errors.push(
-          ...this.check(items, { value: item, old: before?.(item) }, `${at}[${index}]`),
-        );
+        if (errors.length > MAX_CAUSES) return;
+        append(errors, this.check(items, { value: item, old: before?.(item) }, `${at}[${index}]`));
       });
     }
     const { minItems, maxItems } = schema;
@@ -118,10 +119,10 @@ class Validation {
     const values = valuesOf(schema);
     for (const name of Object.keys(value)) {
       const part = Object.hasOwn(properties, name) ? properties[name] : values;
-      if (part === undefined) continue;
+      if (part === undefined || errors.length > MAX_CAUSES) continue;
       const path = at === "" ? name : `${at}.${name}`;
       const twin = Object.hasOwn(before, name) ? before[name] : undefined;
-      errors.push(...this.check(part, { value: value[name], old: twin }, path));
+      append(errors, this.check(part, { value: value[name], old: twin }, path));
     }
     for (const name of required) {
       if (Object.hasOwn(value, name)) continue;

@@ -8,6 +8,7 @@ import { MAX_NESTING, TOO_DEEP } from "../../../api/nesting.ts";
 import { findDuplicates } from "../../../api/schema/duplicates.ts";
 import { requestEntityTooLarge } from "../../../api/status.ts";
 import defer * as yaml from "../../../api/text/yaml.ts";
+import { BODY_LIMIT_BYTES } from "../../body_limit.ts";
 
 /** Parsing YAML takes a microsecond per byte; clients of Kubernetes send large objects as JSON. */
 export const YAML_LIMIT_BYTES = 256 * 1024;
@@ -22,7 +23,11 @@ export function parseJson(text: string): unknown {
 export function parseYamlBody(text: string): yaml.ParsedYaml {
   const json = readAsJson(text);
   if (json !== undefined) return { value: json, duplicates: [] };
-  if (text.length > YAML_LIMIT_BYTES) throw requestEntityTooLarge(YAML_LIMIT_BYTES);
+  if (text.length > YAML_LIMIT_BYTES) {
+    throw requestEntityTooLarge(
+      `limit is ${YAML_LIMIT_BYTES} for YAML; send the object as JSON, for which it is ${BODY_LIMIT_BYTES}`,
+    );
+  }
   return yaml.parseYaml(text);
 }
 

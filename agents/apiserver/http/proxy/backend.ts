@@ -3,6 +3,7 @@
  * to the pod network are opened by the pods' kubelets.
  * Source: ResourceLocation of pkg/registry/core/{pod,service,node} (v1.36).
  */
+import { append } from "../../../api/lists.ts";
 import type { Duplex } from "node:stream";
 import { connect as connectTls } from "node:tls";
 import type { KubeObject } from "../../../api/meta.ts";
@@ -155,7 +156,7 @@ function findEndpoint(
     const served = (object.ports ?? []).find((one: { name?: string }) =>
       (one.name ?? "") === (wanted.name ?? "")
     );
-    if (served !== undefined) found.push(...readyPods(deps.watchCache, object, served.port));
+    if (served !== undefined) append(found, readyPods(deps.watchCache, object, served.port));
   }
   if (found.length === 0) {
     throw serviceUnavailable(`no endpoints available for service "${name}"`);

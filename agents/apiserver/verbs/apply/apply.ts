@@ -5,12 +5,19 @@
  */
 import type { CallTarget, WriteOptions } from "../../../api/call.ts";
 import type { KubeObject } from "../../../api/meta.ts";
-import { applyConfig, type ApplyConflict } from "../../../api/patch/apply/apply.ts";
+import {
+  applyConfig,
+  type ApplyConflict,
+  applyInVersions,
+  type ApplyOutcome,
+  type ApplyParts,
+} from "../../../api/patch/apply/apply.ts";
 import { checkAs } from "../../../api/schema/strict.ts";
 import { ApiError, applyConflict, badRequest, conflict, invalid } from "../../../api/status.ts";
 import type { Clock } from "../../interfaces.ts";
 import { copyJson, equalJson } from "../../../api/json_values.ts";
 import { warn } from "../../admission/admission.ts";
+import { misplacedIn } from "../../custom/schema/shape.ts";
 import { changeOrCreate } from "../change_or_create.ts";
 import type { VerbResponse } from "../../storage/responses.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
@@ -18,6 +25,7 @@ import { apiVersionOf, groupResourceOf } from "../../../api/resource_names.ts";
 import { type ChangeOptions, ignoredFields, managerOf } from "./managed.ts";
 import { formatTime } from "../meta_rules.ts";
 import { changeObject, refuseOtherName } from "../update.ts";
+import { otherVersionsOf, runConverting, withAdaptedFields } from "./versions.ts";
 
 export interface ApplyCall {
   readonly config: unknown;
@@ -43,8 +51,8 @@ export async function applyObject(
   return await changeOrCreate(deps, target, {
     options,
     change: () =>
-      changeObject(deps, target, options, (live) => {
-        const draft = appliedDraft(deps.clock, target, { ...call, ...checked, live });
+      changeObject(deps, target, options, async (live) => {
+        const draft = await appliedTo(deps, target, { ...call, ...checked }, live);
         // An unchanged resourceVersion means "the current one": only one in the configuration is a
         // precondition.
         draft.metadata.resourceVersion = checked.config.metadata.resourceVersion;
@@ -100,7 +108,8 @@ export function checkConfig(target: CallTarget, call: ApplyCall): CheckedConfig 
   const checked = checkAs(resource, copyJson(object));
   if (checked.kind === "error") throw badRequest(`error decoding patch: ${checked.message}`);
   if (checked.unknown.length > 0) {
-    throw untyped(target, undeclaredMessage(checked.unknown));
+    const misplaced = resource.custom && misplacedIn(resource.custom.schema, object);
+    throw untyped(target, misplaced ?? undeclaredMessage(checked.unknown));
   }
   const isTidy = equalJson(object, checked.value);
   if (object.metadata.name === undefined) object.metadata.name = target.name;
@@ -113,15 +122,33 @@ export function checkConfig(target: CallTarget, call: ApplyCall): CheckedConfig 
   return { config: object, isTidy };
 }
 
-/** Errors: throws ApiError 400 and 409. */
-export function appliedDraft(
-  clock: Clock,
+type DraftCall = ApplyCall & CheckedConfig & { readonly live: KubeObject | null };
+
+/** For a new object, or one without other versions. Errors: throws ApiError 400 and 409. */
+export function appliedDraft(clock: Clock, target: CallTarget, call: DraftCall): KubeObject {
+  const parts = partsOf(clock, target, call);
+  return draftOfOutcome(target, parts, applyConfig(parts));
+}
+
+/** Errors: rejects with ApiError 400 and 409, or 500 if a conversion webhook fails. */
+async function appliedTo(
+  deps: WriteDependencies,
   target: CallTarget,
-  call: ApplyCall & CheckedConfig & { readonly live: KubeObject | null },
-): KubeObject {
+  call: ApplyCall & CheckedConfig,
+  current: KubeObject,
+): Promise<KubeObject> {
+  const { resource } = target;
+  const live = withAdaptedFields(deps, resource, current);
+  const parts = partsOf(deps.clock, target, { ...call, live });
+  const { apiVersion } = parts.manager;
+  const versions = otherVersionsOf(deps, { resource, apiVersion }, live.metadata.managedFields);
+  const outcome = await runConverting(deps, resource, applyInVersions(parts, versions));
+  return draftOfOutcome(target, parts, outcome);
+}
+
+function partsOf(clock: Clock, target: CallTarget, call: DraftCall): ApplyParts {
   const { config, isTidy, live, force, options } = call;
-  const ignored = ignoredFields(target, live === null);
-  const outcome = applyConfig({
+  return {
     typeName: target.resource.typeName,
     shape: target.resource.custom?.shape,
     live,
@@ -130,8 +157,15 @@ export function appliedDraft(
     force,
     manager: managerOf(target, options, options.fieldManager!),
     time: formatTime(clock.nowMillis()),
-    ignored,
-  });
+    ignored: ignoredFields(target, live === null),
+  };
+}
+
+function draftOfOutcome(
+  target: CallTarget,
+  { ignored, live }: ApplyParts,
+  outcome: ApplyOutcome,
+): KubeObject {
   // The kind's strategy restores the stored status.
   const draftOf = (object: KubeObject): KubeObject => {
     const { status: _, ...rest } = object;

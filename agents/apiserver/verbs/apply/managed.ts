@@ -7,11 +7,18 @@
  */
 import type { CallTarget, WriteOptions } from "../../../api/call.ts";
 import { componentOf } from "../../../api/component_users.ts";
-import type { KubeObject } from "../../../api/meta.ts";
-import { trackUpdate } from "../../../api/patch/apply/apply.ts";
-import type { Clock } from "../../interfaces.ts";
+import { formsOf } from "../../../api/field_documents.ts";
+import { equalJson, semanticEqual } from "../../../api/json_values.ts";
+import type { KubeObject, ManagedFieldsEntry } from "../../../api/meta.ts";
+import { trackUpdate, type UpdateParts, withoutManagers } from "../../../api/patch/apply/apply.ts";
+import { compareInVersions, type OtherVersions } from "../../../api/patch/apply/versions.ts";
+import { BadValue } from "../../../api/patch/apply/walk.ts";
+import type { Resource } from "../../../api/resource.ts";
+import { ApiError } from "../../../api/status.ts";
+import type { ConversionDependencies } from "../../custom/webhook.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { formatTime } from "../meta_rules.ts";
+import { otherVersionsOf, runConverting, withAdaptedFields } from "./versions.ts";
 
 /** A write's options for field ownership, in addition to those of the query. */
 export interface ChangeOptions extends WriteOptions {
@@ -29,24 +36,89 @@ interface DraftParts {
   readonly old: KubeObject | null;
 }
 
-/** Sets a draft's managedFields; called when defaults are filled and restored parts are back. */
-export function trackDraft(clock: Clock, parts: DraftParts): void {
+/**
+ * Sets a draft's managedFields; called when defaults are filled and restored parts are back.
+ * @returns a `Promise` only if the old object has managers of other API versions
+ */
+export function trackDraft(deps: ConversionDependencies, parts: DraftParts): void | Promise<void> {
   const { target, options, draft, old } = parts;
   const { resource } = target;
   if (options.isApply || resource.rules.isUntracked) return;
   const name = options.fieldManager ?? options.agentName ?? unnamedManager(target, old);
   if (name === null) return;
-  const managedFields = trackUpdate({
+  const manager = managerOf(target, options, name);
+  const update: UpdateParts = {
     typeName: resource.typeName,
     shape: resource.custom?.shape,
-    old,
-    next: draft,
-    manager: managerOf(target, options, name),
-    time: formatTime(clock.nowMillis()),
+    old: old && withAdaptedFields(deps, resource, old),
+    next: withAdaptedFields(deps, resource, draft),
+    manager,
+    time: formatTime(deps.clock.nowMillis()),
     ignored: ignoredFields(target, old === null),
-  });
-  if (managedFields === undefined) delete draft.metadata.managedFields;
-  else draft.metadata.managedFields = managedFields as KubeObject["metadata"]["managedFields"];
+  };
+  if (old === null) return setManagers(draft, trackUpdate(update));
+  // Only an update of the object itself can replace its managers.
+  const sent = manager.subresource === "" ? draft.metadata.managedFields : undefined;
+  const entries = sent?.length ? sent : old.metadata.managedFields;
+  const versions = otherVersionsOf(deps, { resource, apiVersion: manager.apiVersion }, entries);
+  if (versions.size === 0 || equalJson(draft, old)) return setManagers(draft, trackUpdate(update));
+  return changesIn(deps, resource, versions, update)
+    .then((changes) => setManagers(draft, trackUpdate({ ...update, changes })));
+}
+
+function setManagers(draft: KubeObject, entries: readonly ManagedFieldsEntry[] | undefined): void {
+  if (entries === undefined) delete draft.metadata.managedFields;
+  else draft.metadata.managedFields = entries as ManagedFieldsEntry[];
+}
+
+/**
+ * A failed conversion webhook must not prevent an update in the storage version, such as the removal
+ * of a finalizer. Upstream then deletes all managers.
+ * @returns undefined if all managers have to be compared in the request's version
+ */
+async function changesIn(
+  deps: ConversionDependencies,
+  resource: Resource,
+  versions: OtherVersions,
+  { old, next }: UpdateParts,
+): Promise<UpdateParts["changes"]> {
+  const steps = compareInVersions(versions, withoutManagers(old!), withoutManagers(next));
+  try {
+    return await runConverting(deps, resource, steps);
+  } catch (error) {
+    if (error instanceof ApiError || error instanceof BadValue) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Restores the managers' times if nothing else changes. A manager gets a new time before defaults
+ * and admission, which can undo its change.
+ * @param draft final; it shares its equal parts with the old object
+ */
+export function keepTimes(draft: KubeObject, old: KubeObject): void {
+  const { metadata } = draft;
+  const [entries, known] = [metadata.managedFields, old.metadata.managedFields];
+  if (entries === known || !entries || entries.length !== known?.length) return;
+  metadata.managedFields = known;
+  const isSame = semanticEqual(draft, old) && areSameButTimes(entries, known);
+  if (!isSame) metadata.managedFields = entries;
+}
+
+/** Ignores the order too, which depends on the times. */
+function areSameButTimes(...lists: readonly (readonly ManagedFieldsEntry[])[]): boolean {
+  const [left, right] = lists.map((entries) =>
+    entries.map((entry) =>
+      JSON.stringify([
+        entry?.manager,
+        entry?.operation,
+        entry?.apiVersion,
+        entry?.subresource,
+        formsOf(entry?.fieldsV1)?.text ?? JSON.stringify(entry?.fieldsV1),
+      ])
+    ).sort()
+  );
+  return equalJson(left, right);
 }
 
 /**

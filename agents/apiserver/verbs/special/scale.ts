@@ -14,6 +14,8 @@ import { copyJson } from "../../../api/json_values.ts";
 import { serve, type VerbResponse } from "../../storage/responses.ts";
 import { appliedDraft, type ApplyCall, checkConfig } from "../apply/apply.ts";
 import { type ChangeOptions, trackDraft } from "../apply/managed.ts";
+import { convertStored } from "../../custom/webhook.ts";
+import { rowInVersion } from "../apply/versions.ts";
 import type { ConversionDependencies } from "../../custom/webhook.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
 import { readStored } from "../get.ts";
@@ -85,12 +87,14 @@ async function changeScale(
   const onObject = { ...target, subresource: "" };
   const admitted = { ...options, spokenTo: "scale", isApply: true };
   const path = target.resource.custom?.scale?.specReplicas ?? SPEC_REPLICAS;
+  const pathIn = (apiVersion: string) =>
+    rowInVersion(deps, target.resource, apiVersion)?.custom?.scale?.specReplicas ?? path;
   const response = await changeObject(deps, onObject, admitted, async (old) => {
     const { managedFields } = old.metadata;
-    const parent = { managedFields, apiVersion: apiVersionOf(target.resource), path };
+    const parent = { managedFields, apiVersion: apiVersionOf(target.resource), pathIn };
     const before = ownedScaleOf(old, target.resource, parent);
     const scale = copyJson(next(before));
-    trackDraft(deps.clock, { target: ofScale(target), options, draft: scale, old: before });
+    trackDraft(deps, { target: ofScale(target), options, draft: scale, old: before });
     const request: AdmissionRequest = {
       ...target,
       operation: "UPDATE",
@@ -122,6 +126,9 @@ async function changeScale(
     return withValue(draft, path, replicas) as KubeObject;
   });
   if (response.kind === "list" || response.kind === "plainList") return response;
+  if (response.kind === "stored" && target.resource.custom?.callsWebhook) {
+    await convertStored(deps, target.resource, [response.stored.object]);
+  }
   const object = response.kind === "stored"
     ? serve(target.resource, response.stored)
     : response.object;

@@ -24,8 +24,8 @@ type Entries = readonly ManagedFieldsEntry[] | undefined;
 export interface ScaledParent {
   readonly managedFields: Entries;
   readonly apiVersion: string;
-  /** Names from the root to the replica count. */
-  readonly path: readonly string[];
+  /** Names from the root to the replica count, in an API version. */
+  readonly pathIn: (apiVersion: string) => readonly string[];
 }
 
 const SCALE_VERSION = "autoscaling/v1";
@@ -39,10 +39,9 @@ function setOf(path: readonly string[]): FieldSet {
 const owns = ({ fields }: Managed, set: FieldSet) => !isEmptySet(intersection(fields, set));
 
 /** Managers of the object's replica count, as managers of the Scale. */
-export function managersOfScale({ managedFields, path }: ScaledParent): Entries {
-  const replicas = setOf(path);
+export function managersOfScale({ managedFields, pathIn }: ScaledParent): Entries {
   const owners = [...parseManagers(managedFields)?.values() ?? []]
-    .filter((managed) => owns(managed, replicas))
+    .filter((managed) => owns(managed, setOf(pathIn(managed.apiVersion))))
     .map((managed) => ({ ...managed, apiVersion: SCALE_VERSION, fields: REPLICAS }));
   return formatManagers(new Map(owners.map((managed) => [managerId(managed), managed])));
 }
@@ -56,10 +55,10 @@ export function managersOfScale({ managedFields, path }: ScaledParent): Entries 
  * apply of the Scale with the current count takes the field from the updater that created the object.
  */
 export function managersOfParent(parent: ScaledParent, scaleManagers: Entries): Entries {
-  const replicas = setOf(parent.path);
   const ofScale = parseManagers(scaleManagers) ?? new Map<string, Managed>();
   const managers = new Map<string, Managed>();
   for (const [id, managed] of parseManagers(parent.managedFields) ?? []) {
+    const replicas = setOf(parent.pathIn(managed.apiVersion));
     if (!owns(managed, replicas) || ofScale.delete(id)) {
       managers.set(id, managed);
       continue;
@@ -67,6 +66,7 @@ export function managersOfParent(parent: ScaledParent, scaleManagers: Entries): 
     const fields = difference(managed.fields, replicas);
     if (!isEmptySet(fields)) managers.set(id, { ...managed, fields });
   }
+  const replicas = setOf(parent.pathIn(parent.apiVersion));
   for (const [id, managed] of ofScale) {
     if (!owns(managed, REPLICAS)) continue;
     managers.set(id, { ...managed, apiVersion: parent.apiVersion, fields: replicas, time: "" });
