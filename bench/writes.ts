@@ -26,6 +26,7 @@ import type { Target } from "./clients/servers.ts";
 import { type Choice, jsonFlag, onlyFlag, readFlags } from "./flags.ts";
 import { cpuShare, residentBytes } from "./process_usage.ts";
 import { type DataItem, printTable, summarize, writeResult } from "./result.ts";
+import { type GroupCost, groupItems, measureGroup } from "./writes_servers.ts";
 import { writesTable } from "./writes_table.ts";
 
 interface Row extends Choice {
@@ -52,6 +53,7 @@ export const WRITE_ROWS: readonly Row[] = [
   { id: "deployment", name: "a pod of a Deployment, until ready", hasHollowNodes: true },
   { id: "job", name: "a pod of a Job, until it has succeeded", hasHollowNodes: true },
   { id: "memory", name: "resident memory with running pods, and after a restart; their files" },
+  { id: "servers", name: "a write in a cluster of three servers, only of this tree" },
 ];
 
 export interface WritesScale {
@@ -90,6 +92,10 @@ export async function benchWrites(options: WritesOptions): Promise<DataItem[]> {
   const items: DataItem[] = [];
   for (const row of WRITE_ROWS.filter(({ id }) => only.length === 0 || only.includes(id))) {
     say(`${row.id}: ${row.name}`);
+    if (row.id === "servers") {
+      items.push(...await measureServers(program, ways[0], options));
+      continue;
+    }
     const ofRow = row.id === "life" ? peer : undefined;
     const samples: Sample[] = [];
     while (samples.length < options.samples) {
@@ -180,6 +186,20 @@ async function measureTurns(
   return await (peer === undefined ? measure() : withKubernetes(peer, measure));
 }
 
+async function measureServers(
+  program: string,
+  way: StartWay,
+  { samples, size, turns, warmUp }: WritesOptions,
+): Promise<DataItem[]> {
+  const load = [
+    ...["-rows=servers", `-warm-up=${warmUp}`, `-turns=${turns}`, `-requests=${size}`],
+    `-nodes=${Math.min(size, 100)}`,
+  ];
+  const costs: GroupCost[] = [];
+  while (costs.length < samples) costs.push(await measureGroup(program, way, load));
+  return groupItems(costs);
+}
+
 /** One side after the other: memory does not depend on the machine's speed. */
 async function measureMemory(
   program: string,
@@ -244,8 +264,12 @@ async function main(): Promise<void> {
   });
   console.log("\nCPU time of all threads. A ratio above 1 is in favour of this tree.");
   printTable(writesTable(items));
-  if (json !== null || values.only.length === 0 && peer && against !== null) {
-    console.log(`written to ${await writeResult("writes", items, json ?? undefined)}`);
+  if (json !== null) console.log(`written to ${await writeResult("writes", items, json)}`);
+  else if (values.only.length === 0 && peer && against !== null) {
+    const nameOf = ({ labels }: DataItem) => "Servers" in labels ? "writes_servers" : "writes";
+    for (const [name, rows] of Map.groupBy(items, nameOf)) {
+      console.log(`written to ${await writeResult(name, rows)}`);
+    }
   }
 }
 

@@ -22,8 +22,15 @@ func takeTurns(rowID string) {
 		Pids       []int
 	}
 	check(json.Unmarshal([]byte(*serverList), &targets))
-	stepsOf := selectTurnRow(rowID)
 	var servers []*server
+	if rowID == "servers" {
+		for _, target := range targets {
+			servers = append(servers, connect(target.Kubeconfig, target.Pids))
+		}
+		measureGroup(servers)
+		return
+	}
+	stepsOf := selectTurnRow(rowID)
 	var steps [][]step
 	var results []result
 	for _, target := range targets {

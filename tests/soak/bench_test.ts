@@ -186,7 +186,8 @@ systemTest("bench writes", ["go-client", "kube-apiserver", "etcd-3.5"], async ()
     peer: testKubernetes(),
     say: () => {},
   });
-  checkResults(items, 26);
-  assert(items[0].data.PeerRatio > 0 && items.every(({ data }) => data.EarlierRatio > 0));
+  checkResults(items, 45);
+  const compared = items.filter(({ labels }) => !("Servers" in labels));
+  assert(items[0].data.PeerRatio > 0 && compared.every(({ data }) => data.EarlierRatio > 0));
   assert.doesNotMatch(writesTable(items).join(), /NaN|undefined|Infinity/);
 });
