@@ -8,6 +8,7 @@ import { ApiError, type Status } from "../api/status.ts";
 import { logOnce } from "../machine/log.ts";
 import type { Dependencies } from "./dependencies.ts";
 import { cacheOf, prefixOf } from "./cache/lookup.ts";
+import { runWorkers, WorkQueue } from "../runtime/work_queue.ts";
 
 /** Delay before a failed watch is restarted. */
 const RETRY_MILLIS = 1_000;
@@ -54,29 +55,42 @@ export function follow(
   void run();
 }
 
+export interface RoundOptions {
+  /** The objects that a round reconciles, for the log. */
+  readonly subject: string;
+  /** Delay after an incomplete round; it doubles up to the second value. Default: 1 s to 30 s. */
+  readonly retryMillis?: readonly [first: number, longest: number];
+}
+
+export interface Rounds {
+  /** Starts a round, or one more after the round in progress. */
+  readonly request: () => void;
+  readonly stop: () => void;
+}
+
 /**
- * Runs one round at a time; requests during a round start one more.
- * @param failure the log message for a round that throws
+ * A loop of the server over all objects of a kind, as one key of a work queue: it has at most one
+ * round in progress and one timer, however many objects wait.
+ * @param round resolves with false, or rejects, if it has to be repeated
  */
 export function rounds(
-  deps: Pick<Dependencies, "log" | "watchCache">,
-  failure: string,
-  round: () => Promise<void>,
-): () => void {
-  let isRunning = false;
-  let isDue = false;
-  const run = async () => {
-    isRunning = true;
-    while (isDue && !deps.watchCache.isClosed) {
-      isDue = false;
-      await round().catch((error) => deps.log("error", failure, { error: `${error}` }));
-    }
-    isRunning = false;
-  };
-  return () => {
-    isDue = true;
-    if (!isRunning) void run();
-  };
+  { clock, log, watchCache }: Pick<Dependencies, "clock" | "log" | "watchCache">,
+  { retryMillis: [baseDelayMillis, maxDelayMillis] = [1_000, 30_000], subject }: RoundOptions,
+  round: () => Promise<boolean | void>,
+): Rounds {
+  const queue = new WorkQueue({ clock, baseDelayMillis, maxDelayMillis, jitter: 0 });
+  const stop = runWorkers({
+    queue,
+    workers: 1,
+    component: "apiserver",
+    async work(key) {
+      if (watchCache.isClosed) return queue.close();
+      if (await round() === false) queue.addRateLimited(key);
+      else queue.forget(key);
+    },
+    onError: (_, error) => log("error", `failed to reconcile ${subject}`, { error: `${error}` }),
+  });
+  return { request: () => queue.add(subject), stop: () => void stop() };
 }
 
 /** Errors: throws the ApiError with which a watch ends. */

@@ -8,8 +8,11 @@ import { stderrLog } from "../machine/log.ts";
 import type { QueueObserver } from "./queue_metrics.ts";
 import { runAs } from "../machine/turns/current_work.ts";
 
+/** Random numbers are only needed for jitter. */
+type QueueClock = Pick<Clock, "after" | "nowMillis"> & Partial<Pick<Clock, "random">>;
+
 export interface WorkQueueOptions {
-  readonly clock: Clock;
+  readonly clock: QueueClock;
   /** First retry delay, milliseconds. Default 5. */
   readonly baseDelayMillis?: number;
   /** Maximum retry delay, milliseconds. Default 1,000,000. */
@@ -29,7 +32,7 @@ interface Delayed {
 }
 
 export class WorkQueue {
-  readonly #clock: Clock;
+  readonly #clock: QueueClock;
   readonly #baseDelayMillis: number;
   readonly #maxDelayMillis: number;
   readonly #jitter: number;
@@ -127,7 +130,8 @@ export class WorkQueue {
     this.#failures.set(key, failures + 1);
     this.#observer?.retried();
     const delay = Math.min(this.#baseDelayMillis * 2 ** failures, this.#maxDelayMillis);
-    this.addAfter(key, delay * (1 + this.#jitter * this.#clock.random()));
+    const jitter = this.#jitter && this.#jitter * (this.#clock.random?.() ?? 0);
+    this.addAfter(key, delay * (1 + jitter));
   }
 
   /** Call this after a success: the next failure starts from the first delay. */

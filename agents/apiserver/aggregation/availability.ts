@@ -24,12 +24,11 @@ import { type Aggregation, referenceOf } from "./services.ts";
 
 const CHECK_MILLIS = 30_000;
 /** Delay before an unresponsive server is checked again; doubled after each failure. */
-const FIRST_RETRY_MILLIS = 100;
+const FIRST_RETRY_MILLIS = 200;
 const TIMEOUT_MILLIS = 5_000;
 /** One endpoint that responds is sufficient, and each attempt can reach another one. */
 const ATTEMPTS = 5;
 const RESPONSE_LIMIT_BYTES = 4 * 1024 * 1024;
-const FAILURE = "failed to check the availability of APIServices";
 const NO_RESPONSE = "FailedDiscoveryCheck";
 const CHECKER = { name: "system:kube-aggregator", groups: ["system:masters"] };
 
@@ -42,29 +41,23 @@ export function followApiServices(
   aggregation: Aggregation,
   registration: Registration,
 ): () => void {
-  let retryMillis = FIRST_RETRY_MILLIS;
-  let cancelRetry = () => {};
-  const check = rounds(deps, FAILURE, async () => {
-    const isComplete = await checkAll(deps, aggregation);
-    cancelRetry();
-    retryMillis = isComplete ? FIRST_RETRY_MILLIS : Math.min(2 * retryMillis, CHECK_MILLIS);
-    if (isComplete || deps.watchCache.isClosed) return;
-    cancelRetry = deps.clock.after(retryMillis, check);
+  const retryMillis = [FIRST_RETRY_MILLIS, CHECK_MILLIS] as const;
+  const subject = "the availability of APIServices";
+  const checks = rounds(deps, { subject, retryMillis }, () => checkAll(deps, aggregation));
+  const registrations = rounds(deps, { subject: "APIServices" }, () => registration.sync());
+  follow(deps, { resource: apiServices }, () => {
+    registrations.request();
+    checks.request();
   });
-  const register = rounds(deps, FAILURE, () => registration.sync());
-  const both = () => {
-    register();
-    check();
-  };
-  follow(deps, { resource: apiServices }, both);
-  follow(deps, { resource: customResourceDefinitions }, register);
+  follow(deps, { resource: customResourceDefinitions }, registrations.request);
   const matches = (object: KubeObject) => aggregation.isBackend(object);
-  follow(deps, { resource: services, matches }, check);
-  follow(deps, { resource: endpointSlices, matches }, check);
-  const cancelChecks = deps.clock.every(CHECK_MILLIS, check);
+  follow(deps, { resource: services, matches }, checks.request);
+  follow(deps, { resource: endpointSlices, matches }, checks.request);
+  const cancelChecks = deps.clock.every(CHECK_MILLIS, checks.request);
   return () => {
     cancelChecks();
-    cancelRetry();
+    checks.stop();
+    registrations.stop();
   };
 }
 

@@ -14,7 +14,7 @@ import { apiVersionOf } from "../../api/resource_names.ts";
 import { customResourceDefinitions } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import { APISERVER } from "../auth/authorize.ts";
-import { follow, rounds } from "../follow.ts";
+import { follow, type RoundOptions, rounds } from "../follow.ts";
 import { copyJson } from "../../api/json_values.ts";
 import { storagePrefix } from "../registry.ts";
 import type { WriteDependencies } from "../dependencies.ts";
@@ -32,15 +32,15 @@ type Definition = CustomResourceDefinition;
 export function followDefinitions(deps: WriteDependencies): void {
   let isChanged = false;
   let unfinished: readonly string[] = [];
-  let cancelCheck = () => {};
-  const round = rounds(deps, "failed to reconcile CustomResourceDefinitions", async () => {
-    cancelCheck();
+  const options: RoundOptions = {
+    subject: "CustomResourceDefinitions",
+    retryMillis: [CHECK_MILLIS, CHECK_MILLIS],
+  };
+  const { request: round } = rounds(deps, options, async () => {
     const names = isChanged ? undefined : unfinished;
     isChanged = false;
     unfinished = await applyDefinitions(deps, names);
-    if (unfinished.length === 0 || deps.watchCache.isClosed) return;
-    // One timer for all definitions.
-    cancelCheck = deps.clock.after(CHECK_MILLIS, round);
+    return unfinished.length === 0;
   });
   let served = endWatches(deps, new Map());
   follow(deps, { resource: customResourceDefinitions }, () => {

@@ -11,10 +11,14 @@ import type { Resource } from "../../api/resource.ts";
 import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import type { StatusCondition } from "../../api/types.ts";
+import { parseMillis } from "../../api/time.ts";
 
 const FINALIZER = "kubernetes";
-/** Delay of the next check for objects with finalizers or a grace period. */
-const CHECK_MILLIS = 1_000;
+/**
+ * Bounds of the delay until the next check: a tenth of the time since the deletion. A change of a
+ * terminating object starts a check at once.
+ */
+const [CHECK_MILLIS, LONGEST_CHECK_MILLIS] = [1_000, 60_000];
 
 /**
  * The row of run.ts.
@@ -66,10 +70,15 @@ export function planNamespace(
     const alive = (first.length > 0 ? first : left).filter(({ objects }) =>
       objects.some((object) => object.metadata.deletionTimestamp === undefined)
     );
+    const waitedMillis = input.nowMillis - parseMillis(namespace.metadata.deletionTimestamp);
+    const afterMillis = Math.min(
+      Math.max(CHECK_MILLIS, Math.floor(waitedMillis / 10)),
+      LONGEST_CHECK_MILLIS,
+    );
     return [
       ...alive.map(({ resource }) => clear(resource, key)),
       ...report,
-      { kind: "requeue", afterMillis: CHECK_MILLIS },
+      { kind: "requeue", afterMillis },
     ];
   }
   // The status is written first and arrives as a change; the next write must be based on the stored
