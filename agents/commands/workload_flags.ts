@@ -22,7 +22,7 @@ export const WORKLOAD_FLAGS = {
     "",
     "files of a published trace, or their directory: Alibaba 2018, openb, GFS or ASI, " +
     "Azure packing 2020, Google 2019, Philly, Helios, Acme, the Standard Workload Format (.swf), " +
-    "Slurm's sacct, scheduler_perf; plain, gzip or zstd",
+    "Slurm's sacct, Batsim, scheduler_perf; plain, gzip or zstd",
   ],
   "sample part": [percent, "100", "use this % of the trace's nodes and pods, chosen at random"],
   "period": [

@@ -5,7 +5,7 @@
  * maintains the nodes and all other pods there, and never passes a job's pod to `setPending`.
  */
 import type { Profile } from "../plugins/profile.ts";
-import type { PodRow } from "../rows/pod_row.ts";
+import type { Labels, PodRow } from "../rows/pod_row.ts";
 import type { Job, QueuePolicy } from "./queue_policy.ts";
 
 export interface JobInput {
@@ -13,6 +13,8 @@ export interface JobInput {
   readonly tenant: string;
   /** At least one. */
   readonly pods: readonly PodRow[];
+  /** Default: those of its first pod. */
+  readonly labels?: Labels;
   /** Default: all. */
   readonly minPods?: number;
   readonly arrivalMillis: number;

@@ -126,7 +126,7 @@ class JobView implements Job {
   }
 
   get labels(): Labels {
-    return this.#job.whole[0].template.spec.labels;
+    return this.#job.input.labels ?? this.#job.whole[0].template.spec.labels;
   }
 
   get pods(): number {

@@ -61,17 +61,22 @@ export async function runTask(
   const { stepLimitMillis = STEP_LIMIT_MILLIS } = experiment;
   // The process of a Python policy has its own limit.
   const isLimited = source.kind === "module" && !/\.py$/i.test(source.url);
-  const drive = isLimited ? stepWithin.bind(null, stepLimitMillis) : undefined;
   let note = "";
-  const attempt = async (): Promise<RunResult> => {
+  const attempt = async (isFirst: boolean): Promise<RunResult> => {
+    const drive = isLimited ? stepWithin.bind(null, stepLimitMillis, isFirst) : undefined;
     const policy = await loadPolicy(source, seen);
     if (policy.queue && !experiment.estimates && experiment.demandPercent === null) {
       note = exactEstimatesNote(experiment.trace);
     }
-    return await runPolicy(experiment, { policy, seed, watch, drive, onProgress })
-      .catch((error) => error instanceof Suspended ? attempt() : Promise.reject(error));
+    try {
+      return await runPolicy(experiment, { policy, seed, watch, drive, onProgress });
+    } catch (error) {
+      if (!(error instanceof Suspended)) throw error;
+      console.error(`policy ${source.name}: a step blocked or was suspended; the run is repeated`);
+      return await attempt(false);
+    }
   };
-  const result = withoutDetails(await attempt(), {
+  const result = withoutDetails(await attempt(true), {
     timeline: seed === experiment.seeds[0],
     pods: experiment.hasPodTimes,
   });

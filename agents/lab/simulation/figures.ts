@@ -95,7 +95,8 @@ export const FIGURES: readonly Figure[] = [
     name: "waiting_mean_seconds",
     title: "waiting, mean",
     definition: "Mean time that a pod was pending before its last start, in total if it " +
-      "restarted. Pods that never started are not counted.",
+      "restarted. Pods that never started are not counted. A pod of an elastic job waits only " +
+      "while none of the job's pods runs.",
     unit: "s",
     better: "lower",
     of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.mean,

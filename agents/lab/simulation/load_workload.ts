@@ -5,6 +5,7 @@ import { podGroups } from "../../api/resources.ts";
 import type { PodGroup } from "../../api/types.ts";
 import { encodeGroup, isFinished } from "../../kube_scheduler/encode.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { checkDependencies } from "./dependencies.ts";
 import { describeSkipped } from "./describe_skipped.ts";
 import { withSlices } from "./mig.ts";
 import { isRecording, named, readManifestFiles, readRecording } from "../sources/files.ts";
@@ -64,7 +65,7 @@ export async function loadWorkload(
   if (missing !== "") {
     throw emptyWorkload(source, missing, loaded.skipped);
   }
-  const workload = withSlices(withWholeGpus(loaded.workload));
+  const workload = withSlices(withWholeGpus(checkDependencies(loaded.workload)));
   if (quotas === null) return { ...loaded, workload };
   const skipped = [...loaded.skipped];
   const read = await named(
@@ -117,10 +118,10 @@ async function load(source: WorkloadSource): Promise<LoadedWorkload> {
         }
         return await load({ kind: "recording", file: paths[0], speed: 1 });
       }
-      const options = { ...source.options, hasNodes: nodes !== null };
+      const own = nodes === null ? null : await readNodeTable(nodes);
+      const options = { ...source.options, ownNodes: own?.nodes };
       const trace = await named("--trace", () => readTrace(paths, options));
-      if (nodes === null) return splitSkipped(trace);
-      return splitSkipped(await withNodes({ ...trace, nodes: [], nodeChanges: [] }, nodes));
+      return splitSkipped(own ? joinNodes({ ...trace, nodes: [], nodeChanges: [] }, own) : trace);
     }
     case "manifests": {
       const files = await readManifestFiles(source.files);
@@ -159,10 +160,16 @@ async function readNodes(path: string, builder: WorkloadBuilder): Promise<void> 
  * Errors: rejects with StartupError.
  */
 export async function withNodes(trace: LoadedTrace, path: string | null): Promise<LoadedTrace> {
-  if (path === null) return trace;
+  return path === null ? trace : joinNodes(trace, await readNodeTable(path));
+}
+
+async function readNodeTable(path: string): Promise<LoadedTrace> {
   const builder = new WorkloadBuilder();
   await readNodes(path, builder);
-  const { nodes, skipped, assumptions } = builder.finish();
+  return builder.finish();
+}
+
+function joinNodes(trace: LoadedTrace, { nodes, skipped, assumptions }: LoadedTrace): LoadedTrace {
   const hasResource = trace.pods.some(({ spec }) => gpuDemandIn(spec) !== spec.gpu);
   return {
     ...trace,

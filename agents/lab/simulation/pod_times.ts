@@ -32,6 +32,23 @@ const MILLIS_PER_HOUR = 3_600_000;
 const [ABSENT, PENDING, RUNNING, ENDED] = [0, 1, 2, 3];
 const STATE_NAMES = ["had not arrived", "was pending", "was running", "had ended"];
 
+/** Measures the time during which an elastic job has a running pod. */
+class JobClock {
+  #pods = 0;
+  #ranMillis = 0;
+  #sinceMillis = 0;
+
+  ranAt(nowMillis: number): number {
+    return this.#ranMillis + (this.#pods > 0 ? nowMillis - this.#sinceMillis : 0);
+  }
+
+  change(pods: number, nowMillis: number): void {
+    this.#ranMillis = this.ranAt(nowMillis);
+    this.#sinceMillis = nowMillis;
+    this.#pods += pods;
+  }
+}
+
 /** Pods are identified by their index in the workload. */
 export class PodTimes {
   readonly #workload: Workload;
@@ -39,6 +56,10 @@ export class PodTimes {
   readonly #states: Uint8Array;
   /** Time of the last arrival, binding or stop. */
   readonly #sinceMillis: Float64Array;
+  /** By gang. A spare pod of an elastic job does not wait while the job runs. */
+  readonly #clocks = new Map<string, JobClock>();
+  /** For the pods of elastic jobs: their job's clock at `#sinceMillis`. */
+  readonly #ranBefore = new Map<number, number>();
   readonly #timeline: TimelineRecorder | null;
   /** In the order of the ends. */
   readonly #completionSeconds: number[] = [];
@@ -60,6 +81,9 @@ export class PodTimes {
     };
     this.#states = new Uint8Array(length);
     this.#sinceMillis = new Float64Array(length);
+    for (const { gang, minPods } of workload.pods) {
+      if (gang !== undefined && minPods !== undefined) this.#clocks.set(gang, new JobClock());
+    }
     this.#timeline = workload.isUntimed ? null : new TimelineRecorder(workload);
   }
 
@@ -70,7 +94,10 @@ export class PodTimes {
 
   start(at: number, nowMillis: number, nodeName: string): void {
     const { startMillis, waitedMillis } = this.#columns;
-    waitedMillis[at] = (waitedMillis[at] || 0) + nowMillis - this.#sinceMillis[at];
+    const clock = this.#clockOf(at);
+    const spareMillis = clock ? clock.ranAt(nowMillis) - this.#ranBefore.get(at)! : 0;
+    const pendingMillis = (waitedMillis[at] || 0) + nowMillis - this.#sinceMillis[at];
+    waitedMillis[at] = Math.max(0, pendingMillis - spareMillis);
     if (Number.isNaN(startMillis[at])) startMillis[at] = nowMillis;
     this.#change(at, this.#states[at] === PENDING, RUNNING, nowMillis, "started");
     this.#timeline?.start(at, nowMillis, nodeName);
@@ -103,8 +130,18 @@ export class PodTimes {
       this.#problem ||= `pod ${this.#workload.pods[at].name} ${verb} at ${nowMillis / 1000} s, ` +
         `although it ${STATE_NAMES[this.#states[at]]}`;
     }
+    const clock = this.#clockOf(at);
+    if (clock !== undefined) {
+      clock.change(Number(state === RUNNING) - Number(this.#states[at] === RUNNING), nowMillis);
+      this.#ranBefore.set(at, clock.ranAt(nowMillis));
+    }
     this.#states[at] = state;
     this.#sinceMillis[at] = nowMillis;
+  }
+
+  #clockOf(at: number): JobClock | undefined {
+    if (this.#clocks.size === 0) return undefined;
+    return this.#clocks.get(this.#workload.pods[at].gang ?? "");
   }
 
   /**

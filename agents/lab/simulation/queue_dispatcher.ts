@@ -22,7 +22,7 @@ export class QueueDispatcher implements Dispatcher {
 
   submit(job: readonly number[], nowMillis: number): void {
     const { pods } = this.#run.workload;
-    const { name, gang, tenant, minPods, spec } = pods[job[0]];
+    const { name, gang, tenant, minPods, spec, labels } = pods[job[0]];
     // A pod with a scheduling gate is pending for the whole run.
     if (job.some((at) => pods[at].spec.schedulingGates.length > 0)) return;
     let estimateMillis = 0;
@@ -34,6 +34,7 @@ export class QueueDispatcher implements Dispatcher {
       name: gang ?? name,
       tenant: tenant ?? spec.namespace,
       pods: job.map((at) => this.#run.rowOf(at)),
+      labels: labels && { ...spec.labels, ...labels },
       minPods,
       arrivalMillis: this.#run.arrivalOf(job[job.length - 1]),
       estimateMillis,

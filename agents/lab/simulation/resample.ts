@@ -5,6 +5,7 @@
  * hkust-adsl/kubernetes-scheduler-simulator runs them.
  */
 import { GPU_MILLI } from "../../../scheduler/mod.ts";
+import { linkedGroups } from "./dependencies.ts";
 import { type EstimateFactors, withEstimates } from "./estimates.ts";
 import { SeededRandom } from "./random.ts";
 import type { SimulatedPod, Workload } from "./workload.ts";
@@ -34,7 +35,7 @@ export function resample(workload: Workload, demandPercent: number, seed: number
   }
   return {
     nodes: random.shuffled(workload.nodes),
-    pods: jobs.flat().map(({ name, spec, gang, tenant, isSpot }, at) => ({
+    pods: jobs.flat().map(({ name, spec, gang, tenant, isSpot, labels }, at) => ({
       name,
       spec,
       arrivalMillis: at * 1000,
@@ -42,6 +43,7 @@ export function resample(workload: Workload, demandPercent: number, seed: number
       gang,
       tenant,
       isSpot,
+      labels,
     })),
     quotas: workload.quotas,
     isPreemptive: workload.isPreemptive,
@@ -61,8 +63,15 @@ function demandOf(pods: readonly SimulatedPod[]): number {
 }
 
 function copyOf(pod: SimulatedPod, copy: number): SimulatedPod {
-  const { name, gang } = pod;
-  return { ...pod, name: `${name}-copy-${copy}`, ...(gang && { gang: `${gang}-copy-${copy}` }) };
+  const { name, gang, controller, after } = pod;
+  const rename = (name: string) => `${name}-copy-${copy}`;
+  return {
+    ...pod,
+    name: rename(name),
+    ...(gang && { gang: rename(gang) }),
+    ...(controller && { controller: rename(controller) }),
+    ...(after && { after: after.map(rename) }),
+  };
 }
 
 /** How a seed makes its workload of a trace. */
@@ -91,7 +100,7 @@ export function workloadOf(sampling: Sampling, seed: number): Workload {
 export function scale(workload: Workload, factor: number, seed: number): Workload {
   if (factor === 1) return workload;
   const random = new SeededRandom(seed);
-  const pods = jobsOf(workload.pods).flatMap((job) => {
+  const pods = linkedGroups(workload.pods).flatMap((job) => {
     const count = Math.floor(factor) + Number(random.below(1e6) < 1e6 * (factor % 1));
     return Array.from(
       { length: count },

@@ -20,6 +20,7 @@ import { Admission } from "./admission.ts";
 import { boundsOf } from "./bounds.ts";
 import { type ClusterMeans, ClusterMeter } from "./cluster_meter.ts";
 import { Departures } from "./departures.ts";
+import { Dependencies } from "./dependencies.ts";
 import { type Dispatcher, type RunState, uidOf } from "./dispatcher.ts";
 import { type GpuSample, GpuSampler } from "./gpu_samples.ts";
 import { PlacementDispatcher } from "./placement_dispatcher.ts";
@@ -124,9 +125,7 @@ class Run implements RunState {
   readonly #admission: Admission;
   readonly #times: PodTimes;
   readonly #placements: string[];
-  /** Pods that arrive after the end of another one, by the name of that one. */
-  readonly #waiting = new Set<number>();
-  readonly #followers = new Map<string, number[]>();
+  readonly #dependencies: Dependencies | null;
   /** Arrival times of pods that waited for another pod's end. */
   readonly #arrivals = new Map<number, number>();
   readonly #limitGarbage = garbageLimit(GARBAGE_BYTES);
@@ -165,22 +164,10 @@ class Run implements RunState {
     this.#dispatcher = policy.queue
       ? new QueueDispatcher(this, policy.queue())
       : new PlacementDispatcher(this);
-    if (workload.pods.some(({ after }) => after !== undefined)) this.#findFollowers(workload.pods);
+    this.#dependencies = Dependencies.of(workload.pods);
     this.#sampler = hasGpus(workload) ? new GpuSampler(this.scheduler, typicalPods) : null;
     const start = workload.pods[0]?.arrivalMillis ?? 0;
     this.#meter = new ClusterMeter(this.scheduler, start, this.#sampler);
-  }
-
-  #findFollowers(pods: readonly SimulatedPod[]): void {
-    const names = new Set(pods.map(({ name }) => name));
-    for (const [at, { after }] of pods.entries()) {
-      // If the other pod was skipped, there is nothing to wait for.
-      if (after === undefined || !names.has(after)) continue;
-      this.#waiting.add(at);
-      const known = this.#followers.get(after);
-      if (known === undefined) this.#followers.set(after, [at]);
-      else known.push(at);
-    }
   }
 
   toEnd(): RunResult {
@@ -217,11 +204,14 @@ class Run implements RunState {
     const arrived: number[] = [];
     for (let at; (at = this.#departures.take(now)) >= 0;) {
       this.#depart(at, now);
-      if (this.#followers.size > 0) arrived.push(...this.#followers.get(pods[at].name) ?? []);
+      if (this.#dependencies !== null) {
+        for (const it of this.#dependencies.end(at)) arrived.push(it);
+      }
     }
     for (const at of arrived) this.#arrivals.set(at, now);
     while (this.#nextArrivalMillis() === now) {
-      arrived.push(this.#next++);
+      const at = this.#next++;
+      if (this.#dependencies?.reach(at) ?? true) arrived.push(at);
       if (!isBatch) break;
     }
     for (const at of arrived) this.#arrive(at, now);
@@ -237,7 +227,6 @@ class Run implements RunState {
   }
 
   #nextArrivalMillis(): number {
-    while (this.#waiting.size > 0 && this.#waiting.has(this.#next)) this.#next++;
     const { pods } = this.workload;
     return this.#next < pods.length ? pods[this.#next].arrivalMillis : Infinity;
   }
@@ -362,8 +351,11 @@ class Run implements RunState {
     const isComplete = !this.#isAborted && this.#problem === "";
     const overlooked = isComplete ? this.#findOverlooked() : "";
     // Only a queue policy knows whether it would ever start a job that fits.
-    const warning = policy.queue && overlooked &&
-      `policy ${policy.name}: at the end, ${overlooked}`;
+    const absent = isComplete ? workload.pods.length - this.#arrived : 0;
+    const warning = [
+      ...policy.queue && overlooked ? [`at the end, ${overlooked}`] : [],
+      ...absent > 0 ? [`${absent} pods never arrived, as their dependencies did not end`] : [],
+    ].join("; ");
     const lost = isComplete &&
       this.#times.problem(this.#pendingCount, this.scheduler.table.placedCount);
     const result = {
@@ -376,7 +368,7 @@ class Run implements RunState {
       ...(workload.isUntimed ? null : this.#idle) ?? this.#measure(),
       mostNodesUsed: this.#meter.mostNodesUsed,
       problem: this.#problem || lost || (policy.queue ? "" : overlooked),
-      ...(warning && { warnings: [warning] }),
+      ...(warning && { warnings: [`policy ${policy.name}: ${warning}`] }),
       placements: this.#placements,
       samples: this.#sampler?.samples() ?? [],
       isSampled: workload.isSampled ?? false,

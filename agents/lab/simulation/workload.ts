@@ -1,5 +1,5 @@
 /** The input of a simulation: nodes, and pods that arrive and leave. */
-import type { Costs, NodeRow, PodSpecRow } from "../../../scheduler/mod.ts";
+import type { Costs, Labels, NodeRow, PodSpecRow } from "../../../scheduler/mod.ts";
 
 export interface SimulatedPod {
   readonly name: string;
@@ -10,8 +10,12 @@ export interface SimulatedPod {
   readonly durationMillis: number | null;
   /** The duration that policies expect; absent = unknown. */
   readonly estimateMillis?: number;
-  /** Name of a pod that must end first: then a Job creates the next one. */
-  readonly after?: string;
+  /** Name of the controller, such as a Job, if it creates several pods. */
+  readonly controller?: string;
+  /** Names of pods, gangs and controllers that must end before it arrives; see `Dependencies`. */
+  readonly after?: readonly string[];
+  /** Labels of its job in addition to those of `spec`, which equal pods can then still share. */
+  readonly labels?: Labels;
   /** Pods of a gang start together, and restart together if one of them loses its node. */
   readonly gang?: string;
   /** Pods of its gang that a policy has to run at least; absent = all. */

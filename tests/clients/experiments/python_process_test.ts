@@ -97,3 +97,29 @@ systemTest("a Python policy that hangs is stopped, also in native code or while 
     );
   }
 });
+
+const SOURCES = join(import.meta.dirname!, "../../../agents/kube_scheduler/policy/process");
+
+async function python(code: string): Promise<string> {
+  const options = { args: ["-Bc", code], cwd: SOURCES };
+  const { stdout, stderr } = await new Deno.Command("python3", options)
+    .output();
+  return new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr);
+}
+
+systemTest("an older Python is reported with the needed version", ["python"], async () => {
+  const output = await python("import sys; sys.version_info = (3, 6, 15); import run_policy");
+  assert.equal(output, '\x1e{"failure":"Balsa needs Python 3.8 or later; python3 is 3.6"}\n');
+});
+
+systemTest("parallel environments don't repeat each other's seeds", ["python"], async () => {
+  const output = await python(`
+from balsa_policy import Environment
+def seeds(first):
+    with Environment(["cat"]) as env:
+        return [env.reset(seed=it)[1]["seed"] for it in (first, None, None)]
+print([seeds(it) for it in (1, 2, 3, None, None, 1)])`);
+  const episodes: number[][] = JSON.parse(output);
+  assert.deepEqual([episodes.pop(), episodes[1][0]], [episodes[0], 2]);
+  assert.equal(new Set(episodes.flat()).size, 15);
+});

@@ -7,6 +7,10 @@ import functools
 import json
 import math
 import re
+import sys
+
+if sys.version_info < (3, 8):
+    raise ImportError("Balsa needs Python 3.8 or later; python3 is %d.%d" % sys.version_info[:2])
 
 
 class ClusterError(Exception):
@@ -360,21 +364,27 @@ class Environment:
 
     def __init__(self, command):
         """`command`: such as ["balsa", "experiment", "env", "--trace", "jobs.swf"]."""
-        import subprocess  # Policies start faster without it.
+        # Policies start faster without them.
+        import random
+        import subprocess
 
         self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self._cluster = None
-        self._seed = 41
+        self._seeds = random.Random()
 
     def reset(self, *, seed=None, options=None):
-        """Returns observation and info. Without a seed, it uses the one after the last episode's.
+        """Returns observation and info. The info has the episode's "seed".
 
-        `options`: "workload", "placement", "oracle".
+        Without a seed, it draws one from a generator that the last given seed has initialised, or
+        else the system. `options`: "workload", "placement", "oracle".
         """
-        self._seed = self._seed + 1 if seed is None else seed
+        if seed is None:
+            seed = self._seeds.getrandbits(32)
+        else:
+            self._seeds.seed(int(seed))
         self._cluster = Cluster(self._exchange)
-        self._checked({"reset": {**(options or {}), "seed": self._seed, "interface": "queue"}})
-        return self._cluster, {}
+        self._checked({"reset": {**(options or {}), "seed": seed, "interface": "queue"}})
+        return self._cluster, {"seed": seed}
 
     def step(self, action=None):
         """Starts the jobs of `action` that fit, in order, and advances to the next moment.

@@ -8,7 +8,14 @@ import sys
 import time
 import types
 
-from balsa_policy import Cluster, ClusterError, Record, _format, _parse
+try:
+    from balsa_policy import Cluster, ClusterError, Record, _format, _parse
+except ImportError as error:
+    # The response to the request `load`.
+    sys.stdin.buffer.readline()
+    os.write(1, ('\x1e{"failure":"%s"}\n' % error).encode())
+    sys.stdin.buffer.read()
+    os._exit(1)
 
 FUNCTIONS = ("order", "queue", "schedule", "filter", "score", "close")
 MARK = b"\x1e"

@@ -3,6 +3,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import { nodes, resources } from "../../../api/resources.ts";
 import type { ListingClient } from "../../explain/cluster.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
+import { AFTER } from "../dependencies.ts";
 import {
   emptyWorkload,
   type LoadedWorkload,
@@ -66,7 +67,14 @@ export function fromObjects(found: readonly ManifestObject[]): LoadedObjects {
   const { skipped: _skipped, ...workload } = toWorkload(
     found.map((it) => ({ ...it, object: asOneJob(it.object) })),
   );
-  return { workload, objects, skipped };
+  if (!found.some(({ object }) => hasDependencies(object))) return { workload, objects, skipped };
+  const assumptions = [...workload.assumptions ?? [], `${AFTER} is ignored with controllers`];
+  return { workload: { ...workload, assumptions }, objects, skipped };
+}
+
+function hasDependencies(object: KubeObject): boolean {
+  const { metadata, spec } = asOneJob(object);
+  return (spec?.template?.metadata ?? metadata)?.annotations?.[AFTER] !== undefined;
 }
 
 /** One run of a CronJob represents all of them. */

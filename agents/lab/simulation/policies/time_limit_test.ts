@@ -1,8 +1,9 @@
 /** Tests of policies that do not return. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import process from "node:process";
 import { EMPTY_NODE, EMPTY_SPEC } from "../../../../scheduler/mod.ts";
-import { runWorkloadExperiment } from "../experiment.ts";
+import { runTask, runWorkloadExperiment } from "../experiment.ts";
 import { findPolicySources } from "./load_policy.ts";
 
 Deno.test("a policy with an endless loop fails, and its thread runs the next policy", async () => {
@@ -49,5 +50,31 @@ Deno.test("a policy that exits fails, while it loads and during a run", async ()
     );
   } finally {
     await Deno.remove(directory, { recursive: true });
+  }
+});
+
+Deno.test("a policy that blocks is run a second time, and then fails", async () => {
+  const path = await Deno.makeTempFile({ suffix: ".js" });
+  const block = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)";
+  await Deno.writeTextFile(path, `export default { filter() { globalThis.starts++; ${block}; } };`);
+  const counter = Object.assign(globalThis, { starts: 0 });
+  const { cpuUsage } = process;
+  // Other threads of this process use the CPU at any time.
+  process.cpuUsage = () => ({ user: 0, system: 0 });
+  try {
+    const [policy] = await findPolicySources([path]);
+    const { problem } = await runTask({
+      trace: {
+        nodes: [{ ...EMPTY_NODE, name: "a", allowedPods: 1 }],
+        pods: [{ name: "p", spec: EMPTY_SPEC, arrivalMillis: 0, durationMillis: 500 }],
+      },
+      ...{ policies: [policy], seeds: [1], demandPercent: null, scale: 1 },
+      ...{ stepLimitMillis: 500, isQuiet: true },
+    }, { policy, seed: 1 });
+    assert.match(problem, /more than 0.5 s; check the policy for a call that blocks/);
+    assert(counter.starts <= 2);
+  } finally {
+    process.cpuUsage = cpuUsage;
+    await Deno.remove(path);
   }
 });

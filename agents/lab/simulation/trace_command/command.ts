@@ -41,9 +41,14 @@ export async function synthesiseCommand(
 async function load(source: WorkloadSource): Promise<Workload> {
   const { workload, skipped } = await loadWorkload(source);
   printOmissions(workload, skipped);
-  if (workload.pods.some((it) => it.gang || it.tenant || it.isSpot || it.estimateMillis)) {
+  if (
+    workload.pods.some((it) =>
+      it.gang || it.tenant || it.isSpot || it.estimateMillis || it.after || it.labels
+    )
+  ) {
     console.error(
-      "note: the new file has priorities, but no gangs, tenants, estimates and spot pods",
+      "note: the new file has priorities, but no gangs, tenants, estimates, spot pods, " +
+        "dependencies and own columns of pods",
     );
   }
   return workload;

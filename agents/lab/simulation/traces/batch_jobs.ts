@@ -32,7 +32,7 @@ const NO_TIME = /^(|unknown|none|null|nat|nan)$/i;
  * @returns milliseconds since 1970, of a date or of a number of seconds; null = not set
  * Errors: throws Unreadable.
  */
-function optionalTime(row: Row, column: string): number | null {
+export function optionalTime(row: Row, column: string): number | null {
   const text = row.text(column);
   if (NO_TIME.test(text)) return null;
   const millis = /^\d+$/.test(text) ? Number(text) * 1000 : parseDateAndTime(text);

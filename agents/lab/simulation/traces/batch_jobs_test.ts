@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { readTraceFiles, WHOLE_TRACE } from "../../../../tests/support/trace_files.ts";
 import { parseDateAndTime } from "./batch_jobs.ts";
 import { parsePeriod, type Period } from "./period.ts";
-import type { LoadedTrace } from "./workload_builder.ts";
+import { type LoadedTrace, nodeOf } from "./workload_builder.ts";
 
 const RUNS = { numRuns: 30 };
 const SEPTEMBER = Date.UTC(2020, 8, 1);
@@ -129,7 +129,7 @@ Deno.test("sacct: --workload selects a partition, and other columns get the comm
   }
 });
 
-Deno.test("sacct: rounded GPUs get a note, and aligned columns get the command", async () => {
+Deno.test("sacct: rounded GPUs get a note, and too few aligned columns get the command", async () => {
   const notesOf = async (gpus: number) => {
     const line = `1|100|110|01:00|cpu=2,gres/gpu=${gpus},node=2`;
     const trace = await readTraceFiles({ sacct: `JobID|Submit|Start|Elapsed|AllocTRES\n${line}` });
@@ -142,6 +142,125 @@ Deno.test("sacct: rounded GPUs get a note, and aligned columns get the command",
     /write the file with: sacct --allusers/,
   );
 });
+
+const sacctOf = (...lines: string[]) => readTraceFiles({ "jobs.txt": lines.join("\n") });
+
+Deno.test("sacct: a job has the CPUs that it got, not those that it requested", async () => {
+  const trace = await sacctOf(
+    "JobID|Submit|Start|Elapsed|NNodes|NCPUS|ReqCPUS|ReqTRES",
+    "1|100|100|01:00|1|64|1|cpu=1,mem=4G,node=1",
+  );
+  assert.deepEqual(rowsOf(trace), ["1 - - 64 0 100 60 -"]);
+});
+
+Deno.test("sacct: a job in two exports counts once, and a requeued one twice", async () => {
+  const head = "JobID|Submit|Start|End|AllocTRES\n";
+  const trace = await readTraceFiles({
+    "sacct-1.txt": `${head}8|0|0|Unknown|cpu=1\n9|10|10|70|cpu=1`,
+    "sacct-2.txt": `${head}8|0|0|90|cpu=1\n9|10|10|70|cpu=1\n9|70|80|85|cpu=1`,
+  });
+  assert.deepEqual(rowsOf(trace), ["8 - - 1 0 0 90 -", "9 - - 1 0 10 60 -", "9 - - 1 0 70 5 -"]);
+  assert.match(trace.assumptions!.join(), /count as one job/);
+});
+
+Deno.test("sacct: the recorded schedule fits on whole nodes", async () => {
+  const jobs = [2, 3, 4, 5, 6, 7, 8, 9].map((id) => `${id}|60|60|120|cpu=40,node=1`);
+  const trace = await sacctOf("JobID|Submit|Start|End|AllocTRES", "1|0|0|60|cpu=64", ...jobs);
+  assert.equal(trace.nodes.length, 8);
+});
+
+Deno.test("sacct: a job arrives when it became eligible, or a note reports that it can't", async () => {
+  const trace = await sacctOf(
+    "JobID|Submit|Eligible|Start|End|AllocTRES",
+    "1|10|Unknown|10|70|cpu=1",
+    "2|10|70|75|80|cpu=1",
+  );
+  assert.deepEqual(rowsOf(trace), ["1 - - 1 0 10 60 -", "2 - - 1 0 70 5 -"]);
+  const { assumptions } = await readTraceFiles({ sacct: SACCT });
+  assert.match(assumptions!.join(), /without the column Eligible/);
+  await assert.rejects(sacctOf("JobID|Submit", "1|2"), /--duplicates .*Submit,Eligible,Start/);
+});
+
+Deno.test("sacct: bars in free text, aligned columns, quotes, and no Start", async () => {
+  const forms = [
+    ["JobID|Submit|Start|Elapsed|Constraints|State|JobName|NCPUS", "1|9|9|01:00|a|b|OK|c|d|32"],
+    ['"JobID"|"Submit"|"Start"|"Elapsed"|"NCPUS"', '"1"|"9"|"9"|"01:00"|"32"'],
+    ["JobID|Submit|Elapsed|NCPUS", "1|9|01:00|32"],
+    ["JobID|Submit|End|Elapsed|NCPUS", "1|9|99|01:00|32"],
+    [
+      "JobID  Submit Start Elapsed JobName NCPUS ",
+      "------ ------ ----- ------- ------- ----- ",
+      "1           9     9   01:00   a b c    32 ",
+    ],
+  ];
+  for (const lines of forms) {
+    assert.deepEqual(rowsOf(await sacctOf(...lines)), ["1 - - 32 0 9 60 -"], lines[0]);
+  }
+  const unclear = await sacctOf("JobID|JobName|Submit|Elapsed|NCPUS|Comment", "1|a|b|9|01:00|32|c");
+  assert.match(reasonsOf(unclear)[0], /^2: it has 7 fields, but the header has 6/);
+  const cut = await sacctOf(
+    "JobID Submit Elapsed NCPUS  AllocTRES",
+    "----- ------ ------- ----- ----------",
+    "1          9   01:00    32 billing=3+",
+  );
+  assert.match(reasonsOf(cut)[0], /^3: the TRES of job 1 are cut off/);
+});
+
+Deno.test("SWF: on the user's nodes, a job that fits on none is a gang", async () => {
+  const ownNodes = [4, 2, 2, 2].map((cpus, at) =>
+    nodeOf(`n${at}`, { cpuMilli: 1000 * cpus, memoryBytes: 1 })
+  );
+  const log = [4, 5, 11].map((size) => `${size} 0 0 9 ${size}${" -1".repeat(13)}`).join("\n");
+  const trace = await readTraceFiles({ "a.swf": log }, { ...WHOLE_TRACE, ownNodes });
+  assert.deepEqual(rowsOf(trace).map((row) => row.slice(0, -8)), [
+    ...["4 - - 4", "5-0 - 5 2", "5-1 - 5 2", "5-2 - 5 1", "11 - - 11"],
+  ]);
+  assert.doesNotMatch(trace.assumptions!.join(), /one node/);
+});
+
+Deno.test("SWF: semicolons between fields, and the preceding job", async () => {
+  const log = `1;0;0;9;2${";-1".repeat(13)}\n2;5;0;9;2${";-1".repeat(11)};1;30`;
+  const trace = await readTraceFiles({ "a.swf": log }, { ...WHOLE_TRACE, machines: 4 });
+  assert.deepEqual(rowsOf(trace), ["1 - - 2 0 0 9 -", "2 - - 2 0 5 9 -"]);
+  assert.deepEqual(trace.pods.map(({ after }) => after), [undefined, ["1"]]);
+  const unread = await readTraceFiles({ "a.swf": "1,2,3" });
+  assert.deepEqual(reasonsOf(unread), ["1: it has 1 of 18 fields"]);
+});
+
+Deno.test("Batsim: jobs with a delay run on one pool, and others are skipped", async () => {
+  const jobs = [
+    { id: 1, subtime: 0.5, walltime: 100, res: 4, profile: "short" },
+    { id: "b", subtime: 10, walltime: -1, res: 1, profile: "short" },
+    { id: 3, subtime: 20, res: 2, profile: "matrix" },
+  ];
+  const profiles = { short: { type: "delay", delay: 20 }, matrix: { type: "parallel" } };
+  const trace = await readTraceFiles({ "w.json": JSON.stringify({ nb_res: 4, jobs, profiles }) });
+  assert.deepEqual(rowsOf(trace), ["1 - - 4 0 0.5 20 100", "b - - 1 0 10 20 -"]);
+  assert.equal(trace.nodes[0].allocatable.cpuMilli, 4000);
+  assert.match(reasonsOf(trace)[0], /job 3 of the list: its profile matrix is not a delay/);
+});
+
+Deno.test("Batsim: any value in a job gives a valid pod or a skipped job", () =>
+  fc.assert(
+    fc.asyncProperty(
+      fc.constantFrom("res", "subtime", "walltime", "profile"),
+      fc.jsonValue(),
+      async (name, value) => {
+        const jobs = [{ id: 1, subtime: 0, res: 1, profile: "p", [name]: value }];
+        const text = JSON.stringify({
+          nb_res: 4,
+          jobs,
+          profiles: { p: { type: "delay", delay: 1 } },
+        });
+        const { pods, skipped } = await readTraceFiles({ "w.json": text });
+        assert.equal(pods.length + skipped.length, 1);
+        for (const { arrivalMillis, estimateMillis = 0, spec } of pods) {
+          assert(Number.isFinite(arrivalMillis + estimateMillis) && spec.requests.cpuMilli > 0);
+        }
+      },
+    ),
+    RUNS,
+  ));
 
 const HELIOS_HEAD =
   "job_id,user,vc,gpu_num,cpu_num,node_num,state,submit_time,start_time,end_time,duration,queue";

@@ -91,8 +91,8 @@ async function countNodes(
   fromMillis: number,
   toMillis: number,
 ): Promise<number> {
-  const { builder, workload, hasNodes } = input;
-  if (hasNodes) return 0;
+  const { builder, workload, ownNodes } = input;
+  if (ownNodes) return 0;
   let gpus = 0;
   await eachRow(input, SIZES, (row) => {
     const dayMillis = requiredTime(row, "date");

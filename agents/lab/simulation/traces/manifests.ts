@@ -9,6 +9,7 @@ import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import { encodeGroup, encodeNode, encodeSpec } from "../../../kube_scheduler/encode.ts";
 import { estimateMillisOf } from "../../../kube_scheduler/policy/job_attributes.ts";
 import type { GroupPolicy, NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
+import { AFTER, parseAfter } from "../dependencies.ts";
 import type { NodeChange, SkippedRow, Workload } from "../workload.ts";
 import { type GroupedPod, withGangs } from "./pod_groups.ts";
 import { readTimes } from "./times.ts";
@@ -195,10 +196,13 @@ function addPods(
   const isWaitedFor = durationMillis !== null && atOnce >= 1;
   const groupName = pod.spec.schedulingGroup?.podGroupName;
   const group = groupName ? `${namespace}/${groupName}` : "";
+  const annotated = parseAfter(String(pod.metadata.annotations?.[AFTER] ?? ""));
   for (let at = 0; at < count; at++) {
+    const after = isWaitedFor && at >= atOnce ? [`${name}-${at - atOnce}`] : annotated;
     const copy = {
       name: count === 1 ? name : `${name}-${at}`,
-      ...(isWaitedFor && at >= atOnce && { after: `${name}-${at - atOnce}` }),
+      ...(count > 1 && { controller: name }),
+      ...(after && { after }),
       spec,
       arrivalMillis: arrivalMillis ?? 0,
       durationMillis,

@@ -3,7 +3,8 @@
  * Source: Alibaba's cluster-trace-gpu-v2023; hkust-adsl/kubernetes-scheduler-simulator, data/.
  */
 import { basename } from "node:path";
-import { GPU_MILLI, type ScalarAmount } from "../../../../scheduler/mod.ts";
+import { GPU_MILLI, type Labels, type ScalarAmount } from "../../../../scheduler/mod.ts";
+import { parseAfter } from "../dependencies.ts";
 import { type Row, type TableLayout, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import { MEBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";
@@ -32,6 +33,7 @@ export const OPENB_PODS: TableLayout = {
     "deletion_time",
     "scheduled_time",
     // Users can add these.
+    "after",
     "estimate",
     "gang",
     "min_pods",
@@ -48,7 +50,7 @@ export const openb: TraceFormat = {
   tables: [OPENB_NODES, OPENB_PODS],
   async read(input) {
     const { builder } = input;
-    await eachCheckedRow(input, OPENB_NODES, (row) => {
+    await eachCheckedRow(input, OPENB_NODES, (row, labels) => {
       const count = row.whole("gpu");
       builder.addNode(nodeOf(
         row.name("sn"),
@@ -57,35 +59,35 @@ export const openb: TraceFormat = {
           memoryBytes: row.whole("memory_mib") * MEBIBYTE,
           scalars: migAmounts(row),
         },
-        count > 0 ? { gpus: { count, model: row.text("model") } } : {},
+        { labels, ...count > 0 && { gpus: { count, model: row.text("model") } } },
       ));
     });
-    await eachCheckedRow(input, OPENB_PODS, (row) => {
-      const pod = podOf(row);
+    await eachCheckedRow(input, OPENB_PODS, (row, labels) => {
+      const pod = podOf(row, labels);
       builder.addPod(pod);
       if (pod.priority !== undefined) builder.preempt();
     });
   },
 };
 
-/** Users write these tables themselves, so a column with another name is reported. */
+/** Other columns become labels. A note names them, as one can be a misspelled known column. */
 function eachCheckedRow(
   input: TraceInput,
   table: TableLayout,
-  onRow: (row: Row) => void,
+  onRow: (row: Row, labels: Labels | undefined) => void,
 ): Promise<void> {
   let checked = "";
+  let own: string[] = [];
   return eachRow(input, table, (row, path) => {
-    const others = path === checked ? [] : row.columnsBeyond(table);
-    const ignored = others.filter((name) => !name.startsWith(MIG_COLUMN));
-    if (ignored.length > 0) {
-      input.builder.notes.add(
-        `${basename(path)}: ignored ${ignored.join(", ")}; the known columns are ` +
-          table.columns.join(", "),
-      );
+    if (path !== checked) {
+      own = row.columnsBeyond(table).filter((name) => !name.startsWith(MIG_COLUMN));
+      const note = `${basename(path)}: read as labels: ${own.join(", ")}; the known columns ` +
+        `are ${table.columns.join(", ")}`;
+      if (own.length > 0) input.builder.notes.add(note);
     }
     checked = path;
-    onRow(row);
+    const cells = own.map((name) => [name, row.text(name)]).filter(([, text]) => text !== "");
+    onRow(row, cells.length === 0 ? undefined : Object.fromEntries(cells));
   });
 }
 
@@ -104,11 +106,11 @@ function isSpot(text: string): boolean {
   throw new Unreadable(`spot is ${JSON.stringify(text)}, not true or false`);
 }
 
-function podOf(row: Row): TracedPod {
+function podOf(row: Row, jobLabels: Labels | undefined): TracedPod {
   const count = row.whole("num_gpu");
   const milli = Math.min(row.whole("gpu_milli"), GPU_MILLI);
   const models = row.text("gpu_spec").split("|").filter((model) => model !== "");
-  const arrivalSeconds = row.optionalNumber("creation_time");
+  const arrivalSeconds = row.optionalNumber("creation_time") ?? 0;
   const endSeconds = row.optionalNumber("deletion_time");
   const startSeconds = row.optionalNumber("scheduled_time") ?? arrivalSeconds;
   const estimateSeconds = row.optionalNumber("estimate");
@@ -118,15 +120,15 @@ function podOf(row: Row): TracedPod {
     memoryBytes: row.whole("memory_mib") * MEBIBYTE,
     scalars: migAmounts(row),
     ...(count > 0 && milli > 0 && { gpu: { count, milli, models } }),
+    jobLabels,
+    after: parseAfter(row.text("after")),
     gang: row.text("gang"),
     minPods: row.optionalWhole("min_pods") ?? undefined,
     estimateMillis: estimateSeconds === null ? undefined : Math.round(estimateSeconds * 1000),
     tenant: row.text("tenant"),
     priority: row.optionalWhole("priority") ?? undefined,
     isSpot: isSpot(row.text("spot")),
-    arrivalMillis: (arrivalSeconds ?? 0) * 1000,
-    durationMillis: endSeconds === null || startSeconds === null
-      ? null
-      : Math.max(0, endSeconds - startSeconds) * 1000,
+    arrivalMillis: arrivalSeconds * 1000,
+    durationMillis: endSeconds === null ? null : Math.max(0, endSeconds - startSeconds) * 1000,
   };
 }

@@ -27,7 +27,7 @@ function traceWith(columns: string, cells: string) {
 Deno.test("unknown columns of a table of pods are named, with the known ones", async () => {
   const { assumptions = [] } = await traceWith("arrival,Duration", "5,60");
   assert.equal(assumptions.length, 1);
-  assert.match(assumptions[0], /^pods\.csv: ignored arrival, duration; .*creation_time/);
+  assert.match(assumptions[0], /^pods\.csv: read as labels: arrival, duration; .*creation_time/);
   const [nodes, pods] = ["nodes.csv", "pods.csv"].map((name) => join(directory, name));
   const { workload } = await loadWorkload({ kind: "tables", nodes, pods });
   assert.deepEqual(workload.assumptions, assumptions);

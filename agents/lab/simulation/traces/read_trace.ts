@@ -1,5 +1,6 @@
 /** Reads a trace of any supported format, which it recognises by file and column names. */
 import { basename, join } from "node:path";
+import type { NodeRow } from "../../../../scheduler/mod.ts";
 import { fileProblem } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { acme } from "./acme.ts";
@@ -7,6 +8,7 @@ import { alibaba2018 } from "./alibaba_2018.ts";
 import { alibabaAsi } from "./alibaba_asi.ts";
 import { alibabaGfs } from "./alibaba_gfs.ts";
 import { azurePacking2020 } from "./azure_packing_2020.ts";
+import { batsim, BATSIM_MEMBERS } from "./batsim.ts";
 import { google2019 } from "./google_2019.ts";
 import { helios } from "./helios.ts";
 import { openb } from "./openb.ts";
@@ -31,6 +33,7 @@ export const FORMATS: readonly TraceFormat[] = [
   acme,
   swf,
   sacct,
+  batsim,
   schedulerPerf,
 ];
 
@@ -43,7 +46,7 @@ export interface TraceOptions extends ReadOptions {
    */
   readonly workload: string | null;
   /** See `TraceInput`. */
-  readonly hasNodes?: boolean;
+  readonly ownNodes?: readonly NodeRow[];
 }
 
 interface FoundTable {
@@ -57,11 +60,11 @@ interface FoundTable {
  */
 export async function readTrace(
   paths: readonly string[],
-  { machines, workload, hasNodes, ...options }: TraceOptions,
+  { machines, workload, ownNodes, ...options }: TraceOptions,
 ): Promise<LoadedTrace> {
   const { format, files } = await findTrace(paths);
   const builder = new WorkloadBuilder(options);
-  await format.read({ files, builder, machines, workload, hasNodes });
+  await format.read({ files, builder, machines, workload, ownNodes });
   const assumptions = [...format.assumptions ?? [], ...builder.notes];
   return { ...builder.finish(), ...(assumptions.length > 0 && { assumptions }) };
 }
@@ -156,9 +159,11 @@ async function findTable(file: string): Promise<FoundTable | null> {
   if (!/\.(csv|tsv|psv|txt|out|json|jsonl)(\.|$)/.test(name)) return null;
   for await (const lines of readLines(file)) {
     const named = all.find(({ table }) => table.hasHeader && namesTable(lines, table));
-    // Without --parsable2, sacct aligns its columns with spaces; its reader explains that.
-    const isAligned = /^\s*JobID(Raw)?\s+\w/i.test(lines[0] ?? "");
-    return named ?? (isAligned ? all.find(({ format }) => format === sacct)! : null);
+    // These readers explain what else is wrong with such a file.
+    const likely = /^\s*JobID(Raw)?\s+\w/i.test(lines[0] ?? "")
+      ? sacct
+      : lines.some((line) => BATSIM_MEMBERS.test(line)) && batsim;
+    return named ?? all.find(({ format }) => format === likely) ?? null;
   }
   return null;
 }

@@ -5,56 +5,56 @@
  */
 import { GPU_MILLI } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { checkedSize, requiredTime } from "./batch_jobs.ts";
+import { checkedSize, optionalTime, requiredTime } from "./batch_jobs.ts";
+import { nodesNeeded, type RecordedJob, type Share } from "./needed_nodes.ts";
 import { type Row, type TableLayout, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import { GIBIBYTE, MEBIBYTE, nodeOf, UNPUBLISHED_MEMORY_BYTES } from "./workload_builder.ts";
 
-const COMMAND = "sacct --allusers --allocations --parsable2 --starttime DATE " +
-  "--format JobID,User,Partition,Submit,Start,End,Elapsed,Timelimit,AllocTRES";
+const COMMAND = "sacct --allusers --allocations --duplicates --parsable2 --starttime DATE " +
+  "--format JobID,User,Partition,Submit,Eligible,Start,End,Elapsed,Timelimit,AllocTRES";
 
 const JOBS: TableLayout = {
   name: "sacct",
   columns: [
     ...["jobid", "jobidraw", "user", "account", "partition", "submit", "start", "end", "elapsed"],
     ...["elapsedraw", "timelimit", "timelimitraw", "alloctres", "reqtres", "nnodes", "allocnodes"],
-    ...["ncpus", "alloccpus", "reqcpus", "nodelist"],
+    ...["ncpus", "alloccpus", "reqcpus", "nodelist", "eligible"],
   ],
-  required: ["submit", "start"],
+  required: ["submit"],
   hasHeader: true,
-  isUnquoted: true,
+  freeText: [
+    ...["jobname", "constraints", "submitline", "workdir", "comment", "admincomment"],
+    ...["systemcomment", "extra", "licenses"],
+  ],
   advice: `write the file with: ${COMMAND}`,
 };
-
-/** Amounts of one node of a job, in the order CPU thousandths, bytes, GPUs. */
-type Share = readonly [cpuMilli: number, memoryBytes: number, gpus: number];
-
-interface RecordedJob {
-  readonly nodes: number;
-  readonly share: Share;
-  readonly startMillis: number;
-  readonly endMillis: number;
-}
 
 export const sacct: TraceFormat = {
   title: "Slurm's sacct",
   tables: [JOBS],
   assumptions: [
     "a job of several nodes is a gang of equal pods, which can share a node; job steps, " +
-    "dependencies, priorities and GPU models are ignored",
+    "priorities and GPU models are ignored",
   ],
   async read(input) {
     const { workload, builder } = input;
     const jobs: RecordedJob[] = [];
     const partitions = new Set<string>();
+    const runs = new Set<string>();
+    let checked = "";
     await eachRow(input, JOBS, (row, path) => {
-      if (partitions.size === 0) checkColumns(row, path);
+      if (path !== checked) checkColumns(row, checked = path, input);
       // A step has the number of its job, a dot and its name.
       if (/^[\d_+]+\./.test(firstOf(row, "jobid", "jobidraw"))) return;
       partitions.add(row.text("partition"));
       if (workload !== null && row.text("partition") !== workload) return;
+      const run = [firstOf(row, "jobid", "jobidraw"), row.text("submit"), row.text("start")].join();
+      if (runs.has(run)) return void builder.notes.add(REPEATED);
       const job = addJob(row, input);
-      if (job !== null) jobs.push(job);
+      if (job === null) return;
+      jobs.push(job);
+      runs.add(run);
     });
     const names = [...partitions].filter(Boolean).sort().join(", ");
     if (workload !== null && !partitions.has(workload)) {
@@ -63,19 +63,30 @@ export const sacct: TraceFormat = {
     if (workload === null && partitions.size > 1) {
       builder.notes.add("all partitions share the nodes; --workload selects one");
     }
-    if (!input.hasNodes && jobs.length > 0) addNodes(jobs, input);
+    if (!input.ownNodes && jobs.length > 0) addNodes(jobs, input);
   },
 };
 
-function checkColumns(row: Row, path: string): void {
+const REPEATED = "rows with the same JobID, Submit and Start count as one job";
+
+function checkColumns(row: Row, path: string, { builder }: TraceInput): void {
   const has = (...columns: string[]) => columns.some((column) => row.has(column));
   const missing = [
     ...has("jobid", "jobidraw") ? [] : ["JobID"],
-    ...has("end", "elapsed", "elapsedraw") ? [] : ["End"],
+    ...has("elapsed", "elapsedraw") ? [] : ["Start", "End"].filter((it) => !has(it.toLowerCase())),
     ...has("alloctres", "reqtres", "ncpus", "alloccpus", "reqcpus") ? [] : ["AllocTRES"],
   ];
   if (missing.length > 0) {
     throw new StartupError(`${path} has no column ${missing.join(", ")}; ${JOBS.advice}`);
+  }
+  builder.notes.add(
+    has("eligible")
+      ? "a job arrives at its time Eligible, which follows from its dependencies and its begin time"
+      : "without the column Eligible, a job arrives at Submit: its dependencies and its begin " +
+        "time are ignored",
+  );
+  if (!has("start", "end")) {
+    builder.notes.add("without Start and End, each job is assumed to have started at its arrival");
   }
 }
 
@@ -86,10 +97,13 @@ function firstOf(row: Row, ...columns: string[]): string {
 /** @returns null if it is outside of the period. Errors: throws Unreadable. */
 function addJob(row: Row, { builder }: TraceInput): RecordedJob | null {
   const name = firstOf(row, "jobid") || row.name("jobidraw");
-  const arrivalMillis = requiredTime(row, "submit");
-  if (!builder.isInPeriod(arrivalMillis)) return null;
-  const startMillis = requiredTime(row, "start", `job ${name} never ran`);
-  const durationMillis = durationOf(row, name, startMillis);
+  const submitMillis = requiredTime(row, "submit");
+  const eligibleMillis = Math.max(submitMillis, optionalTime(row, "eligible") ?? 0);
+  if (!builder.isInPeriod(eligibleMillis)) return null;
+  const recorded = row.has("start") ? requiredTime(row, "start", `job ${name} never ran`) : null;
+  const durationMillis = durationOf(row, name, recorded ?? 0);
+  const startMillis = recorded ??
+    (row.has("end") ? requiredTime(row, "end") - durationMillis : eligibleMillis);
   // A job that is cancelled in the queue gets that time as its start.
   const isUnallocated = row.has("alloctres") && row.text("alloctres") === "" &&
     durationMillis === 0;
@@ -107,6 +121,9 @@ function addJob(row: Row, { builder }: TraceInput): RecordedJob | null {
   if (firstOf(row, "alloctres", "reqtres") === "") {
     builder.notes.add("jobs without AllocTRES request neither memory nor GPUs");
   }
+  if (["user", "account", "partition"].some((column) => row.text(column).endsWith("+"))) {
+    builder.notes.add("sacct has cut off names that end with +; --parsable2 prints them whole");
+  }
   builder.addPod({
     name,
     count: nodes,
@@ -115,7 +132,7 @@ function addJob(row: Row, { builder }: TraceInput): RecordedJob | null {
     cpuMilli,
     memoryBytes,
     ...(gpus > 0 && { gpu: { count: gpus, milli: GPU_MILLI, models: [] } }),
-    arrivalMillis,
+    arrivalMillis: eligibleMillis,
     durationMillis,
     estimateMillis: limitOf(row),
   });
@@ -157,13 +174,19 @@ function requestOf(
   row: Row,
   name: string,
 ): Pick<RecordedJob, "nodes" | "share"> & { readonly isUneven: boolean } {
-  const tres = new Map(
-    firstOf(row, "alloctres", "reqtres").split(",").map((it) => it.split("=") as [string, string]),
-  );
-  const count = (key: string, ...columns: string[]) =>
-    amountOf(key, tres.get(key) ?? (firstOf(row, ...columns) || "0"), 1);
-  const nodes = checkedSize("node", Math.ceil(count("node", "nnodes", "allocnodes")) || 1);
-  const cpus = count("cpu", "ncpus", "alloccpus", "reqcpus");
+  const text = firstOf(row, "alloctres", "reqtres");
+  if (text.endsWith("+")) {
+    throw new Unreadable(`the TRES of job ${name} are cut off; ${JOBS.advice}`);
+  }
+  const tres = new Map(text.split(",").map((it) => it.split("=") as [string, string]));
+  const count = (key: string) => amountOf(key, tres.get(key) ?? "0", 1);
+  // A job can get more than it requests, such as all CPUs of an exclusive node.
+  const allocated = (key: string, ...columns: string[]) =>
+    row.text("alloctres") !== "" && count(key) ||
+    amountOf(key, firstOf(row, ...columns) || "0", 1) || count(key);
+  const nodes = checkedSize("node", Math.ceil(allocated("node", "allocnodes", "nnodes")) || 1);
+  const cpus = allocated("cpu", "ncpus", "alloccpus") ||
+    amountOf("cpu", row.text("reqcpus") || "0", 1);
   if (cpus === 0) throw new Unreadable(`job ${name} has no CPUs`);
   // `gres/gpu` is the sum of those with a model, if the cluster records it.
   const byModel = [...tres.keys()].filter((key) => key.startsWith("gres/gpu:"));
@@ -198,12 +221,7 @@ function amountOf(key: string, text: string, unit: number): number {
 function addNodes(jobs: readonly RecordedJob[], { builder, machines }: TraceInput): void {
   const most = (of: (job: RecordedJob) => number) => jobs.reduce((a, b) => Math.max(a, of(b)), 0);
   const size = [0, 1, 2].map((at) => most(({ share }) => share[at]));
-  const needed = size.map((amount, at) =>
-    amount === 0
-      ? 0
-      : Math.ceil(peakOf(jobs, ({ nodes, share }) => nodes * share[at] / amount) - 1e-6)
-  );
-  const count = machines ?? Math.max(most(({ nodes }) => nodes), ...needed);
+  const count = machines ?? nodesNeeded(jobs, size);
   const [cpuMilli, memoryBytes, gpus] = size;
   const amounts = { cpuMilli, memoryBytes: memoryBytes || UNPUBLISHED_MEMORY_BYTES };
   for (let at = 0; at < count; at++) {
@@ -216,16 +234,4 @@ function addNodes(jobs: readonly RecordedJob[], { builder, machines }: TraceInpu
     `sacct does not describe nodes: there are ${count}, each as large as the largest requests ` +
       `(${cpuMilli / 1000} CPUs${memory}, ${gpus} GPUs); --nodes reads the real ones from a table`,
   );
-}
-
-/** The highest sum of an amount over the jobs that ran at the same time. */
-function peakOf(jobs: readonly RecordedJob[], amountOf: (job: RecordedJob) => number): number {
-  const changes = jobs.flatMap((
-    it,
-  ) => [[it.startMillis, amountOf(it)], [it.endMillis, -amountOf(it)]]);
-  let [sum, peak] = [0, 0];
-  for (const [, amount] of changes.sort((a, b) => a[0] - b[0] || a[1] - b[1])) {
-    peak = Math.max(peak, sum += amount);
-  }
-  return peak;
 }

@@ -5,10 +5,11 @@
  * (JSSPP 1999).
  */
 import { StartupError } from "../../../machine/startup_error.ts";
+import { ProcessorPool } from "./processor_pool.ts";
 import { type TableLayout, Unreadable } from "./table.ts";
 import type { TraceFormat } from "./trace_format.ts";
 import { readLines } from "./trace_lines.ts";
-import { nodeOf, UNPUBLISHED_MEMORY_BYTES, type WorkloadBuilder } from "./workload_builder.ts";
+import type { WorkloadBuilder } from "./workload_builder.ts";
 
 const LOG: TableLayout = { name: ".swf", columns: [], required: [], hasHeader: false };
 
@@ -19,8 +20,7 @@ const PARTIAL = [2, 3, 4];
 interface Log {
   /** Numbers of the header, by their names in lower case. */
   readonly header: Map<string, number>;
-  /** Processors of the largest job. */
-  largest: number;
+  readonly pool: ProcessorPool;
   /** Number of jobs that ran longer than they requested. */
   overdue: number;
 }
@@ -28,37 +28,23 @@ interface Log {
 export const swf: TraceFormat = {
   title: "the Standard Workload Format",
   tables: [LOG],
-  assumptions: [
-    "the machine is one node with a CPU for each processor; memory, queues, partitions and " +
-    "dependencies between jobs are ignored",
-  ],
-  async read({ files, builder, machines, hasNodes }) {
+  assumptions: ["memory, queues and partitions are ignored"],
+  async read(input) {
+    const { files, builder } = input;
     const [file, second] = files.get(LOG.name)!;
     if (second !== undefined) throw new StartupError(`${second} is a second log; choose one`);
-    if (builder.isPartial) {
-      throw new StartupError(
-        "--sample can't divide the one node of a log; use --period or --scale",
-      );
-    }
-    const { header, largest, overdue } = await readLog(file, builder);
+    const log: Log = { header: new Map(), pool: new ProcessorPool(input), overdue: 0 };
+    await readLog(file, log, builder);
+    const { header, pool, overdue } = log;
     if (overdue > 0) {
       builder.notes.add(`jobs that ran longer than they requested (${overdue}) are not cut short`);
     }
-    if (hasNodes) return;
-    const processors = machines ?? header.get("maxprocs") ?? header.get("maxnodes") ?? 0;
-    if (processors === 0) {
-      throw new StartupError(
-        `${file} has no header line "; MaxProcs: N"; set --machines to the number of ` +
-          `processors (the largest job has ${largest})`,
-      );
-    }
-    const amounts = { cpuMilli: 1000 * processors, memoryBytes: UNPUBLISHED_MEMORY_BYTES };
-    builder.addNode(nodeOf("machine", amounts, { allowedPods: processors }));
+    const processors = header.get("maxprocs") ?? header.get("maxnodes");
+    pool.addMachine(processors, `${file} has no header line "; MaxProcs: N"`);
   },
 };
 
-async function readLog(file: string, builder: WorkloadBuilder): Promise<Log> {
-  const log: Log = { header: new Map(), largest: 0, overdue: 0 };
+async function readLog(file: string, log: Log, builder: WorkloadBuilder): Promise<void> {
   let line = 0;
   for await (const lines of readLines(file)) {
     for (const text of lines) {
@@ -71,7 +57,6 @@ async function readLog(file: string, builder: WorkloadBuilder): Promise<Log> {
       }
     }
   }
-  return log;
 }
 
 function readLine(text: string, log: Log, builder: WorkloadBuilder): void {
@@ -81,7 +66,8 @@ function readLine(text: string, log: Log, builder: WorkloadBuilder): void {
     if (Number(value) > 0) log.header.set(name.toLowerCase(), Number(value));
     return;
   }
-  const texts = text.split(/\s+/);
+  // The Slurm simulator separates the fields with semicolons.
+  const texts = text.split(/\s*;\s*|\s+/);
   if (texts.length < FIELDS) throw new Unreadable(`it has ${texts.length} of ${FIELDS} fields`);
   const field = (number: number) => {
     const value = Number(texts[number - 1]);
@@ -95,13 +81,16 @@ function readLine(text: string, log: Log, builder: WorkloadBuilder): void {
   if (unknown !== "") throw new Unreadable(`the ${unknown} of job ${texts[0]} is unknown`);
   const arrivalMillis = Math.round(((log.header.get("unixstarttime") ?? 0) + submit) * 1000);
   if (!builder.isInPeriod(arrivalMillis)) return;
-  log.largest = Math.max(log.largest, processors);
   if (estimate > 0 && run > estimate) log.overdue++;
-  builder.addPod({
+  const hasPredecessor = Number(texts[16]) > 0;
+  if (hasPredecessor) {
+    builder.notes.add("a job waits for the end of its preceding job; think times are ignored");
+  }
+  log.pool.addJob({
     name: texts[0],
     tenant: texts[11] === "-1" ? undefined : `user-${texts[11]}`,
-    cpuMilli: 1000 * processors,
-    memoryBytes: 0,
+    processors,
+    after: hasPredecessor ? [texts[16]] : undefined,
     arrivalMillis,
     durationMillis: Math.round(run * 1000),
     estimateMillis: estimate > 0 ? Math.round(estimate * 1000) : undefined,

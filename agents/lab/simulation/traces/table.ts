@@ -16,8 +16,11 @@ export interface TableLayout {
   readonly required: readonly string[];
   /** True if the publisher's file starts with the names of its columns. */
   readonly hasHeader: boolean;
-  /** True if a quote is an ordinary character in a file with `|` between its columns. */
-  readonly isUnquoted?: boolean;
+  /**
+   * Columns that are not read, and can contain `|` without quotes. In a file with that separator and
+   * no quote in its header, quotes are then ordinary characters.
+   */
+  readonly freeText?: readonly string[];
   /** How to get a file with these columns; it is part of the error for other files. */
   readonly advice?: string;
 }
@@ -126,6 +129,8 @@ interface Dialect {
   readonly columns: ReadonlyMap<string, number>;
   /** Line of the header, from 1; 0 = none. */
   readonly headerLine: number;
+  /** Errors: throws Unreadable, SyntaxError. */
+  readonly split: (line: string) => readonly string[];
 }
 
 const SEPARATORS = [",", ";", "\t", "|"] as const;
@@ -171,7 +176,7 @@ export async function readTable(
       isJson = /^\s*[[{]/.test(first);
       read = isJson
         ? (more) => objects.add(more, (object) => attempt(object.line, () => rowOf(layout, object)))
-        : rowReader(findDialect(file, layout, lines), layout, attempt);
+        : rowReader(findDialect(file, layout, lines), attempt);
     }
     read(lines);
   }
@@ -181,8 +186,7 @@ export async function readTable(
 }
 
 function rowReader(
-  { separator, columns, headerLine }: Dialect,
-  { isUnquoted }: TableLayout,
+  { separator, columns, headerLine, split }: Dialect,
   attempt: (line: number, makeRow: () => Row) => void,
 ): (lines: readonly string[]) => void {
   let line = 0;
@@ -192,9 +196,7 @@ function rowReader(
       line++;
       if (line <= headerLine || isBlank(text, separator)) continue;
       attempt(line, () => {
-        const fields = isUnquoted && separator === "|"
-          ? text.split("|")
-          : fieldsOf(text, separator);
+        const fields = split(text);
         if (TOTALS.test(fields.find((field) => field !== "") ?? "")) fail("it contains totals");
         return new Row(columns, fields, hasDecimalCommas);
       });
@@ -226,16 +228,49 @@ export function namesTable(lines: readonly string[], layout: TableLayout): boole
   return findHeader(lines, layout) !== null;
 }
 
-function findHeader(lines: readonly string[], { required }: TableLayout): Dialect | null {
+function findHeader(lines: readonly string[], layout: TableLayout): Dialect | null {
+  const { required, freeText } = layout;
   for (const [at, line] of lines.slice(0, MAX_TITLES).entries()) {
     for (const separator of SEPARATORS) {
-      const names = namesIn(line, separator);
-      if (required.every((name) => names.has(name))) {
-        return { separator, columns: names, headerLine: at + 1 };
-      }
+      const columns = namesIn(line, separator);
+      if (missing(required, columns).length > 0) continue;
+      const split = freeText !== undefined && separator === "|" && !line.includes('"')
+        ? unquotedSplitter(line.split("|").map(columnName), layout)
+        : (line: string) => fieldsOf(line, separator);
+      return { separator, columns, headerLine: at + 1, split };
+    }
+    const split = alignedSplitter(lines[at + 1] ?? "");
+    const columns = new Map(split?.(line).map((name, at) => [columnName(name), at]));
+    if (split !== null && missing(required, columns).length === 0) {
+      return { separator: ",", columns, headerLine: at + 2, split };
     }
   }
   return null;
+}
+
+/** @param rule the line below the header. @returns null unless it has dashes below each column */
+function alignedSplitter(rule: string): Dialect["split"] | null {
+  if (!/^-+( +-+)+ *$/.test(rule)) return null;
+  const starts = Array.from(rule.matchAll(/-+/g), ({ index }) => index);
+  return (line) => starts.map((start, at) => line.slice(start, starts[at + 1]));
+}
+
+/** Surplus fields belong to the free text, unless a column that is read could be shifted by them. */
+function unquotedSplitter(names: readonly string[], layout: TableLayout): Dialect["split"] {
+  const isFree = (name: string) => layout.freeText!.includes(name);
+  const [first, last] = [names.findIndex(isFree), names.findLastIndex(isFree)];
+  const isClear = first >= 0 && !names.slice(first, last).some((it) => layout.columns.includes(it));
+  return (line) => {
+    const fields = line.split("|");
+    const surplus = fields.length - names.length;
+    const isPadded = surplus === 1 && fields.at(-1) === "" && names.at(-1) !== "";
+    if (surplus <= 0 || isPadded && first < 0) return fields;
+    if (isClear) return fields.toSpliced(first, surplus);
+    return fail(
+      `it has ${fields.length} fields, but the header has ${names.length}: a value contains "|"` +
+        (layout.advice === undefined ? "" : `; ${layout.advice}`),
+    );
+  };
 }
 
 function findDialect(file: string, layout: TableLayout, lines: readonly string[]): Dialect {
@@ -254,7 +289,9 @@ function findDialect(file: string, layout: TableLayout, lines: readonly string[]
   }
   const width = (separator: string) => lines[start].split(separator).length;
   const separator = SEPARATORS.reduce((a, b) => width(b) > width(a) ? b : a);
-  return { separator, columns: new Map(columns.map((name, at) => [name, at])), headerLine: 0 };
+  const split = (line: string) => fieldsOf(line, separator);
+  const places = new Map(columns.map((name, at) => [name, at]));
+  return { separator, columns: places, headerLine: 0, split };
 }
 
 function namesIn(line: string, separator: string): ReadonlyMap<string, number> {

@@ -1,4 +1,5 @@
 /** The definition of a trace format: its tables, and their conversion to a workload. */
+import type { NodeRow } from "../../../../scheduler/mod.ts";
 import { readTable, type Row, type TableLayout } from "./table.ts";
 import type { WorkloadBuilder } from "./workload_builder.ts";
 
@@ -23,8 +24,8 @@ export interface TraceInput {
   readonly machines: number | null;
   /** Workload to use from a file with several; null = the file has only one. */
   readonly workload: string | null;
-  /** True if the user's nodes replace those of the trace. */
-  readonly hasNodes?: boolean;
+  /** The user's nodes, which replace those of the trace; absent = there are none. */
+  readonly ownNodes?: readonly NodeRow[];
 }
 
 export async function eachRow(

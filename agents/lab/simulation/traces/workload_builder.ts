@@ -35,11 +35,15 @@ export interface Amounts {
 }
 
 export interface TracedPod
-  extends Amounts, Pick<SimulatedPod, "gang" | "minPods" | "tenant" | "isSpot" | "estimateMillis"> {
+  extends
+    Amounts,
+    Pick<SimulatedPod, "gang" | "minPods" | "tenant" | "isSpot" | "estimateMillis" | "after"> {
   readonly name: string;
   readonly gpu?: GpuDemand;
   readonly priority?: number;
   readonly labels?: Labels;
+  /** `labels` of `SimulatedPod`. */
+  readonly jobLabels?: Labels;
   /** Pods with the same value are sampled together; default: those of a gang. */
   readonly sampledAs?: string;
   /** Number of pods; default 1. */
@@ -117,7 +121,7 @@ export class WorkloadBuilder {
   /** Errors: throws Unreadable if the pod differs from its gang. */
   addPod(pod: TracedPod): void {
     const { name, count = 1, arrivalMillis, durationMillis, gang, tenant, isSpot } = pod;
-    const { estimateMillis, minPods } = pod;
+    const { estimateMillis, minPods, after, jobLabels } = pod;
     if (gang) this.#joinGang(gang, pod);
     if (isSpot) this.preempt();
     this.addPods({
@@ -131,6 +135,8 @@ export class WorkloadBuilder {
       ...(gang && minPods && { minPods }),
       ...(tenant && { tenant }),
       ...(isSpot && { isSpot }),
+      ...(after && { after }),
+      ...(jobLabels && { labels: jobLabels }),
     }, pod.sampledAs);
   }
 
