@@ -211,6 +211,21 @@ export function applyConflict(message: string, causes: StatusCause[]): ApiError 
 
 /** A 422 lists no more errors than this, so a validation can stop when it has more. */
 export const MAX_CAUSES = 1_000;
+/** Each item of a list can have an error that shows the whole list. */
+const MAX_CAUSE_CHARS = 1024 * 1024;
+
+/** The first errors, until their text exceeds the limit. */
+function causesOf(errors: readonly FieldError[]): StatusCause[] {
+  const causes: StatusCause[] = [];
+  let chars = 0;
+  for (const error of errors) {
+    const message = fieldErrorBody(error);
+    causes.push({ reason: CAUSE_TYPES[error.type][0], message, field: error.path });
+    chars += error.path.length + message.length;
+    if (chars > MAX_CAUSE_CHARS) break;
+  }
+  return causes;
+}
 
 /** 422: the object breaks its kind's rules. @param of.resource here names the kind. */
 export function invalid(
@@ -219,17 +234,12 @@ export function invalid(
   all: readonly FieldError[],
 ): ApiError {
   const kind = { group: of.group, resource: of.kind };
-  const errors = all.slice(0, MAX_CAUSES);
-  const lines = [...new Set(errors.map((error) => `${error.path}: ${fieldErrorBody(error)}`))];
-  if (all.length > MAX_CAUSES) lines.push("and further errors");
+  const causes = causesOf(all.slice(0, MAX_CAUSES));
+  const lines = [...new Set(causes.map(({ field, message }) => `${field}: ${message}`))];
+  if (causes.length < all.length) lines.push("and further errors");
   const list = lines.length === 1 ? lines[0] : `[${lines.join(", ")}]`;
   const tail = lines.length === 0 ? "" : `: ${list}`;
   const message = `${qualified(kind)} ${JSON.stringify(name)} is invalid${tail}`;
-  const causes = errors.map((error) => ({
-    reason: CAUSE_TYPES[error.type][0],
-    message: fieldErrorBody(error),
-    field: error.path,
-  }));
   return failure({
     code: 422,
     reason: "Invalid",

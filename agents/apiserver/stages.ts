@@ -13,6 +13,10 @@ const NOW = Promise.resolve();
 /** The groups of writes that wait for their turn, in order. */
 const groups: { readonly start: PromiseWithResolvers<void>; size: number }[] = [];
 
+const PAUSE_AFTER_MILLIS = 10;
+/** Running writes of `withPauses`, and the end of their last pause. */
+let [largeWrites, resumedMillis] = [0, 0];
+
 let running = 0;
 /** True if the last group had several writes; the first of the next burst then waits too. */
 let wasBusy = false;
@@ -44,10 +48,32 @@ function startGroup(): void {
   if (groups.length > 0) setImmediate(startGroup);
 }
 
+/** Runs a write whose stages are so long that other work has to run between them. */
+export async function withPauses<T>(write: () => Promise<T>): Promise<T> {
+  if (largeWrites++ === 0) resumedMillis = performance.now();
+  try {
+    return await write();
+  } finally {
+    largeWrites--;
+  }
+}
+
+function pause(): Promise<void> {
+  // Immediates would run repeatedly before sockets are polled.
+  return new Promise((resolve) =>
+    setTimeout(() => {
+      resumedMillis = performance.now();
+      resolve();
+    })
+  );
+}
+
 /** Resolves after the other writes have finished their current stage. */
 export function nextStage(): Promise<void> {
   const work = currentWork();
+  const isLong = largeWrites > 0 && performance.now() - resumedMillis >= PAUSE_AFTER_MILLIS;
+  const next = isLong ? pause() : NOW;
   // This runs directly before the caller continues.
-  NOW.then(() => noteWork(work));
-  return NOW;
+  next.then(() => noteWork(work));
+  return next;
 }

@@ -159,11 +159,14 @@ export class SelectorIndex<T extends KubeObject> {
   }
 }
 
+/** Further requirements are only checked at the end of a path. */
+const MAX_DEPTH = 8;
+
 /** Has one requirement with several values at most, as each would multiply the branches. */
 function pathOf(selector: ParsedLabelSelector): LabelRequirement[] {
   const required = selector.filter(requiresValue);
   return [
-    ...required.filter(({ values }) => values.length === 1),
+    ...required.filter(({ values }) => values.length === 1).slice(0, MAX_DEPTH),
     ...required.filter(({ values }) => values.length > 1).slice(0, 1),
   ];
 }

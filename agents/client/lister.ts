@@ -184,8 +184,10 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
     if (before === now || before.length === 1 && now.length === 1 && before[0] === now[0]) return;
     if (before.length === 0 && now.length === 0) return;
     const index = this.#indexes.get(name)!;
+    // A set is slower for the one or two values that most objects have.
+    const staying = now.length > FEW_VALUES ? new Set(now) : null;
     for (const value of before) {
-      const known = now.includes(value) ? undefined : index.get(value);
+      const known = (staying?.has(value) ?? now.includes(value)) ? undefined : index.get(value);
       known?.delete(kept);
       if (known?.size === 0) index.delete(value);
     }
@@ -196,6 +198,8 @@ export class ObjectStore<T extends KubeObject = KubeObject> implements Lister<T>
     }
   }
 }
+
+const FEW_VALUES = 8;
 
 function objectsOf<T>(all: Iterable<Kept<T>> | undefined): readonly T[] {
   const objects: T[] = [];

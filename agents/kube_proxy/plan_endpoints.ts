@@ -31,30 +31,43 @@ export interface EndpointChoice {
   readonly local: readonly ServiceEndpoint[];
 }
 
-/** The endpoints of one port, each once, in an order that does not depend on the slices'. */
-export function endpointsOf(
+/** The endpoints of a slice at one of its ports. */
+export interface Offer {
+  readonly port: number;
+  readonly endpoints: readonly Endpoint[];
+}
+
+/** @returns a function that finds the slices of a Service's port */
+export function indexSlices(
   slices: readonly EndpointSlice[],
-  { port, family, node }: {
-    readonly port: ServicePort;
-    readonly family: Family;
-    readonly node: NodePlace;
-  },
-): readonly ServiceEndpoint[] {
-  const known = new Map<string, ServiceEndpoint>();
+  family: Family,
+): (port: ServicePort) => readonly Offer[] {
+  const idOf = ({ name, protocol }: Pick<ServicePort, "name" | "protocol">) =>
+    `${protocol ?? "TCP"} ${name ?? ""}`;
+  const offers = new Map<string, Offer[]>();
   for (const { addressType, ports, endpoints } of slices) {
     if (addressType !== `IPv${family}`) continue;
-    const found = ports?.find((one) =>
-      (one.name ?? "") === (port.name ?? "") &&
-      (one.protocol ?? "TCP") === (port.protocol ?? "TCP")
-    );
-    if (found?.port === undefined || found.port === null) continue;
-    for (const endpoint of endpoints ?? []) {
+    for (const one of ports ?? []) {
+      if (one.port === undefined || one.port === null) continue;
+      const id = idOf(one);
+      if (!offers.has(id)) offers.set(id, []);
+      offers.get(id)!.push({ port: one.port, endpoints: endpoints ?? [] });
+    }
+  }
+  return (port) => offers.get(idOf(port)) ?? [];
+}
+
+/** The endpoints of one port, each once, in an order that does not depend on the slices'. */
+export function endpointsOf(offers: readonly Offer[], node: NodePlace): readonly ServiceEndpoint[] {
+  const known = new Map<string, ServiceEndpoint>();
+  for (const { port, endpoints } of offers) {
+    for (const endpoint of endpoints) {
       const [address] = endpoint.addresses ?? [];
       if (address === undefined) continue;
-      const key = `${address} ${found.port}`;
+      const key = `${address} ${port}`;
       // While an endpoint moves between slices it is in both, and one may be old.
       if (known.get(key)?.isReady) continue;
-      known.set(key, describe(endpoint, { address, port: found.port }, node));
+      known.set(key, describe(endpoint, { address, port }, node));
     }
   }
   return [...known].sort(([a], [b]) => a < b ? -1 : 1).map(([, endpoint]) => endpoint);
@@ -63,7 +76,8 @@ export function endpointsOf(
 function describe(endpoint: Endpoint, target: Target, node: NodePlace): ServiceEndpoint {
   const { ready = true, serving = ready, terminating = false } = endpoint.conditions ?? {};
   return {
-    ...target,
+    address: target.address,
+    port: target.port,
     isHere: endpoint.nodeName === node.name,
     isReady: ready,
     isDraining: !ready && serving && terminating,

@@ -10,10 +10,12 @@ import {
   chooseEndpoints,
   type EndpointChoice,
   endpointsOf,
+  indexSlices,
   type NodePlace,
   type ServiceEndpoint,
 } from "./plan_endpoints.ts";
 import type { DatagramService } from "./plan_stale_flows.ts";
+import { limitEndpoints } from "./limit_endpoints.ts";
 
 const FAMILIES: readonly Family[] = [4, 6];
 const AFFINITY_SECONDS = 10_800;
@@ -30,6 +32,8 @@ export interface ServicePlan extends ServiceRules {
   readonly datagrams: readonly DatagramService[];
   /** True if a traffic policy restricts traffic to this node, which has no endpoint. */
   readonly lacksLocal: { readonly internal: boolean; readonly external: boolean };
+  /** Number of endpoints without rules, because of the limit of rules; absent = none. */
+  readonly omitted?: number;
 }
 
 const NOTHING: ServicePlan = {
@@ -44,11 +48,12 @@ const NOTHING: ServicePlan = {
 /** Headless services and names of other hosts need no rules: DNS is all they are. */
 export function planService(
   service: Service,
-  slices: readonly EndpointSlice[],
+  all: readonly EndpointSlice[],
   node: NodePlace,
 ): ServicePlan {
   const { type, clusterIP = "" } = service.spec ?? {};
   if (type === "ExternalName" || clusterIP === "" || clusterIP === "None") return NOTHING;
+  const { slices, omitted } = limitEndpoints(all, countFrontends(service), node.name);
   const frontends: Frontend[] = [];
   const datagrams: DatagramService[] = [];
   const own = new Set<string>();
@@ -60,14 +65,15 @@ export function planService(
   for (const [index, family] of FAMILIES.entries()) {
     const [clusterAddress] = clusterAddresses[index];
     if (clusterAddress === undefined) continue;
+    const [offersOf, outer] = [indexSlices(slices, family), outerAddresses(service, family)];
     for (const port of service.spec?.ports ?? []) {
-      const endpoints = endpointsOf(slices, { port, family, node });
+      const endpoints = endpointsOf(offersOf(port), node);
       const choice = chooseEndpoints(endpoints, node);
-      const offered = portFrontends(service, { port, family, clusterAddress, choice });
-      frontends.push(...offered);
+      const offered = portFrontends(service, { port, family, clusterAddress, choice, outer });
+      for (const frontend of offered) frontends.push(frontend);
       if (port.protocol === "UDP") {
         const serving = endpoints.filter((one) => one.isReady || one.isDraining).map(targetOf);
-        datagrams.push(...offered.map(({ address, port }) => ({ address, port, family, serving })));
+        for (const { address, port } of offered) datagrams.push({ address, port, family, serving });
       }
       for (const one of endpoints) if (one.isHere) own.add(one.address);
       if (clusterAddress === primary) {
@@ -88,7 +94,31 @@ export function planService(
       ? { port, localEndpoints: local.size }
       : null,
     lacksLocal,
+    ...(omitted > 0 && { omitted }),
   };
+}
+
+/** At most; of one family. */
+function countFrontends({ spec = {}, status }: Service): number {
+  const others = (spec.externalIPs?.length ?? 0) + (status?.loadBalancer?.ingress?.length ?? 0);
+  return (spec.ports ?? []).reduce((sum, { nodePort }) => sum + others + (nodePort ? 2 : 1), 0);
+}
+
+type OuterAddress = Pick<Frontend, "address" | "sources">;
+
+/** The external IPs and the addresses of load balancers, which all ports share. */
+function outerAddresses({ spec = {}, status }: Service, family: Family): readonly OuterAddress[] {
+  const balancers = (status?.loadBalancer?.ingress ?? []).filter(({ ipMode }) => ipMode !== "Proxy")
+    .map(({ ip = "" }) => ip);
+  const sources = sourcesOf(spec.loadBalancerSourceRanges ?? [], family);
+  return [
+    ...canonical(spec.externalIPs ?? [], family).map((address) => ({ address, sources: [] })),
+    ...canonical(spec.type === "LoadBalancer" ? balancers : [], family).map((address) => {
+      // A node that reaches the address over its own interface has it as its source.
+      const isOwn = `${address}/${family === 4 ? 32 : 128}`;
+      return { address, sources: sources.length > 0 ? [...sources, isOwn] : [] };
+    }),
+  ];
 }
 
 /** For traffic that must stay on the node where it arrived. */
@@ -108,13 +138,14 @@ interface PortOf {
   readonly family: Family;
   readonly clusterAddress: string;
   readonly choice: EndpointChoice;
+  readonly outer: readonly OuterAddress[];
 }
 
 function portFrontends(
   service: Service,
-  { port, family, clusterAddress, choice }: PortOf,
+  { port, family, clusterAddress, choice, outer }: PortOf,
 ): readonly Frontend[] {
-  const { spec = {}, status } = service;
+  const { spec = {} } = service;
   const wantsLocal = policies(service);
   const cluster = choice.cluster.map(targetOf);
   const local = choice.local.map(targetOf);
@@ -144,18 +175,7 @@ function portFrontends(
     whenEmpty: "reject",
     masquerade: !wantsLocal.external,
   } as const;
-  const balancers = (status?.loadBalancer?.ingress ?? []).filter(({ ipMode }) => ipMode !== "Proxy")
-    .map(({ ip = "" }) => ip);
-  const sources = sourcesOf(spec.loadBalancerSourceRanges ?? [], family);
-  const frontends: Frontend[] = [inside];
-  for (const address of canonical(spec.externalIPs ?? [], family)) {
-    frontends.push({ ...outside, address });
-  }
-  for (const address of canonical(spec.type === "LoadBalancer" ? balancers : [], family)) {
-    // A node that reaches the address over its own interface has it as its source.
-    const isOwn = `${address}/${family === 4 ? 32 : 128}`;
-    frontends.push({ ...outside, address, sources: sources.length > 0 ? [...sources, isOwn] : [] });
-  }
+  const frontends = [inside, ...outer.map((one): Frontend => ({ ...outside, ...one }))];
   if (port.nodePort) frontends.push({ ...outside, address: null, port: port.nodePort });
   return frontends;
 }

@@ -212,3 +212,15 @@ Deno.test("a load balancer with the policy Local gets the number of local endpoi
   });
   assert.equal(planOf({ ...spec, externalTrafficPolicy: "Cluster" }, TWO).health, null);
 });
+
+Deno.test("a Service with too many rules keeps ready endpoints at each port, the node's own first", () => {
+  const rows = Array.from({ length: 400 }, (_, index): Row => {
+    const address = `10.0.${index >> 8}.${index & 255}`;
+    return index % 2 === 0 ? ["n2", address, "unready"] : [index === 399 ? "n1" : "n2", address];
+  });
+  const externalIPs = Array.from({ length: 999 }, (_, i) => `192.0.${i >> 8}.${i & 255}`);
+  const { frontends, omitted, ownEndpoints } = planOf({ externalIPs }, rows);
+  assert.deepEqual([frontends.length, omitted, ownEndpoints], [1_000, 300, ["10.0.1.143"]]);
+  assert.ok(frontends.every(({ targets }) => targets.length === 100));
+  assert.equal(planOf({ externalIPs: externalIPs.slice(0, 249) }, rows).omitted, undefined);
+});

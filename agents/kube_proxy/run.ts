@@ -23,6 +23,7 @@ import { type NodePlan, planNode, type ProxySettings } from "./plan_node.ts";
 import { planService, type ServicePlan } from "./plan_service.ts";
 import { planStaleFlows } from "./plan_stale_flows.ts";
 import { ProxyMetrics } from "./proxy_metrics.ts";
+import { MAX_TARGETS } from "./limit_endpoints.ts";
 
 /** Services of another proxy, and those that need none. */
 const SELECTOR = "!service.kubernetes.io/service-proxy-name,!service.kubernetes.io/headless";
@@ -316,6 +317,11 @@ class KubeProxy implements RunningKubeProxy {
     for (const [key, plan] of plans) {
       const { namespace, name } = parseObjectKey(key);
       await this.#healthPorts.set({ metadata: { namespace, name } }, plan?.health ?? null);
+      if (plan?.omitted !== undefined && this.#plans.get(key)?.omitted === undefined) {
+        const message = `a Service needs more than ${MAX_TARGETS} rules, so this node uses only ` +
+          "some of its endpoints; split its ports among several Services";
+        this.#config.log("warn", message, { service: key, omitted: plan.omitted });
+      }
       if (plan === null) this.#plans.delete(key);
       else this.#plans.set(key, plan);
       if ((plan?.datagrams.length ?? 0) > 0) this.#datagrams.add(key);

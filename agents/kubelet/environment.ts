@@ -33,23 +33,28 @@ interface ContainerContext extends EnvironmentContext {
   readonly volumeFile: (volumeName: string, path: string) => Promise<string | null>;
 }
 
-/** @returns variables in declaration order, later ones win. */
+/**
+ * @returns variables in declaration order, later ones win.
+ * Errors: rejects if a reference is missing, or the variables are too large.
+ */
 export async function resolveEnvironment(
   pod: KubeObject,
   container: Spec,
   context: ContainerContext,
 ): Promise<{ name: string; value: string }[]> {
   const values = new Map(Object.entries(serviceEnvironment(await context.services(pod))));
+  const room = new Room();
   for (const source of container.envFrom ?? []) {
     for (const [key, value] of Object.entries(await dataOf(source, context.lookup))) {
-      values.set(`${source.prefix ?? ""}${key}`, value);
+      values.set(room.take(`${source.prefix ?? ""}${key}`), room.take(value));
     }
   }
   for (const variable of container.env ?? []) {
     const value = variable.valueFrom === undefined
-      ? expand(variable.value ?? "", values)
+      ? expand(variable.value ?? "", values, room)
       : await valueFrom(pod, container, variable.valueFrom, context);
-    if (value !== null) values.set(variable.name, value);
+    if (value === null) continue;
+    values.set(variable.name, variable.valueFrom === undefined ? value : room.take(value));
   }
   return [...values].map(([name, value]) => ({ name, value }));
 }
@@ -103,8 +108,10 @@ async function valueFrom(
     if (reference.optional) return null;
     throw new Error(`${kind.toLowerCase()} "${reference.name}" not found`);
   }
-  const value = textData(kind, object)[reference.key];
-  if (value !== undefined) return value;
+  const { key } = reference;
+  if (Object.hasOwn(object.data ?? {}, key)) {
+    return textData(kind, { ...object, data: { [key]: object.data[key] } })[key];
+  }
   if (reference.optional) return null;
   const word = kind === "secret" ? "Secret" : "ConfigMap";
   const { namespace } = pod.metadata;
@@ -188,16 +195,50 @@ export function resourceValue(
   return String(Math.ceil(unitsOf(quantity) / unit));
 }
 
+/** Linux starts no program whose arguments and environment are larger. */
+const MAX_CHARS = 6 * 1024 * 1024;
+/** The pointer to each of them counts too. */
+const CHARS_PER_ENTRY = 8;
+
+/** Limits an environment or a command line, which references can make exponentially larger. */
+class Room {
+  #chars = MAX_CHARS;
+
+  /** Errors: throws if there is no room for the text. */
+  take(text: string): string {
+    this.#chars -= text.length + CHARS_PER_ENTRY;
+    if (this.#chars >= 0) return text;
+    throw new Error("the container's environment or command exceeds Linux's limit of 6 MiB");
+  }
+}
+
+/** Replaces `$(NAME)` and `$$`. */
+function substitute(text: string, valueOf: (name: string) => string | undefined): string {
+  // After the last parenthesis, each `$(` would be followed to the end of the text.
+  const end = text.lastIndexOf(")") + 1;
+  return text.slice(0, end).replace(
+    /\$(?:\$|\(([^)]*)\))/g,
+    (whole, name: string | undefined) => name === undefined ? "$" : valueOf(name) ?? whole,
+  ) + text.slice(end).replaceAll("$$", "$");
+}
+
 /**
  * Replaces `$(NAME)` by the variable's value; an unknown name stays, `$$` is a plain `$`.
  * @param values variables set so far
+ * Errors: throws if the values that it inserts are too large.
  */
-export function expand(text: string, values: ReadonlyMap<string, string>): string {
-  return text.replace(
-    /\$(\$|\(([^)]*)\))/g,
-    (whole, escaped: string, name: string | undefined) =>
-      escaped === "$" ? "$" : values.get(name ?? "") ?? whole,
-  );
+export function expand(
+  text: string,
+  values: ReadonlyMap<string, string>,
+  room: Room = new Room(),
+): string {
+  return substitute(text, (name) => values.has(name) ? room.take(values.get(name)!) : undefined);
+}
+
+/** Expands the words of a command. Errors: throws if they are too large together. */
+export function expandAll(texts: readonly string[], values: ReadonlyMap<string, string>): string[] {
+  const room = new Room();
+  return texts.map((text) => expand(text, values, room));
 }
 
 /**
@@ -206,8 +247,8 @@ export function expand(text: string, values: ReadonlyMap<string, string>): strin
  * if the path is absolute.
  */
 export function expandSubPath(text: string, values: ReadonlyMap<string, string>): string {
-  const names = [...text.matchAll(/\$(?:\$|\(([^)]*)\))/g)].flatMap(([, name]) => name ?? []);
-  const missing = names.filter((name) => !values.get(name));
+  const missing: string[] = [];
+  substitute(text, (name) => void (values.get(name) || missing.push(name)));
   if (missing.length > 0) throw new Error(`missing value for ${missing.join(", ")}`);
   const path = expand(text, values);
   if (path.startsWith("/")) throw new Error(`subPath "${path}" must not be an absolute path`);

@@ -1,7 +1,14 @@
 /** Tests of a container's environment: sources, order, expansion, missing references. */
 import assert from "node:assert/strict";
+import fc from "fast-check";
 import type { KubeObject } from "../api/meta.ts";
-import { expand, expandSubPath, resolveEnvironment, serviceEnvironment } from "./environment.ts";
+import {
+  expand,
+  expandAll,
+  expandSubPath,
+  resolveEnvironment,
+  serviceEnvironment,
+} from "./environment.ts";
 
 const POD: KubeObject = {
   metadata: { name: "web", namespace: "default", uid: "u1", labels: { app: "w" } },
@@ -118,4 +125,26 @@ Deno.test("fileKeyRef reads a variable from a file that an init container wrote"
   assert.deepEqual([...await env("B", "a", true), ...await env("A", "b", true)], []);
   await assert.rejects(env("B"), /file a of volume "v": it has no value for B/);
   await assert.rejects(env("A", "b"), /file b of volume "v": it does not exist/);
+});
+
+Deno.test("references can't multiply an environment or a command beyond Linux's limit", async () => {
+  const env = Array.from({ length: 24 }, (_, index) => ({
+    name: `V${index + 1}`,
+    value: `$(V${index})$(V${index})`,
+  }));
+  await assert.rejects(resolve({ env }), /exceeds Linux's limit of 6 MiB/);
+  const values = new Map([["A", "a".repeat(100_000)]]);
+  assert.equal(expandAll(Array(50).fill("$(A)"), values).length, 50);
+  assert.throws(() => expandAll(Array(70).fill("$(A)"), values), /exceeds Linux's limit/);
+});
+
+Deno.test("expansion equals its definition for any text", () => {
+  const values = new Map([["A", "$(A)"], ["", "empty"]]);
+  const byDefinition = (text: string) =>
+    text.replace(
+      /\$\$|\$\(([^)]*)\)/g,
+      (whole, name?: string) => name === undefined ? "$" : values.get(name) ?? whole,
+    );
+  const texts = fc.string({ unit: fc.constantFrom("$", "(", ")", "A", "$(A)") });
+  fc.assert(fc.property(texts, (text) => expand(text, values) === byDefinition(text)));
 });

@@ -4,7 +4,7 @@
 import { dirname, join } from "node:path";
 import type { KubeObject } from "../api/meta.ts";
 import { readVolumeFile } from "./env_file.ts";
-import { expand, expandSubPath, resolveEnvironment } from "./environment.ts";
+import { expandAll, expandSubPath, resolveEnvironment } from "./environment.ts";
 import { hostsMount } from "./etc_hosts.ts";
 import { recordFallback, runHook } from "./hooks.ts";
 import { ensureImage } from "./images/pull.ts";
@@ -204,7 +204,6 @@ async function configOf(
     readVolumeFile(String(volumes.get(name)), path);
   const envs = await resolveEnvironment(pod, spec, { ...context, volumeFile });
   const values = new Map(envs.map(({ name, value }) => [name, value]));
-  const expandAll = (list: readonly string[] = []) => list.map((text) => expand(text, values));
   const mounts = [
     ...await mountsOf(spec, volumes, {
       partsDirectory: context.runsPrograms ? null : partsDirectory(podDirectory(context.root, pod)),
@@ -220,7 +219,10 @@ async function configOf(
     ...await context.deviceClaims.prepare(pod, spec),
     blockDevicesOf(spec, volumes, readOnlyVolumes(pod)),
   ];
-  const [command, args] = [expandAll(spec.command), expandAll(spec.args)];
+  const [command, args] = [
+    expandAll(spec.command ?? [], values),
+    expandAll(spec.args ?? [], values),
+  ];
   return containerConfig(pod, spec, {
     attempt,
     security,

@@ -9,6 +9,7 @@ import { ApiError, internalError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import type { EventRecorder } from "./events.ts";
 import type { Action, Announcement, Call, Controller, Guard, Write } from "./controller.ts";
+import { countValues } from "../api/value_count.ts";
 
 export interface PerformOptions {
   readonly client: Client;
@@ -30,6 +31,9 @@ const DONE: Outcome = { kind: "done" };
 
 /** Maximum concurrent writes of one batch. */
 const BATCH_WIDTH = 500;
+/** Concurrent writes run in one turn of the event loop, so there are fewer of large objects. */
+const BATCH_VALUES = 150_000;
+const VALUES_PER_CHAR = 1 / 32;
 
 /** True if an action needs the API server. */
 export function needsServer({ kind }: Action): boolean {
@@ -100,19 +104,28 @@ async function performCall({ request }: Call, { call, client }: PerformOptions):
   }
 }
 
+/** The objects of a batch are similar, so the first one represents all. */
+function widthFor(writes: readonly Write[]): number {
+  const [first] = writes;
+  if (writes.length < 2 || !("object" in first)) return BATCH_WIDTH;
+  const width = Math.floor(BATCH_VALUES / countValues(first.object, VALUES_PER_CHAR));
+  return Math.max(1, Math.min(width, BATCH_WIDTH));
+}
+
 /** Errors: throws the first failure, after the concurrent writes have ended. */
 async function writeBatch(
   writes: readonly Write[],
   slowStart: boolean,
   options: PerformOptions,
 ): Promise<void> {
-  let width = slowStart ? 1 : BATCH_WIDTH;
+  const widest = widthFor(writes);
+  let width = slowStart ? 1 : widest;
   for (let start = 0; start < writes.length;) {
     const part = writes.slice(start, start + width);
     const outcomes = await Promise.allSettled(part.map((one) => write(one, options)));
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
     start += part.length;
-    width = Math.min(width * 2, BATCH_WIDTH);
+    width = Math.min(width * 2, widest);
   }
 }
 

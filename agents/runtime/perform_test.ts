@@ -87,3 +87,19 @@ Deno.test("the controller is notified of the result of each create", async () =>
   });
   assert.deepEqual(results, [true, false]);
 });
+
+Deno.test("a batch writes fewer large objects at the same time", async () => {
+  const writesAfterFailure = async (text: string) => {
+    const api = new MemoryApi(new ManualClock());
+    await api.client().create(configMaps, { metadata: { namespace: "n", name: "0" } });
+    const writes = Array.from({ length: 20 }, (_, index): Write => ({
+      kind: "create",
+      resource: configMaps,
+      object: { metadata: { namespace: "n", name: `${index}` }, data: { text } },
+    }));
+    await performOn(api, [{ kind: "batch", slowStart: false, writes }]);
+    return api.all("configmaps").length;
+  };
+  assert.equal(await writesAfterFailure("small"), 20);
+  assert.equal(await writesAfterFailure("a".repeat(1_000_000)), 4);
+});

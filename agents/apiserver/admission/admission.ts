@@ -6,6 +6,8 @@
 import type { KubeObject } from "../../api/meta.ts";
 import type { AdmissionChain, AdmissionStep, WriteDependencies } from "../dependencies.ts";
 import type { AdmissionRequest, AdmissionRound } from "../requests/admission_request.ts";
+import { sizeError } from "../../api/kinds/size_limits.ts";
+import { invalid } from "../../api/status.ts";
 
 export interface AdmissionPlugin {
   readonly name: string;
@@ -30,9 +32,13 @@ export function chainOf(plugins: readonly AdmissionPlugin[]): AdmissionChain {
 
 /**
  * Runs the mutating plugins. Returns a Promise only if a plugin waits.
- * Errors: throws or rejects with the first plugin's ApiError.
+ * Errors: throws ApiError 422 for an object above a size limit, before plugins work on it; throws or
+ * rejects with the first plugin's ApiError.
  */
 export function admit(deps: WriteDependencies, request: AdmissionRequest): void | Promise<void> {
+  const { resource, object, old } = request;
+  const error = object === null ? null : sizeError(resource, object, old);
+  if (error !== null) throw invalid(resource, request.name, [error]);
   const pending = runFrom(0, deps.admission.mutating, request, deps);
   if (pending !== undefined) return pending.then(() => runAgain(request, deps));
   return runAgain(request, deps);

@@ -11,7 +11,7 @@ import { hasProtobuf } from "../http/formats/protobuf.ts";
 import { readLongYaml } from "../http/formats/yaml_thread.ts";
 import type { Log } from "../interfaces.ts";
 import { type ApiRequest, type ApiResponse, errorResponse } from "../requests/message.ts";
-import { inTurn, nextStage } from "../stages.ts";
+import { inTurn, nextStage, withPauses } from "../stages.ts";
 import type { VerbResponse } from "../storage/responses.ts";
 import { perform } from "../verbs/call.ts";
 import { answeredObject, recordRequest } from "./audit_response.ts";
@@ -43,6 +43,9 @@ function encoderOf(
     });
 }
 
+/** A write of a larger body can take more than 50 ms. */
+const LARGE_BODY_BYTES = 64 * 1024;
+
 /**
  * Admission is part of each verb that writes, because it validates the object that will be stored.
  */
@@ -51,15 +54,20 @@ export function handleCall(
   request: ApiRequest,
   destination: Target,
 ): Promise<ApiResponse> {
+  // On a manual clock, work never pauses.
+  const isLarge = request.body.length > LARGE_BODY_BYTES && deps.clock.sliceMillis !== Infinity;
+  const run = () => respond(deps, request, destination, isLarge);
+  const start = isLarge ? () => withPauses(run) : run;
   return request.incoming === undefined
-    ? respond(deps, request, destination)
-    : inTurn(() => runAs(workOfRequest(request), () => respond(deps, request, destination)));
+    ? start()
+    : inTurn(() => runAs(workOfRequest(request), start));
 }
 
 async function respond(
   deps: Dependencies,
   request: ApiRequest,
   destination: Target,
+  isLarge: boolean,
 ): Promise<ApiResponse> {
   const encode = encoderOf(deps, request, destination);
   const yaml = readLongYaml(request);
@@ -69,7 +77,7 @@ async function respond(
   } catch (error) {
     return withWarnings(failed(deps.log, request, error), withDeprecation(destination));
   }
-  if (request.incoming !== undefined) await nextStage();
+  if (request.incoming !== undefined || isLarge) await nextStage();
   if (request.trail !== undefined) recordRequest(request.trail, call);
   // Verbs add theirs while they run.
   const warnings = () => withDeprecation(destination, call.warnings);
@@ -80,6 +88,7 @@ async function respond(
   } catch (error) {
     return withWarnings(failed(deps.log, request, error), warnings());
   }
+  if (isLarge) await nextStage();
   request.trail?.responded(() => answeredObject(destination.route.resource, answered));
   return runAs(workOfRequest(request), () => encode(answered, warnings()));
 }

@@ -24,6 +24,7 @@ import type { WriteMetrics } from "./write_metrics.ts";
 import { storeError } from "./store_errors.ts";
 import { BODY_LIMIT_BYTES } from "../body_limit.ts";
 import { cacheOf } from "../cache/lookup.ts";
+import { countValues, tooManyValues } from "../../api/value_count.ts";
 
 /** Dependencies for writing an admitted object. */
 export interface CommitDependencies extends ConversionDependencies {
@@ -84,6 +85,17 @@ function refuseDeep({ group }: Resource, draft: KubeObject, before?: StoredObjec
   if (becomesTooDeep(draft, old)) throw badRequest(TOO_DEEP);
 }
 
+/**
+ * Patches can add values to an object. One that is being deleted or doesn't grow can be written.
+ * Errors: throws ApiError 413.
+ */
+function refuseManyValues({ before, draft, resource }: PutParts, bytes: number): void {
+  const problem = tooManyValues(resource, draft, bytes);
+  if (problem === null || draft.metadata.deletionTimestamp !== undefined) return;
+  if (before?.isUnreadable === false && countValues(draft) <= countValues(before.object)) return;
+  throw requestEntityTooLarge(problem);
+}
+
 interface DryRun {
   readonly resource: Resource;
   readonly draft: KubeObject;
@@ -139,6 +151,7 @@ function commitDraft(deps: CommitDependencies, parts: PutParts): Promise<StoredO
   const isProtobuf = deps.storesProtobuf() && canBeProtobuf(resource);
   const value = encodeStored(draft, isProtobuf, isProtobuf ? before?.version : undefined);
   if (value.length > BODY_LIMIT_BYTES) throw requestEntityTooLarge(BODY_LIMIT_BYTES);
+  refuseManyValues(parts, value.length);
   // Objects can differ in ways that protobuf does not, such as an empty list and an absent one.
   const isSame = isProtobuf && before?.size === value.length && !deps.isStale(key) &&
     Buffer.compare(before.value, value) === 0;

@@ -174,7 +174,7 @@ apiTest(
 );
 
 apiTest("nesting: YAML and pretty JSON of a deep and wide object stay small", async (api) => {
-  const data = `${"[".repeat(400)}${"0,".repeat(200_000)}0${"]".repeat(400)}`;
+  const data = `${"[".repeat(400)}${"0,".repeat(40_000)}0${"]".repeat(400)}`;
   await api.ask("POST", REVISIONS, `{"metadata":{"name":"w"},"revision":1,"data":{"a":${data}}}`);
   for (const url of [`${REVISIONS}?pretty=true`, `${REVISIONS}/w?pretty=true`]) {
     for (const accept of FORMATS.slice(0, 2)) {

@@ -429,9 +429,9 @@ function conclude(context: Context, scale: KubeObject, decision: Decision): read
 function report(autoscaler: HorizontalPodAutoscaler, status: Status): Write[] {
   const { generation } = autoscaler.metadata;
   const observed = generation ? { observedGeneration: generation } : {};
-  const before = autoscaler.status?.conditions ?? [];
+  const before = new Set(autoscaler.status?.conditions);
   const conditions = status.conditions?.map((one) =>
-    before.includes(one) ? one : { ...one, ...observed }
+    before.has(one) ? one : { ...one, ...observed }
   );
   return statusWrite(autoscalers, autoscaler, { ...status, ...observed, conditions });
 }

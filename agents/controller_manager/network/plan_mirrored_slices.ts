@@ -10,7 +10,6 @@ import type { Service } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
 import { controllerReference } from "../ownership.ts";
-import type { BackendPort } from "./service_pods.ts";
 import {
   type EndpointGroup,
   EndpointGroups,
@@ -82,6 +81,9 @@ function planMirror(key: string, { view }: PlanInput, capacity: number): Action[
   return [...actions, ...events];
 }
 
+type Group = ReturnType<EndpointGroups["of"]>;
+type GroupOf = (family: "IPv4" | "IPv6") => Group;
+
 function groupsOf(
   source: Endpoints,
   capacity: number,
@@ -89,11 +91,10 @@ function groupsOf(
   const groups = new EndpointGroups();
   let invalid = 0;
   let surplus = 0;
-  const add = (address: EndpointAddress, ports: readonly BackendPort[], ready: boolean) => {
+  const add = (address: EndpointAddress, groupOf: GroupOf, ready: boolean) => {
     const parsed = parseAddress(address.ip);
     if (parsed === null) return void invalid++;
-    const family = parsed.family === 6 ? "IPv6" : "IPv4";
-    const group = groups.of(family, ports);
+    const group = groupOf(parsed.family === 6 ? "IPv6" : "IPv4");
     if (group.length >= capacity) return void surplus++;
     const { targetRef, nodeName, hostname } = address;
     group.push({
@@ -110,8 +111,11 @@ function groupsOf(
       name: one.name ?? "",
       protocol: one.protocol ?? "TCP",
     }));
-    for (const address of addresses) add(address, own, true);
-    for (const address of notReadyAddresses) add(address, own, false);
+    // Finding a group takes a step for each port.
+    const known: { IPv4?: Group; IPv6?: Group } = {};
+    const groupOf: GroupOf = (family) => known[family] ??= groups.of(family, own);
+    for (const address of addresses) add(address, groupOf, true);
+    for (const address of notReadyAddresses) add(address, groupOf, false);
   }
   const warn = (count: number, reason: string, message: string): Action[] =>
     count === 0 ? [] : [{ kind: "event", about: source, type: "Warning", reason, message }];

@@ -9,7 +9,7 @@ import { fromLabelSelector } from "../../api/selector.ts";
 import type { SelectorField } from "../../client/label_indexes.ts";
 import { objectKey } from "../../client/lister.ts";
 import type { View, Watch } from "../../runtime/controller.ts";
-import type { Pod, Service, ServicePort } from "../../api/types.ts";
+import type { Pod, Service } from "../../api/types.ts";
 import { isReady, isTerminal } from "../pod_state.ts";
 
 /** Pods change in bursts; one plan covers a tenth of a second of changes. */
@@ -72,8 +72,12 @@ export function addressesOf(pod: Pod, family: Family): string[] {
 
 /** The ports of a service on one pod; those the pod does not have are left out. */
 export function portsOf(service: Service, pod: Pod): BackendPort[] {
+  let named: ReadonlyMap<string, number> | undefined;
   return (service.spec.ports ?? []).flatMap((port) => {
-    const number = portNumber(port, pod);
+    const target = port.targetPort ?? port.port;
+    const number = typeof target === "number"
+      ? target || port.port
+      : (named ??= namedPorts(pod)).get(`${port.protocol ?? "TCP"} ${target}`);
     if (number === undefined) return [];
     return [{
       ...(port.name === undefined ? {} : { name: port.name }),
@@ -84,19 +88,15 @@ export function portsOf(service: Service, pod: Pod): BackendPort[] {
   });
 }
 
-function portNumber(port: ServicePort, pod: Pod): number | undefined {
-  const target = port.targetPort ?? port.port;
-  if (typeof target === "number") return target === 0 ? port.port : target;
-  const sidecars = (pod.spec.initContainers ?? []).filter((one) => one.restartPolicy === "Always");
-  for (const container of [...pod.spec.containers, ...sidecars]) {
-    for (const candidate of container.ports ?? []) {
-      const protocol = candidate.protocol ?? "TCP";
-      if (candidate.name === target && protocol === (port.protocol ?? "TCP")) {
-        return candidate.containerPort;
-      }
-    }
-  }
-  return undefined;
+/** The numbers of a pod's named ports, by protocol and name; of equal names the first. */
+function namedPorts({ spec }: Pod): ReadonlyMap<string, number> {
+  const sidecars = (spec.initContainers ?? []).filter((one) => one.restartPolicy === "Always");
+  const ports = [...spec.containers, ...sidecars].flatMap(({ ports }) => ports ?? []).reverse();
+  return new Map(
+    ports.flatMap(({ name, protocol = "TCP", containerPort }) =>
+      name === undefined ? [] : [[`${protocol} ${name}`, containerPort] as const]
+    ),
+  );
 }
 
 /** The pod's hostname in the DNS records of a headless Service. */

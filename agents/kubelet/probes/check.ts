@@ -1,7 +1,7 @@
 /** One check of a container, as a probe describes it. */
 import type { KubeObject } from "../../api/meta.ts";
 import { GrpcCode, GrpcError } from "../../runtime/grpc/connection.ts";
-import { expand } from "../environment.ts";
+import { expandAll } from "../environment.ts";
 import type { ContainerRuntime } from "../runtime_port.ts";
 import { openTcp } from "./byte_stream.ts";
 import { checkGrpcHealth } from "./grpc_health.ts";
@@ -61,7 +61,7 @@ function commandOf(probe: Spec, { container }: CheckTarget): readonly string[] {
   const values = new Map<string, string>(
     (container.env ?? []).map(({ name, value = "" }: Spec) => [name, value]),
   );
-  return (probe.exec.command ?? []).map((word: string) => expand(word, values));
+  return expandAll(probe.exec.command ?? [], values);
 }
 
 function failed(error: unknown): CheckResult {

@@ -185,8 +185,8 @@ export const CONTROLLER_BUGS: readonly PlantedBug[] = [
   {
     effect: "A Service forwards UDP to the TCP port of the same name.",
     file: "agents/controller_manager/network/service_pods.ts",
-    old: 'candidate.name === target && protocol === (port.protocol ?? "TCP")',
-    new: "candidate.name === target",
+    old: '.get(`${port.protocol ?? "TCP"} ${target}`)',
+    new: ".get(`TCP ${target}`)",
     testFile: "agents/controller_manager/network/plan_endpoint_slice_test.ts",
     test: "endpoint slices: a named port is found by its protocol, also in a sidecar",
   },
@@ -242,8 +242,8 @@ export const CONTROLLER_BUGS: readonly PlantedBug[] = [
   {
     effect: "A controller sends hundreds of requests although the first pod was rejected.",
     file: "agents/runtime/perform.ts",
-    old: "slowStart ? 1 : BATCH_WIDTH",
-    new: "BATCH_WIDTH",
+    old: "slowStart ? 1 : widest",
+    new: "widest",
     testFile: "agents/runtime/perform_test.ts",
     test: "a batch with a slow start ends with its first write if that fails",
   },

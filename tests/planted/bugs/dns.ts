@@ -87,7 +87,7 @@ export const DNS_BUGS: readonly PlantedBug[] = [
   {
     effect: "An endpoint in several slices has SRV records only for the ports of the last one.",
     file: "agents/addons/dns/records/service_records.ts",
-    old: "ports: [...known, ...added]",
+    old: "ports: joined.get(known)!",
     new: "ports: open",
     testFile: "agents/addons/dns/records/plan_answer_test.ts",
     test: "each query of the DNS specification for Services gets its response",

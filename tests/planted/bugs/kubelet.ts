@@ -160,8 +160,8 @@ export const KUBELET_BUGS: readonly PlantedBug[] = [
   {
     effect: "A variable of env does not replace that of envFrom.",
     file: "agents/kubelet/environment.ts",
-    old: "if (value !== null) values.set(variable.name, value);",
-    new: "if (value !== null && !values.has(variable.name)) values.set(variable.name, value);",
+    old: "if (value === null) continue;",
+    new: "if (value === null || values.has(variable.name)) continue;",
     testFile: "agents/kubelet/environment_test.ts",
     test:
       "environment: literals, references, pod fields and resources, and the last value of a name is used",

@@ -48,6 +48,8 @@ export type Finding =
 const SCHEMA_VERSION = "1.1.0";
 const SCHEMA_TTL_SECONDS = 28_800;
 const SRV_PRIORITY = 0;
+/** More than a message of 65,535 bytes can hold. */
+const MAX_SRV_RECORDS = 4_000;
 
 const MISSING: Finding = {
   kind: "records",
@@ -195,15 +197,16 @@ function service(labels: readonly string[], namespace: string, lookup: Lookup): 
         () => true,
       );
     }
-    const isProtocol = places.some(({ ports }) =>
-      ports.some(({ name, protocol }) => name !== "" && `_${protocol}` === first)
+    const isProtocol = hasPort(
+      places,
+      ({ name, protocol }) => name !== "" && `_${protocol}` === first,
     );
     return isProtocol ? EMPTY : MISSING;
   }
   if (labels.length > 3 || !first.startsWith("_") || !second.startsWith("_")) return MISSING;
   const isWanted = ({ name, protocol }: NamedPort) =>
     name !== "" && `_${name}` === first && `_${protocol}` === second;
-  if (!places.some(({ ports }) => ports.some(isWanted))) return MISSING;
+  if (!hasPort(places, isWanted)) return MISSING;
   return question.type === TYPE.SRV || question.type === TYPE.ANY
     ? found(...srvRecords(lookup, places, isWanted))
     : EMPTY;
@@ -214,6 +217,11 @@ interface Place {
   readonly name: string;
   readonly addresses: readonly Address[];
   readonly ports: readonly NamedPort[];
+}
+
+/** The endpoints of a slice share one list of ports, which is searched once. */
+function hasPort(places: readonly Place[], isWanted: (port: NamedPort) => boolean): boolean {
+  return [...new Set(places.map(({ ports }) => ports))].some((ports) => ports.some(isWanted));
 }
 
 function placesOf(known: ServiceRecords, own: string): readonly Place[] {
@@ -248,9 +256,14 @@ function srvRecords(
 ): [ResourceRecord[], ResourceRecord[]] {
   const records = new Map<string, RecordData & { readonly kind: "srv" }>();
   const glue: ResourceRecord[] = [];
+  const wanted = new Map<Place["ports"], readonly number[]>();
   for (const { name: target, ports, addresses } of places) {
-    const open = ports.filter(isWanted);
-    for (const { port } of open) {
+    if (records.size >= MAX_SRV_RECORDS) break;
+    if (!wanted.has(ports)) {
+      wanted.set(ports, [...new Set(ports.filter(isWanted).map(({ port }) => port))]);
+    }
+    const open = wanted.get(ports)!;
+    for (const port of open) {
       const data = { kind: "srv", priority: SRV_PRIORITY, weight: 0, port, target } as const;
       records.set(`${port} ${target}`, data);
     }

@@ -71,7 +71,9 @@ function endpointsOf(
   const found = new Map<string, EndpointRecord>();
   for (const { endpoints, ports, addressType } of slices) {
     if (addressType === "FQDN") continue;
-    const open = (ports ?? []).map(portOf);
+    const open: Ports = (ports ?? []).map(portOf);
+    // Endpoints share their lists of ports, so that the work is not the product of the two.
+    const joined = new Map([[open, open]]);
     for (const { addresses, conditions, hostname } of endpoints ?? []) {
       // Missing conditions count as ready.
       if (conditions?.ready === false && !takesUnready) continue;
@@ -80,17 +82,20 @@ function endpointsOf(
         if (address === null) continue;
         const name = hostname ? hostname.toLowerCase() : dashed(text);
         const key = `${name} ${text}`;
-        const known = found.get(key)?.ports ?? [];
-        const added = open.filter((one) => !known.some((other) => isSamePort(one, other)));
-        found.set(key, { hostname: name, address, ports: [...known, ...added] });
+        const known = found.get(key)?.ports ?? open;
+        if (!joined.has(known)) joined.set(known, joinPorts(known, open));
+        found.set(key, { hostname: name, address, ports: joined.get(known)! });
       }
     }
   }
   return [...found.values()];
 }
 
-function isSamePort(one: NamedPort, other: NamedPort): boolean {
-  return one.name === other.name && one.protocol === other.protocol && one.port === other.port;
+type Ports = readonly NamedPort[];
+
+function joinPorts(known: Ports, added: Ports): Ports {
+  const idOf = ({ name, protocol, port }: NamedPort) => `${name} ${protocol} ${port}`;
+  return [...new Map([...known, ...added].map((one) => [idOf(one), one])).values()];
 }
 
 /** `10-0-0-7`, `fd00--7`. */

@@ -28,6 +28,7 @@ export function planIngress(ingress: Ingress, secretOf: SecretOf): Planned {
   const base = { owner, isOneLabel: true, method: null, headers: [], query: [] } as const;
   const routes: Route[] = [];
   const rules = spec.rules ?? [];
+  const hasTls = tlsTest(spec.tls);
   const backendsOf = (backend: IngressBackend): readonly WeightedBackend[] => {
     const found = serviceOf(namespace, backend);
     if (found !== null) return [{ weight: 1, backend: found }];
@@ -40,7 +41,7 @@ export function planIngress(ingress: Ingress, secretOf: SecretOf): Planned {
   };
   for (const { host: named = "", http } of rules) {
     const host = named.toLowerCase();
-    const policy = policyOf(planned, hasTls(spec.tls, host));
+    const policy = policyOf(planned, hasTls(host));
     for (const path of http?.paths ?? []) {
       const match = matchOf(path, planned.isRegex);
       if ("problem" in match) {
@@ -55,7 +56,7 @@ export function planIngress(ingress: Ingress, secretOf: SecretOf): Planned {
     const backends = backendsOf(spec.defaultBackend);
     const hosts = rules.length === 0 ? [""] : rules.map(({ host = "" }) => host.toLowerCase());
     for (const host of new Set(hosts)) {
-      const policy = policyOf(planned, hasTls(spec.tls, host));
+      const policy = policyOf(planned, hasTls(host));
       const path = { kind: "prefix", value: "/" } as const;
       routes.push({ ...base, host, path, isFallback: true, backends, policy });
     }
@@ -111,16 +112,12 @@ function serviceOf(namespace: string, { service }: IngressBackend): ServicePortR
   return { namespace, service: name, port: port?.name || port?.number || 0 };
 }
 
-function hasTls(tls: readonly IngressTLS[] = [], host: string): boolean {
-  return tls.some(({ hosts = [] }) => {
-    return hosts.length === 0 || hosts.some((one) => covers(one.toLowerCase(), host));
-  });
-}
-
-/** True if a name, or a wildcard for one label, matches a host. */
-export function covers(name: string, host: string): boolean {
-  if (name === host) return true;
-  return name.startsWith("*.") && host.slice(host.indexOf(".")) === name.slice(1);
+/** @returns a function that is true for the hosts which an entry covers */
+function tlsTest(tls: readonly IngressTLS[] = []): (host: string) => boolean {
+  if (tls.some(({ hosts = [] }) => hosts.length === 0)) return () => true;
+  const names = new Set(tls.flatMap(({ hosts = [] }) => hosts.map((one) => one.toLowerCase())));
+  return (host) =>
+    names.has(host) || (host.includes(".") && names.has(`*${host.slice(host.indexOf("."))}`));
 }
 
 function certificatesOf({ metadata, spec }: Ingress): readonly CertificateRef[] {

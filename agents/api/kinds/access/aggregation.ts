@@ -4,10 +4,10 @@
  * gathered.
  * Source: pkg/controller/clusterroleaggregation (v1.36).
  */
-import { equalJson } from "../../json_values.ts";
 import type { KubeObject } from "../../meta.ts";
 import type { ClusterRole, PolicyRule } from "../../schema/generated/rbac_v1.ts";
 import { fromLabelSelector, matchesLabels } from "../../selector.ts";
+import { equalJson } from "../../json_values.ts";
 
 const MANAGER = "clusterrole-aggregation-controller";
 
@@ -52,9 +52,11 @@ export function aggregatedRules(role: ClusterRole, all: Iterable<ClusterRole>): 
     selectors.some((selector) => matchesLabels(selector, source.metadata.labels ?? {}))
   );
   sources.sort((a, b) => a.metadata.name! < b.metadata.name! ? -1 : 1);
-  const rules: PolicyRule[] = [];
+  const rules = new Map<string, PolicyRule>();
   for (const rule of sources.flatMap((source) => source.rules ?? [])) {
-    if (!rules.some((known) => equalJson(known, rule))) rules.push(rule);
+    const { verbs, apiGroups, resources, resourceNames, nonResourceURLs } = rule;
+    const text = JSON.stringify([verbs, apiGroups, resources, resourceNames, nonResourceURLs]);
+    if (!rules.has(text)) rules.set(text, rule);
   }
-  return rules;
+  return [...rules.values()];
 }

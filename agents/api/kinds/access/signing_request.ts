@@ -20,6 +20,7 @@ export type {
   CertificateSigningRequest,
   CertificateSigningRequestCondition,
 } from "../../schema/generated/certificates_v1.ts";
+import { repeatedIndexes } from "../../repeats.ts";
 
 const USAGES = [
   "any",
@@ -111,18 +112,19 @@ function prepareForApproval(draft: KubeObject, old: KubeObject, context?: RuleCo
 
 function validateConditions(problems: Problems, conditions: readonly Condition[]): void {
   const path = "status.conditions";
+  const before = new Set<string>();
   conditions.forEach(({ type, status }, index) => {
     const at = `${path}[${index}]`;
     if (!type) problems.required(`${at}.type`);
     const allowed = FINAL.includes(type) ? ["True"] : STATUSES;
     if (!status) problems.required(`${at}.status`);
     else if (!allowed.includes(status)) problems.notSupported(`${at}.status`, status, allowed);
-    const before = conditions.slice(0, index).map((condition) => condition.type);
     const opposite = DECISIONS.find((decision) => decision !== type) ?? "";
-    if (DECISIONS.includes(type) && before.includes(opposite)) {
+    if (DECISIONS.includes(type) && before.has(opposite)) {
       problems.invalid(path, type, "Approved and Denied conditions are mutually exclusive");
     }
-    if (before.includes(type)) problems.duplicate(`${at}.type`, type);
+    if (before.has(type)) problems.duplicate(`${at}.type`, type);
+    before.add(type);
   });
 }
 
@@ -152,10 +154,11 @@ function validate(draft: KubeObject): FieldError[] {
   }
   const usages = spec?.usages ?? [];
   if (usages.length === 0) problems.required("spec.usages");
+  const repeated = repeatedIndexes(usages);
   usages.forEach((usage, index) => {
     const at = `spec.usages[${index}]`;
     if (!USAGES.includes(usage)) problems.notSupported(at, usage, USAGES);
-    if (usages.indexOf(usage) < index) problems.duplicate(at, usage);
+    if (repeated.has(index)) problems.duplicate(at, usage);
   });
   if (spec?.signerName === LEGACY_SIGNER) {
     const detail = "the legacy signerName is not allowed via this API version";

@@ -11,6 +11,7 @@ import type {
   RuleWithOperations,
 } from "../../schema/generated/admissionregistration_v1.ts";
 import type { Problems } from "../problems.ts";
+import { repeatedIndexes } from "../../repeats.ts";
 
 export const FAILURE_POLICIES = ["Fail", "Ignore"];
 export const MATCH_POLICIES = ["Equivalent", "Exact"];
@@ -129,9 +130,10 @@ export function validateMatchResources(
       const path = `${at}.${field}[${index}]`;
       validateRule(problems, path, rule);
       const names = rule.resourceNames ?? [];
+      const repeated = repeatedIndexes(names);
       names.forEach((name, position) => {
         problems.checkName(`${path}.resourceNames[${position}]`, name, checkPathSegment);
-        if (names.indexOf(name) < position) {
+        if (repeated.has(position)) {
           problems.duplicate(`${path}.resourceNames[${position}]`, name);
         }
       });

@@ -39,6 +39,7 @@ export type {
   ValidatingAdmissionPolicy,
   ValidatingAdmissionPolicyBinding,
 } from "../../schema/generated/admissionregistration_v1.ts";
+import { repeatedIndexes } from "../../repeats.ts";
 
 const MUTATED_OPERATIONS = ["*", "CONNECT", "CREATE", "UPDATE"];
 const REINVOCATIONS = ["IfNeeded", "Never"];
@@ -251,10 +252,11 @@ function validateBinding(draft: KubeObject, isValidating: boolean): FieldError[]
   if (!isValidating) return problems.errors;
   const actions = spec.validationActions ?? [];
   if (actions.length === 0) problems.required("spec.validationActions");
+  const repeated = repeatedIndexes(actions);
   actions.forEach((action, index) => {
     const at = `spec.validationActions[${index}]`;
     if (!ACTIONS.includes(action)) problems.notSupported(at, action, ACTIONS);
-    if (actions.indexOf(action) < index) problems.duplicate(at, action);
+    if (repeated.has(index)) problems.duplicate(at, action);
   });
   if (actions.includes("Deny") && actions.includes("Warn")) {
     problems.invalid(

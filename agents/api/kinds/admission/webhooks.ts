@@ -29,6 +29,7 @@ export type {
   ValidatingWebhook,
   ValidatingWebhookConfiguration,
 } from "../../schema/generated/admissionregistration_v1.ts";
+import { repeatedIndexes } from "../../repeats.ts";
 
 type Webhook = ValidatingWebhook & Pick<MutatingWebhook, "reinvocationPolicy">;
 
@@ -135,9 +136,10 @@ export function validateReviewVersions(
   if (versions.length === 0) {
     return problems.required(path, `must specify one of ${REVIEW_VERSIONS.join(", ")}`);
   }
+  const repeated = repeatedIndexes(versions);
   versions.forEach((version, index) => {
     const at = `${path}[${index}]`;
-    if (versions.indexOf(version) < index) {
+    if (repeated.has(index)) {
       return problems.invalid(at, version, "duplicate version");
     }
     problems.checkName(at, version, checkDns1035Label);

@@ -118,11 +118,11 @@ function withClaims(spec: StatefulSetSpec): StatefulSetSpec {
   const podSpec = spec.template?.spec;
   if (podSpec === undefined) return spec;
   const names = (spec.volumeClaimTemplates ?? []).map(({ metadata }) => metadata?.name ?? "");
-  const claims = [...new Set(names)];
-  const own = (podSpec.volumes ?? []).filter((volume) => !claims.includes(volume.name));
+  const claims = new Set(names);
+  const own = (podSpec.volumes ?? []).filter((volume) => !claims.has(volume.name));
   const volumes = [
     ...own,
-    ...claims.map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
+    ...Array.from(claims, (name) => ({ name, persistentVolumeClaim: { claimName: name } })),
   ];
   // The controller names each pod and its subdomain itself.
   const { hostname: _pod, subdomain: _service, ...rest } = podSpec;

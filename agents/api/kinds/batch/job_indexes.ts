@@ -33,12 +33,16 @@ function notIncreasing(previous: number, current: number): string {
 
 /** @returns the first index that is in both texts; -1 if there is none. Ignores invalid ranges. */
 export function firstShared(left: string, right: string): number {
-  const rights = intervalsOf(right);
-  const shared = intervalsOf(left).flatMap(([from, to]) =>
-    rights.filter(([first, last]) => from <= last && first <= to)
-      .map(([first]) => Math.max(from, first))
+  const [lefts, rights] = [left, right].map((text) =>
+    intervalsOf(text).sort(([one], [other]) => one - other)
   );
-  return shared.length === 0 ? -1 : shared.reduce((a, b) => Math.min(a, b));
+  for (let [i, k] = [0, 0]; i < lefts.length && k < rights.length;) {
+    const [[from, to], [first, last]] = [lefts[i], rights[k]];
+    if (to < first) i++;
+    else if (last < from) k++;
+    else return Math.max(from, first);
+  }
+  return -1;
 }
 
 function intervalsOf(text: string): (readonly [from: number, to: number])[] {

@@ -12,6 +12,7 @@ import type {
 import { tooMany } from "../devices/requests.ts";
 import type { Problems } from "../problems.ts";
 import { countIndexes } from "./job_indexes.ts";
+import { repeatedIndexes } from "../../repeats.ts";
 
 const MAX_RULES = 20;
 const MAX_PATTERNS = 20;
@@ -87,12 +88,13 @@ function validateExitCodes(
     problems.invalid(`${at}.values`, values, "at least one value is required");
   }
   tooMany(problems, `${at}.values`, values.length, MAX_EXIT_CODES);
+  const repeated = repeatedIndexes(values);
   values.forEach((value, index) => {
     const place = `${at}.values[${index}]`;
     if (operator === "In" && value === 0) {
       problems.invalid(place, value, "must not be 0 for the In operator");
     }
-    if (values.indexOf(value) < index) problems.duplicate(place, value);
+    if (repeated.has(index)) problems.duplicate(place, value);
   });
   if (values.some((value, index) => index > 0 && values[index - 1] > value)) {
     problems.invalid(`${at}.values`, values, "must be ordered");

@@ -66,18 +66,23 @@ function validate(draft: KubeObject): FieldError[] {
 }
 
 function endpointsCell(object: KubeObject): string {
-  const list: string[] = [];
-  for (const { addresses = [], ports = [] } of (object as Endpoints).subsets ?? []) {
-    if (ports.length === 0) append(list, addresses.map((address) => address.ip));
+  const { subsets } = object as Endpoints;
+  if (subsets === undefined) return "<none>";
+  const shown = [...endpointTexts(subsets).take(SHOWN)].join(",");
+  const count = subsets.reduce(
+    (sum, { addresses = [], ports = [] }) => sum + addresses.length * Math.max(1, ports.length),
+    0,
+  );
+  return count > SHOWN ? `${shown} + ${count - SHOWN} more...` : shown;
+}
+
+function* endpointTexts(subsets: NonNullable<Endpoints["subsets"]>): Generator<string> {
+  for (const { addresses = [], ports = [] } of subsets) {
+    if (ports.length === 0) yield* addresses.map(({ ip }) => ip);
     for (const { port } of ports) {
-      for (const { ip } of addresses) {
-        list.push(ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`);
-      }
+      for (const { ip } of addresses) yield ip.includes(":") ? `[${ip}]:${port}` : `${ip}:${port}`;
     }
   }
-  if ((object as Endpoints).subsets === undefined) return "<none>";
-  const shown = list.slice(0, SHOWN).join(",");
-  return list.length > SHOWN ? `${shown} + ${list.length - SHOWN} more...` : shown;
 }
 
 export const endpointsRules: Rules = {

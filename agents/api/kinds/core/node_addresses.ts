@@ -14,7 +14,8 @@ export function addressesOf({ status }: Node): readonly string[] {
  */
 export function mainAddressesOf(node: Node): readonly string[] {
   const all = addressesOf(node).map(parseAddress).filter((address) => address !== null);
-  return all.filter(({ family }, index) =>
-    all.findIndex((other) => other.family === family) === index
-  ).map(formatAddress);
+  return Array.from(
+    Map.groupBy(all, ({ family }) => family).values(),
+    ([first]) => formatAddress(first),
+  );
 }

@@ -6,6 +6,7 @@
 import { checkAddress, parseAddress } from "../../ip.ts";
 import type { ServiceSpec } from "../../schema/generated/core_v1.ts";
 import { Problems } from "../problems.ts";
+import { repeatedIndexes } from "../../repeats.ts";
 
 const FAMILIES = ["IPv4", "IPv6"];
 const POLICIES = ["PreferDualStack", "RequireDualStack", "SingleStack"];
@@ -31,10 +32,11 @@ export function validateAddresses(problems: Problems, spec: ServiceSpec): void {
     const detail = "must be empty when `clusterIP` is not specified";
     problems.invalid(path, clusterIPs, detail);
   }
+  const repeated = repeatedIndexes(ipFamilies);
   ipFamilies.forEach((family, index) => {
     const at = `spec.ipFamilies[${index}]`;
     if (!FAMILIES.includes(family)) problems.notSupported(at, family, FAMILIES);
-    if (ipFamilies.indexOf(family) < index) problems.duplicate(at, family);
+    if (repeated.has(index)) problems.duplicate(at, family);
   });
   if (ipFamilyPolicy !== undefined && !POLICIES.includes(ipFamilyPolicy)) {
     problems.notSupported("spec.ipFamilyPolicy", ipFamilyPolicy, POLICIES);

@@ -34,6 +34,7 @@ export type {
   CustomResourceDefinitionVersion,
   JSONSchemaProps,
 } from "../../schema/generated/apiextensions_v1.ts";
+import { repeatedIndexes } from "../../repeats.ts";
 
 const SCOPES = ["Cluster", "Namespaced"];
 const STRATEGIES = ["None", "Webhook"];
@@ -281,9 +282,10 @@ function validateConversion(
   } else validateClientConfig(problems, `${at}.webhookClientConfig`, webhook.clientConfig);
   const versions = webhook?.conversionReviewVersions ?? [];
   const path = `${at}.conversionReviewVersions`;
+  const repeated = repeatedIndexes(versions);
   versions.forEach((version, index) => {
     const at = `${path}[${index}]`;
-    if (versions.indexOf(version) < index) problems.invalid(at, version, "duplicate version");
+    if (repeated.has(index)) problems.invalid(at, version, "duplicate version");
     else problems.checkName(at, version, checkDns1035Label);
   });
   if (versions.length === 0) problems.required(path);

@@ -4,6 +4,7 @@
  */
 import type { JSONSchemaProps } from "../../schema/generated/apiextensions_v1.ts";
 import type { Problems } from "../problems.ts";
+import { repeatedIndexes } from "../../repeats.ts";
 
 const LIST_TYPES = ["atomic", "set", "map"];
 
@@ -68,13 +69,15 @@ function validateMapKeys(
     const detail = "must be object if parent array's x-kubernetes-list-type is map";
     problems.invalid(`${at}.items.type`, item.type ?? "", detail);
   }
+  const repeated = repeatedIndexes(keys);
+  const required = new Set(item.required);
   keys.forEach((key, index) => {
     const property = item.properties?.[key];
     const place = `${at}.items.properties[${key}]`;
     if (property === undefined) {
       return problems.invalid(path, keys, "entries must all be names of item properties");
     }
-    if (keys.indexOf(key) < index) {
+    if (repeated.has(index)) {
       problems.invalid(path, keys, "must not contain duplicate entries");
     }
     if (property.type === "array" || property.type === "object") {
@@ -85,7 +88,7 @@ function validateMapKeys(
       const detail = "this property is in x-kubernetes-list-map-keys, so it cannot be nullable";
       problems.forbidden(`${place}.nullable`, detail);
     }
-    if ((property.default ?? null) === null && !(item.required ?? []).includes(key)) {
+    if ((property.default ?? null) === null && !required.has(key)) {
       problems.required(
         `${place}.default`,
         "this property is in x-kubernetes-list-map-keys, so it must have a default or be a " +

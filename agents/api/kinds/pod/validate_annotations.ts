@@ -54,6 +54,7 @@ export function validatePodAnnotations(
   annotations: Annotations,
   spec: PodSpec | undefined,
 ): void {
+  let containers: ReadonlySet<string> | undefined;
   for (const [key, value] of Object.entries(annotations ?? {})) {
     const at = `${path}[${key}]`;
     if (key === MIRROR && !spec?.nodeName) {
@@ -65,9 +66,10 @@ export function validatePodAnnotations(
       validateSeccompName(problems, `${path}.${key}`, value);
     } else if (key.startsWith(APP_ARMOR)) {
       const name = key.slice(APP_ARMOR.length);
-      const isKnown = placedContainers("", spec ?? { containers: [] })
-        .some(([, container]) => container.name === name);
-      if (!isKnown) problems.invalid(at, name, "container not found");
+      containers ??= new Set(
+        placedContainers("", spec ?? { containers: [] }).map(([, container]) => container.name),
+      );
+      if (!containers.has(name)) problems.invalid(at, name, "container not found");
       const isValid = ["", "runtime/default", "unconfined"].includes(value) ||
         value.startsWith("localhost/");
       if (isValid) continue;

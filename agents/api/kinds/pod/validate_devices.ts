@@ -14,6 +14,8 @@ import type {
 } from "../../schema/generated/core_v1.ts";
 import type { Problems } from "../problems.ts";
 
+/** Names of claims that an error lists. */
+const MAX_LISTED = 100;
 const RESIZED = ["cpu", "memory"];
 const RESIZE_POLICIES = ["NotRequired", "RestartContainer"];
 
@@ -53,9 +55,10 @@ export function validateClaimStatuses(problems: Problems, { spec, status }: Pod)
   const { resourceClaimStatuses = [], extendedResourceClaimStatus } = status ?? {};
   if (resourceClaimStatuses.length === 0 && extendedResourceClaimStatus === undefined) return;
   const names = new Set<string>();
+  const claims = new Set(spec?.resourceClaims?.map(({ name }) => name));
   resourceClaimStatuses.forEach(({ name, resourceClaimName }, index) => {
     const at = `status.resourceClaimStatuses[${index}]`;
-    if (!spec?.resourceClaims?.some((claim) => claim.name === name)) {
+    if (!claims.has(name)) {
       const detail = "must match the name of an entry in `spec.resourceClaims`";
       problems.invalid(`${at}.name`, name, detail);
     }
@@ -113,18 +116,21 @@ export function validateClaimUses(
   resources: ResourceRequirements | undefined,
   known: ReadonlySet<string>,
 ): void {
-  const used = new Set<string>();
-  (resources?.claims ?? []).forEach(({ name, request }, index) => {
+  if (resources?.claims === undefined) return;
+  const [used, usedInPart] = [new Set<string>(), new Set<string>()];
+  let listed: string | undefined;
+  resources.claims.forEach(({ name, request }, index) => {
     const at = `${path}[${index}]`;
     if (!name) return problems.required(at);
     if (request) problems.checkName(`${at}.request`, request, checkDns1123Label);
     const key = request ? `${name}/${request}` : name;
     const overlaps = used.has(name) || used.has(key) ||
-      (!request && [...used].some((other) => other.startsWith(`${name}/`)));
+      (!request && usedInPart.has(name));
     if (overlaps) problems.duplicate(at, used.has(name) || !request ? name : key);
     used.add(key);
+    if (request) usedInPart.add(name);
     if (known.has(name)) return;
-    const listed = [...known].sort().join(", ");
+    listed ??= Array.from(known.values().take(MAX_LISTED)).sort().join(", ");
     problems.errors.push({
       type: "notFound",
       path: at,

@@ -94,11 +94,22 @@ function validateSource(
   else problems.checkName(`${at}.volumeName`, volumeName, checkDns1123Label);
   if (!path) problems.required(`${at}.path`);
   else validateInnerPath(problems, `${at}.path`, path);
-  const volume = volumes.find(({ name }) => name === volumeName);
+  const volume = volumesByName(volumes).get(volumeName);
   if (volume === undefined) problems.notFound(`${at}.volumeName`, volumeName ?? "");
   else if (volume.emptyDir === undefined) {
     problems.invalid(`${at}.volumeName`, volumeName, "referenced volume must be of type emptyDir");
   }
+}
+
+const indexed = new WeakMap<readonly Volume[], ReadonlyMap<string, Volume>>();
+
+/** Of volumes with the same name, the first. */
+function volumesByName(volumes: readonly Volume[]): ReadonlyMap<string, Volume> {
+  let byName = indexed.get(volumes);
+  if (byName === undefined) {
+    indexed.set(volumes, byName = new Map(volumes.toReversed().map((one) => [one.name, one])));
+  }
+  return byName;
 }
 
 export function validateEnvFrom(

@@ -24,6 +24,8 @@ export function validateMounts(
   const { volumeMounts = [], volumeDevices = [] } = container;
   const path = `${at}.volumeMounts`;
   const taken = new Set<string>();
+  const deviceNames = setOf(volumeDevices, "name");
+  const devicePaths = setOf(volumeDevices, "devicePath");
   volumeMounts.forEach((mount, index) => {
     const { name, mountPath } = mount;
     const place = `${path}[${index}]`;
@@ -32,10 +34,10 @@ export function validateMounts(
     if (!mountPath) problems.required(`${place}.mountPath`);
     if (taken.has(mountPath)) problems.invalid(`${place}.mountPath`, mountPath, "must be unique");
     taken.add(mountPath);
-    if (volumeDevices.some((device) => device.name === name)) {
+    if (deviceNames.has(name)) {
       problems.invalid(`${place}.name`, name, "must not already exist in volumeDevices");
     }
-    if (volumeDevices.some(({ devicePath }) => devicePath === mountPath)) {
+    if (devicePaths.has(mountPath)) {
       const detail = "must not already exist as a path in volumeDevices";
       problems.invalid(`${place}.mountPath`, mountPath, detail);
     }
@@ -45,6 +47,12 @@ export function validateMounts(
     validateReadOnlyDepth(problems, `${path}.recursiveReadOnly`, mount);
   });
   validateDevices(problems, `${at}.volumeDevices`, { volumeMounts, volumeDevices, volumes });
+}
+
+const NONE: ReadonlySet<unknown> = new Set();
+
+function setOf<T>(items: readonly T[], field: keyof T): ReadonlySet<unknown> {
+  return items.length === 0 ? NONE : new Set(items.map((item) => item[field]));
 }
 
 function validateSubPaths(
@@ -99,6 +107,8 @@ interface Devices {
 
 function validateDevices(problems: Problems, path: string, devices: Devices): void {
   const { volumeMounts, volumeDevices, volumes } = devices;
+  if (volumeDevices.length === 0) return;
+  const [mountNames, mountPaths] = [setOf(volumeMounts, "name"), setOf(volumeMounts, "mountPath")];
   const names = new Set<string>();
   const paths = new Set<string>();
   volumeDevices.forEach(({ name = "", devicePath = "" }, index) => {
@@ -117,10 +127,10 @@ function validateDevices(problems: Problems, path: string, devices: Devices): vo
     if (hasBackstep(devicePath)) {
       problems.invalid(`${at}.devicePath`, devicePath, "can not contain backsteps ('..')");
     } else paths.add(devicePath);
-    if (volumeMounts.some((mount) => mount.name === name)) {
+    if (mountNames.has(name)) {
       problems.invalid(`${at}.name`, name, "must not already exist in volumeMounts");
     }
-    if (volumeMounts.some(({ mountPath }) => mountPath === devicePath)) {
+    if (mountPaths.has(devicePath)) {
       const detail = "must not already exist as a path in volumeMounts";
       problems.invalid(`${at}.devicePath`, devicePath, detail);
     }

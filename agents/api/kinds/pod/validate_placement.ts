@@ -181,17 +181,20 @@ function validateLabelKeys(problems: Problems, path: string, keys: LabelKeys): v
   }
   // A key may occur once in the selector itself; requirements from the pod's labels are added to
   // it.
+  if (matchLabelKeys.length === 0) return;
+  const lastIndexes = new Map(matchLabelKeys.map((key, index) => [key, index]));
   const selected = new Set(Object.keys(labelSelector?.matchLabels ?? {}));
   for (const { key } of labelSelector?.matchExpressions ?? []) {
-    const index = matchLabelKeys.lastIndexOf(key);
+    const index = lastIndexes.get(key) ?? -1;
     if (index >= 0 && selected.has(key)) {
       const detail = "exists in both matchLabelKeys and labelSelector";
       problems.invalid(`${path}[${index}]`, key, detail);
     }
     selected.add(key);
   }
+  const mismatched = new Set(mismatchLabelKeys);
   matchLabelKeys.forEach((name, index) => {
-    if (!mismatchLabelKeys.includes(name)) return;
+    if (!mismatched.has(name)) return;
     const detail = "exists in both matchLabelKeys and mismatchLabelKeys";
     problems.invalid(`${path}.matchLabelKeys[${index}]`, name, detail);
   });
@@ -246,6 +249,8 @@ function validateSpreading(
 ): void {
   const identityOf = ({ topologyKey, whenUnsatisfiable }: TopologySpreadConstraint) =>
     `{${topologyKey}, ${whenUnsatisfiable}}`;
+  if (constraints.length === 0) return;
+  const lastIndexes = new Map(constraints.map((one, index) => [identityOf(one), index]));
   constraints.forEach((constraint, index) => {
     const at = `${path}[${index}]`;
     const { maxSkew, topologyKey, whenUnsatisfiable, minDomains } = constraint;
@@ -256,7 +261,7 @@ function validateSpreading(
       problems.notSupported(`${at}.whenUnsatisfiable`, whenUnsatisfiable, supported);
     }
     const identity = identityOf(constraint);
-    if (constraints.slice(index + 1).some((other) => identityOf(other) === identity)) {
+    if (lastIndexes.get(identity)! > index) {
       problems.duplicate(`${at}.{topologyKey, whenUnsatisfiable}`, identity);
     }
     if (minDomains !== undefined) {

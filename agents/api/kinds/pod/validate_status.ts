@@ -47,7 +47,8 @@ export function validatePodStatusUpdate(pod: Pod, old: Pod): FieldError[] {
         NEGATIVE,
       );
     }
-    if (!SYSTEM_CONDITIONS.has(type)) validateConditionType(problems, pod, type);
+    if (SYSTEM_CONDITIONS.has(type)) return;
+    problems.checkName(`status.conditions[${index}].Type`, type, checkQualifiedName);
   });
   for (const list of STATUS_LISTS) {
     validateRestarts(problems, list, { pod, old });
@@ -74,11 +75,6 @@ const SYSTEM_CONDITIONS: ReadonlySet<string> = new Set([
   "Initialized",
   "ContainersReady",
 ]);
-
-function validateConditionType(problems: Problems, { status }: Pod, type: string): void {
-  const index = (status?.conditions ?? []).findIndex((one) => one.type === type);
-  problems.checkName(`status.conditions[${index}].Type`, type, checkQualifiedName);
-}
 
 function validateAddresses(
   problems: Problems,

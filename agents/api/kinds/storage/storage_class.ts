@@ -2,7 +2,6 @@
  * Defaults and validation of StorageClass and VolumeAttributesClass.
  * Source: pkg/apis/storage/validation, pkg/apis/storage/v1/defaults.go (v1.36).
  */
-import { semanticEqual } from "../../json_values.ts";
 import type { KubeObject } from "../../meta.ts";
 import { checkQualifiedName } from "../../names.ts";
 import type { FieldError, Rules } from "../../resource.ts";
@@ -10,6 +9,8 @@ import type { TopologySelectorTerm } from "../../schema/generated/core_v1.ts";
 import type { StorageClass, VolumeAttributesClass } from "../../schema/generated/storage_v1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { Problems } from "../problems.ts";
+import { repeatedIndexes } from "../../repeats.ts";
+import { semanticEqual } from "../../json_values.ts";
 
 export type { StorageClass, VolumeAttributesClass } from "../../schema/generated/storage_v1.ts";
 
@@ -50,24 +51,26 @@ function validateTopologies(
   problems: Problems,
   terms: readonly TopologySelectorTerm[],
 ): void {
-  const seen: TopologySelectorTerm[] = [];
+  const seen = new Set<string>();
   terms.forEach((term, index) => {
     const at = `allowedTopologies[${index}].matchLabelExpressions`;
     const keys = new Set<string>();
     (term.matchLabelExpressions ?? []).forEach(({ key, values = [] }, at2) => {
       const path = `${at}[${at2}]`;
       if (values.length === 0) problems.required(`${path}.values`);
+      const repeated = repeatedIndexes(values);
       values.forEach((value, at3) => {
-        if (values.indexOf(value) < at3) problems.duplicate(`${path}.values[${at3}]`, value);
+        if (repeated.has(at3)) problems.duplicate(`${path}.values[${at3}]`, value);
       });
       problems.checkName(`${path}.key`, key ?? "", checkQualifiedName);
       if (keys.has(key)) problems.duplicate(`${path}.key`, key);
       keys.add(key);
     });
-    if (keys.size === 0 || seen.some((other) => semanticEqual(other, term))) {
-      problems.duplicate(at, "");
-    }
-    seen.push(term);
+    const text = JSON.stringify(
+      term.matchLabelExpressions?.map(({ key = "", values = [] }) => [key, values]),
+    );
+    if (keys.size === 0 || seen.has(text)) problems.duplicate(at, "");
+    seen.add(text);
   });
 }
 

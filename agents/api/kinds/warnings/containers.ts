@@ -5,6 +5,8 @@
 import type { Container, ContainerPort, EnvVar, PodSpec } from "../../schema/generated/core_v1.ts";
 import { fractionWarnings } from "./amounts.ts";
 
+/** A port is compared with this many earlier ones of its number; a response has few warnings. */
+const MAX_COMPARED = 16;
 const BYTES = ["memory", "ephemeral-storage"] as const;
 
 export interface LocatedContainer {
@@ -69,7 +71,7 @@ export function portWarnings(containers: readonly LocatedContainer[]): string[] 
     const { port } = found;
     const key = `${port.containerPort}/${port.protocol}`;
     const others = byNumber.get(key) ?? [];
-    byNumber.set(key, [...others, found]);
+    if (others.length < MAX_COMPARED) byNumber.set(key, [...others, found]);
     return [...aloneWarnings(found), ...others.flatMap((other) => clashWarnings(found, other))];
   });
   return [...warnings, ...portNameWarnings(ports)];

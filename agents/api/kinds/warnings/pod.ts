@@ -23,6 +23,7 @@ import {
 } from "./containers.ts";
 import { keyWarnings, labelMapWarnings, termWarnings } from "./node_labels.ts";
 import { overlapWarnings } from "./volume_paths.ts";
+import { repeatedIndexes } from "../../repeats.ts";
 
 const NO_MATCH = "a null labelSelector results in matching no pod";
 const SECCOMP_POD = "seccomp.security.alpha.kubernetes.io/pod";
@@ -200,7 +201,7 @@ function referenceWarnings(path: string, { hostAliases, imagePullSecrets }: PodS
 
 /** Texts that already occurred earlier in the list, with their indexes. */
 function duplicatesOf(texts: readonly string[]): readonly (readonly [string, number])[] {
-  return texts.flatMap((text, index) => texts.indexOf(text) < index ? [[text, index]] : []);
+  return Array.from(repeatedIndexes(texts), (index) => [texts[index], index]);
 }
 
 function seccompWarnings(annotations: string, metadata: ObjectMeta, spec: PodSpec): string[] {

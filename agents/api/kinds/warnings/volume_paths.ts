@@ -10,6 +10,9 @@ interface FilePath {
   readonly source: string;
 }
 
+/** More than the warnings of one response can show. */
+const MAX_OVERLAPS = 100;
+
 const quoted = (text = "") => JSON.stringify(text);
 
 export function overlapWarnings(volumes: readonly Volume[]): string[] {
@@ -62,25 +65,31 @@ function projectedPaths(projection: VolumeProjection): readonly FilePath[] {
   ].flatMap(([path, source]) => path ? [{ path, source: source! }] : []);
 }
 
-/** Pairs of paths that are equal, or of which one contains the other. */
+/** Pairs of paths that are equal, or of which one contains the other, in the order of the list. */
 function overlapsOf(files: readonly FilePath[]): string[] {
-  const seen: FilePath[] = [];
-  const overlaps: string[] = [];
-  for (const { path: given, source } of files) {
-    const path = given.endsWith("/") ? given.replace(/\/+$/, "") : given;
-    if (path === "") continue;
-    const next = { path, source };
-    for (const other of seen) {
-      if (!contains(path, other.path) && !contains(other.path, path)) continue;
-      overlaps.push(`${describe(next)} with ${describe(other)}`);
+  const all = files.map(({ path, source }) => ({ path: withoutLastSlashes(path), source }))
+    .filter(({ path }) => path !== "");
+  // In this order, the contents of a directory directly follow it.
+  const sorted = all.map(({ path }, index) => ({ prefix: `${path}/`, index }))
+    .sort(({ prefix: left }, { prefix: right }) => left < right ? -1 : left > right ? 1 : 0);
+  const outer: typeof sorted = [];
+  const pairs: (readonly [later: number, earlier: number])[] = [];
+  for (const file of sorted) {
+    while (outer.length > 0 && !file.prefix.startsWith(outer.at(-1)!.prefix)) outer.pop();
+    for (const { index } of outer) {
+      pairs.push([Math.max(index, file.index), Math.min(index, file.index)]);
     }
-    seen.push(next);
+    if (pairs.length >= MAX_OVERLAPS) break;
+    outer.push(file);
   }
-  return overlaps;
+  return pairs.sort((left, right) => left[0] - right[0] || left[1] - right[1])
+    .map(([later, earlier]) => `${describe(all[later])} with ${describe(all[earlier])}`);
 }
 
-function contains(outer: string, inner: string): boolean {
-  return inner.startsWith(outer) && (inner.length === outer.length || inner[outer.length] === "/");
+function withoutLastSlashes(path: string): string {
+  let end = path.length;
+  while (path[end - 1] === "/") end--;
+  return path.slice(0, end);
 }
 
 function describe({ path, source }: FilePath): string {

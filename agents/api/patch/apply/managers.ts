@@ -180,8 +180,10 @@ export function capManagers(managers: Managers): void {
   if (count <= MAX_UPDATE_MANAGERS) return;
   updaters.sort(([a, left], [b, right]) => compareText(left.time, right.time) || compareText(a, b));
   const firstOfVersion = new Map<string, string>();
+  // By bucket. They are joined at the end, since each union copies a set.
+  const added = new Map<string, FieldSet[]>();
   for (const [id, managed] of updaters) {
-    if (count <= MAX_UPDATE_MANAGERS) return;
+    if (count <= MAX_UPDATE_MANAGERS) break;
     const first = firstOfVersion.get(managed.apiVersion);
     if (first === undefined) {
       firstOfVersion.set(managed.apiVersion, id);
@@ -193,7 +195,20 @@ export function capManagers(managers: Managers): void {
     const gathered = managers.get(bucketId) ?? managers.get(first)!;
     if (!managers.has(bucketId)) managers.delete(first);
     managers.delete(id);
-    managers.set(bucketId, { ...bucket, time, fields: union(managed.fields, gathered.fields) });
+    managers.set(bucketId, { ...bucket, time, fields: gathered.fields });
+    if (!added.has(bucketId)) added.set(bucketId, []);
+    added.get(bucketId)!.push(managed.fields);
     count--;
   }
+  for (const [id, sets] of added) {
+    const bucket = managers.get(id);
+    if (bucket !== undefined) {
+      managers.set(id, { ...bucket, fields: unionOf([...sets, bucket.fields]) });
+    }
+  }
+}
+
+function unionOf(sets: readonly FieldSet[]): FieldSet {
+  const half = sets.length >> 1;
+  return half === 0 ? sets[0] : union(unionOf(sets.slice(0, half)), unionOf(sets.slice(half)));
 }

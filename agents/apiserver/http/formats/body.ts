@@ -25,6 +25,7 @@ import { PATCH_TYPES } from "../../verbs/patch.ts";
 import { parseJson, parseYamlBody } from "./bounded.ts";
 import { MEDIA_TYPES } from "./negotiate.ts";
 import type { ReadYaml } from "./yaml_thread.ts";
+import { tooManyValues } from "../../../api/value_count.ts";
 
 const OBJECT_TYPES = Object.values(MEDIA_TYPES);
 
@@ -67,6 +68,15 @@ export function refuseLargeBody(bytes: Uint8Array): void {
   if (bytes.length > BODY_LIMIT_BYTES) throw requestEntityTooLarge(BODY_LIMIT_BYTES);
 }
 
+/** Rejects the content of a body before the work on its values. Errors: throws ApiError 413. */
+export function refuseManyValues(
+  { bytes, type }: Pick<BodyParts, "bytes" | "type">,
+  content: unknown,
+): void {
+  const problem = tooManyValues(type, content, bytes.length);
+  if (problem !== null) throw requestEntityTooLarge(problem);
+}
+
 /** A body that is one object. Errors: throws ApiError. */
 export function decodeBody(parts: BodyParts): DecodedBody {
   const { bytes } = parts;
@@ -77,6 +87,7 @@ export function decodeBody(parts: BodyParts): DecodedBody {
     // Without parts, the decoder also accepts fields that are out of order.
     const decoded = shared?.kind === "ok" ? shared : decodeObject(bytes);
     if (decoded.kind === "malformed") throw badRequest(decoded.message);
+    refuseManyValues(parts, decoded.value);
     return { object: decoded.value as KubeObject, warnings: [] };
   }
   const isCbor = type === MEDIA_TYPES.cbor || (type === "" && isSelfDescribed(bytes));
@@ -91,6 +102,7 @@ export function decodeBody(parts: BodyParts): DecodedBody {
         '"json:\\"apiVersion,omitempty\\""; Kind string "json:\\"kind,omitempty\\"" }',
     );
   }
+  refuseManyValues(parts, value);
   const object = value as KubeObject;
   // An empty identity is that of the path.
   if (!object.kind) delete object.kind;

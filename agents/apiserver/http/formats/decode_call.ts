@@ -8,7 +8,7 @@ import type { ResourceDestination } from "../destination.ts";
 import type { ApiRequest } from "../../requests/message.ts";
 import { deleteOptions, isTrue, listOptions, writeOptions } from "../../requests/query.ts";
 import type { ResourceRoute } from "../route.ts";
-import { decodeBody, decodeDeleteOptions, decodePatch } from "./body.ts";
+import { decodeBody, decodeDeleteOptions, decodePatch, refuseManyValues } from "./body.ts";
 import type { ReadYaml } from "./yaml_thread.ts";
 
 /** Errors: throws ApiError 404 and 405 for a verb that the resource lacks. */
@@ -61,6 +61,7 @@ export function decodeCall(
     }
     case "patch": {
       const { patchType, patch, problems } = decodePatch(request.body, contentType, yaml);
+      refuseManyValues({ bytes: request.body, type: route.resource }, patch);
       const options = writeOptions(query, request.header("user-agent"), "PatchOptions");
       const force = isTrue(query, "force");
       return { ...target, verb, patchType, patch, problems, force, options };

@@ -1,0 +1,229 @@
+/**
+ * PURE. Limits of lists that multiply with other lists, in the API server or in a component that
+ * reads the object. Upstream has none of them; docs/limits.md lists them.
+ */
+import type { KubeObject } from "../meta.ts";
+import type { FieldError, Resource } from "../resource.ts";
+
+type Spec = KubeObject["spec"];
+
+interface SizeLimit {
+  readonly path: string;
+  /** The plural of the counted things. */
+  readonly unit: string;
+  readonly most: number;
+  /** Reads an object that is not validated yet. */
+  readonly count: (object: KubeObject) => number;
+}
+
+const sizeOf = (list: Spec): number => list?.length ?? 0;
+const keysOf = (map: object | undefined) => Object.keys(map ?? {});
+
+function sum(list: readonly Spec[] | undefined, count: (item: Spec) => number): number {
+  return (list ?? []).reduce((total: number, item) => total + count(item ?? {}), 0);
+}
+
+/** Returns a function that reads the value at a path of names. */
+function reader(path: string): (object: KubeObject) => Spec {
+  const names = path.split(".");
+  return (object) => names.reduce((part: Spec, name) => part?.[name], object);
+}
+
+function limit(path: string, most: number, unit = "items", count = sizeOf): SizeLimit {
+  const read = reader(path);
+  return { path, unit, most, count: (object) => count(read(object) ?? undefined) };
+}
+
+const MAX_CONTAINERS = 500;
+const MAX_TOLERATIONS = 500;
+
+function podLimits(path: string): SizeLimit[] {
+  return [
+    limit(
+      path,
+      MAX_CONTAINERS,
+      "containers",
+      (spec: Spec) =>
+        sizeOf(spec?.containers) + sizeOf(spec?.initContainers) + sizeOf(spec?.ephemeralContainers),
+    ),
+    limit(path, 200, "names of resources", countResourceNames),
+    limit(`${path}.tolerations`, MAX_TOLERATIONS),
+    limit(`${path}.readinessGates`, 500),
+    limit(`${path}.affinity`, 500, "namespaces in its terms", countNamespaces),
+  ];
+}
+
+function countResourceNames(spec: Spec): number {
+  let names: Set<string> | undefined;
+  const add = (container: Spec) => {
+    const resources = container?.resources;
+    for (const amounts of [resources?.requests, resources?.limits]) {
+      for (const name in amounts) {
+        if (name !== "cpu" && name !== "memory") (names ??= new Set()).add(name);
+      }
+    }
+  };
+  spec?.containers?.forEach(add);
+  spec?.initContainers?.forEach(add);
+  return names?.size ?? 0;
+}
+
+function countNamespaces(affinity: Spec): number {
+  const count = (term: Spec) => sizeOf(term?.namespaces);
+  return sum(
+    [affinity?.podAffinity, affinity?.podAntiAffinity],
+    (terms) =>
+      sum(terms?.requiredDuringSchedulingIgnoredDuringExecution, count) +
+      sum(
+        terms?.preferredDuringSchedulingIgnoredDuringExecution,
+        (one) => count(one.podAffinityTerm),
+      ),
+  );
+}
+
+const balancersOf = ({ status }: KubeObject) => sizeOf(status?.loadBalancer?.ingress);
+
+/** The proxy of each node has rules for each port at each address, and for each range at them. */
+const SERVICE_LIMITS: readonly SizeLimit[] = [{
+  path: "spec.ports",
+  unit: "pairs of a port and an address (cluster IP, external IPs, load balancers)",
+  most: 25_000,
+  count: (service) =>
+    sizeOf(service.spec?.ports) * (1 + sizeOf(service.spec?.externalIPs) + balancersOf(service)),
+}, {
+  path: "spec.loadBalancerSourceRanges",
+  unit: "combinations of a range, a port and an address of a load balancer",
+  most: 100_000,
+  count: (service) =>
+    sizeOf(service.spec?.loadBalancerSourceRanges) * sizeOf(service.spec?.ports) *
+    Math.max(1, balancersOf(service)),
+}];
+
+function countPolicyRules(spec: Spec): number {
+  const count = ({ from, to, ports }: Spec) =>
+    Math.max(1, sizeOf(ports)) * sum(from ?? to, ({ ipBlock }) => 1 + sizeOf(ipBlock?.except));
+  return sum(spec?.ingress, count) + sum(spec?.egress, count);
+}
+
+function countRangeAmounts(items: readonly Spec[] | undefined): number {
+  const fields = ["min", "max", "default", "defaultRequest", "maxLimitRequestRatio"];
+  return sum(items, (item) => Math.max(1, sum(fields, (field) => keysOf(item[field]).length)));
+}
+
+function countRules(value: Spec): number {
+  if (typeof value !== "object" || value === null) return 0;
+  let count = sizeOf(value["x-kubernetes-validations"]);
+  for (const name in value) count += countRules(value[name]);
+  return count;
+}
+
+function patternsIn(value: Spec, found: Set<string>): Set<string> {
+  if (typeof value !== "object" || value === null) return found;
+  if (typeof value.pattern === "string") found.add(value.pattern);
+  for (const name in value) patternsIn(value[name], found);
+  return found;
+}
+
+const TEMPLATE_LIMITS = podLimits("spec.template.spec");
+const WEBHOOK_LIMITS = [
+  limit(
+    "webhooks",
+    2_000,
+    "match conditions",
+    (hooks) => sum(hooks, ({ matchConditions }) => sizeOf(matchConditions)),
+  ),
+];
+const POLICY_LIMITS = ["variables", "validations", "mutations", "matchConditions"].map((name) =>
+  limit(`spec.${name}`, 200)
+);
+
+/** By kind. */
+const LIMITS: Readonly<Record<string, readonly SizeLimit[]>> = {
+  Pod: [
+    ...podLimits("spec"),
+    limit(
+      "status",
+      MAX_CONTAINERS,
+      "statuses of containers",
+      (status: Spec) =>
+        sizeOf(status?.containerStatuses) + sizeOf(status?.initContainerStatuses) +
+        sizeOf(status?.ephemeralContainerStatuses),
+    ),
+  ],
+  PodTemplate: podLimits("template.spec"),
+  ReplicationController: TEMPLATE_LIMITS,
+  ReplicaSet: TEMPLATE_LIMITS,
+  Deployment: TEMPLATE_LIMITS,
+  DaemonSet: TEMPLATE_LIMITS,
+  StatefulSet: [...TEMPLATE_LIMITS, limit("spec.volumeClaimTemplates", 100)],
+  Job: TEMPLATE_LIMITS,
+  CronJob: [
+    ...podLimits("spec.jobTemplate.spec.template.spec"),
+    limit("spec.schedule", 1_000, "characters"),
+  ],
+  Node: [
+    limit("spec.taints", 500),
+    ...["status.capacity", "status.allocatable"].map((path) =>
+      limit(path, 1_000, "entries", (amounts) => keysOf(amounts).length)
+    ),
+  ],
+  RuntimeClass: [limit("scheduling.tolerations", MAX_TOLERATIONS)],
+  LimitRange: [limit("spec.limits", 200, "amounts", countRangeAmounts)],
+  ResourceQuota: [limit("spec.scopes", 20), limit("spec.scopeSelector.matchExpressions", 20)],
+  Service: SERVICE_LIMITS,
+  Endpoints: [limit("subsets", 500)],
+  NetworkPolicy: [limit("spec", 50_000, "pairs of a peer and a port", countPolicyRules)],
+  Ingress: [
+    limit(
+      "spec",
+      25_000,
+      "pairs of a rule and a TLS entry without hosts",
+      (spec: Spec) =>
+        sizeOf(spec?.rules) * sum(spec?.tls, ({ hosts }) => sizeOf(hosts) === 0 ? 1 : 0),
+    ),
+  ],
+  ValidatingWebhookConfiguration: WEBHOOK_LIMITS,
+  MutatingWebhookConfiguration: WEBHOOK_LIMITS,
+  ValidatingAdmissionPolicy: POLICY_LIMITS,
+  MutatingAdmissionPolicy: POLICY_LIMITS,
+  CustomResourceDefinition: [
+    limit("spec.versions", 100),
+    limit("spec.versions", 5_000, "validation rules", countRules),
+    limit("status.conditions", 100),
+    limit(
+      "spec.versions",
+      100_000,
+      "characters in JSON paths",
+      (versions) =>
+        sum(versions, ({ additionalPrinterColumns, selectableFields }) =>
+          sum(
+            [additionalPrinterColumns ?? [], selectableFields ?? []].flat(),
+            ({ jsonPath }) => sizeOf(jsonPath),
+          )),
+    ),
+    limit(
+      "spec.versions",
+      50_000,
+      "characters in different patterns",
+      (versions) => sum([...patternsIn(versions, new Set())], sizeOf),
+    ),
+  ],
+};
+
+/**
+ * An object that exceeds a limit already can be changed and deleted, but can't grow.
+ * @returns the first limit that a write exceeds
+ */
+export function sizeError(
+  { kind, custom }: Resource,
+  object: KubeObject,
+  old: KubeObject | null,
+): FieldError | null {
+  if (custom !== undefined) return null;
+  for (const { path, unit, most, count } of LIMITS[kind] ?? []) {
+    const value = count(object);
+    if (value <= most || (old !== null && value <= count(old))) continue;
+    return { type: "tooMany", path, value, detail: `must have at most ${most} ${unit}` };
+  }
+  return null;
+}

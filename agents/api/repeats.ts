@@ -1,0 +1,11 @@
+/** PURE. Finds repeated items of a list in linear time. */
+
+/** The indexes of the items that equal an earlier one. */
+export function repeatedIndexes(items: readonly unknown[]): ReadonlySet<number> {
+  const [seen, repeated] = [new Set<unknown>(), new Set<number>()];
+  items.forEach((item, index) => {
+    if (seen.has(item)) repeated.add(index);
+    else seen.add(item);
+  });
+  return repeated;
+}

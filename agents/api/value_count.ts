@@ -1,0 +1,41 @@
+/** PURE. The number of values in an object, on which the work of a write depends more than on bytes. */
+import type { Json } from "./patch/outcome.ts";
+import type { Resource } from "./resource.ts";
+
+const MAX_VALUES = 50_000;
+/** A definition of 1 MB without descriptions has about 60,000. */
+const MAX_DEFINITION_VALUES = 100_000;
+
+/**
+ * @param bytes size of the content's encoding, in which each value takes at least two
+ * @returns why an object of a built-in kind is too large, or null
+ */
+export function tooManyValues(
+  { kind, custom }: Pick<Resource, "kind" | "custom">,
+  content: Json,
+  bytes: number,
+): string | null {
+  if (bytes <= 2 * MAX_VALUES || custom !== undefined) return null;
+  const most = kind === "CustomResourceDefinition" ? MAX_DEFINITION_VALUES : MAX_VALUES;
+  const count = countValues(content);
+  if (count <= most) return null;
+  return `the ${kind} has ${count} values (fields, items and entries), and the limit is ${most}`;
+}
+
+/**
+ * Counts scalars, lists and maps, without the managed fields, which the server adds.
+ * @param valuesPerChar additional weight of strings
+ */
+export function countValues(value: Json, valuesPerChar = 0): number {
+  if (typeof value === "string") return 1 + value.length * valuesPerChar;
+  if (typeof value !== "object" || value === null) return 1;
+  let count = 1;
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length; i++) count += countValues(value[i], valuesPerChar);
+  } else {
+    for (const name in value) {
+      if (name !== "fieldsV1") count += countValues(value[name], valuesPerChar);
+    }
+  }
+  return count;
+}

@@ -1,0 +1,93 @@
+/** Tests of objects at the limits of size: they can't grow, and they can be changed and deleted. */
+import assert from "node:assert/strict";
+import { type ApiInMemory, openApi } from "../../../tests/control_plane/api_in_memory.ts";
+import { sizeError } from "../../api/kinds/size_limits.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { configMaps, pods } from "../../api/resources.ts";
+import { invalid } from "../../api/status.ts";
+import { ManualClock } from "../../machine/manual_clock.ts";
+import { nextStage, withPauses } from "../stages.ts";
+
+const PLACE = { namespace: "default", name: "large" };
+const MERGE = "application/merge-patch+json";
+
+async function withApi(test: (api: ApiInMemory) => Promise<void>): Promise<void> {
+  const api = await openApi(new ManualClock());
+  try {
+    await test(api);
+  } finally {
+    await api.close();
+  }
+}
+
+const entries = (prefix: string, length: number) =>
+  Object.fromEntries(Array.from({ length }, (_, index) => [`${prefix}${index}`, ""]));
+
+Deno.test("an object can't get more than 50,000 values, in one request or in several", () =>
+  withApi(async ({ client, server }) => {
+    const { status } = await server.handler({
+      ...{ method: "POST", path: "/api/v1/namespaces/default/configmaps", query: "dryRun=All" },
+      header: (name) => name === "content-type" ? "application/json" : undefined,
+      body: new TextEncoder().encode(
+        JSON.stringify({ metadata: PLACE, data: entries("a", 50_000) }),
+      ),
+      user: { name: "admin", groups: ["system:masters"] },
+    });
+    assert.equal(status, 413);
+    const user = client("user");
+    await user.create<KubeObject>(configMaps, { metadata: PLACE, data: entries("a", 30_000) });
+    await assert.rejects(
+      user.patch(configMaps, PLACE, { type: MERGE, body: { data: entries("b", 20_000) } }),
+      /the ConfigMap has 500\d\d values \(fields, items and entries\), and the limit is 50000/,
+    );
+  }));
+
+Deno.test("an object above a limit of a list can be changed, unless the list grows", () => {
+  const podOf = (length: number) => ({
+    metadata: {},
+    spec: { containers: Array(length).fill({}) },
+  });
+  assert.equal(sizeError(pods, podOf(500), null), null);
+  assert.equal(sizeError(pods, podOf(501), null)?.detail, "must have at most 500 containers");
+  assert.equal(sizeError(pods, podOf(600), podOf(600)), null);
+  assert.equal(sizeError(pods, podOf(601), podOf(600))?.value, 601);
+});
+
+Deno.test("an object that has the store's largest size can be deleted", () =>
+  withApi(async ({ client, store }) => {
+    const user = client("user");
+    const metadata = { ...PLACE, finalizers: ["example.com/hold"] };
+    const txn = store.txn.bind(store);
+    let limitBytes: number | undefined;
+    store.txn = (request) => {
+      const [first] = request.success;
+      const bytes = first.kind === "put" ? first.value.length : 0;
+      limitBytes ??= bytes;
+      return bytes > limitBytes ? Promise.resolve({ kind: "requestTooLarge" }) : txn(request);
+    };
+    await user.create<KubeObject>(configMaps, { metadata, data: { a: "b" } }, {
+      fieldManager: "a",
+    });
+    assert.ok((await user.delete(configMaps, PLACE)).metadata.deletionTimestamp);
+    await user.patch(configMaps, PLACE, { type: MERGE, body: { metadata: { finalizers: null } } });
+    await assert.rejects(user.get(configMaps, PLACE), /not found/);
+  }));
+
+Deno.test("errors that each show a whole list are cut after a megabyte", () => {
+  const value = Array(10_000).fill("item");
+  const errors = value.map(() => ({ type: "invalid", path: "list", value, detail: "" } as const));
+  const { status } = invalid(pods, "large", errors);
+  assert.equal(status.details?.causes?.length, 15);
+  assert.match(status.message!.slice(-40), /, and further errors\]$/);
+});
+
+Deno.test("the event loop turns between the long stages of a large write", async () => {
+  let turns = 0;
+  await withPauses(async () => {
+    setTimeout(() => turns++);
+    for (const until = performance.now() + 11; performance.now() < until;);
+    await nextStage();
+    assert.equal(turns, 1);
+  });
+  assert.equal(nextStage(), nextStage(), "other writes don't pause");
+});
