@@ -1,0 +1,64 @@
+# Cases in addition to the generated ones, by their names: fields that can multiply, in one object or
+# in two, and fields of an embedded type that the controller of another kind reads.
+- Pod spec.containers spec.volumes
+- Pod spec.containers spec.initContainers
+- Pod spec.containers metadata.annotations
+- Pod spec.containers spec.containers.resources.limits
+- Pod spec.initContainers spec.containers.resources.limits
+- Pod spec.containers status.containerStatuses
+- Pod spec.initContainers status.initContainerStatuses
+- Pod spec.volumes spec.containers.volumeMounts
+- Pod spec.volumes spec.containers.volumeDevices
+- Pod spec.containers.volumeMounts spec.containers.volumeDevices
+- Pod spec.resourceClaims spec.containers.resources.claims
+- Pod spec.resourceClaims status.resourceClaimStatuses
+- Pod spec.containers.resources.limits spec.containers.resources.requests
+- Pod spec.readinessGates status.conditions
+- Pod metadata.labels spec.topologySpreadConstraints.matchLabelKeys
+- Pod metadata.labels spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution.matchLabelKeys spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution.mismatchLabelKeys
+- Deployment spec.template.spec.containers
+- Deployment spec.template.spec.containers.env
+- Deployment metadata.annotations
+- Deployment spec.selector.matchLabels spec.template.metadata.labels
+- Deployment spec.replicas=2147483647 spec.strategy.rollingUpdate.maxSurge="2147483647%"
+- ReplicaSet spec.replicas=2147483647 spec.template.spec.containers.args
+- ReplicationController spec.selector spec.template.metadata.labels
+- StatefulSet spec.template.spec.containers
+- StatefulSet spec.volumeClaimTemplates spec.template.spec.volumes
+- StatefulSet spec.replicas=2147483647 spec.volumeClaimTemplates
+- StatefulSet spec.replicas=2147483647 spec.ordinals.start=2147483647
+- StatefulSet spec.replicas=2147483647 spec.podManagementPolicy="Parallel"
+- StatefulSet spec.replicas=2147483647 spec.podManagementPolicy="Parallel" spec.volumeClaimTemplates
+- DaemonSet spec.template.spec.tolerations
+- DaemonSet spec.template.spec.containers
+- Job spec.template.spec.containers
+- Job spec.completions=2147483647 spec.parallelism=2147483647
+- Job spec.completions=2147483647 spec.parallelism=100000 spec.completionMode="Indexed"
+- Job spec.completions=100000 spec.parallelism=100000 spec.backoffLimitPerIndex=2147483647
+- CronJob spec.jobTemplate.spec.template.spec.containers
+- CronJob spec.startingDeadlineSeconds=9223372036854775807 status.lastScheduleTime="0001-01-01T00:00:01Z"
+- HorizontalPodAutoscaler spec.minReplicas=2147483647 spec.maxReplicas=2147483647
+- Service spec.ports spec.externalIPs
+- Service spec.ports spec.loadBalancerSourceRanges status.loadBalancer.ingress
+- Service spec.loadBalancerSourceRanges status.loadBalancer.ingress
+- Service spec.ports status.loadBalancer.ingress
+- Endpoints subsets.addresses subsets.ports
+- EndpointSlice endpoints ports
+- Ingress spec.rules spec.tls
+- Ingress spec.rules.http.paths spec.tls.hosts
+- NetworkPolicy spec.ingress.from spec.ingress.ports
+- NetworkPolicy spec.ingress.from.ipBlock.except spec.ingress.ports
+- ClusterRole rules.verbs rules.resources rules.resourceNames
+- CustomResourceDefinition spec.versions.schema.openAPIV3Schema.properties spec.versions.schema.openAPIV3Schema.required
+- Service spec.ports + EndpointSlice metadata.labels={"kubernetes.io/service-name":"x"} endpoints ports
+- CustomResourceDefinition spec.versions status.storedVersions
+- Node spec.taints + Pod spec.tolerations
+- Node metadata.labels + Pod spec.nodeSelector
+- Node status.allocatable + Pod spec.containers.resources.limits
+- LimitRange spec.limits.default + Pod spec.containers
+- ResourceQuota spec.hard + Pod spec.containers.resources.limits
+- RuntimeClass scheduling.tolerations + Pod spec.runtimeClassName="x" spec.tolerations
+- ServiceAccount imagePullSecrets + Pod spec.serviceAccountName="x" spec.containers
+- Service spec.selector + Pod metadata.labels
+- ValidatingAdmissionPolicy spec.validations + ValidatingAdmissionPolicyBinding + Pod
+- MutatingAdmissionPolicy spec.mutations + MutatingAdmissionPolicyBinding + Pod
