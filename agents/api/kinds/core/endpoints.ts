@@ -2,7 +2,6 @@
  * Defaults and validation of Endpoints, the predecessor of EndpointSlice.
  * Source: pkg/registry/core/endpoint, ValidateEndpoints (v1.36).
  */
-import { append } from "../../lists.ts";
 import type { KubeObject } from "../../meta.ts";
 import {
   checkDns1123Label,
