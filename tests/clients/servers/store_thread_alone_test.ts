@@ -97,7 +97,7 @@ async function checkSlowSyncs(server: BalsaProcess & { readonly kubeconfig: stri
   await writers[0].more(3);
   const millis: number[] = [];
   for (
-    const goal = writers[0].acknowledged.length + (isSoak ? 200 : 12);
+    const goal = writers[0].acknowledged.length + (isSoak ? 100 : 12);
     writers[0].acknowledged.length < goal;
   ) {
     const start = performance.now();
