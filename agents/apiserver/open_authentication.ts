@@ -10,6 +10,7 @@ import type { Clock, Log } from "./interfaces.ts";
 import { cachedObject } from "./cache/lookup.ts";
 import { Authenticator, staticTokenSource, type TokenSource } from "./auth/authenticate.ts";
 import { bootstrapTokenSource } from "./auth/bootstrap_tokens.ts";
+import { legacyTokenSource } from "./auth/legacy_tokens.ts";
 import { reloadable } from "./reloadable.ts";
 import { JwtSources } from "./auth/jwt/token_source.ts";
 import type { SignInIssuers } from "./auth/sign_in.ts";
@@ -64,6 +65,10 @@ export async function openAuthentication(
   const sources: TokenSource[] = [
     staticTokenSource(typeof staticTokens === "function" ? staticTokens : () => staticTokens),
     tokens,
+    legacyTokenSource(
+      tokens,
+      (resource, namespace, name) => cachedObject(watchCache, resource, { namespace, name }),
+    ),
     bootstrapTokenSource({ secret, nowMillis }),
     signIn,
     // Before the webhook, which would otherwise receive all of these tokens.

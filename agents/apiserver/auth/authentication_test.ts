@@ -3,8 +3,8 @@
  * bootstrap tokens, impersonation, and anonymous requests.
  */
 import assert from "node:assert/strict";
-import { generateKeyPairSync } from "node:crypto";
-import { decodeJwt, SignJWT, UnsecuredJWT } from "jose";
+import { createHash, generateKeyPairSync } from "node:crypto";
+import { calculateJwkThumbprint, decodeJwt, SignJWT, UnsecuredJWT } from "jose";
 import { ADMIN, type FakeApi, podNamed, withApi } from "../../../tests/fakes/api_server.ts";
 import { Authenticator, staticTokenSource } from "./authenticate.ts";
 import { impersonate } from "./impersonate.ts";
@@ -225,7 +225,17 @@ Deno.test("service account token: old signing keys are accepted and published un
     assert.equal((await review(api, await signOld())).authenticated, true);
     assert.equal((await review(api, await signOld({ kid: "unknown" }))).authenticated, true);
     const { keys } = await jwks(api);
-    assert.deepEqual(keys.map((key: { alg: string }) => key.alg), ["ES256", "RS256"]);
+    assert.deepEqual(keys.map((key: { alg: string }) => key.alg), [
+      "ES256",
+      "ES256",
+      "RS256",
+      "RS256",
+    ]);
+    const der = before.publicKey.export({ type: "spki", format: "der" });
+    assert.deepEqual(keys.slice(2).map((key: { kid: string }) => key.kid), [
+      createHash("sha256").update(der).digest("base64url"),
+      await calculateJwkThumbprint(keys[2]),
+    ]);
     assert(keys.every((key: Record<string, unknown>) => !("d" in key) && !("p" in key)));
     const discovery = (await api.ask("GET", "/.well-known/openid-configuration")).json;
     assert.deepEqual(discovery.id_token_signing_alg_values_supported, ["ES256", "RS256"]);
@@ -235,6 +245,51 @@ Deno.test("service account token: old signing keys are accepted and published un
     claims = decodeJwt(await issue(api));
     assert.equal((await review(api, await signOld())).authenticated, false);
   });
+});
+
+Deno.test("a token of Kubernetes' controller manager is valid while its Secret contains it", async () => {
+  const [own, other] = [1, 2].map(() => generateKeyPairSync("ec", { namedCurve: "P-256" }));
+  const pem = own.publicKey.export({ type: "spki", format: "pem" }) as string;
+  await withApi(async (api) => {
+    const accounts = "/api/v1/namespaces/kube-system/serviceaccounts";
+    const { json: account } = await api.ask("POST", accounts, { metadata: { name: "robot" } });
+    const sub = "system:serviceaccount:kube-system:robot";
+    const sign = (name: string, more = {}, key = own.privateKey) =>
+      new SignJWT({
+        ...{ iss: "kubernetes/serviceaccount", sub },
+        "kubernetes.io/serviceaccount/namespace": "kube-system",
+        "kubernetes.io/serviceaccount/secret.name": name,
+        "kubernetes.io/serviceaccount/service-account.name": "robot",
+        "kubernetes.io/serviceaccount/service-account.uid": account.metadata.uid,
+        ...more,
+      }).setProtectedHeader({ alg: "ES256" }).sign(key);
+    const store = async (name: string, signed: Promise<string>, labels = {}) => {
+      const token = await signed;
+      const made = await api.ask("POST", SECRETS, {
+        metadata: { name, labels },
+        stringData: { token },
+      });
+      assert.equal(made.status, 201, made.text);
+      return token;
+    };
+    const [good, second] = [await store("a", sign("a")), await store("b", sign("b"))];
+    assert.equal((await review(api, good)).user.username, sub);
+    assert.equal((await review(api, good, ["vault"])).authenticated, false);
+    const otherUid = { "kubernetes.io/serviceaccount/service-account.uid": "other" };
+    const rejected = [
+      await sign("a", { note: "not the Secret's token" }),
+      await store("c", sign("c", {}, other.privateKey)),
+      await store("d", sign("d", { sub: "admin" })),
+      await store("e", sign("e", otherUid)),
+      await store("f", sign("f"), { "kubernetes.io/legacy-token-invalid-since": "2026-01-01" }),
+    ];
+    for (const token of rejected) assert.equal((await review(api, token)).authenticated, false);
+    await api.ask("DELETE", `${SECRETS}/a`);
+    assert.equal((await review(api, good)).authenticated, false);
+    assert.equal((await review(api, second)).authenticated, true);
+    await api.ask("DELETE", `${accounts}/robot`);
+    assert.equal((await review(api, second)).authenticated, false);
+  }, { tokenVerificationKeys: [pem] });
 });
 
 Deno.test("anonymous requests: allowed for all paths, only for health checks, or not at all", async () => {

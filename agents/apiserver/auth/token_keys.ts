@@ -2,12 +2,15 @@
  * Keys of service account tokens: RSA keys sign with RS256, EC keys with the algorithm of their
  * curve. Source: pkg/serviceaccount/openidmetadata.go, RFC 7517, RFC 7638.
  */
-import { createPrivateKey, createPublicKey } from "node:crypto";
+import { createHash, createPrivateKey, createPublicKey } from "node:crypto";
 import { calculateJwkThumbprint, importJWK, importPKCS8, type JWK } from "jose";
 import { pemBlocks, selectPem } from "../../../store/base/tls/pem.ts";
 
 export interface VerificationKey {
+  /** As kube-apiserver derives it, which rejects tokens with another `kid`. */
   readonly id: string;
+  /** The `kid` of earlier releases: other services select the key of their tokens by it. */
+  readonly formerId: string;
   /** `ES256`, `RS256`, … */
   readonly algorithm: string;
   readonly key: CryptoKey;
@@ -27,14 +30,17 @@ const CURVES: Readonly<Record<string, string>> = {
  */
 export async function readVerificationKey(pem: string): Promise<VerificationKey> {
   const [block = ""] = keyBlocks(pem);
-  const { kty, crv, x, y, n, e } = createPublicKey(block).export({ format: "jwk" }) as JWK;
+  const publicKey = createPublicKey(block);
+  const { kty, crv, x, y, n, e } = publicKey.export({ format: "jwk" }) as JWK;
   const algorithm = kty === "RSA" ? "RS256" : CURVES[crv ?? ""];
   if (algorithm === undefined) throw new Error(`a key of type ${kty} can't sign tokens`);
   const bare: JWK = kty === "RSA" ? { kty, n, e } : { kty, crv, x, y };
-  const id = await calculateJwkThumbprint(bare);
+  const der = publicKey.export({ format: "der", type: "spki" });
+  const id = createHash("sha256").update(der).digest("base64url");
+  const formerId = await calculateJwkThumbprint(bare);
   const key = await importJWK(bare, algorithm);
   if (key instanceof Uint8Array) throw new Error("a shared secret is not a public key");
-  return { id, algorithm, key, jwk: { ...bare, kid: id, use: "sig", alg: algorithm } };
+  return { id, formerId, algorithm, key, jwk: { ...bare, kid: id, use: "sig", alg: algorithm } };
 }
 
 /** Reads the private key that signs tokens. Errors: rejects if there is none that can. */

@@ -3,7 +3,7 @@
  * as long as its account and its bound object exist. No token is logged.
  * Source: pkg/serviceaccount/claims.go and jwt.go (v1.36).
  */
-import { decodeJwt, decodeProtectedHeader, jwtVerify, SignJWT } from "jose";
+import { compactVerify, decodeJwt, decodeProtectedHeader, jwtVerify, SignJWT } from "jose";
 import { TextCache } from "../../api/text/text_cache.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { TokenSource, TokenVerdict } from "./authenticate.ts";
@@ -94,7 +94,7 @@ const MAX_VERIFIED = { entries: 4096, chars: 8 * 1024 * 1024 } as const;
  */
 const RENEWED_SECONDS = 3607;
 const EXTENDED_SECONDS = 365 * 24 * 3600;
-const REFUSED: TokenVerdict = { kind: "refused", reason: "invalid bearer token" };
+export const REFUSED: TokenVerdict = { kind: "refused", reason: "invalid bearer token" };
 
 /** Signs and verifies the tokens of one cluster. */
 export class TokenAuthority implements TokenSource {
@@ -138,7 +138,9 @@ export class TokenAuthority implements TokenSource {
 
   /** Public keys as a JWK set, for `/openid/v1/jwks`. */
   get jwks(): { readonly keys: readonly Record<string, unknown>[] } {
-    return { keys: this.#keys.map(({ jwk }) => ({ ...jwk })) };
+    return {
+      keys: this.#keys.flatMap(({ formerId, jwk }) => [{ ...jwk }, { ...jwk, kid: formerId }]),
+    };
   }
 
   /** The signature algorithms of tokens, for `/.well-known/openid-configuration`. */
@@ -185,6 +187,15 @@ export class TokenAuthority implements TokenSource {
       }
     }
     return this.#isOurs(token) ? this.#verifyOurs(token, audiences) : null;
+  }
+
+  /** True if one of the keys has signed the token, whatever its claims are. */
+  async isSigned(token: string): Promise<boolean> {
+    for (const { key, algorithm } of this.#keysFor(token)) {
+      const verified = compactVerify(token, key, { algorithms: [algorithm] });
+      if (await verified.then(() => true, () => false)) return true;
+    }
+    return false;
   }
 
   #isOurs(token: string): boolean {
@@ -274,7 +285,7 @@ export function staleTokenNote(user: UserInfo, nowMillis: number): string | null
 
 const EXTRA = "authentication.kubernetes.io";
 
-function userOf(claims: KubernetesClaims, id: string | undefined): UserInfo {
+export function userOf(claims: KubernetesClaims, id: string | undefined): UserInfo {
   const { namespace = "", serviceaccount = {}, pod, node } = claims;
   const { name = "", uid = "" } = serviceaccount;
   const extra: Record<string, readonly string[]> = {};

@@ -24,7 +24,7 @@ import { copyJson, equalJson } from "../../api/json_values.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
 import { cacheOf, keyOf } from "../cache/lookup.ts";
-import { createOwn, updateOwn } from "../verbs/own_writes.ts";
+import { createOwn, deleteOwn, updateOwn } from "../verbs/own_writes.ts";
 
 const SYSTEM_NAMESPACES = ["default", "kube-system", "kube-public", "kube-node-lease"] as const;
 const SYSTEM_CRITICAL = 2_000_000_000;
@@ -52,7 +52,23 @@ export async function bootstrap(deps: WriteDependencies): Promise<void> {
       ensure(deps, priorityClasses, { metadata: { name }, ...parts })
     ),
     bootstrapClusterRoles(deps),
+    endTokenTracking(deps),
   ]);
+}
+
+/**
+ * By this ConfigMap, kube-apiserver states that it records each use of the tokens in Secrets. This
+ * server does not, so the cleaner would invalidate tokens that are in use.
+ */
+async function endTokenTracking(deps: WriteDependencies): Promise<void> {
+  const name = "kube-apiserver-legacy-service-account-token-tracking";
+  const metadata = { namespace: "kube-system", name };
+  if (find(deps.watchCache, configMaps, { metadata }) === undefined) return;
+  const target = { resource: configMaps, subresource: "", ...metadata, user: APISERVER };
+  await deleteOwn(deps, target).catch((error) => {
+    // Another server of the same store was faster.
+    if (!(error instanceof ApiError) || error.reason !== "NotFound") throw error;
+  });
 }
 
 /**
