@@ -318,7 +318,7 @@ function writeChoice(choice: SchemaChoice, value: Json, base: number): void {
   } else if (typeof value === "object" && value !== null) writeSchema(schemaNumber, value);
 }
 
-function writeSpecial({ kind, name }: Slot, value: Json): void {
+function writeSpecial({ kind, name, owner }: Slot, value: Json): void {
   // A zero time within a map or list is null in JSON and an empty message here.
   if (value === null) return;
   switch (kind) {
@@ -337,9 +337,20 @@ function writeSpecial({ kind, name }: Slot, value: Json): void {
     }
     case "Duration":
       return writer.integerField(1, parseDuration(value) ?? 0);
-    default:
-      return writer.stringField(1, documentText(value));
+    default: {
+      const text = documentText(value);
+      return writer.stringField(1, owner.fullName === REVISION ? withHtmlEscapes(text) : text);
+    }
   }
+}
+
+/** Kubernetes' controllers compare its data with their own JSON, byte by byte. */
+const REVISION = "io.k8s.api.apps.v1.ControllerRevision";
+
+/** The escapes that Go's encoding/json adds to those of `JSON.stringify`. */
+function withHtmlEscapes(json: string): string {
+  const escape = (found: string) => `\\u${found.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return json.replace(/[<>&\u2028\u2029]/g, escape);
 }
 
 /** Standard base64 to bytes. */

@@ -100,3 +100,10 @@ Deno.test("protobuf: a value that can't be encoded leaves nothing in the next me
   const decoded = decodeMessage(`${CORE}Pod`, encodeMessage(`${CORE}Pod`, next));
   assert.deepEqual(decoded, { kind: "ok", value: next });
 });
+
+Deno.test("protobuf: the data of a ControllerRevision has the escapes of Go", () => {
+  const type = "io.k8s.api.apps.v1.ControllerRevision";
+  const bytes = encodeMessage(type, { data: { command: "a && b <c> \u2028" } });
+  const expected = String.raw`{"command":"a \u0026\u0026 b \u003cc\u003e \u2028"}`;
+  assert(new TextDecoder().decode(bytes).includes(expected));
+});
