@@ -128,6 +128,8 @@ export interface ApiServerConfig {
   readonly kubelet: KubeletClientConfig;
   /** Which resources are encrypted at rest; null = none. Default null. */
   readonly encryption: readonly EncryptionRule[] | Reloadable<readonly EncryptionRule[]> | null;
+  /** True if the store was last used with an encryption file: its keys are then checked. */
+  readonly hadEncryptionFile?: boolean;
   /** Audit policy and backends; null = no audit log. Default null. */
   readonly audit: {
     readonly policy: AuditPolicy;

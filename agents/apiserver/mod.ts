@@ -63,7 +63,7 @@ import type { Capacity } from "./storage/capacity.ts";
 import { WriteMetrics } from "./storage/write_metrics.ts";
 import { LeasePool } from "./storage/lease_pool.ts";
 import { type VersionDeps, VersionFollower } from "./storage_version/follow.ts";
-import { readRecord } from "./storage_version/start.ts";
+import { readRecord, rejectOtherKeys } from "./storage_version/start.ts";
 import { INDEXED_FIELDS } from "./verbs/selection.ts";
 import { bookmarkOf } from "./verbs/watch.ts";
 
@@ -222,7 +222,7 @@ interface OpenStorage {
 
 /** Errors: rejects with StartupError if this server can't read the store's data. */
 async function openStorage(
-  { encryption, storageMediaType }: ApiServerConfig,
+  { encryption, hadEncryptionFile, storageMediaType }: ApiServerConfig,
   { changeStoreVersion, clock, log, store }: ApiServerPorts,
 ): Promise<OpenStorage> {
   const found = await readRecord(store);
@@ -230,6 +230,8 @@ async function openStorage(
   const allowsProtobuf = storageMediaType !== "application/json";
   const deps = { store: encrypted ?? store, clock, log, allowsProtobuf, changeStoreVersion };
   try {
+    // A KMS plugin can start later than the server.
+    if (hadEncryptionFile && !encrypted?.problem()) await rejectOtherKeys(store, deps.store);
     return { encrypted, version: await VersionFollower.open(found, deps) };
   } catch (error) {
     encrypted?.stop();

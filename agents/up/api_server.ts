@@ -30,7 +30,7 @@ import { readKubeletClient } from "./kubelet_client_files.ts";
 import { checkAddress } from "./listen_address.ts";
 import type { Step } from "./progress.ts";
 import { ReloadCounters } from "./reloadable_file.ts";
-import { followRing, noteOwnFile } from "./secrets_encryption/follow_ring.ts";
+import { followRing, hadOwnFile, noteOwnFile } from "./secrets_encryption/follow_ring.ts";
 import { readSecurity } from "./security_files.ts";
 import { serverAddress } from "./server_address.ts";
 import { watchTokenFile } from "./token_file_watch.ts";
@@ -124,8 +124,9 @@ export async function prepareApiServer(
     const { store } = deps.datastore;
     const shared = { store, pkiDirectory: config.pkiDirectory, log };
     const encryption = server.encryption ?? await followRing(shared);
+    const hadEncryptionFile = await hadOwnFile(store);
     const authority = await takeAuthority(shared);
-    const api = await create({ ...server, encryption }, config.tokenAuthFile, {
+    const api = await create({ ...server, encryption, hadEncryptionFile }, config.tokenAuthFile, {
       ...deps,
       metrics,
       takeWaiting: held?.take,
@@ -171,7 +172,7 @@ function stoppingFirst(api: ApiServer, stop: () => void): ApiServer {
  * Problems contain names of configuration members; this replaces them with the flags that users
  * know.
  */
-function checkConfig(server: ApiServerConfig, log: Log): void {
+export function checkConfig(server: ApiServerConfig, log: Log): void {
   const problems = validateConfig(server).map((problem) => {
     const flag = flagsOf(SETTING_FLAGS).find(({ member }) => problem.startsWith(`${member}:`));
     return flag === undefined ? problem : problem.replace(flag.member, `--${flag.names[0]}`);

@@ -323,6 +323,12 @@ systemTest(
         const { stdout } = await balsa("storage-version", "--datastore-endpoint", theirs);
         assert.equal(stdout, "version 2\n");
       });
+      await test.step("Balsa needs the encryption key at later starts too", async () => {
+        await servers.stop();
+        const { code, stderr } = await balsa(...servers.balsaFlags(theirs));
+        assert.equal(code, 1);
+        assert.match(stderr, /changed nothing: .*\/registry\/secrets\//);
+      });
       await test.step("kube-apiserver serves Balsa's etcd", async () =>
         assertServes(await servers.kubernetes(ours), all, byBalsa));
     }),

@@ -77,7 +77,7 @@ async function isCurrent(store: Store, { modRevision }: StoredRecord): Promise<b
   return ((await readValue(store, VERSION_KEY)).kv?.modRevision ?? 0) === modRevision;
 }
 
-async function* pagesOf(store: Store, prefix: string): AsyncGenerator<readonly KeyValue[]> {
+export async function* pagesOf(store: Store, prefix: string): AsyncGenerator<readonly KeyValue[]> {
   const rangeEnd = encodePrefixEnd(prefix);
   for (let key = encodeKey(prefix);;) {
     const response = await store.range({ kind: "range", key, rangeEnd, limit: PAGE });

@@ -24,7 +24,7 @@ import {
   type StoredRecord,
   VERSION_KEY,
 } from "./record.ts";
-import { FENCE_KEY } from "./rewrite.ts";
+import { FENCE_KEY, pagesOf } from "./rewrite.ts";
 
 /** Every kube-apiserver writes this key, and Balsa does not. */
 const UPSTREAM_KEY = `${REGISTRY_ROOT}ranges/servicenodeports`;
@@ -75,13 +75,35 @@ async function firstVersion(
   return expectKind(response, "range").kvs.length === 0 ? NEWEST_VERSION : null;
 }
 
-/** Keys of kinds that are not served, and upstream's own records, are not read. */
+/**
+ * Detects a missing or wrong encryption configuration. Single values whose key is lost don't
+ * prevent the start.
+ * Errors: rejects with StartupError if there are encrypted Secrets, and none can be decrypted.
+ */
+export async function rejectOtherKeys(stored: Store, decrypted: Store): Promise<void> {
+  const failed: KeyValue[] = [];
+  for await (const page of pagesOf(stored, `${REGISTRY_ROOT}secrets/`)) {
+    for (const { key } of page.filter(({ value }) => isEncrypted(value))) {
+      const { kv } = await readValue(decrypted, decodeKey(key));
+      if (kv === undefined) continue;
+      if (!isEncrypted(kv.value)) return;
+      failed.push(kv);
+    }
+  }
+  rejectUnreadable(failed);
+}
+
+/** False for kinds that Balsa does not know, and for upstream's own records. */
+export function isServedKey(key: string): boolean {
+  const prefix = prefixOfKey(key) ?? "";
+  return rowOfPrefix(prefix) !== undefined || prefix.includes(".");
+}
+
 function rejectUnreadable(kvs: readonly KeyValue[]): void {
-  const bad = kvs.map((kv) => ({ ...kv, key: decodeKey(kv.key) })).filter((kv) => {
-    const prefix = prefixOfKey(kv.key) ?? "";
-    const isServed = rowOfPrefix(prefix) !== undefined || prefix.includes(".");
-    return isServed && readStored(kv.key, kv.value, kv.modRevision) === null;
-  });
+  const bad = kvs.map((kv) => ({ ...kv, key: decodeKey(kv.key) }))
+    .filter(({ key, modRevision, value }) =>
+      isServedKey(key) && readStored(key, value, modRevision) === null
+    );
   if (bad.length === 0) return;
   const more = bad.length > 1 ? `, and ${bad.length - 1} more` : "";
   throw new StartupError(

@@ -42,6 +42,11 @@ export async function noteOwnFile(store: Store, path: string | null): Promise<vo
     : store.put({ kind: "put", key, value: encode(path) }));
 }
 
+/** True if the last server that started had --encryption-provider-config. */
+export async function hadOwnFile(store: Store): Promise<boolean> {
+  return (await readKey(store, OWN_FILE_KEY)).text !== null;
+}
+
 /** Stores a copy on this machine, so that the keys survive a loss of the store. */
 async function take(
   stored: string,

@@ -256,6 +256,24 @@ Deno.test("a server without the key of a cluster that encrypts everything writes
   await cluster.assertRefuses(/changed nothing: .*unable to transform key/);
 });
 
+Deno.test("a server that decrypts none of the Secrets writes nothing; one lost key is tolerated", async () => {
+  await using cluster = new Cluster();
+  const other = { ...secretbox, keys: [{ name: "two", secret: new Uint8Array(32).fill(2) }] };
+  const withOther = { encryption: [{ resources: ["secrets"], providers: [other] }] };
+  const addSecret = async (name: string, options: Options) => {
+    const api = await cluster.start(options);
+    await api.ask("POST", `${DEFAULT}/secrets`, { metadata: { name } });
+    await cluster.stop(api);
+  };
+  await addSecret("a", ENCRYPTED);
+  await cluster.delete("/registry/clusterroles/view");
+  const message = /changed nothing: .*unable to transform key "\/registry\/secrets\/default\/a"/;
+  await cluster.assertRefuses(message, { hadEncryptionFile: true });
+  await cluster.assertRefuses(message, { ...withOther, hadEncryptionFile: true });
+  await addSecret("b", withOther);
+  await cluster.start({ ...withOther, hadEncryptionFile: true });
+});
+
 Deno.test("the built-in store follows the version, and a change waits for all its members", async () => {
   await using cluster = new Cluster();
   const status = cluster.store.status();
