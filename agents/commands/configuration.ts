@@ -1,8 +1,10 @@
 /**
  * Flags from a file or from the environment. The command line overrides the environment, that
- * overrides the files of FILE.d, and those override FILE.
+ * overrides the files of FILE.d, and those override FILE. The flags that a data directory has
+ * inherited from kubeadm come last.
  * Source: k3s's config.yaml and config.yaml.d.
  */
+import { dirname, resolve } from "node:path";
 import { CORES_VARIABLE, WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
 import {
   closest,
@@ -11,6 +13,7 @@ import {
   flagsOf,
 } from "../../store/base/flags/flag_table.ts";
 import { path } from "../../store/base/flags/flag_types.ts";
+import { KUBEADM_SETTINGS } from "../flags/named_files.ts";
 import { fileProblem, nullIfMissing, readTextFile, TextFileError } from "../machine/text_file.ts";
 
 // deno-fmt-ignore
@@ -25,6 +28,8 @@ const OTHER_VARIABLES = [
   CORES_VARIABLE,
   WORKERS_VARIABLE,
 ];
+
+const ENCRYPTION = "encryption-provider-config";
 
 /** Aliases of flags that also have a variable. */
 const ALIASES = ["address", "bind", "container-runtime-endpoint", "kubeconfig"];
@@ -57,36 +62,71 @@ export async function readConfiguration(
     return [];
   });
   for (const source of file ? [file, ...others] : []) {
-    // Loaded on demand: the YAML library takes longer to load than most commands.
-    const { parseConfigText } = await import("../api/text/config_text.ts");
-    try {
-      const text = await readTextFile(source);
-      const [written, typed] = [true, false].map((keepsText) =>
-        readDocument(parseConfigText(text, { isOptional: true, keepsText }), flags)
-      );
-      for (const problem of written.problems) problems.push(`${source}: ${problem}`);
-      for (const flag of flags) {
-        const spellings = [written, typed].flatMap(({ values }) => {
-          const texts = values.get(flag.names[0]);
-          return texts === undefined ? [] : [texts];
-        });
-        // YAML's meaning counts only if the flag rejects the text, as a boolean rejects `yes`.
-        const texts = spellings.find((one) => "value" in flag.type.parse(one)) ?? spellings[0];
-        if (texts !== undefined) values.set(flag.names[0], { texts, source });
-      }
-    } catch (error) {
-      problems.push(
-        error instanceof TextFileError
-          ? `--config ${error.message}`
-          : `${source}: ${(error as Error).message}`,
-      );
-    }
+    for (const entry of await readFile(source, flags, problems)) values.set(...entry);
   }
   for (const flag of flags) {
     const source = variablesOf(flag).find((variable) => environment[variable]);
     if (source !== undefined) values.set(flag.names[0], { texts: [environment[source]], source });
   }
-  return { values, problems };
+  const dataDir = flagArgument(args, "data-dir") ?? values.get("data-dir")?.texts.at(-1);
+  const inherited = await readInherited(dataDir, flags, problems);
+  return { values: new Map([...inherited, ...values]), problems };
+}
+
+/** The flags of the kubeadm cluster that a data directory was restored from. */
+async function readInherited(
+  given: string | undefined,
+  flags: readonly Flag[],
+  problems: string[],
+): Promise<ReadonlyMap<string, ConfiguredValue>> {
+  const find = (name: string) => flags.find(({ names }) => names[0] === name);
+  const dataDir = given ?? find("data-dir")?.fallback;
+  if (dataDir === undefined || find(ENCRYPTION) === undefined) return new Map();
+  const source = resolve(dataDir, KUBEADM_SETTINGS);
+  if (await Deno.stat(source).catch(() => null) === null) return new Map();
+  const values = await readFile(source, flags, problems);
+  // Relative to the file, so that a snapshot can be restored into another directory.
+  const texts = values.get(ENCRYPTION)?.texts.map((one) => resolve(dirname(source), one));
+  if (texts !== undefined) values.set(ENCRYPTION, { texts, source });
+  // Nodes of `balsa up` would take pods from the cluster's own.
+  for (const [name, text] of [["cri", "none"], ["hollow-nodes", "0"]]) {
+    if (find(name) !== undefined && !values.has(name)) values.set(name, { texts: [text], source });
+  }
+  return values;
+}
+
+/** @param problems receives those of the file */
+async function readFile(
+  source: string,
+  flags: readonly Flag[],
+  problems: string[],
+): Promise<Map<string, ConfiguredValue>> {
+  const values = new Map<string, ConfiguredValue>();
+  // Loaded on demand: the YAML library takes longer to load than most commands.
+  const { parseConfigText } = await import("../api/text/config_text.ts");
+  try {
+    const text = await readTextFile(source);
+    const [written, typed] = [true, false].map((keepsText) =>
+      readDocument(parseConfigText(text, { isOptional: true, keepsText }), flags)
+    );
+    for (const problem of written.problems) problems.push(`${source}: ${problem}`);
+    for (const flag of flags) {
+      const spellings = [written, typed].flatMap(({ values }) => {
+        const texts = values.get(flag.names[0]);
+        return texts === undefined ? [] : [texts];
+      });
+      // YAML's meaning counts only if the flag rejects the text, as a boolean rejects `yes`.
+      const texts = spellings.find((one) => "value" in flag.type.parse(one)) ?? spellings[0];
+      if (texts !== undefined) values.set(flag.names[0], { texts, source });
+    }
+  } catch (error) {
+    problems.push(
+      error instanceof TextFileError
+        ? `--config ${error.message}`
+        : `${source}: ${(error as Error).message}`,
+    );
+  }
+  return values;
 }
 
 function variablesOf({ names }: Flag): string[] {

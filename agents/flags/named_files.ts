@@ -1,5 +1,8 @@
 /** Files that flags name and a cluster can't start without: snapshots must have them too. */
 
+/** In a data directory: the flags of the kubeadm cluster that it was restored from. */
+export const KUBEADM_SETTINGS = "config/kubeadm.yaml";
+
 type NamedFiles = Readonly<
   Record<
     | "configFile"

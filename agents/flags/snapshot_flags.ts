@@ -5,6 +5,8 @@ import {
   choice,
   file,
   integer,
+  list,
+  name,
   optional,
   path,
   single,
@@ -70,6 +72,13 @@ export const DATA_FLAGS = {
 export const RESTORE_FLAGS = {
   "data-dir d": [path, ".balsa", "data directory to create"],
   ...S3_FLAGS,
+} as const satisfies FlagTable;
+
+// deno-fmt-ignore
+export const KUBEADM_FLAGS = {
+  "kubeadm-dir": [optional(path), "", "copy of /etc/kubernetes of a kubeadm cluster; FILE is then a snapshot of its etcd"],
+  "ignore-flags": [list(name), "", "flags of kube-apiserver to do without, e.g. feature-gates; otherwise those that Balsa lacks are rejected"],
+  "dry-run": [boolean, "false", "print the report on the kubeadm cluster, and write nothing"],
 } as const satisfies FlagTable;
 
 // deno-fmt-ignore

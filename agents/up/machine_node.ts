@@ -5,6 +5,7 @@ import { readMachine } from "../kubelet/node.ts";
 import type { RunningKubelet } from "../kubelet/run.ts";
 import { KUBELET_VERSION } from "../machine/version.ts";
 import type { FoundRuntime } from "./container_runtime.ts";
+import { leaveExistingAddons } from "./existing_addons.ts";
 import { addressOf, startNode } from "./node_components.ts";
 import { claimRoot } from "./node_directories.ts";
 import { USUAL_CGROUPS } from "./pod_cgroups.ts";
@@ -42,21 +43,23 @@ export async function startMachine(
   if (cloud !== undefined) {
     details.push("new nodes run pods when the cloud controller manager has initialised them");
   }
-  await startNode(config, {
+  const print = (line: string) => void details.push(line);
+  const addons = await leaveExistingAddons(config, context.clientOf("control-plane"), print);
+  await startNode(addons.settings, {
     ...context,
     apiServer: addressOf(context.apiUrl),
     identity: { name, runtime: identity, kubeletVersion: KUBELET_VERSION, cloud },
     facts: readMachine(),
     root,
     runtime,
-    dnsServers: [],
+    dnsServers: addons.dnsServers,
     clusterDomain: "cluster.local",
     cgroups: USUAL_CGROUPS,
     podLogsDir: null,
     serve: (kubelet) => context.kubelets.add(name, kubelet),
     hasPeers: false,
     parts,
-    print: (line) => details.push(line),
+    print,
   });
   return { parts, details };
 }

@@ -1,27 +1,68 @@
 /** `balsa snapshot restore`: creates a data directory from a snapshot. */
 import { defineCommand } from "../command.ts";
-import { PASSPHRASE_FLAGS, RESTORE_FLAGS } from "../../flags/snapshot_flags.ts";
+import { KUBEADM_FLAGS, PASSPHRASE_FLAGS, RESTORE_FLAGS } from "../../flags/snapshot_flags.ts";
+import type { KubeadmSource } from "../../up/snapshots/kubeadm/restore_kubeadm.ts";
+import type { RestoredCluster } from "../../up/snapshots/restore.ts";
 
 export const command = defineCommand({
   description:
     "Creates a data directory from a snapshot: a file, or s3://BUCKET/FOLDER/FILE. The directory\n" +
     "must be missing or empty; start the cluster with it afterwards. Kubeconfigs and nodes of the\n" +
-    "old cluster remain valid if the new one has the same address.",
+    "old cluster remain valid if the new one has the same address. With --kubeadm-dir it moves a\n" +
+    "kubeadm cluster to Balsa, with its keys and flags (agents/docs/migration.md).",
   operands: ["FILE"],
-  sections: { "Flags": { ...RESTORE_FLAGS, ...PASSPHRASE_FLAGS } },
-  async run({ dataDir, passphraseFile, ...s3 }, [given]) {
-    const { refuseUsed, restoreCluster } = await import("../../up/snapshots/restore.ts");
-    const { askPassphrase } = await import("../../up/snapshots/passphrase.ts");
-    const { readArchiveHead } = await import("../../up/snapshots/archive.ts");
+  sections: {
+    "Flags": { ...RESTORE_FLAGS, ...PASSPHRASE_FLAGS },
+    "Cluster of kubeadm": KUBEADM_FLAGS,
+  },
+  check: ({ dryRun, ignoreFlags, kubeadmDir }) =>
+    kubeadmDir === null && (dryRun || ignoreFlags.length > 0)
+      ? [`--${dryRun ? "dry-run" : "ignore-flags"} needs --kubeadm-dir`]
+      : [],
+  async run({ dataDir, dryRun, ignoreFlags, kubeadmDir, passphraseFile, ...s3 }, [given]) {
     const { openArchive } = await import("../../up/snapshots/place.ts");
     const { done, path } = await openArchive(given, s3);
-    const { keyCount, revision } = await (async () => {
-      await readArchiveHead(path);
-      await refuseUsed(dataDir);
-      return await restoreCluster(path, dataDir, await askPassphrase(passphraseFile));
-    })().finally(done);
+    const restored = await (kubeadmDir === null
+      ? fromArchive(path, dataDir, passphraseFile)
+      : fromKubeadm({ snapshot: path, directory: kubeadmDir, ignoredFlags: ignoreFlags }, {
+        dataDir,
+        dryRun,
+      })).finally(done);
+    if (restored === null) {
+      return 0;
+    }
+    const { keyCount, revision } = restored;
     console.log(`restored ${keyCount} keys into ${dataDir}, at revision ${revision}`);
-    console.log(`next: balsa up, or balsa server, with --data-dir ${dataDir}`);
+    const commands = kubeadmDir === null ? "balsa up, or balsa server," : "balsa server";
+    console.log(`next: ${commands} with --data-dir ${dataDir}`);
     return 0;
   },
 });
+
+async function fromArchive(
+  path: string,
+  dataDir: string,
+  passphraseFile: string | null,
+): Promise<RestoredCluster> {
+  const { refuseUsed, restoreCluster } = await import("../../up/snapshots/restore.ts");
+  const { askPassphrase } = await import("../../up/snapshots/passphrase.ts");
+  const { readArchiveHead } = await import("../../up/snapshots/archive.ts");
+  await readArchiveHead(path);
+  await refuseUsed(dataDir);
+  return await restoreCluster(path, dataDir, await askPassphrase(passphraseFile));
+}
+
+/** @returns null after a dry run */
+async function fromKubeadm(
+  source: KubeadmSource,
+  { dataDir, dryRun }: { readonly dataDir: string; readonly dryRun: boolean },
+): Promise<RestoredCluster | null> {
+  const { refuseUsed } = await import("../../up/snapshots/restore.ts");
+  const { examineKubeadm } = await import("../../up/snapshots/kubeadm/restore_kubeadm.ts");
+  await refuseUsed(dataDir);
+  const cluster = await examineKubeadm(source);
+  for (const line of cluster.report) console.log(line);
+  if (!dryRun) return await cluster.restore(dataDir);
+  console.log("dry run: nothing was written");
+  return null;
+}

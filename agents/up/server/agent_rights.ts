@@ -11,6 +11,7 @@ import { ApiError } from "../../api/status.ts";
 import { ARCHIVES_PATH } from "../../apiserver/http/release_archives.ts";
 import type { Client } from "../../client/client.ts";
 import { PUBLISHED } from "../client_ca.ts";
+import { ADDONS_MAP } from "../existing_addons.ts";
 
 const NAME = "balsa:agent";
 /** Not bound to nodes by default, because it reads Secrets, for the certificates of ingresses. */
@@ -43,11 +44,11 @@ const INGRESS_RULES = [
   { apiGroups: [GATEWAYS], resources: ["*/status"], verbs: ["patch", "update"] },
   { apiGroups: ["", "events.k8s.io"], resources: ["events"], verbs: ["create", "patch", "update"] },
 ];
-/** Custom DNS entries, and the CAs for client certificates. */
+/** Custom DNS entries, the CAs for client certificates, and the add-ons of a moved cluster. */
 const CUSTOM_RULES = [{
   apiGroups: [""],
   resources: ["configmaps"],
-  resourceNames: ["coredns-custom", PUBLISHED.name],
+  resourceNames: ["coredns-custom", PUBLISHED.name, ADDONS_MAP.name],
   verbs: VERBS,
 }];
 

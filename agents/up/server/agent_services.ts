@@ -10,15 +10,17 @@ import type { Client } from "../../client/client.ts";
 import type { NodeSettings } from "../../flags/node_flags.ts";
 import { findNft } from "../../machine/nft.ts";
 import type { ComponentContext } from "../component.ts";
+import { leaveExistingAddons } from "../existing_addons.ts";
 import type { NodeServices } from "../kubelet_process.ts";
 
 /** Errors: rejects with ApiError. */
 export async function findAgentServices(
-  settings: NodeSettings,
+  given: NodeSettings,
   { client, print }: ComponentContext,
 ): Promise<NodeServices> {
-  const apiServer = settings.serviceProxy !== "none" ? await apiService(client) : undefined;
-  const all = { settings, dnsServers: [], ...apiServer && { apiServer } };
+  const apiServer = given.serviceProxy !== "none" ? await apiService(client) : undefined;
+  const { dnsServers, settings } = await leaveExistingAddons(given, client, print);
+  const all = { settings, dnsServers, ...apiServer && { apiServer } };
   const refusal = await refusalFor(client);
   if (refusal === null) return all;
   print(`pods can't resolve names of Services, and NetworkPolicies are not enforced: ${refusal}`);
@@ -27,7 +29,7 @@ export async function findAgentServices(
   return {
     ...all,
     settings: { ...settings, dns: null, networkPolicy: "none" },
-    dnsServers: dns?.kind === "address" ? [dns.address] : [],
+    dnsServers: dns?.kind === "address" ? [dns.address] : dnsServers,
   };
 }
 

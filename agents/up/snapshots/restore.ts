@@ -30,20 +30,39 @@ export async function restoreCluster(
   passphrase: string,
 ): Promise<RestoredCluster> {
   await refuseUsed(dataDir);
+  return await restoreStaged(dataDir, async (stage) => {
+    await unpackSnapshot(archive, stage, passphrase);
+    const database = join(stage, DATABASE);
+    const restored = await restoreStore(database, stage);
+    await Deno.remove(database);
+    // It has the old cluster's address until the restored cluster starts, which replaces it.
+    await Deno.remove(join(stage, "kubeconfig")).catch(() => {});
+    return restored;
+  });
+}
+
+/** Creates the store of a data directory from an etcd snapshot. */
+export function restoreStore(database: string, dataDir: string): Promise<RestoredCluster> {
+  const how = { ports: denoPorts(), skipHashCheck: false, bumpRevision: BUMP_REVISION };
+  // The store's ID is derived from this, so that restored clusters have different ones.
+  const store = { dataDirectory: join(dataDir, "store"), initialClusterToken: crypto.randomUUID() };
+  // The store is raised to the cluster's storage version when the cluster starts.
+  return restoreSnapshot(database, { ...store, storageVersion: 1 }, how);
+}
+
+/**
+ * @param fill creates the contents of the data directory in another one
+ * Errors: rejects with StartupError, and leaves the directory empty.
+ */
+export async function restoreStaged(
+  dataDir: string,
+  fill: (stage: string) => Promise<RestoredCluster>,
+): Promise<RestoredCluster> {
   const stage = join(dataDir, STAGE);
   await Deno.remove(stage, { recursive: true }).catch(() => {});
   await Deno.mkdir(stage, { recursive: true, mode: 0o700 });
   try {
-    await unpackSnapshot(archive, stage, passphrase);
-    const database = join(stage, DATABASE);
-    const how = { ports: denoPorts(), skipHashCheck: false, bumpRevision: BUMP_REVISION };
-    // The store's ID is derived from this, so that restored clusters have different ones.
-    const store = { dataDirectory: join(stage, "store"), initialClusterToken: crypto.randomUUID() };
-    // The store is raised to the cluster's storage version when the cluster starts.
-    const restored = await restoreSnapshot(database, { ...store, storageVersion: 1 }, how);
-    await Deno.remove(database);
-    // It has the old cluster's address until the restored cluster starts, which replaces it.
-    await Deno.remove(join(stage, "kubeconfig")).catch(() => {});
+    const restored = await fill(stage);
     const names = Array.from(Deno.readDirSync(stage), ({ name }) => name);
     for (const name of names.filter((one) => one !== "store").concat("store")) {
       await Deno.rename(join(stage, name), join(dataDir, name));
@@ -54,7 +73,9 @@ export async function restoreCluster(
     const isFull = /ENOSPC|os error 28|no space/i.test(error.message);
     throw new StartupError(
       `can't restore into ${dataDir}: ${isFull ? "the disk is full" : error.message}`,
-      "nothing was changed; choose another --data-dir",
+      `nothing was changed; ${
+        /digest/.test(error.message) ? "use another snapshot" : "choose another --data-dir"
+      }`,
     );
   } finally {
     await Deno.remove(stage, { recursive: true });

@@ -63,7 +63,8 @@ export const startOurs: StartKubelet = async (place) =>
     ...["--service-proxy", "none", "--pod-network", "none"],
   ]);
 
-export const startUpstream: StartKubelet = async (place) => {
+/** @param more fields of its KubeletConfiguration */
+export async function startUpstream(place: NodePlace, more: object = {}): Promise<TestKubelet> {
   const isInOwnNetwork = (await Deno.readTextFile("/proc/self/net/dev")).includes("eth0-peer");
   assert.ok(isInOwnNetwork, "the kubelet needs the runner's network: use `deno task test FILE`");
   const flags = await flagsOf(place, {
@@ -77,6 +78,7 @@ export const startUpstream: StartKubelet = async (place) => {
     imageGCHighThresholdPercent: 100,
     // Enabled by default in Balsa's version of Kubernetes.
     featureGates: { ImageVolume: true, ContainerRestartRules: true, EnvFiles: true },
+    ...more,
   });
   const child = new Deno.Command("unshare", {
     args: [
@@ -91,4 +93,4 @@ export const startUpstream: StartKubelet = async (place) => {
     for await (const chunk of child.stderr.pipeThrough(new TextDecoderStream())) text += chunk;
   })();
   return { printed: () => text, stop: () => child[Symbol.asyncDispose]().then(() => ended) };
-};
+}
