@@ -5,6 +5,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { DISABLED_ADMISSION } from "../agents/lab/benchmark/cluster.ts";
+import { rotated } from "../agents/lab/benchmark/command.ts";
 import { spreadOf } from "../agents/lab/simulation/statistics.ts";
 import { boolean, integer, list, name, repeatable } from "../store/base/flags/flag_types.ts";
 import { balsaInside } from "../tests/system/cluster.ts";
@@ -66,7 +67,7 @@ export async function benchSchedulers(options: SchedulersOptions): Promise<DataI
     const programs = [...wanted.includes(KUBE) ? kube : [], ...isOfJobs ? flags : []];
     const [own, others]: Run[][] = [[], []];
     for (let round = 0; round < repeat; round++) {
-      own.push(...await runCommand(wanted, [...load, ...programs], say));
+      own.push(...await runCommand(rotated(wanted, round), [...load, ...programs], say));
       if (peer === undefined || !wanted.includes(KUBE)) continue;
       others.push(
         ...await withKubernetes(peer, ({ kubeconfig, pids }) => {

@@ -60,13 +60,14 @@ async function writeTables(data: string, nodeCount: number, directory: string) {
 }
 
 /** @returns for each run, the node of each pod by its index in the trace */
-async function readPlacements(directory: string): Promise<string[][]> {
+async function readPlacements(directory: string, names: readonly string[]): Promise<string[][]> {
+  const indexes = new Map(names.map((name, at) => [name, at]));
   const text = await Deno.readTextFile(join(directory, "tables/pods.csv"));
   const [head, ...rows] = Array.from(readCsv(text), ({ fields }) => fields);
   const runs: string[][] = [];
   for (const row of rows) {
     const [repeat, pod, node] = ["repeat", "pod", "node"].map((name) => row[head.indexOf(name)]);
-    (runs[Number(repeat) - 1] ??= [])[Number(pod.slice("pod-".length))] = node;
+    (runs[Number(repeat) - 1] ??= [])[indexes.get(pod)!] = node;
   }
   return runs;
 }
@@ -181,7 +182,10 @@ if (import.meta.main) {
     if (code !== 0) throw new Error(stderr);
     console.error(stderr);
     const { runs } = JSON.parse(await Deno.readTextFile(join(directory, "results.json")));
-    const paired = (await readPlacements(directory)).map((it) => simulate(withTieBreaks(it)));
+    const names = workload.pods.map(({ name }) => name);
+    const paired = (await readPlacements(directory, names)).map((it) =>
+      simulate(withTieBreaks(it))
+    );
     const items = compare(runs, simulated, paired);
     printTable(virtualTimeRows(items));
     console.log(await writeResult("virtual", items, options.json ?? undefined));

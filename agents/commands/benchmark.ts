@@ -13,9 +13,10 @@ import {
   single,
   text,
 } from "../../store/base/flags/flag_types.ts";
-import { positive } from "../flags/experiment_flags.ts";
+import { percent, positive, QUOTAS_FLAG, TIME_FLAGS } from "../flags/experiment_flags.ts";
 import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
 import { millis, pair } from "../flags/types.ts";
+import type { Threshold } from "../lab/benchmark/report/gate.ts";
 import type { WorkloadSource } from "../lab/simulation/load_workload.ts";
 import { startCommand } from "../up/machine/start_command.ts";
 import { defineCommand } from "./command.ts";
@@ -28,13 +29,20 @@ const parameter = single<readonly [string, number]>("NAME=NUMBER", (given) => {
     : { value: [name, Number(digits)] };
 });
 
+const threshold = single<Threshold>("METRIC>=NUMBER", (given) => {
+  const [, metric, sign, digits] = /^(\w+) *([<>])= *(\d+(?:\.\d+)?)$/.exec(given) ?? [];
+  return metric === undefined
+    ? { problem: "must be METRIC>=NUMBER or METRIC<=NUMBER, in quotes for the shell" }
+    : { value: { metric, isMinimum: sign === ">", value: Number(digits) } };
+});
+
 // deno-fmt-ignore
 const sections = {
   "Schedulers": {
-    "scheduler": [list(name), "balsa", "profiles to compare with the first one: a name, a YAML file, or NAME=PATH for a profile with another program, e.g. kube-scheduler=./mine", "schedulers"],
+    "scheduler": [list(name), "balsa", "profiles to compare with the first one: a name, a YAML file, a policy such as sjf or mine.ts, or NAME=PATH for a profile with another program, e.g. kube-scheduler=./mine", "schedulers"],
     "program": [repeatable(pair), "", "path of a profile's program, e.g. kueue=./manager; repeatable (default: found on PATH)", "programs"],
     "install": [repeatable(pair), "", "manifests that a profile needs, a file or a directory, e.g. kueue=manifests.yaml; repeatable"],
-    "qps": [integer(1, 1_000_000), "5000", "requests per second that profiles allow their programs"],
+    "qps": [integer(1, 1_000_000), "5000", "requests per second that each program of a scheduler can send"],
     "list": [boolean, "false", "print the built-in profiles and the workloads"],
     "print-profile": [optional(name), "", "print a built-in profile as YAML, as the start of your own"],
   },
@@ -52,15 +60,25 @@ const sections = {
     "nodes": [file, "", "nodes of a trace: CSV as in Alibaba's openb trace"],
     "pods": WORKLOAD_FLAGS.pods,
     "recording": WORKLOAD_FLAGS.recording,
+    "load": TIME_FLAGS.load,
+    "estimates": TIME_FLAGS.estimates,
+    ...QUOTAS_FLAG,
     "speed": [positive, "1", "factor by which a trace is replayed faster"],
     "time": [choice(["real", "virtual"]), "real", "virtual = skip to the trace's next event whenever the scheduler is idle; measures decisions, not speed"],
   },
   "Runs": {
-    "repeat": [integer(1, 1000), "3", "runs of each scheduler on each workload, in alternation"],
+    "repeat": [integer(1, 1000), "3", "runs of each scheduler on each workload, in rotating order"],
     "timeout": [millis, "30s", "end a run if no pod is bound for this long; a scheduler has at least 60s for its start and first pod", "timeoutMillis"],
     "kubeconfig": [file, "", "run once on this API server, which must have no nodes, controllers or scheduler; the objects stay there (default: a new cluster for each run)"],
     "context": KUBECONFIG_FLAG.context,
     "cluster-pids": [list(integer(1)), "", "processes of that API server and its store, to measure their CPU time"],
+  },
+  "Gate for CI": {
+    "check": [boolean, "false", "exit with 1 if a scheduler violates a constraint, leaves a pod unbound, or misses a threshold of --config"],
+    "threshold": [list(threshold), "", "as --check, and the means must be within these limits, e.g. 'pods_per_second>=500,latency_p99_ms<=80'", "thresholds"],
+    "baseline": [file, "", "as --check, and fail on a regression against this earlier --out or results.json, or against one of the schedulers, by its name"],
+    "metric": [list(name), "", "metrics to compare with --baseline (default: pods_per_second; in virtual time, latency_mean_s)", "metrics"],
+    "tolerance": [optional(percent), "", "a regression is worse than --baseline by more than this, and significantly (default: 10%)"],
   },
   "Results": {
     "out": [path, "benchmark", "directory for the report, its tables and figures, and the programs' logs"],
@@ -92,6 +110,10 @@ function check(flags: Flags): string[] {
     "--rate and --set don't apply to a trace; --speed does",
     flags.time === "virtual" && (hasCases || kubeconfig !== null || speed !== 1) &&
     "--time virtual needs a trace, and excludes --workload, --config, --speed and --kubeconfig",
+    !hasTrace(flags) && (flags.load ?? flags.estimates ?? flags.quotas) !== null &&
+    "--load, --estimates and --quotas need a trace",
+    flags.baseline === null && (flags.metrics.length > 0 || flags.tolerance !== null) &&
+    "--metric and --tolerance need --baseline",
     flags.schedulers.length === 0 && "--scheduler names no profile",
     flags.timeoutMillis < 1000 && "--timeout must be at least 1s",
     kubeconfig === null && flags.context !== null && "--context needs --kubeconfig",

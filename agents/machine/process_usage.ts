@@ -44,6 +44,14 @@ export function peakResidentBytes(pid: number): number {
   return readBytes(pid, /^VmHWM:\s+(\d+) kB$/m);
 }
 
+/** @returns the part of its anonymous memory that is the share of other processes, after a fork */
+export function othersAnonymousBytes(pid: number): number {
+  const text = Deno.readTextFileSync(`/proc/${pid}/smaps_rollup`);
+  const [all, own = all] = [/^Anonymous:\s+(\d+)/m, /^Pss_Anon:\s+(\d+)/m]
+    .map((field) => field.exec(text)?.[1]);
+  return (Number(all ?? 0) - Number(own ?? 0)) * 1024;
+}
+
 /** @returns the processes, and all their descendants */
 export function withDescendants(pids: readonly number[]): number[] {
   const parents: [pid: number, parent: number][] = [];

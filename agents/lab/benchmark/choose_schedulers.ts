@@ -7,17 +7,19 @@ import { parseYaml } from "../../api/text/yaml.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import { closest } from "../../../store/base/flags/flag_table.ts";
+import { findPolicySource, loadPolicy } from "../simulation/policies/load_policy.ts";
+import { POLICIES } from "../simulation/policies/policies.ts";
 import { filesBelow } from "../simulation/traces/read_trace.ts";
 import { named, readManifestFiles } from "../sources/files.ts";
 import { patched } from "./profiles/addressing.ts";
-import { BUILT_IN_PROFILES } from "./profiles/built_in.ts";
+import { BUILT_IN_PROFILES, policyProfile } from "./profiles/built_in.ts";
 import { parseProfile, type Profile, type ProfileDraft } from "./profiles/profile.ts";
 import type { RunPlan, SchedulerSetup } from "./run_plan.ts";
 
 type Pairs = readonly (readonly [name: string, path: string])[];
 
 export interface SchedulerFlags extends Pick<RunPlan, "time"> {
-  /** `NAME`, `FILE`, or one of them with `=PATH`. */
+  /** `NAME`, `FILE`, or one of them with `=PATH`; or a policy's name or file. */
   readonly schedulers: readonly string[];
   readonly programs: Pairs;
   readonly install: Pairs;
@@ -27,13 +29,15 @@ export interface SchedulerFlags extends Pick<RunPlan, "time"> {
 }
 
 const DATA_FILE = /\.(ya?ml|json)$/i;
+const POLICY_FILE = /\.(ts|js|mjs|py)$/i;
 
 /** Errors: rejects with StartupError, TextFileError. */
 export async function chooseSchedulers(flags: SchedulerFlags): Promise<SchedulerSetup[]> {
   const setups: SchedulerSetup[] = [];
   for (const given of flags.schedulers) {
     const [, source, path] = /^([^=]*)(?:=(.*))?$/s.exec(given)!;
-    const read = await readProfile(source);
+    const policy = await policyOf(source);
+    const read = policy === null ? await readProfile(source) : parseProfile(policy);
     const profile = flags.time === "virtual" ? inVirtualTime(read) : read;
     const paths = new Map(flags.programs);
     if (path !== undefined) paths.set(profile.programs[0].name, path);
@@ -50,6 +54,7 @@ export async function chooseSchedulers(flags: SchedulerFlags): Promise<Scheduler
       profile,
       commands: Object.fromEntries(commands),
       manifests,
+      ...POLICY_FILE.test(source) && { policyFile: source },
       qps: flags.qps,
     });
   }
@@ -66,8 +71,19 @@ export function builtInProfile(name: string): ProfileDraft {
   const close = closest(name, names);
   throw new StartupError(
     `there is no profile ${name}${close === null ? "" : ` (did you mean ${close}?)`}`,
-    `name one of ${names.join(", ")}, a YAML file, or a program as in program=./mine`,
+    `name one of ${names.join(", ")}, a YAML file, a policy, or a program as in program=./mine`,
   );
+}
+
+/** @returns null if it names no policy */
+async function policyOf(source: string): Promise<ProfileDraft | null> {
+  const builtIn = POLICIES.find(({ name }) => name === source);
+  if (builtIn !== undefined) return policyProfile(source, source, builtIn.queue !== undefined);
+  if (!POLICY_FILE.test(source)) return null;
+  const policy = await loadPolicy(await findPolicySource(source));
+  policy.close?.();
+  const name = basename(source).toLowerCase().replace(/[^a-z0-9.]+/g, "-").replace(/^[.-]+/, "");
+  return policyProfile(name, resolve(source), policy.queue !== undefined);
 }
 
 async function readProfile(source: string): Promise<Profile> {

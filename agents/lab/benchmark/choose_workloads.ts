@@ -2,8 +2,14 @@
 import { StartupError } from "../../machine/startup_error.ts";
 import { closest } from "../../../store/base/flags/flag_table.ts";
 import { printOmissions } from "../simulation/describe_skipped.ts";
+import {
+  type EstimateFactors,
+  exactEstimatesNote,
+  withEstimates,
+} from "../simulation/estimates.ts";
 import { loadWorkload, type WorkloadSource } from "../simulation/load_workload.ts";
 import { describeFile, type FileFacts, inputsOf } from "../simulation/report/provenance.ts";
+import { changeWorkload } from "../simulation/workload_changes.ts";
 import { named } from "../sources/files.ts";
 import type { RunPlan } from "./run_plan.ts";
 import { ALL_CASES } from "./workloads/cases/mod.ts";
@@ -21,6 +27,10 @@ export interface WorkloadFlags extends Pick<RunPlan, "time"> {
   /** null = no trace. */
   readonly source: WorkloadSource | null;
   readonly speed: number;
+  /** Changes of the trace, as in `balsa simulate`; null = none. */
+  readonly load: number | null;
+  readonly estimates: EstimateFactors | null;
+  readonly quotas: string | null;
 }
 
 export interface ChosenWorkload {
@@ -30,6 +40,8 @@ export interface ChosenWorkload {
 }
 
 const DEFAULT_WORKLOAD = "SchedulingBasic/5000Nodes_3000Pods";
+/** All runs have the same estimates: those of a simulation with this seed. */
+const ESTIMATE_SEED = 1;
 const MAX_REAL_HOURS = 6;
 const MILLIS_PER_HOUR = 3_600_000;
 
@@ -91,9 +103,11 @@ function select(cases: readonly TestCase[], pattern: string): Selected[] {
 
 async function loadTrace(
   source: WorkloadSource,
-  { speed, time }: WorkloadFlags,
+  { estimates, load, quotas, speed, time }: WorkloadFlags,
 ): Promise<ChosenWorkload> {
-  const { workload: trace, skipped } = await loadWorkload(source);
+  const { workload: read, skipped } = await loadWorkload(source, quotas);
+  const loaded = changeWorkload(read, { load });
+  const trace = estimates === null ? loaded : withEstimates(loaded, estimates, ESTIMATE_SEED);
   const endMillis = trace.pods
     .reduce((end, pod) => Math.max(end, pod.arrivalMillis + (pod.durationMillis ?? 0)), 0);
   const hours = (endMillis - trace.pods[0].arrivalMillis) / speed / MILLIS_PER_HOUR;
@@ -110,11 +124,14 @@ async function loadTrace(
   }
   const assumptions = [...trace.assumptions ?? [], ...assumptionsOf(trace)];
   printOmissions({ ...trace, assumptions }, skipped);
-  const workload = { name: "trace", params: { speed } };
+  const exact = exactEstimatesNote(trace).replace(/^note: /, "");
+  const factors = estimates && { estimatesFrom: estimates.low, estimatesTo: estimates.high };
+  const workload = { name: "trace", params: { speed, ...load && { load }, ...factors } };
+  const files = [...(await inputsOf(source)).files, ...quotas === null ? [] : [quotas]];
   const operations = [{ opcode: "replay", trace, speed }] as const;
   return {
     selected: { name: "trace", workload, testCase: { name: "trace", operations, workloads: [] } },
-    assumptions,
-    inputs: await Promise.all((await inputsOf(source)).files.map((path) => describeFile(path))),
+    assumptions: exact === "" ? assumptions : [...assumptions, exact],
+    inputs: await Promise.all(files.map((path) => describeFile(path))),
   };
 }

@@ -10,16 +10,20 @@ import { alignColumns } from "../simulation/format_table.ts";
 import { describeFile, describeProgram } from "../simulation/report/provenance.ts";
 import { writeFile } from "../simulation/report/write_results.ts";
 import { filesBelow } from "../simulation/traces/read_trace.ts";
+import { chooseGate, type GateFlags } from "./choose_gate.ts";
 import { builtInProfile, chooseSchedulers, type SchedulerFlags } from "./choose_schedulers.ts";
 import { casesOf, chooseWorkloads, type WorkloadFlags } from "./choose_workloads.ts";
 import type { RunOutcome } from "./measurements.ts";
 import { BUILT_IN_PROFILES } from "./profiles/built_in.ts";
+import { readVersion } from "./programs.ts";
+import { evaluateGate, type Finding } from "./report/gate.ts";
 import { describeRun } from "./report/metrics.ts";
 import { packFilesOf, reportOf } from "./report/report.ts";
-import { fileNameOf, type Results, type Run } from "./report/results.ts";
+import { METHOD, type Results, type Run } from "./report/results.ts";
 import type { ClusterChoice, RunPlan, SchedulerSetup } from "./run_plan.ts";
+import { keepEarlierReport, logNameOf } from "./saved_results.ts";
 
-export interface BenchmarkOptions extends SchedulerFlags, WorkloadFlags {
+export interface BenchmarkOptions extends GateFlags, SchedulerFlags, WorkloadFlags {
   readonly repeat: number;
   readonly timeoutMillis: number;
   /** null = a new cluster for each run. */
@@ -33,7 +37,7 @@ export interface BenchmarkOptions extends SchedulerFlags, WorkloadFlags {
 }
 
 /**
- * @returns the exit code: 1 if a run failed, or the user stopped the command
+ * @returns the exit code: 1 if a run or the gate failed, or the user stopped the command
  * Errors: rejects with StartupError, TextFileError.
  */
 export async function benchmark(options: BenchmarkOptions): Promise<0 | 1> {
@@ -53,38 +57,58 @@ export async function benchmark(options: BenchmarkOptions): Promise<0 | 1> {
   const cluster: ClusterChoice = kubeconfig === null
     ? { kind: "own" }
     : { kind: "given", kubeconfig, context, pids };
-  const shared = { cluster, time, timeoutMillis };
-  const plans = workloads.flatMap(({ selected: workload }) =>
-    schedulers.map((scheduler) => ({ ...shared, workload, scheduler }))
-  );
-  const { runs, isStopped } = await runAll(plans, options);
-  const results: Results = {
-    command: ["balsa", ...options.args.map(shellWord)].join(" "),
-    program: await describeProgram(),
+  const setup = {
+    ...{ cluster: cluster.kind, time, qps: options.qps },
     machine: { cpu: cpus()[0]?.model ?? "unknown", cores: navigator.hardwareConcurrency },
-    ...{ cluster: cluster.kind, time, qps: options.qps, runs },
     schedulers: await Promise.all(schedulers.map((it) => describeScheduler(it, options.balsa))),
     workloads: workloads.map(({ selected: { name, workload, perSecond }, ...facts }) => (
       { name, parameters: { ...workload.params, ...perSecond && { perSecond } }, ...facts }
     )),
   };
-  const { files, summary, warnings } = reportOf(results);
-  for (const [name, text] of [...files, ...options.pack ? packFilesOf(results) : []]) {
+  const gate = await chooseGate(options, setup, (text) => console.error(`warning: ${text}`));
+  const earlier = await keepEarlierReport(out);
+  if (earlier !== null) console.error(`note: the earlier report of ${out} is now in ${earlier}`);
+  const plans = workloads.map(({ selected: workload }) =>
+    schedulers.map((scheduler) => ({ cluster, time, timeoutMillis, workload, scheduler }))
+  );
+  const { runs, isStopped } = await runAll(plans, options);
+  const command = ["balsa", ...options.args.map(shellWord)].join(" ");
+  const results = { command, program: await describeProgram(), method: METHOD, ...setup, runs };
+  const findings = gate === null ? undefined : evaluateGate(results, gate);
+  await publish(results, findings, options);
+  const hasFailed = runs.some(({ outcome }) => outcome.kind === "failed") ||
+    findings?.some(({ outcome }) => outcome === "failed");
+  return isStopped || hasFailed ? 1 : 0;
+}
+
+async function publish(
+  results: Results,
+  findings: readonly Finding[] | undefined,
+  { out, pack }: BenchmarkOptions,
+): Promise<void> {
+  const { files, summary, warnings } = reportOf(results, findings);
+  for (const [name, text] of [...files, ...pack ? packFilesOf(results) : []]) {
     await writeFile("--out", join(out, name), text);
   }
-  if (options.pack) {
+  if (pack) {
     await copyProgram(out, results.program);
     await writeDigests(out);
   }
   if (summary !== "") console.log(`\n${summary}\n`);
   for (const warning of warnings) console.error(`warning: ${warning}`);
+  for (const { outcome, text } of findings ?? []) {
+    (outcome === "passed" ? console.log : console.error)(`gate ${outcome}: ${text}`);
+  }
   console.log(`report: ${join(out, "report.html")}`);
-  return isStopped || runs.some(({ outcome }) => outcome.kind === "failed") ? 1 : 0;
 }
 
-/** Every plan once, then every plan again, so that a slow minute affects all of them. */
+/**
+ * Every plan once, then every plan again, so that a slow minute affects all of them. Each round
+ * begins with the next scheduler.
+ * @param plans by workload
+ */
 async function runAll(
-  plans: readonly Omit<RunPlan, "logDirectory">[],
+  plans: readonly (readonly Omit<RunPlan, "logDirectory">[])[],
   { out, repeat: repeats, time }: BenchmarkOptions,
 ): Promise<{ runs: Run[]; isStopped: boolean }> {
   using stack = new DisposableStack();
@@ -95,11 +119,12 @@ async function runAll(
     stack.defer(() => Deno.removeSignalListener(signal, stop));
   }
   const runs: Run[] = [];
-  const remaining = new Set(plans);
+  const remaining = new Set(plans.flat());
   for (let repeat = 1; repeat <= repeats; repeat++) {
-    for (const plan of remaining) {
+    for (const plan of plans.flatMap((all) => rotated(all, repeat - 1))) {
+      if (!remaining.has(plan)) continue;
       const [workload, scheduler] = [plan.workload.name, plan.scheduler.label];
-      const logDirectory = join(out, "logs", `${fileNameOf(workload)}.${scheduler}.${repeat}`);
+      const logDirectory = join(out, "logs", logNameOf({ workload, scheduler, repeat }));
       await Deno.mkdir(logDirectory, { recursive: true }).catch(({ message }) => {
         throw new StartupError(`--out ${out} can't be written: ${message}`);
       });
@@ -119,6 +144,10 @@ async function runAll(
     }
   }
   return { runs, isStopped: false };
+}
+
+export function rotated<T>(items: readonly T[], by: number): T[] {
+  return items.map((_, at) => items[(at + by) % items.length]);
 }
 
 /** A listener for SIGHUP would undo `nohup`, which ignores it. */
@@ -152,12 +181,17 @@ async function runInThread(plan: RunPlan, signal: AbortSignal): Promise<RunOutco
 }
 
 async function describeScheduler(
-  { label, profile, commands }: SchedulerSetup,
+  { label, profile, commands, policyFile }: SchedulerSetup,
   balsa: readonly string[],
 ): Promise<Results["schedulers"][number]> {
   const programs = Object.entries(commands).filter(([, command]) => command !== balsa)
     .map(([name, [path]]) => describeFile(path, name));
-  return { label, profile, programs: await Promise.all(programs) };
+  if (policyFile !== undefined) programs.push(describeFile(policyFile));
+  const versions: Record<string, string> = {};
+  for (const { name, versionArgs } of profile.programs) {
+    if (versionArgs) versions[name] = await readVersion([...commands[name], ...versionArgs]);
+  }
+  return { label, profile, programs: await Promise.all(programs), versions };
 }
 
 /** Errors: rejects with StartupError, TextFileError. */

@@ -7,7 +7,12 @@
 export interface PodTimes {
   /** Creation of the pod, or of its Job: a queue such as Kueue holds back Jobs, not pods. */
   readonly createdMicros: number;
+  /** In a trace: the first start of its job. */
   readonly boundMicros: number;
+  /** Until its gang's last binding, and again after each stop; absent = until `boundMicros`. */
+  readonly waitedMicros?: number;
+  /** Absent = it is not of a trace, or did not end. */
+  readonly endedMicros?: number;
   readonly name: string;
   readonly node: string;
 }
@@ -70,11 +75,13 @@ export interface Measurements {
   readonly nodes: number;
   /** From the start of the run's thread until the API server responded and the nodes existed. */
   readonly readyMillis: number;
-  /** Real length of the measured phase. */
+  /** Real length of the measured phase, up to the scheduler's last write. */
   readonly wallMicros: number;
   /** Sorted by binding. */
   readonly pods: readonly PodTimes[];
   readonly unboundPods: number;
+  /** Metrics of `balsa simulate` by name; absent = it is not a trace in virtual time. */
+  readonly jobs?: Readonly<Record<string, number>>;
   /** null for a given cluster. */
   readonly requests: Requests | null;
   readonly usage: Usage;

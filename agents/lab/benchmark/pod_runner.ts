@@ -21,9 +21,7 @@ export async function startPodRunner(
   const podInformer = informers.of(pods);
   podInformer.addIndex(BY_NODE, (pod) => [pod.spec.nodeName ?? ""]);
   const client = cluster.clientOf("kubelet");
-  // In virtual time, pods that end in the same second share a step of the clock.
-  const isExact = clock === systemClock;
-  const kubelets = new SimulatedNodes({ client, clock, isExact, pods: podInformer });
+  const kubelets = new SimulatedNodes({ client, clock, isExact: true, pods: podInformer });
   const adoptions: Promise<void>[] = [];
   const stopAdopting = informers.of(nodes).addHandler((changes) => {
     for (const { type, object } of changes) {

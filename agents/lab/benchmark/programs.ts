@@ -20,6 +20,7 @@ const WITH_PARENT =
   'setpriv --pdeathsig KILL true 2>/dev/null && set -- setpriv --pdeathsig KILL "$@"';
 /** The shell connects the file, so that a program's log costs the control plane nothing. */
 const WITH_LOG = ["-c", `${WITH_PARENT}; exec "$@" >"$0" 2>&1`];
+const VERSION_MILLIS = 20_000;
 const LAST_LINES = 5;
 const MAX_LINE_LENGTH = 300;
 
@@ -54,6 +55,17 @@ function kill(root: number): void {
       // It has exited.
     }
   }
+}
+
+/** @returns the lines that a program prints about its version; "unknown" if it fails */
+export async function readVersion([program, ...args]: readonly string[]): Promise<string> {
+  // A program that ignores the arguments must not find the user's cluster.
+  const env = { KUBECONFIG: "/dev/null" };
+  const signal = AbortSignal.timeout(VERSION_MILLIS);
+  const result = await new Deno.Command(program, { args, env, signal, stdin: "null" }).output()
+    .catch(() => null);
+  const text = result?.success ? new TextDecoder().decode(result.stdout).trim() : "";
+  return text.replace(/\s*\n\s*/g, "; ").slice(0, MAX_LINE_LENGTH) || "unknown";
 }
 
 /** @returns the path of a log with its last lines, for an error message */

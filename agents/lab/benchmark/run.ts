@@ -4,6 +4,7 @@ import { nodes, pods } from "../../api/resources.ts";
 import { InformerSet } from "../../client/informer_set.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { joinCluster, startCluster } from "./cluster.ts";
+import { limitRequests } from "./limit_requests.ts";
 import type { Measurements } from "./measurements.ts";
 import { History } from "./meters/history.ts";
 import { Meters } from "./meters/meters.ts";
@@ -35,7 +36,12 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
       ? await joinCluster(plan.cluster, directory)
       : await startCluster(directory, {
         ...pace.store ? { store: pace.store } : {},
-        intercept: (handle) => requests.intercept(pace.intercept(handle)),
+        intercept(pipeline) {
+          const handle = requests.intercept(pace.intercept(pipeline));
+          // In virtual time, a delay has no effect on the results.
+          if (plan.time === "virtual") return handle;
+          return limitRequests(handle, plan.scheduler.qps, systemClock);
+        },
       }),
   );
   const client = cluster.clientOf("benchmark");
@@ -68,6 +74,7 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
   let readyMillis = 0;
   const executor = new Executor({
     ...{ client, informers, clock: pace.arrivalClock ?? clock, progress, addressing },
+    ...{ endClock: clock, nowMicros, settle: () => meters.settle() },
     async onNodes() {
       await runner?.whenSettled();
       readyMillis = Math.round(performance.now());

@@ -12,7 +12,9 @@ export interface SchedulerSetup {
   readonly commands: Readonly<Record<string, readonly string[]>>;
   /** Objects of `--install`, which are applied before the programs start. */
   readonly manifests: readonly KubeObject[];
-  /** Requests per second that the profile grants to each program. */
+  /** Absent = it is not a policy, or a built-in one. */
+  readonly policyFile?: string;
+  /** Requests per second of each program. */
   readonly qps: number;
 }
 

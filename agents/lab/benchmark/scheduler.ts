@@ -10,6 +10,7 @@ import { sleep, systemClock } from "../../machine/clock.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { Cluster } from "./cluster.ts";
 import { startDeployed } from "./deployed_program.ts";
+import { BURST_SECONDS } from "./limit_requests.ts";
 import { Addressing, patched } from "./profiles/addressing.ts";
 import type { ProgramProfile, StartVariables } from "./profiles/profile.ts";
 import { expand } from "./profiles/variables.ts";
@@ -96,7 +97,7 @@ export class SchedulerUnderTest implements AsyncDisposable {
     const sum = (of: (offer: typeof offers[number]) => number) =>
       offers.reduce((sum, offer) => sum + of(offer), 0);
     return {
-      ...{ directory, qps, burst: 2 * qps },
+      ...{ directory, qps, burst: BURST_SECONDS * qps },
       cpu: `${sum(({ cpuMilli }) => cpuMilli)}m`,
       memory: String(sum(({ memoryBytes }) => memoryBytes)),
       gpus: sum(({ scalars }) => scalars.find(({ name }) => name === GPU)?.amount ?? 0),

@@ -13,29 +13,10 @@ import { startBareKubernetes } from "../../system/bare_kubernetes.ts";
 import { BALSA, balsa, run } from "../../system/cluster.ts";
 import { withDirectory } from "../../system/store/member_process.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
-
-interface ReportedRun {
-  readonly metrics: Readonly<Record<string, number>>;
-  readonly violations: readonly { readonly rule: string; readonly count: number }[];
-  readonly failure?: string;
-}
+import { benchmark, write } from "./benchmark_runs.ts";
 
 const TINY = ["--workload", "SchedulingBasic/5Nodes"];
 const kubeScheduler = () => ["--program", `kube-scheduler=${requireTool("kube-scheduler")}`];
-
-async function benchmark(directory: string, ...flags: string[]) {
-  const out = join(directory, "out");
-  const result = await balsa("benchmark", "--repeat", "1", "--out", out, ...flags);
-  const path = join(out, "results.json");
-  assert(existsSync(path), result.stderr);
-  const runs: readonly ReportedRun[] = JSON.parse(Deno.readTextFileSync(path)).runs;
-  return { ...result, out, runs };
-}
-
-function write(directory: string, name: string, text: string): string {
-  Deno.writeTextFileSync(join(directory, name), text, { mode: 0o755 });
-  return join(directory, name);
-}
 
 systemTest(
   "benchmark: Balsa's scheduler starts gangs together, and kube-scheduler does not",
@@ -51,6 +32,10 @@ systemTest(
         assert(metrics.requests_per_pod >= 1 && metrics.scheduler_peak_mib > 10, stderr);
         assert(metrics.control_plane_percent > 0 && metrics.binding_server_micros > 0, stderr);
       }
+      assert.match(
+        Deno.readTextFileSync(join(out, "report.html")),
+        /kube-scheduler: Kubernetes v1/,
+      );
       assert.deepEqual(runs[0].violations, []);
       assert.deepEqual(runs[1].violations.map(({ rule }) => rule), ["Gang"]);
       const lines = Deno.readTextFileSync(join(out, "tables/pods.csv")).trimEnd().split("\n");
@@ -207,6 +192,8 @@ systemTest("benchmark: a mistake is reported before anything starts", [], async 
     ["--set nodes=5", /--set nodes: the parameters are initNodes, initPods, measurePods/],
     ["--set initPods=0,measurePods=0", /workload .* initPods=0 measurePods=0: it measures no pods/],
     ["--kubeconfig any", /--kubeconfig allows one run/],
+    ["--threshold pods_per_secnd>=1", /not a metric in real time \(did you mean pods_per_second/],
+    ["--baseline deno.json", /deno.json is not a results.json: schemaVersion/],
     ["--context any", /--context needs --kubeconfig/],
   ];
   for (const [flags, message] of mistakes) {

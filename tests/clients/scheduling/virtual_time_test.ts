@@ -27,7 +27,7 @@ async function replay(trace: readonly Pod[]) {
   const lines = (await Deno.readTextFile(join(directory, "tables/pods.csv"))).trim().split(/\r?\n/);
   const daysOf = (micros: string) => Number(micros) / 1e6 / DAY;
   const expected = trace.flatMap(([, arrival, , start], at) =>
-    start === null ? [] : [[arrival, start, `pod-${at}`, "a"]]
+    start === null ? [] : [[arrival, start, `p${at}`, "a"]]
   );
   for (const scheduler of ["kube-scheduler", "balsa"]) {
     const found = lines.map((line) => line.split(",")).filter((row) => row[1] === scheduler)

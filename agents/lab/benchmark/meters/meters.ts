@@ -1,12 +1,14 @@
 /**
  * All meters of a run. The measured phase consists of the measured operations, each from its first
- * pod to its last binding.
+ * pod to its last binding. Requests and CPU times also include the work that follows the bindings,
+ * and none of earlier operations: the scheduler is at rest at both ends.
  */
 import { namespaces } from "../../../api/resources.ts";
 import type { Client } from "../../../client/client.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import type { Measurements, PodTimes } from "../measurements.ts";
+import type { Measurements, PodTimes, Usage } from "../measurements.ts";
 import type { Driven, Pace } from "../pace.ts";
+import { gangOf } from "../profiles/addressing.ts";
 import type { RunPlan } from "../run_plan.ts";
 import type { Phase } from "../workloads/executor.ts";
 import { Stalled } from "../workloads/progress.ts";
@@ -14,6 +16,7 @@ import { lengthMillisOf } from "../workloads/replay.ts";
 import type { History } from "./history.ts";
 import { audit } from "./plan_audit.ts";
 import type { RequestMeter } from "./request_meter.ts";
+import { Rest } from "./rest.ts";
 import { UsageMeter } from "./usage_meter.ts";
 
 export interface MeterDeps {
@@ -33,22 +36,50 @@ interface Span {
   readonly originMicros: number;
 }
 
+/** Concurrent bindings reach the server in any order, but not this much later than their decision. */
+const REORDER_MICROS = 2_000_000;
+
 export class Meters {
   readonly #deps: MeterDeps;
   readonly #spans: Span[] = [];
   readonly #notes: string[] = [];
   readonly #usage: UsageMeter;
   #wallMicros = 0;
+  /** Time after the last write of each span, until it was known to be the last. */
+  #restMicros = 0;
 
   constructor(deps: MeterDeps) {
     this.#deps = deps;
     this.#usage = new UsageMeter(deps.plan.cluster);
   }
 
+  /** Waits until the scheduler has finished the work of unmeasured operations. */
+  async settle(): Promise<void> {
+    using rest = this.#rest();
+    await this.#await(rest, "before");
+  }
+
+  #rest(): Rest {
+    const { driven, plan: { scheduler: { qps }, timeoutMillis }, requests } = this.#deps;
+    return new Rest({ pids: driven.pids(), requests, qps, timeoutMillis });
+  }
+
+  /** @returns the time of the scheduler's last write */
+  async #await(rest: Rest, moment: "before" | "after"): Promise<number> {
+    const lastMillis = await rest.reached();
+    if (lastMillis !== null) return lastMillis;
+    this.#notes.push(
+      `the scheduler did not stop writing within ${this.#deps.plan.timeoutMillis / 1000} s ` +
+        `${moment} the measured phase, so its requests and CPU times are inexact`,
+    );
+    return performance.now();
+  }
+
   /** A measured phase can end with waiting pods. Errors: those of `perform`. */
   async observe(phase: Phase, perform: () => Promise<void>): Promise<void> {
     if (!phase.isMeasured) return await perform();
     const { driven, pace, requests } = this.#deps;
+    using rest = this.#rest();
     const endUsage = this.#usage.start(driven.pids());
     const startMillis = performance.now();
     if (requests !== null) requests.isRunning = true;
@@ -66,11 +97,13 @@ export class Meters {
       const wait = isVirtual ? " of virtual time" : "; CPU times and requests include that wait";
       this.#notes.push(error.message + wait);
     }
-    if (requests !== null) requests.isRunning = false;
     const last = this.#spans.at(-1);
     const originMicros = fromMicros - (last === undefined ? 0 : last.toMicros - last.originMicros);
     this.#spans.push({ phase, fromMicros, toMicros: pace.nowMicros(), originMicros });
-    this.#wallMicros += Math.round(1000 * (performance.now() - startMillis));
+    const endMillis = await this.#await(rest, "after");
+    if (requests !== null) requests.isRunning = false;
+    this.#wallMicros += Math.round(1000 * (endMillis - startMillis));
+    this.#restMicros += 1000 * (performance.now() - endMillis);
     endUsage();
   }
 
@@ -79,7 +112,9 @@ export class Meters {
     const { driven, history: { events }, plan, requests } = this.#deps;
     const wallMicros = this.#wallMicros;
     const { fromMicros } = this.#spans[0];
-    const { pods, lastMicros } = this.#pods();
+    const { pods: bound, lastMicros } = this.#pods();
+    const replayed = this.#spans[0].phase.replayed?.();
+    const pods = replayed?.pods ?? bound;
     const { items } = await client.list(namespaces);
     const expected = this.#spans.reduce((sum, { phase }) => sum + phase.pods, 0);
     if (pods.length > expected) {
@@ -92,8 +127,9 @@ export class Meters {
       wallMicros,
       pods,
       unboundPods: expected - pods.length,
+      ...plan.time === "virtual" && { jobs: replayed?.jobs },
       requests: requests?.read(wallMicros) ?? null,
-      usage: this.#usage.read(),
+      usage: this.#readUsage(),
       ...audit({
         events,
         namespaces: new Map(items.map(({ metadata }) => [metadata.name!, metadata.labels ?? {}])),
@@ -102,16 +138,30 @@ export class Meters {
         isTimed: plan.time === "virtual" || plan.workload.testCase.operations
           .some((it) => it.opcode === "replay" && lengthMillisOf(it.trace) > 0),
         isPlaceholder: driven.isIgnored,
+        // A synchronous store hides concurrent requests, but no virtual time passes between them.
+        reorderMicros: plan.time === "virtual"
+          ? 0
+          : requests?.hasConcurrentBindings === false
+          ? null
+          : REORDER_MICROS,
       }),
       notes: this.#notes,
     };
+  }
+
+  /** Unlike the scheduler and the control plane, other processes also run during the rest. */
+  #readUsage(): Usage {
+    const { otherCpuSeconds: all, ...usage } = this.#usage.read();
+    const share = this.#wallMicros / (this.#wallMicros + this.#restMicros);
+    return { ...usage, otherCpuSeconds: all && Math.round(100 * all * share) / 100 };
   }
 
   /** @returns the measured pods, and the time of the last binding on the clock of the history */
   #pods(): { pods: PodTimes[]; lastMicros: number } {
     const { driven, history } = this.#deps;
     let lastMicros = this.#spans[0].fromMicros;
-    const pods = history.events.flatMap((event) => {
+    const gangs = new Map<string, { size: number; bound: number; lastMicros: number }>();
+    const found = history.events.flatMap((event) => {
       if (event.kind !== "bound" || driven.isIgnored(event.pod)) return [];
       const { atMicros, createdMicros, pod: { metadata, spec } } = event;
       const { namespace = "", name = "" } = metadata;
@@ -122,7 +172,16 @@ export class Meters {
       lastMicros = atMicros;
       const origin = span.originMicros;
       const times = { createdMicros: createdMicros - origin, boundMicros: atMicros - origin };
-      return [{ ...times, name, node: spec.nodeName! }];
+      const { name: key = "", size = 0 } = gangOf(event.pod) ?? {};
+      const bound = (gangs.get(key)?.bound ?? 0) + 1;
+      if (key !== "") gangs.set(key, { size, bound, lastMicros: times.boundMicros });
+      return [{ key, pod: { ...times, name, node: spec.nodeName! } }];
+    });
+    // A gang starts with its last pod.
+    const pods = found.map(({ key, pod }) => {
+      const gang = gangs.get(key);
+      if (gang === undefined || gang.bound < gang.size) return pod;
+      return { ...pod, waitedMicros: gang.lastMicros - pod.createdMicros };
     });
     return { pods, lastMicros };
   }

@@ -1,6 +1,7 @@
 /** Tests of the audit of bindings, and of the detection of rate limits. */
 import assert from "node:assert/strict";
 import type { Node, Pod } from "../../../api/types.ts";
+import type { ApiRequest, ApiResponse } from "../../../apiserver/requests/message.ts";
 import type { Client } from "../../../client/client.ts";
 import { SeededRandom } from "../../simulation/random.ts";
 import { REAL_TIME } from "../pace.ts";
@@ -8,8 +9,10 @@ import type { HistoryEvent } from "./history.ts";
 import { type MeterDeps, Meters } from "./meters.ts";
 import { audit } from "./plan_audit.ts";
 import { steadyRateOf } from "./plan_steady_rate.ts";
+import { RequestMeter } from "./request_meter.ts";
 import { UsageMeter } from "./usage_meter.ts";
 
+const PLAN = { cluster: { kind: "own" }, scheduler: { qps: 5000 }, timeoutMillis: 60_000 };
 const ZONE = "zone";
 const APP = { matchLabels: { app: "a" } };
 
@@ -32,11 +35,15 @@ const bound = (pod: Pod, atMicros = 1): HistoryEvent => (
   { kind: "bound", pod, atMicros, createdMicros: 0 }
 );
 
-function auditOf(events: readonly HistoryEvent[], isTimed = false) {
+function auditOf(
+  events: readonly HistoryEvent[],
+  isTimed = false,
+  reorderMicros: number | null = 10,
+) {
   return audit({
     events: [node("a"), node("b"), ...events],
     namespaces: new Map([["default", {}]]),
-    ...{ fromMicros: 0, toMicros: 100, isTimed, isPlaceholder: () => false },
+    ...{ fromMicros: 0, toMicros: 100, isTimed, reorderMicros, isPlaceholder: () => false },
   });
 }
 
@@ -85,7 +92,7 @@ Deno.test("placement is the mean over time if pods end during the phase", () => 
 Deno.test("the time between two measured operations does not count", async () => {
   const second = { ...bound(pod("q", "a"), 5_007), createdMicros: 5_001 };
   const meters = new Meters({
-    plan: { cluster: { kind: "own" }, workload: { testCase: { operations: [] } } },
+    plan: { ...PLAN, workload: { testCase: { operations: [] } } },
     ...{ history: { events: [node("a"), bound(pod("p", "a"), 9), second] }, requests: null },
     pace: { ...REAL_TIME, nowMicros: ((times) => () => times.shift())([0, 10, 5_000, 5_010]) },
     driven: { pids: () => [], isIgnored: () => false },
@@ -118,6 +125,61 @@ Deno.test("a scheduler's CPU time includes children that start and exit during t
 
 Deno.test("bindings that were stored in another order than decided break no spreading", () => {
   assert.deepEqual(countsOf(on("aaabbb", SPREAD)), {});
+});
+
+Deno.test("spreading is broken by bindings that were not concurrent with the later ones", () => {
+  const events = on("aaabbb", SPREAD);
+  assert.equal(auditOf(events, false, null).violations[0].count, 2);
+  const late = events.map((event, at) => ({ ...event, atMicros: at < 3 ? 1 : 50 }));
+  assert.equal(auditOf(late).violations[0].count, 2);
+});
+
+Deno.test("a gang is split if a pod gets room that was freed after its first binding", () => {
+  const [requests, gang] = [{ cpu: "2" }, "g/2"];
+  const [other, first, second] = [{}, { gang }, { gang }]
+    .map((more, at) => pod(`p${at}`, "a", { requests, ...more }));
+  const ended: HistoryEvent = { kind: "ended", pod: other, atMicros: 2 };
+  assert.deepEqual(countsOf([bound(other), bound(first), ended, bound(second, 3)]), { Gang: 1 });
+  const elsewhere = pod("p1", "b", { requests, gang });
+  const later = bound(pod("q", "a", { requests }), 3);
+  assert.deepEqual(countsOf([bound(other), bound(elsewhere), ended, later, bound(second, 3)]), {});
+});
+
+Deno.test("a phase includes the writes after its last binding, and a gang waits for all its pods", async () => {
+  const requests = new RequestMeter();
+  const handle = requests.intercept(() => Promise.resolve({ status: 201 } as ApiResponse));
+  const path = "/api/v1/namespaces/default/events";
+  const send = () => handle({ method: "POST", path, query: "", user: { name: "a" } } as ApiRequest);
+  const events = [node("a"), ...[3, 8].map((at) => bound(pod(`p${at}`, "a", { gang: "g/2" }), at))];
+  const meters = new Meters({
+    ...{ plan: { ...PLAN, workload: { testCase: { operations: [] } } }, history: { events } },
+    pace: { ...REAL_TIME, nowMicros: ((times) => () => times.shift())([0, 10]) },
+    ...{ requests, driven: { pids: () => [], isIgnored: () => false } },
+  } as unknown as MeterDeps);
+  setTimeout(send, 20);
+  await meters.settle();
+  const phase = { namespaces: ["default"], pods: 2, isMeasured: true };
+  await meters.observe(phase, () => Promise.resolve(void setTimeout(send, 100)));
+  const run = await meters.read(
+    { list: () => Promise.resolve({ items: [] }) } as unknown as Client,
+  );
+  assert.deepEqual(run.requests!.kinds.map((it) => [it.kind, it.count]), [["create events", 1]]);
+  assert.deepEqual(run.pods.map(({ waitedMicros }) => waitedMicros), [8, 8]);
+});
+
+Deno.test("memory that a scheduler shares with its forks counts once", async () => {
+  const script = "text=$(head -c 20000000 /dev/zero | tr '\\0' x); exec 3<&0; " +
+    "for i in 1 2 3 4 5 6 7 8; do (read line <&3) & done; echo; wait";
+  await using program = new Deno.Command("sh", {
+    ...{ args: ["-c", script], stdin: "piped", stdout: "piped" },
+  }).spawn();
+  for await (const _ of program.stdout) break;
+  const meter = new UsageMeter({ kind: "own" });
+  meter.start([program.pid])();
+  await program.stdin.close();
+  await program.status;
+  const megabytes = meter.read().schedulerPeakBytes! / 1e6;
+  assert(megabytes > 20 && megabytes < 8 * 20, `${megabytes}`);
 });
 
 Deno.test("a pod that has ended frees its node, and only a deletion counts as a preemption", () => {
@@ -168,7 +230,7 @@ Deno.test("a token bucket is recognised after its burst, but not cycles or a var
 Deno.test("a run fails if more pods were bound than its workload has", async () => {
   const events = on("ab");
   const meters = new Meters({
-    ...{ plan: { cluster: { kind: "own" } }, history: { events }, requests: null },
+    ...{ plan: PLAN, history: { events }, requests: null },
     pace: { ...REAL_TIME, nowMicros: ((times) => () => times.shift())([0, 2]) },
     driven: { pids: () => [], isIgnored: () => false },
   } as unknown as MeterDeps);

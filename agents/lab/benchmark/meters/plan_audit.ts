@@ -18,6 +18,7 @@ import type { Placement, Violation } from "../measurements.ts";
 import { gangOf } from "../profiles/addressing.ts";
 import { GPU } from "../workloads/trace_objects.ts";
 import type { HistoryEvent } from "./history.ts";
+import { GangAudit, type Move } from "./plan_gang_audit.ts";
 
 export interface AuditInput {
   readonly events: readonly HistoryEvent[];
@@ -28,11 +29,13 @@ export interface AuditInput {
   /** True = means over the phase; false = the state at its end, unless a pod has ended before. */
   readonly isTimed: boolean;
   readonly isPlaceholder: (pod: Pod) => boolean;
+  /** The most by which a binding can overtake another; null = they were sent one at a time. */
+  readonly reorderMicros: number | null;
 }
 
 /**
- * Schedulers send bindings concurrently, so the server can store them in another order than that of
- * the decisions. A binding breaks these rules only if it still does after the following bindings.
+ * The server can store concurrent bindings in another order than that of the decisions. Such a
+ * binding breaks these rules only if it still does after those that it can have overtaken.
  */
 const DEPEND_ON_ORDER: ReadonlySet<string> = new Set(["PodTopologySpread", "InterPodAffinity"]);
 const NOTHING = {
@@ -46,12 +49,6 @@ export function audit(input: AuditInput): { placement: Placement; violations: Vi
   return replay.finish();
 }
 
-interface GangState {
-  readonly size: number;
-  bound: number;
-  isReported: boolean;
-}
-
 class Replay {
   readonly #input: AuditInput;
   readonly #scheduler = new Scheduler();
@@ -59,8 +56,12 @@ class Replay {
   readonly #violations = new Map<string, Violation>();
   /** All that existed at any time of the run. */
   readonly #nodeNames: ReadonlySet<string | undefined>;
-  readonly #gangs = new Map<string, GangState>();
-  #suspects: { readonly uid: string; readonly rule: string }[] = [];
+  readonly #gangs = new GangAudit((example) => this.#report("Gang", example));
+  readonly #suspects: {
+    readonly uid: string;
+    readonly rule: string;
+    readonly dueMicros: number;
+  }[] = [];
   #verdicts = new Uint32Array(0);
   /** Created when the phase begins; its times are microseconds. */
   #meter: ClusterMeter | undefined;
@@ -81,7 +82,7 @@ class Replay {
   apply(event: HistoryEvent): void {
     const { table } = this.#scheduler;
     if (event.atMicros >= this.#input.fromMicros) this.#advance(event.atMicros);
-    if (event.kind !== "bound") this.#checkSuspects();
+    this.#checkSuspects(event.kind === "bound" ? event.atMicros : Infinity);
     switch (event.kind) {
       case "node": {
         const row = encodeNode(event.node);
@@ -92,7 +93,7 @@ class Replay {
         table.removeNode(event.name);
         return this.#offer(event.name, 0);
       case "bound":
-        return this.#bind(event.pod);
+        return this.#bind(event.pod, event.atMicros);
       case "ended":
       case "deleted":
         return this.#remove(event.pod, event.kind === "deleted");
@@ -103,8 +104,8 @@ class Replay {
     const { fromMicros, toMicros } = this.#input;
     const isTimed = this.#input.isTimed || this.#hasEndedPods;
     const meter = this.#advance(toMicros);
-    this.#checkSuspects();
-    for (const [name, gang] of this.#gangs) this.#checkGang(name, gang, "the run ended");
+    this.#checkSuspects(Infinity);
+    this.#gangs.finish();
     const state = isTimed ? meter.means() : meter.current();
     const { offered, used, shareMicros } = this.#gpus;
     const gpuShare = isTimed && toMicros > fromMicros
@@ -139,20 +140,37 @@ class Replay {
     this.#meter?.checkAgain();
   }
 
-  #bind(pod: Pod): void {
+  #bind(pod: Pod, atMicros: number): void {
+    const { isPlaceholder, reorderMicros } = this.#input;
     const nodeName = pod.spec.nodeName!;
-    const row = { ...this.#encoder.assigned(pod, NO_VOLUMES), group: "" };
-    for (const [rule, reason] of this.#rejections(row, nodeName)) {
-      if (DEPEND_ON_ORDER.has(rule)) this.#suspects.push({ uid: row.uid, rule });
-      else this.#report(rule, describe(row, nodeName, reason));
+    const row = this.#rowOf(pod);
+    const rejections = this.#rejections(row, nodeName);
+    for (const [rule, reason] of rejections) {
+      if (reorderMicros !== null && DEPEND_ON_ORDER.has(rule)) {
+        this.#suspects.push({ uid: row.uid, rule, dueMicros: atMicros + reorderMicros });
+      } else this.#report(rule, describe(row, nodeName, reason));
+    }
+    const gang = gangOf(pod);
+    if (gang !== undefined) {
+      this.#gangs.bind(gang, row.uid, nodeName, (undone) => this.#hadRoom(row, nodeName, undone));
     }
     this.#scheduler.table.addPod(row, nodeName);
     this.#gpus.used += gpusOf(row.template.spec.requests);
-    const gang = gangOf(pod);
-    if (gang === undefined) return;
-    const state = this.#gangs.get(gang.name) ?? { size: gang.size, bound: 0, isReported: false };
-    state.bound++;
-    this.#gangs.set(gang.name, state);
+    if (!isPlaceholder(pod)) this.#gangs.record(nodeName, { row, isAdded: true });
+  }
+
+  #rowOf(pod: Pod): PodRow {
+    return { ...this.#encoder.assigned(pod, NO_VOLUMES), group: "" };
+  }
+
+  #hadRoom(pod: PodRow, nodeName: string, undone: readonly Move[]): boolean {
+    const { table } = this.#scheduler;
+    const set = (row: PodRow, isPresent: boolean) =>
+      isPresent ? table.addPod(row, nodeName) : table.removePod(row.uid);
+    for (const { row, isAdded } of undone) set(row, !isAdded);
+    const hadRoom = !this.#rejections(pod, nodeName).has("NodeResourcesFit");
+    for (const { row, isAdded } of undone.toReversed()) set(row, isAdded);
+    return hadRoom;
   }
 
   #remove(pod: Pod, isDeleted: boolean): void {
@@ -165,19 +183,17 @@ class Replay {
       if (isDeleted) this.#preemptions++;
       else this.#hasEndedPods = true;
     }
-    const name = gangOf(pod)?.name;
-    if (name !== undefined) this.#checkGang(name, this.#gangs.get(name)!, "its first pod ended");
+    if (!this.#input.isPlaceholder(pod)) {
+      this.#gangs.record(placed.nodeName, { row: placed.pod, isAdded: false });
+    }
+    const gang = gangOf(pod);
+    if (gang !== undefined) this.#gangs.remove(gang, placed.pod.uid, isDeleted);
   }
 
-  #checkGang(name: string, gang: GangState, moment: string): void {
-    if (gang.bound >= gang.size || gang.isReported) return;
-    gang.isReported = true;
-    this.#report("Gang", `${name} had ${gang.bound} of ${gang.size} pods bound when ${moment}`);
-  }
-
-  #checkSuspects(): void {
+  #checkSuspects(nowMicros: number): void {
     const { table } = this.#scheduler;
-    for (const { uid, rule } of this.#suspects.splice(0)) {
+    const open = this.#suspects.findIndex(({ dueMicros }) => dueMicros >= nowMicros);
+    for (const { uid, rule } of this.#suspects.splice(0, open < 0 ? Infinity : open)) {
       const { pod, nodeName } = table.pod(uid)!;
       table.removePod(uid);
       const reason = this.#rejections(pod, nodeName).get(rule);

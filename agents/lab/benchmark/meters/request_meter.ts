@@ -2,6 +2,7 @@
 import type { Handler } from "../../../apiserver/pipeline/pipeline.ts";
 import type { ApiRequest } from "../../../apiserver/requests/message.ts";
 import { requestInfoOf } from "../../../apiserver/requests/request_info.ts";
+import { LEASES } from "../limit_requests.ts";
 import type { RequestCount, Requests } from "../measurements.ts";
 import { steadyRateOf } from "./plan_steady_rate.ts";
 
@@ -16,23 +17,42 @@ interface Sample extends Pick<ApiRequest, "method" | "path" | "query"> {
 /** Their limits don't delay bindings: clients send them separately. */
 const IN_BACKGROUND: ReadonlySet<string> = new Set(["events", "leases"]);
 
+const BINDING = /\/bindings?$/;
+
 const nowMicros = () => performance.now() * 1000;
 
 export class RequestMeter {
   readonly #samples: Sample[] = [];
+  #writes = 0;
+  #bindings = 0;
+  #lastWriteMillis = 0;
   isRunning = false;
+  /** True once two bindings were in progress at the same time, also outside of a phase. */
+  hasConcurrentBindings = false;
+
+  /** By `performance.now()`; Leases don't count. */
+  get lastWriteMillis(): number {
+    return this.#writes > 0 ? performance.now() : this.#lastWriteMillis;
+  }
 
   intercept(handle: Handler): Handler {
-    return (request) => {
-      if (!this.isRunning) return handle(request);
+    return async (request) => {
       const { method, path, query, user: { name: user } } = request;
       const sample = { method, path, query, user, startMicros: nowMicros(), status: 0, micros: 0 };
-      this.#samples.push(sample);
-      return handle(request).then((response) => {
+      if (this.isRunning) this.#samples.push(sample);
+      const isWrite = method !== "GET" && !LEASES.test(path);
+      const isBinding = isWrite && BINDING.test(path);
+      if (isWrite) this.#writes++;
+      if (isBinding && ++this.#bindings > 1) this.hasConcurrentBindings = true;
+      try {
+        const response = await handle(request);
         sample.status = response.status;
         sample.micros = nowMicros() - sample.startMicros;
         return response;
-      });
+      } finally {
+        if (isBinding) this.#bindings--;
+        if (isWrite && --this.#writes === 0) this.#lastWriteMillis = performance.now();
+      }
     };
   }
 

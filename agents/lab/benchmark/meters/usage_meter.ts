@@ -3,6 +3,7 @@ import {
   cpuSeconds,
   cpuSecondsWithChildren,
   machineCpuSeconds,
+  othersAnonymousBytes,
   ownThreadSeconds,
   peakResidentBytes,
   withDescendants,
@@ -52,7 +53,8 @@ export class UsageMeter {
 
   #readScheduler(pids: readonly number[]): number {
     const all = attempt(() => withDescendants(pids), pids);
-    this.#peakBytes = Math.max(this.#peakBytes, sumOf(all, peakResidentBytes, 0));
+    const sharedBytes = all.length > 1 ? sumOf(all, othersAnonymousBytes, 0) : 0;
+    this.#peakBytes = Math.max(this.#peakBytes, sumOf(all, peakResidentBytes, 0) - sharedBytes);
     // A short-lived child can have exited, but the programs themselves must be readable.
     return sumOf(pids, cpuSecondsWithChildren, NaN) +
       sumOf(all.slice(pids.length), cpuSecondsWithChildren, 0);

@@ -42,6 +42,13 @@ export class Addressing {
     return patched(marked, expand(this.#profile.gang?.pod ?? {}, variables));
   }
 
+  /** A pod of a trace, with the owner that replaces it if the scheduler needs one. */
+  owned(pod: Template, job: string): Template {
+    if (!this.#profile.needsOwners) return pod;
+    const owner = { apiVersion: "balsa.dev/v1", kind: "Replay", name: job, uid: job };
+    return patched(pod, { metadata: { ownerReferences: [{ ...owner, controller: true }] } });
+  }
+
   job(template: Template, namespace: string): Template {
     return patched(template, expand(this.#profile.job, { namespace }));
   }

@@ -4,6 +4,7 @@ import type { ProfileDraft } from "./profile.ts";
 const BALSA_SCHEDULER = {
   name: "balsa",
   args: ["scheduler", "--kubeconfig=${kubeconfig}", "--leader-elect=false", "--secure-port=0"],
+  configFlag: "--scheduler-config",
 };
 
 /** Backoffs would not end between the events of a trace, and put new pods before old ones. */
@@ -25,7 +26,8 @@ function balsaInVirtualTime(others: ProfileDraft["programs"] = []) {
 
 export const BALSA: ProfileDraft = {
   name: "balsa",
-  description: "Balsa's scheduler as a separate process, over HTTPS; it has no rate limit",
+  description: "Balsa's scheduler as a separate process, over HTTPS",
+  settings: "it scores all nodes for each pod",
   tested: "by Balsa's tests",
   programs: [BALSA_SCHEDULER],
   virtualTime: balsaInVirtualTime(),
@@ -40,12 +42,35 @@ export const BALSA: ProfileDraft = {
   },
 };
 
+/** Balsa's scheduler with a policy's file. @param isQueue true if the policy decides when jobs start */
+export function policyProfile(name: string, path: string, isQueue: boolean): ProfileDraft {
+  const flag = `--policy=${path.replaceAll("${", () => "$${")}`;
+  const withPolicy = (program: ProfileDraft["programs"][number]) => (
+    { ...program, args: [...program.args!, flag] }
+  );
+  const virtual = balsaInVirtualTime();
+  // The host of a queue policy takes a gang for complete one second after its last pod.
+  const idleness = { ...virtual.idleness, ...isQueue && { patienceMillis: 0, gangMillis: 1100 } };
+  return {
+    ...BALSA,
+    name,
+    description: `Balsa's scheduler with the policy ${path}`,
+    ...isQueue && { settings: "the policy's clock is the machine's", needsOwners: true },
+    programs: [withPolicy(BALSA_SCHEDULER)],
+    virtualTime: { ...virtual, idleness, programs: virtual.programs.map(withPolicy) },
+  };
+}
+
 const KUBE_SCHEDULER: ProfileDraft = {
   name: "kube-scheduler",
   description: "kube-scheduler with its default plugins, or a program that takes its flags",
   tested: "with 1.34.3, by Balsa's tests",
+  settings: "by default, it scores a sample of the nodes if there are more than 100: from 50 % " +
+    "of them down to 5 %",
   programs: [{
     name: "kube-scheduler",
+    versionArgs: ["--version"],
+    configFlag: "--config",
     args: [
       ...["--kubeconfig=${kubeconfig}", "--leader-elect=false", "--secure-port=0"],
       ...["--kube-api-qps=${qps}", "--kube-api-burst=${burst}"],
@@ -61,6 +86,7 @@ leaderElection: {leaderElect: false}
     },
     programs: [{
       name: "kube-scheduler",
+      versionArgs: ["--version"],
       args: ["--config=${directory}/config.yaml", "--secure-port=0"],
       env: { GOMAXPROCS: "1", GOGC: "400" },
     }],
@@ -152,14 +178,40 @@ const VOLCANO_FLAGS = [
   ...["--kube-api-qps=${qps}", "--kube-api-burst=${burst}"],
 ];
 
+/** Without a file, Volcano does not pack pods. */
+const VOLCANO_PLUGINS = `actions: enqueue, allocate, backfill
+tiers:
+- plugins:
+  - {name: priority}
+  - {name: gang, enablePreemptable: false}
+  - {name: conformance}
+- plugins:
+  - {name: overcommit}
+  - {name: drf, enablePreemptable: false}
+  - {name: predicates}
+  - {name: proportion}
+  - {name: nodeorder}
+  - {name: binpack}
+`;
+
 const VOLCANO: ProfileDraft = {
   name: "volcano",
-  description: "Volcano's scheduler with its default configuration, and its controllers",
+  description: "Volcano's scheduler with the plugins of its chart, and two of its controllers",
   tested: "never run",
   install: "Volcano's CustomResourceDefinitions, such as the directory config/crd/volcano/bases",
+  files: { "scheduler.conf": VOLCANO_PLUGINS },
   programs: [
-    { name: "vc-scheduler", args: VOLCANO_FLAGS },
-    { name: "vc-controller-manager", args: VOLCANO_FLAGS },
+    {
+      name: "vc-scheduler",
+      args: [...VOLCANO_FLAGS, "--scheduler-conf=${directory}/scheduler.conf"],
+      versionArgs: ["--version"],
+    },
+    {
+      name: "vc-controller-manager",
+      // All controllers wait for the informers of the others, and JobFlow's kinds are not installed.
+      args: [...VOLCANO_FLAGS, "--controllers=+pg-controller,+queue-controller"],
+      versionArgs: ["--version"],
+    },
   ],
   pod: { spec: { schedulerName: "volcano" } },
   gang: {

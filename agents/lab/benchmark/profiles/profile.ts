@@ -20,6 +20,10 @@ const program = z.strictObject({
   args: z.array(word).default([]),
   /** In addition to KUBECONFIG and the environment of the command. */
   env: z.record(z.string(), word).default({}),
+  /** With these arguments it prints its version and exits; absent = it has none. */
+  versionArgs: z.array(word).optional(),
+  /** The flag for a workload's KubeSchedulerConfiguration file; absent = it reads none. */
+  configFlag: z.string().optional(),
   /** `NAMESPACE/NAME` of a Deployment of the manifests: the program runs as its container. */
   deployment: z.string().regex(/^[^/]+\/[^/]+$/, "must be NAMESPACE/NAME").optional(),
 });
@@ -29,6 +33,8 @@ const PROFILE = z.strictObject({
   description: z.string().default(""),
   /** The version with which the profile was run, or that it was not. */
   tested: z.string().default("unknown"),
+  /** For readers of the report: the settings that matter in a comparison. */
+  settings: z.string().optional(),
   /** Describes the manifests that `--install` must name; absent = it needs none. */
   install: z.string().optional(),
   /** Merge patches for objects of those manifests, by `KIND/NAME`; null omits the object. */
@@ -46,14 +52,18 @@ const PROFILE = z.strictObject({
   pod: fields.default({}),
   /** Merge patch for each Job. */
   job: fields.default({}),
+  /** True = it evicts only pods that have a controller, so the pods of a trace get one. */
+  needsOwners: z.boolean().optional(),
   /** Merge patch for this profile with `--time virtual`, e.g. to switch off timers. */
   virtualTime: fields.optional(),
   /** Real times for which `--time virtual` waits before it skips. */
   idleness: z.strictObject({
     /** Always; longer than the timers with which the scheduler collects changes. */
     quietMillis: z.number().min(0).max(60_000).optional(),
-    /** For a binding, if a pod has room. */
+    /** For a binding, if a pod has room; 0 = it holds such pods back on purpose. */
     patienceMillis: z.number().min(0).max(600_000).optional(),
+    /** After the creation of a gang, if it waits for further pods. */
+    gangMillis: z.number().min(0).max(60_000).optional(),
   }).optional(),
   /** Absent = the scheduler has no gangs, and gets their pods one by one. */
   gang: z.strictObject({

@@ -2,17 +2,23 @@
 import { differ } from "../../simulation/compare.ts";
 import { formatEstimate, MARKS } from "../../simulation/format_table.ts";
 import type { Table } from "../../simulation/report/tables.ts";
-import { ALPHA, holm } from "../../simulation/significance.ts";
+import { ALPHA, holm, studentTail } from "../../simulation/significance.ts";
 import { type Estimate, estimate, meanOf } from "../../simulation/statistics.ts";
 import type { Metric } from "./metrics.ts";
-import type { Series } from "./results.ts";
+import { faultOf, type Series, titleOf } from "./results.ts";
 
 export interface Cell {
   /** null = unknown. */
   readonly estimate: Estimate | null;
   /** Absent = not tested. */
   verdict?: keyof typeof MARKS;
+  /** Runs with which a large difference would be significant; absent = it is, or it is small. */
+  neededRuns?: number;
 }
+
+/** The share of the first scheduler's mean from which a difference is worth more runs. */
+const LARGE = 0.2;
+const MAX_RUNS = 100;
 
 export interface ComparedMetric {
   readonly metric: Metric;
@@ -22,13 +28,15 @@ export interface ComparedMetric {
 
 /**
  * The first metric is one family of tests, and all others together are another, as in experiments.
+ * An invalid or incomplete schedule is not compared: it has not done the same work.
  * @returns the metrics that are known for any scheduler
  */
 export function compareSeries(
   all: readonly Series[],
   metrics: readonly Metric[],
 ): ComparedMetric[] {
-  type Test = { readonly cell: Cell; readonly pValue: number; readonly isBetter: boolean };
+  type Test = { cell: Cell; pValue: number; isBetter: boolean; largeEffect: number | null };
+  const isValid = all.map((series) => faultOf(series) === null);
   const families: Test[][] = [[], []];
   const compared = metrics.map((metric, index) => {
     const values = all.map(({ runs }) => runs.map(metric.of))
@@ -37,21 +45,49 @@ export function compareSeries(
       const cell: Cell = { estimate: own.length === 0 ? null : estimate(own) };
       const pairs = Math.min(own.length, values[0].length);
       if (at === 0 || pairs < 2 || metric.better === null) return cell;
-      const { estimate: range, pValue } = differ(values[0].slice(0, pairs), own.slice(0, pairs));
+      if (!isValid[0] || !isValid[at]) return cell;
+      const { effect, estimate: range, pValue } = differ(
+        values[0].slice(0, pairs),
+        own.slice(0, pairs),
+      );
       if (range.low === 0 && range.high === 0) return cell;
       const isBetter = range.mean > 0 === (metric.better === "higher");
-      families[Math.min(index, 1)].push({ cell, pValue, isBetter });
+      const largeEffect = Math.abs(range.mean) > LARGE * meanOf(values[0]) ? effect : null;
+      families[Math.min(index, 1)].push({ cell, pValue, isBetter, largeEffect });
       return cell;
     });
     return { metric, cells };
   });
   for (const tests of families) {
     holm(tests.map(({ pValue }) => pValue)).forEach((pValue, at) => {
-      const { cell, isBetter } = tests[at];
+      const { cell, isBetter, largeEffect } = tests[at];
+      if (pValue > ALPHA && largeEffect) cell.neededRuns = runsFor(largeEffect, tests.length);
       cell.verdict = pValue > ALPHA ? "same" : isBetter ? "better" : "worse";
     });
   }
   return compared.filter(({ cells }) => cells.some((it) => it.estimate !== null));
+}
+
+/** @returns the pairs with which an effect of this size is significant in a family of tests */
+function runsFor(effect: number, tests: number): number | undefined {
+  for (let runs = 2; runs <= MAX_RUNS; runs++) {
+    if (studentTail(Math.abs(effect) * Math.sqrt(runs), runs - 1) * tests <= ALPHA) return runs;
+  }
+  return undefined;
+}
+
+/** Sentences for the caption about the verdicts that are missing. */
+function describeOpen(all: readonly Series[], compared: readonly ComparedMetric[]): string {
+  const faults = all.length < 2 ? [] : all.flatMap((series, at) => {
+    const fault = faultOf(series);
+    return fault
+      ? [` No verdicts ${at > 0 ? "for" : "against"} ${series.label}: ${fault.reason}.`]
+      : [];
+  });
+  const needed = compared.flatMap(({ cells }) => cells.flatMap((it) => it.neededRuns ?? []));
+  const advice = ` At this spread, --repeat ${Math.max(...needed)} would decide ` +
+    `${needed.length} of the n.s. differences above ${100 * LARGE} %.`;
+  return faults.join("") + (needed.length > 0 ? advice : "");
 }
 
 export function comparisonTable(
@@ -68,8 +104,9 @@ export function comparisonTable(
     caption: `Workload ${workload}. ` +
       (repeats < 2
         ? "One run, so there are no confidence intervals and no tests."
-        : `Means of ${repeats} runs with 95 % confidence intervals.${tests}`),
-    head: ["", ...all.map(({ label, failure }) => failure === "" ? label : `${label} (failed)`)],
+        : `Means of ${repeats} runs with 95 % confidence intervals.${tests}`) +
+      describeOpen(all, compared),
+    head: ["", ...all.map(titleOf)],
     rows: compared.map(({ metric, cells }) => [
       metric.title,
       ...cells.map(({ estimate, verdict }) =>

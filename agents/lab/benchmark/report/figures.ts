@@ -4,8 +4,8 @@ import { type Line, lineChart } from "../../simulation/report/line_chart.ts";
 import type { Measurements } from "../measurements.ts";
 import type { RunPlan } from "../run_plan.ts";
 import type { ComparedMetric } from "./comparison.ts";
-import { LATENCY_UNITS } from "./metrics.ts";
-import type { Series } from "./results.ts";
+import { LATENCY_UNITS, waitedMicrosOf } from "./metrics.ts";
+import { type Series, titleOf } from "./results.ts";
 
 const POINTS = 100;
 const WINDOWS = 40;
@@ -19,8 +19,8 @@ export function figuresOf(
   compared: readonly ComparedMetric[],
   time: RunPlan["time"],
 ): Map<string, string> {
-  const shown = all.map(({ label, runs }) => ({
-    name: label,
+  const shown = all.map(({ runs }, at) => ({
+    name: titleOf(all[at]),
     run: runs.toSorted((a, b) => endOf(a) - endOf(b))[runs.length >> 1] as Measurements | undefined,
   }));
   const longest = Math.max(...shown.map(({ run }) => run ? endOf(run) : 0));
@@ -49,17 +49,20 @@ export function figuresOf(
     const window = longest / WINDOWS;
     figures.set("throughput", lines("Throughput", axis, "pods/s", (it) => ratesOf(it, window)));
   }
-  const series = [["scheduler", "scheduler_cpu_micros"], [
+  const parts = [["scheduler", "scheduler_cpu_micros"], [
     "control plane",
     "control_plane_cpu_micros",
   ]]
     .flatMap(([name, wanted]) =>
-      compared.filter(({ metric }) => metric.name === wanted)
-        .map(({ cells }) => ({ name, bars: cells.map(({ estimate }) => estimate) }))
+      compared.filter(({ metric }) => metric.name === wanted).map(({ cells }) => ({ name, cells }))
     );
-  if (series.length === 0) return figures;
-  const titles = { title: `CPU time: ${workload}`, xTitle: "scheduler", yTitle: "µs per pod" };
-  const categories = all.map(({ label }) => label);
+  if (parts.length === 0) return figures;
+  // One series for each scheduler, so that it has the same colour as in the other figures.
+  const series = shown.map(({ name }, at) => (
+    { name, bars: parts.map(({ cells }) => cells[at].estimate) }
+  ));
+  const titles = { title: `CPU time: ${workload}`, xTitle: "process", yTitle: "µs per pod" };
+  const categories = parts.map(({ name }) => name);
   return figures.set("cpu", barChart({ ...titles, categories, series }));
 }
 
@@ -83,11 +86,13 @@ function boundOverTime({ pods }: Measurements, unitMicros: number): Points {
   return stepsOf([{ x: 0, y: 0 }, ...points]);
 }
 
-function cdfOf({ pods }: Measurements, unitMicros: number): Points {
-  const sorted = Float64Array.from(pods, (it) => it.boundMicros - it.createdMicros).sort();
+/** It ends below 100 % if pods were not bound. */
+function cdfOf({ pods, unboundPods }: Measurements, unitMicros: number): Points {
+  const sorted = Float64Array.from(pods, waitedMicrosOf).sort();
+  const all = sorted.length + unboundPods;
   return stepsOf(
     indexesOf(sorted.length)
-      .map((at) => ({ x: sorted[at] / unitMicros, y: 100 * (at + 1) / sorted.length })),
+      .map((at) => ({ x: sorted[at] / unitMicros, y: 100 * (at + 1) / all })),
   );
 }
 

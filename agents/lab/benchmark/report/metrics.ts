@@ -1,7 +1,8 @@
 /** PURE. The metrics of a report, with their definitions. A new one is a row here. */
 import { type Spread, spreadOf } from "../../simulation/statistics.ts";
-import type { Measurements, RequestCount } from "../measurements.ts";
+import type { Measurements, PodTimes, RequestCount } from "../measurements.ts";
 import type { RunPlan } from "../run_plan.ts";
+import { JOB_FIGURES } from "../workloads/replay_times.ts";
 
 export interface Metric {
   /** In JSON and CSV. */
@@ -19,10 +20,14 @@ type Row = readonly [Metric["name"], Metric["title"], Metric["better"], string, 
 
 const latencies = new WeakMap<Measurements, Spread>();
 
+export function waitedMicrosOf(pod: PodTimes): number {
+  return pod.waitedMicros ?? pod.boundMicros - pod.createdMicros;
+}
+
 /** Of microseconds. */
 export function latencyOf(run: Measurements): Spread {
   if (!latencies.has(run)) {
-    latencies.set(run, spreadOf(run.pods.map((it) => it.boundMicros - it.createdMicros)));
+    latencies.set(run, spreadOf(run.pods.map(waitedMicrosOf)));
   }
   return latencies.get(run)!;
 }
@@ -64,8 +69,9 @@ function latencyRows(time: RunPlan["time"]): Row[] {
     row(
       "mean",
       "mean",
-      "From the creation of a pod, or of its Job, to its binding; the server takes both times in " +
-        "microseconds when it publishes the change. In a burst, this is mostly time in the queue.",
+      "From the creation of a pod or its Job to its binding, or to the last binding of its gang. " +
+        "In a trace: from its arrival, plus the waiting after each stop. In a burst, this is " +
+        "mostly time in the queue.",
     ),
     row("p50", "p50", "The median of the same."),
     row("p99", "p99", "Its 99th percentile."),
@@ -78,17 +84,17 @@ const THROUGHPUT: Row = ["pods_per_second", "throughput, pods/s", "higher", "Bou
 // deno-fmt-ignore
 const ROWS: readonly Row[] = [
   ["unbound_pods", "pods not bound", "lower", "Measured pods without a node at the end of the run.", (run) => run.unboundPods],
-  ["requests_per_pod", "requests per pod", "lower", "All requests of the scheduler's programs in the measured phase, including the Events that they sent before its last binding.", (run) => ratio(sumOf(run, "count"), run.pods.length)],
+  ["requests_per_pod", "requests per pod", "lower", "All requests of the scheduler's programs in the measured phase, and after it until they are at rest, which includes the Events of the last pods.", (run) => ratio(sumOf(run, "count"), run.pods.length)],
   ["conflicts_per_pod", "conflicts per pod", "lower", "Those with status 409.", (run) => ratio(sumOf(run, "conflicts"), run.pods.length)],
-  ["scheduler_cpu_micros", "scheduler CPU, µs/pod", "lower", "User and system time of the scheduler's programs and their children in the measured phase.", (run) => ratio(run.usage.schedulerCpuSeconds, run.pods.length, 1e6)],
-  ["scheduler_peak_mib", "scheduler memory, MiB", "lower", "The sum of their peak resident memory.", (run) => ratio(run.usage.schedulerPeakBytes, 2 ** 20)],
+  ["scheduler_cpu_micros", "scheduler CPU, µs/pod", "lower", "User and system time of the scheduler's programs and their children in the same time.", (run) => ratio(run.usage.schedulerCpuSeconds, run.pods.length, 1e6)],
+  ["scheduler_peak_mib", "scheduler memory, MiB", "lower", "The sum of their peak resident memory; memory that they share after a fork counts once.", (run) => ratio(run.usage.schedulerPeakBytes, 2 ** 20)],
   ["nodes_used", "nodes used", null, "Nodes with a pod. Like the next four: at the last binding, or the mean over the measured phase if pods end in it.", (run) => run.placement.usedNodes],
   ["cpu_allocated_percent", "CPU allocated, %", "higher", "Requests of bound pods, of the capacity of all nodes.", (run) => run.placement.cpuPercent],
   ["memory_allocated_percent", "memory allocated, %", "higher", "The same for memory.", (run) => run.placement.memoryPercent],
   ["gpu_allocated_percent", "GPU allocated, %", "higher", "The same for nvidia.com/gpu.", (run) => run.placement.gpuPercent],
   ["imbalance_percent", "imbalance, points", null, "Standard deviation of the nodes' allocated shares of CPU; low = spread, high = packed.", (run) => run.placement.imbalancePercent],
   ["preemptions", "preemptions", "lower", "Bound pods that were deleted before their end, by the scheduler or by the workload.", (run) => run.placement.preemptions],
-  ["violations", "violated constraints", "lower", "Bindings to a node that never existed, bindings that a filter of Balsa's scheduler rejects (resources, ports, taints, affinity, spreading; not volumes and devices), and gangs that were only partly bound when their first pod or the run ended.", (run) => run.violations.reduce((sum, { count }) => sum + count, 0)],
+  ["violations", "violated constraints", "lower", "Bindings to a node that never existed, bindings that a filter of Balsa's scheduler rejects (resources, ports, taints, affinity, spreading; not volumes and devices), and gangs that were only partly bound when their first pod or the run ended, or whose other pods had to wait for room.", (run) => run.violations.reduce((sum, { count }) => sum + count, 0)],
   ["control_plane_cpu_micros", "control plane CPU, µs/pod", null, "API server, store, Job controller, simulated nodes, and the creation of the pods.", (run) => ratio(run.usage.controlPlaneCpuSeconds, run.pods.length, 1e6)],
   ["control_plane_percent", "control plane's share, %", null, "Its part of the CPU time of control plane and scheduler together.", controlPlaneShareOf],
   ["server_busy_percent", "API server busy, %", null, "CPU time of the API server's thread, of the real time of the measured phase.", (run) => ratio(run.usage.serverBusySeconds, run.wallMicros, 1e8)],
@@ -100,8 +106,17 @@ const ROWS: readonly Row[] = [
   ["ready_seconds", "cluster ready, s", null, "From the start of a run until the API server responds and the workload's first nodes exist.", (run) => run.readyMillis / 1000],
 ];
 
+const JOB_ROWS = JOB_FIGURES.map(({ name, title, unit, better, definition }): Row => [
+  name,
+  unit === "" ? title : `${title}, ${unit}`,
+  better,
+  definition,
+  ({ jobs }) => jobs?.[name] ?? null,
+]);
+
 export function metricsOf(time: RunPlan["time"]): Metric[] {
-  return [...time === "real" ? [THROUGHPUT] : [], ...latencyRows(time), ...ROWS]
+  const latencies = latencyRows(time);
+  return [...time === "real" ? [THROUGHPUT, ...latencies] : [...latencies, ...JOB_ROWS], ...ROWS]
     .map(([name, title, better, definition, of]) => ({ name, title, better, definition, of }));
 }
 

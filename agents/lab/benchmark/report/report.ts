@@ -7,7 +7,8 @@ import { formatProgram } from "../../simulation/report/provenance_html.ts";
 import { tableAsHtml, tableAsLatex, tableAsText } from "../../simulation/report/tables.ts";
 import { compareSeries, comparisonTable, requestTable } from "./comparison.ts";
 import { figuresOf } from "./figures.ts";
-import { type Metric, metricsOf } from "./metrics.ts";
+import type { Finding } from "./gate.ts";
+import { type Metric, metricsOf, waitedMicrosOf } from "./metrics.ts";
 import { fileNameOf, type Results, type Series, seriesOf } from "./results.ts";
 import { warningsOf } from "./warnings.ts";
 
@@ -19,11 +20,21 @@ export interface Report {
   readonly warnings: readonly string[];
 }
 
+const POD_COLUMNS = [
+  "created_micros",
+  "bound_micros",
+  "pod",
+  "node",
+  "waited_micros",
+  "ended_micros",
+];
+
 const paragraph = (text: string) => `<p>${escapeXml(text)}</p>`;
 
-export function reportOf(results: Results): Report {
+/** @param gate absent = there was none */
+export function reportOf(results: Results, gate?: readonly Finding[]): Report {
   const metrics = metricsOf(results.time);
-  const files = dataFilesOf(results, metrics);
+  const files = dataFilesOf(results, metrics, gate);
   const [sections, summaries, warnings]: string[][] = [[], [], []];
   for (const { name, parameters, assumptions } of results.workloads) {
     const all = seriesOf(results, name);
@@ -48,7 +59,13 @@ export function reportOf(results: Results): Report {
     summaries.push(tableAsText(table));
     sections.push(tableAsHtml(table), ...figures.values(), requests ? tableAsHtml(requests) : "");
   }
-  const page = [paragraph(describeSetup(results)), ...sections, ...appendixOf(results, metrics)];
+  const page = [
+    paragraph(describeSetup(results)),
+    schedulerTable(results),
+    ...gate?.map(({ outcome, text }) => paragraph(`Gate ${outcome}: ${text}.`)) ?? [],
+    ...sections,
+    ...appendixOf(results, metrics),
+  ];
   files.set("report.html", formatPage("Schedulers compared", page));
   return { files, summary: summaries.join("\n\n"), warnings };
 }
@@ -65,12 +82,32 @@ function describeSetup({ cluster, machine, qps, time }: Results): string {
   const place = cluster === "own"
     ? `Each run had a new cluster, in ${time} time, and its scheduler was a separate process.`
     : "The run used a given cluster: times are those of a watch, and requests were not counted.";
-  return `${place} Rate limit of the profiles: ${qps} requests per second. ` +
-    `Machine: ${machine.cores} cores, ${machine.cpu}.`;
+  const limit = cluster === "own" && time === "real"
+    ? `The server allowed each program ${qps} requests per second, and as many Events.`
+    : `The server had no rate limit; profiles that set one had ${qps} requests per second.`;
+  return `${place} ${limit} Warm-up: one pod, then the workload's unmeasured pods. The order of ` +
+    `the schedulers rotates from round to round. Machine: ${machine.cores} cores, ${machine.cpu}.`;
+}
+
+function schedulerTable({ program, schedulers }: Results): string {
+  const versionsOf = ({ profile, versions }: Results["schedulers"][number]) =>
+    profile.programs.map(({ name }) =>
+      `${name}: ${versions[name] ?? (name === "balsa" ? program.version : "unknown")}`
+    );
+  return tableAsHtml({
+    caption: "The schedulers; their profiles and digests are at the end.",
+    head: ["scheduler", "versions", "settings"],
+    rows: schedulers.map((it) => [it.label, versionsOf(it).join(", "), it.profile.settings ?? ""]),
+    textColumns: [0, 1, 2],
+  });
 }
 
 /** `agents/docs/benchmarks.md` describes the formats. */
-function dataFilesOf(results: Results, metrics: readonly Metric[]): Map<string, string> {
+function dataFilesOf(
+  results: Results,
+  metrics: readonly Metric[],
+  gate?: readonly Finding[],
+): Map<string, string> {
   const runs = results.runs.map(({ outcome, ...run }) => {
     if (outcome.kind === "failed") return { ...run, failure: outcome.reason, pods: [] };
     const { measurements } = outcome;
@@ -87,9 +124,16 @@ function dataFilesOf(results: Results, metrics: readonly Metric[]): Map<string, 
   const pods = runs.flatMap((run) =>
     run.pods.map((
       pod,
-    ) => [...place.map((key) => run[key]), pod.createdMicros, pod.boundMicros, pod.name, pod.node])
+    ) => [
+      ...place.map((key) => run[key]),
+      pod.createdMicros,
+      pod.boundMicros,
+      pod.name,
+      pod.node,
+      ...[waitedMicrosOf(pod), pod.endedMicros ?? ""],
+    ])
   );
-  const json = { schemaVersion: 1, ...results, runs: runs.map(({ pods: _, ...run }) => run) };
+  const json = { schemaVersion: 1, ...results, gate, runs: runs.map(({ pods: _, ...run }) => run) };
   return new Map([
     ["results.json", `${JSON.stringify(json, null, 1)}\n`],
     [
@@ -98,7 +142,7 @@ function dataFilesOf(results: Results, metrics: readonly Metric[]): Map<string, 
     ],
     [
       "tables/pods.csv",
-      toCsv([[...place, "created_micros", "bound_micros", "pod", "node"], ...pods]),
+      toCsv([[...place, ...POD_COLUMNS], ...pods]),
     ],
   ]);
 }

@@ -1,12 +1,20 @@
 /** Tests of the report: its arithmetic, its comparisons and its warnings. */
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import fc from "fast-check";
+import { writeFile } from "../../simulation/report/write_results.ts";
+import { chooseGate, type GateFlags } from "../choose_gate.ts";
+import { rotated } from "../command.ts";
 import type { Measurements, Usage } from "../measurements.ts";
 import { BALSA } from "../profiles/built_in.ts";
 import { parseProfile } from "../profiles/profile.ts";
+import { keepEarlierReport, parseSaved } from "../saved_results.ts";
 import { ratesOf } from "./figures.ts";
+import { evaluateGate } from "./gate.ts";
 import { describeRun } from "./metrics.ts";
 import { reportOf } from "./report.ts";
-import type { Results, Run } from "./results.ts";
+import { METHOD, type Results, type Run } from "./results.ts";
 import { warningsOf } from "./warnings.ts";
 
 /** 100 pods, all created at the start, and bound at even intervals. */
@@ -48,12 +56,14 @@ function resultsOf(outcomes: Record<string, readonly (Measurements | string)[]>)
   );
   return {
     ...{ command: "balsa benchmark", cluster: "own", time: "real", qps: 5000, runs },
+    method: METHOD,
     program: { version: "0", commit: null, sha256: "", deno: "2" },
     machine: { cpu: "test", cores: 2 },
     schedulers: Object.keys(outcomes).map((label) => ({
       label,
       profile: parseProfile(BALSA),
       programs: [],
+      versions: {},
     })),
     workloads: [{ name: "A/b", parameters: {}, assumptions: [], inputs: [] }],
   };
@@ -70,7 +80,7 @@ Deno.test("the metrics of a run follow from its measurements", () => {
     ...{ control_plane_percent: 25, server_busy_percent: 10, binding_server_micros: 200 },
     ready_seconds: 1.5,
   });
-  assert.equal(files.get("tables/pods.csv")!.split("\n")[1], "A/b,a,1,0,20000,p0,n");
+  assert.equal(files.get("tables/pods.csv")!.split("\n")[1], "A/b,a,1,0,20000,p0,n,20000,");
   assert.deepEqual(ratesOf(measured(2), 5e6), [{ x: 0, y: 50 }, { x: 2, y: 50 }]);
 });
 
@@ -92,12 +102,109 @@ Deno.test("schedulers are tested against the first one, and a failed one has no 
   for (const [name, text] of files) assert.doesNotMatch(text, /NaN|undefined|Infinity/, name);
 });
 
+const runsOf = (...seconds: number[]) => seconds.map((it) => measured(it));
+const FAULTS = {
+  invalid: { violations: [{ rule: "Gang", count: 1, example: "g" }] },
+  incomplete: { unboundPods: 100 },
+};
+
+Deno.test("an invalid or incomplete schedule gets no verdict, and is marked in figures", () => {
+  for (const [mark, fault] of Object.entries(FAULTS)) {
+    const [valid, fast] = [runsOf(2, 2.02), runsOf(1, 1.01).map((it) => ({ ...it, ...fault }))];
+    for (const results of [resultsOf({ valid, fast }), resultsOf({ fast, valid })]) {
+      const { files, summary } = reportOf(results);
+      assert.doesNotMatch(summary.split("\n\n")[0], /better|worse|n\.s\./);
+      assert.match(summary, /No verdicts (for|against) fast: /);
+      for (const [name, text] of files) {
+        if (name.endsWith(".svg")) assert(text.includes(`>fast (${mark})<`), name);
+      }
+    }
+  }
+});
+
+Deno.test("a large difference that is not significant has a number of runs", () => {
+  const { summary } = reportOf(resultsOf({ a: runsOf(1, 1.2, 1.1), b: runsOf(2, 3, 2.4) }));
+  assert.match(summary, /latency mean.* n\.s\.\n.*--repeat 4 would decide 3 of/s);
+});
+
+Deno.test("each round begins with the next scheduler", () => {
+  assert.deepEqual([0, 1, 2, 3].map((by) => rotated([..."abc"], by).join("")), [
+    ...["abc", "bca", "cab", "abc"],
+  ]);
+});
+
+/** @returns the worst outcome of each scheduler, and the warnings */
+async function gateOf(results: Results, flags: Partial<GateFlags>): Promise<string[]> {
+  const none = { check: false, thresholds: [], baseline: null, metrics: [], tolerance: null };
+  const warnings: string[] = [];
+  const gate = await chooseGate({ ...none, ...flags }, results, (text) => warnings.push(text));
+  const findings = evaluateGate(results, gate!).filter(({ outcome }) => outcome !== "passed");
+  return results.schedulers
+    .map(({ label }) =>
+      findings.find(({ text }) => text.includes(` ${label}:`))?.outcome ?? "passed"
+    )
+    .concat(warnings);
+}
+
+Deno.test("the gate fails a significant loss beyond its tolerance, faults and missed thresholds", async () => {
+  const results = resultsOf({
+    ...{ base: runsOf(2, 2.02, 1.98), near: runsOf(2.1, 2.11, 2.12), slow: runsOf(2.6, 2.5, 2.7) },
+    ...{ noisy: runsOf(1.8, 2.2, 4.5), wrong: [{ ...measured(1), ...FAULTS.invalid }] },
+  });
+  const outcomesOf = async (flags: Partial<GateFlags>) => (await gateOf(results, flags)).join(" ");
+  assert.equal(await outcomesOf({ check: true }), "passed passed passed passed failed");
+  assert.equal(await outcomesOf({ baseline: "base" }), "passed passed failed undecided failed");
+  assert.match(await outcomesOf({ baseline: "base", tolerance: 2 }), /^passed failed/);
+  const thresholds = [{ metric: "latency_p50_ms", isMinimum: false, value: 1100 }];
+  assert.equal(await outcomesOf({ thresholds }), "passed passed failed failed failed");
+  const workloads = [{ ...results.workloads[0], threshold: 49 }];
+  assert.match((await gateOf({ ...results, workloads }, { check: true })).join(), /^passed,failed/);
+});
+
+Deno.test("saved results are a baseline if they are valid and of the same workload", async () => {
+  const out = await Deno.makeTempDir();
+  const save = async (results: object) => {
+    for (const [name, text] of reportOf(results as Results).files) {
+      await writeFile("", join(out, name), text);
+    }
+  };
+  const [before, now] = [resultsOf({ old: runsOf(2, 2.1) }), resultsOf({ new: runsOf(3, 3.1) })];
+  await save({ ...before, method: undefined });
+  assert.match((await gateOf(now, { baseline: out })).join(), /^failed,.*an earlier version/);
+  await save({ ...before, workloads: [{ ...before.workloads[0], parameters: { pods: 1 } }] });
+  await assert.rejects(gateOf(now, { baseline: out }), /has other parameters for A\/b/);
+  await save(resultsOf({ old: [{ ...measured(1), ...FAULTS.incomplete }] }));
+  await assert.rejects(gateOf(now, { baseline: out }), /incomplete run of old/);
+  await Deno.writeTextFile(join(out, "figures/mine.svg"), "");
+  assert(existsSync(join((await keepEarlierReport(out))!, "figures/A_b.cpu.svg")));
+  assert.deepEqual(Array.from(Deno.readDirSync(join(out, "figures")), (it) => it.name), [
+    "mine.svg",
+  ]);
+  await Deno.remove(out, { recursive: true });
+});
+
+Deno.test("any change of saved results is read or a SyntaxError", () => {
+  const saved = JSON.parse(reportOf(resultsOf({ a: runsOf(1) })).files.get("results.json")!);
+  const change = fc.property(
+    fc.constantFrom(...Object.keys(saved)),
+    fc.jsonValue(),
+    (key, value) => {
+      try {
+        parseSaved(JSON.stringify({ ...saved, [key]: value }));
+      } catch (error) {
+        assert(error instanceof SyntaxError, String(error));
+      }
+    },
+  );
+  fc.assert(change, { seed: 1 });
+});
+
 Deno.test("a warning names the bottleneck", () => {
   const kindsOf = (run: Measurements, qps = 5000) =>
     warningsOf(run, { qps, time: "real" }).map(({ kind }) => kind);
   const busy = { schedulerCpuSeconds: 2 };
   assert.deepEqual(kindsOf(measured(2)), []);
-  assert.deepEqual(kindsOf(measured(2, {}, 50)), ["limit"]);
+  assert.deepEqual(kindsOf(measured(2, {}, 50)), ["timer"]);
   assert.deepEqual(kindsOf(measured(2, busy, 50)), [], "a busy scheduler can be steady, too");
   assert.deepEqual(kindsOf(measured(2, busy, 50), 50), ["limit"]);
   const paced = measured(2, {}, 50);

@@ -12,7 +12,11 @@ export interface Run {
   readonly outcome: RunOutcome;
 }
 
+/** Changes when the same runs give other metrics than before, so that baselines can be checked. */
+export const METHOD = 2;
+
 export interface Results {
+  readonly method: number;
   readonly command: string;
   readonly program: Program;
   readonly machine: { readonly cpu: string; readonly cores: number };
@@ -24,10 +28,14 @@ export interface Results {
     readonly profile: Profile;
     /** Other than Balsa. */
     readonly programs: readonly FileFacts[];
+    /** As these programs print them, by name. */
+    readonly versions: Readonly<Record<string, string>>;
   }[];
   readonly workloads: readonly {
     readonly name: string;
     readonly parameters: Readonly<Record<string, number>>;
+    /** The least throughput that its file demands; absent = none. */
+    readonly threshold?: number;
     readonly assumptions: readonly string[];
     readonly inputs: readonly FileFacts[];
   }[];
@@ -52,6 +60,22 @@ export function seriesOf({ runs, schedulers }: Results, workload: string): Serie
     const measured = outcomes.flatMap((it) => it.kind === "measured" ? [it.measurements] : []);
     return { label, failure, runs: failure === "" ? measured : [] };
   });
+}
+
+/** @returns why the figures of a series can't be compared; null = they can */
+export function faultOf({ failure, runs }: Series): { mark: string; reason: string } | null {
+  if (failure !== "") return { mark: "failed", reason: "a run failed" };
+  if (runs.length === 0) return { mark: "not run", reason: "it was not run" };
+  const rules = new Set(runs.flatMap(({ violations }) => violations.map(({ rule }) => rule)));
+  if (rules.size > 0) return { mark: "invalid", reason: `it violated ${[...rules].join(", ")}` };
+  const unbound = Math.max(...runs.map(({ unboundPods }) => unboundPods));
+  return unbound > 0 ? { mark: "incomplete", reason: `${unbound} pods were not bound` } : null;
+}
+
+/** The name in tables and figures. */
+export function titleOf(series: Series): string {
+  const fault = faultOf(series);
+  return fault === null ? series.label : `${series.label} (${fault.mark})`;
 }
 
 export function fileNameOf(workload: string): string {

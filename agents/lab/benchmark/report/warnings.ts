@@ -47,16 +47,16 @@ function bottlenecksOf(run: Measurements, qps: number): Warning[] {
   const share = (controlPlaneShareOf(run) ?? 0) / 100;
   const rate = run.requests?.steadyPerSecond ?? null;
   const isIdle = scheduler < BUSY_SHARE && server < BUSY_SHARE;
-  const isLimited = rate !== null && latencyOf(run).p50 > BACKLOG_MICROS &&
-    (isIdle || Math.abs(rate / qps - 1) < 0.02);
+  const isSteady = rate !== null && latencyOf(run).p50 > BACKLOG_MICROS;
   const warnings: Warning[] = [];
   const warn = (kind: string, text: string) => warnings.push({ kind, text });
-  if (isLimited) {
-    warn(
-      "limit",
-      `a client's rate limit was the bottleneck: ${Math.round(rate)} evenly spaced requests per ` +
-        "second while pods were waiting; raise --qps, or the limit in the program's configuration",
-    );
+  const spaced = `${
+    Math.round(rate ?? 0)
+  } evenly spaced requests per second while pods were waiting`;
+  if (isSteady && Math.abs(rate / qps - 1) < 0.02) {
+    warn("limit", `the rate limit was the bottleneck: ${spaced}; raise --qps`);
+  } else if (isSteady && isIdle) {
+    warn("timer", `a timer or a rate limit in the scheduler itself was the bottleneck: ${spaced}`);
   }
   const atLeast = "the scheduler can be faster than this";
   if (server >= BUSY_SHARE) {

@@ -1,12 +1,13 @@
 /**
  * PURE. Finds waiting pods that have room on a node, by their requests, node affinity and
- * tolerations. A scheduler that sleeps despite such a pod might be waiting for one of its timers.
+ * tolerations; a gang needs room for all its pods. A scheduler that sleeps despite such a pod might be waiting for one of its timers.
  */
 import { nodeMatcher, tolerates } from "../../../api/kinds/pod/node_match.ts";
 import { podTotalWithOverhead } from "../../../api/kinds/pod/totals.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { milliOf } from "../../../api/quantity.ts";
 import type { Taint, Toleration } from "../../../api/types.ts";
+import { gangOf } from "../profiles/addressing.ts";
 
 type Amounts = readonly (readonly [resource: string, milli: number])[];
 
@@ -26,6 +27,7 @@ export class OpenRoom {
   readonly #newPods = new Set<string>();
   readonly #changedNodes = new Set<string>();
   #bindings = 0;
+  #hasNewGangs = false;
 
   /** Number of waiting pods that were bound so far. */
   get bindings(): number {
@@ -52,7 +54,10 @@ export class OpenRoom {
       const waiting = this.#waiting.get(uid);
       const pod = { object, requests: waiting?.requests ?? requestsOf(object) };
       if (!object.spec.nodeName) {
-        if (waiting === undefined) this.#newPods.add(uid);
+        if (waiting === undefined) {
+          this.#newPods.add(uid);
+          this.#hasNewGangs ||= gangOf(object) !== undefined;
+        }
         this.#waiting.set(uid, pod);
         return;
       }
@@ -62,19 +67,52 @@ export class OpenRoom {
     }
   }
 
+  /** @returns true if a pod of a gang was created since the last call */
+  takeNewGangs(): boolean {
+    const result = this.#hasNewGangs;
+    this.#hasNewGangs = false;
+    return result;
+  }
+
   /** True if a waiting pod has room that it did not have at the last `dismiss`. */
   get hasCandidate(): boolean {
-    const fitsOn = (names: Iterable<string>, pod: Pod | undefined) =>
-      pod !== undefined && Iterator.from(names).some((name) => this.#fits(pod, name));
+    const hasRoom = this.#roomCheck();
     const [changed, waiting] = [this.#changedNodes, this.#waiting];
-    return this.#newPods.values().some((uid) => fitsOn(this.#nodes.keys(), waiting.get(uid))) ||
-      (changed.size > 0 && waiting.values().some((pod) => fitsOn(changed, pod)));
+    return this.#newPods.values().some((uid) => hasRoom(waiting.get(uid), this.#nodes.keys())) ||
+      (changed.size > 0 && waiting.values().some((pod) => hasRoom(pod, changed)));
   }
 
   /** Number of waiting pods that have room on no node. */
   get withoutRoom(): number {
-    const fits = (pod: Pod) => this.#nodes.keys().some((name) => this.#fits(pod, name));
-    return [...this.#waiting.values()].filter((pod) => !fits(pod)).length;
+    const hasRoom = this.#roomCheck();
+    return [...this.#waiting.values()].filter((pod) => !hasRoom(pod, this.#nodes.keys())).length;
+  }
+
+  /** @returns checks that a pod fits on one of some nodes, and the rest of its gang anywhere */
+  #roomCheck(): (pod: Pod | undefined, nodeNames: Iterable<string>) => boolean {
+    const known = new Map<string, boolean>();
+    let gangs: Map<string | undefined, Pod[]> | undefined;
+    return (pod, nodeNames) => {
+      if (!pod || !Iterator.from(nodeNames).some((name) => this.#fits(pod, name))) return false;
+      const gang = gangOf(pod.object)?.name;
+      if (gang === undefined) return true;
+      gangs ??= Map.groupBy(this.#waiting.values(), ({ object }) => gangOf(object)?.name);
+      if (!known.has(gang)) known.set(gang, this.#fitTogether(gangs.get(gang)!));
+      return known.get(gang)!;
+    };
+  }
+
+  /** By first fit. */
+  #fitTogether(pods: readonly Pod[]): boolean {
+    const placed: [Pod, string][] = [];
+    for (const pod of pods) {
+      const name = this.#nodes.keys().find((name) => this.#fits(pod, name));
+      if (name === undefined) break;
+      this.#use(pod, 1, name);
+      placed.push([pod, name]);
+    }
+    for (const [pod, name] of placed) this.#use(pod, -1, name);
+    return placed.length === pods.length;
   }
 
   /** Accepts that the scheduler leaves the current pods waiting. */
@@ -83,7 +121,7 @@ export class OpenRoom {
     this.#changedNodes.clear();
   }
 
-  #use({ object: { spec: { nodeName } }, requests }: Pod, sign: number): void {
+  #use({ object, requests }: Pod, sign: number, nodeName: string = object.spec.nodeName): void {
     const used = this.#used.get(nodeName) ?? new Map<string, number>();
     this.#used.set(nodeName, used);
     for (const [name, milli] of requests) used.set(name, (used.get(name) ?? 0) + sign * milli);

@@ -14,12 +14,14 @@ import { SkippingClock } from "./skipping_clock.ts";
 import { openSocketTurns, type SocketTurns } from "./socket_turns.ts";
 
 export interface VirtualLimits {
-  /** Real time that an idle scheduler gets to bind a pod that has room. */
+  /** Real time that an idle scheduler gets to bind a pod that has room; 0 = it is not expected to. */
   readonly patienceMillis?: number;
   /** Real time for which the scheduler can be busy without an interruption. */
   readonly busyMillis?: number;
   /** Real time for which the scheduler must be idle. */
   readonly quietMillis?: number;
+  /** Real time that it gets after the creation of a gang. */
+  readonly gangMillis?: number;
 }
 
 interface Probes {
@@ -28,7 +30,7 @@ interface Probes {
 }
 
 /** The patience covers two cycles of a scheduler that has one per second, as Volcano does. */
-const LIMITS = { patienceMillis: 2_500, busyMillis: 600_000, quietMillis: 0 };
+const LIMITS = { patienceMillis: 2_500, busyMillis: 600_000, quietMillis: 0, gangMillis: 0 };
 /** A scheduler that never bound a pod after a sleep gets no more patience after this many tries. */
 const MAX_FUTILE_WAITS = 4;
 const POLL_MILLIS = 1;
@@ -101,9 +103,15 @@ export class VirtualPace implements Pace {
 
   async #untilDecided(probes: Probes, room: OpenRoom): Promise<void> {
     await this.#untilIdle(probes);
-    while ((this.#lateWaits > 0 || this.#futileWaits < MAX_FUTILE_WAITS) && room.hasCandidate) {
+    const { gangMillis, patienceMillis } = this.#limits;
+    while (gangMillis > 0 && room.takeNewGangs()) {
+      await sleep(systemClock, gangMillis);
+      await this.#untilIdle(probes);
+    }
+    const isPatient = () => this.#lateWaits > 0 || this.#futileWaits < MAX_FUTILE_WAITS;
+    while (patienceMillis > 0 && isPatient() && room.hasCandidate) {
       const { bindings } = room;
-      const endMillis = performance.now() + this.#limits.patienceMillis;
+      const endMillis = performance.now() + patienceMillis;
       while (room.bindings === bindings && performance.now() < endMillis) {
         await sleep(systemClock, POLL_MILLIS);
       }

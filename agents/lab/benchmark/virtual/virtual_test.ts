@@ -69,6 +69,21 @@ Deno.test("a waiting pod is a candidate when it gets room on a node that it acce
   assert.equal(room.hasCandidate, false);
 });
 
+Deno.test("a gang is a candidate only if all its pods have room", () => {
+  const room = new OpenRoom();
+  room.setNode("a", NODE);
+  room.setPod("1", podOf("1", "1", { nodeName: "a" }));
+  for (const uid of "23") {
+    room.setPod(uid, {
+      ...podOf(uid, "1"),
+      metadata: { annotations: { "balsa.dev/gang": "g/2" } },
+    });
+  }
+  assert.deepEqual([room.hasCandidate, room.withoutRoom], [false, 2]);
+  room.setPod("1", null);
+  assert.equal(room.hasCandidate, true);
+});
+
 Deno.test("the listener for socket turns closes the connection of another program", async () => {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const { hostname, port } = listener.addr;

@@ -12,7 +12,8 @@ import type { Addressing } from "../profiles/addressing.ts";
 import { nodeDefault } from "./cases/nodes.ts";
 import { inParallel, ObjectWriter } from "./object_writer.ts";
 import type { Progress } from "./progress.ts";
-import { createTraceNodes, namespacesOf, replayTrace } from "./replay.ts";
+import { createTraceNodes, namespacesOf, type ReplayDeps, TraceReplay } from "./replay.ts";
+import type { ReplayResult } from "./replay_times.ts";
 import { jobOf } from "./job_objects.ts";
 import {
   type Churn,
@@ -39,9 +40,11 @@ export interface Phase {
   readonly namespaces: readonly string[];
   readonly pods: number;
   readonly isMeasured: boolean;
+  /** Of a trace, which takes the times of its pods itself. */
+  readonly replayed?: () => ReplayResult;
 }
 
-export interface ExecutorDeps {
+export interface ExecutorDeps extends Pick<ReplayDeps, "endClock" | "nowMicros"> {
   /** Creates the workload's objects. */
   readonly client: Client;
   readonly informers: InformerSet;
@@ -50,6 +53,8 @@ export interface ExecutorDeps {
   readonly addressing: Addressing;
   /** Called once, when the first nodes exist and before anything else is created. */
   readonly onNodes?: () => Promise<void>;
+  /** Waits until the scheduler has finished the work of earlier operations. */
+  readonly settle?: () => Promise<void>;
   /** Surrounds each phase. @param perform creates its pods, and waits until they are bound */
   readonly observe: (phase: Phase, perform: () => Promise<void>) => Promise<void>;
 }
@@ -63,6 +68,7 @@ export class Executor {
   readonly #background: Promise<void>[] = [];
   readonly #fleets: HollowNodes[] = [];
   #isOver = false;
+  #isLast = false;
   #hasAnnounced = false;
   #nodeCount = 0;
 
@@ -85,6 +91,9 @@ export class Executor {
         if (opcode !== "createNodes" && opcode !== "replay" && this.#nodeCount > 0) {
           await this.#announceNodes();
         }
+        // Pod sets are several phases.
+        this.#isLast = index === this.#selected.testCase.operations.length - 1 &&
+          opcode !== "createPodSets";
         await this.#perform(operation, index);
       }
     } finally {
@@ -180,7 +189,7 @@ export class Executor {
   }
 
   async #createPods(operation: CreatePods, namespace: string): Promise<void> {
-    const { addressing, observe, progress } = this.#deps;
+    const { addressing, progress } = this.#deps;
     await this.#writer.createNamespace(namespace);
     const given = operation.template ?? this.#selected.testCase.podTemplate;
     if (given === undefined) throw new Error("neither operation nor case has a pod template");
@@ -208,44 +217,67 @@ export class Executor {
       this.#pending.set(namespace, wanted);
       return;
     }
-    await observe({ namespaces: [namespace], pods: count, isMeasured }, async () => {
+    await this.#observe({ namespaces: [namespace], pods: count, isMeasured }, async () => {
       await create();
       await progress.whenScheduled(namespace, wanted);
     });
   }
 
   async #createJobs(operation: CreateJobs, namespace: string): Promise<void> {
-    const { addressing, observe, progress } = this.#deps;
+    const { addressing, progress } = this.#deps;
     await this.#writer.createNamespace(namespace);
     const count = this.#count(operation.count);
     const size = this.#count(operation.podsPerJob);
     const runMillis = 1000 * this.#count(operation.runSeconds);
     const single = addressing.pod(operation.template, namespace);
-    await observe({ namespaces: [namespace], pods: count * size, isMeasured: true }, async () => {
-      await this.#paced(count, true, async (i) => {
-        const name = `job-${i}`;
-        const pod = operation.isGang
-          ? await this.#writer.createGang(operation.template, namespace, { name, size })
-          : single;
-        const job = addressing.job(jobOf(pod, size, runMillis), namespace);
-        await this.#writer.create(job, { namespace, name });
-      });
-      await progress.whenBound([namespace], count * size);
-    });
+    await this.#observe(
+      { namespaces: [namespace], pods: count * size, isMeasured: true },
+      async () => {
+        await this.#paced(count, true, async (i) => {
+          const name = `job-${i}`;
+          const pod = operation.isGang
+            ? await this.#writer.createGang(operation.template, namespace, { name, size })
+            : single;
+          const job = addressing.job(jobOf(pod, size, runMillis), namespace);
+          await this.#writer.create(job, { namespace, name });
+        });
+        await progress.whenBound([namespace], count * size);
+      },
+    );
   }
 
   async #replay(operation: Replay): Promise<void> {
-    const { observe, progress } = this.#deps;
     const { trace } = operation;
     this.#nodeCount += trace.nodes.length;
     await createTraceNodes(trace, this.#writer, this.#deps.clock);
     await this.#announceNodes();
     const namespaces = namespacesOf(trace);
     for (const name of namespaces) await this.#writer.createNamespace(name);
-    await observe({ namespaces, pods: trace.pods.length, isMeasured: true }, async () => {
-      await replayTrace(operation, { ...this.#deps, writer: this.#writer });
-      await progress.whenBound(namespaces, trace.pods.length);
+    const replay = new TraceReplay(operation, { ...this.#deps, writer: this.#writer });
+    const replayed = () => replay.result();
+    try {
+      const phase = { namespaces, pods: trace.pods.length, isMeasured: true, replayed };
+      await this.#observe(phase, () => replay.run());
+    } finally {
+      replay.stop();
+    }
+  }
+
+  /** Work in the background ends with the last operation, so that the scheduler comes to rest. */
+  async #observe(phase: Phase, perform: () => Promise<void>): Promise<void> {
+    if (phase.isMeasured) await this.#settle();
+    await this.#deps.observe(phase, async () => {
+      try {
+        await perform();
+      } finally {
+        this.#isOver ||= this.#isLast;
+      }
     });
+  }
+
+  /** A scheduler can't come to rest during work in the background, so that work waits instead. */
+  async #settle(): Promise<void> {
+    if (this.#background.length === 0) await this.#deps.settle?.();
   }
 
   /** Calls `work` for each index, at the workload's rate if it is measured. */
@@ -293,6 +325,7 @@ export class Executor {
 
   async #churn(operation: Churn, namespace: string): Promise<void> {
     await this.#writer.createNamespace(namespace);
+    await this.#settle();
     const { mode, number = 0, templates, intervalMillis } = operation;
     const alive: KubeObject[][] = templates.map(() => []);
     const turn = async (template: Template, at: number) => {
@@ -330,6 +363,7 @@ export class Executor {
       await this.#deps.client.deleteCollection(pods, { namespace });
       return;
     }
+    if (operation.skipWaitToCompletion) await this.#settle();
     const deleting = (async () => {
       for (const pod of doomed) {
         await sleep(this.#deps.clock, 1000 / rate);

@@ -3,7 +3,7 @@ import { DURATION } from "../../../kubelet/hollow/annotations.ts";
 import type { Template } from "./workload.ts";
 
 /** The same pod, which a simulated kubelet ends after a time. */
-export function endingAfter(pod: Template, runMillis: number): Template {
+function endingAfter(pod: Template, runMillis: number): Template {
   const annotations = { ...pod.metadata.annotations, [DURATION]: `${Math.round(runMillis)}ms` };
   return {
     ...pod,

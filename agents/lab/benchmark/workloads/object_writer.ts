@@ -93,7 +93,8 @@ function keyOf({ apiVersion, kind }: Pick<KubeObject, "apiVersion" | "kind">): s
   return `${apiVersion}/${kind}`;
 }
 
-function ignore(code: number): (error: unknown) => void {
+/** @returns a handler that ignores the errors with one status code */
+export function ignore(code: number): (error: unknown) => void {
   return (error) => {
     if (!(error instanceof ApiError) || error.code !== code) throw error;
   };

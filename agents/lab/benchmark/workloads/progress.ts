@@ -52,24 +52,38 @@ export class Progress {
   /** Resolves once that many pods have a node. Errors: rejects with Stalled. */
   whenScheduled(namespace: string, count: number): Promise<void> {
     const reached = () => this.#scheduled.get(namespace) ?? 0;
-    return this.#when(reached, count, `of ${namespace} are scheduled`);
+    return this.when(reached, count, `of ${namespace} are scheduled`);
   }
 
   /** As `whenScheduled`, for pods that were tried at least. */
   whenAttempted(namespace: string, count: number): Promise<void> {
     const reached = () =>
       (this.#scheduled.get(namespace) ?? 0) + (this.#attempted.get(namespace) ?? 0);
-    return this.#when(reached, count, `of ${namespace} were attempted`);
+    return this.when(reached, count, `of ${namespace} were attempted`);
   }
 
   /** As `whenScheduled`; pods still count after their deletion. */
   whenBound(namespaces: readonly string[], count: number): Promise<void> {
     const reached = () => namespaces.reduce((sum, name) => sum + (this.#bound.get(name) ?? 0), 0);
-    return this.#when(reached, count, "were bound");
+    return this.when(reached, count, "were bound");
   }
 
-  #when(reached: () => number, count: number, text: string): Promise<void> {
-    const { clock, timeoutMillis, isMakingRoom } = this.#options;
+  /** Evaluates the waits now; otherwise that happens after each change of a pod. */
+  check(): void {
+    for (const check of this.#waits.keys()) check();
+  }
+
+  /**
+   * Resolves once a number of pods is reached. Errors: rejects with Stalled.
+   * @param text the state of these pods, for the error
+   */
+  when(
+    reached: () => number,
+    count: number,
+    text: string,
+    isMakingRoom = this.#options.isMakingRoom,
+  ): Promise<void> {
+    const { clock, timeoutMillis } = this.#options;
     let [last, changedMillis] = [reached(), clock.nowMillis()];
     if (last >= count) return Promise.resolve();
     return new Promise((resolve, reject) => {
@@ -106,7 +120,7 @@ export class Progress {
       add(this.#bound, namespace, count);
       this.onBound(namespace, count);
     }
-    for (const check of this.#waits.keys()) check();
+    this.check();
   }
 
   #tally(stage: Stage | undefined, namespace: string, by: number): void {

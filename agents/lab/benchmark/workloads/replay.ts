@@ -1,27 +1,57 @@
-/** Creates the nodes and pods of a trace at their times. */
-import type { PodSpecRow } from "../../../../scheduler/mod.ts";
-import { nodes } from "../../../api/resources.ts";
+/**
+ * Replays a trace by the rules of a simulation: a job is created when its gang has arrived and its
+ * tenant's quota has room, runs from its last binding, and starts over if one of its pods is stopped.
+ * The replay ends the pods itself, so that no scheduler can read their true durations.
+ */
+import type { KubeObject } from "../../../api/meta.ts";
+import { nodes, pods } from "../../../api/resources.ts";
 import { ApiError } from "../../../api/status.ts";
 import type { Client } from "../../../client/client.ts";
-import { type Clock, sleep } from "../../../machine/clock.ts";
-import type { NodeChange, SimulatedPod, Workload as Trace } from "../../simulation/workload.ts";
+import type { Change } from "../../../client/informer.ts";
+import type { InformerSet } from "../../../client/informer_set.ts";
+import type { Cancel, Clock } from "../../../machine/clock.ts";
+import { Admission } from "../../simulation/admission.ts";
+import type { NodeChange, Workload as Trace } from "../../simulation/workload.ts";
 import type { Addressing } from "../profiles/addressing.ts";
-import { endingAfter } from "./job_objects.ts";
-import { inParallel, type ObjectWriter } from "./object_writer.ts";
-import { nodeTemplateOf, objectName, podTemplateOf } from "./trace_objects.ts";
+import { ignore, inParallel, type ObjectWriter } from "./object_writer.ts";
+import type { Progress } from "./progress.ts";
+import { type ReplayResult, ReplayTimes } from "./replay_times.ts";
+import { namespaceOf, nodeTemplateOf, objectName, TracePods } from "./trace_objects.ts";
 import type { Replay, Template } from "./workload.ts";
 
 export interface ReplayDeps {
   readonly client: Client;
+  readonly informers: InformerSet;
+  /** For arrivals and changes of nodes. */
   readonly clock: Clock;
+  /** For the ends of pods; absent = `clock`. */
+  readonly endClock?: Clock;
+  /** The time of the meters; absent = that of `clock`. */
+  readonly nowMicros?: () => number;
+  readonly progress: Progress;
   readonly addressing: Addressing;
   readonly writer: ObjectWriter;
+}
+
+/** The pods that were created for a job, or for its restart. */
+interface Attempt {
+  readonly members: Member[];
+  unbound: number;
+}
+
+interface Member {
+  /** Index in the trace. */
+  readonly at: number;
+  readonly place: { readonly namespace: string; readonly name: string };
+  readonly attempt: Attempt;
+  /** "" = none yet. */
+  node: string;
 }
 
 const MERGE = "application/merge-patch+json";
 
 export function namespacesOf({ pods }: Trace): string[] {
-  return [...new Set(pods.map(({ spec }) => spec.namespace))];
+  return [...new Set(pods.map(namespaceOf))];
 }
 
 /** Time from the first arrival to the last. */
@@ -36,66 +66,212 @@ export function createTraceNodes(trace: Trace, writer: ObjectWriter, clock: Cloc
   );
 }
 
-/** Resolves when the last pod was created; later changes of nodes are omitted. */
-export async function replayTrace({ trace, speed }: Replay, deps: ReplayDeps): Promise<void> {
-  const { clock } = deps;
-  const { pods, nodeChanges = [] } = trace;
-  const startMillis = clock.nowMillis() - pods[0].arrivalMillis / speed;
-  const create = podCreator(trace, speed, deps);
-  for (let [pod, change] = [0, 0]; pod < pods.length;) {
-    const nextMillis = Math.min(pods[pod].arrivalMillis, nodeChanges[change]?.atMillis ?? Infinity);
-    const leftMillis = startMillis + nextMillis / speed - clock.nowMillis();
-    if (leftMillis > 0) await sleep(clock, leftMillis);
-    const dueMillis = Math.max(nextMillis, (clock.nowMillis() - startMillis) * speed);
-    while (nodeChanges[change]?.atMillis <= dueMillis) {
-      await changeNode(nodeChanges[change++], deps);
-    }
-    const first = pod;
-    while (pods[pod]?.arrivalMillis <= dueMillis) pod++;
-    await inParallel(pod - first, (i) => create(first + i));
-  }
-}
+export class TraceReplay {
+  readonly #replay: Replay;
+  readonly #deps: ReplayDeps;
+  readonly #admission: Admission;
+  readonly #templates: TracePods;
+  readonly #times: ReplayTimes;
+  /** Pods that are pending or running, by name. */
+  readonly #members = new Map<string, Member>();
+  /** Timers of the running pods that end. */
+  readonly #ends = new Map<Member, Cancel>();
+  /** Pods that were created for each pod of the trace. */
+  readonly #created: Uint32Array;
+  /** Gangs whose objects exist. */
+  readonly #gangs = new Set<string>();
+  readonly #arrived = Promise.withResolvers<void>();
+  #stops: Cancel[] = [];
+  #cancelNext: Cancel = () => {};
+  #failure: Error | null = null;
+  #isStopped = false;
+  #startMillis = 0;
+  /** Indexes of the next pod and of the next change of a node. */
+  #next = 0;
+  #change = 0;
+  /** Pods that are running or have ended. */
+  #started = 0;
 
-/** @returns creates the pod with an index; the first pod of a gang also creates the gang */
-function podCreator(
-  { pods }: Trace,
-  speed: number,
-  { addressing, writer }: Pick<ReplayDeps, "addressing" | "writer">,
-): (index: number) => Promise<unknown> {
-  const members = Map.groupBy(pods, ({ gang }) => gang);
-  const singles = new Map<PodSpecRow, Template>();
-  const gangs = new Map<string, Promise<unknown>>();
-  const templateOf = async ({ spec, gang: name }: SimulatedPod) => {
-    const { namespace } = spec;
-    if (name === undefined) {
-      if (!singles.has(spec)) singles.set(spec, addressing.pod(podTemplateOf(spec), namespace));
-      return singles.get(spec)!;
-    }
-    const gang = { name: objectName(name), size: members.get(name)!.length };
-    const template = podTemplateOf(spec);
-    if (!gangs.has(name)) gangs.set(name, writer.createGang(template, namespace, gang));
-    await gangs.get(name);
-    return addressing.pod(template, namespace, gang);
-  };
-  return async (index) => {
-    const { durationMillis, spec: { namespace } } = pods[index];
-    const template = await templateOf(pods[index]);
-    const pod = durationMillis === null ? template : endingAfter(template, durationMillis / speed);
-    return await writer.create(pod, { namespace, name: `pod-${index}` });
-  };
-}
-
-async function changeNode(change: NodeChange, { client, clock, writer }: ReplayDeps) {
-  const name = objectName(change.name);
-  if (change.node === null) {
-    return await writer.delete({ apiVersion: "v1", kind: "Node", metadata: { name } });
+  constructor(replay: Replay, deps: ReplayDeps) {
+    this.#replay = replay;
+    this.#deps = deps;
+    this.#admission = new Admission(replay.trace);
+    this.#templates = new TracePods(replay);
+    const { clock, nowMicros = () => 1000 * clock.nowMillis() } = deps;
+    this.#times = new ReplayTimes(replay, nowMicros);
+    this.#created = new Uint32Array(replay.trace.pods.length);
   }
-  const node = nodeTemplateOf(change.node, clock.nowMillis());
-  try {
-    await writer.create(node);
-  } catch (error) {
-    if (!(error instanceof ApiError) || error.code !== 409) throw error;
-    await client.patch(nodes, { name }, { type: MERGE, body: node });
-    await client.patch(nodes, { name, subresource: "status" }, { type: MERGE, body: node });
+
+  /**
+   * Resolves when all pods have started. Until `stop`, pods still end and start over.
+   * Errors: rejects with ApiError, NotServed, Stalled.
+   */
+  async run(): Promise<void> {
+    const { clock, informers, progress } = this.#deps;
+    const { trace, speed } = this.#replay;
+    this.#stops = [informers.of(pods).addHandler((changes) => this.#observe(changes))];
+    this.#startMillis = clock.nowMillis() - trace.pods[0].arrivalMillis / speed;
+    this.#times.begin();
+    this.#background(this.#advance(trace.pods[0].arrivalMillis));
+    await this.#arrived.promise;
+    const reached = () => this.#failure === null ? this.#started : Infinity;
+    await progress.when(reached, trace.pods.length, "were bound", () => this.#ends.size > 0);
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const stop of [...this.#stops.splice(0), ...this.#ends.values(), this.#cancelNext]) stop();
+  }
+
+  /** Errors: throws the error of a write that failed after `run`. */
+  result(): ReplayResult {
+    if (this.#failure !== null) throw this.#failure;
+    return this.#times.result();
+  }
+
+  #background(work: Promise<unknown>): void {
+    work.catch((error) => {
+      if (this.#isStopped) return;
+      this.#failure = error;
+      this.stop();
+      this.#arrived.resolve();
+      this.#deps.progress.check();
+    });
+  }
+
+  /** Performs the events up to a time of the trace, and those that are overdue. */
+  async #advance(toMillis: number): Promise<void> {
+    const { clock } = this.#deps;
+    const { trace: { pods, nodeChanges = [] }, speed } = this.#replay;
+    const dueMillis = Math.max(toMillis, (clock.nowMillis() - this.#startMillis) * speed);
+    while (nodeChanges[this.#change]?.atMillis <= dueMillis) {
+      await this.#changeNode(nodeChanges[this.#change++]);
+    }
+    const jobs = [];
+    for (; pods[this.#next]?.arrivalMillis <= dueMillis; this.#next++) {
+      this.#times.arrive(this.#next);
+      jobs.push(...this.#admission.arrive(this.#next));
+    }
+    await this.#submit(jobs);
+    if (this.#next === pods.length) this.#arrived.resolve();
+    const nextMillis = Math.min(
+      pods[this.#next]?.arrivalMillis ?? Infinity,
+      nodeChanges[this.#change]?.atMillis ?? Infinity,
+    );
+    if (nextMillis === Infinity || this.#isStopped) return;
+    const leftMillis = Math.max(0, this.#startMillis + nextMillis / speed - clock.nowMillis());
+    this.#cancelNext = clock.after(leftMillis, () => this.#background(this.#advance(nextMillis)));
+  }
+
+  /** The objects of gangs are created first, so that no pod overtakes an earlier one. */
+  async #submit(jobs: readonly (readonly number[])[]): Promise<void> {
+    const { addressing, writer } = this.#deps;
+    const created: { member: Member; template: () => Template }[] = [];
+    for (const job of jobs) {
+      const gang = this.#templates.gangOf(job);
+      const attempt: Attempt = { members: [], unbound: job.length };
+      const namespace = namespaceOf(this.#replay.trace.pods[job[0]]);
+      if (gang !== undefined && !this.#gangs.has(gang.name)) {
+        this.#gangs.add(gang.name);
+        await writer.createGang(this.#templates.of(job[0]), namespace, gang);
+      }
+      for (const at of job) {
+        const restarts = this.#created[at]++;
+        const name = restarts === 0 ? `pod-${at}` : `pod-${at}-${restarts}`;
+        const member = { at, attempt, node: "", place: { namespace, name } };
+        attempt.members.push(member);
+        this.#members.set(name, member);
+        const template = () =>
+          addressing.owned(
+            addressing.pod(this.#templates.of(at), namespace, gang),
+            `job-${job[0]}`,
+          );
+        created.push({ member, template });
+      }
+    }
+    await inParallel(created.length, async (i) => {
+      const { member: { place }, template } = created[i];
+      // Its job has started over if an earlier pod was stopped meanwhile.
+      if (this.#members.has(place.name)) await writer.create(template(), place);
+    });
+  }
+
+  #observe(changes: readonly Change[]): void {
+    for (const { type, object: { metadata, spec, status } } of changes) {
+      const member = this.#members.get(metadata.name!);
+      if (member === undefined || member.place.namespace !== metadata.namespace) continue;
+      if (type === "delete" || metadata.deletionTimestamp || status?.phase === "Failed") {
+        this.#background(this.#startOver(member.attempt));
+      } else if (spec.nodeName && member.node === "") {
+        member.node = spec.nodeName;
+        if (--member.attempt.unbound === 0) member.attempt.members.forEach((it) => this.#start(it));
+      }
+    }
+    this.#deps.progress.check();
+  }
+
+  #start(member: Member): void {
+    const { clock, endClock = clock } = this.#deps;
+    const { trace: { pods }, speed } = this.#replay;
+    const { durationMillis } = pods[member.at];
+    this.#started++;
+    this.#times.start(member.at, member.node);
+    if (durationMillis === null) return;
+    const end = () => this.#background(this.#end(member));
+    this.#ends.set(member, endClock.after(durationMillis / speed, end));
+  }
+
+  async #end(member: Member): Promise<void> {
+    const { at, place } = member;
+    this.#forget(member);
+    this.#times.end(at);
+    const admitted = this.#admission.end(at);
+    const patch = { type: MERGE, body: { status: { phase: "Succeeded" } } } as const;
+    await this.#deps.client.patch(pods, { ...place, subresource: "status" }, patch)
+      .catch(ignore(404));
+    await this.#submit(admitted);
+  }
+
+  /** Replaces the pods of a job that have not ended, as its controller would. */
+  async #startOver({ members, unbound }: Attempt): Promise<void> {
+    const left = members.filter((member) => this.#forget(member));
+    if (left.length === 0) return;
+    if (unbound === 0) {
+      this.#started -= left.length;
+      for (const { at } of left) this.#times.stop(at);
+    }
+    await inParallel(
+      left.length,
+      (i) =>
+        this.#deps.client.delete(pods, left[i].place, { gracePeriodSeconds: 0 }).catch(ignore(404)),
+    );
+    await this.#submit([left.map(({ at }) => at)]);
+  }
+
+  /** @returns false if the pod had ended or was stopped before */
+  #forget(member: Member): boolean {
+    this.#ends.get(member)?.();
+    this.#ends.delete(member);
+    return this.#members.delete(member.place.name);
+  }
+
+  async #changeNode(change: NodeChange): Promise<void> {
+    const { client, clock, writer } = this.#deps;
+    const name = objectName(change.name);
+    if (change.node === null) {
+      await writer.delete({ apiVersion: "v1", kind: "Node", metadata: { name } } as KubeObject);
+      const lost = [...this.#members.values()].filter(({ node }) => node === name);
+      for (const { attempt } of lost) await this.#startOver(attempt);
+      return;
+    }
+    const node = nodeTemplateOf(change.node, clock.nowMillis());
+    try {
+      await writer.create(node);
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.code !== 409) throw error;
+      await client.patch(nodes, { name }, { type: MERGE, body: node });
+      await client.patch(nodes, { name, subresource: "status" }, { type: MERGE, body: node });
+    }
   }
 }

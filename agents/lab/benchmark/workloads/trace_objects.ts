@@ -3,10 +3,12 @@
  * `nvidia.com/gpu`, and their models are labels.
  */
 import { GPU_MILLI, type NodeRow, type PodSpecRow } from "../../../../scheduler/mod.ts";
+import { ESTIMATE } from "../../../kube_scheduler/policy/job_attributes.ts";
 import { nodeObject } from "../../cluster/node_objects.ts";
 import { podSpecOf } from "../../fork/recorded_spec.ts";
-import type { Workload as Trace } from "../../simulation/workload.ts";
-import type { Template } from "./workload.ts";
+import type { SimulatedPod, Workload as Trace } from "../../simulation/workload.ts";
+import type { Gang } from "../profiles/addressing.ts";
+import type { Replay, Template } from "./workload.ts";
 
 export const GPU = "nvidia.com/gpu";
 const MODEL = "nvidia.com/gpu.product";
@@ -38,7 +40,42 @@ export function nodeTemplateOf({ gpus, ...row }: NodeRow, nowMillis: number): Te
   return nodeObject(plain, nowMillis) as Template;
 }
 
-export function podTemplateOf(row: PodSpecRow): Template {
+/** In a cluster, the namespace is the tenant. */
+export function namespaceOf({ tenant, spec }: SimulatedPod): string {
+  if (tenant === undefined) return spec.namespace;
+  // A dot is valid in the names of other objects only.
+  return objectName(tenant.replaceAll(".", "/."));
+}
+
+/** The pods of a trace, by their index. */
+export class TracePods {
+  readonly #replay: Replay;
+  readonly #templates = new Map<PodSpecRow, Template>();
+
+  constructor(replay: Replay) {
+    this.#replay = replay;
+  }
+
+  /** As in a simulation, a pod without an estimate has its duration as its estimate. */
+  of(at: number): Template {
+    const { trace: { pods }, speed } = this.#replay;
+    const { spec, durationMillis, estimateMillis = durationMillis ?? Infinity } = pods[at];
+    if (!this.#templates.has(spec)) this.#templates.set(spec, podTemplateOf(spec));
+    const template = this.#templates.get(spec)!;
+    if (estimateMillis === Infinity) return template;
+    const annotations = { [ESTIMATE]: `${(estimateMillis / speed).toFixed(3)}ms` };
+    return { ...template, metadata: { ...template.metadata, annotations } };
+  }
+
+  /** The name has the size, because a gang that starts over can have fewer pods than before. */
+  gangOf(job: readonly number[]): Gang | undefined {
+    const { gang } = this.#replay.trace.pods[job[0]];
+    if (gang === undefined) return undefined;
+    return { name: objectName(`${gang}-of-${job.length}`), size: job.length };
+  }
+}
+
+function podTemplateOf(row: PodSpecRow): Template {
   const { gpu, requests } = row;
   const scalars = [...requests.scalars, ...gpu ? [{ name: GPU, amount: gpu.count }] : []];
   const values = gpu?.models.map(labelValue) ?? [];
@@ -74,6 +111,10 @@ export function assumptionsOf({ pods }: Trace): string[] {
         [boundTerms, waitingTerms, attachments, devices.claims, schedulingGates]
           .some(({ length }) => length > 0)
       ),
+    ),
+    ...counted(
+      "are of elastic jobs, which run only with all their pods",
+      pods.filter(({ minPods }) => minPods !== undefined).length,
     ),
     ...counted(
       "are created at their arrival time, without waiting for the end of another pod",

@@ -1,0 +1,86 @@
+/** The times of a replay's pods. They are recorded and evaluated by the code of simulations. */
+import { FIGURES } from "../../simulation/figures.ts";
+import { PodTimes as Recorder } from "../../simulation/pod_times.ts";
+import type { RunResult } from "../../simulation/run.ts";
+import type { PodTimes } from "../measurements.ts";
+import type { Replay } from "./workload.ts";
+
+export interface ReplayResult {
+  /** Those that are running or have ended; times count from the first arrival. */
+  readonly pods: readonly PodTimes[];
+  /** Values of `JOB_FIGURES` by name, in the time of the trace. */
+  readonly jobs: Readonly<Record<string, number>>;
+}
+
+const NAMES: ReadonlySet<string> = new Set([
+  ...["waiting_max_seconds", "completion_mean_seconds", "makespan_seconds", "lost_cpu_hours"],
+  ...["job_waiting_mean_seconds", "job_completion_mean_seconds"],
+  ...["slowdown_mean", "slowdown_p99", "fairness_percent"],
+]);
+
+/** The metrics of `balsa simulate` that follow from the times of pods alone. */
+export const JOB_FIGURES = FIGURES.filter(({ name }) => NAMES.has(name));
+
+/** Pods are identified by their index in the trace. */
+export class ReplayTimes {
+  readonly #replay: Replay;
+  readonly #nowMicros: () => number;
+  readonly #recorder: Recorder;
+  /** Of the pods that are running or have ended. */
+  readonly #nodes = new Map<number, string>();
+  #originMicros = 0;
+
+  constructor(replay: Replay, nowMicros: () => number) {
+    this.#replay = replay;
+    this.#nowMicros = nowMicros;
+    this.#recorder = new Recorder({ ...replay.trace, isUntimed: false });
+  }
+
+  /** Called at the first arrival. */
+  begin(): void {
+    this.#originMicros = this.#nowMicros();
+  }
+
+  arrive(at: number): void {
+    this.#recorder.arrive(at, this.#traceMillis());
+  }
+
+  start(at: number, node: string): void {
+    this.#nodes.set(at, node);
+    this.#recorder.start(at, this.#traceMillis(), node);
+  }
+
+  stop(at: number): void {
+    this.#nodes.delete(at);
+    this.#recorder.stop(at, this.#traceMillis());
+  }
+
+  end(at: number): void {
+    this.#recorder.end(at, this.#traceMillis());
+  }
+
+  result(): ReplayResult {
+    const { trace: { pods }, speed } = this.#replay;
+    const times = this.#recorder.result();
+    const { arrivalMillis, startMillis, endMillis, waitedMillis } = times.jobs!.pods!;
+    const micros = (millis: number) => Math.round(1000 * millis / speed);
+    const since = (millis: number) => micros(millis - pods[0].arrivalMillis);
+    const run = { ...times, pods: pods.length } as RunResult;
+    return {
+      pods: Array.from(this.#nodes, ([at, node]): PodTimes => ({
+        ...{ name: pods[at].name, node, waitedMicros: micros(waitedMillis[at]) },
+        ...{ createdMicros: since(arrivalMillis[at]), boundMicros: since(startMillis[at]) },
+        ...!Number.isNaN(endMillis[at]) && { endedMicros: since(endMillis[at]) },
+      })).sort((a, b) => a.boundMicros - b.boundMicros),
+      jobs: Object.fromEntries(JOB_FIGURES.flatMap(({ name, of }) => {
+        const value = of(run);
+        return value === undefined ? [] : [[name, value]];
+      })),
+    };
+  }
+
+  #traceMillis(): number {
+    const { trace: { pods }, speed } = this.#replay;
+    return pods[0].arrivalMillis + (this.#nowMicros() - this.#originMicros) * speed / 1000;
+  }
+}

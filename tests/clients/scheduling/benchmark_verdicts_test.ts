@@ -1,0 +1,169 @@
+/** Tests that `balsa benchmark` agrees with `balsa simulate`, and finds the faults of schedulers. */
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { SeededRandom } from "../../../agents/lab/simulation/random.ts";
+import { scaled } from "../../scale.ts";
+import { balsa } from "../../system/cluster.ts";
+import { withDirectory } from "../../system/store/member_process.ts";
+import { systemTest } from "../../system/tools.ts";
+import { benchmark, faulty, readRows, write } from "./benchmark_runs.ts";
+
+const COLUMNS = "name,cpu_milli,creation_time,deletion_time,gang,priority,tenant,estimate";
+
+/** @param rows the first of `COLUMNS`. @returns the flags of a trace on nodes with four CPUs */
+function trace(directory: string, nodes: number, rows: readonly string[]): string[] {
+  const machines = Array.from({ length: nodes }, (_, at) => `n${at},4000,16384,0,\n`);
+  const pods = rows.map((row) => `100,0,0,${row}${",".repeat(8 - row.split(",").length)}\n`);
+  return [
+    "--nodes",
+    write(directory, "n.csv", `sn,cpu_milli,memory_mib,gpu,model\n${machines.join("")}`),
+    "--pods",
+    write(directory, "p.csv", `memory_mib,num_gpu,gpu_milli,${COLUMNS}\n${pods.join("")}`),
+  ];
+}
+
+/** Compares the times of every pod, and the metrics that both commands have. */
+async function assertAsSimulated(directory: string, flags: string[], policy: string) {
+  const [pods, metrics] = ["pods.csv", "metrics.csv"].map((name) => join(directory, name));
+  const files = ["--pods-csv", pods, "--csv", metrics];
+  const simulated = await balsa("simulate", ...flags, "--policy", policy, ...files);
+  assert.equal(simulated.code, 0, simulated.stderr);
+  const scheduler = policy === "default" ? "balsa" : policy;
+  const { code, out, runs: [run], stderr } = await benchmark(
+    directory,
+    ...[...flags, "--time", "virtual", "--scheduler", scheduler, "--check"],
+  );
+  assert.equal(code, 0, stderr);
+  const found = readRows(join(out, "tables/pods.csv")).map((
+    it,
+  ) => [it.pod, [it.bound_micros, it.ended_micros].map((micros) => Number(micros) / 1e6)]);
+  const expected = readRows(pods).map((
+    it,
+  ) => [it.pod, [it.start, it.end].map(Number)]);
+  assert.deepEqual(Object.fromEntries(found), Object.fromEntries(expected));
+  const [figures] = readRows(metrics);
+  const own = { ...run.metrics, waiting_mean_seconds: run.metrics.latency_mean_s };
+  for (const name of ["waiting_mean_seconds", "makespan_seconds", "fairness_percent"] as const) {
+    assert(Math.abs(own[name as keyof typeof own] - Number(figures[name])) < 0.01, name);
+  }
+  return run.metrics;
+}
+
+/** Strict, so that it decides the same if it sees the ends of a gang's pods one by one. */
+const POLICY = `export default {
+  order: (job) => [-job.priority, job.tenant === "red" ? 0 : 1, job.estimateMillis],
+  schedule(cluster) { for (const job of cluster.pending()) if (!cluster.start(job)) break; },
+};`;
+
+for (let seed = 1; seed <= scaled(10); seed++) {
+  systemTest(
+    `benchmark: a policy starts gangs, priorities, tenants and estimates as simulated (seed ${seed})`,
+    [],
+    () =>
+      withDirectory(async (directory) => {
+        const random = new SeededRandom(seed);
+        let arrival = 0;
+        const rows = Array.from({ length: 24 }, (_, job) => {
+          const size = job % 8 === 3 ? 2 + random.below(2) : 1;
+          // The fractions keep ends apart from arrivals and from each other.
+          const end = arrival + 100 + random.below(900) + (1 + random.below(999)) / 1000;
+          const rest = [arrival, end, size > 1 ? `gang${job}` : "", random.below(2)];
+          rest.push(["red", "blue"][random.below(2)], 1 + random.below(9000));
+          arrival += 1 + random.below(60);
+          return Array.from({ length: size }, (_, at) => `j${job}-${at},2000,${rest}`);
+        });
+        const policy = write(directory, "strict.ts", POLICY);
+        const metrics = await assertAsSimulated(
+          directory,
+          trace(directory, 2, rows.flat()),
+          policy,
+        );
+        assert(metrics.latency_mean_s > 300, "the jobs queue");
+      }),
+  );
+}
+
+systemTest(
+  "benchmark: a preempted gang starts over, as simulated",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const rows = ["a,2000,0,1000,low,0", "b,2000,0,1000,low,0", "high,4000,10,110,,10"];
+      const metrics = await assertAsSimulated(directory, trace(directory, 1, rows), "default");
+      assert.deepEqual([metrics.preemptions, metrics.makespan_seconds], [2, 1110]);
+    }),
+);
+
+systemTest(
+  "benchmark: splitting gangs, overcommitting and starving fail the gate",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const rows = ["solo,2000,0,900", "r0,2000,10,1010,mpi", "r1,2000,10,1010,mpi"];
+      const schedulers = [
+        ...[faulty(directory, "split"), faulty(directory, "blind", "blind=1")],
+        faulty(directory, "small", "small=1"),
+      ];
+      const { code, runs, stderr, stdout } = await benchmark(
+        directory,
+        ...trace(directory, 1, [...rows, "tiny,1000,5000,5010"]),
+        ...["--time", "virtual", "--check", "--scheduler", schedulers.join()],
+      );
+      assert.deepEqual(
+        runs.map(({ metrics: it }) => [it.latency_mean_s, it.unbound_pods, it.violations]),
+        [[445, 0, 1], [0, 0, 1], [0, 3, 0]],
+      );
+      assert.match(stdout, /split \(invalid\) +blind \(invalid\) +small \(incomplete\)/);
+      assert.deepEqual(stderr.match(/(?<=^gate failed: trace, ).*/gm), [
+        "split: it violated Gang",
+        "blind: it violated NodeResourcesFit",
+        "small: 3 pods were not bound",
+      ]);
+      assert.equal(code, 1);
+    }),
+);
+
+systemTest(
+  "benchmark: a slow scheduler fails against saved results",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const tiny = ["--workload", "SchedulingBasic/5Nodes", "--set", "initPods=30,measurePods=40"];
+      const first = await benchmark(directory, ...tiny, "--qps", "2000");
+      const { requests_per_pod: requests } = first.runs[0].metrics;
+      assert(requests >= 2 && requests < 2.2, `a binding and an Event, not ${requests}`);
+      // Independent of the machine's load; 5 ms per pod allow at most 200.
+      const path = join(first.out, "results.json");
+      const saved = JSON.parse(Deno.readTextFileSync(path));
+      saved.runs[0].metrics.pods_per_second = 1000;
+      Deno.writeTextFileSync(path, JSON.stringify(saved));
+      const { code, out, stderr } = await benchmark(
+        directory,
+        ...[...tiny, "--scheduler", faulty(directory, "slow", "millis=5"), "--baseline", first.out],
+      );
+      assert.match(
+        stderr,
+        /gate failed: .*slow: pods_per_second is .* against 1000 of the baseline/,
+      );
+      assert.match(stderr, /warning: --baseline .*: it had --qps 2000/);
+      assert.equal(code, 1);
+      assert(existsSync(join(out, "earlier/1/results.json")));
+    }),
+);
+
+systemTest(
+  "benchmark: bindings that were sent one at a time must keep the skew",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const { code, runs: [{ violations }] } = await benchmark(
+        directory,
+        ...["--scheduler", faulty(directory, "block", "block=10")],
+        ...["--workload", "TopologySpreading/5Nodes"],
+        ...["--set", "initNodes=3,initPods=0,measurePods=30"],
+      );
+      assert.deepEqual(violations.map((it) => [it.rule, it.count]), [["PodTopologySpread", 10]]);
+      assert.equal(code, 0, "no flag requests a gate");
+    }),
+);

@@ -1,0 +1,46 @@
+/**
+ * A first-fit scheduler that knows no gangs and sends one binding at a time. Arguments add faults:
+ * `millis=N` takes that long for each pod, `blind=1` ignores the nodes' capacity, `small=N` leaves
+ * pods with more CPUs pending, and `block=N` fills one node after the other with that many pods.
+ */
+import type { KubeObject } from "../../../agents/api/meta.ts";
+import { milliOf } from "../../../agents/api/quantity.ts";
+import { nodes, pods } from "../../../agents/api/resources.ts";
+import { createHttpsClient } from "../../../agents/client/https.ts";
+import { loadKubeconfig } from "../../../agents/client/kubeconfig.ts";
+import { sleep, systemClock } from "../../../agents/machine/clock.ts";
+
+const { millis = 0, blind = 0, small = Infinity, block = Infinity } = Object.fromEntries(
+  Deno.args.map((it) => it.split("=")).map(([name, value]) => [name, Number(value)]),
+);
+const connection = await loadKubeconfig({ path: Deno.env.get("KUBECONFIG")! });
+if (connection.kind !== "ok") throw new Error(connection.message);
+const client = createHttpsClient(connection.options);
+const { items } = await client.list(nodes);
+const known = new Map<string, KubeObject>();
+const places = new Map<string, string>();
+const cpuOf = ({ spec }: KubeObject) => milliOf(spec.containers[0].resources?.requests?.cpu);
+
+function hasRoom({ metadata: { name }, status }: KubeObject, pod: KubeObject): boolean {
+  const others = [...known].filter(([uid]) => places.get(uid) === name).map(([, it]) => it);
+  const milli = [pod, ...others].reduce((sum, it) => sum + cpuOf(it), 0);
+  return blind === 1 || (milli <= milliOf(status.allocatable.cpu) && others.length < block);
+}
+
+for await (const batch of await client.watch(pods)) {
+  for (const { type, object } of batch) {
+    if (type === "BOOKMARK") continue;
+    const isGone = type === "DELETED" || object.status?.phase === "Succeeded";
+    if (isGone) known.delete(object.metadata.uid!);
+    else known.set(object.metadata.uid!, object);
+  }
+  for (const [uid, pod] of known) {
+    if (places.has(uid) || cpuOf(pod) > 1000 * small) continue;
+    const nodeName = items.find((node) => hasRoom(node, pod))?.metadata.name;
+    if (nodeName === undefined) continue;
+    places.set(uid, nodeName);
+    const { namespace = "", name = "" } = pod.metadata;
+    const bound = client.bindMany([{ namespace, name, uid, nodeName }]);
+    await Promise.all([bound, millis > 0 && sleep(systemClock, millis)]);
+  }
+}
