@@ -34,6 +34,12 @@ function limit(path: string, most: number, unit = "items", count = sizeOf): Size
   return { path, unit, most, count: (object) => count(read(object) ?? undefined) };
 }
 
+function entries(path: string, most: number): SizeLimit {
+  return limit(path, most, "entries", (map) => keysOf(map).length);
+}
+
+/** Each index and each selector reads the labels of an object. */
+const MAX_LABELS = 2_000;
 const MAX_CONTAINERS = 500;
 const MAX_TOLERATIONS = 500;
 
@@ -48,9 +54,14 @@ function podLimits(path: string): SizeLimit[] {
     ),
     limit(path, 200, "names of resources", countResourceNames),
     limit(`${path}.tolerations`, MAX_TOLERATIONS),
+    entries(`${path}.nodeSelector`, MAX_LABELS),
     limit(`${path}.readinessGates`, 500),
     limit(`${path}.affinity`, 500, "namespaces in its terms", countNamespaces),
   ];
+}
+
+function templateLimits(path: string): SizeLimit[] {
+  return [entries(`${path}.metadata.labels`, MAX_LABELS), ...podLimits(`${path}.spec`)];
 }
 
 function countResourceNames(spec: Spec): number {
@@ -124,7 +135,7 @@ function patternsIn(value: Spec, found: Set<string>): Set<string> {
   return found;
 }
 
-const TEMPLATE_LIMITS = podLimits("spec.template.spec");
+const TEMPLATE_LIMITS = templateLimits("spec.template");
 const WEBHOOK_LIMITS = [
   limit(
     "webhooks",
@@ -136,6 +147,8 @@ const WEBHOOK_LIMITS = [
 const POLICY_LIMITS = ["variables", "validations", "mutations", "matchConditions"].map((name) =>
   limit(`spec.${name}`, 200)
 );
+
+const COMMON_LIMITS = [entries("metadata.labels", MAX_LABELS)];
 
 /** By kind. */
 const LIMITS: Readonly<Record<string, readonly SizeLimit[]>> = {
@@ -150,7 +163,7 @@ const LIMITS: Readonly<Record<string, readonly SizeLimit[]>> = {
         sizeOf(status?.ephemeralContainerStatuses),
     ),
   ],
-  PodTemplate: podLimits("template.spec"),
+  PodTemplate: templateLimits("template"),
   ReplicationController: TEMPLATE_LIMITS,
   ReplicaSet: TEMPLATE_LIMITS,
   Deployment: TEMPLATE_LIMITS,
@@ -158,19 +171,26 @@ const LIMITS: Readonly<Record<string, readonly SizeLimit[]>> = {
   StatefulSet: [...TEMPLATE_LIMITS, limit("spec.volumeClaimTemplates", 100)],
   Job: TEMPLATE_LIMITS,
   CronJob: [
-    ...podLimits("spec.jobTemplate.spec.template.spec"),
+    ...templateLimits("spec.jobTemplate.spec.template"),
     limit("spec.schedule", 1_000, "characters"),
   ],
   Node: [
     limit("spec.taints", 500),
-    ...["status.capacity", "status.allocatable"].map((path) =>
-      limit(path, 1_000, "entries", (amounts) => keysOf(amounts).length)
-    ),
+    entries("status.capacity", 1_000),
+    entries("status.allocatable", 1_000),
   ],
-  RuntimeClass: [limit("scheduling.tolerations", MAX_TOLERATIONS)],
+  RuntimeClass: [
+    limit("scheduling.tolerations", MAX_TOLERATIONS),
+    entries("overhead.podFixed", 200),
+  ],
   LimitRange: [limit("spec.limits", 200, "amounts", countRangeAmounts)],
-  ResourceQuota: [limit("spec.scopes", 20), limit("spec.scopeSelector.matchExpressions", 20)],
-  Service: SERVICE_LIMITS,
+  ResourceQuota: [
+    entries("spec.hard", 5_000),
+    entries("status.hard", 5_000),
+    limit("spec.scopes", 20),
+    limit("spec.scopeSelector.matchExpressions", 20),
+  ],
+  Service: [...SERVICE_LIMITS, entries("spec.selector", MAX_LABELS)],
   Endpoints: [limit("subsets", 500)],
   NetworkPolicy: [limit("spec", 50_000, "pairs of a peer and a port", countPolicyRules)],
   Ingress: [
@@ -203,7 +223,7 @@ const LIMITS: Readonly<Record<string, readonly SizeLimit[]>> = {
     ),
     limit(
       "spec.versions",
-      50_000,
+      25_000,
       "characters in different patterns",
       (versions) => sum([...patternsIn(versions, new Set())], sizeOf),
     ),
@@ -220,7 +240,15 @@ export function sizeError(
   old: KubeObject | null,
 ): FieldError | null {
   if (custom !== undefined) return null;
-  for (const { path, unit, most, count } of LIMITS[kind] ?? []) {
+  return firstError(COMMON_LIMITS, object, old) ?? firstError(LIMITS[kind] ?? [], object, old);
+}
+
+function firstError(
+  limits: readonly SizeLimit[],
+  object: KubeObject,
+  old: KubeObject | null,
+): FieldError | null {
+  for (const { path, unit, most, count } of limits) {
     const value = count(object);
     if (value <= most || (old !== null && value <= count(old))) continue;
     return { type: "tooMany", path, value, detail: `must have at most ${most} ${unit}` };

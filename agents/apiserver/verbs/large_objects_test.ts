@@ -53,6 +53,12 @@ Deno.test("an object above a limit of a list can be changed, unless the list gro
   assert.equal(sizeError(pods, podOf(601), podOf(600))?.value, 601);
 });
 
+Deno.test("objects of built-in kinds have at most 2,000 labels", () => {
+  const errorOf = (length: number) =>
+    sizeError(configMaps, { metadata: { labels: entries("a", length) } }, null)?.path;
+  assert.deepEqual([errorOf(2_000), errorOf(2_001)], [undefined, "metadata.labels"]);
+});
+
 Deno.test("an object that has the store's largest size can be deleted", () =>
   withApi(async ({ client, store }) => {
     const user = client("user");
