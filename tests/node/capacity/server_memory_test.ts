@@ -5,6 +5,7 @@ import { BALSA, clientOf } from "../../system/cluster.ts";
 import { createMemoryCgroup } from "../../system/memory_cgroup.ts";
 import { ServerGroup } from "../../system/servers/group.ts";
 import { systemTest } from "../../system/tools.ts";
+import { untilPasses } from "../../until.ts";
 import { configMapOf, DEFAULT, fill, untilWritable } from "./loads.ts";
 
 const LIMIT_BYTES = 750e6;
@@ -27,6 +28,8 @@ systemTest(
       client.close();
       await first.kill();
       client = await clientOf(await group.start("one"), SLOW);
+      // A connection can time out while the controllers read the objects.
+      await untilPasses(() => client.get(configMaps, { ...DEFAULT, name: "c0" }));
       await fill((i) => create(count + i), { most: 600, rejections: 4, streams: 4 });
       await client.deleteCollection(configMaps, DEFAULT);
       await untilWritable(client);
