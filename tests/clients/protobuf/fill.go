@@ -2,6 +2,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -85,6 +86,13 @@ func (f filler) fields(value reflect.Value, depth int) {
 		if !slices.Contains(f.omitted, nameOf(value.Type())+"."+name) {
 			f.value(value.Field(i), depth+1)
 		}
+	}
+	// Controllers write this document with json.Marshal, which escapes HTML.
+	if value.Type().Name() == "ControllerRevision" {
+		raw := value.FieldByName("Data").FieldByName("Raw")
+		var escaped bytes.Buffer
+		json.HTMLEscape(&escaped, raw.Bytes())
+		raw.SetBytes(escaped.Bytes())
 	}
 }
 
