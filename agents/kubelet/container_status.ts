@@ -55,7 +55,7 @@ export function containerStatus(
   const [latest, previous] = runsOf(observed, spec.name);
   const known = statusBefore(pod, spec.name);
   // It never started, or its pod is being removed.
-  if (latest === undefined && known?.state?.terminated !== undefined) return known;
+  if (latest === undefined && known?.state?.terminated) return known;
   const base = {
     name: spec.name,
     image: latest?.image || spec.spec.image,
