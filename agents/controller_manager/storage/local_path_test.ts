@@ -110,6 +110,7 @@ Deno.test("a released local-path volume is deleted after its directory, or with 
   assert.equal(await left({ hasDirectory: false }), "gone");
   assert.equal(await left({ node: "n9" }), "gone");
   assert.equal(await left({ phase: "Bound" }), "there");
+  assert.equal(await left({ phase: "Bound", node: "n9" }), "there");
   assert.equal(await left({ phase: "Bound", node: "n9", isDeleted: true }), "going");
   assert.equal(await left({ policy: "Retain" }), "there");
   assert.equal(await left({ policy: "Retain", isDeleted: true }), "gone");
