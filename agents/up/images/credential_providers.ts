@@ -102,7 +102,8 @@ async function call(provider: Provider, directory: string, image: string): Promi
   const { apiVersion, args, env, name } = provider;
   const { code, stderr, stdout } = await runProgram(
     ["timeout", "--signal=KILL", `${TIMEOUT_SECONDS}`, join(directory, name), ...args],
-    JSON.stringify({ apiVersion, kind: "CredentialProviderRequest", image }),
+    // With a final newline, as Go's encoder writes it: the shell's `read` fails without one.
+    `${JSON.stringify({ apiVersion, kind: "CredentialProviderRequest", image })}\n`,
     Object.fromEntries(env.map(({ name, value }) => [name, value])),
   );
   if (code !== 0) throw new Error(`it exited with code ${code}: ${stderr}`);

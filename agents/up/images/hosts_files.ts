@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { namesIn } from "../../kubelet/volumes/remove_tree.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { FoundRuntime } from "../container_runtime.ts";
+import { IMAGES_PLUGIN, readContainerdImages } from "./containerd_config.ts";
 
 const FILE = "hosts.toml";
-/** containerd 2 does not report its directory. */
 const USUAL = "/etc/containerd/certs.d";
 
 /**
@@ -50,10 +50,11 @@ export async function replaceHostsFiles(
  */
 export async function hostsDirectoryFor(
   files: ReadonlyMap<string, string>,
-  { identity, runtime }: FoundRuntime,
+  { identity, path, runtime }: FoundRuntime,
 ): Promise<string | null> {
   const isContainerd = identity.name === "containerd";
-  const reported = isContainerd ? await runtime.hostsDirectories?.() ?? USUAL : "";
+  const reported = isContainerd ? await runtime.hostsDirectories?.() ?? null : "";
+  if (reported === null) return await directoryOfContainerd2(files, path);
   if (reported !== "") return reported.split(":")[0];
   if (files.size === 0) return null;
   if (!isContainerd) {
@@ -66,5 +67,25 @@ export async function hostsDirectoryFor(
     "the mirrors and TLS settings of --private-registry need containerd with a directory of hosts",
     `in /etc/containerd/config.toml, set config_path = "${USUAL}" under ` +
       '[plugins."io.containerd.grpc.v1.cri".registry], and restart containerd',
+  );
+}
+
+async function directoryOfContainerd2(
+  files: ReadonlyMap<string, string>,
+  socket: string,
+): Promise<string> {
+  if (files.size === 0) {
+    const found = await readContainerdImages(socket).catch(() => null);
+    return found?.hostsDirectories.split(":")[0] || USUAL;
+  }
+  const { hostsDirectories, pullsLocally } = await readContainerdImages(socket);
+  const [first, ...others] = hostsDirectories.split(":");
+  if (first !== "" && (pullsLocally || others.length === 0)) return first;
+  throw new StartupError(
+    `containerd would ignore the mirrors and TLS settings of --private-registry: its config_path ` +
+      `is "${hostsDirectories}", not one directory`,
+    `in /etc/containerd/config.toml, set config_path = "${USUAL}" under ` +
+      `[${IMAGES_PLUGIN}.registry], or under [plugins."io.containerd.grpc.v1.cri".registry] if the ` +
+      "file has version = 2, and restart containerd",
   );
 }

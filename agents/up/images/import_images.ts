@@ -11,6 +11,13 @@ import { readArchive } from "./read_archive.ts";
 /** In the kubelet's directory. */
 const RECORD = "imported-images.json";
 
+/** The program that decompresses a file, by its extension; null = it is not compressed. */
+const FORMATS: readonly (readonly [RegExp, string | null])[] = [
+  [/\.tar$/i, null],
+  [/\.(tar\.gz|tgz)$/i, "gzip"],
+  [/\.(tar\.zst|tzst)$/i, "zstd"],
+];
+
 interface Imported {
   /** Size and modification time of the archive. */
   readonly stamp: string;
@@ -70,23 +77,39 @@ function readRecord(root: string): Promise<Readonly<Record<string, Imported | un
 async function importArchive(
   path: string,
   before: Imported | undefined,
-  { identity, path: socket, runtime }: FoundRuntime,
+  found: FoundRuntime,
   root: string,
 ): Promise<Imported> {
-  if (!/\.tar$/i.test(path)) throw new Error("only uncompressed .tar files are imported");
+  const [, program] = FORMATS.find(([extension]) => extension.test(path)) ?? [];
+  if (program === undefined) throw new Error("only .tar, .tar.gz and .tar.zst files are imported");
   const { mtime, size } = await Deno.stat(path);
   const stamp = `${size}/${mtime?.getTime()}`;
   if (before?.stamp === stamp) {
     const images = await Promise.all(
-      before.names.map((name) => runtime.findImage({ image: name, userSpecifiedImage: name })),
+      before.names.map((name) =>
+        found.runtime.findImage({ image: name, userSpecifiedImage: name })
+      ),
     );
     if (!images.includes(null)) return before;
   }
+  if (program === null) return { stamp, names: await importTar(path, found, root) };
+  const tar = join(root, "importing.tar");
+  await Deno.mkdir(root, { recursive: true });
+  try {
+    await mustRun(["sh", "-c", 'umask 077; "$0" -dc < "$1" > "$2"', program, path, tar]);
+    return { stamp, names: await importTar(tar, found, root) };
+  } finally {
+    await Deno.remove(tar).catch(() => {});
+  }
+}
+
+/** @returns the names of its images */
+async function importTar(path: string, { identity, path: socket }: FoundRuntime, root: string) {
   const images = await readArchive(path);
   if (identity.name === "cri-o") {
     await importIntoCrio({ archive: path, images, socket, work: join(root, "importing") });
   } else {
     await mustRun(["ctr", "--address", socket, "--namespace", "k8s.io", "images", "import", path]);
   }
-  return { stamp, names: images.map(({ name }) => name) };
+  return images.map(({ name }) => name);
 }

@@ -6,7 +6,7 @@ import { temporaryDirectory } from "../../package/files.ts";
 import type { FoundRuntime } from "../container_runtime.ts";
 import { openProviders } from "./credential_providers.ts";
 import { importImages, skippedFiles } from "./import_images.ts";
-import { loginsFor, readRegistries } from "./registries.ts";
+import { loginsFor, planHostsFiles, readRegistries } from "./registries.ts";
 
 Deno.test("each login is bound to its host, and unknown settings are rejected", async () => {
   using directory = temporaryDirectory();
@@ -38,14 +38,37 @@ configs:
   }
 });
 
+Deno.test("a mirror's path and the login of Docker Hub's host are read as in k3s", async () => {
+  using directory = temporaryDirectory();
+  const path = join(directory.path, "registries.yaml");
+  await Deno.writeTextFile(
+    path,
+    `mirrors:
+  a.example: {endpoint: ["http://m.example/v2/cache"]}
+  b.example: {endpoint: ["http://m.example/v2", "http://n.example"]}
+configs:
+  docker.io: {auth: {username: name, password: p}}
+  registry-1.docker.io: {auth: {username: host, password: p}}`,
+  );
+  const registries = await readRegistries(path);
+  const files = planHostsFiles(registries);
+  assert.match(files.get("a.example")!, /cache"\]\n.*\noverride_path = true/);
+  assert.doesNotMatch(files.get("b.example")!, /override_path/);
+  assert.deepEqual(loginsFor(registries, "nginx", "containerd").map((it) => it.username), ["host"]);
+});
+
 Deno.test("a plugin is called for its images, cached as it requests, and its failure is logged", async () => {
   using directory = temporaryDirectory();
   const at = (name: string) => join(directory.path, name);
   const apiVersion = "credentialprovider.kubelet.k8s.io/v1";
   const respond = (text: string) =>
-    Deno.writeTextFile(at("plugin"), `#!/bin/sh\ncat >> $CALLS; echo >> $CALLS; echo '${text}'`, {
-      mode: 0o755,
-    });
+    Deno.writeTextFile(
+      at("plugin"),
+      `#!/bin/sh\nset -e; read -r line; echo "$line" >> $CALLS; echo '${text}'`,
+      {
+        mode: 0o755,
+      },
+    );
   const login = { username: "u", password: "secret" };
   const kind = "CredentialProviderResponse";
   const auth = { "*.example": login };

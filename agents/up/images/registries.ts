@@ -51,7 +51,14 @@ export async function readRegistries(path: string): Promise<Registries> {
       await readNamed(`${FLAG} ${path}:`, tls[key]);
     }
   }
+  // Docker Hub has two names; as in k3s, that of its host has precedence.
+  const { configs } = registries;
+  if (HUB.host in configs) configs[HUB.name] = { ...configs[HUB.name], ...configs[HUB.host] };
   return registries;
+}
+
+function hasOwnPath(url: string): boolean {
+  return !/^\/(v2\/?)?$/.test(new URL(url).pathname);
 }
 
 /** PURE. @returns the text of containerd's `hosts.toml`, by registry */
@@ -70,6 +77,8 @@ export function planHostsFiles({ configs, mirrors }: Registries): ReadonlyMap<st
     const sections = (mirrors[name]?.endpoint ?? []).flatMap((url) => [
       `[host.${quote(url)}]`,
       'capabilities = ["pull", "resolve"]',
+      // Otherwise containerd appends `/v2`.
+      ...hasOwnPath(url) ? ["override_path = true"] : [],
       ...tlsLines(new URL(url).host),
     ]);
     const server = `server = ${quote(`https://${name === HUB.name ? HUB.host : name}`)}`;
