@@ -5,7 +5,8 @@ import { CHECK_FLAGS } from "../flags/server_flags.ts";
 export const command = defineCommand({
   description:
     "Checks this machine, before or after it joins a cluster, and prints each problem with its\n" +
-    "solution. Exit code 1 if something must be fixed.",
+    "solution. On a node it also tries the network paths of pods. Exit code 1 if something must\n" +
+    "be fixed.",
   sections: { "Flags": CHECK_FLAGS },
   async run({ cri, dataDir, server }) {
     const { findDataDirectory } = await import("../up/data_directory.ts");
@@ -15,10 +16,12 @@ export const command = defineCommand({
     const { recordedSocket } = await import("../up/container_runtime.ts");
     const { USUAL_ROOT } = await import("../up/node_directories.ts");
     const { IMAGES } = await import("../up/machine/setup/plan_setup.ts");
+    const { checkPaths, findNodeRecord } = await import("../up/addons/paths/check_paths.ts");
     const directory = dataDir ?? await findDataDirectory(null).catch(() => "/var/lib/balsa");
     const results = [
       ...planCheck(await readFacts(directory, server)),
       ...await checkNode(cri ?? await recordedSocket(USUAL_ROOT), IMAGES),
+      ...await checkPaths(await findNodeRecord(directory)),
     ];
     for (const result of results) console.log(formatResult(result));
     return results.some(({ state }) => state === "problem") ? 1 : 0;

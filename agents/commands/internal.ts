@@ -1,4 +1,4 @@
-/** The commands that the services start in units of their own. */
+/** The commands that Balsa starts in units or namespaces of their own. */
 import { StartupError } from "../machine/startup_error.ts";
 import { defineCommand } from "./command.ts";
 import { keepRunning } from "./keep_running.ts";
@@ -26,5 +26,15 @@ export const dnsStandby = defineCommand({
   async run(_, [dataDir, address, clusterDomain]) {
     const { bringUpStandby } = await import("../up/addons/dns_standby.ts");
     return await keepRunning((print) => bringUpStandby({ dataDir, address, clusterDomain }, print));
+  },
+});
+
+export const connectPaths = defineCommand({
+  description: "Tries the network paths in its input, and prints their errors, both as JSON.",
+  sections: {},
+  async run() {
+    const { connectAll } = await import("../up/addons/paths/connect.ts");
+    console.log(JSON.stringify(await connectAll(await new Response(Deno.stdin.readable).json())));
+    return 0;
   },
 });

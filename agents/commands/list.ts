@@ -310,6 +310,11 @@ export const INTERNAL: CommandList = {
     needsLinux: true,
     load: async () => ({ command: (await import("./internal.ts")).dnsStandby }),
   },
+  "connect-paths": {
+    summary: "Try network paths for balsa check, in the namespace of a pod",
+    needsLinux: true,
+    load: async () => ({ command: (await import("./internal.ts")).connectPaths }),
+  },
 };
 
 /** Names that the help and shell completion don't show; `summary` is the equivalent command. */

@@ -55,7 +55,7 @@ export const KUBELET_FLAGS = {
   "kubeconfig": [file, "", "kubeconfig with which this node registers (default: .balsa/kubeconfig)"],
   "bootstrap-kubeconfig": [file, "", "kubeconfig with a bootstrap token, with which this node requests its certificate and writes --kubeconfig, if that is missing or has expired"],
   "node-name hostname-override": [optional(nodeName), "", "name of the node (default: this machine's host name)", "hostnameOverride"],
-  "node-ip": [nodeAddresses, "", "IP address of the node, or one per IP family, the primary one first (default: the first that other machines can reach)"],
+  "node-ip": [nodeAddresses, "", "IP address of the node, or one per IP family, the primary one first (default: its previous one, else that of the default route)"],
   "node-labels node-label": [list(label), "", "labels with which this node registers, e.g. disk=ssd"],
   "register-with-taints node-taint": [list(taint), "", "taints with which this node registers, e.g. dedicated=web:NoSchedule"],
   ...NODE_CLOUD_FLAGS,

@@ -104,15 +104,24 @@ export function isUserNamespace(uidMap: string): boolean {
 /** Properties of a network interface that determine whether other machines can reach it. */
 export type NetworkInterface = Pick<Deno.NetworkInterfaceInfo, "name" | "family" | "address">;
 
-/** The first IPv4 address that other machines can reach, or the loopback's. */
+/**
+ * An IPv4 address of the interface with the default route, else the first one that other machines
+ * can reach, else the loopback's.
+ * @param routes the text of `/proc/net/route`
+ */
 export function machineAddress(
   interfaces: readonly NetworkInterface[] = Deno.networkInterfaces(),
+  routes = readSmallFile("/proc/net/route"),
 ): string {
-  const candidates = interfaces.filter((one) =>
-    one.family === "IPv4" && !one.address.startsWith("127.") &&
-    !/^(balsa|docker|cni|veth|br-|flannel)/.test(one.name)
+  const candidates = interfaces.filter(({ address, family }) =>
+    family === "IPv4" && !address.startsWith("127.")
   );
-  return candidates[0]?.address ?? "127.0.0.1";
+  // Destination and mask are zero. The kernel lists the lowest metric first.
+  const routed = Array.from(routes.matchAll(/^(\S+)\t0{8}(?:\t\S+){5}\t0{8}\t/gm))
+    .flatMap(([, name]) => candidates.filter((one) => one.name === name));
+  const isVirtual = /^(balsa|docker|cni|veth|br-|flannel|podman|virbr|lxdbr|nerdctl)/;
+  const found = routed[0] ?? candidates.find(({ name }) => !isVirtual.test(name));
+  return found?.address ?? "127.0.0.1";
 }
 
 /** The Node as it is first registered. */

@@ -2,7 +2,7 @@
 import type { KubeObject } from "../api/meta.ts";
 import type { CompleteConfig } from "./config.ts";
 import { newNode, registerNode, renewLease, type ReportContext, reportNode } from "./node.ts";
-import type { RuntimeCondition } from "./runtime_port.ts";
+import type { RuntimeCondition, RuntimeVersion } from "./runtime_port.ts";
 
 /** Longest interval between status updates of an unchanged node. */
 const QUIET_MILLIS = 300_000;
@@ -11,6 +11,7 @@ export class NodeStatus {
   readonly #config: CompleteConfig;
   readonly #observe: () => Omit<ReportContext, "nowMillis" | "quietMillis" | "runtime">;
   #object: KubeObject = { metadata: {} };
+  #runtime: RuntimeVersion;
   /** The logged message of each condition of the runtime, by type. */
   readonly #logged = new Map<string, string>();
 
@@ -21,6 +22,7 @@ export class NodeStatus {
   ) {
     this.#config = config;
     this.#observe = observe;
+    this.#runtime = config.identity.runtime;
   }
 
   /** The Node object as it was last reported. */
@@ -36,7 +38,10 @@ export class NodeStatus {
   }
 
   async report(quietMillis = QUIET_MILLIS): Promise<void> {
-    const { client, clock, facts, identity, runtime } = this.#config;
+    const { client, clock, facts, runtime } = this.#config;
+    // The runtime can be upgraded while the kubelet runs.
+    this.#runtime = await runtime.version().catch(() => this.#runtime);
+    const identity = { ...this.#config.identity, runtime: this.#runtime };
     const nowMillis = clock.nowMillis();
     const context = {
       ...this.#observe(),

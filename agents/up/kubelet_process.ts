@@ -24,6 +24,7 @@ import { connectRuntime } from "./container_runtime.ts";
 import { openNodeImages } from "./images/node_images.ts";
 import { joinCluster } from "./join_cluster.ts";
 import { checkAddress } from "./listen_address.ts";
+import { nodeAddress, watchAddress } from "./machine_address.ts";
 import { CertificateMetrics } from "./node_certificates/certificate_metrics.ts";
 import { nodeCredentials } from "./node_certificates/client_certificate.ts";
 import { keepNodeCertificates } from "./node_certificates/keep_node_certificates.ts";
@@ -82,7 +83,7 @@ export async function bringUpKubelet(
   }
   const options = { ...await readKubeconfig(kubeconfig), ...connection };
   const own = kubeconfig === null ? null : await nodeCredentials(kubeconfig, name, options);
-  const facts = readFacts(config);
+  const machine = readFacts(config);
   return await bringUpComponent({
     name: "kubelet",
     options: own?.options ?? options,
@@ -92,6 +93,7 @@ export async function bringUpKubelet(
       const root = await takeRoot();
       const found = await connectRuntime(config.containerRuntimeEndpoint, root);
       const { settings, ...services } = await findServices(context);
+      const facts = { ...machine, addresses: await chooseAddresses(config, name, context) };
       const names = [name, ...facts.addresses];
       const isRotated = config.rotateServerCertificates;
       const stored = isRotated ? await storedServingPair(root, Date.now()) : null;
@@ -191,15 +193,22 @@ function podSettings(config: KubeletFlags) {
   };
 }
 
+async function chooseAddresses({ nodeIp }: KubeletFlags, name: string, context: ComponentContext) {
+  if (nodeIp.length > 0) return nodeIp;
+  const address = await nodeAddress(name, context);
+  context.parts.push(watchAddress(address, context.clock, context.log));
+  return [address];
+}
+
 /** Errors: throws StartupError if more resources are reserved than the machine has. */
-function readFacts({ kubeReserved, nodeIp, systemReserved }: KubeletFlags): MachineFacts {
+function readFacts({ kubeReserved, systemReserved }: KubeletFlags): MachineFacts {
   const machine = readMachine();
   const reserved = sumReserved(kubeReserved, systemReserved);
   const problem = reservationProblem(reserved, machine);
   if (problem !== null) {
     throw new StartupError(problem, "lower --kube-reserved or --system-reserved");
   }
-  return { ...machine, reserved, ...(nodeIp.length > 0 && { addresses: nodeIp }) };
+  return { ...machine, reserved };
 }
 
 /** Errors: throws StartupError if the kubeconfig has no CA. */

@@ -6,6 +6,7 @@ import type { RunningKubelet } from "../kubelet/run.ts";
 import { KUBELET_VERSION } from "../machine/version.ts";
 import type { FoundRuntime } from "./container_runtime.ts";
 import { leaveExistingAddons } from "./existing_addons.ts";
+import { nodeAddress, watchAddress } from "./machine_address.ts";
 import { addressOf, startNode } from "./node_components.ts";
 import { claimRoot } from "./node_directories.ts";
 import { USUAL_CGROUPS } from "./pod_cgroups.ts";
@@ -45,11 +46,13 @@ export async function startMachine(
   }
   const print = (line: string) => void details.push(line);
   const addons = await leaveExistingAddons(config, context.clientOf("control-plane"), print);
+  const address = await nodeAddress(name, { client: context.clientOf("kubelet"), print });
+  parts.push(watchAddress(address, context.clock, context.log));
   await startNode(addons.settings, {
     ...context,
     apiServer: addressOf(context.apiUrl),
     identity: { name, runtime: identity, kubeletVersion: KUBELET_VERSION, cloud },
-    facts: readMachine(),
+    facts: { ...readMachine(), addresses: [address] },
     root,
     runtime,
     dnsServers: addons.dnsServers,

@@ -3,9 +3,12 @@
  * `kubelet`; `components.ts` has those of the control plane.
  */
 import type { NodeSettings } from "../flags/node_flags.ts";
+import { missingControllers } from "../kubelet/cgroups/hierarchy.ts";
 import { runKubelet } from "../kubelet/run.ts";
 import { setOwnOomScoreAdj } from "../machine/oom_score_adj.ts";
+import { StartupError } from "../machine/startup_error.ts";
 import { ADDONS_AFTER_KUBELET, ADDONS_BEFORE_KUBELET } from "./addons/node.ts";
+import { describeMissingControllers } from "./machine/plan_check.ts";
 import { directoriesOf } from "./node_directories.ts";
 import { readMemoryControl, startPodCgroups } from "./pod_cgroups.ts";
 import type { Part } from "./progress.ts";
@@ -26,6 +29,8 @@ const COMPONENTS: readonly NodeComponent[] = [
 
 /** Errors: rejects with StartupError if a component can't honour its flags. */
 export async function startNode(settings: NodeSettings, node: StartingNode): Promise<void> {
+  const missing = missingControllers();
+  if (missing.length > 0) throw new StartupError(`cgroups: ${describeMissingControllers(missing)}`);
   setOwnOomScoreAdj(settings.oomScoreAdj, node.log);
   for (const { isWanted = () => true, name, start } of COMPONENTS) {
     if (isWanted(settings)) node.parts.push({ name, stop: await start(settings, node) });

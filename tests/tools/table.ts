@@ -88,6 +88,21 @@ const CONTAINERD_1 = debian("containerd-1.7", "trixie", "containerd");
 const CONTAINERD_2 = debian("containerd-2.1", "sid", "containerd");
 /** For QEMU: it has IPVS and all of nftables, which this machine's own kernel may lack. */
 const KERNEL = { ...debian("kernel", "bookworm", "linux-image-cloud-amd64"), isMeta: true };
+/** Its Python modules have to fit this machine's libnftables. */
+const FIREWALLD = debian(
+  "firewalld",
+  "bookworm",
+  ...["firewalld", "python3-firewall", "python3-nftables"],
+);
+const DOCKER = debian("docker", "trixie", "docker.io", "docker-cli");
+/** The last suite in which podman has a CNI network, as in Ubuntu 24.04. */
+const PODMAN = debian(
+  "podman",
+  "bookworm",
+  "podman",
+  "golang-github-containers-common",
+  "libsubid4",
+);
 const PYTHON = "/usr/lib/python3/dist-packages";
 
 export const TOOLS = {
@@ -153,6 +168,10 @@ export const TOOLS = {
 
   "uml": unpacked("machine", debian("uml", "bookworm", "user-mode-linux"), "usr/bin/linux.uml"),
   "kernel": unpacked("machine", KERNEL, "boot"),
+  "ufw": unpacked("machine", debian("ufw", "trixie", "ufw"), "usr/sbin/ufw"),
+  "firewalld": unpacked("machine", FIREWALLD, "usr/sbin/firewalld"),
+  "dockerd": unpacked("machine", DOCKER, "usr/sbin/dockerd"),
+  "podman": unpacked("machine", PODMAN, "usr/bin/podman"),
   "qemu": system("machine", "qemu-system-x86", "/usr/bin/qemu-system-x86_64"),
   "qemu-img": system("machine", "qemu-utils", "/usr/bin/qemu-img"),
   "mmdebstrap": system("machine", "mmdebstrap", "/usr/bin/mmdebstrap"),

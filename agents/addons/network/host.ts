@@ -219,9 +219,25 @@ function parseRoutes(text: string, family: Family): readonly Route[] {
 export async function foreignConfig(directory: string): Promise<string | null> {
   const entries = await Array.fromAsync(Deno.readDir(directory)).catch(nullIfMissing);
   for (const { name } of entries ?? []) {
-    if (name !== CONFIG_FILE && /\.(conf|conflist|json)$/.test(name)) return join(directory, name);
+    if (name === CONFIG_FILE || !/\.(conf|conflist|json)$/.test(name)) continue;
+    const path = join(directory, name);
+    // The runtime uses the first file by name, whatever it contains.
+    if (name < CONFIG_FILE) return path;
+    if (!isLocalNetwork(await Deno.readTextFile(path).catch(() => ""))) return path;
   }
   return null;
+}
+
+/** True for a network of podman or nerdctl, and for one with only `loopback`. */
+function isLocalNetwork(text: string): boolean {
+  try {
+    const network = JSON.parse(text);
+    const plugins: readonly { type?: string; bridge?: string }[] = network.plugins ?? [network];
+    return "nerdctlID" in network || plugins.every(({ type }) => type === "loopback") ||
+      plugins.some(({ bridge = "" }) => /^(cni-podman|nerdctl)\d/.test(bridge));
+  } catch {
+    return false;
+  }
 }
 
 async function writeConfig(directory: string, text: string): Promise<string | null> {

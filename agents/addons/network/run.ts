@@ -44,6 +44,8 @@ export interface PodNetworkConfig {
   };
   /** As in `PodNetworkOptions`. */
   readonly isTunnelled?: boolean;
+  /** Lets pod traffic pass the firewalls of other programs; resolves with messages for the log. */
+  readonly keepFirewalls?: (plan: PodNetworkPlan) => Promise<readonly string[]>;
 }
 
 export interface RunningPodNetwork {
@@ -163,6 +165,7 @@ class PodNetwork implements RunningPodNetwork {
     const problem = problems[0] ?? plan.problem;
     return [
       ...messages,
+      ...await this.#config.keepFirewalls?.(plan) ?? [],
       ...lost.length === 0 ? [] : [restored("removed", lost)],
       ...problem === null ? [] : [`no route to the pods of some nodes: ${problem}`],
     ];

@@ -2,6 +2,7 @@
  * Finds the control groups of this machine: one tree (version 2), or one per controller (version
  * 1).
  */
+import { readSmallFile } from "../small_file.ts";
 import type { CgroupFile } from "./plan_cgroups.ts";
 
 export interface Hierarchy {
@@ -43,4 +44,10 @@ export function parseHierarchy(mounts: string): Hierarchy | null {
 
 export async function findHierarchy(): Promise<Hierarchy | null> {
   return parseHierarchy(await Deno.readTextFile("/proc/self/mounts"));
+}
+
+/** @returns the controllers that runtimes need, and that a machine with only version 2 lacks */
+export function missingControllers(): readonly string[] {
+  const text = readSmallFile("/sys/fs/cgroup/cgroup.controllers");
+  return text === "" ? [] : ["cpu", "memory"].filter((name) => !text.split(/\s/).includes(name));
 }

@@ -14,6 +14,7 @@ import { Informer } from "../../client/informer.ts";
 import type { IngressSettings } from "../../flags/ingress_flags.ts";
 import type { NodeContext } from "../component.ts";
 import { startIngress } from "./ingress.ts";
+import { INGRESS_PROBLEM } from "./plan_ingress.ts";
 import { INGRESS_ROLE } from "../server/agent_rights.ts";
 
 /** Label of nodes that serve ingresses, whose addresses are in the statuses. */
@@ -52,20 +53,22 @@ export function startAgentIngress(
     if (isOver) return;
     const published = followServing(context);
     stops.push(published.stop);
-    const ingress = await startIngress(settings, { ...context, addMetrics: () => {}, published });
+    const ingress = await startIngress(settings, {
+      ...context,
+      addMetrics: () => {},
+      published,
+      labels: [LABEL],
+    });
     if (isOver) return await ingress.stop();
     stops.push(() => ingress.stop());
     published.onChange(() => ingress.report());
-    // Other programs can use both ports.
-    const value = ingress.httpPort !== null || ingress.httpsPort !== null ? "true" : null;
-    while (!isOver && !await label(context, value)) await sleep(clock, RETRY_MILLIS);
   };
   run().catch((error) => log("warn", "ingresses are not served", { error: String(error) }));
   return async () => {
     isOver = true;
     if (stops.length === 0) return;
     // This must not wait for an unavailable server: the node is not ready soon anyway.
-    await within(clock, label(context, null), LONGEST_GOODBYE_MILLIS);
+    await within(clock, withdraw(context), LONGEST_GOODBYE_MILLIS);
     await Promise.all(stops.map((stop) => stop()));
   };
 }
@@ -91,14 +94,13 @@ function printHowToAllow({ nodeName, print }: Context): void {
   );
 }
 
-/** @returns false if a retry is needed: the kubelet might not have created the node yet */
-async function label(
-  { client, nodeName: name }: Context,
-  value: "true" | null,
-): Promise<boolean> {
-  const body = { metadata: { labels: { [LABEL]: value } } };
-  const done = client.patch(nodes, { name }, { type: "application/merge-patch+json", body });
-  return await done.then(() => true, () => false);
+async function withdraw({ client, nodeName: name }: Context): Promise<void> {
+  const body = {
+    metadata: { labels: { [LABEL]: null }, annotations: { [INGRESS_PROBLEM]: null } },
+  };
+  await client.patch(nodes, { name }, { type: "application/merge-patch+json", body }).catch(
+    () => {},
+  );
 }
 
 /** The first of all serving nodes writes the statuses, with the addresses of all. */

@@ -2,7 +2,6 @@
 import { isLoopback, parseAddress, unmapped } from "../../api/ip.ts";
 import type { Client } from "../../client/client.ts";
 import type { Clock } from "../../machine/clock.ts";
-import { machineAddress } from "../../kubelet/node.ts";
 import { announceServer } from "../../addons/dns/announce_server.ts";
 import { runDns } from "../../addons/dns/run.ts";
 import { DNS_PORT } from "../../addons/dns/forward/resolv_conf.ts";
@@ -19,6 +18,8 @@ export interface DnsContext {
   readonly clientOf: (component: string) => Client;
   readonly clock: Clock;
   readonly nodeName: string;
+  /** The default address of the server. */
+  readonly nodeAddress: string;
   readonly log: Log;
   readonly shareDns?: StartingNode["shareDns"];
   readonly addMetrics: (lines: () => readonly string[]) => void;
@@ -59,7 +60,7 @@ export async function startClusterDns(
 async function startServer(
   choice: DnsChoice,
   clusterDomain: string,
-  { addMetrics, clientOf, clock, log, shareDns }: DnsContext,
+  { addMetrics, clientOf, clock, log, nodeAddress, shareDns }: DnsContext,
 ): Promise<ClusterDns & { readonly isOwn: boolean }> {
   const without = (detail: string, servers: readonly string[] = []) => ({
     servers,
@@ -69,7 +70,7 @@ async function startServer(
   });
   if (choice.kind === "none") return without("pods use this machine's name servers");
   const isAsked = choice.kind === "address";
-  const address = isAsked ? choice.address : machineAddress();
+  const address = isAsked ? choice.address : nodeAddress;
   const parsed = parseAddress(address);
   if (parsed !== null && isLoopback(unmapped(parsed))) {
     const reason = isAsked

@@ -1,6 +1,7 @@
 /** Tests of the check for CNI plugins, and of the links with which `balsa setup` provides them. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { foreignConfig } from "../../addons/network/host.ts";
 import { temporaryDirectory, write } from "../../package/files.ts";
 import { linkPlugins, unlinkPlugins } from "../machine/setup/plugin_links.ts";
 import { checkPlugins, findPlugins } from "./cni_plugins.ts";
@@ -45,4 +46,16 @@ Deno.test("plugins that were not checked are not ok", async () => {
   assert.equal((await check()).state, "warning");
   write(join(directory.path, "10-calico.conflist"), "{}");
   assert.equal((await check()).state, "skipped");
+});
+
+Deno.test("the networks of podman and nerdctl, and a loopback, are not pod networks", async () => {
+  using directory = temporaryDirectory();
+  const add = (name: string, network: object) =>
+    write(join(directory.path, name), JSON.stringify(network));
+  add("87-podman-bridge.conflist", { plugins: [{ type: "bridge", bridge: "cni-podman0" }] });
+  add("nerdctl-own.conflist", { nerdctlID: "1", plugins: [{ type: "bridge", bridge: "br-1" }] });
+  add("99-loopback.conf", { type: "loopback" });
+  assert.equal(await foreignConfig(directory.path), null);
+  add("90-other.conflist", { plugins: [{ type: "bridge", bridge: "cni0" }] });
+  assert.equal(await foreignConfig(directory.path), join(directory.path, "90-other.conflist"));
 });

@@ -44,6 +44,8 @@ export function keepStandby(standby: Standby | null, log: Log): () => Promise<vo
     await stopped;
     if (standby === null) return;
     const { address, clusterDomain, dataDir } = standby;
+    // The agent also stops when the machine has another address.
+    if (!Deno.networkInterfaces().some((one) => one.address === address)) return;
     try {
       if (await unitState(DNS_STANDBY) !== "active") {
         const properties = ["Type=notify", "NotifyAccess=all", `TimeoutStartSec=${START_SECONDS}`];

@@ -3,44 +3,110 @@
  * `up`, and an existing class is not changed.
  */
 import { parseBlock } from "../../api/ip.ts";
-import { ingressClasses } from "../../api/resources.ts";
+import { ingressClasses, nodes } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { IngressClass } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import type { IngressSettings } from "../../flags/ingress_flags.ts";
 import { CLASS_NAME, CONTROLLER, DEFAULT_CLASS } from "../../addons/ingress/plan/plan_table.ts";
 import { type IngressOptions, runIngress, type RunningIngress } from "../../addons/ingress/run.ts";
-import { machineAddress } from "../../kubelet/node.ts";
+import { within } from "../../machine/clock.ts";
+import { SyncLoop } from "../../runtime/sync_loop.ts";
 import type { NodeContext } from "../component.ts";
 import { servingPair } from "../serving_pair.ts";
+import { INGRESS_PROBLEM } from "./plan_ingress.ts";
 
-/** Problems are only printed: pods run without ingresses, too. */
+const RETRY_MILLIS = 5_000;
+/** Stopping must not wait for an unavailable server. */
+const LONGEST_STOP_MILLIS = 1_000;
+
+interface IngressContext extends NodeContext {
+  readonly print: (line: string) => void;
+  readonly addMetrics: (lines: () => readonly string[]) => void;
+  /** The addresses in statuses, and whether this machine writes them. */
+  readonly published: {
+    readonly addresses: readonly string[];
+    readonly isLeading: () => boolean;
+  };
+  /** Labels of the Node while it serves a port. */
+  readonly labels?: readonly string[];
+}
+
+/**
+ * Problems are printed, and are an annotation of the Node: pods run without ingresses, too. The proxy
+ * restarts when a port that was in use is free.
+ */
 export async function startIngress(
   settings: IngressSettings,
-  { addMetrics, client, clock, log, print, published }: Omit<NodeContext, "nodeName"> & {
-    readonly print: (line: string) => void;
-    readonly addMetrics: (lines: () => readonly string[]) => void;
-    /** For several machines: their addresses, and whether this one writes the statuses. */
-    readonly published?: {
-      readonly addresses: readonly string[];
-      readonly isLeading: () => boolean;
-    };
-  },
-): Promise<RunningIngress> {
+  context: IngressContext,
+): Promise<Pick<RunningIngress, "report" | "stop">> {
+  const { addMetrics, client, clock, log, print } = context;
   await provideIngressClass(client, print);
+  let ingress = await openIngress(settings, context);
+  addMetrics(() => ingress.metrics());
+  let described: RunningIngress | null = null;
+  const loop = new SyncLoop({
+    clock,
+    async sync() {
+      const ports = ["httpPort", "httpsPort"] as const;
+      if (ports.some((name) => ingress[name] === null && isFree(settings[name]))) {
+        await ingress.stop();
+        ingress = await openIngress(settings, context);
+      }
+      if (described !== ingress) await describeNode(ingress, context);
+      described = ingress;
+    },
+    warn: (reason) => log("warn", "ingress: failed to update the proxy or its Node", { reason }),
+    retryMillis: RETRY_MILLIS,
+    checkMillis: RETRY_MILLIS,
+  });
+  loop.changed();
+  return {
+    report: () => ingress.report(),
+    async stop() {
+      await within(clock, loop.stop(), LONGEST_STOP_MILLIS);
+      await ingress.stop();
+    },
+  };
+}
+
+async function openIngress(
+  settings: IngressSettings,
+  { client, clock, log, print, published }: IngressContext,
+): Promise<RunningIngress> {
   const ingress = await runIngress({
     client,
     clock,
     log,
     listenAddress: everyAddress(),
     ...await proxyOptions(settings),
-    publishedAddresses: published?.addresses ?? [machineAddress()],
-    isLeading: published?.isLeading ?? (() => true),
+    publishedAddresses: published.addresses,
+    isLeading: published.isLeading,
   });
   await ingress.ready;
-  addMetrics(() => ingress.metrics());
   print(describeIngress(ingress));
   return ingress;
+}
+
+async function describeNode(
+  { httpPort, httpsPort, problems }: RunningIngress,
+  { client, labels = [], nodeName: name }: IngressContext,
+): Promise<void> {
+  const value = httpPort !== null || httpsPort !== null ? "true" : null;
+  const metadata = {
+    labels: Object.fromEntries(labels.map((label) => [label, value])),
+    annotations: { [INGRESS_PROBLEM]: problems.map(({ message }) => message).join(", ") || null },
+  };
+  await client.patch(nodes, { name }, { type: "application/merge-patch+json", body: { metadata } });
+}
+
+function isFree(port: number): boolean {
+  try {
+    Deno.listen({ hostname: everyAddress(), port }).close();
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 export async function proxyOptions(

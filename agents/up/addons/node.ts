@@ -1,6 +1,6 @@
 /** The add-ons of a machine that runs pods, one row each, in the order they start. */
-import { newNode } from "../../kubelet/node.ts";
-import { contextOf, type NodeComponent } from "../starting_node.ts";
+import { machineAddress, newNode } from "../../kubelet/node.ts";
+import { contextOf, type NodeComponent, type StartingNode } from "../starting_node.ts";
 import { startAgentIngress } from "./agent_ingress.ts";
 import { startClusterDns } from "./cluster_dns.ts";
 import { startIngress } from "./ingress.ts";
@@ -12,7 +12,7 @@ export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
     name: "dns",
     isWanted: ({ dns }) => dns !== null,
     async start({ dns }, node) {
-      const context = { ...node, nodeName: node.identity.name };
+      const context = { ...node, nodeName: node.identity.name, nodeAddress: dnsAddressOf(node) };
       const started = await startClusterDns(dns!, node.clusterDomain, context);
       node.dnsServers = started.servers;
       node.print(started.detail);
@@ -49,8 +49,17 @@ export const ADDONS_AFTER_KUBELET: readonly NodeComponent[] = [
     async start({ ingress }, node) {
       const context = { ...node, ...contextOf(node, "ingress") };
       if (node.hasPeers) return startAgentIngress(ingress!, context);
-      const started = await startIngress(ingress!, context);
+      const published = { addresses: node.facts.addresses, isLeading: () => true };
+      const started = await startIngress(ingress!, { ...context, published });
       return () => started.stop();
     },
   },
 ];
+
+/** An address of `--node-ip` can be one that a router translates. */
+function dnsAddressOf({ facts }: StartingNode): string {
+  const own = Deno.networkInterfaces().map(({ address }) => address);
+  const usable = facts.addresses.filter((one) => own.includes(one) && !one.startsWith("127."));
+  // Pods have IPv4 addresses by default.
+  return usable.find((one) => !one.includes(":")) ?? machineAddress();
+}

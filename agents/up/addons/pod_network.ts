@@ -6,10 +6,11 @@ import { ApiError } from "../../api/status.ts";
 import type { Node } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { findNft } from "../../machine/nft.ts";
-import { type Clock, sleep } from "../../machine/clock.ts";
+import { type Clock, sleep, within } from "../../machine/clock.ts";
 import { registerNode } from "../../kubelet/node.ts";
 import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import type { PodNetworkChoice } from "../../flags/types.ts";
+import { firewallKeeper } from "../../addons/network/firewall/host.ts";
 import { type NetworkHost, networkHost } from "../../addons/network/host.ts";
 import { TUNNEL_ANNOTATION, TUNNEL_KIND } from "../../addons/network/node_facts.ts";
 import { choosesTunnel } from "../../addons/network/plan_tunnel.ts";
@@ -89,8 +90,13 @@ export async function startPodNetwork(
     host,
     encryption,
     isTunnelled,
+    keepFirewalls: firewallKeeper(),
   });
   const deadline = clock.nowMillis() + LONGEST_WAIT_MILLIS;
+  // Until then, a runtime that has podman's network is ready, and would give it to pods.
+  if (await host.foreignConfig() === null) {
+    await within(clock, network.whenSettled(), LONGEST_WAIT_MILLIS);
+  }
   const isReady = () => runtime.problems().then((all) => all.length === 0, () => false);
   while (!await isReady() && clock.nowMillis() < deadline) await sleep(clock, POLL_MILLIS);
   return () => network.stop();

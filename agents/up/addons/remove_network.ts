@@ -1,5 +1,6 @@
-/** Removes the pod network of this machine, and its NetworkPolicy rules. */
+/** Removes the pod network of this machine, and its rules for NetworkPolicies and in firewalls. */
 import { join } from "node:path";
+import { removeFirewallRules } from "../../addons/network/firewall/host.ts";
 import { CONFIG_FILE, networkHost } from "../../addons/network/host.ts";
 import { BRIDGE, NO_RULES } from "../../addons/network/plan_pod_network.ts";
 import { WIREGUARD } from "../../addons/network/plan_wireguard.ts";
@@ -17,6 +18,7 @@ export async function removeNetwork(cniConfDir: string): Promise<void> {
   const host = networkHost(cniConfDir);
   // `add` comes first, because nft can't delete a missing table.
   await host.setRules(`${NO_RULES}add table ${POLICIES}\ndelete table ${POLICIES}\n`);
+  await removeFirewallRules();
   const [problem] = await host.changeRoutes({ remove: await host.listRoutes(), add: [] });
   if (problem !== undefined) throw new Error(problem);
   await host.setTunnel(null, []);

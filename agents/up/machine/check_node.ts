@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { isNvidiaHandler } from "../../api/nvidia.ts";
 import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import { messageOf } from "../../machine/log.ts";
-import { isAtLeast } from "../../machine/platform.ts";
 import { packageOf, runProgram } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { namesIn } from "../../kubelet/volumes/remove_tree.ts";
+import { checkRules } from "../addons/check_nft.ts";
 import { checkPlugins } from "../addons/cni_plugins.ts";
 import { CNI_DIRECTORY } from "../addons/pod_network.ts";
 import { connectRuntime, installedRuntime, usualSocket } from "../container_runtime.ts";
@@ -16,7 +16,6 @@ import type { CheckResult } from "./plan_check.ts";
 
 const PACKAGES =
   "containerd containernetworking-plugins nftables iproute2 iptables conntrack procps";
-const MIN_NFT = "1.0.6";
 
 /** The state and the consequence if a program is missing. */
 const PROGRAMS = [
@@ -89,11 +88,8 @@ async function checkProgram(
 ): Promise<CheckResult> {
   try {
     const { stdout } = await runProgram([subject, flag]);
-    const version = /\d+(\.\d+)+/.exec(stdout)?.[0];
-    if (subject === "nft" && version !== undefined && !isAtLeast(version, MIN_NFT)) {
-      return { state, subject, detail: `${version} is older than ${MIN_NFT}: upgrade nftables` };
-    }
-    return { state: "ok", subject, detail: version ?? "installed" };
+    const detail = /\d+(\.\d+)+/.exec(stdout)?.[0] ?? "installed";
+    return subject === "nft" ? await checkRules(detail) : { state: "ok", subject, detail };
   } catch (error) {
     const detail = `${messageOf(error)}; without it, ${consequence}`;
     return { state, subject, detail, packages: [packageOf(subject)] };

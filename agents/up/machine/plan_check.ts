@@ -7,6 +7,8 @@ export interface MachineFacts {
   readonly kernel: string;
   /** Version of the mounted cgroups, null = none. */
   readonly cgroups: 1 | 2 | null;
+  /** Controllers that containers need, and that version 2 lacks. */
+  readonly missingControllers: readonly string[];
   /** Ports that other programs use. */
   readonly takenPorts: readonly number[];
   /** This clock minus a server's, milliseconds; null = not compared. */
@@ -65,8 +67,19 @@ function checkKernel({ kernel }: MachineFacts): CheckResult {
   };
 }
 
-function checkCgroups({ cgroups }: MachineFacts): CheckResult {
+/** Raspberry Pi OS boots without the memory controller. */
+export function describeMissingControllers(names: readonly string[]): string {
+  const parameters = names.map((name) => `cgroup_enable=${name}`).join(" ");
+  return `the controller ${names.join(" and ")} is missing, so no container can start: remove ` +
+    `cgroup_disable from the kernel's command line, or on a Raspberry Pi append ${parameters} to ` +
+    "the line in /boot/firmware/cmdline.txt, and reboot";
+}
+
+function checkCgroups({ cgroups, missingControllers }: MachineFacts): CheckResult {
   const subject = "cgroups";
+  if (missingControllers.length > 0) {
+    return { state: "problem", subject, detail: describeMissingControllers(missingControllers) };
+  }
   if (cgroups === 2) return ok(subject, "version 2");
   if (cgroups === 1) {
     const detail =

@@ -5,6 +5,7 @@ import { type MachineFacts, planCheck } from "./plan_check.ts";
 const GOOD: MachineFacts = {
   kernel: "6.1.0-18-amd64",
   cgroups: 2,
+  missingControllers: [],
   takenPorts: [],
   clockAheadMillis: -900,
   freeBytes: 50 * 2 ** 30,
@@ -16,6 +17,7 @@ const FAULTS: readonly (readonly [Partial<MachineFacts>, expected: string])[] = 
   [{ kernel: "5.10.0" }, "warning kernel"],
   [{ cgroups: 1 }, "warning cgroups"],
   [{ cgroups: null }, "problem cgroups"],
+  [{ missingControllers: ["memory"] }, "problem cgroups"],
   [{ takenPorts: [6443] }, "problem ports"],
   [{ clockAheadMillis: 90_000 }, "problem clock"],
   [{ freeBytes: 5 * 2 ** 30 }, "warning disk"],

@@ -2,6 +2,7 @@
 import { statfsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { compareClocks } from "../../client/clock_difference.ts";
+import { missingControllers } from "../../kubelet/cgroups/hierarchy.ts";
 import { isStoreRunning } from "../snapshots/store_socket.ts";
 import { readCertificates } from "./certificates.ts";
 import type { MachineFacts } from "./plan_check.ts";
@@ -24,6 +25,7 @@ export async function readFacts(
       : isThere("/sys/fs/cgroup/memory")
       ? 1
       : null,
+    missingControllers: missingControllers(),
     takenPorts: await isStoreRunning(dataDir) ? [] : ports.filter(isTaken),
     clockAheadMillis: server === null ? null : await compareClocks(server),
     freeBytes: bavail * bsize,
@@ -48,7 +50,7 @@ function isThere(path: string): boolean {
   }
 }
 
-function isTaken(port: number): boolean {
+export function isTaken(port: number): boolean {
   try {
     Deno.listen({ hostname: "0.0.0.0", port }).close();
     return false;

@@ -31,6 +31,7 @@ import { readJoinToken } from "./join_group.ts";
 import { digestOf, JOINED_FILE, type JoinFlags, readJoining } from "./joining.ts";
 import type { JoinToken } from "./join_token.ts";
 import { KnownServers, SERVERS_FILE } from "./known_servers.ts";
+import { findMovedServer } from "./moved_server.ts";
 import { type Invitation, type Membership, planJoin } from "./plan_join.ts";
 
 const ADVICE: ServerAdvice = {
@@ -68,11 +69,35 @@ export async function bringUpAgent(
   config: AgentConfig,
   print: (line: string) => void,
 ): Promise<RunningCluster> {
-  const { cniConfDir, dataDir, podLogsDir } = config;
+  const { dataDir } = config;
   const runtime = await chooseSocket(config, print);
   await makeDataDirectory(dataDir);
   const kubeconfig = join(dataDir, "kubeconfig");
   const hasJoined = await joinWhereNeeded(kubeconfig, config, print);
+  const start = () => startAgent(config, { hasJoined, kubeconfig, runtime }, print);
+  return await start().catch(async (error) => {
+    const isUnreachable = error instanceof StartupError && error.advice === ADVICE.unreachable;
+    const moved = isUnreachable ? await findMovedServer(kubeconfig, config.server) : null;
+    if (moved === null) throw error;
+    print(`the server has moved to ${moved}`);
+    return await start();
+  });
+}
+
+interface Joined {
+  /** True if it has joined at this start. */
+  readonly hasJoined: boolean;
+  readonly kubeconfig: string;
+  /** Path of the runtime's socket. */
+  readonly runtime: string;
+}
+
+async function startAgent(
+  config: AgentConfig,
+  { hasJoined, kubeconfig, runtime }: Joined,
+  print: (line: string) => void,
+): Promise<RunningCluster> {
+  const { cniConfDir, dataDir, podLogsDir } = config;
   const servers = await KnownServers.read(join(dataDir, SERVERS_FILE));
   const isService = serviceUnit() === "balsa-agent";
   let standby: Standby | null = null;

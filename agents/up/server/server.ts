@@ -1,11 +1,16 @@
 /** `balsa server`: the control plane and one member of the store, as one of several machines. */
 import { join } from "node:path";
 import type { ClusterMember } from "../../../store/client.ts";
+import { isUnspecified } from "../../api/ip.ts";
 import { ARCHIVES_DIRECTORY } from "../../apiserver/http/release_archives.ts";
+import { systemClock } from "../../machine/clock.ts";
+import { stderrLog } from "../../machine/log.ts";
 import { bringUp, type UpConfig } from "../cluster.ts";
+import { readKubeconfig } from "../component.ts";
 import { makeDataDirectory } from "../datastore.ts";
 import { type DatastoreTlsFlags, readDatastoreTls } from "../datastore_tls.ts";
 import { checkAddress } from "../listen_address.ts";
+import { keptAddress, watchAddress } from "../machine_address.ts";
 import type { RunningCluster } from "../progress.ts";
 import { serverAddress } from "../server_address.ts";
 import { refuseLostStore } from "../store_presence.ts";
@@ -26,6 +31,25 @@ export interface ServerConfig
 
 /** Errors: rejects with StartupError. */
 export async function bringUpServer(
+  given: ServerConfig,
+  print: (line: string) => void,
+): Promise<RunningCluster> {
+  if (given.advertiseAddress !== null || !isUnspecified(given.bind)) {
+    return await bringUpAt(given, print);
+  }
+  const previous = await readKubeconfig(join(given.dataDir, "kubeconfig"))
+    .then(({ server }) => new URL(server).hostname, () => undefined);
+  const advertiseAddress = keptAddress(previous);
+  const running = await bringUpAt({ ...given, advertiseAddress }, print);
+  const watch = watchAddress(advertiseAddress, systemClock, stderrLog("warn"));
+  const stop = async () => {
+    await watch.stop();
+    await running.stop();
+  };
+  return { ...running, stop, failed: Promise.race([running.failed, watch.failed!]) };
+}
+
+async function bringUpAt(
   given: ServerConfig,
   print: (line: string) => void,
 ): Promise<RunningCluster> {

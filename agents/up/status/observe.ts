@@ -3,6 +3,7 @@ import { connect } from "node:net";
 import { join, resolve } from "node:path";
 import type { RemoteStoreConfig } from "../../../store/client.ts";
 import { connectTls, isCertificateError } from "../../../store/base/tls/client.ts";
+import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import {
   daemonSets,
@@ -21,7 +22,9 @@ import { type Clock, sleep, systemClock } from "../../machine/clock.ts";
 import { compareClocks, namesClocks } from "../../client/clock_difference.ts";
 import { Informer } from "../../client/informer.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { planCheck } from "../machine/plan_check.ts";
+import { checkPaths, findNodeRecord } from "../addons/paths/check_paths.ts";
+import { readKubeconfig } from "../component.ts";
+import { type CheckResult, planCheck } from "../machine/plan_check.ts";
 import { readFacts } from "../machine/read_facts.ts";
 import { administer, isOtherMemberAt, knownMembers } from "../server/administration.ts";
 import { SERVER_SLICES, serverUrls } from "../server/known_servers.ts";
@@ -47,6 +50,8 @@ const RENEWAL_MILLIS = 12_000;
 const LEASE_POLL_MILLIS = 1_000;
 /** Clock differences change slowly. */
 const CLOCKS_MILLIS = 10_000;
+/** Each check creates a network namespace. */
+const PATHS_MILLIS = 60_000;
 /** Snapshots can be in a bucket, and change twice a day. */
 const SNAPSHOT_MILLIS = 60_000;
 
@@ -89,6 +94,7 @@ export function observeStatus(
         ),
     );
     const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
+    const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
     try {
       await Promise.all(followed.map(({ ready }) => ready));
       let goesOn = true;
@@ -108,7 +114,7 @@ export function observeStatus(
           ...times,
           limits: await observeLimits(dataDir, urls),
           storage: await storage(),
-          checks: planCheck(await readFacts(dataDir, null)),
+          checks: [...planCheck(await readFacts(dataDir, null)), ...await paths()],
           lastSnapshotMillis: await lastSnapshot(),
           sinceMillis: mtime?.getTime() ?? 0,
           nowMillis: Date.now(),
@@ -118,6 +124,19 @@ export function observeStatus(
       for (const { informer } of followed) informer.stop();
     }
   });
+}
+
+/** The broken paths of the pods on this machine, if its node belongs to this cluster. */
+async function observePaths(dataDir: string): Promise<readonly CheckResult[]> {
+  const record = await findNodeRecord(dataDir);
+  if (record === null) return [];
+  const [own, ofNode] = await Promise.all(
+    [dataDir, record.dataDir].map((directory) =>
+      readKubeconfig(join(directory, "kubeconfig")).then(({ ca }) => ca, () => undefined)
+    ),
+  );
+  const isMember = pemBlocks(ofNode ?? "", "certificate").some((one) => own?.includes(one));
+  return isMember ? (await checkPaths(record)).filter(({ state }) => state === "problem") : [];
 }
 
 /** A store that does not respond is reported as a problem of its servers. */

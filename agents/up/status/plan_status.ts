@@ -7,6 +7,7 @@ import { formatTime, parseMillis } from "../../api/time.ts";
 import { workloadProblems } from "../../api/workload_problems.ts";
 import type { VersionRecord } from "../../apiserver/storage_version/record.ts";
 import { CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
+import { ingressProblems } from "../addons/plan_ingress.ts";
 import type { CheckResult } from "../machine/plan_check.ts";
 import { describeVersion } from "../storage_version/plan_change.ts";
 import type { Report } from "../upgrade/orders.ts";
@@ -125,6 +126,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
         : [quorum],
       ...(facts.limits ?? []).map(({ advice, url, what }) => ({ what: `${url}: ${what}`, advice })),
       ...short(nodes.filter((node) => !isReady(node)).map(nodeProblem), "nodes are not ready"),
+      ...short(ingressProblems(nodes.filter(isReady)), "nodes don't serve Ingresses"),
       ...short(clockProblems(facts), "clocks differ"),
       ...short(problemsOfWorkloads(facts), "workloads have problems"),
       ...machineProblems(facts),
@@ -146,7 +148,7 @@ function machineProblems({ checks, nodes }: ClusterFacts): readonly Problem[] {
   const isHollow = nodes.length > 0 && nodes.every(isSimulated);
   return checks
     .filter(({ state, subject }) =>
-      state !== "ok" && !(isHollow && OF_CONTAINERS.includes(subject))
+      (state === "warning" || state === "problem") && !(isHollow && OF_CONTAINERS.includes(subject))
     )
     .map(({ detail, subject }) => ({ what: `this machine's ${subject}`, advice: detail }));
 }

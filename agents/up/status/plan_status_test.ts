@@ -208,3 +208,19 @@ Deno.test("simulated nodes need no cgroups, and get advice of their own", () => 
   const mixed = planStatus({ ...GOOD, checks, nodes: [hollow, node("one")] });
   assert.equal(mixed.problems[1].what, "this machine's cgroups");
 });
+
+Deno.test("a skipped check is not a problem, but a broken path and a closed Ingress port are", () => {
+  const problems = (facts: Partial<ClusterFacts>) =>
+    planStatus({ ...GOOD, ...facts }).problems.map(({ what }) => what);
+  assert.deepEqual(problems({ checks: [{ state: "skipped", subject: "clock", detail: "" }] }), []);
+  assert.deepEqual(problems({ checks: [{ state: "problem", subject: "pod DNS", detail: "" }] }), [
+    "this machine's pod DNS",
+  ]);
+  const metadata = {
+    name: "one",
+    annotations: { "balsa.dev/ingress-problem": "port 80 is in use" },
+  };
+  assert.deepEqual(problems({ nodes: [{ ...node("one"), metadata }] }), [
+    "node one does not serve all ports of Ingresses: port 80 is in use",
+  ]);
+});

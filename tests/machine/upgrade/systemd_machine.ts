@@ -15,11 +15,12 @@ const PATH = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const HIERARCHIES = ["", "/unified", "/systemd"].map((name) => `/sys/fs/cgroup${name}`)
   .filter((path) => existsSync(`${path}/cgroup.procs`));
 
-/** Arguments: the machine's directory, systemd, and its cgroups. */
+/** Arguments: the machine's directory, systemd, a script with more mounts, and its cgroups. */
 const BOOT = `set -e
-home=$1 systemd=$2
-shift 2
+home=$1 systemd=$2 mounts=$3
+shift 3
 for cgroup; do mkdir "$cgroup"; echo $$ > "$cgroup/cgroup.procs"; done
+eval "$mounts"
 for path in /etc /usr/local/bin; do
   mkdir -p "$home/upper$path" "$home/scratch$path"
   mount -t overlay -o "lowerdir=$path,upperdir=$home/upper$path,workdir=$home/scratch$path" none $path
@@ -44,19 +45,21 @@ export class SystemdMachine {
   readonly #cgroups: readonly string[];
   readonly #manager: Deno.ChildProcess;
 
-  private constructor(machines: Machines, readonly name: string) {
+  private constructor(machines: Machines, readonly name: string, mounts: string) {
     this.directory = join(machines.directory, name);
     this.#cgroups = HIERARCHIES.map((path) => `${path}/balsa-test-${Deno.pid}-${name}`);
     const [program, ...args] = [
       ...[...machines.inside(name), "unshare", "--mount", "--propagation=private"],
-      ...["sh", "-c", BOOT, "boot", this.directory, requireTool("systemd"), ...this.#cgroups],
+      ...["sh", "-c", BOOT, "boot", this.directory, requireTool("systemd"), mounts],
+      ...this.#cgroups,
     ];
     const env = { PATH, HOME: Deno.env.get("HOME") ?? "/" };
     this.#manager = new Deno.Command(program, { args, env, clearEnv: true, stdin: "null" }).spawn();
   }
 
-  static async boot(machines: Machines, name: string): Promise<SystemdMachine> {
-    const machine = new SystemdMachine(machines, name);
+  /** @param mounts a script that runs before the other mounts; `$home` is the machine's directory */
+  static async boot(machines: Machines, name: string, mounts = ""): Promise<SystemdMachine> {
+    const machine = new SystemdMachine(machines, name, mounts);
     const { pid } = machine.#manager;
     try {
       // Before that, commands would run in the host's namespaces.

@@ -10,10 +10,11 @@ import { readKubeconfig } from "../../component.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { connectRuntime, recordedSocket, usualSocket } from "../../container_runtime.ts";
+import { readContainerdImages } from "../../images/containerd_config.ts";
 import { skippedFiles } from "../../images/import_images.ts";
 import { readRegistries } from "../../images/registries.ts";
 import { checkRegistries } from "../../images/runtime_registries.ts";
-import { chooseRoot } from "../../node_directories.ts";
+import { chooseRoot, isKubeletRunning } from "../../node_directories.ts";
 import { administer, type Administration } from "../../server/administration.ts";
 import { grantAgents, grantIngress } from "../../server/agent_rights.ts";
 import { readJoinToken } from "../../server/join_group.ts";
@@ -27,14 +28,16 @@ import {
 import { createToken, deleteToken, listTokens } from "../../server/tokens.ts";
 import { readStorePresence } from "../../store_presence.ts";
 import { configPath, install, isInstalled, removeInstalled, type Role } from "../install.ts";
+import { isTaken } from "../read_facts.ts";
 import { linkCommand } from "./command_link.ts";
 import { IMAGES, planRoles, planSettings, STATIC_PODS, tokenPath } from "./plan_setup.ts";
 import { prepareMachine } from "./prepare_machine.ts";
 import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
 import { requireSystemd, startService } from "./systemctl.ts";
+import { testPaths } from "./test_paths.ts";
 import { runTestPod } from "./test_pod.ts";
 
-/** The default of containerd 2, which does not report its sandbox image. */
+/** For a runtime whose configuration can't be read. */
 const USUAL_SANDBOX_IMAGE = "registry.k8s.io/pause:3.10";
 /** The token of the machine's own agent is deleted after its use, or else expires. */
 const TOKEN = { description: "the node of balsa setup", ttlSeconds: 3_600 };
@@ -80,6 +83,7 @@ export async function setUp(
     installsPackages: request.installPackages,
   }, print);
   const sandboxImage = await checkRuntime(socket ?? usualSocket(), root, agent.privateRegistry);
+  if (!await isKubeletRunning(root)) warnOfIngressPorts(agent, hasServer, print);
   await linkCommand(print);
   const setup = { ...request, roles, readFlags, print };
   if (hasServer) {
@@ -91,6 +95,20 @@ export async function setUp(
   await checkPods(flags.agent, request.testImage ?? sandboxImage, setup);
   const { server: url } = await readKubeconfig(join(flags.agent.dataDir, "kubeconfig"));
   for (const line of nextSteps(flags, hasServer ? null : url)) print(line);
+}
+
+function warnOfIngressPorts(
+  agent: ServiceFlags["agent"],
+  hasServer: boolean,
+  print: Setup["print"],
+) {
+  if (agent.configured.has("ingress") ? agent.ingress === "none" : !hasServer) return;
+  for (const port of [agent.ingressHttpPort, agent.ingressHttpsPort].filter(isTaken)) {
+    print(
+      `warning: Ingresses are not served on port ${port} while another program uses it; stop that, ` +
+        `or set ingress-http-port and ingress-https-port in ${configPath("agent")}`,
+    );
+  }
 }
 
 /** An interrupted joining does not count. */
@@ -175,6 +193,7 @@ async function checkPods(agent: ServiceFlags["agent"], image: string, setup: Set
     directory: agent.podManifestPath ?? STATIC_PODS,
     image,
     timeoutSeconds: setup.timeout,
+    whileRunning: () => testPaths(root, setup.timeout, setup.print),
   }, setup.print);
 }
 
@@ -193,7 +212,9 @@ async function checkRuntime(
     if (privateRegistry !== null) {
       await checkRegistries(await readRegistries(privateRegistry), found, root);
     }
-    return await runtime.sandboxImage?.() ?? USUAL_SANDBOX_IMAGE;
+    const image = await runtime.sandboxImage?.() ??
+      await readContainerdImages(socket).then(({ sandboxImage }) => sandboxImage, () => "");
+    return image || USUAL_SANDBOX_IMAGE;
   } finally {
     runtime.close();
   }

@@ -23,6 +23,8 @@ export interface TestPod {
   readonly directory: string;
   readonly image: string;
   readonly timeoutSeconds: number;
+  /** Called when the pod runs, which it does until this has resolved. */
+  readonly whileRunning: () => Promise<void>;
 }
 
 /**
@@ -51,7 +53,7 @@ export async function runTestPod(test: TestPod, print: (line: string) => void): 
         // A node may read only the pods that exist on it.
         return error.code === 403 || error.code === 404 ? "the pod is not created" : error.message;
       });
-      if (reason === null) return;
+      if (reason === null) return await test.whileRunning();
       if (reason !== printed) print(`  ${printed = reason}`);
       const advice = adviceFor(reason, image);
       if (performance.now() >= deadline) {

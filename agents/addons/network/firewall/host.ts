@@ -1,0 +1,147 @@
+/**
+ * Lets pod traffic pass the firewalls of other programs. It opens no port to other machines, and
+ * changes no file of these programs.
+ */
+import { messageOf } from "../../../machine/log.ts";
+import { nftRunner } from "../../../machine/nft.ts";
+import { mustRun } from "../../../machine/program.ts";
+import type { Family } from "../plan_pod_network.ts";
+import {
+  dropsByDefault,
+  hasChain,
+  HOOKS,
+  planIptables,
+  planIptablesRemoval,
+  POD_INTERFACES,
+  type PodTraffic,
+} from "./plan_iptables.ts";
+
+const FAMILIES = [4, 6] as const;
+const IPTABLES = {
+  4: { program: "iptables", table: "ip filter", legacy: "/proc/net/ip_tables_names" },
+  6: { program: "ip6tables", table: "ip6 filter", legacy: "/proc/net/ip6_tables_names" },
+} as const;
+const FIREWALLD = "inet firewalld";
+const TRUSTED = ["timeout", "60", "firewall-cmd", "--zone=trusted"];
+
+type Tables = ReadonlyMap<string, number>;
+
+/**
+ * @returns a function that brings the firewalls up to date, and resolves with messages for the log.
+ *   It starts no program on a machine without a firewall.
+ */
+export function firewallKeeper(): (traffic: PodTraffic) => Promise<readonly string[]> {
+  const keepFirewalld = firewalldKeeper();
+  const failure = (error: unknown) => [`a firewall might drop pod traffic: ${messageOf(error)}`];
+  return async (traffic) => {
+    const tables = await listTables();
+    const families = new Set(traffic.ranges.map((range) => range.includes(":") ? 6 : 4));
+    const messages: string[] = [];
+    for (const family of families) {
+      messages.push(...await keepIptables(family, traffic, tables).catch(failure));
+    }
+    return [...messages, ...await keepFirewalld(tables.get(FIREWALLD)).catch(failure)];
+  };
+}
+
+async function keepIptables(family: Family, traffic: PodTraffic, tables: Tables) {
+  const commands = planIptables(await listRules(family, tables), family, traffic);
+  if (commands === null) return [];
+  await restore(family, commands);
+  return [`added rules to ${IPTABLES[family].program}, whose default would drop pod traffic`];
+}
+
+/** firewalld creates its table again at each start and reload, which changes the handle. */
+function firewalldKeeper(): (handle: number | undefined) => Promise<readonly string[]> {
+  let state = { handle: undefined as number | undefined, checks: 0, isDone: true };
+  return async (handle) => {
+    if (handle !== state.handle) state = { handle, checks: 0, isDone: handle === undefined };
+    // firewall-cmd is slow to start, so the pause after a failure doubles.
+    if (state.isDone || !Number.isInteger(Math.log2(++state.checks))) return [];
+    await mustRun([...TRUSTED, `--add-interface=${POD_INTERFACES}`]);
+    state.isDone = true;
+    return [`added the interfaces ${POD_INTERFACES} to the zone trusted of firewalld`];
+  };
+}
+
+/** Errors: rejects with the message of iptables or firewall-cmd. */
+export async function removeFirewallRules(): Promise<void> {
+  const tables = await listTables();
+  for (const family of FAMILIES) {
+    const commands = planIptablesRemoval(await listRules(family, tables));
+    if (commands !== null) await restore(family, commands);
+  }
+  if (await isTrusted(tables)) await mustRun([...TRUSTED, `--remove-interface=${POD_INTERFACES}`]);
+}
+
+/** A chain of nftables with the policy `drop`, which Balsa does not change. */
+export interface DroppingChain {
+  /** With its family and table: `inet filter input`. */
+  readonly name: string;
+  readonly hook: "input" | "forward";
+  /** True if it has a rule for the interfaces of pods. */
+  readonly knowsPods: boolean;
+}
+
+export interface FirewallFacts {
+  /** The program that filters connections from other machines; null = none of these. */
+  readonly filter: "firewalld" | "ufw" | "iptables" | null;
+  readonly chains: readonly DroppingChain[];
+  /** Balsa's present changes to other programs' rules. */
+  readonly changes: readonly string[];
+}
+
+/** Errors: rejects with the message of nft. */
+export async function readFirewalls(): Promise<FirewallFacts> {
+  const tables = await listTables();
+  const listings = await Promise.all(FAMILIES.map((family) => listRules(family, tables)));
+  const changes = FAMILIES.flatMap((family, index) =>
+    HOOKS.filter((hook) => hasChain(listings[index], hook))
+      .map((hook) => `the chain BALSA-${hook} of ${IPTABLES[family].program}`)
+  );
+  if (await isTrusted(tables)) changes.push(`${POD_INTERFACES} in the zone trusted of firewalld`);
+  const iptables = listings[0].includes("-N ufw-user-input") ? "ufw" : "iptables";
+  const other = dropsByDefault(listings[0], "INPUT") ? iptables : null;
+  return {
+    filter: tables.has(FIREWALLD) ? "firewalld" : other,
+    chains: await readDroppingChains(),
+    changes,
+  };
+}
+
+async function readDroppingChains(): Promise<readonly DroppingChain[]> {
+  const json = await mustRun(["nft", "--json", "list", "chains"]);
+  const items: readonly { chain?: Record<string, string> }[] = JSON.parse(json).nftables;
+  const chains: DroppingChain[] = [];
+  for (const { chain = {} } of items) {
+    const { family, hook, policy, table } = chain;
+    const name = `${family} ${table} ${chain.name}`;
+    const isPassed = /^(ip6?|inet)$/.test(family) && (hook === "input" || hook === "forward");
+    if (policy !== "drop" || !isPassed || /^ip6? filter (INPUT|FORWARD)$/.test(name)) continue;
+    const rules = await mustRun(["nft", `list chain ${name}`]);
+    chains.push({ name, hook, knowsPods: rules.includes('iifname "balsa') });
+  }
+  return chains;
+}
+
+function listTables(): Promise<Tables> {
+  return nftRunner().tables!();
+}
+
+/** @returns "" if iptables has no such table, or can't read it because `nft` has written it */
+async function listRules(family: Family, tables: Tables): Promise<string> {
+  const { legacy, program, table } = IPTABLES[family];
+  const exists = tables.has(table) ||
+    /^filter$/m.test(await Deno.readTextFile(legacy).catch(() => ""));
+  return exists ? await mustRun([program, "-w", "5", "-S"]).catch(() => "") : "";
+}
+
+async function restore(family: Family, commands: string): Promise<void> {
+  await mustRun([`${IPTABLES[family].program}-restore`, "-w", "5", "--noflush"], commands);
+}
+
+async function isTrusted(tables: Tables): Promise<boolean> {
+  if (!tables.has(FIREWALLD)) return false;
+  const query = [...TRUSTED, `--query-interface=${POD_INTERFACES}`];
+  return await mustRun(query).then(() => true, () => false);
+}

@@ -1,0 +1,114 @@
+/**
+ * PURE. Chains that let pod traffic pass a default policy of iptables, such as Docker's and ufw's. An
+ * accept in Balsa's own table can't override a drop in another one.
+ */
+import { BRIDGE, type Family, type PodNetworkPlan } from "../plan_pod_network.ts";
+
+/** The bridge and the tunnels, in the notation of iptables and firewalld. */
+export const POD_INTERFACES = "balsa+";
+export const HOOKS = ["INPUT", "FORWARD"] as const;
+
+export type Hook = typeof HOOKS[number];
+export type PodTraffic = Pick<PodNetworkPlan, "ranges" | "routes">;
+
+const LAST_RULE = /^-A \S+ -j (DROP|REJECT)\b/;
+/** ufw logs the packets that reach this chain as blocked. */
+const UFW_LOG = /^-A \S+ -j ufw6?-after-logging-/;
+const REPLIES = "RELATED,ESTABLISHED";
+
+/** @param listing output of `iptables -S` */
+export function dropsByDefault(listing: string, hook: Hook): boolean {
+  return listing.split("\n").includes(`-P ${hook} DROP`) ||
+    rulesOf(listing, hook).some((rule) => LAST_RULE.test(rule));
+}
+
+export function hasChain(listing: string, hook: Hook): boolean {
+  return listing.split("\n").includes(`-N ${chainOf(hook)}`);
+}
+
+/**
+ * The jump to a chain is the last rule before the default, so that the administrator's own rules
+ * still apply to pods.
+ * @param listing output of `iptables -S`
+ * @returns input for `iptables-restore --noflush`; null = nothing has to change
+ */
+export function planIptables(listing: string, family: Family, traffic: PodTraffic): string | null {
+  const wanted = {
+    INPUT: [`-i ${POD_INTERFACES}`],
+    FORWARD: forwarded(family, traffic, !dropsByDefault(listing, "INPUT")),
+  };
+  return transaction(HOOKS.flatMap((hook) => {
+    // A chain stays: the policy is ACCEPT for a moment while a firewall reloads.
+    if (!dropsByDefault(listing, hook) && !hasChain(listing, hook)) return [];
+    const chain = chainOf(hook);
+    const rules = wanted[hook].map((match) => `-A ${chain} ${match} -j ACCEPT`);
+    const isSame = rulesOf(listing, chain).join() === rules.join();
+    return [...isSame ? [] : [`:${chain} - [0:0]`, ...rules], ...placeJump(listing, hook)];
+  }));
+}
+
+/** @returns input for `iptables-restore --noflush`; null = there are no such chains */
+export function planIptablesRemoval(listing: string): string | null {
+  return transaction(
+    HOOKS.filter((hook) => hasChain(listing, hook)).flatMap((hook) => [
+      ...deleteJumps(listing, hook),
+      `-F ${chainOf(hook)}`,
+      `-X ${chainOf(hook)}`,
+    ]),
+  );
+}
+
+/**
+ * Matches, spelled as `iptables -S` prints them.
+ * @param isOpen true if the machine accepts incoming connections, and so also those to node ports
+ *   and host ports
+ */
+function forwarded(family: Family, { ranges, routes }: PodTraffic, isOpen: boolean): string[] {
+  const own = ranges.filter((range) => range.includes(":") === (family === 6));
+  const others = routes.filter((route) => route.family === family);
+  const states = isOpen ? `${REPLIES},DNAT` : REPLIES;
+  return [
+    `-i ${POD_INTERFACES}`,
+    ...[...own, ...others.map(({ to }) => to).sort()]
+      .map((range) => `-d ${range} -m conntrack --ctstate ${states}`),
+    // Without a tunnel, only the source distinguishes other nodes and their pods.
+    ...others.filter(({ device, via }) => device === null && via !== null).flatMap((
+      { to, via },
+    ) => [
+      `-s ${to} -o ${BRIDGE}`,
+      `-s ${via}/${family === 4 ? 32 : 128} -o ${BRIDGE}`,
+      `-s ${to} -m conntrack --ctstate ${REPLIES}`,
+    ]).sort(),
+  ];
+}
+
+function placeJump(listing: string, hook: Hook): readonly string[] {
+  const rules = rulesOf(listing, hook);
+  const others = rules.filter((rule) => rule !== jumpOf(hook));
+  const found = others.findIndex((rule) => LAST_RULE.test(rule) || UFW_LOG.test(rule));
+  const index = found < 0 ? others.length : found;
+  if (rules.join() === others.toSpliced(index, 0, jumpOf(hook)).join()) return [];
+  const add = found < 0 ? jumpOf(hook) : `-I ${hook} ${index + 1} -j ${chainOf(hook)}`;
+  return [...deleteJumps(listing, hook), add];
+}
+
+function deleteJumps(listing: string, hook: Hook): readonly string[] {
+  return rulesOf(listing, hook).filter((rule) => rule === jumpOf(hook))
+    .map((rule) => rule.replace("-A", "-D"));
+}
+
+function transaction(lines: readonly string[]): string | null {
+  return lines.length === 0 ? null : ["*filter", ...lines, "COMMIT", ""].join("\n");
+}
+
+function rulesOf(listing: string, chain: string): readonly string[] {
+  return listing.split("\n").filter((line) => line.startsWith(`-A ${chain} `));
+}
+
+function chainOf(hook: Hook): string {
+  return `BALSA-${hook}`;
+}
+
+function jumpOf(hook: Hook): string {
+  return `-A ${hook} -j ${chainOf(hook)}`;
+}

@@ -1,0 +1,111 @@
+/** Tries the network paths of this machine's pods, for `balsa check`, `setup` and `status`. */
+import { join } from "node:path";
+import { readFirewalls } from "../../../addons/network/firewall/host.ts";
+import { CONFIG_FILE } from "../../../addons/network/host.ts";
+import { rangesOf } from "../../../addons/network/node_facts.ts";
+import { BRIDGE } from "../../../addons/network/plan_pod_network.ts";
+import { isReady, isSimulated } from "../../../api/diagnose.ts";
+import { contains, parseAddress, parseBlock } from "../../../api/ip.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import { endpointSlices, nodes, pods, services } from "../../../api/resources.ts";
+import type { EndpointSlice, Node } from "../../../api/types.ts";
+import type { Client } from "../../../client/client.ts";
+import { createHttpsClient } from "../../../client/https.ts";
+import { TABLE as PROXY_TABLE } from "../../../kube_proxy/nftables/base_table.ts";
+import { messageOf } from "../../../machine/log.ts";
+import { nftRunner } from "../../../machine/nft.ts";
+import { readKubeconfig } from "../../component.ts";
+import { connectRuntime } from "../../container_runtime.ts";
+import type { CheckResult } from "../../machine/plan_check.ts";
+import { type NodeRecord, readRecord, USUAL_ROOT } from "../../node_directories.ts";
+import { KnownServers, SERVER_SLICES, SERVERS_FILE } from "../../server/known_servers.ts";
+import { ingressProblems } from "../plan_ingress.ts";
+import { planFirewall } from "./plan_firewall.ts";
+import { evaluatePaths, type PathFacts, planPaths } from "./plan_paths.ts";
+import { connectAsPod } from "./temporary_pod.ts";
+
+const SUBJECT = "pod network";
+
+/** @returns the node of a data directory, else the machine's usual one; null = none has run */
+export async function findNodeRecord(dataDir: string): Promise<NodeRecord | null> {
+  return await readRecord(join(dataDir, "kubelet")) ?? await readRecord(USUAL_ROOT);
+}
+
+/** Changes nothing that outlasts it. Without root, `record` can't be read, and is null. */
+export async function checkPaths(record: NodeRecord | null): Promise<readonly CheckResult[]> {
+  const unchecked = (state: CheckResult["state"], reason: string) => [
+    { state, subject: SUBJECT, detail: `not checked: ${reason}` },
+  ];
+  if (record === null) return unchecked("skipped", "no node has run here, or this is not root");
+  const config = await Deno.readTextFile(join(record.cniConfDir, CONFIG_FILE)).catch(() => null);
+  if (config === null) return unchecked("skipped", "this node does not use Balsa's pod network");
+  // The plugin would create it.
+  if (!Deno.networkInterfaces().some(({ name }) => name === BRIDGE)) {
+    return unchecked("skipped", "no pod has run here since the boot");
+  }
+  try {
+    return await tryPaths(record, config);
+  } catch (error) {
+    return unchecked("warning", messageOf(error));
+  }
+}
+
+async function tryPaths(record: NodeRecord, config: string): Promise<readonly CheckResult[]> {
+  const { runtime } = await connectRuntime(record.runtime, "");
+  const pluginDirectories = await runtime.cniPluginDirectories!().finally(() => runtime.close());
+  const known = await KnownServers.read(join(record.dataDir, SERVERS_FILE));
+  const options = await readKubeconfig(join(record.dataDir, "kubeconfig"));
+  const otherServers = () => known.list();
+  const client = createHttpsClient({ ...options, otherServers, userAgent: "balsa" });
+  const range = JSON.parse(config).plugins[0].ipam.ranges[0][0].subnet;
+  const facts = await readPathFacts(client, range).finally(() => client.close());
+  const paths = planPaths(facts);
+  const attempts = paths.flatMap(({ attempt }) => attempt ?? []);
+  const errors = await connectAsPod({ config, pluginDirectories }, attempts);
+  // Afterwards, so that they include the changes with which the attempts succeeded.
+  const firewalls = await readFirewalls();
+  return [
+    ...evaluatePaths(paths, errors, firewalls),
+    ...planFirewall(firewalls),
+    ...ingressProblems([facts.own]).map(({ advice, what }) =>
+      ({ state: "warning", subject: "ingress", detail: `${what}: ${advice}` }) as const
+    ),
+  ];
+}
+
+/** @param range of this node's pods */
+async function readPathFacts(client: Client, range: string): Promise<PathFacts> {
+  const { items } = await client.list<Node>(nodes);
+  const own = items.find((node) => rangesOf(node).includes(range));
+  if (own === undefined) throw new Error(`no node has the range ${range}; restart the agent`);
+  const targets = [];
+  for (const node of items.filter((one) => one === own || isReady(one) && !isSimulated(one))) {
+    targets.push({ node, address: await findPodAddress(client, node) });
+  }
+  const { spec } = await client.get(services, { namespace: "default", name: "kubernetes" });
+  const slices = await client.list<EndpointSlice>(endpointSlices, SERVER_SLICES);
+  const tables = await nftRunner().tables!();
+  return {
+    own,
+    pods: targets,
+    service: { address: spec.clusterIP, port: spec.ports[0].port },
+    servers: slices.items.flatMap(({ endpoints, ports }) =>
+      (endpoints ?? []).map(({ addresses }) => ({ address: addresses[0], port: ports![0].port! }))
+    ),
+    hasServiceProxy: tables.has(`ip ${PROXY_TABLE}`),
+    addresses: Deno.networkInterfaces().map(({ address }) => address),
+  };
+}
+
+async function findPodAddress(client: Client, node: Node): Promise<string | null> {
+  const fieldSelector = `spec.nodeName=${node.metadata.name},status.phase=Running`;
+  const { items } = await client.list<KubeObject>(pods, { fieldSelector });
+  const blocks = rangesOf(node).map((range) => parseBlock(range)!);
+  const found = items.find(({ metadata, status }) => {
+    const address = parseAddress(status.podIP ?? "");
+    const isRunning = status.containerStatuses?.some(({ state }: KubeObject) => state?.running);
+    return metadata.deletionTimestamp === undefined && isRunning && address !== null &&
+      blocks.some((block) => contains(block, address));
+  });
+  return found?.status.podIP ?? null;
+}

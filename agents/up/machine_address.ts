@@ -1,0 +1,77 @@
+/** The address of a server or node across changes of its machine. */
+import { isLoopback, parseAddress } from "../api/ip.ts";
+import { addressesOf } from "../api/kinds/core/node_addresses.ts";
+import { nodes } from "../api/resources.ts";
+import type { Node } from "../api/types.ts";
+import type { Client } from "../client/client.ts";
+import { machineAddress, type NetworkInterface } from "../kubelet/node.ts";
+import type { Clock } from "../machine/clock.ts";
+import type { Log } from "../machine/log.ts";
+import { serviceUnit } from "../machine/service_manager.ts";
+import type { Part } from "./progress.ts";
+
+const POLL_MILLIS = 5_000;
+
+/**
+ * Other machines and running pods use the previous address, so a new interface or route does not
+ * replace it.
+ */
+export function keptAddress(
+  previous: string | undefined,
+  interfaces: readonly NetworkInterface[] = Deno.networkInterfaces(),
+): string {
+  const isKept = interfaces.some(({ address, family }) =>
+    address === previous && family === "IPv4" && !isLoopback(parseAddress(address)!)
+  );
+  return isKept ? previous! : machineAddress(interfaces);
+}
+
+/** The address of a node without `--node-ip`. */
+export async function nodeAddress(
+  name: string,
+  { client, print }: { readonly client: Client; readonly print: (line: string) => void },
+): Promise<string> {
+  const node = await client.get<Node>(nodes, { name }).catch(() => null);
+  const [previous] = node === null ? [] : addressesOf(node);
+  const address = keptAddress(previous);
+  if (previous !== undefined && previous !== address) {
+    print(
+      `warning: this node's address has changed from ${previous} to ${address}. Pods that were ` +
+        "running keep the old DNS server; unless the machine has rebooted, replace them: " +
+        `kubectl delete pods -A --field-selector spec.nodeName=${name}`,
+    );
+  }
+  return address;
+}
+
+/**
+ * PURE. An interface that is only down for a moment must not move the machine to another one.
+ * @param used the address in use, with its interface
+ * @returns the address that has replaced it on that interface, or null
+ */
+export function replacementOf(
+  used: Pick<NetworkInterface, "address" | "name">,
+  interfaces: readonly NetworkInterface[],
+): string | null {
+  const address = keptAddress(used.address, interfaces);
+  const isSame = interfaces.some((one) => one.address === address && one.name === used.name);
+  return address !== used.address && (isSame || used.name === "lo") ? address : null;
+}
+
+/**
+ * Certificates, listeners and rules contain the address, so a service exits when it is replaced, and
+ * systemd starts it again. Other processes only log the change.
+ */
+export function watchAddress(address: string, clock: Clock, log: Log): Part {
+  const name = Deno.networkInterfaces().find((one) => one.address === address)?.name ?? "";
+  const failed = Promise.withResolvers<Error>();
+  const stop = clock.every(POLL_MILLIS, () => {
+    const next = replacementOf({ address, name }, Deno.networkInterfaces());
+    if (next === null) return;
+    stop();
+    const change = `this machine's address has changed from ${address} to ${next}`;
+    if (serviceUnit()?.startsWith("balsa-")) failed.resolve(new Error(`${change}: restarting`));
+    else log("warn", `${change}: restart this program`);
+  });
+  return { name: "address", stop, failed: failed.promise };
+}
