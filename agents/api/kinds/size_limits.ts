@@ -98,7 +98,7 @@ const balancersOf = ({ status }: KubeObject) => sizeOf(status?.loadBalancer?.ing
 const SERVICE_LIMITS: readonly SizeLimit[] = [{
   path: "spec.ports",
   unit: "pairs of a port and an address (cluster IP, external IPs, load balancers)",
-  most: 25_000,
+  most: 21_000,
   count: (service) =>
     sizeOf(service.spec?.ports) * (1 + sizeOf(service.spec?.externalIPs) + balancersOf(service)),
 }, {
@@ -192,6 +192,14 @@ const LIMITS: Readonly<Record<string, readonly SizeLimit[]>> = {
   ],
   Service: [...SERVICE_LIMITS, entries("spec.selector", MAX_LABELS)],
   Endpoints: [limit("subsets", 500)],
+  EndpointSlice: [
+    limit(
+      "endpoints",
+      10_000,
+      "addresses",
+      (endpoints) => sum(endpoints, ({ addresses }) => sizeOf(addresses)),
+    ),
+  ],
   NetworkPolicy: [limit("spec", 50_000, "pairs of a peer and a port", countPolicyRules)],
   Ingress: [
     limit(

@@ -26,6 +26,7 @@ import { type ChangeOptions, ignoredFields, managerOf } from "./managed.ts";
 import { formatTime } from "../meta_rules.ts";
 import { changeObject, refuseOtherName } from "../update.ts";
 import { otherVersionsOf, runConverting, withAdaptedFields } from "./versions.ts";
+import { nextStage } from "../../stages.ts";
 
 export interface ApplyCall {
   readonly config: unknown;
@@ -47,6 +48,7 @@ export async function applyObject(
   call: ApplyCall,
 ): Promise<VerbResponse> {
   const checked = checkConfig(target, call);
+  await nextStage();
   const options: ChangeOptions = { ...call.options, isApply: true };
   return await changeOrCreate(deps, target, {
     options,
@@ -56,6 +58,7 @@ export async function applyObject(
         // An unchanged resourceVersion means "the current one": only one in the configuration is a
         // precondition.
         draft.metadata.resourceVersion = checked.config.metadata.resourceVersion;
+        await nextStage();
         return draft;
       }),
     makeDraft: () => {
