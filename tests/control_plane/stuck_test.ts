@@ -12,8 +12,8 @@ import { STUCK_STATES } from "./stuck_states.ts";
 /** A period is longer than the longest delay of a retry. */
 const [PERIODS, PERIOD_MINUTES] = isSoak ? [24, 60] : [3, 20];
 
-/** For compiled code, and for the Events of the last hour. */
-const HEAP_MARGIN_BYTES = 4 * 2 ** 20;
+/** For compiled code, and for the series of Events that a controller retains of each object. */
+const heapMarginOf = (count: number) => 4 * 2 ** 20 + 30_000 * count;
 
 interface Period {
   /** Those that are pending at its end. */
@@ -61,7 +61,7 @@ function assertFlat(periods: readonly Period[], count: number): void {
     // One sync per second and object would be 120 steps per minute.
     assert.ok(steps / PERIOD_MINUTES <= 600 + 10 * count && steps <= 1.3 * first.steps, shown);
     assert.ok(writes / PERIOD_MINUTES <= 8 + count / 4, shown);
-    assert.ok(heapBytes <= first.heapBytes + HEAP_MARGIN_BYTES, `period ${at + 2} of ${shown}`);
+    assert.ok(heapBytes <= first.heapBytes + heapMarginOf(count), `period ${at + 2} of ${shown}`);
   }
 }
 
