@@ -114,6 +114,7 @@ export type {
   Effect,
   JobInput,
   PlacedPod,
+  SimulationHost,
   StepResult,
 } from "./policy/host.ts";
 export type {
@@ -125,6 +126,9 @@ export type {
   Node as ClusterNode,
   NodeNames,
   NodeScore,
+  PolicyParameters,
+  PolicyRun,
+  Power,
   QueuePolicy,
   Rank,
   Reservation,
@@ -136,7 +140,8 @@ export { sortByName } from "./policy/node_order.ts";
 export { GPU_FILTERS, PLACEMENTS, profileOf, withGpuShare } from "./policy/placements.ts";
 export type { Placement, PlacementInput } from "./policy/placements.ts";
 export { describeError, PolicyError } from "./policy/policy_error.ts";
-export { doneAt, finishOf, NO_PROGRESS, started, stopped } from "./policy/progress.ts";
+export { doneAt, finishOf, NO_PROGRESS, started, stopped, withSpeed } from "./policy/progress.ts";
+export { capacityOf, requestsOf, requestsOfAll } from "./policy/amounts.ts";
 export type { Progress } from "./policy/progress.ts";
 export { isQueuePolicy, toPolicy } from "./policy/to_policy.ts";
 export { findFeasibleNode } from "./explain/feasible_node.ts";

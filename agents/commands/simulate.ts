@@ -4,6 +4,7 @@ import {
   COST_FLAGS,
   DEMAND_FLAG,
   EXPERIMENT_FLAGS,
+  MODEL_FLAG,
   positive,
   QUOTAS_FLAG,
   TIME_FLAGS,
@@ -26,6 +27,7 @@ const sections = {
   "Changes of the workload": {
     ...SPEED_FLAG,
     ...QUOTAS_FLAG,
+    ...MODEL_FLAG,
     ...DEMAND_FLAG,
     ...TIME_FLAGS,
     ...CONTROLLERS_FLAGS,
@@ -39,6 +41,8 @@ function check(flags: FlagValues<typeof sections>): string[] {
     ? "--load"
     : flags.estimates
     ? "--estimates"
+    : flags.model
+    ? "--model"
     : flags.podsCsv && "--pods-csv";
   return [
     ...checkWorkloadFlags(flags),
@@ -87,7 +91,9 @@ export const compare = defineCommand({
   },
   check: (flags) => [
     ...check(flags),
-    ...flags.policies.length < 2 ? ["--policy names one; a comparison needs two or more"] : [],
+    ...flags.policies.length < 2 && flags.parameters.length === 0
+      ? ["--policy names one; a comparison needs two or more"]
+      : [],
   ],
   run: (flags) =>
     run({

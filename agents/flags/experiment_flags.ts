@@ -7,10 +7,12 @@ import {
   list,
   optional,
   path,
+  repeatable,
   single,
 } from "../../store/base/flags/flag_types.ts";
 import { parseFactors } from "../lab/simulation/estimates.ts";
 import { MAX_LOAD } from "../lab/simulation/workload_changes.ts";
+import { parseParameter } from "../lab/simulation/policies/parameters.ts";
 import { POLICIES } from "../lab/simulation/policies/policies.ts";
 import { parseSeeds } from "../lab/simulation/seeds.ts";
 import { millis } from "./types.ts";
@@ -60,6 +62,16 @@ export const TIME_FLAGS = {
   ],
 } as const;
 
+export const MODEL_FLAG = {
+  "model": [
+    file,
+    "",
+    "file in TypeScript or Python with the speed of a job by its nodes, and further metrics",
+  ],
+} as const;
+
+export const parameters = repeatable(single("NAME=VALUE[,VALUE]", parseParameter));
+
 export const COST_FLAGS = {
   "on-eviction": [
     optional(choice(["save", "lose"])),
@@ -85,6 +97,12 @@ export const EXPERIMENT_FLAGS = {
         names.join(", ")
       }, a custom policy (mine.ts) or a scheduler configuration`,
       "policies",
+    ],
+    "parameter": [
+      parameters,
+      "",
+      "run each policy that has this parameter once with each value, e.g. limit=1,2,4",
+      "parameters",
     ],
     "seeds": [seeds, "42", "seeds of random choices; one run for each"],
     "scale": [positive, "1", "number of copies of each pod of the workload, e.g. 1.3"],

@@ -2,7 +2,7 @@
 import { GPU_MILLI } from "../gpus/gpu_row.ts";
 import { gpuDemandIn, gpuOfferIn } from "../gpus/whole_gpus.ts";
 import type { NodeRow } from "../rows/node_row.ts";
-import type { PodRow, PodSpecRow, Resources } from "../rows/pod_row.ts";
+import type { PodSpecRow, Resources } from "../rows/pod_row.ts";
 import type { Amounts } from "./queue_policy.ts";
 
 export type Sum = { -readonly [Name in keyof Amounts]: number };
@@ -30,7 +30,9 @@ export function requestsOf(spec: PodSpecRow): Amounts {
   return amounts;
 }
 
-export function requestsOfAll(pods: readonly PodRow[]): Amounts {
+export function requestsOfAll(
+  pods: readonly { readonly template: { readonly spec: PodSpecRow } }[],
+): Amounts {
   if (pods.length === 1) return requestsOf(pods[0].template.spec);
   const sum = emptySum();
   for (const { template } of pods) addTo(sum, requestsOf(template.spec), 1);

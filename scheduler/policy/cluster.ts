@@ -4,6 +4,7 @@ import { addTo, capacityOf, emptySum, requestsOf } from "./amounts.ts";
 import { fail, isNumber, toPodCount, toRank, toRow, toTargets, toText } from "./arguments.ts";
 import { type JobRecord, recordOf } from "./job.ts";
 import { type Jobs, UNKNOWN_MILLIS } from "./jobs.ts";
+import type { NodePower } from "./node_power.ts";
 import { show } from "./policy_error.ts";
 import type { Amounts, Change, Cluster, GpuIndexes, Job, Node } from "./queue_policy.ts";
 import type { NodeNames, NodeScore, Rank, Reservation } from "./queue_policy.ts";
@@ -18,6 +19,8 @@ export interface Session {
   readonly jobOf: (uid: string) => Job | undefined;
   /** Calls the policy's `order` for a job that has become pending. */
   readonly reorder: (job: JobRecord) => void;
+  /** null = the host is not a simulation. */
+  readonly simulation: { readonly power: NodePower; reject(job: JobRecord): void } | null;
 }
 
 type States = readonly Job["state"][];
@@ -239,6 +242,32 @@ export class PolicyCluster implements Cluster {
     this.#session.wakeMillis = atMillis;
   }
 
+  reject(job: Job): void {
+    this.#simulation("reject").reject(this.#job("reject", job, WAITING));
+  }
+
+  switchOff(node: string): void {
+    const { power } = this.#simulation("switchOff");
+    const { table } = this.#jobs.seating;
+    if (table.podCount[toRow("switchOff", null, table, node)] > 0) {
+      fail("switchOff", null, `node ${node} has pods; evict or migrate their jobs first`);
+    }
+    power.switchOff(node);
+  }
+
+  switchOn(node: string): void {
+    const { power } = this.#simulation("switchOn");
+    toRow("switchOn", null, this.#jobs.seating.table, node);
+    power.switchOn(node, this.nowMillis);
+    this.#jobs.queues.actions++;
+  }
+
+  #simulation(call: string): NonNullable<Session["simulation"]> {
+    this.#checkOpen(call);
+    return this.#session.simulation ??
+      fail(call, null, "it is available only in a simulation without controllers");
+  }
+
   #checkOpen(call: string): void {
     if (!this.#session.isOpen) fail(call, null, "it can be called only from `schedule`");
   }
@@ -283,7 +312,8 @@ export class PolicyCluster implements Cluster {
       if (job !== undefined) jobs.add(job);
     }
     const sorted = [...jobs].sort((a, b) => a.id - b.id);
-    return { name, labels, capacity, free, freeGpuMilli, gpuModel, jobs: sorted };
+    const power = this.#session.simulation?.power.of(name) ?? "on";
+    return { name, labels, capacity, free, freeGpuMilli, gpuModel, power, jobs: sorted };
   }
 }
 

@@ -62,6 +62,12 @@ export class Demand {
     return slots > 0 ? slots : 0;
   }
 
+  /** The slots of a row if it allowed a number of further pods. */
+  slotsIfAllowed(row: number, pods: number): number {
+    this.load(row).#freePods = pods;
+    return this.slots();
+  }
+
   load(row: number): this {
     const table = this.#table;
     this.#freeCpu = table.cpuAllocatable[row] - table.cpuRequested[row];

@@ -6,9 +6,10 @@ import { fail, toRank, toText } from "./arguments.ts";
 import { Budgets } from "./budgets.ts";
 import { PolicyCluster, type Session } from "./cluster.ts";
 import { DEFAULT_COSTS, type Driver, type DriverOptions } from "./host.ts";
-import type { Effect, JobInput, StepResult } from "./host.ts";
+import type { Effect, JobInput, SimulationHost, StepResult } from "./host.ts";
 import { JobRecord, NONE, recordOf } from "./job.ts";
 import { Jobs } from "./jobs.ts";
+import { NodePower } from "./node_power.ts";
 import { describeError, show } from "./policy_error.ts";
 import { finishOf } from "./progress.ts";
 import type { Change, Job, QueuePolicy } from "./queue_policy.ts";
@@ -29,7 +30,8 @@ export class PolicyDriver implements Driver {
   readonly #emptied = new Set<JobRecord>();
   #nextId = 0;
 
-  constructor(placer: Placer, { policy, profile, costs = DEFAULT_COSTS }: DriverOptions) {
+  constructor(placer: Placer, options: DriverOptions) {
+    const { policy, profile, costs = DEFAULT_COSTS, simulation } = options;
     this.#policy = policy;
     this.#profile = profile;
     const context = { nowMillis: 0, isOracle: policy.oracle === true };
@@ -40,12 +42,17 @@ export class PolicyDriver implements Driver {
       isOpen: false,
       jobOf: (uid) => this.jobOf(uid),
       reorder: (job) => this.#reorder(job, false),
+      simulation: simulation === undefined ? null : {
+        power: new NodePower(this.#jobs.seating, simulation),
+        reject: (job) => this.#reject(job, simulation),
+      },
     };
     this.#cluster = new PolicyCluster(this.#jobs, this.#session);
   }
 
   get wakeMillis(): number {
-    return this.#session.wakeMillis;
+    const { wakeMillis, simulation } = this.#session;
+    return Math.min(wakeMillis, simulation?.power.nextMillis ?? Infinity);
   }
 
   /** The first of each group of equal pending jobs. */
@@ -77,6 +84,15 @@ export class PolicyDriver implements Driver {
     job.pods = NONE;
     jobs.leave(job, job.seats);
     jobs.end(job);
+    this.#changes.push({ kind: "end", job: job.view });
+  }
+
+  #reject(job: JobRecord, host: SimulationHost): void {
+    for (const { uid } of job.pods) this.#podIndex?.delete(uid);
+    host.onReject(job.pods);
+    job.pods = NONE;
+    this.#jobs.end(job);
+    this.#jobs.queues.actions++;
     this.#changes.push({ kind: "end", job: job.view });
   }
 
@@ -121,7 +137,16 @@ export class PolicyDriver implements Driver {
     this.#at(nowMillis).setPaused(recordOf(job)!, isPaused);
   }
 
+  /**
+   * Sets the work per time of a running job, until its next start, migration or resize.
+   * @returns false if it has that speed
+   */
+  setSpeed(job: Job, speed: number, nowMillis: number): boolean {
+    return this.#at(nowMillis).setSpeed(recordOf(job)!, speed);
+  }
+
   nodeChanged(node: string): void {
+    this.#session.simulation?.power.nodeChanged(node);
     const { table, timelines } = this.#jobs.seating;
     if (table.rowOf(node) < 0) timelines.forget(node);
     this.#changes.push({ kind: "node", node });
@@ -131,6 +156,10 @@ export class PolicyDriver implements Driver {
     const jobs = this.#at(nowMillis);
     const session = this.#session;
     if (this.#emptied.size > 0) this.#requeueEmptied();
+    const power = session.simulation?.power;
+    if (power !== undefined && power.nextMillis <= nowMillis) {
+      for (const node of power.finishBoots(nowMillis)) this.#changes.push({ kind: "node", node });
+    }
     if (session.wakeMillis <= nowMillis) {
       session.wakeMillis = Infinity;
       this.#changes.push(TIMER);

@@ -6,7 +6,7 @@
  */
 import type { Profile } from "../plugins/profile.ts";
 import type { Labels, PodRow } from "../rows/pod_row.ts";
-import type { Job, QueuePolicy } from "./queue_policy.ts";
+import type { Job, Power, QueuePolicy } from "./queue_policy.ts";
 
 export interface JobInput {
   readonly name: string;
@@ -52,11 +52,22 @@ export const DEFAULT_COSTS: Costs = {
   migrationMillis: 0,
 };
 
+/** A host that can reject jobs and switch nodes. The driver has applied each action already. */
+export interface SimulationHost {
+  /** From `switchOn` until the node takes pods. */
+  readonly bootMillis: number;
+  /** The pods won't run, and need no `removePod`. Another `step` reports the end to the policy. */
+  onReject(pods: readonly PodRow[]): void;
+  onPower(node: string, power: Power): void;
+}
+
 export interface DriverOptions {
   readonly policy: QueuePolicy;
   /** Filters and scores of placements; they include the policy's `filter`, `score`, `placement`. */
   readonly profile: Profile;
   readonly costs?: Costs;
+  /** Absent = `reject`, `switchOff` and `switchOn` are errors. */
+  readonly simulation?: SimulationHost;
 }
 
 export interface PlacedPod {

@@ -6,7 +6,7 @@ import type { Costs, Effect, PlacedPod } from "./host.ts";
 import { IdTable } from "./id_table.ts";
 import { type JobContext, type JobRecord, NONE, type Seat } from "./job.ts";
 import { doneAt, finishOf, type Progress, started, stopped, type StopReason } from "./progress.ts";
-import { paused, unpaused } from "./progress.ts";
+import { paused, unpaused, withSpeed } from "./progress.ts";
 import { Queues } from "./queues.ts";
 import type { Seating, Target } from "./seating.ts";
 
@@ -78,6 +78,15 @@ export class Jobs {
     if (job.state !== "running" || isPaused === (job.progress.worksFromMillis === Infinity)) return;
     job.progress = (isPaused ? paused : unpaused)(job.progress, this.#now);
     if (!isPaused) this.seating.postpone(job.seats, this.#now + this.#lengthOf(job, job.progress));
+  }
+
+  /** @returns false if the running job has that speed */
+  setSpeed(job: JobRecord, speed: number): boolean {
+    const progress = withSpeed(job.progress, this.#now, speed, this.#costs);
+    if (progress === job.progress) return false;
+    job.progress = progress;
+    this.seating.postpone(job.seats, this.#now + this.#lengthOf(job, progress));
+    return true;
   }
 
   dequeue(job: JobRecord): void {

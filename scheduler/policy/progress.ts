@@ -73,9 +73,29 @@ export function started(
     doneMillis: before.doneMillis,
     savedMillis: before.savedMillis,
     worksFromMillis: nowMillis + before.owedMillis,
-    rate: share / (1 + costs.checkpointMillis / costs.checkpointEveryMillis),
+    rate: rateOf(share, costs),
     owedMillis: 0,
   };
+}
+
+function rateOf(speed: number, costs: Costs): number {
+  return speed / (1 + costs.checkpointMillis / costs.checkpointEveryMillis);
+}
+
+/**
+ * @param speed replaces the `share` of a running job from now on
+ * @returns `before` if the job has that speed
+ */
+export function withSpeed(
+  before: Progress,
+  nowMillis: number,
+  speed: number,
+  costs: Costs,
+): Progress {
+  const rate = rateOf(speed, costs);
+  if (rate === before.rate) return before;
+  const worksFromMillis = Math.max(nowMillis, before.worksFromMillis);
+  return { ...before, doneMillis: doneAt(before, nowMillis), worksFromMillis, rate };
 }
 
 export function stopped(

@@ -53,6 +53,8 @@ export interface Job {
   readonly remainingMillis: number;
 }
 
+export type Power = "on" | "off" | "booting";
+
 /** The state of a node at the time of the call. */
 export interface Node {
   readonly name: string;
@@ -62,6 +64,8 @@ export interface Node {
   /** Thousandths left of each GPU. */
   readonly freeGpuMilli: readonly number[];
   readonly gpuModel: string;
+  /** Only a node that is on takes pods. See `switchOff`. */
+  readonly power: Power;
   /** Jobs with a pod on it. */
   readonly jobs: readonly Job[];
 }
@@ -70,7 +74,7 @@ export interface Node {
 export type Change =
   /** "interruption": a running job lost a node or a pod, and is pending again. */
   | { readonly kind: "arrival" | "end" | "interruption"; readonly job: Job }
-  /** The node was added, changed or removed. */
+  /** The node was added, changed or removed, or has booted. */
   | { readonly kind: "node"; readonly node: string }
   | { readonly kind: "timer" };
 
@@ -183,6 +187,24 @@ export interface Cluster {
   rank(job: Job, rank: Rank, queue?: string): void;
   /** Requests a call of `schedule` at a later time. It replaces the previous one; Infinity = none. */
   wake(atMillis: number): void;
+
+  // ---- actions that are errors outside of a simulation
+
+  /** Ends a pending job without running it. The next call of `schedule` reports its end. */
+  reject(job: Job): void;
+  /** Switches off a node without pods. Jobs that need it stay in their queues. */
+  switchOff(node: string): void;
+  /** The node takes pods when it has booted. */
+  switchOn(node: string): void;
+}
+
+export type PolicyParameters = Readonly<Record<string, number | string | boolean>>;
+
+/** The argument of `setup`. */
+export interface PolicyRun {
+  /** For the policy's random choices; 0 outside of a simulation. */
+  readonly seed: number;
+  readonly parameters: PolicyParameters;
 }
 
 /**
@@ -212,6 +234,10 @@ export interface QueuePolicy extends SchedulingPolicy {
   readonly placement?: string;
   /** True if it reads `durationMillis`. An oracle runs only in simulations. */
   readonly oracle?: boolean;
+  /** The defaults of the values that an experiment can set. */
+  readonly parameters?: PolicyParameters;
+  /** Called once, before all other functions. */
+  readonly setup?: (run: PolicyRun) => void;
   /** Called once at the end. */
   readonly close?: () => void;
 }

@@ -134,7 +134,7 @@ export class Room {
     return left <= 0;
   }
 
-  /** Slots of all rows after all jobs have ended. It needs no `refresh`. */
+  /** Slots of all rows after all jobs have ended and all nodes are on. It needs no `refresh`. */
   get emptyTotal(): number {
     const table = this.#table;
     if (!this.isBuilt) this.refresh();
@@ -153,6 +153,10 @@ export class Room {
       if (this.admits[row] === 0) continue;
       this.#timelines.sweep(this.demand, row, ALL_JOBS, note);
       this.#emptyTotal += last;
+    }
+    for (const [name, pods] of this.#timelines.switchedOff) {
+      const row = table.rowOf(name);
+      if (this.admits[row] === 1) this.#emptyTotal += this.demand.slotsIfAllowed(row, pods);
     }
   }
 

@@ -110,8 +110,11 @@ export class Seating {
       for (const [at, target] of targets.entries()) {
         const pod = pods[at];
         const room = this.#rooms.of(pod, job.profile).refresh();
-        const reason = this.#evaluator.rejection(pod, job.profile, target.row) ||
-          this.#objection(room, target, untilMillis);
+        const isOff = this.timelines.switchedOff.has(this.table.nodeName(target.row));
+        const reason = isOff
+          ? "the node is not on"
+          : this.#evaluator.rejection(pod, job.profile, target.row) ||
+            this.#objection(room, target, untilMillis);
         if (reason !== "") {
           this.unseat(seats);
           const which = targets.length === 1 ? "it" : `pod ${at + 1} of ${targets.length}`;

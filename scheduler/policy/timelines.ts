@@ -58,6 +58,8 @@ export class Timelines {
   readonly changes = new ChangeLog();
   /** Number of running pods. */
   pods = 0;
+  /** The nodes that are not on, each with the number of pods that it allows if it is. */
+  readonly switchedOff = new Map<string, number>();
   readonly #table: NodeTable;
   readonly #byNode = new Map<string, Timeline>();
   /** A cache of `#byNode` for the current nodes. */

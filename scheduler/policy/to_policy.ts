@@ -1,7 +1,7 @@
 /** Validates the default export of a policy module. */
 import { PLACEMENTS } from "./placements.ts";
-import { PolicyError, show } from "./policy_error.ts";
-import type { QueuePolicy } from "./queue_policy.ts";
+import { describeError, PolicyError, show } from "./policy_error.ts";
+import type { PolicyParameters, PolicyRun, QueuePolicy } from "./queue_policy.ts";
 
 const TYPES: Readonly<Record<keyof QueuePolicy, string>> = {
   filter: "function",
@@ -10,7 +10,9 @@ const TYPES: Readonly<Record<keyof QueuePolicy, string>> = {
   order: "function",
   queue: "function",
   schedule: "function",
+  setup: "function",
   close: "function",
+  parameters: "object",
   placement: "string",
   oracle: "boolean",
 };
@@ -21,10 +23,48 @@ export function isQueuePolicy({ order, queue, schedule, placement }: QueuePolicy
 }
 
 /**
+ * Calls the policy's `setup`.
  * @param exported a policy, or a function or class that creates one
+ * @param run its parameters replace the policy's defaults
  * Errors: throws PolicyError with a message that continues the name of the file.
  */
-export function toPolicy(exported: unknown): QueuePolicy {
+export function toPolicy(
+  exported: unknown,
+  run: PolicyRun = { seed: 0, parameters: {} },
+): QueuePolicy {
+  const policy = checked(exported);
+  const parameters = parametersOf(policy.parameters ?? {}, run.parameters);
+  if (policy.setup === undefined && Object.keys(parameters).length > 0) {
+    throw new PolicyError("has parameters, but no function setup that receives their values");
+  }
+  try {
+    policy.setup?.({ seed: run.seed, parameters });
+  } catch (error) {
+    throw new PolicyError(`failed in setup: ${describeError(error)}`);
+  }
+  return policy;
+}
+
+function parametersOf(defaults: PolicyParameters, given: PolicyParameters): PolicyParameters {
+  for (const [name, value] of Object.entries(defaults)) {
+    if (["number", "string", "boolean"].includes(typeof value)) continue;
+    throw new PolicyError(
+      `has ${show(value)} as its parameter ${name}, which must be a number, string or boolean`,
+    );
+  }
+  for (const [name, value] of Object.entries(given)) {
+    if (!Object.hasOwn(defaults, name)) {
+      const known = Object.keys(defaults).join(", ") || "none";
+      throw new PolicyError(`has no parameter ${name}; it has ${known}`);
+    }
+    const [expected, actual]: string[] = [typeof defaults[name], typeof value];
+    if (actual === expected) continue;
+    throw new PolicyError(`needs a ${expected} as its parameter ${name}, not ${show(value)}`);
+  }
+  return { ...defaults, ...given };
+}
+
+function checked(exported: unknown): QueuePolicy {
   const created = typeof exported === "function" ? create(exported as () => unknown) : exported;
   const policy = (typeof created === "object" && created || {}) as Record<string, unknown>;
   for (const name of membersOf(policy)) {
@@ -38,7 +78,11 @@ export function toPolicy(exported: unknown): QueuePolicy {
     const type = TYPES[name as keyof QueuePolicy];
     const actual: string = typeof policy[name];
     if (actual !== type) {
-      throw new PolicyError(`has ${show(policy[name])} as ${name}, which must be a ${type}`);
+      throw new PolicyError(
+        `has ${show(policy[name])} as ${name}, which must be ${
+          type === "object" ? "an" : "a"
+        } ${type}`,
+      );
     }
   }
   const { filter, score, scoreRows, placement } = policy as QueuePolicy;

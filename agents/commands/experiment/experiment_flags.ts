@@ -1,6 +1,6 @@
 /** The flags of commands that take an experiment file, or one workload instead. */
 import { file } from "../../../store/base/flags/flag_types.ts";
-import { DATA_FLAG, DEMAND_FLAG, TIME_FLAGS } from "../../flags/experiment_flags.ts";
+import { DATA_FLAG, DEMAND_FLAG, MODEL_FLAG, TIME_FLAGS } from "../../flags/experiment_flags.ts";
 import type { Experiment } from "../../lab/experiment/experiment_file.ts";
 import { WORKLOAD_FLAGS } from "../workload_flags.ts";
 
@@ -13,6 +13,7 @@ export const EXPERIMENT_FLAGS = {
   nodes,
   pods,
   manifests,
+  ...MODEL_FLAG,
   ...DEMAND_FLAG,
   load: TIME_FLAGS.load,
 } as const;
@@ -24,14 +25,15 @@ interface ExperimentFlags {
   readonly nodes: string | null;
   readonly pods: string | null;
   readonly manifests: readonly string[];
+  readonly model: string | null;
   readonly demand: number | null;
   readonly load: number | null;
 }
 
 /** @returns the flags of one workload that are set, as fields of an experiment file */
 function fieldsOf(flags: ExperimentFlags): [string, unknown][] {
-  const { trace, nodes, pods, manifests, demand, load } = flags;
-  return Object.entries({ trace, nodes, pods, manifests, demand, load })
+  const { trace, nodes, pods, manifests, model, demand, load } = flags;
+  return Object.entries({ trace, nodes, pods, manifests, model, demand, load })
     .filter(([, value]) => value !== null && String(value) !== "");
 }
 

@@ -1,8 +1,9 @@
 /** `balsa experiment score`: the score of one policy, as JSON. */
-import { boolean, choice, integer, optional } from "../../../store/base/flags/flag_types.ts";
-import { policy, seeds } from "../../flags/experiment_flags.ts";
+import { boolean, integer, optional, text } from "../../../store/base/flags/flag_types.ts";
+import { parameters, policy, seeds } from "../../flags/experiment_flags.ts";
 import { seconds } from "../../flags/types.ts";
 import { FIGURES } from "../../lab/simulation/figures.ts";
+import { joinSweeps } from "../../lab/simulation/policies/parameters.ts";
 import { defineCommand } from "../command.ts";
 import { checkExperimentFlags, EXPERIMENT_FLAGS, experimentOf } from "./experiment_flags.ts";
 
@@ -21,10 +22,11 @@ export const command = defineCommand({
     },
     "Score": {
       "metric": [
-        optional(choice(FIGURES.map(({ name }) => name), "NAME")),
+        optional({ ...text, placeholder: "NAME", completion: FIGURES.map(({ name }) => name) }),
         "",
         "metric to score, a column of simulate --csv (default: the experiment's)",
       ],
+      "parameter": [parameters, "", "set a parameter of the policy, e.g. limit=2", "parameters"],
       "baseline": [optional(policy), "", "also run this policy, and report the differences"],
     },
     "Limits": {
@@ -37,13 +39,21 @@ export const command = defineCommand({
       ],
     },
   },
-  check: checkExperimentFlags,
+  check: (flags) => [
+    ...checkExperimentFlags(flags),
+    ...Object.values(joinSweeps(flags.parameters)).some((values) => values.length > 1)
+      ? ["--parameter takes one value for a score; balsa experiment run compares several"]
+      : [],
+  ],
   async run(flags, [policy]) {
     const { evaluate } = await import("../../lab/experiment/evaluate/evaluate.ts");
     const given = await experimentOf(flags);
     const seeds = flags.seeds.length > 0 ? [...new Set(flags.seeds.flat())] : given.seeds;
     const experiment = { ...given, seeds, metric: flags.metric ?? given.metric };
-    const evaluation = await evaluate(policy, { ...flags, experiment });
+    const parameters = Object.fromEntries(
+      Object.entries(joinSweeps(flags.parameters)).map(([name, [value]]) => [name, value]),
+    );
+    const evaluation = await evaluate(policy, { ...flags, experiment, parameters });
     console.log(JSON.stringify(evaluation));
     return evaluation.failure === null ? 0 : 1;
   },

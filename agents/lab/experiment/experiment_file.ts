@@ -7,8 +7,9 @@ import { parseDuration } from "../../api/time.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import { parseFactors } from "../simulation/estimates.ts";
-import { FIGURES } from "../simulation/figures.ts";
+import { type Figure, FIGURES } from "../simulation/figures.ts";
 import { loadWorkload, type WorkloadSource } from "../simulation/load_workload.ts";
+import { findModel } from "../simulation/model/load_model.ts";
 import { named } from "../sources/files.ts";
 import type { Sampling } from "../simulation/resample.ts";
 import { parseSeeds } from "../simulation/seeds.ts";
@@ -52,6 +53,7 @@ const WORKLOAD = z.strictObject({
   pods: text.optional(),
   manifests: paths.optional(),
   quotas: text.optional(),
+  model: text.optional(),
   demand: z.int().min(1).max(1000).optional(),
   scale: z.number().positive().optional(),
   load: z.number().positive().max(MAX_LOAD).optional(),
@@ -72,7 +74,10 @@ const WORKLOAD = z.strictObject({
   .refine((it) => !it.demand || !it.scale, "demand and scale can't be combined")
   .refine((it) => !it.demand || !(it.load ?? it.estimates), {
     error: "load and estimates can't be combined with demand, which has no times",
-  });
+  }).refine(
+    (it) => !it.demand || !it.model,
+    "model can't be combined with demand, which has no times",
+  );
 
 const seed = z.union([z.int(), z.string()]);
 const SEEDS = z.union([seed, z.array(seed).min(1)]).transform((given, context) =>
@@ -83,6 +88,9 @@ const SEEDS = z.union([seed, z.array(seed).min(1)]).transform((given, context) =
   })
 );
 
+const value = z.union([z.number(), z.string(), z.boolean()]);
+const VALUES = z.union([value.transform((it) => [it]), z.array(value).min(1)]);
+
 const isUnique = (items: readonly unknown[]) => new Set(items).size === items.length;
 
 const EXPERIMENT = z.strictObject({
@@ -92,11 +100,22 @@ const EXPERIMENT = z.strictObject({
     "two have the same name",
   ),
   policies: z.array(text).min(1).default(["default", "best-fit"]),
+  parameters: z.record(text, VALUES).optional(),
   seeds: SEEDS.refine(isUnique, "a seed is listed twice").prefault("42..51"),
   /** Ranks the policies. */
-  metric: z.enum(FIGURES.map(({ name }) => name)).optional(),
+  metric: text.optional(),
   /** Directory with the results of "Beware of Fragmentation". */
   published: text.optional(),
+}).superRefine(({ metric, workloads }, context) => {
+  // The metrics of a model are known when it is loaded.
+  if (metric === undefined || workloads.some(({ model }) => model)) return;
+  const names = FIGURES.map(({ name }) => name);
+  if (names.includes(metric)) return;
+  context.addIssue({
+    code: "custom",
+    path: ["metric"],
+    message: `must be one of ${names.join(", ")}`,
+  });
 }).transform(({ metric, ...experiment }) => ({
   ...experiment,
   metric: metric ??
@@ -141,7 +160,7 @@ export function checkExperiment(name: string, value: unknown): Experiment {
   throw new StartupError(`${name}: ${problems.join("; ")}`);
 }
 
-/** Replaces the paths of data and of policies. */
+/** Replaces the paths of data, and those of policies and models. */
 export function mapPaths(
   experiment: Experiment,
   data: (path: string) => string,
@@ -156,6 +175,7 @@ export function mapPaths(
       pods: it.pods && data(it.pods),
       manifests: it.manifests?.map((path) => data(path)),
       quotas: it.quotas && data(it.quotas),
+      model: it.model && policy(it.model),
     })),
     policies: experiment.policies.map((it) => extname(it) === "" ? it : policy(it)),
     published: experiment.published && data(experiment.published),
@@ -201,5 +221,16 @@ export async function loadEntry(entry: ExperimentWorkload): Promise<LoadedEntry>
     );
   }
   const estimates = valueOf(parseFactors, entry.estimates);
-  return { trace, demandPercent: demand, scale, estimates, skipped };
+  const model = entry.model === undefined ? undefined : await findModel(entry.model);
+  return { trace, demandPercent: demand, scale, estimates, model, skipped };
+}
+
+/** Errors: throws StartupError if neither Balsa nor a model of the workloads has the metric. */
+export function directionOf(metric: string, workloads: readonly Sampling[]): Figure["better"] {
+  const known = new Map([
+    ...FIGURES.map(({ name, better }) => [name, better] as const),
+    ...workloads.flatMap(({ model }) => Object.entries(model?.metrics ?? {})),
+  ]);
+  if (known.has(metric)) return known.get(metric)!;
+  throw new StartupError(`the metric ${metric} is not one of ${[...known.keys()].join(", ")}`);
 }

@@ -1,6 +1,6 @@
 /** PURE. All files of an experiment's results. They depend on nothing but its manifest and runs. */
 import { compareAll, type Comparison } from "../simulation/compare.ts";
-import { type Figure, FIGURES } from "../simulation/figures.ts";
+import { type Figure, figuresOf } from "../simulation/figures.ts";
 import { nameOf } from "../simulation/format_table.ts";
 import { barChart } from "../simulation/report/bar_chart.ts";
 import { drawCharts } from "../simulation/report/charts.ts";
@@ -13,8 +13,7 @@ import {
 import {
   COMPARISON_COLUMNS,
   comparisonLines,
-  RUN_COLUMNS,
-  runLine,
+  runLines,
   toCsv,
 } from "../simulation/report/format_csv.ts";
 import { formatPage } from "../simulation/report/format_html.ts";
@@ -51,11 +50,16 @@ type Compared = ReadonlyMap<string, Comparison>;
 export function reportOf({ manifest, runs }: ExperimentResults): ExperimentReport {
   const workloads = new Map(manifest.workloads.map(({ name }) => [name, [] as RunResult[]]));
   for (const { workload, result } of runs) workloads.get(workload)!.push(result);
-  const metric = FIGURES.find(({ name }) => name === manifest.metric)!;
-  const compared = compareWorkloads(workloads, metric);
+  const results = runs.map(({ result }) => result);
+  const metrics = figuresOf(results);
+  const metric = metrics.find(({ name }) => name === manifest.metric)!;
+  const compared = compareWorkloads(workloads, metric, metrics);
   const files = new Map([[RUNS_FILE, formatLines([manifest, ...runs])]]);
-  const runLines = runs.map(({ workload, result }) => [workload, ...runLine(result)]);
-  files.set("tables/runs.csv", toCsv([["workload", ...RUN_COLUMNS], ...runLines]));
+  const named = runLines(results).map((
+    line,
+    at,
+  ) => [runs[at - 1]?.workload ?? "workload", ...line]);
+  files.set("tables/runs.csv", toCsv(named));
   const lines = [...compared].flatMap(([name, it]) =>
     comparisonLines(it).map((it) => [name, ...it])
   );
@@ -100,15 +104,19 @@ export function reportOf({ manifest, runs }: ExperimentResults): ExperimentRepor
     "<h2>All metrics</h2>",
     ...[...details.values()].map(tableAsHtml),
   ];
-  files.set("report.html", formatReport(manifest, compared, sections));
+  files.set("report.html", formatReport(manifest, compared, metrics, sections));
   return { files, summary: [...tables.values()].map(tableAsText).join("\n\n"), problems };
 }
 
 /** The ranking metric is one family of tests, all other metrics together are another. */
-function compareWorkloads(workloads: ReadonlyMap<string, RunResult[]>, metric: Figure): Compared {
+function compareWorkloads(
+  workloads: ReadonlyMap<string, RunResult[]>,
+  metric: Figure,
+  all: readonly Figure[],
+): Compared {
   const runs = [...workloads.values()];
   const primary = compareAll(runs, [metric]);
-  const others = compareAll(runs, FIGURES.filter((it) => it !== metric));
+  const others = compareAll(runs, all.filter((it) => it !== metric));
   return new Map([...workloads.keys()].map((name, at) => [
     name,
     { ...primary[at], figures: [...primary[at].figures, ...others[at].figures] },
@@ -194,7 +202,12 @@ function problemsOf(compared: Compared): string[] {
   );
 }
 
-function formatReport(manifest: Manifest, compared: Compared, results: readonly string[]): string {
+function formatReport(
+  manifest: Manifest,
+  compared: Compared,
+  metrics: readonly Figure[],
+  results: readonly string[],
+): string {
   const { title, seeds, experiment, workloads, published } = manifest;
   const used = new Set([...compared.values()].flatMap((it) => it.figures.map((it) => it.figure)));
   const assumptions = new Set(workloads.flatMap(({ assumptions }) => assumptions));
@@ -203,7 +216,7 @@ function formatReport(manifest: Manifest, compared: Compared, results: readonly 
     ...[...assumptions].map((text) => `<p>Note: ${escapeXml(text)}.</p>`),
     ...results,
     "<p>The tests of the first table are corrected together, and those of all other metrics.</p>",
-    definitionsAsHtml(FIGURES.filter((it) => used.has(it))),
+    definitionsAsHtml(metrics.filter((it) => used.has(it))),
     provenanceAsHtml(manifest, published?.inputs),
   ]);
 }

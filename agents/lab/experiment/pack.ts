@@ -67,7 +67,10 @@ async function planCopies(
 ): Promise<{ copies: Map<string, string>; packed: Experiment }> {
   const copies = new Map<string, string>();
   const policies = new Map<string, string>();
-  for (const path of new Set(experiment.policies.filter((it) => extname(it) !== ""))) {
+  const models = experiment.workloads.flatMap(({ model }) => model ?? []);
+  for (
+    const path of new Set([...experiment.policies.filter((it) => extname(it) !== ""), ...models])
+  ) {
     const files = await policyFiles(path);
     let root = dirname(path);
     while (!files.every((file) => isBelow(root, file))) root = dirname(root);

@@ -32,14 +32,15 @@ export function rankingsOf(
       const ranks = means.map((mean) =>
         mean === -Infinity ? null : 1 + means.filter((other) => other > mean).length
       );
-      return { workload, policies: [...byPolicy.keys()], scores, ranks };
+      const isOne = !runs.every(({ isSampled }) => isSampled);
+      return { workload, policies: [...byPolicy.keys()], scores, ranks, isOne };
     });
   if (all.length === 0) return [];
   const { policies, ranks: first } = all[0];
   const pairs = policies.flatMap((_, a) => policies.slice(0, a).map((_, b) => [b, a] as const));
   const adjusted = holm(
-    all.slice(1).flatMap(({ scores, ranks }) =>
-      pairs.map(([a, b]) => ranks[a] && ranks[b] ? differ(scores[a], scores[b]).pValue : 1)
+    all.slice(1).flatMap(({ scores, ranks, isOne }) =>
+      pairs.map(([a, b]) => ranks[a] && ranks[b] ? differ(scores[a], scores[b], isOne).pValue : 1)
     ),
   );
   return all.map(({ workload, ranks }, index) => {

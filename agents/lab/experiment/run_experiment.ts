@@ -13,7 +13,7 @@ import {
 } from "../simulation/report/provenance.ts";
 import type { Manifest, StoredRun } from "./parts.ts";
 import { readPublished } from "./published.ts";
-import { type Experiment, loadEntry, sourceOf } from "./experiment_file.ts";
+import { directionOf, type Experiment, loadEntry, sourceOf } from "./experiment_file.ts";
 
 export interface LoadedExperiment {
   readonly manifest: Manifest;
@@ -30,7 +30,7 @@ export async function loadExperiment(
   isQuiet = false,
 ): Promise<LoadedExperiment> {
   const { title, metric, seeds } = experiment;
-  const policies = await findPolicySources(experiment.policies);
+  const policies = await findPolicySources(experiment.policies, experiment.parameters);
   const experiments: WorkloadExperiment[] = [];
   const workloads: WorkloadFacts[] = [];
   for (const entry of experiment.workloads) {
@@ -42,13 +42,14 @@ export async function loadExperiment(
     const settings = heldOut ? { "held out": true } : undefined;
     workloads.push(await describeWorkload({ ...sampling, ...facts, settings }));
   }
+  directionOf(metric, experiments);
   const program = await describeProgram();
   const content = {
     title,
     metric,
     seeds,
     policies: await Promise.all(
-      policies.map((it, at) => describePolicy(experiment.policies[at], it)),
+      policies.map(describePolicy),
     ),
     workloads,
     ...experiment.published && { published: await readPublished(experiment.published) },

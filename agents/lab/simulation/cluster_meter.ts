@@ -29,6 +29,8 @@ const ZERO: ClusterMeans = {
 };
 
 export class ClusterMeter {
+  /** Nodes that draw no power; call `checkAgain` after a change. */
+  readonly switchedOff = new Set<string>();
   readonly #scheduler: Scheduler;
   readonly #sampler: GpuSampler | null;
   /** CPU allocation of each node, 0..1. */
@@ -159,7 +161,8 @@ export class ClusterMeter {
     this.#cpuShare[row] = share;
     this.#memorySum += table.memoryRequested[row] - this.#memory[row];
     this.#memory[row] = table.memoryRequested[row];
-    const power = powerOf(table, row);
+    const isOff = this.switchedOff.size > 0 && this.switchedOff.has(table.nodeName(row));
+    const power = isOff ? 0 : powerOf(table, row);
     this.#powerSum += power - this.#power[row];
     this.#power[row] = power;
     const isUsed = Number(table.podCount[row] > 0);

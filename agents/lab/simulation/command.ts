@@ -8,9 +8,11 @@ import { problemOf } from "./figures.ts";
 import { formatTable } from "./format_table.ts";
 import { KeptResults } from "./kept_results.ts";
 import { type LoadedWorkload, loadWorkload, type WorkloadSource } from "./load_workload.ts";
+import { findModel } from "./model/load_model.ts";
 import { findMoves, formatMoves } from "./moved.ts";
 import { emptyClusterWarning } from "./offered_load.ts";
 import { findPolicySources } from "./policies/load_policy.ts";
+import { joinSweeps, type Sweep } from "./policies/parameters.ts";
 import { Progress } from "./progress.ts";
 import {
   describePolicy,
@@ -26,6 +28,8 @@ export interface SimulateOptions extends ResultFiles, WorkloadChanges {
   readonly source: WorkloadSource;
   /** Table of quotas; absent or null = none. */
   readonly quotas?: string | null;
+  /** File of a `WorkloadModel`; absent or null = none. */
+  readonly model?: string | null;
   readonly demand: number | null;
   readonly scale: number;
   /** See `Sampling`. */
@@ -37,6 +41,7 @@ export interface SimulateOptions extends ResultFiles, WorkloadChanges {
   /** File to save results to and resume from; null = none. */
   readonly resume: string | null;
   readonly policies: readonly string[];
+  readonly parameters?: readonly Sweep[];
   readonly seeds: readonly number[];
   /**
    * True if controllers act on the objects of the source; `durationSeconds` limits a
@@ -59,7 +64,8 @@ const DAY_SECONDS = 86_400;
  * Errors: rejects with StartupError, TextFileError, ApiError.
  */
 export async function simulate(options: SimulateOptions): Promise<0 | 1> {
-  if (options.moved !== null && options.policies.length < 2) {
+  const policies = await findPolicySources(options.policies, joinSweeps(options.parameters ?? []));
+  if (options.moved !== null && policies.length < 2) {
     throw new StartupError(
       "--moved compares two policies; set them with --policy default,best-fit",
     );
@@ -76,11 +82,12 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
   }
   const experiment: WorkloadExperiment = {
     trace: workload,
-    policies: await findPolicySources(options.policies),
+    policies,
     seeds: options.seeds,
     demandPercent: options.demand,
     scale: options.scale,
     estimates: options.estimates,
+    ...options.model && { model: await findModel(options.model) },
     hasPodTimes: Boolean(options.podsCsv),
     ...(cluster && { cluster }),
   };
@@ -123,7 +130,7 @@ async function resume(path: string, experiment: WorkloadExperiment): Promise<Kep
 }
 
 async function provenanceOf(
-  { source, quotas, policies, controllers }: SimulateOptions,
+  { source, quotas, controllers }: SimulateOptions,
   experiment: WorkloadExperiment,
   skippedRows: number,
 ): Promise<Provenance> {
@@ -132,7 +139,7 @@ async function provenanceOf(
   return {
     program: await describeProgram(),
     policies: await Promise.all(
-      experiment.policies.map((it, at) => describePolicy(policies[at], it)),
+      experiment.policies.map(describePolicy),
     ),
     workloads: [await describeWorkload(workload)],
   };
@@ -158,6 +165,7 @@ async function load(options: SimulateOptions): Promise<Loaded> {
     "--demand": demand,
     "--scale": scale !== 1,
     "--moved": moved,
+    "--model": options.model,
     "--load": options.load,
     "--estimates": options.estimates,
     "--pods-csv": options.podsCsv,

@@ -2,7 +2,7 @@
  * Compares policies with the first one. Runs of one seed have the same workload, so they are
  * compared in pairs, which cancels the variation between seeds.
  */
-import { type Figure, FIGURES, problemOf } from "./figures.ts";
+import { type Figure, figuresOf, problemOf } from "./figures.ts";
 import type { RunResult } from "./run.ts";
 import { ALPHA, holm, pValueOf } from "./significance.ts";
 import { deviationOf, type Estimate, estimate, meanOf } from "./statistics.ts";
@@ -19,6 +19,8 @@ export interface Difference {
   readonly pValue: number;
   /** Corrected for all comparisons that were made together (Holm). */
   readonly adjustedPValue: number;
+  /** Set if all seeds repeat one pair of values on one workload: that is a single observation. */
+  readonly isUntested?: true;
   /** "same" unless the corrected p-value is significant. */
   readonly verdict: "better" | "worse" | "same";
 }
@@ -54,14 +56,16 @@ export function compare(runs: readonly RunResult[]): Comparison {
  */
 export function compareAll(
   workloads: readonly (readonly RunResult[])[],
-  figures: readonly Figure[] = FIGURES,
+  figures: readonly Figure[] = figuresOf(workloads.flat()),
 ): Comparison[] {
   const comparisons = workloads.map((runs) => compareOne(runs, figures));
   const tests = comparisons.flatMap(({ figures }) => figures)
     .flatMap(({ figure, differences }) =>
       differences.flatMap((it) => it ? [[figure, it] as const] : [])
     )
-    .filter(([, { estimate }]) => estimate.low !== 0 || estimate.high !== 0);
+    .filter(([, { estimate, isUntested }]) =>
+      !isUntested && (estimate.low !== 0 || estimate.high !== 0)
+    );
   holm(tests.map(([, { pValue }]) => pValue)).forEach((adjustedPValue, at) => {
     const [{ better }, difference] = tests[at];
     const isBetter = difference.estimate.mean > 0 === (better === "higher");
@@ -76,10 +80,11 @@ function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Compari
   const byPolicy = [...Map.groupBy(runs, ({ policy }) => policy)];
   const figures = all.filter(({ of }) => runs.every((run) => of(run) !== undefined));
   const problems = byPolicy.map(([, runs]) => runs.map(problemOf).find((it) => it !== "") ?? "");
+  const isSampled = runs.every(({ isSampled }) => isSampled);
   return {
     policies: byPolicy.map(([policy]) => policy),
     seeds: byPolicy[0]?.[1].length ?? 0,
-    isSampled: runs.every(({ isSampled }) => isSampled),
+    isSampled,
     problems,
     figures: figures.map((figure) => {
       const [first, ...others] = byPolicy.map(([, runs], at) =>
@@ -88,7 +93,7 @@ function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Compari
       return {
         figure,
         estimates: [first, ...others].map((values) => values && estimate(values)),
-        differences: others.map((values) => first && values && differ(first, values)),
+        differences: others.map((values) => first && values && differ(first, values, !isSampled)),
         bound: boundOf(figure, runs),
       };
     }),
@@ -112,16 +117,27 @@ const ROUNDING = 1e-9;
 /** Half of the last digit, by the number of decimals. */
 const PRECISIONS = [0.5, 0.05, 0.005, 0.0005];
 
-/** @returns the difference without a verdict */
-export function differ(first: readonly number[], values: readonly number[]): Difference {
+/**
+ * @param isOneWorkload true if the pairs are the seeds of one workload, and so can be copies
+ * @returns the difference without a verdict
+ */
+export function differ(
+  first: readonly number[],
+  values: readonly number[],
+  isOneWorkload = false,
+): Difference {
   const differences = values.map((value, at) => value - first[at]);
   const range = estimate(differences);
   const size = Math.max(...values.map(Math.abs), ...first.map(Math.abs));
   const deviation = deviationOf(differences);
+  const isVisible = Math.abs(range.mean) >= PRECISIONS[digitsOf(size)];
+  const isUntested = isOneWorkload && isVisible && values.length > 1 &&
+    [first, values].every((own) => deviationOf(own) <= size * ROUNDING);
   return {
     estimate: range,
     effect: deviation <= size * ROUNDING ? null : range.mean / deviation,
-    pValue: Math.abs(range.mean) < PRECISIONS[digitsOf(size)] ? 1 : pValueOf(differences),
+    pValue: isVisible && !isUntested ? pValueOf(differences) : 1,
+    ...isUntested && { isUntested },
     adjustedPValue: 1,
     verdict: "same",
   };

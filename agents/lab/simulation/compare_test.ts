@@ -93,6 +93,7 @@ Deno.test("rounding errors and differences below the table's precision count as 
       ...first,
       policy,
       seed,
+      isSampled: true,
       means: { ...first.means, imbalance },
     }));
   const differenceOf = (values: readonly number[]) =>

@@ -1,5 +1,5 @@
 /** The boundary between a run and the code that gives its pods their nodes. */
-import type { PodRow, Profile, Scheduler } from "../../../scheduler/mod.ts";
+import type { PodRow, Power, Profile, Scheduler } from "../../../scheduler/mod.ts";
 import type { Workload } from "./workload.ts";
 
 /** The engine caches decimal strings of numbers, which makes them slower as keys. */
@@ -25,6 +25,9 @@ export interface RunState {
   stop(at: number, nowMillis: number, isEviction: boolean, lostMillis?: number): void;
   /** Replaces the time at which a pod ends; Infinity = none. */
   setEnd(at: number, atMillis: number): void;
+  /** A pending job leaves. `schedule` is called again at the same time. */
+  reject(job: readonly number[], nowMillis: number): void;
+  setPower(nodeName: string, power: Power, nowMillis: number): void;
 }
 
 export interface Dispatcher {
@@ -37,6 +40,8 @@ export interface Dispatcher {
   nodeChanged(name: string, lost: readonly PodRow[], nowMillis: number): void;
   /** @returns an error of the policy that ends the run, "" = none */
   schedule(nowMillis: number): string;
+  /** @param running the running pods of a job @param speed its work per time */
+  setSpeed(running: readonly number[], speed: number, nowMillis: number): void;
   /** @returns the first of each group of equal pending jobs */
   heads(): Iterable<readonly PodRow[]>;
 }

@@ -2,6 +2,7 @@
 import type { TimedObject } from "./controllers/timeline.ts";
 import { exactEstimatesNote } from "./estimates.ts";
 import { withoutDetails } from "./job_results.ts";
+import { isPythonModel, loadModel } from "./model/load_model.ts";
 import { SeenScores } from "./policies/checked_scores.ts";
 import { divertConsole } from "./policies/divert_console.ts";
 import { loadPolicy, type PolicySource } from "./policies/load_policy.ts";
@@ -60,11 +61,13 @@ export async function runTask(
   const seen = experiment.isStrict ? undefined : new SeenScores();
   const { stepLimitMillis = STEP_LIMIT_MILLIS } = experiment;
   // The process of a Python policy has its own limit.
-  const isLimited = source.kind === "module" && !/\.py$/i.test(source.url);
+  const isLimited = source.kind === "module"
+    ? !/\.py$/i.test(source.url)
+    : experiment.model !== undefined && !isPythonModel(experiment.model);
   let note = "";
   const attempt = async (isFirst: boolean): Promise<RunResult> => {
     const drive = isLimited ? stepWithin.bind(null, stepLimitMillis, isFirst) : undefined;
-    const policy = await loadPolicy(source, seen);
+    const policy = await loadPolicy(source, seen, seed);
     if (policy.queue && !experiment.estimates && experiment.demandPercent === null) {
       note = exactEstimatesNote(experiment.trace);
     }
@@ -98,7 +101,13 @@ async function runPolicy(
     const { trace: workload, cluster } = experiment;
     return await runCluster({ workload, ...cluster, policy, seed, typicalPods });
   }
-  return run({ ...input, workload: workloadOf(experiment, seed), typicalPods });
+  const workload = workloadOf(experiment, seed);
+  const model = experiment.model && await loadModel(experiment.model);
+  try {
+    return run({ ...input, workload, typicalPods, model, hasHistory: experiment.hasPodTimes });
+  } finally {
+    model?.close();
+  }
 }
 
 /**

@@ -21,6 +21,11 @@ export interface Figure {
   readonly of: (run: RunResult) => number | undefined;
 }
 
+/** The values of a model's metrics in one run, by name. */
+export type OwnMetrics = Readonly<
+  Record<string, { readonly value: number; readonly better: Figure["better"] }>
+>;
+
 /** The definition of "over time" in those of the metrics. */
 export const TIME_OF_MEANS = "Time runs from the first arrival to the last event of a run.";
 
@@ -287,6 +292,33 @@ export const FIGURES: readonly Figure[] = [
   },
 ];
 
+const REJECTED: Figure = {
+  name: "rejected_pods",
+  title: "rejected pods",
+  definition: "Pods that the policy rejected. They count in no completion time.",
+  unit: "",
+  better: "lower",
+  of: ({ rejected = 0 }) => rejected,
+};
+
+/** `FIGURES`, and the metrics that only some experiments have. */
+export function figuresOf(runs: readonly RunResult[]): Figure[] {
+  const own = new Map(runs.flatMap(({ metrics = {} }) => Object.entries(metrics)));
+  return [
+    ...FIGURES,
+    ...runs.some(({ rejected }) => rejected !== undefined) ? [REJECTED] : [],
+    ...[...own].map(([name, { better }]): Figure => ({
+      name,
+      title: name,
+      definition: "Defined by the model of the workload.",
+      unit: "",
+      better,
+      bound: null,
+      of: ({ metrics }) => metrics?.[name]?.value,
+    })),
+  ];
+}
+
 /** Percentages outside of 0 to 100 by more than this show an invalid result. */
 const ROUNDING_PERCENT = 0.01;
 
@@ -312,8 +344,10 @@ export function validRuns(runs: readonly RunResult[]): RunResult[] {
 
 /** @returns the metrics that apply to a run, by name */
 export function metricsOf(run: RunResult): Record<string, number> {
-  return Object.fromEntries(FIGURES.flatMap(({ name, of }) => {
-    const value = of(run);
-    return value === undefined ? [] : [[name, value]];
-  }));
+  return Object.fromEntries(
+    figuresOf([run]).flatMap(({ name, of }) => {
+      const value = of(run);
+      return value === undefined ? [] : [[name, value]];
+    }),
+  );
 }

@@ -21,7 +21,7 @@ export function formatTable(comparison: Comparison, isFull = false): string {
       if (difference === null) return hasEffects ? [text, ""] : [text];
       return hasEffects
         ? [text, formatEffect(difference)]
-        : [`${text} ${MARKS[difference.verdict].padEnd(MARKS.better.length)}`];
+        : [`${text} ${markOf(difference).padEnd(MARKS.better.length)}`];
     }),
     ...isFull ? [formatBound(it.bound)] : [],
   ]);
@@ -44,7 +44,8 @@ export function formatTable(comparison: Comparison, isFull = false): string {
     policies[0]
   }; n.s. = no significant difference over ${seeds} seeds (95 %, with Holm's correction)`;
   const note = comparison.isSampled ? "" : `\n${SAME_WORKLOAD}`;
-  return `${table}\n\n${marks}${hasEffects ? EFFECT : ""}${note}`;
+  const untested = hasUntested(comparison) ? `\n${NOT_TESTED}` : "";
+  return `${table}\n\n${marks}${hasEffects ? EFFECT : ""}${note}${untested}`;
 }
 
 export function nameOf({ title, unit }: Figure): string {
@@ -56,14 +57,26 @@ export const SAME_WORKLOAD =
   "all seeds run the same workload and only decide between equal nodes: " +
   "ranges do not show how results vary with the workload";
 
+export const NOT_TESTED = "n.t. = not tested: every seed gave the same values, which count as " +
+  "one run; a policy's function setup receives the seed for its random choices";
+
+export function hasUntested({ figures }: Pick<Comparison, "figures">): boolean {
+  return figures.some(({ differences }) => differences.some((it) => it?.isUntested));
+}
+
 export const NO_BASELINE = "The first policy failed, so no differences are tested.";
 
 const EFFECT = "\neffect: the mean difference from seed to seed, in standard deviations" +
   "\nbound: no policy can be better";
 
 /** `better 4.1`, or only a mark if every seed shows the same difference. */
-function formatEffect({ effect, verdict }: Difference): string {
-  return effect === null ? MARKS[verdict] : `${MARKS[verdict]} ${Math.abs(effect).toFixed(1)}`;
+function formatEffect(difference: Difference): string {
+  const { effect } = difference;
+  return markOf(difference) + (effect === null ? "" : ` ${Math.abs(effect).toFixed(1)}`);
+}
+
+export function markOf({ verdict, isUntested }: Difference): string {
+  return isUntested ? "n.t." : MARKS[verdict];
 }
 
 /** Aligns the first column to the left, the others to the right. */

@@ -17,6 +17,16 @@ export interface PodColumns {
   readonly waitedMillis: Float64Array;
   /** Number of times that it left a node without ending. */
   readonly stops: Uint32Array;
+  /** Absent unless it was requested. */
+  readonly history?: PodHistory;
+}
+
+export interface PodHistory {
+  /** By pod, its times on nodes. One that is still running counts until `lastMillis`. */
+  readonly stays: { readonly fromMillis: number; toMillis: number; readonly node: string }[][];
+  readonly rejected: Set<number>;
+  /** Of the last change of any pod. */
+  lastMillis: number;
 }
 
 export interface Distribution {

@@ -67,12 +67,15 @@ function keyOf({ policy, seed }: Pick<RunResult, "policy" | "seed">): string {
  * later.
  */
 async function fingerprintOf(experiment: WorkloadExperiment): Promise<string> {
-  const { trace, policies, demandPercent, scale, cluster, estimates } = experiment;
+  const { trace, policies, demandPercent, scale, cluster, estimates, model } = experiment;
   const own = await Promise.all(
     policies.filter(({ kind }) => kind !== "builtIn").map(async (source) =>
-      source.kind === "module" ? await Deno.readTextFile(new URL(source.url)) : source
+      source.kind === "module"
+        ? await Deno.readTextFile(new URL(source.url))
+        : { ...source, path: undefined }
     ),
   );
+  const ownColumns = trace.pods.flatMap(({ labels }) => labels ? [labels] : []);
   const text = JSON.stringify([
     describeTrace(trace),
     own,
@@ -82,6 +85,8 @@ async function fingerprintOf(experiment: WorkloadExperiment): Promise<string> {
     ...trace.quotas ? [[...trace.quotas]] : [],
     ...trace.costs ? [trace.costs] : [],
     ...estimates ? [estimates] : [],
+    ...model ? [await Deno.readTextFile(model.path), trace.nodes.map((it) => it.labels)] : [],
+    ...ownColumns.length > 0 ? [ownColumns] : [],
   ]);
   const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text));
   return new Uint8Array(hash).toHex();

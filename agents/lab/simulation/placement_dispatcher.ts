@@ -3,7 +3,14 @@
  * a cluster. Rejected jobs wait in a `Backlog` instead of the scheduler's queue, without backoff.
  */
 import { type Action, Backlog, type Costs, DEFAULT_COSTS } from "../../../scheduler/mod.ts";
-import { doneAt, finishOf, NO_PROGRESS, started, stopped } from "../../../scheduler/mod.ts";
+import {
+  doneAt,
+  finishOf,
+  NO_PROGRESS,
+  started,
+  stopped,
+  withSpeed,
+} from "../../../scheduler/mod.ts";
 import type { PodRow, Progress } from "../../../scheduler/mod.ts";
 import { type Dispatcher, indexOf, type RunState, uidOf } from "./dispatcher.ts";
 
@@ -17,11 +24,12 @@ export class PlacementDispatcher implements Dispatcher {
   /** If false, only the table and the plugins know the pods. */
   #hasUsedQueue = false;
 
-  constructor(run: RunState) {
+  /** @param hasSpeeds true if `setSpeed` is called */
+  constructor(run: RunState, hasSpeeds: boolean) {
     const { costs } = run.workload;
     this.#run = run;
     this.#backlog = new Backlog(run.scheduler.table, run.profile);
-    this.#costs = costs === undefined
+    this.#costs = costs === undefined && !hasSpeeds
       ? null
       : { ...DEFAULT_COSTS, savesOnEviction: false, ...costs };
   }
@@ -45,6 +53,15 @@ export class PlacementDispatcher implements Dispatcher {
       this.#needsQueue(pods) ? this.#attempt(pods, nowMillis) : this.#place(pods, nowMillis)
     );
     return "";
+  }
+
+  setSpeed(running: readonly number[], speed: number, nowMillis: number): void {
+    for (const at of running) {
+      const progress = withSpeed(this.#progress.get(at)!, nowMillis, speed, this.#costs!);
+      const work = this.#run.workload.pods[at].durationMillis ?? Infinity;
+      this.#progress.set(at, progress);
+      this.#run.setEnd(at, finishOf(progress, work));
+    }
   }
 
   heads(): Iterable<readonly PodRow[]> {

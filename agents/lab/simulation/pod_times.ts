@@ -29,8 +29,8 @@ export interface TimesResult {
 
 const MILLIS_PER_HOUR = 3_600_000;
 
-const [ABSENT, PENDING, RUNNING, ENDED] = [0, 1, 2, 3];
-const STATE_NAMES = ["had not arrived", "was pending", "was running", "had ended"];
+const [ABSENT, PENDING, RUNNING, ENDED, REJECTED] = [0, 1, 2, 3, 4];
+const STATE_NAMES = ["had not arrived", "was pending", "was running", "had ended", "was rejected"];
 
 /** Measures the time during which an elastic job has a running pod. */
 class JobClock {
@@ -68,7 +68,8 @@ export class PodTimes {
   #lostCpu = 0;
   #problem = "";
 
-  constructor(workload: Workload) {
+  /** @param hasHistory true if the result has the `history` of its pods */
+  constructor(workload: Workload, hasHistory = false) {
     const { length } = workload.pods;
     const column = () => new Float64Array(length).fill(NaN);
     this.#workload = workload;
@@ -78,6 +79,8 @@ export class PodTimes {
       endMillis: column(),
       waitedMillis: column(),
       stops: new Uint32Array(length),
+      ...hasHistory &&
+        { history: { stays: workload.pods.map(() => []), rejected: new Set(), lastMillis: 0 } },
     };
     this.#states = new Uint8Array(length);
     this.#sinceMillis = new Float64Array(length);
@@ -101,6 +104,7 @@ export class PodTimes {
     if (Number.isNaN(startMillis[at])) startMillis[at] = nowMillis;
     this.#change(at, this.#states[at] === PENDING, RUNNING, nowMillis, "started");
     this.#timeline?.start(at, nowMillis, nodeName);
+    this.#columns.history?.stays[at].push({ fromMillis: nowMillis, toMillis: NaN, node: nodeName });
   }
 
   /**
@@ -125,6 +129,12 @@ export class PodTimes {
     this.#timeline?.stop(at, nowMillis);
   }
 
+  /** A pending pod leaves without an end. */
+  reject(at: number, nowMillis: number): void {
+    this.#change(at, this.#states[at] === PENDING, REJECTED, nowMillis, "was rejected");
+    this.#columns.history?.rejected.add(at);
+  }
+
   #change(at: number, isValid: boolean, state: number, nowMillis: number, verb: string): void {
     if (!isValid) {
       this.#problem ||= `pod ${this.#workload.pods[at].name} ${verb} at ${nowMillis / 1000} s, ` +
@@ -134,6 +144,11 @@ export class PodTimes {
     if (clock !== undefined) {
       clock.change(Number(state === RUNNING) - Number(this.#states[at] === RUNNING), nowMillis);
       this.#ranBefore.set(at, clock.ranAt(nowMillis));
+    }
+    const { history } = this.#columns;
+    if (history !== undefined) {
+      if (this.#states[at] === RUNNING) history.stays[at].at(-1)!.toMillis = nowMillis;
+      history.lastMillis = nowMillis;
     }
     this.#states[at] = state;
     this.#sinceMillis[at] = nowMillis;
@@ -171,7 +186,7 @@ export class PodTimes {
   }
 
   #compareCounts(pending: number, running: number): string {
-    const counts = [0, 0, 0, 0];
+    const counts = STATE_NAMES.map(() => 0);
     for (const state of this.#states) counts[state]++;
     if (counts[PENDING] === pending && counts[RUNNING] === running) return "";
     return `${counts[PENDING]} pods should be pending and ${counts[RUNNING]} running, ` +
@@ -179,6 +194,10 @@ export class PodTimes {
   }
 
   result(): TimesResult {
+    const { history } = this.#columns;
+    history?.stays.forEach((stays, at) => {
+      if (this.#states[at] === RUNNING) stays.at(-1)!.toMillis = history.lastMillis;
+    });
     const spot = this.#spot();
     const jobs = this.#timeline && jobResultOf(this.#workload.pods, this.#columns, {
       lostGpuHours: this.#lostGpuHours(),

@@ -1,6 +1,6 @@
 /** Schedules for a queue policy: it is the host of a `PolicyDriver` in virtual time. */
 import { DEFAULT_COSTS, type Effect, PolicyDriver } from "../../../scheduler/mod.ts";
-import type { Job, PodRow, QueuePolicy } from "../../../scheduler/mod.ts";
+import type { Job, PodRow, QueuePolicy, SimulationHost } from "../../../scheduler/mod.ts";
 import { type Dispatcher, indexOf, type RunState, uidOf } from "./dispatcher.ts";
 
 export class QueueDispatcher implements Dispatcher {
@@ -9,11 +9,22 @@ export class QueueDispatcher implements Dispatcher {
   /** The job of each pod that has not ended. */
   readonly #jobs: (Job | null)[];
 
-  constructor(run: RunState, policy: QueuePolicy) {
+  /** Jobs that the current step has rejected; its effects can still refer to them. */
+  readonly #rejected: (readonly PodRow[])[] = [];
+  #nowMillis = 0;
+
+  /** @param bootMillis see `SimulationHost` */
+  constructor(run: RunState, policy: QueuePolicy, bootMillis: number) {
     const costs = { ...DEFAULT_COSTS, ...run.workload.costs };
     this.#run = run;
     this.#jobs = new Array(run.workload.pods.length).fill(null);
-    this.#driver = new PolicyDriver(run.scheduler.placer, { policy, profile: run.profile, costs });
+    const simulation: SimulationHost = {
+      bootMillis,
+      onReject: (pods) => void this.#rejected.push(pods),
+      onPower: (node, power) => run.setPower(node, power, this.#nowMillis),
+    };
+    const options = { policy, profile: run.profile, costs, simulation };
+    this.#driver = new PolicyDriver(run.scheduler.placer, options);
   }
 
   get wakeMillis(): number {
@@ -57,9 +68,20 @@ export class QueueDispatcher implements Dispatcher {
   }
 
   schedule(nowMillis: number): string {
-    const { effects, problem } = this.#driver.step(nowMillis);
+    const { effects, problem } = this.#driver.step(this.#nowMillis = nowMillis);
     for (const effect of effects) this.#perform(effect, nowMillis, effect.kind === "evict");
+    if (this.#rejected.length === 0) return problem;
+    for (const pods of this.#rejected.splice(0)) {
+      const job = pods.map(({ uid }) => indexOf(uid));
+      for (const at of job) this.#jobs[at] = null;
+      this.#run.reject(job, nowMillis);
+    }
     return problem;
+  }
+
+  setSpeed([first]: readonly number[], speed: number, nowMillis: number): void {
+    const job = this.#jobs[first]!;
+    if (this.#driver.setSpeed(job, speed, nowMillis)) this.#setEnds(job, first);
   }
 
   heads(): Iterable<readonly PodRow[]> {
@@ -70,7 +92,13 @@ export class QueueDispatcher implements Dispatcher {
     const run = this.#run;
     for (const { pod } of stopped) run.stop(indexOf(pod.uid), now, isEviction, lostMillis);
     for (const { pod, nodeName } of started) run.start(indexOf(pod.uid), now, nodeName);
-    const pods = run.jobOf(indexOf((started[0] ?? stopped[0]).pod.uid));
+    this.#setEnds(job, indexOf((started[0] ?? stopped[0]).pod.uid));
+  }
+
+  /** @param member one of the job's pods */
+  #setEnds(job: Job, member: number): void {
+    const run = this.#run;
+    const pods = run.jobOf(member);
     // The pods of an elastic job share its work, and end together.
     const shared = job.minPods < job.pods ? this.#longestOf(pods) : null;
     for (const at of pods) {

@@ -7,6 +7,7 @@
 import { GPU_MILLI } from "../../../scheduler/mod.ts";
 import { linkedGroups } from "./dependencies.ts";
 import { type EstimateFactors, withEstimates } from "./estimates.ts";
+import type { ModelSource } from "./model/load_model.ts";
 import { SeededRandom } from "./random.ts";
 import type { SimulatedPod, Workload } from "./workload.ts";
 
@@ -86,6 +87,8 @@ export interface Sampling {
   readonly scale: number;
   /** Replaces the estimates of the trace; absent or null = they are used. */
   readonly estimates?: EstimateFactors | null;
+  /** Absent = none. It needs times, and so no demand. */
+  readonly model?: ModelSource;
 }
 
 /** The workload of a seed, which is the same for all policies. */

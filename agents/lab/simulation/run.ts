@@ -9,6 +9,7 @@ import {
   type PodRow,
   type PodSpecRow,
   type PodTemplate,
+  type Power,
   type Profile,
   Scheduler,
   sortByName,
@@ -22,7 +23,11 @@ import { type ClusterMeans, ClusterMeter } from "./cluster_meter.ts";
 import { Departures } from "./departures.ts";
 import { Dependencies } from "./dependencies.ts";
 import { type Dispatcher, type RunState, uidOf } from "./dispatcher.ts";
+import type { OwnMetrics } from "./figures.ts";
 import { type GpuSample, GpuSampler } from "./gpu_samples.ts";
+import type { LoadedModel } from "./model/load_model.ts";
+import { type NodeSwitch, ownMetricsOf } from "./model/own_metrics.ts";
+import { Speeds } from "./model/speeds.ts";
 import { PlacementDispatcher } from "./placement_dispatcher.ts";
 import { PodTimes, type TimesResult } from "./pod_times.ts";
 import type { Policy } from "./policies/policies.ts";
@@ -37,6 +42,10 @@ export interface RunInput {
   readonly policy: Policy;
   readonly seed: number;
   readonly typicalPods: readonly TypicalPod[];
+  /** The caller closes it. */
+  readonly model?: LoadedModel;
+  /** True if the result has the `history` of its pods. */
+  readonly hasHistory?: boolean;
   readonly watch?: DecisionWatch;
   /** Calls `step` until it returns false. @returns why it stopped earlier, "" = it did not */
   readonly drive?: (step: () => boolean) => string;
@@ -59,6 +68,10 @@ export interface RunResult extends TimesResult {
   readonly unschedulable: number;
   /** Pods evicted by the policy or for a higher priority; each is pending again. */
   readonly preemptions: number;
+  /** Pods that the policy rejected; absent = none. */
+  readonly rejected?: number;
+  /** Of the model; absent = it has none. */
+  readonly metrics?: OwnMetrics;
   readonly means: ClusterMeans;
   readonly mostNodesUsed: number;
   readonly energyKwh: number;
@@ -111,6 +124,10 @@ export function run(input: RunInput): RunResult {
   }
 }
 
+function hasMetrics(model?: LoadedModel): model is LoadedModel {
+  return Object.keys(model?.metrics ?? {}).length > 0;
+}
+
 class Run implements RunState {
   readonly workload: Workload;
   readonly scheduler: Scheduler;
@@ -128,6 +145,9 @@ class Run implements RunState {
   readonly #dependencies: Dependencies | null;
   /** Arrival times of pods that waited for another pod's end. */
   readonly #arrivals = new Map<number, number>();
+  /** null = each job has the speed of its trace. */
+  readonly #speeds: Speeds | null;
+  readonly #switches: NodeSwitch[] = [];
   readonly #limitGarbage = garbageLimit(GARBAGE_BYTES);
   /** Indexes of the next pod and of the next change of a node. */
   #next = 0;
@@ -135,6 +155,7 @@ class Run implements RunState {
   #steps = 0;
   #arrived = 0;
   #ended = 0;
+  #rejected = 0;
   #preemptions = 0;
   #problem = "";
   /** True if the run has ended although events were left. */
@@ -145,13 +166,14 @@ class Run implements RunState {
   #idle: Pick<RunResult, "means" | "energyKwh"> | null = null;
 
   constructor(input: RunInput) {
-    const { workload, policy, seed, typicalPods } = input;
+    const { workload, policy, seed, typicalPods, model } = input;
     this.#input = input;
     this.workload = workload;
     this.#placements = new Array(workload.pods.length).fill("");
     this.#departures = new Departures(workload.pods.length);
     this.#admission = new Admission(workload);
-    this.#times = new PodTimes(workload);
+    this.#times = new PodTimes(workload, input.hasHistory || hasMetrics(model));
+    this.#speeds = model?.hasSpeed ? new Speeds(this, model) : null;
     const onProblem = (message: string) => void (this.#problem ||= message);
     const profile = policy.profile({ typicalPods, onProblem, isPreemptive: workload.isPreemptive });
     const isSmall = workload.nodes.length + (workload.nodeChanges?.length ?? 0) <= FEW_NODES;
@@ -162,8 +184,8 @@ class Run implements RunState {
     const nodes = policy.queue ? sortByName(workload.nodes, ({ name }) => name) : workload.nodes;
     for (const node of nodes) this.scheduler.setNode(node, 0);
     this.#dispatcher = policy.queue
-      ? new QueueDispatcher(this, policy.queue())
-      : new PlacementDispatcher(this);
+      ? new QueueDispatcher(this, policy.queue(), model?.bootMillis ?? 0)
+      : new PlacementDispatcher(this, this.#speeds !== null);
     this.#dependencies = Dependencies.of(workload.pods);
     this.#sampler = hasGpus(workload) ? new GpuSampler(this.scheduler, typicalPods) : null;
     const start = workload.pods[0]?.arrivalMillis ?? 0;
@@ -215,7 +237,7 @@ class Run implements RunState {
       if (!isBatch) break;
     }
     for (const at of arrived) this.#arrive(at, now);
-    this.#abortFor(this.#dispatcher.schedule(now));
+    this.#schedule(now);
     this.#meter.refresh();
     for (const at of arrived) this.#sampler?.arrived(gpuMilliOf(pods[at]));
     const steps = ++this.#steps;
@@ -224,6 +246,30 @@ class Run implements RunState {
       this.#input.onProgress?.((this.#arrived + this.#ended) / (2 * pods.length));
     }
     return !this.#isAborted;
+  }
+
+  /** A rejection is reported to the policy, and can admit other jobs, so it causes another call. */
+  #schedule(now: number): void {
+    const switches = this.#switches.length;
+    for (let rejected = -1; rejected < this.#rejected && !this.#isAborted;) {
+      rejected = this.#rejected;
+      this.#abortFor(this.#dispatcher.schedule(now));
+    }
+    if (this.#switches.length > switches) this.#meter.checkAgain();
+    if (this.#speeds !== null && !this.#isAborted) this.#applySpeeds(this.#speeds, now);
+  }
+
+  #applySpeeds(speeds: Speeds, now: number): void {
+    this.#callModel(() => speeds.apply(this.#dispatcher, now));
+  }
+
+  /** @returns undefined if the model fails, which ends the run */
+  #callModel<T>(call: () => T): T | undefined {
+    try {
+      return call();
+    } catch (error) {
+      return void this.#abortFor(`model ${this.#input.model!.name}: ${(error as Error).message}`);
+    }
   }
 
   #nextArrivalMillis(): number {
@@ -257,7 +303,7 @@ class Run implements RunState {
   }
 
   get #pendingCount(): number {
-    return this.#arrived - this.#ended - this.scheduler.table.placedCount;
+    return this.#arrived - this.#ended - this.#rejected - this.scheduler.table.placedCount;
   }
 
   /** Pods of a removed node are scheduled again. */
@@ -267,6 +313,11 @@ class Run implements RunState {
     const lost = node === null && row >= 0 ? [...table.podsAt(row)] : [];
     if (node === null) this.scheduler.removeNode(name, now);
     else this.scheduler.setNode(node, now);
+    if (node === null || row < 0) {
+      this.#switches.push({ name, atMillis: now, isOn: node !== null });
+      this.#meter.switchedOff.delete(name);
+    }
+    this.#speeds?.nodeChanged(name);
     this.#dispatcher.nodeChanged(name, lost, now);
     this.#meter.checkAgain();
   }
@@ -285,6 +336,7 @@ class Run implements RunState {
   #depart(at: number, now: number): void {
     if (++this.#ended % COLLECTION_PODS === 0) this.#limitGarbage();
     this.#times.end(at, now);
+    this.#speeds?.podChanged(at, this.#placements[at]);
     this.#dispatcher.end(at, now);
     for (const job of this.#admission.end(at)) this.#dispatcher.submit(job, now);
   }
@@ -292,12 +344,28 @@ class Run implements RunState {
   start(at: number, now: number, nodeName: string): void {
     this.#placements[at] = nodeName;
     this.#times.start(at, now, nodeName);
+    this.#speeds?.podChanged(at, nodeName);
     if (this.#idle !== null) this.#idle = this.#measure();
   }
 
   stop(at: number, now: number, isEviction: boolean, lostMillis?: number): void {
     if (isEviction) this.#preemptions++;
     this.#times.stop(at, now, lostMillis);
+    this.#speeds?.podChanged(at, this.#placements[at]);
+  }
+
+  reject(job: readonly number[], now: number): void {
+    for (const at of job) {
+      this.#rejected++;
+      this.#times.reject(at, now);
+      for (const admitted of this.#admission.end(at)) this.#dispatcher.submit(admitted, now);
+    }
+  }
+
+  setPower(name: string, power: Power, now: number): void {
+    this.#switches.push({ name, atMillis: now, isOn: power !== "off" });
+    if (power === "off") this.#meter.switchedOff.add(name);
+    else this.#meter.switchedOff.delete(name);
   }
 
   setEnd(at: number, atMillis: number): void {
@@ -346,8 +414,19 @@ class Run implements RunState {
     return { means, energyKwh: meter.energyKwh };
   }
 
+  #ownMetrics({ jobs }: TimesResult): OwnMetrics | undefined {
+    const { model, workload } = this.#input;
+    if (!hasMetrics(model)) return undefined;
+    const record = { workload, pods: jobs!.pods!, switches: this.#switches };
+    const isValid = this.#problem === "";
+    return isValid && this.#callModel(() => ownMetricsOf(model, record)) ||
+      ownMetricsOf(model, null);
+  }
+
   #result(): RunResult {
     const { policy, seed, workload } = this.#input;
+    const times = this.#times.result();
+    const metrics = this.#ownMetrics(times);
     const isComplete = !this.#isAborted && this.#problem === "";
     const overlooked = isComplete ? this.#findOverlooked() : "";
     // Only a queue policy knows whether it would ever start a job that fits.
@@ -364,7 +443,9 @@ class Run implements RunState {
       pods: workload.pods.length,
       unschedulable: this.#pendingCount,
       preemptions: this.#preemptions,
-      ...this.#times.result(),
+      ...this.#rejected > 0 && { rejected: this.#rejected },
+      ...metrics && { metrics },
+      ...times,
       ...(workload.isUntimed ? null : this.#idle) ?? this.#measure(),
       mostNodesUsed: this.#meter.mostNodesUsed,
       problem: this.#problem || lost || (policy.queue ? "" : overlooked),
@@ -374,6 +455,9 @@ class Run implements RunState {
       isSampled: workload.isSampled ?? false,
       isUntimed: workload.isUntimed ?? false,
     };
-    return { ...result, bounds: boundsOf(workload, result) };
+    // The bounds assume the durations of the trace.
+    if (this.#speeds !== null) return result;
+    const unschedulable = workload.pods.length - this.#ended - this.scheduler.table.placedCount;
+    return { ...result, bounds: boundsOf(workload, { ...result, unschedulable }) };
   }
 }

@@ -318,6 +318,17 @@ class Cluster:
     def wake(self, at_millis):
         self._call("wake", at_millis)
 
+    def reject(self, job):
+        self._act("reject", job)
+
+    def switch_off(self, node):
+        self._before_action()
+        self._call("switchOff", node)
+
+    def switch_on(self, node):
+        self._before_action()
+        self._call("switchOn", node)
+
 
 def _plain(value):
     """Converts the numbers and arrays of numpy, and other iterables. Other values become texts."""

@@ -7,9 +7,9 @@ import type { Call } from "./messages.ts";
 
 /** Methods whose first argument is a job, and whose results are plain data. */
 const QUESTIONS = ["fits", "filter", "scores", "reserve", "unreserve", "rank"];
-const ACTIONS = ["start", "bind", "evict", "migrate", "resize", "hold", "release"];
+const ACTIONS = ["start", "bind", "evict", "migrate", "resize", "hold", "release", "reject"];
 /** Methods without jobs in their arguments and results. */
-const PLAIN = ["queues", "usage", "wake"];
+const PLAIN = ["queues", "usage", "wake", "switchOff", "switchOn"];
 const ITERATIONS = ["pending", "fitting", "contenders"];
 const OTHERS = ["first", "running", "job", "nodes", "node", "victims", "startFitting"];
 const NAMES = [...QUESTIONS, ...ACTIONS, ...PLAIN, ...ITERATIONS, ...OTHERS, "open", "next"].sort();
@@ -150,9 +150,8 @@ export class ClusterCalls {
     throw new Error(`there is no call ${JSON.stringify(name)}; the calls are ${NAMES.join(", ")}`);
   }
 
-  #nodeOf({ name, labels, capacity, free, freeGpuMilli, gpuModel, jobs }: ClusterNode): object {
-    const ids = jobs.map((job) => this.#id(job));
-    return { name, labels, capacity, free, freeGpuMilli, gpuModel, jobs: ids };
+  #nodeOf(node: ClusterNode): object {
+    return { ...node, jobs: node.jobs.map((job) => this.#id(job)) };
   }
 
   #id(job: Job | undefined): number | null {

@@ -3,6 +3,7 @@
  * The scheduler sends a request. Until the policy sends its result, it can make calls, during which
  * the scheduler can send further requests. `agents/docs/python.md` lists the calls.
  */
+import type { PolicyParameters } from "../../../../scheduler/mod.ts";
 
 /** Precedes each message of a policy's process. Its other output is the policy's own. */
 export const MARK = "\x1e";
@@ -22,6 +23,8 @@ export interface Members {
   readonly functions: readonly string[];
   readonly placement?: string | null;
   readonly oracle?: boolean | null;
+  /** The defaults. */
+  readonly parameters?: PolicyParameters | null;
   /** True if the process reads the field `fitting` of messages. */
   readonly looksAhead?: boolean;
 }

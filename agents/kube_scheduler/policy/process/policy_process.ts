@@ -53,13 +53,16 @@ export class PolicyProcess {
   /** Why the process was stopped; "" = it runs. */
   #end = "";
 
-  /** Starts to load the policy; `loaded` or `whenLoaded` must follow. */
-  constructor({ path, text }: PolicyFile) {
+  /**
+   * Starts to load the policy; `loaded` or `whenLoaded` must follow.
+   * @param more members of the request, for Python
+   */
+  constructor({ path, text }: PolicyFile, more: object = {}) {
     this.#path = resolve(path);
     this.#child = spawn(path);
     this.#child.unref();
     this.#pipes = new Pipes(this.#child.pid);
-    const request = { request: "load", path: this.#path, text };
+    const request = { request: "load", path: this.#path, text, ...more };
     this.#guard("loading", new Budget(LOAD_MILLIS), () => this.#send(request));
   }
 

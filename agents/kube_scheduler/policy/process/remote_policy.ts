@@ -5,6 +5,7 @@ import {
   type Plugin,
   type PolicyNode,
   type PolicyPod,
+  type PolicyRun,
   type QueuePolicy,
   type Rank,
   toPolicy,
@@ -16,10 +17,13 @@ import type { PolicyProcess } from "./policy_process.ts";
 export type Requests = Pick<PolicyProcess, "request">;
 
 /** Errors: throws if they are not those of a policy. */
-export function checkMembers({ functions, placement }: Members): void {
+export function checkMembers({ functions, placement, parameters }: Members, run?: PolicyRun): void {
   try {
     const stubs = Object.fromEntries(functions.map((name) => [name, () => {}]));
-    toPolicy({ ...stubs, placement: placement ?? undefined });
+    toPolicy(
+      { ...stubs, placement: placement ?? undefined, parameters: parameters ?? undefined },
+      run,
+    );
   } catch (error) {
     throw new Error(`it ${(error as Error).message}`);
   }

@@ -1,4 +1,4 @@
-"""The process of a policy in Python: loads its module, then serves requests one at a time."""
+"""The process of a policy or a model in Python: loads its module, then serves requests one at a time."""
 import ast
 import faulthandler
 import os
@@ -9,6 +9,7 @@ import time
 import types
 
 try:
+    import balsa_model
     from balsa_policy import Cluster, ClusterError, Record, _format, _parse
 except ImportError as error:
     # The response to the request `load`.
@@ -18,6 +19,7 @@ except ImportError as error:
     os._exit(1)
 
 FUNCTIONS = ("order", "queue", "schedule", "filter", "score", "close")
+MODEL_MEMBERS = ("speed", "metrics", "maximize", "boot_millis")
 MARK = b"\x1e"
 # Maximum length of a filter's reason.
 MAX_CHARACTERS = 200
@@ -66,16 +68,18 @@ def restrict(memory_mib):
     sys.addaudithook(audit)
 
 
-def check_unused(tree):
-    """A public function that the module never uses is probably a misspelled member."""
-    used = {it.id for it in ast.walk(tree) if isinstance(it, ast.Name)}.union(FUNCTIONS)
-    for it in tree.body:
-        is_plain = isinstance(it, ast.FunctionDef) and not it.decorator_list
-        if is_plain and it.name not in used and not it.name.startswith("_"):
+def unused_functions(tree, kind, members):
+    """Returns the public functions that the module never uses; others than `members` are typos."""
+    used = {it.id for it in ast.walk(tree) if isinstance(it, ast.Name)}
+    plain = [it for it in tree.body if isinstance(it, ast.FunctionDef) and not it.decorator_list]
+    unused = [it for it in plain if it.name not in used and not it.name.startswith("_")]
+    for it in unused:
+        if it.name not in members:
             raise InvalidPolicy(
-                "the function %s (line %d) is never called; the functions of a policy are %s, and "
-                "the names of unused ones start with _" % (it.name, it.lineno, ", ".join(FUNCTIONS))
+                "the function %s (line %d) is never called; the functions of a %s are %s, and the "
+                "names of unused ones start with _" % (it.name, it.lineno, kind, ", ".join(members))
             )
+    return [it.name for it in unused]
 
 
 def check_returned(value):
@@ -145,7 +149,9 @@ class Runner:
 
     def result_of(self, name, message):
         if name == "load":
-            return self.load(message["path"], message["text"])
+            return self.load_model(message) if message.get("isModel") else self.load(message)
+        if name in ("speed", "metrics"):
+            return getattr(balsa_model, name)(self.functions[name], message["input"])
         function = self.functions[name]
         if name == "schedule":
             check_returned(function(self.cluster))
@@ -170,7 +176,8 @@ class Runner:
                 problem = problem or self.describe(error)
         return {"values": values, "problem": problem}
 
-    def load(self, path, text):
+    def execute(self, path, text, kind, functions):
+        """Returns the module's variables, and the names of the functions that it never uses."""
         self.path = path
         sys.path.insert(0, os.path.dirname(path))
         sys.argv = [path]
@@ -178,11 +185,27 @@ class Runner:
         if "BALSA_POLICY_MEMORY_MIB" in os.environ:
             restrict(int(os.environ["BALSA_POLICY_MEMORY_MIB"]))
         tree = ast.parse(text, path)
-        check_unused(tree)
+        unused = unused_functions(tree, kind, functions)
         module = sys.modules["__policy__"] = types.ModuleType("__policy__")
         module.__file__ = path
         exec(compile(tree, path, "exec"), module.__dict__)
-        members = module.__dict__
+        return module.__dict__, unused
+
+    def load_model(self, message):
+        members, _ = self.execute(message["path"], message["text"], "model", ("speed",))
+        self.functions = {it: members[it] for it in MODEL_MEMBERS if it in members}
+        return self.described(self.functions)
+
+    def described(self, value):
+        """Replaces functions, which JSON lacks."""
+        if isinstance(value, dict):
+            return {name: self.described(it) for name, it in value.items()}
+        return {"$function": True} if callable(value) else value
+
+    def load(self, message):
+        members, unused = self.execute(
+            message["path"], message["text"], "policy", FUNCTIONS + ("setup",)
+        )
         # A list named `queue` is the policy's own state.
         self.functions = {it: members[it] for it in FUNCTIONS if callable(members.get(it))}
         for name, function in self.functions.items():
@@ -192,8 +215,14 @@ class Runner:
         if not set(self.functions) - {"close"} and placement is None:
             raise InvalidPolicy("it defines none of the functions " + ", ".join(FUNCTIONS[:-1]))
         oracle = members.get("oracle") is True
-        functions = list(self.functions)
-        return {"functions": functions, "placement": placement, "oracle": oracle, "looksAhead": True}
+        result = {"functions": list(self.functions), "placement": placement, "oracle": oracle}
+        # A module that calls its `setup` itself means its own function, and its own `parameters`.
+        if "setup" in unused:
+            defaults = members.get("parameters", {})
+            values = {**defaults, **message.get("parameters", {})}
+            members["setup"](Record({"seed": message.get("seed", 0), "parameters": values}))
+            result.update(functions=result["functions"] + ["setup"], parameters=defaults)
+        return {**result, "looksAhead": True}
 
     def describe(self, error):
         """The error, with the innermost place in the policy's directory."""

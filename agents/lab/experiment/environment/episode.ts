@@ -1,10 +1,14 @@
 /** One run in which an agent chooses the nodes; `agents/docs/experiments.md` has the messages. */
 import { buildProfile, type Plugin } from "../../../../scheduler/mod.ts";
-import { metricsOf } from "../../simulation/figures.ts";
+import { metricsOf, problemOf } from "../../simulation/figures.ts";
+import type { LoadedModel } from "../../simulation/model/load_model.ts";
 import { GPU_FILTERS, type Policy } from "../../simulation/policies/policies.ts";
 import { type Sampling, workloadOf } from "../../simulation/resample.ts";
 import { run, typicalPodsIn } from "../../simulation/run.ts";
 import { remembered } from "./remembered_filter.ts";
+
+/** All episodes share one instance of its model. */
+export type EpisodeWorkload = Sampling & { readonly loadedModel?: LoadedModel };
 
 type Cycle = Parameters<NonNullable<Plugin["prepareScore"]>>[0];
 type Table = Cycle["table"];
@@ -19,7 +23,7 @@ export type Ask = (observation: object, isFeasible: (node: number) => boolean) =
 const COSTLY_FILTERS = ["NodeResourcesFit", "GpuShare"];
 
 /** @returns the last message */
-export function runEpisode(sampling: Sampling, seed: number, ask: Ask): object {
+export function runEpisode(sampling: EpisodeWorkload, seed: number, ask: Ask): object {
   const observer = new Observer();
   const plugin: Plugin = {
     name: "Agent",
@@ -47,7 +51,14 @@ export function runEpisode(sampling: Sampling, seed: number, ask: Ask): object {
     }),
   };
   const workload = workloadOf(sampling, seed);
-  const result = run({ workload, policy, seed, typicalPods: typicalPodsIn(sampling.trace) });
+  const result = run({
+    workload,
+    policy,
+    seed,
+    typicalPods: typicalPodsIn(sampling.trace),
+    model: sampling.loadedModel,
+  });
+  if (problemOf(result) !== "") return { error: problemOf(result) };
   return { done: true, reward: observer.reward(), metrics: metricsOf(result) };
 }
 

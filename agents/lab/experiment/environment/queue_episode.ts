@@ -4,8 +4,9 @@ import { ClusterCalls } from "../../../kube_scheduler/policy/process/cluster_cal
 import type { Call } from "../../../kube_scheduler/policy/process/messages.ts";
 import { metricsOf, problemOf } from "../../simulation/figures.ts";
 import { fromModule } from "../../simulation/policies/load_policy.ts";
-import { type Sampling, workloadOf } from "../../simulation/resample.ts";
+import { workloadOf } from "../../simulation/resample.ts";
 import { run, typicalPodsIn } from "../../simulation/run.ts";
+import type { EpisodeWorkload } from "./episode.ts";
 
 export type QueueSettings = Pick<QueuePolicy, "placement" | "oracle">;
 
@@ -17,7 +18,7 @@ export type AskQueue = (observation: object, respond: (calls: readonly Call[]) =
  * Errors: throws the errors of `ask`.
  */
 export function runQueueEpisode(
-  sampling: Sampling,
+  sampling: EpisodeWorkload,
   seed: number,
   settings: QueueSettings,
   ask: AskQueue,
@@ -49,7 +50,8 @@ export function runQueueEpisode(
   };
   const policy = fromModule("agent", { ...settings, schedule });
   const workload = workloadOf(sampling, seed);
-  const result = run({ workload, policy, seed, typicalPods: typicalPodsIn(sampling.trace), drive });
+  const typicalPods = typicalPodsIn(sampling.trace);
+  const result = run({ workload, policy, seed, typicalPods, drive, model: sampling.loadedModel });
   if (problemOf(result) !== "") return { error: problemOf(result) };
   return { done: true, truncated, reward: 0, metrics: metricsOf(result) };
 }

@@ -1,11 +1,11 @@
 /** PURE. The lines that an agent sends to `balsa experiment env`. */
 import { PLACEMENTS } from "../../../../scheduler/mod.ts";
 import { type Call, parseMessage } from "../../../kube_scheduler/policy/process/messages.ts";
-import type { Sampling } from "../../simulation/resample.ts";
+import type { EpisodeWorkload } from "./episode.ts";
 import type { QueueSettings } from "./queue_episode.ts";
 
 export interface Reset {
-  readonly sampling: Sampling;
+  readonly sampling: EpisodeWorkload;
   readonly seed: number;
   /** null = the agent only chooses nodes. */
   readonly queue: QueueSettings | null;
@@ -30,7 +30,7 @@ type Invalid = { readonly error: string };
 
 export function parseRequest(
   line: string,
-  workloads: ReadonlyMap<string, Sampling>,
+  workloads: ReadonlyMap<string, EpisodeWorkload>,
 ): Reset | Action | Invalid {
   let request: Members;
   try {
@@ -51,7 +51,10 @@ export function parseRequest(
     : { error: EXPECTED.queue };
 }
 
-function parseReset(reset: Members, workloads: ReadonlyMap<string, Sampling>): Reset | Invalid {
+function parseReset(
+  reset: Members,
+  workloads: ReadonlyMap<string, EpisodeWorkload>,
+): Reset | Invalid {
   const unknown = findUnknown(reset, RESET_MEMBERS);
   if (unknown !== null) return unknown;
   const names = [...workloads.keys()];

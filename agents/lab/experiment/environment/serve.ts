@@ -1,9 +1,10 @@
 /** `balsa experiment env`: episodes over JSON lines. The scheduler blocks while the agent decides. */
 import { type Lines, standardLines } from "../../../machine/standard_lines.ts";
 import { describeSkipped } from "../../simulation/describe_skipped.ts";
-import type { Sampling } from "../../simulation/resample.ts";
+import { loadModel } from "../../simulation/model/load_model.ts";
+import { divertConsole } from "../../simulation/policies/divert_console.ts";
 import { type Experiment, loadEntry } from "../experiment_file.ts";
-import { type Ask, runEpisode } from "./episode.ts";
+import { type Ask, type EpisodeWorkload, runEpisode } from "./episode.ts";
 import { type AskQueue, runQueueEpisode } from "./queue_episode.ts";
 import { type Action, EXPECTED, parseRequest, type Reset } from "./requests.ts";
 
@@ -21,22 +22,30 @@ class Interrupted extends Error {
 
 /** Errors: rejects with StartupError, TextFileError. */
 export async function serveEnvironment(experiment: Experiment): Promise<0> {
-  const workloads = new Map<string, Sampling>();
+  // The standard output has only the responses.
+  using _console = divertConsole();
+  const workloads = new Map<string, EpisodeWorkload>();
   for (const entry of experiment.workloads) {
     const { skipped, ...sampling } = await loadEntry(entry);
     for (const line of describeSkipped(skipped)) console.error(line);
-    workloads.set(entry.name, sampling);
+    const loadedModel = sampling.model && await loadModel(sampling.model);
+    workloads.set(entry.name, { ...sampling, loadedModel });
   }
   try {
     serve(workloads, standardLines(MAX_LINE_CHARACTERS));
   } catch (error) {
     if (!(error instanceof Deno.errors.BrokenPipe)) throw error;
+  } finally {
+    for (const { loadedModel } of workloads.values()) loadedModel?.close();
   }
   return 0;
 }
 
 /** Responds to each line with one line, until the input ends. */
-export function serve(workloads: ReadonlyMap<string, Sampling>, { receive, send }: Channel): void {
+export function serve(
+  workloads: ReadonlyMap<string, EpisodeWorkload>,
+  { receive, send }: Channel,
+): void {
   /**
    * Reads lines until `accept` returns a result.
    * Errors: throws Interrupted.

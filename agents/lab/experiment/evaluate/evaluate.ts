@@ -1,14 +1,14 @@
 /** `balsa experiment score`: one score for a policy, for programs that search for policies. */
+import type { PolicyParameters } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { TextFileError } from "../../../machine/text_file.ts";
 import { describeSkipped } from "../../simulation/describe_skipped.ts";
-import { type Figure, FIGURES } from "../../simulation/figures.ts";
-import { locatePolicy } from "../../simulation/policies/load_policy.ts";
+import { locatePolicy, withParameters } from "../../simulation/policies/load_policy.ts";
 import { type Sampling, workloadOf } from "../../simulation/resample.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
 import { run } from "../../simulation/run.ts";
 import { type Estimate, estimate, meanOf } from "../../simulation/statistics.ts";
-import { type Experiment, loadEntry } from "../experiment_file.ts";
+import { directionOf, type Experiment, loadEntry } from "../experiment_file.ts";
 import {
   type Limits,
   type Metrics,
@@ -23,6 +23,8 @@ export interface EvaluateOptions extends Limits {
   readonly heldOut: boolean;
   /** Policy to compare with; null = none. */
   readonly baseline: string | null;
+  /** Of the policy, not of the baseline. */
+  readonly parameters?: PolicyParameters;
 }
 
 export interface Failure extends Problem {
@@ -63,16 +65,19 @@ export async function evaluate(policy: string, options: EvaluateOptions): Promis
   const { experiment: { seeds, metric }, heldOut, baseline } = options;
   const workloads = await loadWorkloads(options);
   const head = { schemaVersion: 1, policy, metric, heldOut, seeds } as const;
+  const isHigherBetter = directionOf(metric, workloads) === "higher";
   const ours = await measure(policy, workloads, options);
   if ("reason" in ours) return { ...head, score: null, failure: ours, workloads: [] };
-  const theirs = baseline === null ? null : await measure(baseline, workloads, options);
+  const theirs = baseline === null
+    ? null
+    : await measure(baseline, workloads, { ...options, parameters: {} });
   if (theirs !== null && "reason" in theirs) {
     throw new StartupError(`--baseline ${baseline} failed: ${theirs.message}`);
   }
-  const figure = FIGURES.find(({ name }) => name === metric)!;
+  const scoreOf = (metrics: Metrics) => isHigherBetter ? metrics[metric] : 0 - metrics[metric];
   /** One per seed: the mean over some workloads. */
   const scoresOf = (runs: readonly (readonly Metrics[])[]) =>
-    seeds.map((_, at) => meanOf(runs.map((bySeed) => scoreOf(figure, bySeed[at]))));
+    seeds.map((_, at) => meanOf(runs.map((bySeed) => scoreOf(bySeed[at]))));
   const summarise = (from: number, to: number) => {
     const scores = scoresOf(ours.slice(from, to));
     if (theirs === null) return { score: meanOf(scores) };
@@ -123,7 +128,11 @@ async function measure(
 ): Promise<Metrics[][] | Failure> {
   const { seeds, metric } = options.experiment;
   const { runs, problem } = await locatePolicy(policy).then(
-    (policy) => runLimited({ policy, workloads, seeds }, options),
+    (policy) =>
+      runLimited(
+        { policy: withParameters(policy, options.parameters ?? {}), workloads, seeds },
+        options,
+      ),
     (error): Outcome => {
       if (!(error instanceof StartupError || error instanceof TextFileError)) throw error;
       return { runs: [], problem: { reason: "load", message: error.message } };
@@ -133,7 +142,7 @@ async function measure(
   for (const [index, workload] of workloads.entries()) {
     for (const [at, seed] of seeds.entries()) {
       const metrics = runs[index * seeds.length + at];
-      const found = metrics === undefined ? problem : findUnplaced(workload, seed, metrics);
+      const found = metrics === undefined ? problem : findUnplaced(workload, seed, metrics, metric);
       if (found !== null) return { ...found, workload: workload.name, seed };
       if (metrics[metric] !== undefined) continue;
       throw new StartupError(
@@ -144,10 +153,19 @@ async function measure(
   return workloads.map((_, at) => runs.slice(at * seeds.length, (at + 1) * seeds.length));
 }
 
-/** Times count only pods that ran, so a policy could improve them by rejecting pods. */
-function findUnplaced(sampling: Sampling, seed: number, metrics: Metrics): Problem | null {
-  const { demandPercent, trace } = sampling;
-  const count = metrics.unschedulable_pods;
+/**
+ * Times count only pods that ran, so a policy could improve them by rejecting pods. A metric of a
+ * model has to set the price of a rejection itself.
+ */
+function findUnplaced(
+  sampling: Sampling,
+  seed: number,
+  metrics: Metrics,
+  scored: string,
+): Problem | null {
+  const { demandPercent, trace, model } = sampling;
+  const rejected = model?.metrics[scored] === undefined ? metrics.rejected_pods ?? 0 : 0;
+  const count = metrics.unschedulable_pods + rejected;
   if (count === 0 || demandPercent !== null) return null;
   // If pods keep their nodes, better and worse policies differ in the number that they place.
   if (trace.pods.some(({ durationMillis }) => durationMillis === null)) return null;
@@ -158,11 +176,6 @@ function findUnplaced(sampling: Sampling, seed: number, metrics: Metrics): Probl
     reason: "unplaced",
     message: `${count} pods never got a node; with first-fit, ${unschedulable} don't`,
   };
-}
-
-/** Higher is better. */
-function scoreOf({ name, better }: Figure, metrics: Metrics): number {
-  return better === "higher" ? metrics[name] : 0 - metrics[name];
 }
 
 function meansOf(runs: readonly Metrics[]): Metrics {

@@ -3,7 +3,9 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { serialize } from "node:v8";
 import { isPython } from "../../../kube_scheduler/policy/process/policy_process.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
 import type { PolicySource } from "../../simulation/policies/load_policy.ts";
+import { policyFiles } from "../../simulation/report/provenance.ts";
 import type { Sampling } from "../../simulation/resample.ts";
 
 export interface Assignment {
@@ -41,9 +43,10 @@ const POLL_MILLIS = 50;
 /** Output beyond this is dropped, so that a policy can't fill the memory of this process. */
 const MAX_CHARACTERS = 64 * 1024;
 
+/** Errors: rejects with StartupError if the policy can't be restricted. */
 export async function runLimited(work: Omit<Assignment, "mark">, limits: Limits): Promise<Outcome> {
   const mark = crypto.randomUUID();
-  const child = spawn(work.policy, limits);
+  const child = spawn(await permissionsFor(work), limits);
   const runs: Metrics[] = [];
   let problem: Problem | null = null;
   const stop = (cause: Problem) => {
@@ -82,13 +85,33 @@ export async function runLimited(work: Omit<Assignment, "mark">, limits: Limits)
   return { runs, problem: problem ?? { reason: "crash", message } };
 }
 
-function spawn(policy: PolicySource, { timeSeconds, memoryMib }: Limits): Deno.ChildProcess {
-  const path = policy.kind === "module" ? fileURLToPath(policy.url) : null;
-  // Deno needs this permission to import a module, and the files that it imports. A policy in
-  // Python runs in a further process, which `run_policy.py` restricts.
-  const permissions = path === null
-    ? []
-    : [isPython(path) ? "--allow-all" : `--allow-read=${dirname(path).replaceAll(",", ",,")}`];
+/**
+ * Deno needs a permission to import a module, and the files that it imports. Python runs in a
+ * further process, which `run_policy.py` restricts.
+ */
+async function permissionsFor({ policy, workloads }: Omit<Assignment, "mark">): Promise<string[]> {
+  const own = policy.kind === "module" ? [fileURLToPath(policy.url)] : [];
+  const models = workloads.flatMap(({ model }) => model?.path ?? []);
+  const python = [...own, ...models].find(isPython);
+  if (python !== undefined && own.every(isPython)) return ["--allow-all"];
+  if (python !== undefined) {
+    throw new StartupError(
+      `the process of a scored policy in TypeScript must not start Python for ${python}; ` +
+        "write the model in TypeScript, or the policy in Python",
+    );
+  }
+  const paths = [
+    ...own.map((it) => dirname(it)),
+    ...(await Promise.all(models.map(policyFiles))).flat(),
+  ];
+  const list = paths.map((path) => path.replaceAll(",", ",,")).join();
+  return paths.length === 0 ? [] : [`--allow-read=${list}`];
+}
+
+function spawn(
+  permissions: readonly string[],
+  { timeSeconds, memoryMib }: Limits,
+): Deno.ChildProcess {
   // Ends a policy that loops, if this process is killed first.
   const cpuSeconds = Math.ceil(timeSeconds * navigator.hardwareConcurrency) + 10;
   return new Deno.Command("/bin/sh", {

@@ -1,6 +1,7 @@
 /** The process of `limited_process.ts`: reads an assignment, and reports each run in a line. */
 import { deserialize } from "node:v8";
 import { metricsOf, problemOf } from "../../simulation/figures.ts";
+import { loadModel } from "../../simulation/model/load_model.ts";
 import { loadPolicy } from "../../simulation/policies/load_policy.ts";
 import { workloadOf } from "../../simulation/resample.ts";
 import { run, typicalPodsIn } from "../../simulation/run.ts";
@@ -20,9 +21,15 @@ function fail(reason: "load" | "error", message: string): never {
 
 for (const sampling of workloads) {
   for (const seed of seeds) {
-    const policy = await loadPolicy(source).catch(({ message }) => fail("load", message));
+    const policy = await loadPolicy(source, undefined, seed).catch(({ message }) =>
+      fail("load", message)
+    );
     const workload = workloadOf(sampling, seed);
-    const result = run({ workload, policy, seed, typicalPods: typicalPodsIn(sampling.trace) });
+    const model = sampling.model &&
+      await loadModel(sampling.model).catch(({ message }) => fail("load", message));
+    const typicalPods = typicalPodsIn(sampling.trace);
+    const result = run({ workload, policy, seed, typicalPods, model });
+    model?.close();
     if (problemOf(result) !== "") fail("error", problemOf(result));
     report({ metrics: metricsOf(result) });
   }

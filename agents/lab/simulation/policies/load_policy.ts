@@ -5,6 +5,8 @@ import {
   CUSTOM_POLICY,
   isQueuePolicy,
   PolicyError,
+  type PolicyParameters,
+  type PolicyRun,
   type ProfileConfig,
   profileOf,
   type QueuePolicy,
@@ -16,14 +18,26 @@ import { createCheckedPolicy, scoreCheckOf, type SeenScores } from "./checked_sc
 import { divertConsole } from "./divert_console.ts";
 import { forbidExit } from "./forbid_exit.ts";
 import { importAfresh } from "./import_afresh.ts";
+import { combinationsOf, type Sweep } from "./parameters.ts";
 import { GPU_FILTERS, POLICIES, type Policy, withGpuShare } from "./policies.ts";
 
 /** Source of a policy, in a form that can be sent to another thread. */
 export type PolicySource =
   /** @param policy its name in `POLICIES` */
   | { readonly kind: "builtIn"; readonly name: string; readonly policy: string }
-  | { readonly kind: "profile"; readonly name: string; readonly profile: ProfileConfig }
-  | { readonly kind: "module"; readonly name: string; readonly url: string };
+  | {
+    readonly kind: "profile";
+    readonly name: string;
+    readonly profile: ProfileConfig;
+    readonly path: string;
+  }
+  /** @param parameters replace the policy's defaults */
+  | {
+    readonly kind: "module";
+    readonly name: string;
+    readonly url: string;
+    readonly parameters?: PolicyParameters;
+  };
 
 /**
  * @param text a policy's name, or the path of a KubeSchedulerConfiguration or of a module
@@ -31,18 +45,53 @@ export type PolicySource =
  */
 export async function findPolicySource(text: string): Promise<PolicySource> {
   const source = await locatePolicy(text);
-  using _console = divertConsole();
-  using _exit = source.kind === "module" && !/\.py$/i.test(source.url) ? forbidExit() : null;
-  (await loadPolicy(source)).close?.();
+  await tryPolicy(source);
   return source;
 }
 
-/** Like `findPolicySource`, with unique names. */
-export async function findPolicySources(texts: readonly string[]): Promise<PolicySource[]> {
+/** Loads and closes a policy. @returns the names of its parameters */
+async function tryPolicy(source: PolicySource): Promise<readonly string[]> {
+  using _console = divertConsole();
+  using _exit = source.kind === "module" && !/\.py$/i.test(source.url) ? forbidExit() : null;
+  const { close, parameters = [] } = await loadPolicy(source);
+  close?.();
+  return parameters;
+}
+
+/**
+ * Like `findPolicySource`, with unique names.
+ * @param sweep a policy is listed once for each combination of the values of its parameters
+ */
+export async function findPolicySources(
+  texts: readonly string[],
+  sweep: Sweep = {},
+): Promise<PolicySource[]> {
   const sources: PolicySource[] = [];
+  const known = new Set<string>();
   // One after the other, because each replaces `console` for a while.
-  for (const text of texts) sources.push(await findPolicySource(text));
-  return nameApart(sources);
+  for (const text of texts) {
+    const source = await locatePolicy(text);
+    const names = await tryPolicy(source);
+    for (const name of names) known.add(name);
+    for (const parameters of combinationsOf(sweep, names)) {
+      const variant = withParameters(source, parameters);
+      if (variant !== source) await tryPolicy(variant);
+      sources.push(variant);
+    }
+  }
+  const unknown = Object.keys(sweep).find((name) => !known.has(name));
+  if (unknown === undefined) return nameApart(sources);
+  throw new StartupError(
+    `no policy has the parameter ${unknown}; they have ${[...known].join(", ") || "none"}`,
+  );
+}
+
+/** The values become part of its name. Errors: throws StartupError if it can't have any. */
+export function withParameters(source: PolicySource, parameters: PolicyParameters): PolicySource {
+  const settings = Object.entries(parameters).map(([name, value]) => `${name}=${value}`);
+  if (settings.length === 0) return source;
+  if (source.kind !== "module") throw new StartupError(`policy ${source.name} has no parameters`);
+  return { ...source, name: [source.name, ...settings].join(" "), parameters };
 }
 
 /** Like `findPolicySource`, but runs no code of a module. */
@@ -62,7 +111,7 @@ export async function locatePolicy(text: string): Promise<PolicySource> {
     if (parsed.kind !== "ok") {
       throw new StartupError(`--policy ${text}: ${parsed.problems.join("; ")}`);
     }
-    return { kind: "profile", name, profile: parsed.config.profiles?.[0] ?? {} };
+    return { kind: "profile", name, profile: parsed.config.profiles?.[0] ?? {}, path: text };
   }
   throw new StartupError(
     `--policy ${text} is neither a file of TypeScript, Python or YAML nor one of ${
@@ -86,11 +135,13 @@ export function nameApart(sources: readonly PolicySource[]): PolicySource[] {
 /**
  * Each call evaluates a module again: call it for each run, so that no state is carried over.
  * @param seen receives each score; absent = one outside of 0..100 is a failure
+ * @param seed of the run
  * Errors: rejects with StartupError if a module is not a policy.
  */
 export async function loadPolicy(
   source: PolicySource,
   seen?: SeenScores,
+  seed = 0,
 ): Promise<Policy> {
   const { name } = source;
   switch (source.kind) {
@@ -101,15 +152,23 @@ export async function loadPolicy(
       const profile = { ...source.profile, filters, schedulerName: undefined };
       return { name, description: "", profile: () => profile };
     }
-    case "module":
-      if (/\.py$/i.test(source.url)) return await loadPython(name, fileURLToPath(source.url), seen);
-      return fromModule(name, await importPolicy(source.url), seen);
+    case "module": {
+      const { url, parameters = {} } = source;
+      const run = { seed, parameters };
+      if (/\.py$/i.test(url)) return await loadPython(name, fileURLToPath(url), run, seen);
+      return fromModule(name, await importPolicy(url, run), seen);
+    }
   }
 }
 
-async function loadPython(name: string, path: string, seen?: SeenScores): Promise<Policy> {
+async function loadPython(
+  name: string,
+  path: string,
+  run: PolicyRun,
+  seen?: SeenScores,
+): Promise<Policy> {
   const { importPython } = await import("./python_policy.ts");
-  const { policy, plugin } = await importPython(path).catch(({ message }) => {
+  const { policy, plugin } = await importPython(path, run).catch(({ message }) => {
     throw new StartupError(`--policy ${path}: ${message}`);
   });
   const loaded = fromModule(name, policy);
@@ -137,14 +196,15 @@ export function fromModule(name: string, policy: QueuePolicy, seen?: SeenScores)
       filters: policy.filter ? [...GPU_FILTERS, CUSTOM_POLICY] : GPU_FILTERS,
     }),
     ...(hasQueue && { queue: () => policy }),
+    parameters: Object.keys(policy.parameters ?? {}),
     close: () => policy.close?.(),
   };
 }
 
-async function importPolicy(url: string): Promise<QueuePolicy> {
+async function importPolicy(url: string, run: PolicyRun): Promise<QueuePolicy> {
   const path = fileURLToPath(url);
   try {
-    return toPolicy((await importAfresh<{ readonly default?: unknown }>(url)).default);
+    return toPolicy((await importAfresh<{ readonly default?: unknown }>(url)).default, run);
   } catch (error) {
     const reason = error instanceof PolicyError ? "" : "can't be loaded: ";
     throw new StartupError(`--policy ${path} ${reason}${(error as Error).message}`);

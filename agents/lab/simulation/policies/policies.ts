@@ -25,6 +25,8 @@ export interface Policy {
   readonly profile: (input: PolicyInput) => ProfileConfig;
   /** Called once per run; absent = the policy only filters and scores nodes. */
   readonly queue?: () => QueuePolicy;
+  /** Names of the values that an experiment can set; absent = none. */
+  readonly parameters?: readonly string[];
   /** Called at the end of each run. */
   readonly close?: () => void;
 }

@@ -1,5 +1,5 @@
 /** A policy in Python for simulations. Each run has a process of its own, so no state is carried over. */
-import type { Plugin, QueuePolicy } from "../../../../scheduler/mod.ts";
+import type { Plugin, PolicyRun, QueuePolicy } from "../../../../scheduler/mod.ts";
 import type { Members } from "../../../kube_scheduler/policy/process/messages.ts";
 import { PolicyProcess } from "../../../kube_scheduler/policy/process/policy_process.ts";
 import {
@@ -12,7 +12,7 @@ import { requireLinux } from "../../../machine/platform.ts";
 import { readTextFile } from "../../../machine/text_file.ts";
 
 /** Time for one call of the policy. */
-const LIMIT_MILLIS = 60_000;
+export const LIMIT_MILLIS = 60_000;
 
 export interface PythonPolicy {
   /** Its `filter` and `score` only show that they exist; its `close` ends the process. */
@@ -24,17 +24,22 @@ export interface PythonPolicy {
 /** By path: a file that is edited during an experiment must not change its later runs. */
 const texts = new Map<string, string>();
 
+/** @param more see `PolicyProcess`. Errors: rejects with StartupError, TextFileError. */
+export async function startPython(path: string, more: object): Promise<PolicyProcess> {
+  requireLinux("a policy or model in Python");
+  if (!texts.has(path)) texts.set(path, await readTextFile(path));
+  return new PolicyProcess({ path, text: texts.get(path)! }, more);
+}
+
 /**
  * Starts the process of one run.
  * Errors: rejects with the reason why the file is not a policy.
  */
-export async function importPython(path: string): Promise<PythonPolicy> {
-  requireLinux("a policy in Python");
-  if (!texts.has(path)) texts.set(path, await readTextFile(path));
-  const process = new PolicyProcess({ path, text: texts.get(path)! });
+export async function importPython(path: string, run: PolicyRun): Promise<PythonPolicy> {
+  const process = await startPython(path, run);
   let members: Members;
   try {
-    checkMembers(members = await process.whenLoaded() as Members);
+    checkMembers(members = await process.whenLoaded() as Members, run);
   } catch (error) {
     process.stop();
     throw error;
@@ -64,6 +69,7 @@ export async function importPython(path: string): Promise<PythonPolicy> {
       ...remoteQueuePolicy(requests, members, LIMIT_MILLIS),
       ...functions.includes("filter") && { filter: () => true },
       ...functions.includes("score") && { score: () => 0 },
+      parameters: members.parameters ?? undefined,
       close,
     },
     plugin: (onProblem, check) =>

@@ -1,7 +1,7 @@
 /** PURE. Comparisons of policies as tables for papers. */
 import type { ComparedFigure, Comparison } from "../compare.ts";
-import { formatBound, formatEstimate, isTelling, MARKS, nameOf } from "../format_table.ts";
-import { NO_BASELINE, SAME_WORKLOAD } from "../format_table.ts";
+import { formatBound, formatEstimate, isTelling, markOf, nameOf } from "../format_table.ts";
+import { hasUntested, NO_BASELINE, NOT_TESTED, SAME_WORKLOAD } from "../format_table.ts";
 import type { Table } from "./tables.ts";
 
 /** One row per metric. */
@@ -27,7 +27,7 @@ export function cellsOf(
   { estimates, differences, bound }: ComparedFigure,
   seeds: number,
 ): string[] {
-  const marks = ["", ...differences.map((it) => it && seeds > 1 ? ` ${MARKS[it.verdict]}` : "")];
+  const marks = ["", ...differences.map((it) => it && seeds > 1 ? ` ${markOf(it)}` : "")];
   return [...estimates.map((it, at) => formatEstimate(it) + marks[at]), formatBound(bound)];
 }
 
@@ -52,5 +52,6 @@ export function legendOf(comparisons: readonly Comparison[]): string {
     ...seeds < 2 || comparisons.every(({ isSampled }) => isSampled)
       ? []
       : [`Without a demand, ${SAME_WORKLOAD}.`],
+    ...comparisons.some(hasUntested) ? [`${NOT_TESTED}.`] : [],
   ].join(" ");
 }

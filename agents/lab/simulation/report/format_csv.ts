@@ -1,6 +1,6 @@
 /** Results as CSV, with all digits. */
 import type { Comparison } from "../compare.ts";
-import { FIGURES, problemOf } from "../figures.ts";
+import { figuresOf, problemOf } from "../figures.ts";
 import { gpuMilliOf } from "../resample.ts";
 import type { RunResult } from "../run.ts";
 import type { Estimate } from "../statistics.ts";
@@ -10,43 +10,46 @@ export type CsvLine = readonly (string | number)[];
 
 /** One line per run, one column per metric. */
 export function formatCsv(runs: readonly RunResult[]): string {
-  return toCsv([RUN_COLUMNS, ...runs.map(runLine)]);
+  return toCsv(runLines(runs));
 }
 
-export const RUN_COLUMNS = [
-  "policy",
-  "seed",
-  "pods",
-  ...FIGURES.map(({ name }) => name),
-  "problem",
-];
-
-export function runLine(run: RunResult): CsvLine {
-  const { policy, seed, pods } = run;
-  const problem = problemOf(run);
-  const values = FIGURES.map(({ of }) => problem === "" ? of(run) ?? "" : "");
-  return [policy, seed, pods, ...values, problem];
+/** The names of the columns, then the runs. */
+export function runLines(runs: readonly RunResult[]): CsvLine[] {
+  const figures = figuresOf(runs);
+  const lines = runs.map((run) => {
+    const problem = problemOf(run);
+    const values = figures.map(({ of }) => problem === "" ? of(run) ?? "" : "");
+    return [run.policy, run.seed, run.pods, ...values, problem];
+  });
+  return [["policy", "seed", "pods", ...figures.map(({ name }) => name), "problem"], ...lines];
 }
 
 export const POD_COLUMNS = [
   ...["policy", "seed", "pod", "gang", "tenant", "cpus", "gpus", "duration", "estimate", "arrival"],
-  ...["start", "end", "waiting", "stops", "node"],
+  ...["start", "end", "waiting", "stops", "node", "origin", "intervals", "rejected"],
 ];
 
 /** One line per pod, with times in seconds since the first arrival; none without its times. */
 export function* podLines(run: RunResult, { pods }: Workload): Generator<CsvLine> {
   if (run.jobs?.pods === undefined) return;
-  const { arrivalMillis, startMillis, endMillis, waitedMillis, stops } = run.jobs.pods;
+  const { arrivalMillis, startMillis, endMillis, waitedMillis, stops, history } = run.jobs.pods;
   const seconds = (millis?: number | null) => Number.isFinite(millis) ? millis! / 1000 : "";
+  const originMillis = pods[0].arrivalMillis;
   for (const [at, pod] of pods.entries()) {
+    const stays = history?.stays[at].map(({ fromMillis, toMillis, node }) =>
+      `${seconds(fromMillis - originMillis)}..${seconds(toMillis - originMillis)}@${node}`
+    );
     yield [
       ...[run.policy, run.seed, pod.name, pod.gang ?? "", pod.tenant ?? ""],
       ...[pod.spec.requests.cpuMilli / 1000, gpuMilliOf(pod) / 1000],
       ...[pod.durationMillis, pod.estimateMillis ?? pod.durationMillis].map(seconds),
-      ...[arrivalMillis, startMillis, endMillis].map((it) =>
-        seconds(it[at] - pods[0].arrivalMillis)
-      ),
+      ...[arrivalMillis, startMillis, endMillis].map((it) => seconds(it[at] - originMillis)),
       ...[seconds(waitedMillis[at]), stops[at], run.placements[at]],
+      ...[
+        seconds(originMillis),
+        stays?.join(" ") ?? "",
+        Number(history?.rejected.has(at) ?? false),
+      ],
     ];
   }
 }
@@ -67,10 +70,12 @@ export function comparisonLines({ figures, policies, problems, seeds }: Comparis
       const start = [figure.name, policies[at], ...rangeOf(own), bound ?? ""];
       const difference = differences[at - 1];
       if (!difference) return [...start, ...Array(8).fill(""), problems[at]];
-      const { estimate, effect, pValue, adjustedPValue, verdict } = difference;
+      const { estimate, effect, pValue, adjustedPValue, verdict, isUntested } = difference;
       const gap = bound === null ? 0 : bound - estimates[0]!.mean;
       const closed = Math.abs(gap) < 1e-9 ? "" : 100 * estimate.mean / gap;
-      const test = seeds > 1
+      const test = isUntested
+        ? ["", "", "", "not tested"]
+        : seeds > 1
         ? [effect ?? "", pValue, adjustedPValue, VERDICTS[verdict]]
         : ["", "", "", ""];
       return [...start, ...rangeOf(estimate), closed, ...test, problems[at]];

@@ -1,6 +1,7 @@
 /** The origin of results: program, policies and workloads. It contains no paths and no times. */
 import { createHash } from "node:crypto";
 import { basename, dirname, join, relative, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
 import { fileProblem, readTextFile } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { BALSA_VERSION } from "../../../machine/version.ts";
@@ -108,8 +109,7 @@ export async function describeFile(path: string, name = basename(path)): Promise
   return { name, bytes, sha256: hash.digest("hex") };
 }
 
-/** @param given the name or path that `source` was found by */
-export async function describePolicy(given: string, source: PolicySource): Promise<PolicyFacts> {
+export async function describePolicy(source: PolicySource): Promise<PolicyFacts> {
   const { name } = source;
   if (source.kind === "builtIn") {
     const { description, profile, queue } = POLICIES.find((it) => it.name === source.policy)!;
@@ -128,6 +128,7 @@ export async function describePolicy(given: string, source: PolicySource): Promi
     const sources = [{ name: "built-in profile", bytes: text.length, sha256, text }];
     return { name, description, sources };
   }
+  const given = source.kind === "module" ? fileURLToPath(source.url) : source.path;
   const sources = (await policyFiles(given)).map(async (path) => ({
     ...await describeFile(path, relative(dirname(given), path)),
     text: await readTextFile(path),
@@ -198,8 +199,9 @@ export interface WorkloadInput extends Sampling {
 export async function describeWorkload(input: WorkloadInput): Promise<WorkloadFacts> {
   const { name, source, quotas, trace, demandPercent, scale, skippedRows } = input;
   const { format, files } = await inputsOf(source);
+  const modelFiles = input.model ? await policyFiles(input.model.path) : [];
   const inputs: FileFacts[] = [];
-  for (const path of quotas ? [...files, quotas] : files) {
+  for (const path of [...files, ...quotas ? [quotas] : [], ...modelFiles]) {
     // Files of partitioned tables differ only in their directories: `day=0/hour=00/part-000`.
     inputs.push(await describeFile(path, /[^/]+(\/(day|hour)=\d+)+\/[^/]+$/.exec(path)?.[0]));
   }
@@ -215,6 +217,7 @@ export async function describeWorkload(input: WorkloadInput): Promise<WorkloadFa
       ...demandPercent !== null && { demand: demandPercent },
       ...scale !== 1 && { scale },
       ...options && options.part < 1 && { part: Number((options.part * 100).toPrecision(12)) },
+      ...input.model && { model: basename(input.model.path) },
       ...input.estimates && { estimates: formatFactors(input.estimates) },
       ...Object.fromEntries(Object.entries(trace.costs ?? {})),
       ...options?.period && { period: options.period.text },

@@ -1,0 +1,134 @@
+/** Loads the model of a workload from the user's file. */
+import { basename, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { describeError } from "../../../../scheduler/mod.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { type Figure, FIGURES } from "../figures.ts";
+import { divertConsole } from "../policies/divert_console.ts";
+import { forbidExit } from "../policies/forbid_exit.ts";
+import { importAfresh } from "../policies/import_afresh.ts";
+import type { ModelJob, RunHistory, UsedNode, WorkloadModel } from "./workload_model.ts";
+
+/** A model in a form that can be sent to another thread. */
+export interface ModelSource {
+  /** Absolute. */
+  readonly path: string;
+  readonly metrics: Readonly<Record<string, Figure["better"]>>;
+}
+
+export interface JobPlacement {
+  readonly job: ModelJob;
+  readonly nodes: readonly UsedNode[];
+}
+
+/** The calls of a model in any language. Errors: each throws with the place in the user's code. */
+export interface ModelCalls {
+  speeds(placements: readonly JobPlacement[]): readonly unknown[];
+  measure(run: RunHistory): Readonly<Record<string, unknown>>;
+  close(): void;
+}
+
+export interface LoadedModel extends ModelCalls, Pick<ModelSource, "metrics"> {
+  /** Of its file, for messages. */
+  readonly name: string;
+  readonly hasSpeed: boolean;
+  readonly bootMillis: number;
+}
+
+/** Checks the file. Errors: rejects with StartupError. */
+export async function findModel(path: string): Promise<ModelSource> {
+  using _console = divertConsole();
+  using _exit = isPythonModel({ path }) ? null : forbidExit();
+  const { metrics, close } = await loadModel({ path });
+  close();
+  return { path: resolve(path), metrics };
+}
+
+export function isPythonModel({ path }: Pick<ModelSource, "path">): boolean {
+  return /\.py$/i.test(path);
+}
+
+/**
+ * Each call evaluates the file again, so that no state is carried over to the next run.
+ * Errors: rejects with StartupError.
+ */
+export async function loadModel({ path }: Pick<ModelSource, "path">): Promise<LoadedModel> {
+  let calls: ModelCalls | undefined;
+  try {
+    const loaded = isPythonModel({ path })
+      ? await (await import("./python_model.ts")).importPythonModel(path)
+      : await importModule(path);
+    calls = loaded.calls;
+    const { speed, metrics = {}, maximize = [], bootMillis = 0 } = checked(loaded.members);
+    const betterOf = (name: string) => maximize.includes(name) ? "higher" : "lower";
+    return {
+      ...calls,
+      name: basename(path),
+      hasSpeed: speed !== undefined,
+      metrics: Object.fromEntries(Object.keys(metrics).map((name) => [name, betterOf(name)])),
+      bootMillis,
+    };
+  } catch (error) {
+    calls?.close();
+    throw new StartupError(`model ${path}: ${(error as Error).message}`);
+  }
+}
+
+async function importModule(path: string): Promise<{ members: unknown; calls: ModelCalls }> {
+  if (!/\.(ts|js|mjs)$/i.test(path)) throw new Error("it is not a file of TypeScript or Python");
+  const url = pathToFileURL(resolve(path)).href;
+  const { default: model } = await importAfresh<{ readonly default: WorkloadModel }>(url);
+  const located = <T>(call: () => T): T => {
+    try {
+      return call();
+    } catch (error) {
+      throw new Error(describeError(error));
+    }
+  };
+  const calls: ModelCalls = {
+    speeds: (all) => located(() => all.map(({ job, nodes }) => model.speed!(job, nodes))),
+    measure: (run) =>
+      Object.fromEntries(
+        Object.entries(model.metrics!).map(([name, of]) => [name, located(() => of(run))]),
+      ),
+    close: () => {},
+  };
+  return { members: model, calls };
+}
+
+const MEMBERS = ["speed", "metrics", "maximize", "bootMillis"];
+/** Columns of the tables of runs. */
+const RESERVED = [
+  ...FIGURES.map(({ name }) => name),
+  ...["workload", "policy", "seed", "pods", "problem", "rejected_pods"],
+];
+
+/** Errors: throws with the problem. */
+function checked(exported: unknown): WorkloadModel {
+  const names = Object.keys(Object(exported)).filter((name) => !name.startsWith("_"));
+  const unknown = names.find((name) => !MEMBERS.includes(name));
+  if (names.length === 0 || unknown !== undefined) {
+    const problem = unknown === undefined ? "has no members" : `has the unknown member ${unknown}`;
+    throw new Error(`it ${problem}; a model has ${MEMBERS.join(", ")}`);
+  }
+  const model = exported as WorkloadModel;
+  const { speed, metrics = {}, maximize = [], bootMillis = 0 } = model;
+  if (speed !== undefined && typeof speed !== "function") {
+    throw new Error("speed must be a function");
+  }
+  const isTable = typeof metrics === "object" && metrics !== null;
+  if (!isTable || Object.values(metrics).some((of) => typeof of !== "function")) {
+    throw new Error("metrics must have a function for each name");
+  }
+  for (const name of Object.keys(metrics)) {
+    if (/^[a-z]\w*$/i.test(name) && !RESERVED.includes(name)) continue;
+    throw new Error(`the metric ${name} needs a new name of letters, digits and _`);
+  }
+  if (!Array.isArray(maximize) || !maximize.every((name) => Object.hasOwn(metrics, name))) {
+    throw new Error("maximize must be a list of names of its metrics");
+  }
+  if (!Number.isFinite(bootMillis) || bootMillis < 0) {
+    throw new Error("the boot time must be a number of milliseconds from 0 up");
+  }
+  return model;
+}

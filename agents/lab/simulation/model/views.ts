@@ -1,0 +1,32 @@
+/** PURE. Jobs and nodes as a model sees them. */
+import { capacityOf, gpuOfferIn, type NodeRow } from "../../../../scheduler/mod.ts";
+import { requestsOf, requestsOfAll } from "../../../../scheduler/mod.ts";
+import type { SimulatedPod } from "../workload.ts";
+import type { ModelJob, ModelNode } from "./workload_model.ts";
+
+export function modelJobOf(pods: readonly SimulatedPod[]): ModelJob {
+  const [{ name, gang, tenant, spec, labels }] = pods;
+  return {
+    name: gang ?? name,
+    tenant: tenant ?? spec.namespace,
+    priority: spec.priority,
+    labels: { ...spec.labels, ...labels },
+    pods: pods.length,
+    requests: requestsOfAll(pods.map((template) => ({ template }))),
+    podRequests: requestsOf(spec),
+    durationMillis: pods.reduce((most, it) => Math.max(most, it.durationMillis ?? Infinity), 0),
+  };
+}
+
+export function modelNodeOf(node: NodeRow): ModelNode {
+  const { name, labels } = node;
+  return { name, labels, capacity: capacityOf(node), gpuModel: gpuOfferIn(node)?.model ?? "" };
+}
+
+/** Errors: throws if the result of a model's function is not a finite number above a limit. */
+export function checkedNumber(value: unknown, subject: string, above = -Infinity): number {
+  if (typeof value === "number" && value > above && value < Infinity) return value;
+  const shown = typeof value === "string" ? JSON.stringify(value) : String(value);
+  const range = above === -Infinity ? "" : ` above ${above}`;
+  throw new Error(`${subject} is ${shown}, not a finite number${range}`);
+}
