@@ -49,6 +49,11 @@ const TABLE: readonly Row[] = [
   })),
   // A build script, which reads the versions of the store's formats.
   { from: "agents/package/manifest.ts", to: ["agents/", "store/"], packages: true },
+  {
+    from: "agents/package/libraries/",
+    to: ["agents/", "scheduler/mod.ts", "store/mod.ts"],
+    packages: true,
+  },
   ...USES_STORE.map((from) => ({ from, to: ["agents/", ...STORE, ...SHARED], packages: true })),
   { from: "agents/", to: ["agents/", ...SHARED], packages: true },
 ];

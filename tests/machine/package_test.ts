@@ -8,6 +8,7 @@ import { filesIn } from "../../agents/package/files.ts";
 import { hashFile, type Manifest } from "../../agents/up/upgrade/release.ts";
 import { projectRoot } from "../source_tree.ts";
 import { checkRewriting } from "./bundle_checks.ts";
+import { checkLibraries } from "./library_checks.ts";
 import { checkUp } from "./node_checks.ts";
 import { checkCluster, checkPacked, isolated } from "./packed_checks.ts";
 import { releaseArchive } from "./release_archive.ts";
@@ -48,6 +49,7 @@ const INSTALL = ["install", "--global", "--prefer-offline", "--no-audit", "--pre
 
 const NEEDS = [
   "npm",
+  "node-18",
   "root",
   "curl",
   "kubectl-1.36",
@@ -69,24 +71,17 @@ systemTest(
       const version = await run([join(prefix, "bin/balsa"), "version"], directory);
       assert.match(version, /^balsa \d+\.\d+\.\d+ \(Kubernetes v1\.37/);
 
-      const library = join(prefix, "lib/node_modules/@balsa/balsa/dist");
-      const program = join(directory, "program.js");
-      await Deno.writeTextFile(
-        program,
-        `import { Scheduler } from ${JSON.stringify(join(library, "scheduler.js"))};
-       import { openStore } from ${JSON.stringify(join(library, "store.js"))};
-       import { resources } from ${JSON.stringify(join(library, "client.js"))};
-       console.log(new Scheduler().plan(0, 1).length, typeof openStore, resources.length > 50);`,
-      );
-      assert.equal(
-        await run([Deno.execPath(), "run", "-A", program], directory),
-        "0 function true\n",
-      );
-      await Deno.stat(join(library, "types/scheduler/mod.d.ts"));
+      const modules = join(prefix, "lib/node_modules");
+      await Deno.stat(join(modules, "@balsa/balsa/dist/types/scheduler/mod.d.ts"));
+      const way = { command: [join(prefix, "bin/balsa")] };
+      await checkLibraries(t, {
+        directory: await Deno.makeTempDir({ dir: directory }),
+        modules,
+        way,
+      });
 
       await checkPacked(t, isolated(join(prefix, "bin/balsa"), directory), directory);
 
-      const way = { command: [join(prefix, "bin/balsa")] };
       const up = { command: [...way.command, "up"] };
       await withMachines((machines) => checkUp(t, machines, { up, way }));
     }),

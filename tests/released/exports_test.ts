@@ -20,23 +20,30 @@ function exportedTypes(module: URL): string[] {
   ];
 }
 
-for (const [path, { values, types }] of Object.entries(released.modules)) {
-  Deno.test(`${path} has the exports of all releases`, async () => {
-    const url = new URL(`../../${path}`, import.meta.url);
-    const module = await import(url.href);
-    const present = exportedTypes(url);
-    assert.deepEqual(values.filter((name) => module[name] === undefined), [], "missing values");
-    assert.deepEqual(types.filter((name) => !present.includes(name)), [], "missing types");
-  });
+async function checkExports(
+  path: string,
+  { values, types }: { readonly values: readonly string[]; readonly types: readonly string[] },
+): Promise<void> {
+  const url = new URL(`../../${path}`, import.meta.url);
+  const module = await import(url.href);
+  const present = exportedTypes(url);
+  assert.deepEqual(values.filter((name) => module[name] === undefined), [], "missing values");
+  assert.deepEqual(types.filter((name) => !present.includes(name)), [], "missing types");
 }
 
-Deno.test("the package has the libraries of all releases, built from the same modules", () => {
-  const entries: Readonly<Record<string, unknown>> = manifest.exports;
+for (const [path, names] of Object.entries(released.modules)) {
+  Deno.test(`${path} has the exports of all releases`, () => checkExports(path, names));
+}
+
+Deno.test("the package has the libraries of all releases, with their exports", async () => {
+  const entries: Readonly<Record<string, Readonly<Record<string, string>>>> = Object(
+    manifest.exports,
+  );
   const sources: Readonly<Record<string, string>> = LIBRARIES;
   for (const [entry, path] of Object.entries(released.package)) {
     const name = entry.slice("./".length);
-    assert.equal(sources[name], path);
-    const files = { types: `./dist/${name}.d.ts`, default: `./dist/${name}.js` };
-    assert.deepEqual(entries[entry], files);
+    await checkExports(sources[name], released.modules[path as keyof typeof released.modules]);
+    assert.equal(entries[entry].types, `./dist/${name}.d.ts`);
+    assert.equal(entries[entry].default, `./dist/${name}.js`);
   }
 });

@@ -180,6 +180,8 @@ export const TOOLS = {
   "ssh-keygen": system("machine", "openssh-client", "/usr/bin/ssh-keygen"),
   "systemd": system("machine", "systemd", "/lib/systemd/systemd"),
   "git": system("machine", "git", "/usr/bin/git"),
+  // The oldest version that package.json names.
+  "node-18": unpacked("machine", conda("node-18", "nodejs=18.3.0"), "bin/node"),
   "npm": system("machine", "npm", onPath("npm") ?? "/usr/bin/npm"),
 
   "dnsperf": system("soak", "dnsperf", "/usr/bin/dnsperf"),
