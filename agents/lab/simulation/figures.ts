@@ -21,11 +21,6 @@ export interface Figure {
   readonly of: (run: RunResult) => number | undefined;
 }
 
-/** The values of a model's metrics in one run, by name. */
-export type OwnMetrics = Readonly<
-  Record<string, { readonly value: number; readonly better: Figure["better"] }>
->;
-
 /** The definition of "over time" in those of the metrics. */
 export const TIME_OF_MEANS = "Time runs from the first arrival to the last event of a run.";
 

@@ -7,7 +7,7 @@
 import { GPU_MILLI } from "../../../scheduler/mod.ts";
 import { linkedGroups } from "./dependencies.ts";
 import { type EstimateFactors, withEstimates } from "./estimates.ts";
-import type { ModelSource } from "./model/load_model.ts";
+import type { ModelSource } from "./model/loaded_model.ts";
 import { SeededRandom } from "./random.ts";
 import type { SimulatedPod, Workload } from "./workload.ts";
 

@@ -9,7 +9,7 @@ import sys
 GPUS = ("v100", "p100", "k80")
 steps = json.load(open(sys.argv[1]))
 kinds = [it for it in steps["v100"] if it.endswith(", 1)")]
-# With this order and these seeds, the draws are those of the authors' seed 0.
+# The order and the seeds are those of the authors' generator for its seed 0.
 kinds.sort(key=lambda it: ("A3C" in it) + 2 * ("CycleGAN" in it))
 jobs, gaps, arrival = random.Random(2), random.Random(3), 0
 

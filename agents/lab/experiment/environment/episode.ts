@@ -1,7 +1,7 @@
 /** One run in which an agent chooses the nodes; `agents/docs/experiments.md` has the messages. */
 import { buildProfile, type Plugin } from "../../../../scheduler/mod.ts";
 import { metricsOf, problemOf } from "../../simulation/figures.ts";
-import type { LoadedModel } from "../../simulation/model/load_model.ts";
+import type { LoadedModel } from "../../simulation/model/loaded_model.ts";
 import { GPU_FILTERS, type Policy } from "../../simulation/policies/policies.ts";
 import { type Sampling, workloadOf } from "../../simulation/resample.ts";
 import { run, typicalPodsIn } from "../../simulation/run.ts";

@@ -3,37 +3,12 @@ import { basename, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { describeError } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { type Figure, FIGURES } from "../figures.ts";
+import { FIGURES } from "../figures.ts";
 import { divertConsole } from "../policies/divert_console.ts";
 import { forbidExit } from "../policies/forbid_exit.ts";
 import { importAfresh } from "../policies/import_afresh.ts";
-import type { ModelJob, RunHistory, UsedNode, WorkloadModel } from "./workload_model.ts";
-
-/** A model in a form that can be sent to another thread. */
-export interface ModelSource {
-  /** Absolute. */
-  readonly path: string;
-  readonly metrics: Readonly<Record<string, Figure["better"]>>;
-}
-
-export interface JobPlacement {
-  readonly job: ModelJob;
-  readonly nodes: readonly UsedNode[];
-}
-
-/** The calls of a model in any language. Errors: each throws with the place in the user's code. */
-export interface ModelCalls {
-  speeds(placements: readonly JobPlacement[]): readonly unknown[];
-  measure(run: RunHistory): Readonly<Record<string, unknown>>;
-  close(): void;
-}
-
-export interface LoadedModel extends ModelCalls, Pick<ModelSource, "metrics"> {
-  /** Of its file, for messages. */
-  readonly name: string;
-  readonly hasSpeed: boolean;
-  readonly bootMillis: number;
-}
+import type { LoadedModel, ModelCalls, ModelSource } from "./loaded_model.ts";
+import type { WorkloadModel } from "./workload_model.ts";
 
 /** Checks the file. Errors: rejects with StartupError. */
 export async function findModel(path: string): Promise<ModelSource> {

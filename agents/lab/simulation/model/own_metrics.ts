@@ -1,9 +1,8 @@
 /** Gives the history of a run to the metrics of a model. */
 import { requestsOf } from "../../../../scheduler/mod.ts";
-import type { OwnMetrics } from "../figures.ts";
 import type { PodColumns } from "../job_results.ts";
 import type { Workload } from "../workload.ts";
-import type { LoadedModel } from "./load_model.ts";
+import type { LoadedModel, OwnMetrics } from "./loaded_model.ts";
 import { checkedNumber, modelJobOf, modelNodeOf } from "./views.ts";
 import type { Interval, JobHistory, NodeHistory, RunHistory } from "./workload_model.ts";
 

@@ -1,6 +1,6 @@
 /** A model in Python. Each run has a process of its own; `balsa_model.py` reads the messages. */
 import { LIMIT_MILLIS, startPython } from "../policies/python_policy.ts";
-import type { JobPlacement, ModelCalls } from "./load_model.ts";
+import type { JobPlacement, ModelCalls } from "./loaded_model.ts";
 import type { ModelJob, UsedNode } from "./workload_model.ts";
 
 /**

@@ -1,0 +1,35 @@
+/** A model as a run uses it, in any language. */
+import type { ModelJob, RunHistory, UsedNode } from "./workload_model.ts";
+
+type Direction = "higher" | "lower";
+
+/** The values of a model's metrics in one run, by name. */
+export type OwnMetrics = Readonly<
+  Record<string, { readonly value: number; readonly better: Direction }>
+>;
+
+/** A model in a form that can be sent to another thread. */
+export interface ModelSource {
+  /** Absolute. */
+  readonly path: string;
+  readonly metrics: Readonly<Record<string, Direction>>;
+}
+
+export interface JobPlacement {
+  readonly job: ModelJob;
+  readonly nodes: readonly UsedNode[];
+}
+
+/** The calls of a model in any language. Errors: each throws with the place in the user's code. */
+export interface ModelCalls {
+  speeds(placements: readonly JobPlacement[]): readonly unknown[];
+  measure(run: RunHistory): Readonly<Record<string, unknown>>;
+  close(): void;
+}
+
+export interface LoadedModel extends ModelCalls, Pick<ModelSource, "metrics"> {
+  /** Of its file, for messages. */
+  readonly name: string;
+  readonly hasSpeed: boolean;
+  readonly bootMillis: number;
+}
