@@ -62,6 +62,8 @@ export interface ClusterOptions {
    * services can be registered under external names. `balsa up` has both anyway.
    */
   readonly runsPods?: boolean;
+  /** False if the real Kubernetes is only etcd and the API server. Default true. */
+  readonly runsControllers?: boolean;
   /**
    * A directory with kube-apiserver, kube-controller-manager and kube-scheduler. Default: those of
    * conda-forge.
@@ -123,7 +125,7 @@ export async function joinClusters(directory: string): Promise<Clusters> {
  */
 async function startKubernetes(
   { directory, pki, ourKubeconfig }: Record<"directory" | "pki" | "ourKubeconfig", string>,
-  { runsPods = true, programs }: ClusterOptions,
+  { runsPods = true, runsControllers = true, programs }: ClusterOptions,
   stops: Stop[],
 ): Promise<Peer> {
   const port = freePort();
@@ -148,6 +150,7 @@ async function startKubernetes(
   const place = { directory, pki, port, etcd, kubeconfig, program: find("kube-apiserver") };
   const routing = [`--enable-aggregator-routing=${runsPods}`];
   const { gates, peer } = await startKubeApiServer(place, routing, stops);
+  if (!runsControllers) return peer;
   const headers = { "content-type": "application/json" };
   await peer.send("POST", "/apis/storage.k8s.io/v1/storageclasses", LOCAL_PATH, headers);
   const common = [

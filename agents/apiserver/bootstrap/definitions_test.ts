@@ -1,8 +1,9 @@
-/** Tests of deleted CustomResourceDefinitions whose objects wait for finalizers. */
+/** Tests of the work for many CustomResourceDefinitions, also deleted ones that wait for finalizers. */
 import assert from "node:assert/strict";
 import { apiTest, type FakeApi } from "../../../tests/fakes/api_server.ts";
 import { CRDS } from "../../../tests/fakes/widgets.ts";
 import { settle } from "../../machine/manual_clock.ts";
+import { ResourceCache } from "../cache/resource_cache.ts";
 
 const MERGE = { headers: { "content-type": "application/merge-patch+json" } };
 const objectsOf = (index: number) => `/apis/example.com/v1/namespaces/default/k${index}s`;
@@ -69,4 +70,22 @@ apiTest("definitions: a deletion continues after a failure of the store", async 
   assert.equal(await countDefinitions(api), 1);
   await passSecond(api);
   assert.equal(await countDefinitions(api), 0);
+});
+
+apiTest("definitions: one more reads each of the others only a few times", async (api) => {
+  const count = 60;
+  for (let index = 0; index < count; index++) await define(api, index);
+  const { readable } = ResourceCache.prototype;
+  let read = 0;
+  ResourceCache.prototype.readable = function (selection) {
+    const objects = readable.call(this, selection);
+    if (this.prefix.includes("customresourcedefinitions")) read += objects.length;
+    return objects;
+  };
+  try {
+    await define(api, count);
+  } finally {
+    ResourceCache.prototype.readable = readable;
+  }
+  assert.ok(read > count && read < 15 * count, `${read} definitions were read`);
 });
