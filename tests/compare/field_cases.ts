@@ -200,7 +200,7 @@ function caseOf(least: LeastObject, changes: readonly Change[], isUpdate: boolea
 }
 
 /** True for kinds whose objects take part in the admission of other objects. */
-export function affectsOthers({ row }: LeastObject): boolean {
+export function affectsOthers({ row }: Pick<LeastObject, "row">): boolean {
   return row.group === "admissionregistration.k8s.io" || AFFECTING.includes(row.plural);
 }
 

@@ -7,7 +7,7 @@ import { apiVersionOf } from "../../../agents/api/resource_names.ts";
 import { type FakeApi, withApi } from "../../fakes/api_server.ts";
 import { SimRandom } from "../../sim/world/random.ts";
 import { pause } from "../../system/store/member_process.ts";
-import { leastObjects, richObjects } from "../field_cases.ts";
+import { affectsOthers, leastObjects, richObjects } from "../field_cases.ts";
 import { describeChange, fieldsOf, schemaOfKind, withValue } from "../fields.ts";
 import type { Json, Peer } from "../peer.ts";
 import { MEDIA_TYPES } from "../session.ts";
@@ -71,18 +71,19 @@ export async function compareSecondApplies(
   const real = { send: kubernetes.send, wait: () => pause(INTERVAL_MILLIS) };
   await furnish(real);
   const faults: string[] = [];
-  await Promise.all(
-    [...Map.groupBy(written, ({ row }) => row.plural).values()].map(async (ofKind) => {
-      for (const one of ofKind) {
-        let outcome = await applyTwice(real, one);
-        // The field is newer than this kube-apiserver.
-        if (outcome === "undeclared") {
-          outcome = await applyTwice(real, { ...one, object: one.base ?? one.object });
-        }
-        if (outcome !== "written") faults.push(`${one.label}: ${outcome}`);
+  const confirm = async (objects: readonly Applied[]) => {
+    for (const one of objects) {
+      let outcome = await applyTwice(real, one);
+      // The field is newer than this kube-apiserver.
+      if (outcome === "undeclared") {
+        outcome = await applyTwice(real, { ...one, object: one.base ?? one.object });
       }
-    }),
-  );
+      if (outcome !== "written") faults.push(`${one.label}: ${outcome}`);
+    }
+  };
+  const together = written.filter((one) => !affectsOthers(one));
+  await Promise.all([...Map.groupBy(together, ({ row }) => row.plural).values()].map(confirm));
+  await confirm(written.filter(affectsOthers));
   const kinds = new Set(accepted.map(({ row }) => row)).size;
   return { kinds, applied: accepted.length, written: written.length, faults };
 }
@@ -150,13 +151,16 @@ async function applyTwice(
   if (!name) return "rejected";
   const body = withValue(object, ["metadata", "name"], name);
   const path = `${collectionOf(row, object.metadata.namespace || "default")}/${name}`;
-  const apply = () => send("PATCH", `${path}?fieldManager=git`, body, APPLY);
-  const { code, json } = await apply();
+  const apply = (config: Json) => send("PATCH", `${path}?fieldManager=git`, config, APPLY);
+  const { code, json } = await apply(body);
   if (code >= 400) return /field not declared/.test(json.message) ? "undeclared" : "rejected";
   await wait();
-  // The server itself writes the status of some kinds.
-  const before = (await send("GET", path)).json.metadata.resourceVersion;
-  const second = await apply();
+  // The server itself writes the status of some kinds, which the precondition detects.
+  let before, second;
+  do {
+    before = (await send("GET", path)).json.metadata.resourceVersion;
+    second = await apply(withValue(body, ["metadata", "resourceVersion"], before));
+  } while (second.code === 409 && /has been modified/.test(second.json.message));
   await send("DELETE", `${path}?gracePeriodSeconds=0&propagationPolicy=Background`);
   await send("PATCH", path, { metadata: { finalizers: null } }, MERGE);
   if (second.code >= 400) return "rejected";

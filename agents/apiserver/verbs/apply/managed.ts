@@ -96,7 +96,9 @@ async function changesIn(
  * and admission, which can undo its change.
  * @param draft final; it shares its equal parts with the old object
  */
-export function keepTimes(draft: KubeObject, old: KubeObject): void {
+export function keepTimes(draft: KubeObject, old: KubeObject, isApply = false): void {
+  // Most updates. An apply can differ by nulls and empty lists, which are not stored.
+  if (!isApply && (draft.status !== old.status || draft.spec !== old.spec)) return;
   const { metadata } = draft;
   const [entries, known] = [metadata.managedFields, old.metadata.managedFields];
   if (entries === known || !entries || entries.length !== known?.length) return;
