@@ -26,6 +26,11 @@ import { BODY_LIMIT_BYTES } from "../body_limit.ts";
 import { cacheOf } from "../cache/lookup.ts";
 import { countValues, tooManyValues } from "../../api/value_count.ts";
 
+/** Values of this size are close to the default limit of a request to the store or to etcd. */
+const NEAR_LIMIT_BYTES = 1500 * 1024;
+/** Lengthens the write of such a value, so that the store's limit leaves room for its deletion. */
+const ROOM: readonly RequestOp[] = [{ kind: "range", key: new Uint8Array(4096).fill(255) }];
+
 /** Dependencies for writing an admitted object. */
 export interface CommitDependencies extends ConversionDependencies {
   readonly store: Store;
@@ -181,8 +186,10 @@ function putBytes(
   const write: OwnWrite = { key, keyBytes, cache, put, isNotified: false };
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "put", key: keyBytes, value, lease };
+  const txn = onlyAt(keyBytes, expectedRevision, operation);
+  const needsRoom = value.length > NEAR_LIMIT_BYTES && !draft.metadata.deletionTimestamp;
   const startMillis = performance.now();
-  return transact(deps.store, onlyAt(keyBytes, expectedRevision, operation), reserved).then(
+  return transact(deps.store, needsRoom ? { ...txn, failure: ROOM } : txn, reserved).then(
     (response) => {
       deps.writeMetrics.observe(
         resource,

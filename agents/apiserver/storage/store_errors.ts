@@ -10,7 +10,6 @@ import {
   timeout,
   tooManyRequests,
 } from "../../api/status.ts";
-import { BODY_LIMIT_BYTES } from "../body_limit.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 
 /**
@@ -26,7 +25,7 @@ export async function waitFresh(watchCache: WatchCache): Promise<void> {
 export function storeError(failure: StoreFailure, of: GroupResource, operation: string): ApiError {
   switch (failure.kind) {
     case "requestTooLarge":
-      return requestEntityTooLarge(BODY_LIMIT_BYTES);
+      return requestEntityTooLarge("the object exceeds the store's limit, 1.5 MiB by default");
     case "tooManyRequests":
       return tooManyRequests("Too many requests, please try again later.");
     case "timeout":

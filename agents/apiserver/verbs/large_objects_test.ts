@@ -1,9 +1,11 @@
 /** Tests of objects at the limits of size: they can't grow, and they can be changed and deleted. */
 import assert from "node:assert/strict";
+import { ProtoWriter } from "../../../store/base/protobuf.ts";
+import { encodeTxn } from "../../../store/mvcc/request_codec.ts";
 import { type ApiInMemory, openApi } from "../../../tests/control_plane/api_in_memory.ts";
 import { sizeError } from "../../api/kinds/size_limits.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { configMaps, pods } from "../../api/resources.ts";
+import { configMaps, pods, serviceAccounts } from "../../api/resources.ts";
 import { invalid } from "../../api/status.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { nextStage, withPauses } from "../stages.ts";
@@ -64,19 +66,28 @@ Deno.test("an object that has the store's largest size can be deleted", () =>
     const user = client("user");
     const metadata = { ...PLACE, finalizers: ["example.com/hold"] };
     const txn = store.txn.bind(store);
-    let limitBytes: number | undefined;
     store.txn = (request) => {
-      const [first] = request.success;
-      const bytes = first.kind === "put" ? first.value.length : 0;
-      limitBytes ??= bytes;
-      return bytes > limitBytes ? Promise.resolve({ kind: "requestTooLarge" }) : txn(request);
+      const writer = new ProtoWriter();
+      encodeTxn(writer, request);
+      const isLarge = writer.length > 1.5 * 1024 * 1024;
+      return isLarge ? Promise.resolve({ kind: "requestTooLarge" }) : txn(request);
     };
-    await user.create<KubeObject>(configMaps, { metadata, data: { a: "b" } }, {
-      fieldManager: "a",
+    const resize = (length: number) =>
+      user.patch(serviceAccounts, PLACE, {
+        type: MERGE,
+        body: { secrets: [{ name: "a".repeat(length) }] },
+      });
+    await user.create<KubeObject>(serviceAccounts, { metadata });
+    await assert.rejects(resize(2_000_000), /exceeds the store's limit, 1.5 MiB by default/);
+    for (let length = 1_560_000, step = 8192; step >= 1; step /= 2) {
+      length += await resize(length + step).then(() => step, () => 0);
+    }
+    assert.ok((await user.delete(serviceAccounts, PLACE)).metadata.deletionTimestamp);
+    await user.patch(serviceAccounts, PLACE, {
+      type: MERGE,
+      body: { metadata: { finalizers: null } },
     });
-    assert.ok((await user.delete(configMaps, PLACE)).metadata.deletionTimestamp);
-    await user.patch(configMaps, PLACE, { type: MERGE, body: { metadata: { finalizers: null } } });
-    await assert.rejects(user.get(configMaps, PLACE), /not found/);
+    await assert.rejects(user.get(serviceAccounts, PLACE), /not found/);
   }));
 
 Deno.test("errors that each show a whole list are cut after a megabyte", () => {
