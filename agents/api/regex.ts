@@ -1,6 +1,6 @@
 /**
  * The patterns that users bring, in schemas and in expressions: RE2 syntax as Go 1.26 reads it, run
- * in time linear in the text, so that none can stall the thread.
+ * in time proportional to the text times the size of the pattern.
  */
 import { RE2JS } from "@bufbuild/re2";
 import { TextCache } from "./text/text_cache.ts";

@@ -5,18 +5,24 @@ import type { Resource } from "./resource.ts";
 const MAX_VALUES = 50_000;
 /** A definition of 1 MB without descriptions has about 60,000. */
 const MAX_DEFINITION_VALUES = 100_000;
+/** One for each ten bytes that the store accepts. */
+const MAX_CUSTOM_VALUES = 160_000;
 
 /**
  * @param bytes size of the content's encoding, in which each value takes at least two
- * @returns why an object of a built-in kind is too large, or null
+ * @returns why an object is too large, or null
  */
 export function tooManyValues(
   { kind, custom }: Pick<Resource, "kind" | "custom">,
   content: Json,
   bytes: number,
 ): string | null {
-  if (bytes <= 2 * MAX_VALUES || custom !== undefined) return null;
-  const most = kind === "CustomResourceDefinition" ? MAX_DEFINITION_VALUES : MAX_VALUES;
+  if (bytes <= 2 * MAX_VALUES) return null;
+  const most = custom !== undefined
+    ? MAX_CUSTOM_VALUES
+    : kind === "CustomResourceDefinition"
+    ? MAX_DEFINITION_VALUES
+    : MAX_VALUES;
   const count = countValues(content);
   if (count <= most) return null;
   return `the ${kind} has ${count} values (fields, items and entries), and the limit is ${most}`;

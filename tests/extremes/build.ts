@@ -8,8 +8,11 @@ import type { Path, Step } from "./fields.ts";
 
 /** Below the store's limit of 1.5 MiB, so that the object reaches the controllers. */
 const FULL_BYTES = 1_400_000;
-/** Just below the API server's limits of values in an object. */
-const [FULL_VALUES, FULL_DEFINITION_VALUES] = [49_000, 99_000];
+/** Just below the API server's limits of values in an object; 49,000 for other kinds. */
+const FULL_VALUES: Readonly<Record<string, number>> = {
+  CustomResourceDefinition: 99_000,
+  Widget: 159_000,
+};
 
 const read = (name: string) => Deno.readTextFileSync(new URL(name, import.meta.url));
 const LEAST: Json[] = parse(read("../compare/least_objects.yaml").replaceAll("{ns}", "default"));
@@ -111,7 +114,7 @@ function valuesIn(value: Json): number {
 
 /** The items or characters of each change with which the object is at its size limit. */
 export function fullSizes({ row, changes }: Subject): number[] {
-  const values = row.kind === "CustomResourceDefinition" ? FULL_DEFINITION_VALUES : FULL_VALUES;
+  const values = FULL_VALUES[row.kind] ?? 49_000;
   const shares = changes.filter(({ how }) => how !== "set").length;
   return changes.map(({ how, path }) => {
     if (how === "set") return 0;

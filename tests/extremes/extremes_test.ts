@@ -31,6 +31,8 @@ const INDEXED = [
   "ValidatingWebhookConfiguration webhooks.admissionReviewVersions",
   "ValidatingAdmissionPolicy spec.matchConstraints.resourceRules.resourceNames",
   "ValidatingAdmissionPolicyBinding spec.validationActions",
+  "Widget set",
+  "Widget immutable",
   "StorageClass allowedTopologies",
   "StorageClass allowedTopologies.matchLabelExpressions.values",
 ];

@@ -1,7 +1,8 @@
-/** PURE. The fields of the built-in kinds, from the field tables. */
+/** PURE. The fields of the built-in kinds and of one custom resource, from the field tables. */
 import type { Resource } from "../../agents/api/resource.ts";
 import { resources } from "../../agents/api/resources.ts";
 import { type Field, mustTypeInfo, type TypeInfo } from "../../agents/api/schema/fields.ts";
+import { typeOf, WIDGET } from "./custom.ts";
 
 export interface Step {
   readonly owner: TypeInfo;
@@ -17,7 +18,7 @@ const FIRST = ["Pod", "PersistentVolumeClaim", "Job", "ValidatingWebhookConfigur
 const CONTEXTUAL = ["LabelSelector", "NodeSelector"];
 
 /** The kinds that clients create and the store keeps. */
-export const KINDS: readonly Resource[] = resources
+export const KINDS: readonly Resource[] = [...resources, WIDGET]
   .filter(({ verbs }) => verbs.includes("create") && verbs.includes("delete"))
   .toSorted((left, right) => rankOf(left) - rankOf(right));
 
@@ -39,7 +40,7 @@ export function formatPath(path: Path): string {
 export function parsePath(row: Resource, text: string): Path {
   let typeName = row.typeName;
   return text.split(".").map((name) => {
-    const owner = mustTypeInfo(typeName);
+    const owner = typeOf(typeName);
     const field = owner.byName.get(name);
     if (field === undefined) throw new Error(`${row.kind} has no field ${text}`);
     typeName = field.ref;
@@ -51,7 +52,7 @@ export function parsePath(row: Resource, text: string): Path {
 export function allFields(): Map<Resource, Path[]> {
   const seen = new Set<string>();
   function* walk(typeName: string, above: Path): Generator<Path> {
-    const owner = mustTypeInfo(typeName);
+    const owner = typeOf(typeName);
     const isNew = !seen.has(typeName);
     if (!isNew && !CONTEXTUAL.includes(owner.name)) return;
     seen.add(typeName);

@@ -62,3 +62,9 @@
 - Service spec.selector + Pod metadata.labels
 - ValidatingAdmissionPolicy spec.validations + ValidatingAdmissionPolicyBinding + Pod
 - MutatingAdmissionPolicy spec.mutations + MutatingAdmissionPolicyBinding + Pod
+- Widget metadata.labels
+- Widget metadata.annotations
+- Widget metadata.finalizers
+- Widget metadata.ownerReferences
+- Widget metadata.managedFields
+- Widget metadata.managedFields map

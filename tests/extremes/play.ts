@@ -5,6 +5,7 @@ import { findKind } from "../../agents/api/resources.ts";
 import { settle } from "../../agents/machine/manual_clock.ts";
 import { build, fullSizes } from "./build.ts";
 import type { Case, Subject } from "./cases.ts";
+import { WIDGET } from "./custom.ts";
 import type { TurnMeter } from "./meters.ts";
 import type { Response, World } from "./world.ts";
 
@@ -77,7 +78,8 @@ export class Player {
     }
     for (const [subject, url, sizes] of rejection === "" ? stored : []) {
       // The three kinds of patches are the same code for all kinds, so each case uses one.
-      const type = UPDATES[name.length % UPDATES.length];
+      // Custom resources have no strategic merge patch.
+      const type = UPDATES[subject.row === WIDGET ? name.length % 2 * 2 : name.length % 3];
       const query = `?fieldManager=other${type === UPDATES[2] ? "&force=true" : ""}`;
       const { text } = build(subject, sizes, true);
       await this.#send("update", "PATCH", url + subresourceOf(subject) + query, text, type);

@@ -43,6 +43,12 @@ kinds:
 # `Type`: members of a value of the type. `Type.field`: a value or item of the field, and with
 # ` key` the key of its map. `Type>a|b`: merged into the type's value if a field a or b below it is set.
 types:
+  Widget.keyed: &port { name: a# }
+  Widget.atomic: *port
+  Widget.checked: *port
+  Widget.immutable: *port
+  Widget.objects: *port
+  Widget.embedded: { apiVersion: v1, kind: ConfigMap, metadata: { name: a# } }
   ObjectMeta.finalizers: a.b/c#
   OwnerReference: { apiVersion: v1, kind: ConfigMap }
   ManagedFieldsEntry:

@@ -21,6 +21,7 @@ import { KubeletDirectory } from "../../agents/up/nodes.ts";
 import { MemoryStore } from "../../store/memory_store.ts";
 import type { TxnRequest } from "../../store/mod.ts";
 import { findKind } from "../../agents/api/resources.ts";
+import { WIDGET_DEFINITION } from "./custom.ts";
 import { type NodePlans, runNodePlans } from "./node_plans.ts";
 
 const MAX_WRITE_BYTES = 1.5 * 1024 * 1024;
@@ -33,6 +34,9 @@ const PEER = { app: "peer" };
 /** Objects that the cases refer to. The quota ends the growth of workloads. */
 const SURROUNDINGS: readonly (readonly [group: string, kind: string, name: string, object])[] = [
   ["", "ResourceQuota", "peer", { spec: { hard: { pods: "4", persistentvolumeclaims: "4" } } }],
+  ["apiextensions.k8s.io", "CustomResourceDefinition", "widgets.example.com", {
+    spec: WIDGET_DEFINITION,
+  }],
   ["", "ConfigMap", "peer", { data: { a: "b", a0: "b" } }],
   ["", "Service", "peer", { spec: { selector: PEER, ports: [{ port: 80 }] } }],
   ["", "Service", "manual", { spec: { ports: [{ name: "a0", port: 80 }] } }],

@@ -18,7 +18,8 @@ import type { WatchCache } from "../cache/watch_cache.ts";
  */
 export async function waitFresh(watchCache: WatchCache): Promise<void> {
   if (watchCache.isFresh) return;
-  if (!await watchCache.waitFresh()) throw timeout("the watch cache is behind the store", 1);
+  if (await watchCache.waitFresh()) return;
+  throw timeout("the store has no quorum, or the watch cache is behind it", 1);
 }
 
 /** The Status for a failure of the store. */
