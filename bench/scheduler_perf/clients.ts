@@ -94,16 +94,17 @@ async function measure(
   const items: DataItem[] = [];
   const executor: Executor = new Executor({
     ...{ client, informers, clock, progress, addressing: new Addressing(parseProfile(BALSA)) },
-    async observe({ namespaces: [namespace], pods: count, isMeasured }, perform) {
+    async observe(phase, perform) {
+      const { namespaces, namespaces: [namespace], isMeasured } = phase;
       const { reported } = meters;
       const collector = new ThroughputCollector(performance.now());
       progress.onBound = (where, count) => {
-        if (where === namespace) collector.add(count, performance.now());
+        if (namespaces.includes(where)) collector.add(count, performance.now());
       };
       if (isMeasured) meters.start();
       await perform();
       // The watch delivers the last bindings shortly before the scheduler receives its responses.
-      await meters.whenReported(reported + count);
+      await meters.whenReported(reported + phase.pods);
       if (!isMeasured) return;
       await sleep(clock, 0);
       const name = `${selected.name}/${namespace}`;

@@ -70,7 +70,7 @@ Deno.test("workloads are found by full name, by case and by upstream's names of 
 Deno.test("every count that an operation names is a parameter of each workload", () => {
   for (const { testCase, workload, name } of everyWorkload()) {
     for (const operation of testCase.operations) {
-      if (!("count" in operation)) continue;
+      if (!("count" in operation) || operation.count === undefined) continue;
       assert(resolveCount(operation.count, workload.params) > 0, name);
     }
   }
@@ -153,7 +153,7 @@ const CONFIG = `
   workloads:
   - {name: 3Nodes, labels: [short], params: {nodes: 3}}
 - name: Devices
-  workloadTemplate: [{opcode: allocResourceClaims}]
+  workloadTemplate: [{opcode: reboot}]
 `;
 
 Deno.test("upstream's own files run, and what is not supported is named", async () => {
@@ -164,7 +164,7 @@ Deno.test("upstream's own files run, and what is not supported is named", async 
   await Deno.writeTextFile(`${directory}/pod.yaml`, pod);
   const config = await readPerformanceConfig(`${directory}/performance-config.yaml`);
   await Deno.remove(directory, { recursive: true });
-  assert.deepEqual(config.problems, ["Devices: operation allocResourceClaims is not supported"]);
+  assert.deepEqual(config.problems, ["Devices: operation reboot is not supported"]);
   const [selected] = selectWorkloads(config.testCases, "Spread");
   const items = await runWorkload(selected, "direct");
   const throughput = items.find(({ labels }) => labels.Metric === "SchedulingThroughput");

@@ -35,6 +35,7 @@ export interface WorkloadFlags extends Pick<RunPlan, "time"> {
 
 export interface ChosenWorkload {
   readonly selected: Selected;
+  readonly threshold?: number;
   readonly assumptions: readonly string[];
   readonly inputs: readonly FileFacts[];
 }
@@ -73,7 +74,9 @@ export async function chooseWorkloads(flags: WorkloadFlags): Promise<ChosenWorkl
     };
     const problem = countProblemOf(selected);
     if (problem !== null) throw new StartupError(`workload ${selected.name}: ${problem}`);
-    return { selected, assumptions: [], inputs };
+    const assumptions = [...testCase.notes ?? [], ...workload.notes ?? []];
+    for (const note of assumptions) console.error(`note: ${name}: ${note}`);
+    return { selected, threshold: workload.threshold, assumptions, inputs };
   });
   return source === null ? chosen : [...chosen, await loadTrace(source, flags)];
 }

@@ -84,5 +84,12 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
   }, plan.workload);
   await Promise.race([executor.run(), failed.promise]);
   await scheduler[Symbol.asyncDispose]();
-  return { nodes: executor.nodeCount, readyMillis, ...await meters.read(client) };
+  const measured = await meters.read(client);
+  const notes = [...measured.notes, ...unappliedOf(plan)];
+  return { nodes: executor.nodeCount, readyMillis, ...measured, notes };
+}
+
+function unappliedOf({ scheduler: { profile }, workload: { testCase } }: RunPlan): string[] {
+  if (!testCase.schedulerConfig || profile.programs.some((it) => it.configFlag)) return [];
+  return ["schedulerConfigPath is not applied, because no program of the profile has a configFlag"];
 }

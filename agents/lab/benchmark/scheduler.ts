@@ -16,6 +16,7 @@ import type { ProgramProfile, StartVariables } from "./profiles/profile.ts";
 import { expand } from "./profiles/variables.ts";
 import { describeLog, type RunningProgram, startProgram } from "./programs.ts";
 import type { RunPlan } from "./run_plan.ts";
+import { nodeDefault } from "./workloads/cases/nodes.ts";
 import { NotServed, ObjectWriter } from "./workloads/object_writer.ts";
 import { GPU } from "./workloads/trace_objects.ts";
 import type { Template } from "./workloads/workload.ts";
@@ -66,11 +67,13 @@ export class SchedulerUnderTest implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the scheduler has bound a pod, so that it has read the cluster. The nodes must
-   * exist. Errors: rejects with StartupError, ApiError.
+   * Resolves when the scheduler has bound a pod, so that it has read the cluster. A cluster without
+   * nodes gets one for that time. Errors: rejects with StartupError, ApiError.
    */
   async start(): Promise<void> {
     const { profile, manifests } = this.#deps.plan.scheduler;
+    const hasNodes = (await this.#client.list(nodes, { limit: 1 })).items.length > 0;
+    const spare = hasNodes ? null : await this.#writer.create(nodeDefault, { name: WARM_UP });
     const variables = await this.#variables();
     const patches = expand(profile.patches, variables);
     const installed = manifests.flatMap((object) => {
@@ -83,6 +86,7 @@ export class SchedulerUnderTest implements AsyncDisposable {
     for (const program of profile.programs) await this.#startProgram(program, variables);
     for (const object of expand(profile.objects, variables)) await this.#apply(object);
     await this.#warmUp();
+    if (spare !== null) await this.#writer.delete(spare);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -114,7 +118,8 @@ export class SchedulerUnderTest implements AsyncDisposable {
         await Deno.writeTextFile(join(directory, file), text, { mode: 0o600 });
       }
     }
-    const { args, env } = expand(given, variables);
+    const { args: own, env } = expand(given, variables);
+    const args = [...own, ...await this.#configure(given, variables)];
     const command = scheduler.commands[name];
     const logPath = this.#logOf(name);
     if (this.#isStopped) return;
@@ -128,6 +133,22 @@ export class SchedulerUnderTest implements AsyncDisposable {
     this.#programs.push(program);
     if (this.#isStopped) return await program.stop();
     void program.failed.then((reason) => onFailure(new StartupError(`${name} ${reason}`)));
+  }
+
+  /** @returns the flag for the workload's configuration, which replaces those of the connection */
+  async #configure(
+    { name, configFlag }: ProgramProfile,
+    { directory, kubeconfig, qps, burst }: StartVariables & { readonly kubeconfig: string },
+  ): Promise<string[]> {
+    const { schedulerConfig } = this.#deps.plan.workload.testCase;
+    if (schedulerConfig === undefined || configFlag === undefined) return [];
+    const path = join(directory, `${name}.workload.json`);
+    const config = patched(schedulerConfig, {
+      clientConnection: { kubeconfig, qps, burst },
+      leaderElection: { leaderElect: false },
+    });
+    await Deno.writeTextFile(path, JSON.stringify(config), { mode: 0o600 });
+    return [`${configFlag}=${path}`];
   }
 
   #logOf(program: string): string {

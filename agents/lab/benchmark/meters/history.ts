@@ -2,6 +2,7 @@
  * Records the changes of pods and nodes when the API server publishes them. It only takes the time:
  * everything else is computed after the run, so that it costs the run no CPU time.
  */
+import { equalJson } from "../../../api/json_values.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { jobs, nodes, pods } from "../../../api/resources.ts";
 import type { Node, Pod } from "../../../api/types.ts";
@@ -17,6 +18,8 @@ export type HistoryEvent =
     | { readonly kind: "nodeGone"; readonly name: string }
     /** @param createdMicros of the pod, or of its Job */
     | { readonly kind: "bound"; readonly pod: Pod; readonly createdMicros: number }
+    /** A bound pod has other labels, or was resized. */
+    | { readonly kind: "changed"; readonly pod: Pod }
     /** A bound pod has finished, or was deleted before that. */
     | { readonly kind: "ended" | "deleted"; readonly pod: Pod }
   );
@@ -58,7 +61,10 @@ export class History {
       const ofJob = this.#createdMicros.get(ownerReferences?.[0]?.uid ?? "");
       const createdMicros = ofJob ?? this.#createdMicros.get(uid!)!;
       this.events.push({ kind: "bound", pod, createdMicros, atMicros });
-    }
+    } else if (
+      old.metadata.generation !== pod.metadata.generation ||
+      !equalJson(old.metadata.labels, pod.metadata.labels)
+    ) this.events.push({ kind: "changed", pod, atMicros });
     if (isFinished(pod) && !(old !== undefined && isFinished(old))) {
       const kind = pod.metadata.deletionTimestamp === undefined ? "ended" : "deleted";
       this.events.push({ kind, pod, atMicros });

@@ -3,17 +3,18 @@
  * pod to its last binding. Requests and CPU times also include the work that follows the bindings,
  * and none of earlier operations: the scheduler is at rest at both ends.
  */
-import { namespaces } from "../../../api/resources.ts";
+import { deviceClasses, namespaces } from "../../../api/resources.ts";
 import type { Client } from "../../../client/client.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import type { Measurements, PodTimes, Usage } from "../measurements.ts";
 import type { Driven, Pace } from "../pace.ts";
 import { gangOf } from "../profiles/addressing.ts";
 import type { RunPlan } from "../run_plan.ts";
+import { usesDevices } from "../workloads/devices.ts";
 import type { Phase } from "../workloads/executor.ts";
-import { Stalled } from "../workloads/progress.ts";
+import { hasLabels, Stalled } from "../workloads/progress.ts";
 import { lengthMillisOf } from "../workloads/replay.ts";
-import type { History } from "./history.ts";
+import type { History, HistoryEvent } from "./history.ts";
 import { audit } from "./plan_audit.ts";
 import type { RequestMeter } from "./request_meter.ts";
 import { Rest } from "./rest.ts";
@@ -131,7 +132,10 @@ export class Meters {
       requests: requests?.read(wallMicros) ?? null,
       usage: this.#readUsage(),
       ...audit({
-        events,
+        events: this.#withEnds(events),
+        deviceResources: usesDevices(plan.workload.testCase)
+          ? await deviceResourcesOf(client)
+          : undefined,
         namespaces: new Map(items.map(({ metadata }) => [metadata.name!, metadata.labels ?? {}])),
         fromMicros,
         toMicros: plan.time === "virtual" ? this.#spans.at(-1)!.toMicros : lastMicros,
@@ -147,6 +151,16 @@ export class Meters {
       }),
       notes: this.#notes,
     };
+  }
+
+  /** A pod that a steady state deletes was not preempted. */
+  #withEnds(events: readonly HistoryEvent[]): HistoryEvent[] {
+    const steady = this.#spans.flatMap(({ phase }) => phase.isSteady ? phase.namespaces : []);
+    return events.map((event) =>
+      event.kind === "deleted" && steady.includes(event.pod.metadata.namespace!)
+        ? { ...event, kind: "ended" }
+        : event
+    );
   }
 
   /** Unlike the scheduler and the control plane, other processes also run during the rest. */
@@ -166,7 +180,8 @@ export class Meters {
       const { atMicros, createdMicros, pod: { metadata, spec } } = event;
       const { namespace = "", name = "" } = metadata;
       const span = this.#spans.find(({ phase, fromMicros, toMicros }) =>
-        createdMicros >= fromMicros && atMicros <= toMicros && phase.namespaces.includes(namespace)
+        createdMicros >= fromMicros && atMicros <= toMicros &&
+        phase.namespaces.includes(namespace) && hasLabels(event.pod, phase.labels)
       );
       if (span === undefined) return [];
       lastMicros = atMicros;
@@ -185,4 +200,12 @@ export class Meters {
     });
     return { pods, lastMicros };
   }
+}
+
+async function deviceResourcesOf(client: Client): Promise<Set<string>> {
+  const { items } = await client.list(deviceClasses);
+  return new Set(items.flatMap(({ metadata, spec }) => [
+    `deviceclass.resource.kubernetes.io/${metadata.name}`,
+    ...spec?.extendedResourceName ? [spec.extendedResourceName] : [],
+  ]));
 }

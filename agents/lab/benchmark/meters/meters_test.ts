@@ -12,7 +12,12 @@ import { steadyRateOf } from "./plan_steady_rate.ts";
 import { RequestMeter } from "./request_meter.ts";
 import { UsageMeter } from "./usage_meter.ts";
 
-const PLAN = { cluster: { kind: "own" }, scheduler: { qps: 5000 }, timeoutMillis: 60_000 };
+const PLAN = {
+  cluster: { kind: "own" },
+  scheduler: { qps: 5000 },
+  workload: { testCase: { operations: [] } },
+  timeoutMillis: 60_000,
+};
 const ZONE = "zone";
 const APP = { matchLabels: { app: "a" } };
 
@@ -92,7 +97,7 @@ Deno.test("placement is the mean over time if pods end during the phase", () => 
 Deno.test("the time between two measured operations does not count", async () => {
   const second = { ...bound(pod("q", "a"), 5_007), createdMicros: 5_001 };
   const meters = new Meters({
-    plan: { ...PLAN, workload: { testCase: { operations: [] } } },
+    plan: PLAN,
     ...{ history: { events: [node("a"), bound(pod("p", "a"), 9), second] }, requests: null },
     pace: { ...REAL_TIME, nowMicros: ((times) => () => times.shift())([0, 10, 5_000, 5_010]) },
     driven: { pids: () => [], isIgnored: () => false },
@@ -152,7 +157,7 @@ Deno.test("a phase includes the writes after its last binding, and a gang waits 
   const send = () => handle({ method: "POST", path, query: "", user: { name: "a" } } as ApiRequest);
   const events = [node("a"), ...[3, 8].map((at) => bound(pod(`p${at}`, "a", { gang: "g/2" }), at))];
   const meters = new Meters({
-    ...{ plan: { ...PLAN, workload: { testCase: { operations: [] } } }, history: { events } },
+    ...{ plan: PLAN, history: { events } },
     pace: { ...REAL_TIME, nowMicros: ((times) => () => times.shift())([0, 10]) },
     ...{ requests, driven: { pids: () => [], isIgnored: () => false } },
   } as unknown as MeterDeps);

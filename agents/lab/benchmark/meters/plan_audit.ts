@@ -28,6 +28,8 @@ export interface AuditInput {
   readonly toMicros: number;
   /** True = means over the phase; false = the state at its end, unless a pod has ended before. */
   readonly isTimed: boolean;
+  /** Extended resources that devices provide. */
+  readonly deviceResources?: ReadonlySet<string>;
   readonly isPlaceholder: (pod: Pod) => boolean;
   /** The most by which a binding can overtake another; null = they were sent one at a time. */
   readonly reorderMicros: number | null;
@@ -94,6 +96,8 @@ class Replay {
         return this.#offer(event.name, 0);
       case "bound":
         return this.#bind(event.pod, event.atMicros);
+      case "changed":
+        return this.#change(event.pod);
       case "ended":
       case "deleted":
         return this.#remove(event.pod, event.kind === "deleted");
@@ -160,7 +164,17 @@ class Replay {
   }
 
   #rowOf(pod: Pod): PodRow {
-    return { ...this.#encoder.assigned(pod, NO_VOLUMES), group: "" };
+    const { deviceResources } = this.#input;
+    const checked = deviceResources?.size ? without(deviceResources, pod) : pod;
+    return { ...this.#encoder.assigned(checked, NO_VOLUMES), group: "" };
+  }
+
+  #change(pod: Pod): void {
+    const { table } = this.#scheduler;
+    const placed = table.pod(pod.metadata.uid!);
+    if (placed === undefined) return;
+    table.removePod(placed.pod.uid);
+    table.addPod(this.#rowOf(pod), placed.nodeName);
   }
 
   #hadRoom(pod: PodRow, nodeName: string, undone: readonly Move[]): boolean {
@@ -217,6 +231,20 @@ class Replay {
     const known = this.#violations.get(rule) ?? { rule, count: 0, example };
     this.#violations.set(rule, { ...known, count: known.count + 1 });
   }
+}
+
+function without(resources: ReadonlySet<string>, pod: Pod): Pod {
+  const strip = (container: Pod["spec"]["containers"][number]) => {
+    const kept = Object.entries(container.resources?.requests ?? {})
+      .filter(([name]) => !resources.has(name));
+    return { ...container, resources: { requests: Object.fromEntries(kept) } };
+  };
+  const { containers, initContainers } = pod.spec;
+  const stripped = {
+    containers: containers.map(strip),
+    initContainers: initContainers?.map(strip),
+  };
+  return { ...pod, spec: { ...pod.spec, ...stripped } };
 }
 
 function describe({ name, template }: PodRow, nodeName: string, reason: string): string {

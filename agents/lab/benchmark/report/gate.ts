@@ -98,6 +98,9 @@ function checkChange(
   { tolerance }: Gate,
 ): Finding {
   const [now, before] = [valuesOf(runs, name), valuesOf(baseline.runs, name)];
+  if (now === null && before === null) {
+    return { outcome: "undecided", text: `${name} is unknown for this workload; set --metric` };
+  }
   if (now === null || before === null) {
     const text = `${name} was not measured${now === null ? "" : ` for ${baseline.name}`}`;
     return { outcome: "failed", text };

@@ -40,6 +40,10 @@ export function throughputOf({ pods }: Measurements): number {
   return ratio(pods.length, pods.at(-1)?.boundMicros, 1e6) ?? 0;
 }
 
+function hasPods({ pods, unboundPods }: Measurements): boolean {
+  return pods.length + unboundPods > 0;
+}
+
 export function sumOf({ requests }: Measurements, field: Exclude<keyof RequestCount, "kind">) {
   return requests?.kinds.reduce((sum, kind) => sum + kind[field], 0) ?? null;
 }
@@ -79,7 +83,7 @@ function latencyRows(time: RunPlan["time"]): Row[] {
 }
 
 // deno-fmt-ignore
-const THROUGHPUT: Row = ["pods_per_second", "throughput, pods/s", "higher", "Bound pods, divided by the time from the start of the measured phase to the last binding. Unmeasured operations between measured ones do not count.", throughputOf];
+const THROUGHPUT: Row = ["pods_per_second", "throughput, pods/s", "higher", "Bound pods, divided by the time from the start of the measured phase to the last binding. Unmeasured operations between measured ones do not count.", (run) => hasPods(run) ? throughputOf(run) : null];
 
 // deno-fmt-ignore
 const ROWS: readonly Row[] = [
@@ -87,6 +91,7 @@ const ROWS: readonly Row[] = [
   ["requests_per_pod", "requests per pod", "lower", "All requests of the scheduler's programs in the measured phase, and after it until they are at rest, which includes the Events of the last pods.", (run) => ratio(sumOf(run, "count"), run.pods.length)],
   ["conflicts_per_pod", "conflicts per pod", "lower", "Those with status 409.", (run) => ratio(sumOf(run, "conflicts"), run.pods.length)],
   ["scheduler_cpu_micros", "scheduler CPU, µs/pod", "lower", "User and system time of the scheduler's programs and their children in the same time.", (run) => ratio(run.usage.schedulerCpuSeconds, run.pods.length, 1e6)],
+  ["scheduler_cpu_seconds", "scheduler CPU, s", "lower", "The same in total, for a workload that measures no pods.", (run) => hasPods(run) ? null : run.usage.schedulerCpuSeconds],
   ["scheduler_peak_mib", "scheduler memory, MiB", "lower", "The sum of their peak resident memory; memory that they share after a fork counts once.", (run) => ratio(run.usage.schedulerPeakBytes, 2 ** 20)],
   ["nodes_used", "nodes used", null, "Nodes with a pod. Like the next four: at the last binding, or the mean over the measured phase if pods end in it.", (run) => run.placement.usedNodes],
   ["cpu_allocated_percent", "CPU allocated, %", "higher", "Requests of bound pods, of the capacity of all nodes.", (run) => run.placement.cpuPercent],

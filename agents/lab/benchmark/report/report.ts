@@ -5,10 +5,11 @@ import { formatPage } from "../../simulation/report/format_html.ts";
 import { escapeXml } from "../../simulation/report/line_chart.ts";
 import { formatProgram } from "../../simulation/report/provenance_html.ts";
 import { tableAsHtml, tableAsLatex, tableAsText } from "../../simulation/report/tables.ts";
+import { meanOf } from "../../simulation/statistics.ts";
 import { compareSeries, comparisonTable, requestTable } from "./comparison.ts";
 import { figuresOf } from "./figures.ts";
 import type { Finding } from "./gate.ts";
-import { type Metric, metricsOf, waitedMicrosOf } from "./metrics.ts";
+import { type Metric, metricsOf, throughputOf, waitedMicrosOf } from "./metrics.ts";
 import { fileNameOf, type Results, type Series, seriesOf } from "./results.ts";
 import { warningsOf } from "./warnings.ts";
 
@@ -36,9 +37,12 @@ export function reportOf(results: Results, gate?: readonly Finding[]): Report {
   const metrics = metricsOf(results.time);
   const files = dataFilesOf(results, metrics, gate);
   const [sections, summaries, warnings]: string[][] = [[], [], []];
-  for (const { name, parameters, assumptions } of results.workloads) {
+  for (const { name, parameters, assumptions, threshold = 0 } of results.workloads) {
     const all = seriesOf(results, name);
-    const found = all.flatMap((series) => describeWarnings(series, results));
+    const found = all.flatMap((series) => [
+      ...describeWarnings(series, results),
+      ...gate === undefined ? describeMiss(series, threshold) : [],
+    ]);
     const failures = all.filter(({ failure }) => failure !== "")
       .map(({ label, failure }) => `${label} failed: ${failure}`);
     warnings.push(...found.map((text) => `${name}, ${text}`));
@@ -76,6 +80,13 @@ function describeWarnings({ label, runs }: Series, results: Results): string[] {
   return [...byKind.values()].map((same) =>
     `${label}${runs.length < 2 ? "" : ` (${same.length} of ${runs.length} runs)`}: ${same[0].text}`
   );
+}
+
+function describeMiss({ label, runs }: Series, threshold: number): string[] {
+  const mean = meanOf(runs.map(throughputOf));
+  if (runs.length === 0 || mean >= threshold) return [];
+  const miss = `${Math.round(mean)} pods/s are below the workload's threshold of ${threshold}`;
+  return [`${label}: ${miss}; --check makes that an error`];
 }
 
 function describeSetup({ cluster, machine, qps, time }: Results): string {

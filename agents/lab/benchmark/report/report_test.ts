@@ -74,7 +74,12 @@ Deno.test("the metrics of a run follow from its measurements", () => {
   assert.deepEqual(JSON.parse(files.get("results.json")!).runs[0].metrics, {
     ...{ pods_per_second: 50, latency_mean_ms: 1010, latency_p50_ms: 1000, latency_p99_ms: 1980 },
     ...{ unbound_pods: 0, requests_per_pod: 1.1, conflicts_per_pod: 0.1 },
-    ...{ scheduler_cpu_micros: 7500, scheduler_peak_mib: 128, nodes_used: 5 },
+    ...{
+      scheduler_cpu_micros: 7500,
+      scheduler_cpu_seconds: null,
+      scheduler_peak_mib: 128,
+      nodes_used: 5,
+    },
     ...{ cpu_allocated_percent: 50, memory_allocated_percent: 25, gpu_allocated_percent: null },
     ...{ imbalance_percent: 0, preemptions: 0, violations: 0, control_plane_cpu_micros: 2500 },
     ...{ control_plane_percent: 25, server_busy_percent: 10, binding_server_micros: 200 },

@@ -5,11 +5,13 @@ import { type Count, type Operation, resolveCount, type Selected } from "./workl
 export function countProblemOf({ testCase: { operations }, workload }: Selected): string | null {
   const { params } = workload;
   for (const operation of operations) {
-    for (const count of countsOf(operation)) {
+    const counts = countsOf(operation);
+    for (const count of [...counts, ...secondsOf(operation)]) {
       if (count === undefined) return `${operation.opcode} has neither count nor countParam`;
       const isNamed = typeof count === "string";
       const value: unknown = isNamed ? params[count.slice(1)] : count;
-      if (Number.isInteger(value) && value as number >= 0) continue;
+      const isValid = counts.includes(count) ? Number.isInteger(value) : typeof value === "number";
+      if (isValid && value as number >= 0) continue;
       if (value === undefined) {
         const known = Object.keys(params).join(", ") || "none";
         return `${operation.opcode} needs the parameter ${count}; its parameters are: ${known}`;
@@ -23,19 +25,30 @@ export function countProblemOf({ testCase: { operations }, workload }: Selected)
     return "it creates no nodes";
   }
   const isMeasuring = (it: Operation): boolean =>
+    it.opcode === "startCollectingMetrics" ||
     it.opcode === "createJobs" && isAny([it.count, it.podsPerJob]) ||
     it.opcode === "createPods" && it.collectMetrics === true && isAny([it.count]) ||
     it.opcode === "createPodSets" && isAny([it.count]) && isMeasuring(it.createPods);
   return operations.some(isMeasuring) ? null : "it measures no pods";
 }
 
+function secondsOf(operation: Operation): Count[] {
+  if (operation.opcode === "createPodSets") return secondsOf(operation.createPods);
+  if (operation.opcode === "createPods") return [operation.steadyState?.seconds ?? 0];
+  return operation.opcode === "sleep" ? [operation.seconds] : [];
+}
+
 function countsOf(operation: Operation): (Count | undefined)[] {
   switch (operation.opcode) {
     case "createNodes":
     case "createNamespaces":
+    case "createResourceDriver":
       return [operation.count];
+    case "createAny":
+    case "updateAny":
+      return [operation.count ?? 1];
     case "createPods":
-      return [operation.count, operation.gangSize ?? 0];
+      return [operation.count, operation.gangSize ?? 0, operation.steadyState?.isOn ?? 0];
     case "createJobs":
       return [operation.count, operation.podsPerJob, operation.runSeconds];
     case "createPodSets":

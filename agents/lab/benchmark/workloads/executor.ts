@@ -6,16 +6,20 @@ import type { KubeObject } from "../../../api/meta.ts";
 import { pods } from "../../../api/resources.ts";
 import type { Client } from "../../../client/client.ts";
 import type { InformerSet } from "../../../client/informer_set.ts";
-import { type HollowNodes, runHollowNodes } from "../../../kubelet/hollow/run.ts";
+import { runControllerManager } from "../../../controller_manager/run.ts";
+import { runHollowNodes } from "../../../kubelet/hollow/run.ts";
 import { type Clock, sleep } from "../../../machine/clock.ts";
 import type { Addressing } from "../profiles/addressing.ts";
-import { nodeDefault } from "./cases/nodes.ts";
+import { allocateClaims, createDriver, usesDevices } from "./devices.ts";
 import { inParallel, ObjectWriter } from "./object_writer.ts";
-import type { Progress } from "./progress.ts";
+import { hasLabels, type Progress } from "./progress.ts";
 import { createTraceNodes, namespacesOf, type ReplayDeps, TraceReplay } from "./replay.ts";
 import type { ReplayResult } from "./replay_times.ts";
 import { jobOf } from "./job_objects.ts";
+import { nodesOf, objectsOf, podsOf } from "./templates.ts";
+import { csiNodeOf, withVolume } from "./volumes.ts";
 import {
+  type Barrier,
   type Churn,
   type Count,
   type CreateJobs,
@@ -23,23 +27,30 @@ import {
   type CreatePods,
   type DeletePods,
   type Operation,
+  type PodLabels,
   type Replay,
   resolveCount,
   type Selected,
+  type StartCollectingMetrics,
   type Template,
+  type UpdateAny,
 } from "./workload.ts";
 
-const HOSTNAME = "kubernetes.io/hostname";
 /** As the default node; leases as long as their holders may leave them. */
 const HOLLOW_NODE = { cpu: "4", memory: "32Gi", pods: 110, leaseIntervalMillis: 39_000 } as const;
 /** Fixed, so that the results of all versions include the same Events. */
 export const EVENT_NODES = 10;
 
-/** The pods of one operation, which it waits for. */
+/** The pods that an operation waits for, or those between the start and the stop of a collection. */
 export interface Phase {
   readonly namespaces: readonly string[];
+  /** Absent = all pods of the namespaces. */
+  readonly labels?: PodLabels;
+  /** In a steady state, it grows while the phase lasts. */
   readonly pods: number;
   readonly isMeasured: boolean;
+  /** True if the workload deletes the pods when they are bound. */
+  readonly isSteady?: boolean;
   /** Of a trace, which takes the times of its pods itself. */
   readonly replayed?: () => ReplayResult;
 }
@@ -63,12 +74,13 @@ export class Executor {
   readonly #deps: ExecutorDeps;
   readonly #selected: Selected;
   readonly #writer: ObjectWriter;
-  /** Pods that no operation has waited for yet, by namespace. */
-  readonly #pending = new Map<string, number>();
+  /** Pods that no operation has waited for yet, by namespace, and all its pods. */
+  readonly #pending = new Map<string, { readonly own: number; readonly all: number }>();
   readonly #background: Promise<void>[] = [];
-  readonly #fleets: HollowNodes[] = [];
+  readonly #components: { stop(): Promise<void> }[] = [];
   #isOver = false;
   #isLast = false;
+  #isCollecting = false;
   #hasAnnounced = false;
   #nodeCount = 0;
 
@@ -85,22 +97,71 @@ export class Executor {
 
   /** Errors: rejects with ApiError, NotServed, and Stalled if pods are not scheduled. */
   async run(): Promise<void> {
+    const { client, clock, progress } = this.#deps;
+    const { testCase } = this.#selected;
+    for (const it of testCase.operations) {
+      if (it.opcode === "barrier" && it.labels) progress.follow(it.labels);
+    }
     try {
-      for (const [index, operation] of this.#selected.testCase.operations.entries()) {
-        const { opcode } = operation;
-        if (opcode !== "createNodes" && opcode !== "replay" && this.#nodeCount > 0) {
-          await this.#announceNodes();
-        }
-        // Pod sets are several phases.
-        this.#isLast = index === this.#selected.testCase.operations.length - 1 &&
-          opcode !== "createPodSets";
-        await this.#perform(operation, index);
+      if (usesDevices(testCase)) {
+        const config = { controllers: ["resourceclaim-controller"] };
+        const manager = runControllerManager({ client, clock, config });
+        this.#components.push(manager);
+        await manager.ready;
       }
+      await this.#performAll(0, testCase.operations.length);
     } finally {
       this.#isOver = true;
       await Promise.all(this.#background);
-      await Promise.all(this.#fleets.map((fleet) => fleet.stop()));
+      await Promise.all(this.#components.map((component) => component.stop()));
     }
+  }
+
+  async #performAll(from: number, to: number): Promise<void> {
+    const { operations } = this.#selected.testCase;
+    for (let index = from; index < to; index++) {
+      const operation = operations[index];
+      const { opcode } = operation;
+      if (opcode === "startCollectingMetrics") {
+        index = await this.#collect(operation, index);
+        continue;
+      }
+      if (opcode !== "createNodes" && opcode !== "replay" && this.#nodeCount > 0) {
+        await this.#announceNodes();
+      }
+      // Pod sets are several phases.
+      this.#isLast ||= index === operations.length - 1 && opcode !== "createPodSets";
+      await this.#perform(operation, index);
+    }
+  }
+
+  /** @returns the index of the operation that stops the collection */
+  async #collect({ namespaces, labels }: StartCollectingMetrics, start: number): Promise<number> {
+    const { testCase } = this.#selected;
+    const { operations } = testCase;
+    const stop = operations
+      .findIndex(({ opcode }, at) => at > start && opcode === "stopCollectingMetrics");
+    const measured = operations.flatMap((it, at) => {
+      if (at < start || at > stop) return [];
+      return this.#podOperations(it, at).filter(([, namespace]) => namespaces.includes(namespace))
+        .flatMap(([it]) => podsOf(it, testCase, this.#count(it.count)))
+        .filter((pod) => hasLabels(pod, labels));
+    });
+    await this.#announceNodes();
+    this.#isLast = stop === operations.length - 1;
+    await this.#observe({ namespaces, labels, pods: measured.length, isMeasured: true }, () => {
+      this.#isCollecting = true;
+      return this.#performAll(start + 1, stop).finally(() => this.#isCollecting = false);
+    });
+    return stop;
+  }
+
+  /** @returns the creations of pods in an operation, with their namespaces */
+  #podOperations(it: Operation, index: number): (readonly [CreatePods, string])[] {
+    if (it.opcode === "createPods") return [[it, it.namespace ?? `namespace-${index}`]];
+    if (it.opcode !== "createPodSets") return [];
+    const length = this.#count(it.count);
+    return Array.from({ length }, (_, i) => [it.createPods, `${it.namespacePrefix}-${i}`]);
   }
 
   async #announceNodes(): Promise<void> {
@@ -112,7 +173,7 @@ export class Executor {
   async #perform(operation: Operation, index: number): Promise<void> {
     switch (operation.opcode) {
       case "createNodes":
-        return this.#createNodes(operation, index);
+        return this.#createNodes(operation);
       case "createNamespaces": {
         const count = this.#count(operation.count);
         for (let i = 0; i < count; i++) {
@@ -121,62 +182,45 @@ export class Executor {
         return;
       }
       case "createPods":
-        return this.#createPods(operation, operation.namespace ?? `namespace-${index}`);
+      case "createPodSets":
+        for (const it of this.#podOperations(operation, index)) await this.#createPods(...it);
+        return;
       case "createJobs":
         return this.#createJobs(operation, `namespace-${index}`);
       case "replay":
         return this.#replay(operation);
-      case "createPodSets": {
-        const count = this.#count(operation.count);
-        for (let i = 0; i < count; i++) {
-          await this.#createPods(operation.createPods, `${operation.namespacePrefix}-${i}`);
-        }
-        return;
+      case "createAny": {
+        const { count = 1, namespace, template } = operation;
+        if (namespace) await this.#writer.createNamespace(namespace);
+        const objects = objectsOf(template, this.#count(count));
+        return inParallel(objects.length, (i) => this.#createAny(objects[i], namespace));
       }
-      case "createAny":
-        if (operation.namespace) await this.#writer.createNamespace(operation.namespace);
-        await this.#createAny(operation.template, operation.namespace);
-        return;
+      case "updateAny":
+        return this.#updateAny(operation);
+      case "createResourceDriver":
+        return createDriver(operation, this.#count(operation.count), this.#deps.client);
+      case "allocResourceClaims":
+        return allocateClaims(this.#deps.client, operation.namespace);
       case "churn":
-        return this.#churn(operation, `namespace-${index}`);
+        return this.#churn(operation, operation.namespace ?? `namespace-${index}`);
       case "barrier":
-        return this.#barrier(operation.stageRequirement ?? "Scheduled", operation.namespaces);
+        return this.#barrier(operation);
       case "sleep":
-        return sleep(this.#deps.clock, operation.durationMillis);
+        return sleep(this.#deps.clock, 1000 * this.#count(operation.seconds));
       case "deletePods":
         return this.#deletePods(operation);
     }
   }
 
-  async #createNodes(operation: CreateNodes, index: number): Promise<void> {
-    const { label, attachable } = operation;
-    const template = operation.template ?? {
-      ...nodeDefault,
-      metadata: { generateName: `node-${index}-` },
-    };
-    const count = this.#count(operation.count);
+  async #createNodes(operation: CreateNodes): Promise<void> {
+    const [first, count] = [this.#nodeCount, this.#count(operation.count)];
     this.#nodeCount += count;
     if (operation.hollow) return this.#startHollowNodes(count);
+    const nodes = nodesOf(operation, first, count);
     await inParallel(count, async (i) => {
-      const name = template.metadata.name ?? `${template.metadata.generateName}${i}`;
-      const labels = {
-        ...template.metadata.labels,
-        [HOSTNAME]: name,
-        ...(label === undefined ? {} : { [label.key]: label.values[i % label.values.length] }),
-      };
-      await this.#writer.create(template, { name, labels });
-      if (attachable === undefined) return;
-      const { driver: driverName, count } = attachable;
-      const driver = { name: driverName, nodeID: name, allocatable: { count } };
-      await this.#writer.create(
-        {
-          apiVersion: "storage.k8s.io/v1",
-          kind: "CSINode",
-          metadata: {},
-          spec: { drivers: [driver] },
-        },
-        { name },
-      );
+      await this.#writer.create(nodes[i]);
+      const limits = csiNodeOf(operation, nodes[i].metadata.name!);
+      if (limits !== null) await this.#writer.create(limits);
     });
   }
 
@@ -184,43 +228,69 @@ export class Executor {
     const { client, clock } = this.#deps;
     const config = { ...HOLLOW_NODE, nodes: count, eventNodes: EVENT_NODES };
     const fleet = runHollowNodes({ client, clock, config });
-    this.#fleets.push(fleet);
+    this.#components.push(fleet);
     await fleet.ready;
   }
 
   async #createPods(operation: CreatePods, namespace: string): Promise<void> {
-    const { addressing, progress } = this.#deps;
+    const { client, clock, progress } = this.#deps;
     await this.#writer.createNamespace(namespace);
-    const given = operation.template ?? this.#selected.testCase.podTemplate;
-    if (given === undefined) throw new Error("neither operation nor case has a pod template");
     const count = this.#count(operation.count);
-    const wanted = (progress.present.get(namespace) ?? 0) + count;
-    const { collectMetrics: isMeasured = false, volume } = operation;
-    const size = operation.gangSize === undefined ? 0 : this.#count(operation.gangSize);
-    const create = async () => {
-      const templates = size === 0 ? [addressing.pod(given, namespace)] : [];
-      for (let i = 0; size > 0 && i * size < count; i++) {
-        const gang = { name: `gang-${i}`, size: Math.min(size, count - i * size) };
-        templates.push(await this.#writer.createGang(given, namespace, gang));
-      }
-      await this.#paced(count, isMeasured, async (i) => {
-        const template = templates[size === 0 ? 0 : Math.floor(i / size)];
-        // As upstream makes them: each pod right after its own volume and claim.
-        if (volume !== undefined) await this.#createVolume(volume, namespace, i);
-        await this.#writer.create(volume ? withClaim(template, `pvc-${i}`) : template, {
-          namespace,
-        });
-      });
-    };
+    const all = (progress.present.get(namespace) ?? 0) + count;
+    const { collectMetrics: isMeasured = false, steadyState } = operation;
+    const create = this.#podCreator(operation, namespace);
     if (operation.skipWaitToCompletion) {
       await create();
-      this.#pending.set(namespace, wanted);
+      this.#pending.set(namespace, { all, own: (this.#pending.get(namespace)?.own ?? 0) + count });
       return;
     }
-    await this.#observe({ namespaces: [namespace], pods: count, isMeasured }, async () => {
+    const isSteady = this.#count(steadyState?.isOn ?? 0) > 0;
+    const millis = isSteady ? 1000 * this.#count(steadyState!.seconds) : 0;
+    const phase = { namespaces: [namespace], pods: count, isMeasured, isSteady };
+    await this.#observe(phase, async () => {
+      const endMillis = clock.nowMillis() + millis;
       await create();
-      await progress.whenScheduled(namespace, wanted);
+      await progress.whenScheduled(namespace, all);
+      while (isSteady && clock.nowMillis() < endMillis) {
+        await client.deleteCollection(pods, { namespace, gracePeriodSeconds: 0 });
+        await progress.when(() => Number(!progress.present.get(namespace)), 1, "are deleted");
+        phase.pods += count;
+        await create();
+        await progress.whenScheduled(namespace, count);
+      }
     });
+  }
+
+  /** Templates are rendered in advance, outside of the measured phase. */
+  #podCreator(operation: CreatePods, namespace: string): () => Promise<void> {
+    const { addressing } = this.#deps;
+    const { collectMetrics: isMeasured = false, gangSize = 0, volume } = operation;
+    const [count, size] = [this.#count(operation.count), this.#count(gangSize)];
+    const given = podsOf(operation, this.#selected.testCase, count);
+    const singles = new Map([...new Set(given)].map((it) => [it, addressing.pod(it, namespace)]));
+    return async () => {
+      const gangs: Template[] = [];
+      for (let i = 0; size > 0 && i * size < count; i++) {
+        const gang = { name: `gang-${i}`, size: Math.min(size, count - i * size) };
+        gangs.push(await this.#writer.createGang(given[i * size], namespace, gang));
+      }
+      await this.#paced(count, isMeasured ? this.#selected.perSecond : 0, async (index) => {
+        const pod = size === 0 ? singles.get(given[index])! : gangs[Math.floor(index / size)];
+        // As upstream makes them: each pod right after its own volume and claim.
+        const whole = volume && await withVolume(pod, volume, { namespace, index }, this.#writer);
+        await this.#writer.create(whole ?? pod, { namespace });
+      });
+    };
+  }
+
+  async #updateAny(operation: UpdateAny): Promise<void> {
+    const { count = 1, namespace, perSecond, subresource, template } = operation;
+    const objects = objectsOf(template, this.#count(count));
+    await this.#paced(
+      objects.length,
+      perSecond,
+      (i) => this.#writer.update(this.#addressed(objects[i], namespace), namespace, subresource),
+    );
   }
 
   async #createJobs(operation: CreateJobs, namespace: string): Promise<void> {
@@ -233,7 +303,7 @@ export class Executor {
     await this.#observe(
       { namespaces: [namespace], pods: count * size, isMeasured: true },
       async () => {
-        await this.#paced(count, true, async (i) => {
+        await this.#paced(count, this.#selected.perSecond, async (i) => {
           const name = `job-${i}`;
           const pod = operation.isGang
             ? await this.#writer.createGang(operation.template, namespace, { name, size })
@@ -265,6 +335,7 @@ export class Executor {
 
   /** Work in the background ends with the last operation, so that the scheduler comes to rest. */
   async #observe(phase: Phase, perform: () => Promise<void>): Promise<void> {
+    if (this.#isCollecting) return await perform();
     if (phase.isMeasured) await this.#settle();
     await this.#deps.observe(phase, async () => {
       try {
@@ -277,13 +348,12 @@ export class Executor {
 
   /** A scheduler can't come to rest during work in the background, so that work waits instead. */
   async #settle(): Promise<void> {
-    if (this.#background.length === 0) await this.#deps.settle?.();
+    if (this.#background.length === 0 && !this.#isCollecting) await this.#deps.settle?.();
   }
 
-  /** Calls `work` for each index, at the workload's rate if it is measured. */
-  #paced(count: number, isMeasured: boolean, work: (i: number) => Promise<void>): Promise<void> {
-    const { perSecond } = this.#selected;
-    if (!isMeasured || perSecond === undefined) return inParallel(count, work);
+  /** Calls `work` for each index. @param perSecond absent or 0 = as fast as possible */
+  #paced(count: number, perSecond = 0, work: (i: number) => Promise<void>): Promise<void> {
+    if (perSecond === 0) return inParallel(count, work);
     const { clock } = this.#deps;
     const startMillis = clock.nowMillis();
     return inParallel(count, async (i) => {
@@ -291,36 +361,6 @@ export class Executor {
       if (leftMillis > 0) await sleep(clock, leftMillis);
       await work(i);
     });
-  }
-
-  /** A claim and a volume that are bound to each other already. */
-  async #createVolume(
-    { volume, claim }: NonNullable<CreatePods["volume"]>,
-    namespace: string,
-    index: number,
-  ): Promise<void> {
-    const claimName = `pvc-${index}`;
-    const name = `${namespace}-pv-${index}`;
-    const spec = volume.spec as { readonly csi?: object };
-    const claimRef = {
-      apiVersion: "v1",
-      kind: "PersistentVolumeClaim",
-      namespace,
-      name: claimName,
-    };
-    const csi = spec.csi && { csi: { ...spec.csi, volumeHandle: name } };
-    const bound = { status: { phase: "Bound" } };
-    const claimSpec = { ...claim.spec as object, volumeName: name };
-    await this.#writer.create(
-      { ...claim, spec: claimSpec, ...bound },
-      { namespace, name: claimName },
-      true,
-    );
-    await this.#writer.create(
-      { ...volume, spec: { ...spec, ...csi, claimRef }, ...bound },
-      { name },
-      true,
-    );
   }
 
   async #churn(operation: Churn, namespace: string): Promise<void> {
@@ -345,24 +385,25 @@ export class Executor {
     })());
   }
 
-  async #barrier(stage: "Scheduled" | "Attempted", names?: readonly string[]): Promise<void> {
-    for (const [namespace, count] of [...this.#pending]) {
-      if (names !== undefined && !names.includes(namespace)) continue;
-      if (stage === "Attempted") await this.#deps.progress.whenAttempted(namespace, count);
+  async #barrier({ labels, namespaces, stageRequirement }: Barrier): Promise<void> {
+    const { progress } = this.#deps;
+    for (const [namespace, { all, own }] of [...this.#pending]) {
+      if (namespaces?.length && !namespaces.includes(namespace)) continue;
+      const count = labels === undefined ? all : own;
+      if (stageRequirement === "Attempted") await progress.whenAttempted(namespace, count, labels);
       else {
-        await this.#deps.progress.whenScheduled(namespace, count);
+        await progress.whenScheduled(namespace, count, labels);
         this.#pending.delete(namespace);
       }
     }
   }
 
   async #deletePods(operation: DeletePods): Promise<void> {
-    const { namespace, deletePodsPerSecond: rate = 0 } = operation;
-    const doomed = this.#deps.informers.of(pods).lister.list(namespace);
-    if (rate === 0) {
-      await this.#deps.client.deleteCollection(pods, { namespace });
-      return;
-    }
+    const { namespace, labels = {}, deletePodsPerSecond: rate = 0 } = operation;
+    const { client } = this.#deps;
+    const list = { labelSelector: Object.entries(labels).map((pair) => pair.join("=")).join() };
+    if (rate === 0) return await client.deleteCollection(pods, { namespace, list });
+    const { items: doomed } = await client.list(pods, { namespace, ...list });
     if (operation.skipWaitToCompletion) await this.#settle();
     const deleting = (async () => {
       for (const pod of doomed) {
@@ -376,17 +417,14 @@ export class Executor {
   }
 
   #createAny(template: Template, namespace?: string): Promise<KubeObject> {
-    const { addressing } = this.#deps;
-    const object = template.kind === "Pod" ? addressing.pod(template, namespace ?? "") : template;
-    return this.#writer.create(object, { namespace });
+    return this.#writer.create(this.#addressed(template, namespace), { namespace });
+  }
+
+  #addressed(template: Template, namespace = ""): Template {
+    return template.kind === "Pod" ? this.#deps.addressing.pod(template, namespace) : template;
   }
 
   #count(count: Count): number {
     return resolveCount(count, this.#selected.workload.params);
   }
-}
-
-function withClaim(pod: Template, claimName: string): Template {
-  const volumes = [{ name: "vol", persistentVolumeClaim: { claimName } }];
-  return { ...pod, spec: { ...pod.spec as object, volumes } };
 }

@@ -72,6 +72,17 @@ export class ObjectWriter {
     });
   }
 
+  /** Replaces an object whatever its version, and then its status. */
+  async update(template: Template, namespace?: string, subresource?: string): Promise<void> {
+    const resource = this.#resources.get(keyOf(template)) ?? await this.resourceOf(template);
+    const place = resource.namespaced && { namespace: namespace ?? "default" };
+    const object = { ...template, metadata: { ...template.metadata, ...place } } as KubeObject;
+    await this.#client.update(resource, object, { subresource });
+    if (object.status !== undefined) {
+      await this.#client.update(resource, object, { subresource: "status" });
+    }
+  }
+
   /** Does nothing if the object no longer exists. */
   async delete(object: KubeObject): Promise<void> {
     const { namespace, name } = object.metadata;

@@ -1,15 +1,27 @@
 /**
- * Reads kube-scheduler's own benchmarks, a performance-config.yaml with the templates beside it.
- * Feature gates, labels and thresholds are left out: gates are always on here.
+ * Reads kube-scheduler's own benchmarks, a performance-config.yaml with the templates beside it, for
+ * benchmarks and simulations. Every field that has no effect here becomes a note.
  * Source: test/integration/scheduler_perf/operations.go of Kubernetes v1.36.
  */
-import { dirname, join } from "node:path";
+import { dirname, resolve } from "node:path";
+import { z } from "zod";
 import { parseYaml } from "../../../api/text/yaml.ts";
 import { parseDuration } from "../../../api/time.ts";
-import { readTextFile } from "../../../machine/text_file.ts";
-import type { Count, CreatePods, Operation, Template, TestCase } from "./workload.ts";
+import { readTextFile, TextFileError } from "../../../machine/text_file.ts";
+import { objectsOf, parseObject } from "./templates.ts";
+import type {
+  Count,
+  CreatePods,
+  Operation,
+  Template,
+  TemplateSource,
+  TestCase,
+  Workload,
+} from "./workload.ts";
 
-const NANOS_PER_MILLI = 1e6;
+const NANOS_PER_SECOND = 1e9;
+/** These have the fields of v1, which is the only version that Balsa serves. */
+const EARLIER_DEVICE_API = /^(apiVersion: *resource\.k8s\.io\/)(v1beta2|v1alpha3)\b/m;
 
 export interface PerformanceConfig {
   readonly testCases: readonly TestCase[];
@@ -17,156 +29,310 @@ export interface PerformanceConfig {
   readonly problems: readonly string[];
 }
 
-// deno-lint-ignore no-explicit-any -- every field is checked before it is used
-type Draft = any;
-
 /** Errors: rejects with TextFileError, and with SyntaxError for a malformed file. */
 export async function readPerformanceConfig(path: string): Promise<PerformanceConfig> {
-  const drafts = await readYaml(path);
-  if (!Array.isArray(drafts)) throw new SyntaxError(`${path}: it is no list of test cases`);
-  const reader = new CaseReader(dirname(path));
+  const text = await readTextFile(path);
+  const drafts = inFile(path, () => parseYaml(text).value);
+  if (!Array.isArray(drafts)) throw new SyntaxError(`${path}: it is not a list of test cases`);
   const testCases: TestCase[] = [];
   const problems: string[] = [];
   for (const draft of drafts) {
     try {
-      testCases.push(await reader.read(draft));
+      testCases.push(await new CaseReader(dirname(path)).read(draft));
     } catch (error) {
-      problems.push(`${draft.name}: ${(error as Error).message}`);
+      if (!(error instanceof SyntaxError || error instanceof TextFileError)) throw error;
+      problems.push(`${draft?.name ?? "a case without a name"}: ${error.message}`);
     }
   }
   return { testCases, problems };
 }
 
-async function readYaml(path: string): Promise<Draft> {
-  const text = await readTextFile(path);
+function inFile<T>(path: string, parse: () => T): T {
   try {
-    return parseYaml(text).value;
+    return parse();
   } catch (error) {
     throw new SyntaxError(`${path}: ${(error as Error).message}`);
   }
 }
 
+const text = z.string();
+const texts = z.array(text);
+const labels = z.record(text, text);
+const anything = z.record(text, z.unknown());
+const rate = z.number().min(0);
+
+/** The fields of one object. It remembers which were read, so that the others can be reported. */
+class Fields {
+  readonly #place: string;
+  readonly #unread: Map<string, unknown>;
+
+  constructor(place: string, draft: unknown) {
+    const parsed = anything.safeParse(draft);
+    if (!parsed.success) throw new SyntaxError(`${place} is not an object`);
+    this.#place = place;
+    this.#unread = new Map(Object.entries(parsed.data));
+  }
+
+  optional<T>(name: string, type: z.ZodType<T>): T | undefined {
+    const value = this.#unread.get(name) ?? undefined;
+    this.#unread.delete(name);
+    const parsed = type.optional().safeParse(value);
+    if (parsed.success) return parsed.data;
+    throw new SyntaxError(`${name} of ${this.#place}: ${parsed.error.issues[0].message}`);
+  }
+
+  required<T>(name: string, type: z.ZodType<T>): T {
+    const value = this.optional(name, type);
+    if (value === undefined) throw new SyntaxError(`${this.#place} has no ${name}`);
+    return value;
+  }
+
+  /** A value, or the parameter that `…Param` names. */
+  count(name = "count", type: z.ZodType<number> = z.number()): Count | undefined {
+    const [value, parameter] = [this.optional(name, type), this.optional(`${name}Param`, text)];
+    return parameter === undefined ? value : `$${parameter.replace(/^\$/, "")}`;
+  }
+
+  requiredCount(name = "count", type?: z.ZodType<number>): Count {
+    const count = this.count(name, type);
+    if (count !== undefined) return count;
+    throw new SyntaxError(`${this.#place} has neither ${name} nor ${name}Param`);
+  }
+
+  notes(): string[] {
+    return [...this.#unread.keys()].map((name) => `${name} of ${this.#place} is not applied`);
+  }
+}
+
+const seconds = text.transform((it) => (parseDuration(it) ?? NaN) / NANOS_PER_SECOND)
+  .pipe(z.number("must be a duration such as 10s"));
+const flag = z.boolean().transform(Number);
+/** `--set` takes numbers, so durations become seconds, and booleans 0 or 1. */
+const parameter = z.union([z.number(), flag, seconds], "must be a number, a boolean or a duration");
+
 class CaseReader {
   readonly #directory: string;
-  readonly #templates = new Map<string, Template>();
+  readonly #notes = new Set<string>();
 
   constructor(directory: string) {
     this.#directory = directory;
   }
 
-  async read({ name, defaultPodTemplatePath, workloadTemplate, workloads }: Draft) {
-    const podTemplate = await this.#template(defaultPodTemplatePath);
+  async read(draft: unknown): Promise<TestCase> {
+    const fields = new Fields("the case", draft);
+    const name = fields.required("name", z.coerce.string());
+    const podTemplate = await this.#source(fields.optional("defaultPodTemplatePath", text));
+    const configPath = fields.optional("schedulerConfigPath", text);
+    const schedulerConfig = configPath === undefined
+      ? undefined
+      : { ...await this.#object(configPath), metadata: undefined };
     const operations: Operation[] = [];
-    for (const draft of workloadTemplate ?? []) operations.push(await this.#operation(draft));
-    return {
-      name: String(name),
-      ...(podTemplate && { podTemplate }),
-      operations,
-      workloads: (workloads ?? []).map(({ name, params = {} }: Draft) => ({ name, params })),
-    };
+    for (const it of fields.optional("workloadTemplate", z.array(anything)) ?? []) {
+      operations.push(
+        await this.#within(`operation ${it.opcode}`, it, (it) => this.#operation(it)),
+      );
+    }
+    checkCollection(operations);
+    const gates = fields.optional("featureGates", anything);
+    const hasSelector = fields.optional("defaultThresholdMetricSelector", anything) !== undefined;
+    const used = JSON.stringify(operations);
+    const workloads = (fields.optional("workloads", z.array(anything)) ?? [])
+      .map((it) => workloadOf(new Fields("the workload", it), { gates, hasSelector, used }));
+    // Labels only select cases.
+    fields.optional("labels", texts);
+    const notes = [...fields.notes(), ...this.#notes];
+    return { name, podTemplate, schedulerConfig, operations, workloads, notes };
   }
 
-  async #operation(draft: Draft): Promise<Operation> {
-    const { opcode } = draft;
+  async #within<T>(place: string, draft: unknown, read: (it: Fields) => Promise<T>): Promise<T> {
+    const fields = new Fields(place, draft);
+    const result = await read(fields);
+    for (const note of fields.notes()) this.#notes.add(note);
+    return result;
+  }
+
+  async #operation(it: Fields): Promise<Operation> {
+    const opcode = it.required("opcode", text);
     switch (opcode) {
       case "createNodes":
-        return await this.#createNodes(draft);
+        return await this.#createNodes(it);
       case "createNamespaces": {
-        const template = await this.#template(draft.namespaceTemplatePath);
-        return {
-          opcode,
-          prefix: draft.prefix,
-          count: countOf(draft),
-          ...(template && { template }),
-        };
+        const path = it.optional("namespaceTemplatePath", text);
+        const template = path === undefined ? undefined : await this.#object(path);
+        return { opcode, prefix: it.required("prefix", text), count: it.requiredCount(), template };
       }
       case "createPods":
-        return await this.#createPods(draft);
+        return await this.#createPods(it);
       case "createPodSets": {
-        const { namespacePrefix, createPodsOp } = draft;
-        const createPods = await this.#createPods(createPodsOp);
-        return { opcode, count: countOf(draft), namespacePrefix, createPods };
+        const draft = it.required("createPodsOp", anything);
+        const createPods = await this.#within("createPodsOp", draft, (inner) => {
+          inner.optional("opcode", text);
+          return this.#createPods(inner);
+        });
+        const namespacePrefix = it.required("namespacePrefix", text);
+        return { opcode, count: it.requiredCount(), namespacePrefix, createPods };
       }
-      case "createAny": {
-        if (draft.count !== undefined || draft.countParam !== undefined) {
-          unsupported(opcode, "count");
-        }
-        const template = (await this.#template(draft.templatePath))!;
-        return { opcode, template, ...pick(draft, "namespace") };
+      case "createResourceClaims":
+      case "createAny":
+        return { opcode: "createAny", ...await this.#objects(it) };
+      case "updateAny": {
+        const subresource = it.optional("subresources", texts)?.join("/");
+        const perSecond = it.optional("updatePerSecond", rate);
+        return { opcode, ...await this.#objects(it), subresource, perSecond };
       }
       case "churn": {
-        const templates = await Promise.all(
-          draft.templatePaths.map((path: string) => this.#template(path)),
-        );
-        const { mode, intervalMilliseconds: intervalMillis = 500 } = draft;
-        return { opcode, mode, templates, intervalMillis, ...pick(draft, "number") };
-      }
-      case "barrier":
-        if (draft.labelSelector !== undefined) unsupported(opcode, "labelSelector");
-        return { opcode, ...pick(draft, "stageRequirement", "namespaces") };
-      case "sleep":
-        if (draft.duration === undefined) unsupported(opcode, "durationParam");
-        return { opcode, durationMillis: (parseDuration(draft.duration) ?? 0) / NANOS_PER_MILLI };
-      case "deletePods": {
-        if (draft.labelSelector !== undefined) unsupported(opcode, "labelSelector");
-        const more = pick(draft, "deletePodsPerSecond", "skipWaitToCompletion");
-        return { opcode, namespace: draft.namespace, ...more };
+        const paths = it.optional("templatePaths", texts) ?? [];
+        return {
+          opcode,
+          mode: it.required("mode", z.enum(["create", "recreate"])),
+          templates: await Promise.all(paths.map((path) => this.#object(path))),
+          intervalMillis: it.optional("intervalMilliseconds", rate) || 500,
+          ...{ number: it.optional("number", rate), namespace: it.optional("namespace", text) },
+        };
       }
       default:
-        throw new SyntaxError(`operation ${opcode} is not supported`);
+        return withoutFiles(opcode, it);
     }
   }
 
-  async #createNodes(draft: Draft): Promise<Operation> {
-    const template = await this.#template(draft.nodeTemplatePath);
-    const { labelNodePrepareStrategy: label, nodeAllocatableStrategy: offers } = draft;
-    if (draft.uniqueNodeLabelStrategy) unsupported("createNodes", "uniqueNodeLabelStrategy");
-    const [driver, limit] = Object.entries<Draft>(offers?.csiNodeAllocatable ?? {})[0] ?? [];
+  async #objects(it: Fields) {
+    const template = (await this.#source(it.required("templatePath", text)))!;
+    return { template, count: it.count() ?? 1, namespace: it.optional("namespace", text) };
+  }
+
+  async #createNodes(it: Fields): Promise<Operation> {
+    const label = it.optional("labelNodePrepareStrategy", LABEL_STRATEGY);
+    const offers = it.optional("nodeAllocatableStrategy", ALLOCATABLE_STRATEGY);
+    const limits = Object.entries(offers?.csiNodeAllocatable ?? {});
     return {
       opcode: "createNodes",
-      count: countOf(draft),
-      ...(template && { template }),
-      ...(label && { label: { key: label.labelKey, values: label.labelValues } }),
-      ...(driver !== undefined && { attachable: { driver, count: limit.count } }),
+      count: it.requiredCount(),
+      template: await this.#source(it.optional("nodeTemplatePath", text)),
+      label: label && { key: label.labelKey, values: label.labelValues },
+      uniqueLabel: it.optional("uniqueNodeLabelStrategy", UNIQUE_STRATEGY)?.labelKey,
+      allocatable: offers?.nodeAllocatable,
+      attachable: Object.fromEntries(limits.map(([driver, { count }]) => [driver, count])),
+      migratedPlugins: offers?.migratedPlugins,
     };
   }
 
-  async #createPods(draft: Draft): Promise<CreatePods> {
-    const template = await this.#template(draft.podTemplatePath);
-    const volume = await this.#template(draft.persistentVolumeTemplatePath);
-    const claim = await this.#template(draft.persistentVolumeClaimTemplatePath);
-    if (draft.steadyState) unsupported("createPods", "steadyState");
+  async #createPods(it: Fields): Promise<CreatePods> {
+    const claimPath = it.optional("persistentVolumeClaimTemplatePath", text);
+    const volume = claimPath === undefined ? undefined : {
+      claim: await this.#object(claimPath),
+      volume: await this.#object(it.required("persistentVolumeTemplatePath", text)),
+    };
+    const isOn = it.count("steadyState", flag);
     return {
-      opcode: "createPods",
-      count: countOf(draft),
-      ...(template && { template }),
-      ...(volume && claim && { volume: { volume, claim } }),
-      ...pick(draft, "namespace", "collectMetrics", "skipWaitToCompletion"),
+      ...{ opcode: "createPods", count: it.requiredCount(), volume },
+      template: await this.#source(it.optional("podTemplatePath", text)),
+      steadyState: isOn ? { isOn, seconds: it.requiredCount("duration", seconds) } : undefined,
+      namespace: it.optional("namespace", text),
+      collectMetrics: it.optional("collectMetrics", z.boolean()),
+      skipWaitToCompletion: it.optional("skipWaitToCompletion", z.boolean()),
     };
   }
 
-  async #template(path: string | undefined): Promise<Template | undefined> {
+  async #object(path: string): Promise<Template> {
+    return objectsOf((await this.#source(path))!, 1)[0];
+  }
+
+  async #source(path: string | undefined): Promise<TemplateSource | undefined> {
     if (path === undefined) return undefined;
-    let template = this.#templates.get(path);
-    if (template === undefined) {
-      template = await readYaml(join(this.#directory, path)) as Template;
-      this.#templates.set(path, template);
-    }
-    return template;
+    const given = await readTextFile(resolve(this.#directory, path));
+    const source = given.replace(EARLIER_DEVICE_API, (_, start, version) => {
+      this.#notes.add(`objects of resource.k8s.io/${version} are created as v1`);
+      return `${start}v1`;
+    });
+    return inFile(path, () => {
+      if (!source.includes("{{")) return parseObject(source);
+      objectsOf(source, 1);
+      return source;
+    });
   }
 }
 
-function countOf({ count, countParam }: Draft): Count {
-  return count ?? countParam;
+const LABEL_STRATEGY = z.strictObject({
+  labelKey: text,
+  labelValues: z.array(z.coerce.string()).min(1),
+});
+const UNIQUE_STRATEGY = z.strictObject({ labelKey: text });
+const ALLOCATABLE_STRATEGY = z.strictObject({
+  nodeAllocatable: z.record(text, z.coerce.string()).optional(),
+  csiNodeAllocatable: z.record(text, z.strictObject({ count: z.int() })).optional(),
+  migratedPlugins: texts.optional(),
+});
+
+function withoutFiles(opcode: string, it: Fields): Operation {
+  switch (opcode) {
+    case "barrier":
+      return {
+        opcode,
+        stageRequirement: it.optional("stageRequirement", z.enum(["Scheduled", "Attempted"])),
+        namespaces: it.optional("namespaces", texts),
+        labels: it.optional("labelSelector", labels),
+      };
+    case "sleep":
+      return { opcode, seconds: it.requiredCount("duration", seconds) };
+    case "deletePods":
+      return {
+        opcode,
+        namespace: it.required("namespace", text),
+        labels: it.optional("labelSelector", labels),
+        deletePodsPerSecond: it.optional("deletePodsPerSecond", rate),
+        skipWaitToCompletion: it.optional("skipWaitToCompletion", z.boolean()),
+      };
+    case "startCollectingMetrics":
+      // It names upstream's output.
+      it.optional("name", text);
+      return {
+        opcode,
+        namespaces: it.required("namespaces", texts),
+        labels: it.optional("labelSelector", labels),
+      };
+    case "stopCollectingMetrics":
+      return { opcode };
+    case "createResourceDriver":
+      return {
+        ...{ opcode, count: it.requiredCount("maxClaimsPerNode") },
+        ...{ driverName: it.required("driverName", text), nodes: it.required("nodes", text) },
+      };
+    case "allocResourceClaims":
+      return { opcode, namespace: it.optional("namespace", text) || undefined };
+    default:
+      throw new SyntaxError(`operation ${opcode} is not supported`);
+  }
 }
 
-/** The fields that are set. */
-function pick(draft: Draft, ...names: readonly string[]): Draft {
-  return Object.fromEntries(
-    names.flatMap((name) => draft[name] === undefined ? [] : [[name, draft[name]]]),
+function checkCollection(operations: readonly Operation[]): void {
+  const marks = operations.map(({ opcode }) =>
+    opcode === "startCollectingMetrics" ? "(" : opcode === "stopCollectingMetrics" ? ")" : ""
   );
+  if (/^(\(\))*$/.test(marks.join(""))) return;
+  throw new SyntaxError("startCollectingMetrics and stopCollectingMetrics must alternate");
 }
 
-function unsupported(opcode: string, field: string): never {
-  throw new SyntaxError(`${field} of operation ${opcode} is not supported`);
+/** @param used the text of the case's operations */
+function workloadOf(
+  it: Fields,
+  { gates, hasSelector, used }: { gates?: object; hasSelector: boolean; used: string },
+): Workload {
+  const name = it.required("name", z.coerce.string());
+  const params = it.optional("params", z.record(text, parameter)) ?? {};
+  const given = it.optional("threshold", z.union([rate, anything]));
+  const isOther = it.optional("thresholdMetricSelector", anything) !== undefined || hasSelector;
+  const threshold = typeof given === "number" && !isOther ? given : undefined;
+  const allGates = Object.entries({ ...gates, ...it.optional("featureGates", anything) });
+  it.optional("labels", texts);
+  const notes = [
+    ...it.notes(),
+    ...Object.keys(params).filter((key) => !used.includes(`"$${key}"`))
+      .map((key) => `no operation uses the parameter ${key}`),
+    given !== undefined && threshold === undefined &&
+    "the threshold is not applied, as it is not one number for the throughput; use --threshold",
+    allGates.length > 0 &&
+    `feature gates are not applied (${allGates.map((pair) => pair.join("=")).join(", ")}): ` +
+      "each scheduler runs with its own",
+  ].filter((note) => note !== false);
+  return { name, params, threshold, notes };
 }

@@ -1,7 +1,9 @@
 /** The number of scheduled pods by namespace, from an informer. */
 import type { KubeObject } from "../../../api/meta.ts";
+import { matchesLabelSelector } from "../../../api/selector.ts";
 import type { Change, Informer } from "../../../client/informer.ts";
 import type { Cancel, Clock } from "../../../machine/clock.ts";
+import type { PodLabels, Template } from "./workload.ts";
 
 type Stage = "waiting" | "attempted" | "scheduled";
 
@@ -27,6 +29,8 @@ export class Progress {
   readonly #present = new Map<string, number>();
   /** Includes pods that no longer exist. */
   readonly #bound = new Map<string, number>();
+  /** Their pods are also counted under `keyOf`. */
+  readonly #selectors = new Map<string, PodLabels>();
   readonly #stop: () => void;
   /** The check of each wait, with its timer. */
   readonly #waits = new Map<() => void, Cancel>();
@@ -49,16 +53,21 @@ export class Progress {
     return this.#present;
   }
 
+  /** Counts the pods with these labels from now on, so that a wait can select them. */
+  follow(labels: PodLabels): void {
+    this.#selectors.set(keyOf("", labels), labels);
+  }
+
   /** Resolves once that many pods have a node. Errors: rejects with Stalled. */
-  whenScheduled(namespace: string, count: number): Promise<void> {
-    const reached = () => this.#scheduled.get(namespace) ?? 0;
-    return this.when(reached, count, `of ${namespace} are scheduled`);
+  whenScheduled(namespace: string, count: number, labels?: PodLabels): Promise<void> {
+    const key = keyOf(namespace, labels);
+    return this.when(() => this.#scheduled.get(key) ?? 0, count, `of ${namespace} are scheduled`);
   }
 
   /** As `whenScheduled`, for pods that were tried at least. */
-  whenAttempted(namespace: string, count: number): Promise<void> {
-    const reached = () =>
-      (this.#scheduled.get(namespace) ?? 0) + (this.#attempted.get(namespace) ?? 0);
+  whenAttempted(namespace: string, count: number, labels?: PodLabels): Promise<void> {
+    const key = keyOf(namespace, labels);
+    const reached = () => (this.#scheduled.get(key) ?? 0) + (this.#attempted.get(key) ?? 0);
     return this.when(reached, count, `of ${namespace} were attempted`);
   }
 
@@ -109,6 +118,10 @@ export class Progress {
       // A deleted pod is reported in its last state.
       const before = type === "add" ? undefined : stageOf(old ?? object);
       const stage = type === "delete" ? undefined : stageOf(object);
+      for (const [suffix, labels] of this.#selectors) {
+        if (hasLabels(old ?? object, labels)) this.#tally(before, namespace + suffix, -1);
+        if (hasLabels(object, labels)) this.#tally(stage, namespace + suffix, 1);
+      }
       if (before === stage || this.#options.isIgnored?.(object)) continue;
       if (before === undefined) add(this.#present, namespace, 1);
       if (stage === undefined) add(this.#present, namespace, -1);
@@ -127,6 +140,15 @@ export class Progress {
     if (stage === "scheduled") add(this.#scheduled, namespace, by);
     else if (stage === "attempted") add(this.#attempted, namespace, by);
   }
+}
+
+function keyOf(namespace: string, labels?: PodLabels): string {
+  return labels === undefined ? namespace : namespace + JSON.stringify(labels);
+}
+
+/** @param matchLabels absent = any */
+export function hasLabels(pod: Pick<Template, "metadata">, matchLabels?: PodLabels): boolean {
+  return matchLabels === undefined || matchesLabelSelector({ matchLabels }, pod.metadata.labels);
 }
 
 function stageOf(pod: KubeObject): Stage {

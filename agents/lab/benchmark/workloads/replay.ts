@@ -3,7 +3,6 @@
  * tenant's quota has room, runs from its last binding, and starts over if one of its pods is stopped.
  * The replay ends the pods itself, so that no scheduler can read their true durations.
  */
-import type { KubeObject } from "../../../api/meta.ts";
 import { nodes, pods } from "../../../api/resources.ts";
 import { ApiError } from "../../../api/status.ts";
 import type { Client } from "../../../client/client.ts";
@@ -11,6 +10,7 @@ import type { Change } from "../../../client/informer.ts";
 import type { InformerSet } from "../../../client/informer_set.ts";
 import type { Cancel, Clock } from "../../../machine/clock.ts";
 import { Admission } from "../../simulation/admission.ts";
+import { Dependencies } from "../../simulation/dependencies.ts";
 import type { NodeChange, Workload as Trace } from "../../simulation/workload.ts";
 import type { Addressing } from "../profiles/addressing.ts";
 import { ignore, inParallel, type ObjectWriter } from "./object_writer.ts";
@@ -70,6 +70,7 @@ export class TraceReplay {
   readonly #replay: Replay;
   readonly #deps: ReplayDeps;
   readonly #admission: Admission;
+  readonly #dependencies: Dependencies | null;
   readonly #templates: TracePods;
   readonly #times: ReplayTimes;
   /** Pods that are pending or running, by name. */
@@ -96,6 +97,7 @@ export class TraceReplay {
     this.#replay = replay;
     this.#deps = deps;
     this.#admission = new Admission(replay.trace);
+    this.#dependencies = Dependencies.of(replay.trace.pods);
     this.#templates = new TracePods(replay);
     const { clock, nowMicros = () => 1000 * clock.nowMillis() } = deps;
     this.#times = new ReplayTimes(replay, nowMicros);
@@ -150,8 +152,7 @@ export class TraceReplay {
     }
     const jobs = [];
     for (; pods[this.#next]?.arrivalMillis <= dueMillis; this.#next++) {
-      this.#times.arrive(this.#next);
-      jobs.push(...this.#admission.arrive(this.#next));
+      if (this.#dependencies?.reach(this.#next) ?? true) jobs.push(...this.#arrive(this.#next));
     }
     await this.#submit(jobs);
     if (this.#next === pods.length) this.#arrived.resolve();
@@ -162,6 +163,12 @@ export class TraceReplay {
     if (nextMillis === Infinity || this.#isStopped) return;
     const leftMillis = Math.max(0, this.#startMillis + nextMillis / speed - clock.nowMillis());
     this.#cancelNext = clock.after(leftMillis, () => this.#background(this.#advance(nextMillis)));
+  }
+
+  /** @returns the jobs that are admitted now */
+  #arrive(at: number): readonly (readonly number[])[] {
+    this.#times.arrive(at);
+    return this.#admission.arrive(at);
   }
 
   /** The objects of gangs are created first, so that no pod overtakes an earlier one. */
@@ -226,7 +233,8 @@ export class TraceReplay {
     const { at, place } = member;
     this.#forget(member);
     this.#times.end(at);
-    const admitted = this.#admission.end(at);
+    const followers = this.#dependencies?.end(at) ?? [];
+    const admitted = [...this.#admission.end(at), ...followers.flatMap((it) => this.#arrive(it))];
     const patch = { type: MERGE, body: { status: { phase: "Succeeded" } } } as const;
     await this.#deps.client.patch(pods, { ...place, subresource: "status" }, patch)
       .catch(ignore(404));
@@ -260,7 +268,7 @@ export class TraceReplay {
     const { client, clock, writer } = this.#deps;
     const name = objectName(change.name);
     if (change.node === null) {
-      await writer.delete({ apiVersion: "v1", kind: "Node", metadata: { name } } as KubeObject);
+      await writer.delete({ apiVersion: "v1", kind: "Node", metadata: { name } });
       const lost = [...this.#members.values()].filter(({ node }) => node === name);
       for (const { attempt } of lost) await this.#startOver(attempt);
       return;

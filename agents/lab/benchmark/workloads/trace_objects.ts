@@ -2,7 +2,12 @@
  * PURE. The Nodes and Pods of a trace, as any scheduler understands them: GPUs are whole
  * `nvidia.com/gpu`, and their models are labels.
  */
-import { GPU_MILLI, type NodeRow, type PodSpecRow } from "../../../../scheduler/mod.ts";
+import {
+  GPU_MILLI,
+  type Labels,
+  type NodeRow,
+  type PodSpecRow,
+} from "../../../../scheduler/mod.ts";
 import { ESTIMATE } from "../../../kube_scheduler/policy/job_attributes.ts";
 import { nodeObject } from "../../cluster/node_objects.ts";
 import { podSpecOf } from "../../fork/recorded_spec.ts";
@@ -30,13 +35,19 @@ function labelValue(text: string): string {
   return /^[a-z0-9]([\w.-]{0,61}[a-z0-9])?$/i.test(text) ? text : objectName(text);
 }
 
+function validLabels(labels: Labels): Labels {
+  const validKey = (key: string) => key.includes("/") ? key : labelValue(key);
+  return Object.fromEntries(
+    Object.entries(labels).map(([key, value]) => [validKey(key), value && labelValue(value)]),
+  );
+}
+
 export function nodeTemplateOf({ gpus, ...row }: NodeRow, nowMillis: number): Template {
   const name = objectName(row.name);
   const scalars = [...row.allocatable.scalars, ...gpus ? [{ name: GPU, amount: gpus.count }] : []];
-  const labels = Object.entries({ ...row.labels, ...gpus?.model ? { [MODEL]: gpus.model } : {} })
-    .map(([key, value]) => [key, value === "" ? value : labelValue(value)]);
+  const labels = validLabels({ ...row.labels, ...gpus?.model ? { [MODEL]: gpus.model } : {} });
   const allocatable = { ...row.allocatable, scalars };
-  const plain = { ...row, name, labels: Object.fromEntries(labels), allocatable };
+  const plain = { ...row, name, labels, allocatable };
   return nodeObject(plain, nowMillis) as Template;
 }
 
@@ -59,12 +70,14 @@ export class TracePods {
   /** As in a simulation, a pod without an estimate has its duration as its estimate. */
   of(at: number): Template {
     const { trace: { pods }, speed } = this.#replay;
-    const { spec, durationMillis, estimateMillis = durationMillis ?? Infinity } = pods[at];
+    const { spec, labels: own = {}, durationMillis, estimateMillis = durationMillis ?? Infinity } =
+      pods[at];
     if (!this.#templates.has(spec)) this.#templates.set(spec, podTemplateOf(spec));
     const template = this.#templates.get(spec)!;
-    if (estimateMillis === Infinity) return template;
-    const annotations = { [ESTIMATE]: `${(estimateMillis / speed).toFixed(3)}ms` };
-    return { ...template, metadata: { ...template.metadata, annotations } };
+    const labels = { ...template.metadata.labels, ...validLabels(own) };
+    const estimate = `${(estimateMillis / speed).toFixed(3)}ms`;
+    const annotations = estimateMillis === Infinity ? {} : { [ESTIMATE]: estimate };
+    return { ...template, metadata: { labels, annotations } };
   }
 
   /** The name has the size, because a gang that starts over can have fewer pods than before. */
@@ -115,10 +128,6 @@ export function assumptionsOf({ pods }: Trace): string[] {
     ...counted(
       "are of elastic jobs, which run only with all their pods",
       pods.filter(({ minPods }) => minPods !== undefined).length,
-    ),
-    ...counted(
-      "are created at their arrival time, without waiting for the end of another pod",
-      pods.filter(({ after }) => after !== undefined).length,
     ),
   ];
 }

@@ -17,6 +17,12 @@ export type Template = Pick<KubeObject, "apiVersion" | "kind"> & Record<string, 
   };
 };
 
+/** An object, or the text of a Go template that has `.Index` and `.Count`. */
+export type TemplateSource = Template | string;
+
+/** Selects the pods that have all of them. */
+export type PodLabels = Readonly<Record<string, string>>;
+
 /** A number, or the name of a parameter with `$` before it. */
 export type Count = number | `$${string}`;
 
@@ -24,13 +30,19 @@ export interface CreateNodes {
   readonly opcode: "createNodes";
   readonly count: Count;
   /** Default: 4 CPUs, 32 GiB, 110 pods. */
-  readonly template?: Template;
+  readonly template?: TemplateSource;
   /** A label whose values go around the nodes. */
   readonly label?: { readonly key: string; readonly values: readonly string[] };
   /** True if a hollow kubelet runs each: it renews leases and reports its pods as running. */
   readonly hollow?: boolean;
-  /** Volumes that a CSI driver may attach to each node. */
-  readonly attachable?: { readonly driver: string; readonly count: number };
+  /** A label with another value on each node. */
+  readonly uniqueLabel?: string;
+  /** In addition to the template's. */
+  readonly allocatable?: Readonly<Record<string, string>>;
+  /** Volumes that each CSI driver can attach to a node. */
+  readonly attachable?: Readonly<Record<string, number>>;
+  /** In-tree volume plugins that these drivers replace. */
+  readonly migratedPlugins?: readonly string[];
 }
 
 export interface CreateNamespaces {
@@ -44,7 +56,7 @@ export interface CreatePods {
   readonly opcode: "createPods";
   readonly count: Count;
   /** Default: the case's own. */
-  readonly template?: Template;
+  readonly template?: TemplateSource;
   /** Default: `namespace-` and the number of the operation. */
   readonly namespace?: string;
   readonly collectMetrics?: boolean;
@@ -53,6 +65,8 @@ export interface CreatePods {
   readonly volume?: { readonly volume: Template; readonly claim: Template };
   /** Pods of each group, which start together or not at all. Default: no groups. */
   readonly gangSize?: Count;
+  /** Unless `isOn` is 0, the pods are deleted when all are bound, and created again. */
+  readonly steadyState?: { readonly isOn: Count; readonly seconds: Count };
 }
 
 /** Measured; waits until all pods of the Jobs are bound. */
@@ -85,8 +99,41 @@ export interface CreatePodSets {
 
 export interface CreateAny {
   readonly opcode: "createAny";
-  readonly template: Template;
+  readonly template: TemplateSource;
+  /** Default: 1. */
+  readonly count?: Count;
   readonly namespace?: string;
+}
+
+/** Replaces objects, and then their status. */
+export interface UpdateAny extends Omit<CreateAny, "opcode"> {
+  readonly opcode: "updateAny";
+  readonly subresource?: string;
+  /** 0 = all together. */
+  readonly perSecond?: number;
+}
+
+/** Publishes devices on some nodes. */
+export interface CreateResourceDriver {
+  readonly opcode: "createResourceDriver";
+  readonly driverName: string;
+  /** A glob pattern of their names. */
+  readonly nodes: string;
+  /** Devices of each. */
+  readonly count: Count;
+}
+
+export interface AllocResourceClaims {
+  readonly opcode: "allocResourceClaims";
+  /** Default: all. */
+  readonly namespace?: string;
+}
+
+/** The operations up to the next `stopCollectingMetrics` are one measured phase, of these pods. */
+export interface StartCollectingMetrics {
+  readonly opcode: "startCollectingMetrics";
+  readonly namespaces: readonly string[];
+  readonly labels?: PodLabels;
 }
 
 /** Creates objects at intervals until the workload ends; "recreate" deletes each again. */
@@ -97,6 +144,7 @@ export interface Churn {
   readonly number?: number;
   readonly templates: readonly Template[];
   readonly intervalMillis: number;
+  readonly namespace?: string;
 }
 
 /** Waits until all pods of the namespaces have a node, or were tried at least. */
@@ -105,16 +153,18 @@ export interface Barrier {
   readonly stageRequirement?: "Scheduled" | "Attempted";
   /** Default: all. */
   readonly namespaces?: readonly string[];
+  readonly labels?: PodLabels;
 }
 
 export interface Sleep {
   readonly opcode: "sleep";
-  readonly durationMillis: number;
+  readonly seconds: Count;
 }
 
 export interface DeletePods {
   readonly opcode: "deletePods";
   readonly namespace: string;
+  readonly labels?: PodLabels;
   /** 0 = all together. */
   readonly deletePodsPerSecond?: number;
   readonly skipWaitToCompletion?: boolean;
@@ -128,6 +178,11 @@ export type Operation =
   | Replay
   | CreatePodSets
   | CreateAny
+  | UpdateAny
+  | CreateResourceDriver
+  | AllocResourceClaims
+  | StartCollectingMetrics
+  | { readonly opcode: "stopCollectingMetrics" }
   | Churn
   | Barrier
   | Sleep
@@ -140,11 +195,19 @@ export interface Workload {
   readonly params: Params;
   /** The clients with which `deno task bench scheduler` runs it by default; absent = none. */
   readonly benchClients?: readonly ("direct" | "https")[];
+  /** The least throughput, in pods per second; absent or 0 = none. */
+  readonly threshold?: number;
+  /** Fields of its file that have no effect. */
+  readonly notes?: readonly string[];
 }
 
 export interface TestCase {
   readonly name: string;
-  readonly podTemplate?: Template;
+  readonly podTemplate?: TemplateSource;
+  /** A KubeSchedulerConfiguration. */
+  readonly schedulerConfig?: object;
+  /** As those of a workload. */
+  readonly notes?: readonly string[];
   readonly operations: readonly Operation[];
   readonly workloads: readonly Workload[];
 }
@@ -167,6 +230,7 @@ export function runsPods({ operations }: TestCase): boolean {
 /** True if a case has a measured phase. */
 export function isMeasured(testCase: TestCase): boolean {
   return runsPods(testCase) || testCase.operations.some((operation) => {
+    if (operation.opcode === "startCollectingMetrics") return true;
     const pods = operation.opcode === "createPodSets" ? operation.createPods : operation;
     return pods.opcode === "createPods" && pods.collectMetrics && !pods.skipWaitToCompletion;
   });
@@ -180,7 +244,7 @@ export function resolveCount(count: Count, params: Params): number {
   return value;
 }
 
-/** Upstream names variants of a workload after feature gates, which are always on here. */
+/** Upstream names variants of a workload after feature gates; the built-in cases have none. */
 const GATES = /_(QueueingHints|AsyncAPICalls|AsyncPreemption)Enabled$/;
 
 /**
@@ -188,7 +252,6 @@ const GATES = /_(QueueingHints|AsyncAPICalls|AsyncPreemption)Enabled$/;
  * @returns every workload that it names, in the order of the cases
  */
 export function selectWorkloads(cases: readonly TestCase[], pattern: string): Selected[] {
-  const wanted = pattern.replace(GATES, "");
   const all = cases.flatMap((testCase) =>
     testCase.workloads.map((workload) => ({
       testCase,
@@ -196,6 +259,7 @@ export function selectWorkloads(cases: readonly TestCase[], pattern: string): Se
       name: `${testCase.name}/${workload.name}`,
     }))
   );
+  const wanted = all.some(({ name }) => name === pattern) ? pattern : pattern.replace(GATES, "");
   const exact = all.filter(({ name }) => name === wanted);
   return exact.length > 0 ? exact : all.filter(({ name }) => `${name}/`.startsWith(`${wanted}/`));
 }

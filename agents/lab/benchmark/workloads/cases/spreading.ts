@@ -102,7 +102,7 @@ const secrets: TestCase = {
   ],
 };
 
-const attachable = { driver: "ebs.csi.aws.com", count: 39 } as const;
+const attachable = { "ebs.csi.aws.com": 39 } as const;
 
 function withVolumes(options: {
   readonly name: string;
