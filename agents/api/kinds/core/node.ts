@@ -26,8 +26,13 @@ function setDefaults(draft: KubeObject): void {
   // Two fields with the same meaning; the older one has precedence.
   if (spec.podCIDR && spec.podCIDR !== spec.podCIDRs?.[0]) spec.podCIDRs = [spec.podCIDR];
   else if (spec.podCIDRs?.[0]) spec.podCIDR = spec.podCIDRs[0];
-  const status = node.status;
-  if (status?.capacity !== undefined) status.allocatable ??= { ...status.capacity };
+  setStatusDefaults(draft);
+}
+
+function setStatusDefaults(draft: KubeObject): void {
+  const { status } = draft as Node;
+  if (status?.capacity === undefined || status.allocatable !== undefined) return;
+  draft.status = { ...status, allocatable: { ...status.capacity } };
 }
 
 function validateTaints(problems: Problems, taints: readonly Taint[]): void {
@@ -196,6 +201,7 @@ function dropConfigSource({ spec }: KubeObject): void {
 
 export const nodeRules: Rules = {
   setDefaults,
+  setStatusDefaults,
   prepareForCreate: dropConfigSource,
   prepareForUpdate: (draft, old) => {
     draft.status = old.status;
