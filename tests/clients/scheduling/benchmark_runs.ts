@@ -32,10 +32,12 @@ export function write(directory: string, name: string, text: string): string {
 export function faulty(directory: string, name: string, ...faults: string[]): string {
   const args = ["-c", 'exec "$0" "$@"', Deno.execPath(), "run", "-A"];
   args.push(join(import.meta.dirname!, "faulty_scheduler.ts"), ...faults);
+  // It has no timers, so virtual time need not wait for the pods that it leaves pending.
+  const idleness = { patienceMillis: 0, quietMillis: 20 };
   return write(
     directory,
     `${name}.json`,
-    JSON.stringify({ name, programs: [{ name: "sh", args }] }),
+    JSON.stringify({ name, idleness, programs: [{ name: "sh", args }] }),
   );
 }
 

@@ -145,7 +145,7 @@ async function gateOf(results: Results, flags: Partial<GateFlags>): Promise<stri
   const gate = await chooseGate({ ...none, ...flags }, results, (text) => warnings.push(text));
   const findings = evaluateGate(results, gate!).filter(({ outcome }) => outcome !== "passed");
   return results.schedulers
-    .map(({ label }) =>
+    .map(({ label }): string =>
       findings.find(({ text }) => text.includes(` ${label}:`))?.outcome ?? "passed"
     )
     .concat(warnings);

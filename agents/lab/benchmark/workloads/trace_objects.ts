@@ -76,7 +76,7 @@ export class TracePods {
     const template = this.#templates.get(spec)!;
     const labels = { ...template.metadata.labels, ...validLabels(own) };
     const estimate = `${(estimateMillis / speed).toFixed(3)}ms`;
-    const annotations = estimateMillis === Infinity ? {} : { [ESTIMATE]: estimate };
+    const annotations = estimateMillis === Infinity ? undefined : { [ESTIMATE]: estimate };
     return { ...template, metadata: { labels, annotations } };
   }
 
