@@ -11,6 +11,7 @@ import { CONTAINERD_NEEDS, startContainerd, TEST_IMAGE } from "../../system/cont
 import { unmountBelow } from "../../system/runtime/directory.ts";
 import { Machines, NETWORK } from "../../system/servers/machines.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
+import { TOOLS } from "../../tools/table.ts";
 import type { SystemdMachine } from "../upgrade/systemd_machine.ts";
 import * as shared from "./machine.ts";
 
@@ -21,6 +22,9 @@ const NEEDS = [
   ...["systemd", "dbus-daemon", "dbusmock", "conmon"] as const,
 ];
 const COMMAND = BALSA.command.join(" ");
+const KUBECTL = `${
+  TOOLS["kubectl-1.36"].path
+} --kubeconfig /var/lib/balsa/kubeconfig --cache-dir /run/kubectl`;
 const NODE_PORT = 30080;
 /** Of `two`, in addition to its first address. */
 const NODE_IP = `${NETWORK}.22`;
@@ -64,8 +68,7 @@ class Site {
   }
 
   kubectl(args: string): Promise<string> {
-    const flags = "--kubeconfig /var/lib/balsa/kubeconfig --cache-dir /run/kubectl";
-    return this.one.ok(`${requireTool("kubectl-1.36")} ${flags} ${args}`);
+    return this.one.ok(`${KUBECTL} ${args}`);
   }
 
   /** Runs a command of busybox in the pod on `one`. */
@@ -198,6 +201,14 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
     await untilPasses(async () => assert.match(await site.kubectl(version), /\/\/2\./), 1_000);
     assert.equal(await site.kubectl(runs), before);
     await site.containersWork();
+  },
+  async "a default route on another interface does not change the address"({ address, one }) {
+    const find = "get node one -o jsonpath={.status.addresses[0].address}";
+    const found = await one.ok(`ip route replace default via 198.51.100.254
+      systemctl restart balsa-server balsa-agent
+      ip route replace default via ${shared.GATEWAY}
+      grep -o 'https://.*' /var/lib/balsa/kubeconfig; ${KUBECTL} ${find}`);
+    assert.match(found, RegExp(`^https://${address}:6443.*\n${address}$`));
   },
   async "the machine gets another address, and the other node follows with --server"(site) {
     await site.agent!.stop();

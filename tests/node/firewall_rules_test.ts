@@ -1,0 +1,41 @@
+/** Tests of Balsa's chains against the real iptables and ip6tables. */
+import assert from "node:assert/strict";
+import {
+  planIptables,
+  planIptablesRemoval,
+  type PodTraffic,
+} from "../../agents/addons/network/firewall/plan_iptables.ts";
+import { mustRun } from "../../agents/machine/program.ts";
+import { Machines } from "../system/servers/machines.ts";
+import { systemTest } from "../system/tools.ts";
+
+const TRAFFIC: PodTraffic = {
+  ranges: ["10.42.0.0/24", "fd00:42::/64"],
+  routes: [
+    { family: 4, to: "10.42.1.0/24", via: "192.0.2.2", device: null },
+    { family: 6, to: "fd00:42:0:1::/64", via: "2001:db8::2", device: null },
+  ],
+};
+
+systemTest(
+  "the chains are written once, and removed without a trace",
+  ["root", "ip", "iptables"],
+  () =>
+    Machines.with(["one"], async (machines) => {
+      for (const [family, program] of [[4, "iptables"], [6, "ip6tables"]] as const) {
+        const list = () => machines.run("one", program, "-S");
+        const restore = (commands: string | null) =>
+          mustRun([...machines.inside("one"), `${program}-restore`, "--noflush"], commands!);
+        await restore(
+          "*filter\n-P FORWARD DROP\n-A INPUT -i lo -j ACCEPT\n-A INPUT -j REJECT\nCOMMIT\n",
+        );
+        const before = await list();
+        await restore(planIptables(before, family, TRAFFIC));
+        const after = await list();
+        assert.match(after, /-i lo -j ACCEPT\n-A INPUT -j BALSA-INPUT\n-A INPUT -j REJECT/);
+        assert.equal(planIptables(after, family, TRAFFIC), null);
+        await restore(planIptablesRemoval(after));
+        assert.equal(await list(), before);
+      }
+    }),
+);
