@@ -1,9 +1,9 @@
-/** Tests of models and parameters through the commands: in Python, in packs and in scores. */
+/** Tests of models and parameters through the commands: in Python, in packs, scores and episodes. */
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { projectRoot } from "../../source_tree.ts";
 import { ownFile, ownTables } from "../../support/own_tables.ts";
-import { balsa } from "../../system/cluster.ts";
+import { BALSA, balsa } from "../../system/cluster.ts";
 import { balsaOk } from "../../system/experiments/small_experiment.ts";
 import { systemTest } from "../../system/tools.ts";
 
@@ -170,3 +170,15 @@ systemTest(
     }
   },
 );
+
+Deno.test("an episode applies the model, whose messages stay out of the responses", async () => {
+  const model = ownFile("m.js", "export default { speed: () => (console.log('called'), 8) };");
+  const [program, ...args] = [...BALSA.command, "experiment", "env", ...WORKLOAD, "--model", model];
+  const child = new Deno.Command(program, { args, stdin: "piped", stdout: "piped", stderr: "null" })
+    .spawn();
+  const lines = ['{"reset":{}}', '{"node":0}', '{"node":1}', '{"node":0}', ""].join("\n");
+  await new Blob([lines]).stream().pipeTo(child.stdin);
+  const output = new TextDecoder().decode((await child.output()).stdout);
+  const responses = output.trim().split("\n").map((line) => JSON.parse(line));
+  assert.equal(responses.at(-1).metrics.makespan_seconds, 500 + 400 / 8);
+});
