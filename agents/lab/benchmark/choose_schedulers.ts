@@ -39,6 +39,12 @@ export async function chooseSchedulers(flags: SchedulerFlags): Promise<Scheduler
     const policy = await policyOf(source);
     const read = policy === null ? await readProfile(source) : parseProfile(policy);
     const profile = flags.time === "virtual" ? inVirtualTime(read) : read;
+    if (policy?.needsOwners && flags.time === "virtual") {
+      console.error(
+        `note: ${source} has the machine's clock, so it sees almost no time pass; if it uses ages ` +
+          "or remaining times, as backfilling does, only balsa simulate shows its decisions",
+      );
+    }
     const paths = new Map(flags.programs);
     if (path !== undefined) paths.set(profile.programs[0].name, path);
     const commands = profile.programs.map(({ name }) => [

@@ -9,12 +9,12 @@ import { withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
 import { benchmark, faulty, readRows, write } from "./benchmark_runs.ts";
 
-const COLUMNS = "name,cpu_milli,creation_time,deletion_time,gang,priority,tenant,estimate";
+const COLUMNS = "name,cpu_milli,creation_time,deletion_time,gang,priority,tenant,estimate,after";
 
 /** @param rows the first of `COLUMNS`. @returns the flags of a trace on nodes with four CPUs */
 function trace(directory: string, nodes: number, rows: readonly string[]): string[] {
   const machines = Array.from({ length: nodes }, (_, at) => `n${at},4000,16384,0,\n`);
-  const pods = rows.map((row) => `100,0,0,${row}${",".repeat(8 - row.split(",").length)}\n`);
+  const pods = rows.map((row) => `100,0,0,${row}${",".repeat(9 - row.split(",").length)}\n`);
   return [
     "--nodes",
     write(directory, "n.csv", `sn,cpu_milli,memory_mib,gpu,model\n${machines.join("")}`),
@@ -85,13 +85,14 @@ for (let seed = 1; seed <= scaled(10); seed++) {
 }
 
 systemTest(
-  "benchmark: a preempted gang starts over, as simulated",
+  "benchmark: a preempted gang starts over and a pod follows it, as simulated",
   [],
   () =>
     withDirectory(async (directory) => {
       const rows = ["a,2000,0,1000,low,0", "b,2000,0,1000,low,0", "high,4000,10,110,,10"];
+      rows.push("next,1000,20,70,,0,,,low");
       const metrics = await assertAsSimulated(directory, trace(directory, 1, rows), "default");
-      assert.deepEqual([metrics.preemptions, metrics.makespan_seconds], [2, 1110]);
+      assert.deepEqual([metrics.preemptions, metrics.makespan_seconds], [2, 1160]);
     }),
 );
 
