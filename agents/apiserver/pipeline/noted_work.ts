@@ -10,9 +10,10 @@ export function workOfRequest({ method, path }: ApiRequest): Work {
 }
 
 export function workOfCall(call: ApiCall): Work {
-  const { namespace, resource, verb } = call;
+  const { namespace, resource, user, verb } = call;
   // The body is not validated yet.
-  const given: unknown = verb === "create" ? call.object.metadata?.name : "";
+  const metadata = verb === "create" ? call.object.metadata : undefined;
+  const given: unknown = metadata?.name || metadata?.generateName;
   const name = call.name || (typeof given === "string" ? given : "");
-  return { component, object: `${verb} ${resource.plural} ${namespace}/${name}` };
+  return { component, object: `${verb} ${resource.plural} ${namespace}/${name} by ${user.name}` };
 }

@@ -14,6 +14,8 @@ export const RESPONSE_MILLIS = 60_000;
 const SEATS_MILLIS = 1_000;
 /** If memory is nearly used up, a response ends when its client has read nothing for this time. */
 const STALLED_MILLIS = 2_000;
+/** A response of this size is sent beyond the budget: it can be the 429 that reports the budget. */
+const STATUS_BYTES = 1_024;
 
 /** Pieces of streams that wait, with the number of their streams: watches share their pieces. */
 const waitingPieces = new WeakMap<Uint8Array, { readonly holding: Holding; streams: number }>();
@@ -50,7 +52,8 @@ export class Delivery {
   /** Waits until the client has read a complete response, or its end. */
   waitForRest(sent: Promise<void>, bytes: number): Promise<void> {
     this.#holding.leaveSeats();
-    if (this.#holding.hold(bytes, "unread-responses", true) !== null) this.#abort();
+    const isOver = this.#holding.hold(bytes, "unread-responses", true) !== null;
+    if (isOver && bytes > STATUS_BYTES) this.#abort();
     return this.wait(sent);
   }
 
