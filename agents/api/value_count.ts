@@ -6,7 +6,9 @@ const MAX_VALUES = 50_000;
 /** A definition of 1 MB without descriptions has about 60,000. */
 const MAX_DEFINITION_VALUES = 100_000;
 /** One for each ten bytes that the store accepts. */
-const MAX_CUSTOM_VALUES = 160_000;
+export const MAX_CUSTOM_VALUES = 160_000;
+/** The work for a character of a string, in values. */
+export const VALUES_PER_CHAR = 1 / 32;
 
 /**
  * @param bytes size of the content's encoding, in which each value takes at least two

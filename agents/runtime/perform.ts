@@ -9,7 +9,7 @@ import { ApiError, internalError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import type { EventRecorder } from "./events.ts";
 import type { Action, Announcement, Call, Controller, Guard, Write } from "./controller.ts";
-import { countValues } from "../api/value_count.ts";
+import { countValues, VALUES_PER_CHAR } from "../api/value_count.ts";
 
 export interface PerformOptions {
   readonly client: Client;
@@ -33,7 +33,6 @@ const DONE: Outcome = { kind: "done" };
 const BATCH_WIDTH = 500;
 /** Concurrent writes run in one turn of the event loop, so there are fewer of large objects. */
 const BATCH_VALUES = 150_000;
-const VALUES_PER_CHAR = 1 / 32;
 
 /** True if an action needs the API server. */
 export function needsServer({ kind }: Action): boolean {
@@ -104,11 +103,8 @@ async function performCall({ request }: Call, { call, client }: PerformOptions):
   }
 }
 
-/** The objects of a batch are similar, so the first one represents all. */
-function widthFor(writes: readonly Write[]): number {
-  const [first] = writes;
-  if (writes.length < 2 || !("object" in first)) return BATCH_WIDTH;
-  const width = Math.floor(BATCH_VALUES / countValues(first.object, VALUES_PER_CHAR));
+function widthFor(object: KubeObject): number {
+  const width = Math.floor(BATCH_VALUES / countValues(object, VALUES_PER_CHAR));
   return Math.max(1, Math.min(width, BATCH_WIDTH));
 }
 
@@ -118,11 +114,20 @@ async function writeBatch(
   slowStart: boolean,
   options: PerformOptions,
 ): Promise<void> {
-  const widest = widthFor(writes);
+  // The objects of a batch are similar, so the first one represents all. Admission can enlarge it.
+  const [first] = writes;
+  const isSized = writes.length > 1 && "object" in first;
+  let widest = isSized ? widthFor(first.object) : BATCH_WIDTH;
+  const onWritten: PerformOptions["onWritten"] = (resource, object) => {
+    if (isSized) widest = Math.min(widest, widthFor(object));
+    options.onWritten(resource, object);
+  };
   let width = slowStart ? 1 : widest;
   for (let start = 0; start < writes.length;) {
     const part = writes.slice(start, start + width);
-    const outcomes = await Promise.allSettled(part.map((one) => write(one, options)));
+    const outcomes = await Promise.allSettled(
+      part.map((one) => write(one, one === first ? { ...options, onWritten } : options)),
+    );
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
     start += part.length;
     width = Math.min(width * 2, widest);

@@ -103,3 +103,23 @@ Deno.test("a batch writes fewer large objects at the same time", async () => {
   assert.equal(await writesAfterFailure("small"), 20);
   assert.equal(await writesAfterFailure("a".repeat(1_000_000)), 4);
 });
+
+Deno.test("a batch writes fewer objects at the same time if admission enlarges them", async () => {
+  const api = new MemoryApi(new ManualClock());
+  const client = api.client();
+  const create = client.create.bind(client);
+  let [running, most] = [0, 0];
+  client.create = (resource, object) => {
+    most = Math.max(most, ++running);
+    const data = { text: "a".repeat(1_000_000) };
+    return create(resource, { ...object, data }).finally(() => running--);
+  };
+  const writes = Array.from({ length: 20 }, (_, index): Write => ({
+    kind: "create",
+    resource: configMaps,
+    object: { metadata: { namespace: "n", name: `${index}` } },
+  }));
+  const options = { client, recorder: { record() {} }, onWritten() {}, onDeleted() {} };
+  await perform([{ kind: "batch", slowStart: true, writes }], options);
+  assert.deepEqual([api.all("configmaps").length, most], [20, 4]);
+});

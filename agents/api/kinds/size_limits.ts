@@ -116,7 +116,7 @@ function countPolicyRules(spec: Spec): number {
   return sum(spec?.ingress, count) + sum(spec?.egress, count);
 }
 
-function countRangeAmounts(items: readonly Spec[] | undefined): number {
+export function countRangeAmounts(items: readonly Spec[] | undefined): number {
   const fields = ["min", "max", "default", "defaultRequest", "maxLimitRequestRatio"];
   return sum(items, (item) => Math.max(1, sum(fields, (field) => keysOf(item[field]).length)));
 }

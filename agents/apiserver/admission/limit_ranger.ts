@@ -6,6 +6,7 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { ownContainers } from "../../api/kinds/pod/defaults.ts";
 import { podTotal } from "../../api/kinds/pod/totals.ts";
+import { countRangeAmounts } from "../../api/kinds/size_limits.ts";
 import { compareQuantities, milliOf } from "../../api/quantity.ts";
 import { limitRanges, persistentVolumeClaims, pods } from "../../api/resources.ts";
 import { forbidden } from "../../api/status.ts";
@@ -18,6 +19,8 @@ type Spec = KubeObject["spec"];
 type Amounts = Readonly<Record<string, string>>;
 
 const ANNOTATION = "kubernetes.io/limit-ranger";
+/** Of a namespace's amounts times a pod's containers, as each amount applies to each container. */
+const MAX_PAIRS = 2_000;
 
 /** A type of limit: `Container`, `Pod` or `PersistentVolumeClaim`. */
 interface Subject {
@@ -30,9 +33,11 @@ export const limitRanger: AdmissionPlugin = {
   name: "LimitRanger",
   admit(request, deps) {
     if (request.object === null || request.resource !== pods || !isCreate(request)) return;
-    for (const range of limitRangesOf(deps.watchCache, request)) {
-      fillDefaults(request.object, range);
-    }
+    const ranges = limitRangesOf(deps.watchCache, request);
+    if (ranges.length === 0) return;
+    const problem = tooManyAmounts(request.object, ranges);
+    if (problem !== null) throw forbidden({ group: "", resource: "pods" }, request.name, problem);
+    fillDefaults(request.object, ...ranges);
   },
   validate(request, deps) {
     const { object, operation, resource, subresource } = request;
@@ -62,8 +67,31 @@ function limitRangesOf(watchCache: WatchCache, { namespace }: AdmissionRequest):
   return cache.select({ keyPrefix }).map((stored) => stored.object);
 }
 
-/** Sets the requests and limits that a container lacks to those of the range. */
-export function fillDefaults(pod: KubeObject, range: KubeObject): void {
+/** @returns why the ranges are not applied to the pod, or null */
+export function tooManyAmounts({ spec }: KubeObject, ranges: readonly KubeObject[]): string | null {
+  const amounts = ranges.reduce((sum, range) => sum + countRangeAmounts(range.spec?.limits), 0);
+  const containers = (spec?.containers?.length ?? 0) + (spec?.initContainers?.length ?? 0);
+  if (amounts * Math.max(1, containers) <= MAX_PAIRS) return null;
+  return `the ${amounts} amounts of the namespace's LimitRanges times the pod's ${containers} ` +
+    `containers exceed ${MAX_PAIRS}; use fewer of either`;
+}
+
+/** Sets the requests and limits that a container lacks to those of the first range that has them. */
+export function fillDefaults(pod: KubeObject, ...ranges: readonly KubeObject[]): void {
+  if (pod.spec === undefined) return;
+  const own = { containers: pod.spec.containers, initContainers: pod.spec.initContainers };
+  ownContainers(own);
+  // As upstream, the note is that of the last range that has set an amount.
+  const notes = ranges.map((range) => fillContainers(own, range)).findLast(({ length }) => length);
+  if (notes === undefined) return;
+  if (own.containers) pod.spec.containers = own.containers;
+  if (own.initContainers) pod.spec.initContainers = own.initContainers;
+  const note = `LimitRanger plugin set: ${notes.join("; ")}`;
+  pod.metadata.annotations = { ...pod.metadata.annotations, [ANNOTATION]: note };
+}
+
+/** @returns a note for each change */
+function fillContainers(own: Spec, range: KubeObject): string[] {
   const limits: Record<string, string> = {};
   const requests: Record<string, string> = {};
   for (const item of range.spec?.limits ?? []) {
@@ -71,28 +99,21 @@ export function fillDefaults(pod: KubeObject, range: KubeObject): void {
     Object.assign(limits, item.default);
     Object.assign(requests, item.defaultRequest);
   }
-  if (pod.spec === undefined || Object.keys({ ...limits, ...requests }).length === 0) return;
-  const own = { containers: pod.spec.containers, initContainers: pod.spec.initContainers };
-  ownContainers(own);
   const notes: string[] = [];
   const fill = (container: Spec, word: string) => {
-    const resources = (container.resources ??= {});
     for (const [field, defaults] of [["requests", requests], ["limits", limits]] as const) {
-      const missing = Object.keys(defaults).filter((name) => !(name in (resources[field] ?? {})));
+      const given = container.resources?.[field] ?? {};
+      const missing = Object.keys(defaults).filter((name) => !(name in given));
       if (missing.length === 0) continue;
-      resources[field] = { ...resources[field] };
-      for (const name of missing) resources[field][name] = defaults[name];
+      (container.resources ??= {})[field] = given;
+      for (const name of missing) given[name] = defaults[name];
       const part = field === "requests" ? "request" : "limit";
       notes.push(`${missing.sort().join(", ")} ${part} for ${word} ${container.name}`);
     }
   };
   for (const container of own.containers ?? []) fill(container, "container");
   for (const container of own.initContainers ?? []) fill(container, "init container");
-  if (notes.length === 0) return;
-  if (own.containers) pod.spec.containers = own.containers;
-  if (own.initContainers) pod.spec.initContainers = own.initContainers;
-  const note = `LimitRanger plugin set: ${notes.join("; ")}`;
-  pod.metadata.annotations = { ...pod.metadata.annotations, [ANNOTATION]: note };
+  return notes;
 }
 
 /** @returns the violations of one range, with upstream's messages */

@@ -1,6 +1,7 @@
 /** Tests of LimitRanges: defaults, and upstream's message for each exceeded limit. */
 import assert from "node:assert/strict";
-import { fillDefaults, findBroken } from "./limit_ranger.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { fillDefaults, findBroken, tooManyAmounts } from "./limit_ranger.ts";
 
 const range = (limit: object) => ({ metadata: {}, spec: { limits: [limit] } });
 const pod = <More extends object>(resources: object, more = {} as More) => ({
@@ -111,4 +112,24 @@ Deno.test("LimitRanger: limits the storage of PersistentVolumeClaims", () => {
   assert.deepEqual(findBroken(range(limit), claim, false), [
     "maximum storage usage per PersistentVolumeClaim is 1Gi, but request is 9Gi",
   ]);
+});
+
+Deno.test("the amounts of all ranges times a pod's containers are limited", () => {
+  const ranges = Array.from(
+    { length: 150 },
+    (_, i) => range({ type: "Container", default: { [`example.com/r${i}`]: "1" } }),
+  );
+  const podOf = (length: number) => ({
+    metadata: {},
+    spec: { containers: Array.from({ length }, (_, i) => ({ name: `c${i}` })) },
+  });
+  assert.match(
+    tooManyAmounts(podOf(100), ranges)!,
+    /the 150 amounts .* 100 containers exceed 2000/,
+  );
+  const small: KubeObject = podOf(2);
+  assert.equal(tooManyAmounts(small, ranges), null);
+  fillDefaults(small, ...ranges);
+  assert.equal(Object.keys(small.spec.containers[1].resources.limits).length, 150);
+  assert.match(small.metadata.annotations!["kubernetes.io/limit-ranger"], /set: example.com.r149 /);
 });

@@ -3,6 +3,8 @@
  * Source: apiextensions-apiserver's registry/customresource/strategy.go and
  * apiserver/customresource_handler.go (v1.36).
  */
+import { requestEntityTooLarge } from "../../api/status.ts";
+import { MAX_CUSTOM_VALUES } from "../../api/value_count.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import { equalJson } from "../../api/json_values.ts";
 import type {
@@ -147,7 +149,8 @@ function rulesOf(version: Version, schema: Schema, hasStatus: boolean): Rules {
   const decode = (draft: KubeObject) => {
     pruneObject(schema, draft);
     dropNulls(schema, draft);
-    setDefaults(schema, draft);
+    if (setDefaults(schema, draft)) return;
+    throw requestEntityTooLarge(`the schema's defaults add more than ${MAX_CUSTOM_VALUES} values`);
   };
   return {
     setDefaults: decode,

@@ -304,3 +304,18 @@ apiTest("schema: 150,000 errors get 422 with the first of them", async (api) => 
     assert.match(json.message, /, and further errors\]$/);
   }
 });
+
+apiTest("schema: defaults and choices that multiply with a list are limited", async (api) => {
+  const numbers = Array.from({ length: 1_000 }, (_, i) => i);
+  const large = { type: "array", items: INTEGER, default: numbers };
+  await define(api, [{
+    d: { type: "array", items: { type: "object", properties: { large } } },
+    c: { type: "array", items: { ...INTEGER, allOf: numbers.map((i) => ({ minimum: -i })) } },
+  }]);
+  await apply(api, "git", "v1", { d: [{}], c: [1] });
+  const defaulted = await patch(api, "v1", { spec: { d: new Array(50_000).fill({}) } });
+  assert.match(defaulted.json.message, /the schema's defaults add more than 160000 values/);
+  const checked = await patch(api, "v1", { spec: { c: new Array(50_000).fill(1) } });
+  assert.match(checked.json.message, /times the choices of their schemas exceed 500000/);
+  assert.deepEqual([defaulted.status, checked.status], [413, 422]);
+});

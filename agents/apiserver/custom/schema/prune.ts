@@ -4,6 +4,7 @@
  */
 import type { JSONSchemaProps } from "../../../api/kinds/extensions/custom_resource_definition.ts";
 import { copyJson } from "../../../api/json_values.ts";
+import { countValues, MAX_CUSTOM_VALUES, VALUES_PER_CHAR } from "../../../api/value_count.ts";
 
 export type Schema = JSONSchemaProps;
 type Json = Record<string, unknown>;
@@ -116,35 +117,59 @@ export function hasDefaults(schema: Schema): boolean {
   return found;
 }
 
-/** Applies defaults below existing objects. */
-export function setDefaults(schema: Schema, value: unknown): void {
-  if (!hasDefaults(schema)) return;
+const defaultedNames = new WeakMap<Schema, readonly string[]>();
+
+function namesWithDefaults(schema: Schema): readonly string[] {
+  let names = defaultedNames.get(schema);
+  if (names === undefined) {
+    const { properties = {} } = schema;
+    names = Object.keys(properties).filter((name) => hasDefault(properties[name]));
+    defaultedNames.set(schema, names);
+  }
+  return names;
+}
+
+/**
+ * Applies defaults below existing objects. Each item of a list gets its own copies, so it stops when
+ * they have more values than an object can have.
+ * @returns false if it has stopped
+ */
+export function setDefaults(schema: Schema, value: unknown): boolean {
+  const room = { values: MAX_CUSTOM_VALUES };
+  addDefaults(schema, value, room);
+  return room.values >= 0;
+}
+
+function addDefaults(schema: Schema, value: unknown, room: { values: number }): void {
+  if (room.values < 0 || !hasDefaults(schema)) return;
+  const defaultOf = (part: Schema): unknown => {
+    room.values -= countValues(part.default, VALUES_PER_CHAR);
+    return copyJson(part.default);
+  };
   const filled = (part: Schema, current: unknown): unknown =>
-    current === null && part.nullable !== true && hasDefault(part)
-      ? copyJson(part.default)
+    current === null && part.nullable !== true && hasDefault(part) && room.values >= 0
+      ? defaultOf(part)
       : current;
   if (Array.isArray(value)) {
     const items = itemsOf(schema);
     if (items === undefined) return;
     value.forEach((item, index) => {
       value[index] = filled(items, item);
-      setDefaults(items, value[index]);
+      addDefaults(items, value[index], room);
     });
     return;
   }
   if (!isObject(value)) return;
   const { properties = {} } = schema;
-  for (const [name, part] of Object.entries(properties)) {
-    if (hasDefault(part) && !Object.hasOwn(value, name)) {
-      value[name] = copyJson(part.default);
-    }
+  for (const name of namesWithDefaults(schema)) {
+    if (!Object.hasOwn(value, name)) value[name] = defaultOf(properties[name]);
   }
   const values = valuesOf(schema);
   for (const name of Object.keys(value)) {
     const part = Object.hasOwn(properties, name) ? properties[name] : values;
     if (part === undefined) continue;
     value[name] = filled(part, value[name]);
-    setDefaults(part, value[name]);
+    addDefaults(part, value[name], room);
   }
 }
 

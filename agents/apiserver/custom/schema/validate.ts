@@ -20,13 +20,23 @@ interface Pair {
   readonly old?: unknown;
 }
 
+/** Each value is checked once, and again for each branch of `anyOf`, `oneOf` and `allOf`. */
+const MAX_CHECKS = 500_000;
+
 /** @param old the value before; undefined on create. */
 export function validateValue(schema: Schema, value: unknown, old?: unknown): FieldError[] {
-  return new Validation().check(schema, { value, old }, "");
+  const validation = new Validation();
+  const errors = validation.check(schema, { value, old }, "");
+  if (validation.checks <= MAX_CHECKS) return errors;
+  const detail = `its values times the choices of their schemas exceed ${MAX_CHECKS}`;
+  return [invalid("", "", detail)];
 }
 
 class Validation {
+  checks = 0;
+
   check(schema: Schema, pair: Pair, at: string): FieldError[] {
+    if (++this.checks > MAX_CHECKS) return [];
     const { value, old } = pair;
     if (old !== undefined && equalJson(value, old)) return [];
     const typeError = checkType(schema, value, at);
@@ -88,7 +98,7 @@ class Validation {
     const before = Array.isArray(old) ? twins(schema, value, old) : undefined;
     if (items !== undefined) {
       value.forEach((item, index) => {
-        if (errors.length > MAX_CAUSES) return;
+        if (errors.length > MAX_CAUSES || this.checks > MAX_CHECKS) return;
         append(errors, this.check(items, { value: item, old: before?.(item) }, `${at}[${index}]`));
       });
     }
@@ -119,7 +129,7 @@ class Validation {
     const values = valuesOf(schema);
     for (const name of Object.keys(value)) {
       const part = Object.hasOwn(properties, name) ? properties[name] : values;
-      if (part === undefined || errors.length > MAX_CAUSES) continue;
+      if (part === undefined || errors.length > MAX_CAUSES || this.checks > MAX_CHECKS) continue;
       const path = at === "" ? name : `${at}.${name}`;
       const twin = Object.hasOwn(before, name) ? before[name] : undefined;
       append(errors, this.check(part, { value: value[name], old: twin }, path));
@@ -267,15 +277,36 @@ function isMultiple(value: Integer, factor: number): boolean {
   return Math.abs(quotient - Math.round(quotient)) < 1e-9 * Math.max(1, Math.abs(quotient));
 }
 
-function checkEnum(schema: Schema, value: unknown, at: string): FieldError[] {
-  const allowed = schema.enum ?? [];
-  if (allowed.length === 0 || allowed.some((item) => equalJson(item, value))) return [];
-  if (value === null && schema.nullable === true) return [];
+interface Enum {
+  readonly scalars: ReadonlySet<unknown>;
+  readonly others: readonly unknown[];
+  readonly detail: string;
+}
+
+const enums = new WeakMap<readonly unknown[], Enum>();
+
+function enumOf(allowed: readonly unknown[]): Enum {
+  const known = enums.get(allowed);
+  if (known !== undefined) return known;
   const shown = allowed.map((item) =>
     JSON.stringify(typeof item === "string" ? item : JSON.stringify(item))
   );
-  const detail = `supported values: ${shown.join(", ")}`;
-  return [{ type: "notSupported", path: at, value, detail }];
+  const made = {
+    scalars: new Set(allowed.filter((item) => typeof item !== "object")),
+    others: allowed.filter((item) => typeof item === "object"),
+    detail: `supported values: ${shown.join(", ")}`,
+  };
+  enums.set(allowed, made);
+  return made;
+}
+
+function checkEnum(schema: Schema, value: unknown, at: string): FieldError[] {
+  if (!schema.enum?.length || (value === null && schema.nullable === true)) return [];
+  const { detail, others, scalars } = enumOf(schema.enum);
+  const isAllowed = typeof value === "object"
+    ? others.some((item) => equalJson(item, value))
+    : scalars.has(value);
+  return isAllowed ? [] : [{ type: "notSupported", path: at, value, detail }];
 }
 
 /** Items of sets, and keys of map lists, must be unique. */
