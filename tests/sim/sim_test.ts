@@ -21,6 +21,8 @@ const KEPT: readonly Omit<RunOptions, "minutes">[] = [
   { seed: 5007, members: 3, faults: FAULTS },
   { seed: 20029, members: 3, faults: FAULTS },
   { seed: 20097, members: 3, faults: FAULTS },
+  { seed: 5901911, members: 3, faults: FAULTS },
+  { seed: 5901958, members: 3, faults: FAULTS },
 ];
 
 Deno.test("one seed gives one run, event by event", async () => {

@@ -236,9 +236,11 @@ export class Faults {
 
   /** True if a majority of the voters is left, with disks to trust, without this machine. */
   #canLose(machine: Machine): boolean {
-    const { inUse, leader } = this.#world;
+    const { inUse, leader, operator } = this.#world;
     const voters = leader?.core?.conf.voters.length ?? 0;
-    const sound = inUse.filter((one) => !one.damaged && one.refusal === null && one !== machine);
+    const sound = inUse.filter((one) =>
+      !one.damaged && one.refusal === null && one !== machine && !operator.leaving.has(one)
+    );
     return voters >= 3 && sound.length >= Math.floor(voters / 2) + 1 &&
       inUse.every((one) => !one.damaged && one.hasData) && inUse.length === voters;
   }

@@ -16,6 +16,8 @@ export class Operator {
   #busy = false;
   /** No member is added or removed for its own sake any more. */
   isClosing = false;
+  /** Machines whose removal has no result yet; it can be committed before the leader applies it. */
+  readonly leaving = new Set<Machine>();
 
   /** @param members voters that the cluster should have */
   constructor(world: World, members: number) {
@@ -127,7 +129,8 @@ export class Operator {
     if (member !== undefined) {
       this.#world.trace(`operator removes ${machine.name}`);
       const request = { ask: "memberRemove", id: member.id.toString(16) } as const;
-      const outcome = await this.#ask(asked, request);
+      this.leaving.add(machine);
+      const outcome = await this.#ask(asked, request).finally(() => this.leaving.delete(machine));
       this.#world.trace(`operator: remove ${machine.name} ${outcome.kind}`);
       const gone = outcome.kind === "changed" ||
         (outcome.kind === "member" && outcome.reason === "memberNotFound");

@@ -34,6 +34,7 @@ export class SnapshotCarrier {
   #stallAt: number;
   #breaks = 0;
   #resumed = false;
+  #isReported = false;
 
   /** Errors: throws when the sender can't read its file. */
   constructor(parts: CarrierParts) {
@@ -46,6 +47,16 @@ export class SnapshotCarrier {
     }
     file.close();
     this.#stallAt = parts.now() + STALL_MILLIS;
+    this.#watch();
+  }
+
+  /** As in the real transport, the sender ends a transfer whose receiver has died in a step. */
+  #watch(): void {
+    this.#parts.from.process.schedule(2 * STALL_MILLIS, () => {
+      if (this.#isReported) return;
+      if (this.#parts.now() < this.#stallAt) this.#watch();
+      else this.#notify(false);
+    });
   }
 
   /** Connects, and resumes where the receiver's file ends. */
@@ -118,6 +129,8 @@ export class SnapshotCarrier {
   }
 
   #notify(ok: boolean): void {
+    if (this.#isReported) return;
+    this.#isReported = true;
     const { host, process } = this.#parts.from;
     process.run(() => host.snapshotSent(this.#parts.message.to, ok), "peer");
   }
