@@ -18,7 +18,7 @@ Deno.test("balsa help names every command once, within 24 lines of 80 characters
 });
 
 /** Flags with one meaning, for which some commands accept more values than others. */
-const WIDER = ["cloud-provider", "cluster-dns", "cri", "output", "policy"];
+const WIDER = ["baseline", "cloud-provider", "cluster-dns", "cri", "output", "policy"];
 
 Deno.test("a flag has the same name and the same kind of value in all commands", async () => {
   const commands = await Promise.all(Object.values(COMMANDS).map(({ load }) => load()));
