@@ -28,7 +28,7 @@ const { value } = fc.letrec((tie) => ({
 
 Deno.test("a value arrives unchanged, without a view of its message", () => {
   const isUnchanged = fc.property(value, (sent) => assert.deepEqual(copy(sent), sent));
-  fc.assert(isUnchanged, { seed: 1, numRuns: 200 });
+  fc.assert(isUnchanged, { numRuns: 200 });
 });
 
 Deno.test("an error arrives as its message, and a function is rejected", () => {

@@ -76,6 +76,9 @@ apiTest("a request is noted with its object, and without its query", async (api)
   } finally {
     observeWork(null);
   }
-  assert.ok(seen.has("apiserver: create configmaps default/a"), [...seen].join("\n"));
+  assert.ok(
+    seen.has("apiserver: create configmaps default/a by kubernetes-admin"),
+    [...seen].join("\n"),
+  );
   assert.ok(seen.has("apiserver: GET /version"));
 });

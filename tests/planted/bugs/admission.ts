@@ -21,8 +21,8 @@ export const ADMISSION_BUGS: readonly PlantedBug[] = [
   {
     effect: "A pod gets the defaults of a LimitRange although it has its own values.",
     file: "agents/apiserver/admission/limit_ranger.ts",
-    old: ".filter((name) => !(name in (resources[field] ?? {})))",
-    new: ".filter((name) => !(name in (resources.limits ?? {})))",
+    old: ".filter((name) => !(name in given))",
+    new: ".filter((name) => !(name in (container.resources?.limits ?? {})))",
     testFile: "agents/apiserver/admission/limit_ranger_test.ts",
     test: "LimitRanger: sets defaults for missing resources, with an annotation",
   },

@@ -201,7 +201,7 @@ Deno.test("any change of saved results is read or a SyntaxError", () => {
       }
     },
   );
-  fc.assert(change, { seed: 1 });
+  fc.assert(change);
 });
 
 Deno.test("a warning names the bottleneck", () => {

@@ -61,7 +61,7 @@ Deno.test("any value of a field gives a case or a problem", async () => {
       workloadTemplate: [{ opcode, count: 1, [field]: value }],
     }));
   const other = fc.dictionary(fc.constantFrom(...Object.keys(CASE)), fc.jsonValue());
-  const cases = fc.sample(fc.oneof(operation, other), { seed: 1, numRuns: 300 });
+  const cases = fc.sample(fc.oneof(operation, other), { numRuns: 300 });
   const { problems, testCases } = await read([null, ...cases.map((it) => ({ ...CASE, ...it }))]);
   assert.equal(problems.length + testCases.length, 301);
 });
