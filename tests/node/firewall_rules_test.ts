@@ -39,3 +39,35 @@ systemTest(
       }
     }),
 );
+
+systemTest(
+  "pods pass a default in a chain that both hooks call, and nftables keeps node ports closed",
+  ["root", "ip", "iptables", "nft"],
+  () =>
+    Machines.with(["one"], async (machines) => {
+      const host = import.meta.resolve("../../agents/addons/network/firewall/host.ts");
+      const program = `import * as host from "${host}";
+        const keep = () => host.firewallKeeper()({ ranges: ["10.42.0.0/24"], routes: [] });
+        await keep();
+        console.log(JSON.stringify([await keep(), (await host.readFirewalls()).chains]));`;
+      const keep = async () =>
+        JSON.parse(await machines.run("one", Deno.execPath(), "eval", program));
+      const list = () => machines.run("one", "iptables", "-S");
+      await machines.run("one", "iptables", "-P", "FORWARD", "DROP");
+      assert.deepEqual(await keep(), [[], []]);
+      assert.match(await list(), /DNAT/);
+      const chain = "chain input { type filter hook input priority 0; iif lo accept; reject; }";
+      await machines.run("one", "nft", `table inet own { ${chain}; }`);
+      const own = { name: "inet own input", hook: "input", knowsPods: false };
+      assert.deepEqual(await keep(), [[], [own]]);
+      assert.doesNotMatch(await list(), /DNAT/);
+      const rules = "-N MY\n-A INPUT -j MY\n-A FORWARD -j MY\n-A MY -s 10.42.0.9 -j DROP\n" +
+        '-A MY -m comment --comment "all others" -j REJECT';
+      const restore = [...machines.inside("one"), "iptables-restore", "--noflush"];
+      await mustRun(restore, `*filter\n${rules}\nCOMMIT\n`);
+      assert.deepEqual((await keep())[0], []);
+      assert.match(await list(), /32 -j DROP\n(-A MY -j BALSA-\w+\n){2}-A MY -m comment/);
+      await mustRun(restore, planIptablesRemoval(await list())!);
+      assert.doesNotMatch(await list(), /BALSA/);
+    }),
+);

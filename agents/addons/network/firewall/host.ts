@@ -8,6 +8,7 @@ import { mustRun } from "../../../machine/program.ts";
 import type { Family } from "../plan_pod_network.ts";
 import {
   dropsByDefault,
+  filtersInput,
   hasChain,
   HOOKS,
   planIptables,
@@ -23,6 +24,12 @@ const IPTABLES = {
 } as const;
 const FIREWALLD = "inet firewalld";
 const TRUSTED = ["timeout", "60", "firewall-cmd", "--zone=trusted"];
+/** The tables and chains of iptables, firewalld and Balsa. */
+const KNOWN_TABLE = /^(ip6? (filter|nat|mangle|raw|security)$|inet firewalld$|\S+ balsa)/;
+const KNOWN_CHAIN = /^(ip6? \w+ (INPUT|FORWARD)$|inet firewalld |\S+ balsa)/;
+/** In `nft list chain`: a policy or rule for all packets, and one that can drop those of any source. */
+const DEFAULT_DROP = /policy drop;|^\s*((counter|log)\b.* )?(drop|reject)\b/m;
+const BROAD_DROP = /^(?!.*\b(saddr|dport) (?!!=)).*\b(drop|reject|jump|goto)\b/m;
 
 type Tables = ReadonlyMap<string, number>;
 
@@ -45,7 +52,13 @@ export function firewallKeeper(): (traffic: PodTraffic) => Promise<readonly stri
 }
 
 async function keepIptables(family: Family, traffic: PodTraffic, tables: Tables) {
-  const commands = planIptables(await listRules(family, tables), family, traffic);
+  const listing = await listRules(family, tables);
+  const hasOthers = [...tables.keys()].some((table) => !KNOWN_TABLE.test(table));
+  const isNeeded = hasOthers &&
+    (dropsByDefault(listing, "FORWARD") || hasChain(listing, "FORWARD"));
+  const isFiltered = isNeeded &&
+    (await readChains()).some(({ hook, rules }) => hook === "input" && BROAD_DROP.test(rules));
+  const commands = planIptables(listing, family, traffic, isFiltered);
   if (commands === null) return [];
   await restore(family, commands);
   return [`added rules to ${IPTABLES[family].program}, whose default would drop pod traffic`];
@@ -74,7 +87,7 @@ export async function removeFirewallRules(): Promise<void> {
   if (await isTrusted(tables)) await mustRun([...TRUSTED, `--remove-interface=${POD_INTERFACES}`]);
 }
 
-/** A chain of nftables with the policy `drop`, which Balsa does not change. */
+/** A chain of nftables that drops by default, which Balsa does not change. */
 export interface DroppingChain {
   /** With its family and table: `inet filter input`. */
   readonly name: string;
@@ -101,25 +114,30 @@ export async function readFirewalls(): Promise<FirewallFacts> {
   );
   if (await isTrusted(tables)) changes.push(`${POD_INTERFACES} in the zone trusted of firewalld`);
   const iptables = listings[0].includes("-N ufw-user-input") ? "ufw" : "iptables";
-  const other = dropsByDefault(listings[0], "INPUT") ? iptables : null;
+  const other = filtersInput(listings[0]) ? iptables : null;
   return {
     filter: tables.has(FIREWALLD) ? "firewalld" : other,
-    chains: await readDroppingChains(),
+    chains: (await readChains()).filter(({ rules }) => DEFAULT_DROP.test(rules))
+      .map(({ hook, name, rules }) => ({
+        name,
+        hook,
+        knowsPods: rules.includes('iifname "balsa'),
+      })),
     changes,
   };
 }
 
-async function readDroppingChains(): Promise<readonly DroppingChain[]> {
+/** The input and forward chains that the administrator has made with `nft`. */
+async function readChains() {
   const json = await mustRun(["nft", "--json", "list", "chains"]);
   const items: readonly { chain?: Record<string, string> }[] = JSON.parse(json).nftables;
-  const chains: DroppingChain[] = [];
+  const chains: (Pick<DroppingChain, "hook" | "name"> & { readonly rules: string })[] = [];
   for (const { chain = {} } of items) {
-    const { family, hook, policy, table } = chain;
+    const { family, hook, table } = chain;
     const name = `${family} ${table} ${chain.name}`;
     const isPassed = /^(ip6?|inet)$/.test(family) && (hook === "input" || hook === "forward");
-    if (policy !== "drop" || !isPassed || /^ip6? filter (INPUT|FORWARD)$/.test(name)) continue;
-    const rules = await mustRun(["nft", `list chain ${name}`]);
-    chains.push({ name, hook, knowsPods: rules.includes('iifname "balsa') });
+    if (!isPassed || KNOWN_CHAIN.test(name)) continue;
+    chains.push({ name, hook, rules: await mustRun(["nft", `list chain ${name}`]) });
   }
   return chains;
 }

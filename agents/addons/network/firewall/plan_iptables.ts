@@ -11,15 +11,42 @@ export const HOOKS = ["INPUT", "FORWARD"] as const;
 export type Hook = typeof HOOKS[number];
 export type PodTraffic = Pick<PodNetworkPlan, "ranges" | "routes">;
 
-const LAST_RULE = /^-A \S+ -j (DROP|REJECT)\b/;
+/** A rule that applies to all packets, with its target. */
+const UNCONDITIONAL = /^-A \S+ (?:-m comment --comment (?:"(?:[^"\\]|\\.)*"|\S+) )?-[jg] (\S+)/;
+const DROPS = ["DROP", "REJECT"];
+/** A match for single sources or ports, as those of fail2ban. */
+const NARROW = /(?<!!) (-s|--match-set|--dport|--dports) /;
 /** ufw logs the packets that reach this chain as blocked. */
 const UFW_LOG = /^-A \S+ -j ufw6?-after-logging-/;
 const REPLIES = "RELATED,ESTABLISHED";
 
 /** @param listing output of `iptables -S` */
 export function dropsByDefault(listing: string, hook: Hook): boolean {
-  return listing.split("\n").includes(`-P ${hook} DROP`) ||
-    rulesOf(listing, hook).some((rule) => LAST_RULE.test(rule));
+  return listing.split("\n").includes(`-P ${hook} DROP`) || findDefault(listing, hook) !== null;
+}
+
+/** True if INPUT can drop connections from any machine, such as all of one interface. */
+export function filtersInput(listing: string): boolean {
+  const chains = new Set(["INPUT"]);
+  for (const chain of chains) {
+    for (const rule of rulesOf(listing, chain).filter((one) => !NARROW.test(one))) {
+      const target = / -[jg] (\S+)(?!.* -[jg] )/.exec(rule)?.[1];
+      if (target !== undefined) chains.add(target);
+    }
+  }
+  return dropsByDefault(listing, "INPUT") || DROPS.some((target) => chains.has(target));
+}
+
+/** @returns the first rule that ends all packets of a chain, there or in a chain that it calls */
+function findDefault(listing: string, chain: string): string | null {
+  for (const rule of rulesOf(listing, chain)) {
+    const target = UNCONDITIONAL.exec(rule)?.[1];
+    if (target === undefined) continue;
+    if (target === "RETURN" || target === "ACCEPT") return null;
+    const found = DROPS.includes(target) ? rule : findDefault(listing, target);
+    if (found !== null) return found;
+  }
+  return null;
 }
 
 export function hasChain(listing: string, hook: Hook): boolean {
@@ -30,12 +57,18 @@ export function hasChain(listing: string, hook: Hook): boolean {
  * The jump to a chain is the last rule before the default, so that the administrator's own rules
  * still apply to pods.
  * @param listing output of `iptables -S`
+ * @param isFiltered true if another table filters incoming connections
  * @returns input for `iptables-restore --noflush`; null = nothing has to change
  */
-export function planIptables(listing: string, family: Family, traffic: PodTraffic): string | null {
+export function planIptables(
+  listing: string,
+  family: Family,
+  traffic: PodTraffic,
+  isFiltered = false,
+): string | null {
   const wanted = {
     INPUT: [`-i ${POD_INTERFACES}`],
-    FORWARD: forwarded(family, traffic, !dropsByDefault(listing, "INPUT")),
+    FORWARD: forwarded(family, traffic, !isFiltered && !filtersInput(listing)),
   };
   return transaction(HOOKS.flatMap((hook) => {
     // A chain stays: the policy is ACCEPT for a moment while a firewall reloads.
@@ -83,18 +116,28 @@ function forwarded(family: Family, { ranges, routes }: PodTraffic, isOpen: boole
 }
 
 function placeJump(listing: string, hook: Hook): readonly string[] {
-  const rules = rulesOf(listing, hook);
-  const others = rules.filter((rule) => rule !== jumpOf(hook));
-  const found = others.findIndex((rule) => LAST_RULE.test(rule) || UFW_LOG.test(rule));
-  const index = found < 0 ? others.length : found;
-  if (rules.join() === others.toSpliced(index, 0, jumpOf(hook)).join()) return [];
-  const add = found < 0 ? jumpOf(hook) : `-I ${hook} ${index + 1} -j ${chainOf(hook)}`;
+  const last = rulesOf(listing, hook).find((rule) => UFW_LOG.test(rule)) ??
+    findDefault(listing, hook);
+  const chain = last?.split(" ")[1] ?? hook;
+  const jump = `-A ${chain} -j ${chainOf(hook)}`;
+  const rules = rulesOf(listing, chain);
+  const others = rules.filter((rule) => rule !== jump);
+  const index = last === null ? others.length : others.indexOf(last);
+  // The jumps of both hooks can be in one chain, in either order.
+  const between = rules.slice(rules.indexOf(jump), last === null ? undefined : rules.indexOf(last));
+  const isPlaced = jumpsOf(listing, hook).join() === jump && between.length > 0 &&
+    between.every((rule) => / -j BALSA-\w+$/.test(rule));
+  if (isPlaced) return [];
+  const add = last === null ? jump : `-I ${chain} ${index + 1} -j ${chainOf(hook)}`;
   return [...deleteJumps(listing, hook), add];
 }
 
+function jumpsOf(listing: string, hook: Hook): readonly string[] {
+  return listing.split("\n").filter((rule) => rule.endsWith(` -j ${chainOf(hook)}`));
+}
+
 function deleteJumps(listing: string, hook: Hook): readonly string[] {
-  return rulesOf(listing, hook).filter((rule) => rule === jumpOf(hook))
-    .map((rule) => rule.replace("-A", "-D"));
+  return jumpsOf(listing, hook).map((rule) => rule.replace("-A", "-D"));
 }
 
 function transaction(lines: readonly string[]): string | null {
@@ -107,8 +150,4 @@ function rulesOf(listing: string, chain: string): readonly string[] {
 
 function chainOf(hook: Hook): string {
   return `BALSA-${hook}`;
-}
-
-function jumpOf(hook: Hook): string {
-  return `-A ${hook} -j ${chainOf(hook)}`;
 }

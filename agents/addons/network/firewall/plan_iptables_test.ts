@@ -59,3 +59,18 @@ Deno.test("the jump follows the administrator's rules, and precedes the default"
     `*filter\n${remove}\n-F BALSA-INPUT\n-X BALSA-INPUT\nCOMMIT\n`,
   );
 });
+
+Deno.test("node ports stay closed however INPUT drops connections", () => {
+  const isOpen = (rules: string, isFiltered = false) =>
+    planIptables(`-P FORWARD DROP\n${rules}`, 4, TRAFFIC, isFiltered)!.includes("DNAT");
+  const closing = [
+    '-A INPUT -m comment --comment "all others" -j DROP',
+    "-A INPUT -j MY\n-A MY -j REJECT",
+    "-A INPUT -i eth0 -j DROP",
+    "-A INPUT ! -s 192.0.2.0/24 -j DROP",
+  ];
+  assert.deepEqual(closing.filter((rules) => isOpen(rules)), []);
+  assert.equal(isOpen("", true), false);
+  const fail2ban = "-A INPUT -p tcp --dport 22 -j f2b\n-A f2b -s 192.0.2.9/32 -j REJECT";
+  assert.equal(isOpen(fail2ban), true);
+});
