@@ -27,7 +27,12 @@ export {
   resultLengthOf,
 } from "./mvcc/storage/checked_delta.ts";
 export { resetCluster } from "./member/reset.ts";
-export { type Restored, type RestoreOptions, restoreSnapshot } from "./member/restore.ts";
+export {
+  checkDigest,
+  type Restored,
+  type RestoreOptions,
+  restoreSnapshot,
+} from "./member/restore.ts";
 
 /**
  * Opens or creates the store of a data directory as a member of this process.

@@ -106,6 +106,16 @@ function refuseIncomplete(disk: Disk, directory: string, { file }: Source): void
   if (problem !== null) throw new Error(`${directory} can't be restored: ${problem}`);
 }
 
+/** Errors: throws unless the file ends with the digest of its pages, as a snapshot does. */
+export function checkDigest(disk: Disk, path: string): void {
+  const file = disk.open(path, { create: false, readOnly: true });
+  try {
+    readDigest(file, { isChecked: true });
+  } finally {
+    file.close();
+  }
+}
+
 /** @returns SHA-256 of the pages, without the digest that follows them in a snapshot */
 function readDigest(source: DiskFile, { isChecked }: { readonly isChecked: boolean }): string {
   const size = source.size();

@@ -26,9 +26,11 @@ export async function checkSettings(settings: Settings): Promise<ApiServerSettin
     return await check(settings);
   } catch (error) {
     if (!(error instanceof StartupError)) throw error;
+    const message = error.message.replace("--scheduler-config", "kube-scheduler's --config");
     throw new StartupError(
-      `Balsa can't start with the flags of the cluster: ${error.message}`,
-      "correct the flag or its file, or name a flag of kube-apiserver in --ignore-flags",
+      `Balsa can't start with the flags of the cluster: ${message}`,
+      "correct the flag, or put its file at that path on this machine (not only in the copy), or " +
+        "name a flag of kube-apiserver in --ignore-flags",
     );
   }
 }

@@ -1,5 +1,5 @@
 /** Decrypts and decodes an etcd snapshot as a server would, without a write. */
-import { type KeyValue, readLatestValues } from "../../../../store/mod.ts";
+import { checkDigest, denoDeps, type KeyValue, readLatestValues } from "../../../../store/mod.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { readStored } from "../../../apiserver/cache/stored_reading.ts";
 import type { EncryptionRule } from "../../../apiserver/encryption/config.ts";
@@ -70,10 +70,14 @@ function keyValueOf(key: string, value: Uint8Array, revision: number): KeyValue 
 
 function readValues(path: string): ReturnType<typeof readLatestValues>["values"] {
   try {
-    return readLatestValues(path, (key) => key.startsWith(REGISTRY_ROOT)).values;
+    const { values } = readLatestValues(path, (key) => key.startsWith(REGISTRY_ROOT));
+    checkDigest(denoDeps().disk, path);
+    return values;
   } catch (error) {
     throw new StartupError(
-      `${path}: ${fileProblem(error as Error)}`,
+      /digest/.test(`${error}`)
+        ? `${path} is damaged, or a copy of etcd's database: it does not end with its digest`
+        : `${path}: ${fileProblem(error as Error)}`,
       "--kubeadm-dir needs a file of etcdctl snapshot save",
     );
   }

@@ -214,6 +214,9 @@ Deno.test("KMS, a wrong key, an unreadable object and another etcd are rejected"
   await source.assertRejected(/unable to decode key "\/registry\/pods\/default\/bad"/);
   await source.setValues([["/other", Uint8Array.of(1)]]);
   await source.assertRejected(/contains no cluster/);
+  const snapshot = join(source.directory, "etcd.db");
+  await Deno.truncate(snapshot, (await Deno.stat(snapshot)).size - 20);
+  await source.assertRejected(/is damaged, or a copy of etcd's database/);
   source.write("etcd.db", "text");
   await source.assertRejected(/needs a file of etcdctl snapshot save/);
 });
