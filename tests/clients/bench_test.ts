@@ -99,7 +99,8 @@ systemTest("bench --list shows every benchmark with a result, and help its flags
   assert.equal(code, 0);
   const names = Array.from(stdout.matchAll(/^ {2}(\w+) {2,}\S/gm), ([, name]) => name);
   const results = [...Deno.readDirSync(new URL("../../bench/results", import.meta.url))]
-    .map((file) => file.name.replace(".json", ""));
+    // A row of `writes` has a file of its own.
+    .map((file) => file.name.replace(/(_servers)?\.json$/, ""));
   assert(results.length > 5);
   assert.deepEqual(
     results.filter((name) => !names.includes(name)),

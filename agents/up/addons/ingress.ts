@@ -15,6 +15,7 @@ import { SyncLoop } from "../../runtime/sync_loop.ts";
 import type { NodeContext } from "../component.ts";
 import { servingPair } from "../serving_pair.ts";
 import { INGRESS_PROBLEM } from "./plan_ingress.ts";
+import { isTaken } from "../machine/read_facts.ts";
 
 const RETRY_MILLIS = 5_000;
 /** Stopping must not wait for an unavailable server. */
@@ -49,7 +50,9 @@ export async function startIngress(
     clock,
     async sync() {
       const ports = ["httpPort", "httpsPort"] as const;
-      if (ports.some((name) => ingress[name] === null && isFree(settings[name]))) {
+      if (
+        ports.some((name) => ingress[name] === null && !isTaken(settings[name], everyAddress()))
+      ) {
         await ingress.stop();
         ingress = await openIngress(settings, context);
       }
@@ -98,15 +101,6 @@ async function describeNode(
     annotations: { [INGRESS_PROBLEM]: problems.map(({ message }) => message).join(", ") || null },
   };
   await client.patch(nodes, { name }, { type: "application/merge-patch+json", body: { metadata } });
-}
-
-function isFree(port: number): boolean {
-  try {
-    Deno.listen({ hostname: everyAddress(), port }).close();
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 export async function proxyOptions(

@@ -26,7 +26,7 @@ export async function readFacts(
       ? 1
       : null,
     missingControllers: missingControllers(),
-    takenPorts: await isStoreRunning(dataDir) ? [] : ports.filter(isTaken),
+    takenPorts: await isStoreRunning(dataDir) ? [] : ports.filter((port) => isTaken(port)),
     clockAheadMillis: server === null ? null : await compareClocks(server),
     freeBytes: bavail * bsize,
     totalBytes: blocks * bsize,
@@ -50,9 +50,9 @@ function isThere(path: string): boolean {
   }
 }
 
-export function isTaken(port: number): boolean {
+export function isTaken(port: number, hostname = "0.0.0.0"): boolean {
   try {
-    Deno.listen({ hostname: "0.0.0.0", port }).close();
+    Deno.listen({ hostname, port }).close();
     return false;
   } catch {
     return true;

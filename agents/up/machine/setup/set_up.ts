@@ -103,7 +103,9 @@ function warnOfIngressPorts(
   print: Setup["print"],
 ) {
   if (agent.configured.has("ingress") ? agent.ingress === "none" : !hasServer) return;
-  for (const port of [agent.ingressHttpPort, agent.ingressHttpsPort].filter(isTaken)) {
+  for (
+    const port of [agent.ingressHttpPort, agent.ingressHttpsPort].filter((one) => isTaken(one))
+  ) {
     print(
       `warning: Ingresses are not served on port ${port} while another program uses it; stop that, ` +
         `or set ingress-http-port and ingress-https-port in ${configPath("agent")}`,
