@@ -4,6 +4,7 @@
  * milliseconds. Writes a table and bench/results/decisions.json. The scheduler runs without a clock.
  * Only its public interface is used, so that other commits can be measured, too.
  */
+import { collectGarbage } from "../agents/machine/collect_garbage.ts";
 import { EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../scheduler/mod.ts";
 import type { NodeRow, PodRow, PodSpecRow, PodTerm, Requirement } from "../scheduler/mod.ts";
 import { integer } from "../store/base/flags/flag_types.ts";
@@ -245,9 +246,9 @@ function runBigTable(nodes: number): DataItem[] {
   ];
 }
 
-/** Bytes of objects and buffers, after a garbage collection if one can be triggered. */
+/** Bytes of objects and buffers, without garbage. */
 function heapBytes(): number {
-  (globalThis as { gc?: () => void }).gc?.();
+  collectGarbage();
   const { heapUsed, external } = Deno.memoryUsage();
   return heapUsed + external;
 }
