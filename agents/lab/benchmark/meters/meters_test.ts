@@ -173,7 +173,7 @@ Deno.test("a phase includes the writes after its last binding, and a gang waits 
 });
 
 Deno.test("memory that a scheduler shares with its forks counts once", async () => {
-  const script = "text=$(head -c 20000000 /dev/zero | tr '\\0' x); exec 3<&0; " +
+  const script = "text=$(printf %20000000s x); exec 3<&0; " +
     "for i in 1 2 3 4 5 6 7 8; do (read line <&3) & done; echo; wait";
   await using program = new Deno.Command("sh", {
     ...{ args: ["-c", script], stdin: "piped", stdout: "piped" },
