@@ -7,10 +7,14 @@ import { balsa, run, startBalsa } from "../../system/cluster.ts";
 import { CONTAINERD_NEEDS, startContainerd, TEST_IMAGE } from "../../system/containerd.ts";
 import { run as mustRun } from "../../system/runtime/directory.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
-import { DEADLINE_MILLIS, TIMEOUT, untilPasses } from "../../until.ts";
+import { DEADLINE_MILLIS, untilPasses } from "../../until.ts";
 import { assertOutput, install, type Step, stepsOf } from "../guide_steps.ts";
 import { type KubeadmCluster, startKubeadm } from "./kubeadm.ts";
 import { DEFINITION, workloadsOf } from "./workloads.ts";
+
+/** After an outage, each watch of the kubelet and of kube-proxy backs off for up to a minute, twice. */
+const RECONNECT_MILLIS = 3 * DEADLINE_MILLIS;
+const TIMEOUT = `--timeout=${RECONNECT_MILLIS / 1000}s`;
 
 const TOOLS = { kubectl: "kubectl-1.36", etcdctl: "etcdctl-3.5", etcdutl: "etcdutl-3.5" } as const;
 const WORKLOADS = "deployments,statefulsets,daemonsets";
@@ -91,13 +95,17 @@ class Machine {
   async settle(): Promise<void> {
     const patch = `--type merge -p {"spec":{"revisionHistoryLimit":${20 + this.#syncs++}}}`;
     await this.kubectl(`patch -f - ${patch}`, await this.kubectl(`get ${WORKLOADS} -A -o json`));
-    await untilPasses(async () => {
-      const waiting = (await this.list(`${WORKLOADS} -A`)).filter(({ metadata, spec, status }) =>
-        status.observedGeneration !== metadata.generation ||
-        (status.readyReplicas ?? status.numberReady) !== (spec.replicas ?? 1)
-      );
-      assert.deepEqual(waiting.map(({ metadata, status }) => [metadata.name, status]), []);
-    }, 500);
+    await untilPasses(
+      async () => {
+        const waiting = (await this.list(`${WORKLOADS} -A`)).filter(({ metadata, spec, status }) =>
+          status.observedGeneration !== metadata.generation ||
+          (status.readyReplicas ?? status.numberReady) !== (spec.replicas ?? 1)
+        );
+        assert.deepEqual(waiting.map(({ metadata, status }) => [metadata.name, status]), []);
+      },
+      500,
+      RECONNECT_MILLIS,
+    );
   }
 
   /** The containers, revisions and addresses of all workloads and add-ons. */
@@ -123,10 +131,14 @@ class Machine {
     assert.equal(await kubectl("logs db-0"), "started\n");
     assert.equal(await kubectl("exec db-0 -- cat /secret/text"), namespace);
     const address = await kubectl("get service web -o jsonpath={.spec.clusterIP}");
-    await untilPasses(async () => {
-      const response = await fetch(`http://${address}`, { signal: AbortSignal.timeout(1_000) });
-      assert.equal(await response.text(), "served\n");
-    });
+    await untilPasses(
+      async () => {
+        const response = await fetch(`http://${address}`, { signal: AbortSignal.timeout(1_000) });
+        assert.equal(await response.text(), "served\n");
+      },
+      500,
+      RECONNECT_MILLIS,
+    );
   }
 
   async assertTokensWork(): Promise<void> {
