@@ -44,7 +44,7 @@ rm /etc/resolv.conf; echo nameserver ${GATEWAY} > /etc/resolv.conf`;
 }
 
 /**
- * What the packages' scripts do. containerd gets upstream's directory of plugins, as in Ubuntu, and
+ * Does the packages' own setup. containerd gets upstream's directory of plugins, as in Ubuntu, and
  * the setting for a root without CAP_SYS_RESOURCE.
  */
 const CONFIGURE = `cp -L /usr/share/ufw/*.rules /usr/share/ufw/ufw.conf /etc/ufw

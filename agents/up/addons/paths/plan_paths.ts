@@ -33,7 +33,7 @@ export interface PathFacts {
 
 export interface Path {
   readonly subject: string;
-  /** What a pod connects to; without an attempt, the reason for that. */
+  /** The destination of the attempt, or the reason why there is none. */
   readonly text: string;
   readonly attempt: Attempt | null;
   /** If the attempt fails. */
