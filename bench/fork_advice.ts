@@ -10,7 +10,7 @@ import { originOf } from "../agents/lab/fork/read_origin.ts";
 import { advise, type Topic } from "../agents/lab/fork/routes.ts";
 import { SpareTrial } from "../agents/lab/fork/spare_trial.ts";
 import { sleep, systemClock } from "../agents/machine/clock.ts";
-import { startCommand } from "../agents/up/machine/start_command.ts";
+import { startCommand } from "../agents/machine/start_command.ts";
 import { deployment, node, podSpec } from "../tests/fork_objects.ts";
 
 export interface Timing {

@@ -6,7 +6,7 @@ import { basename, join } from "node:path";
 import { ARCHITECTURE } from "../agents/machine/platform.ts";
 import { buildArchives } from "../agents/package/archive.ts";
 import { run } from "../agents/package/files.ts";
-import { parseTask } from "../agents/up/machine/start_command.ts";
+import { parseTask } from "../agents/machine/start_command.ts";
 import { freePort } from "../tests/free_port.ts";
 import { projectRoot } from "../tests/source_tree.ts";
 import { HOLLOW, makeDataDir, startCluster, type StartWay } from "../tests/system/cluster.ts";

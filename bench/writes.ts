@@ -129,7 +129,7 @@ export async function benchWrites(options: WritesOptions): Promise<DataItem[]> {
 
 /** Each tree starts with its own flags of Deno. */
 async function wayOf(root: string): Promise<StartWay> {
-  const { startCommand } = await import(join(root, "agents/up/machine/start_command.ts"));
+  const { startCommand } = await import(join(root, "agents/machine/start_command.ts"));
   return { command: startCommand([]).command };
 }
 

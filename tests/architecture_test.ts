@@ -21,7 +21,7 @@ interface Row {
 const SHARED = ["store/base/"];
 
 /** Only these use the store itself; all other components send requests to the API server. */
-const USES_STORE = ["agents/apiserver/", "agents/lab/", "agents/up/"];
+const USES_STORE = ["agents/apiserver/", "agents/lab/", "agents/up/", "agents/operations/"];
 const STORE = [
   "store/mod.ts",
   "store/client.ts",
@@ -123,7 +123,7 @@ for (const directory of LAYERED) {
 }
 
 /** Flags and commands are the user interface of all parts; `up/addons/` starts the add-ons. */
-const OUTSIDE_CORE = /^agents\/(addons|lab|commands|flags|up\/addons|simulation|ui)\//;
+const OUTSIDE_CORE = /^agents\/(addons|lab|commands|flags|operations|up\/addons|simulation|ui)\//;
 
 Deno.test("the core imports neither add-ons nor the laboratory", () => {
   const trespasses = readSourceTree().filter(isShipped)
@@ -242,6 +242,6 @@ Deno.test("a server that runs no pods loads no kubelet, no add-on of nodes and n
   load("agents/up/server/server.ts");
   assert(loaded.has("agents/up/cluster.ts"));
   assert(!loaded.has("agents/kubelet/run.ts"), "a quarter of the program, and of its memory");
-  const optional = /^agents\/(lab|addons(?!\/cloud))\//;
+  const optional = /^agents\/(lab|addons(?!\/(cloud|helm|manifests)))\//;
   assert.deepEqual([...loaded].filter((path) => optional.test(path)), []);
 });

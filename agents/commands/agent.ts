@@ -1,4 +1,5 @@
 /** `balsa agent`: a node that joins by a token. */
+import { upgradeOrders } from "../operations/background.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
 import { servingProblems } from "../flags/kubelet_flags.ts";
@@ -16,7 +17,8 @@ export const command = defineCommand({
   check: (flags) => [...servingProblems(flags), ...shutdownProblems(flags)],
   async run(flags) {
     const { bringUpAgent } = await import("../up/server/agent.ts");
-    const config = { ...flags, node: nodeSettingsOf(flags) };
+    const operations = [upgradeOrders("agent", flags.dataDir)];
+    const config = { ...flags, node: nodeSettingsOf(flags), operations };
     return await keepRunning((print) => bringUpAgent(config, print));
   },
 });

@@ -54,7 +54,7 @@ export const command = defineCommand({
   ],
   async run(flags) {
     warmRandom();
-    const { bringUpApiServer } = await import("../up/api_server_process.ts");
+    const { bringUpApiServer } = await import("../up/processes/api_server_process.ts");
     const config = {
       ...flags,
       pkiDirectory: flags.pkiDirectory ??

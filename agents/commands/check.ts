@@ -1,4 +1,5 @@
 /** `balsa check`: checks that a machine can be a server or a node. */
+import { formatResult } from "../machine/check_result.ts";
 import { defineCommand } from "./command.ts";
 import { CHECK_FLAGS } from "../flags/server_flags.ts";
 
@@ -9,13 +10,13 @@ export const command = defineCommand({
     "be fixed.",
   sections: { "Flags": CHECK_FLAGS },
   async run({ cri, dataDir, server }) {
-    const { findDataDirectory } = await import("../up/data_directory.ts");
-    const { checkNode } = await import("../up/machine/check_node.ts");
-    const { formatResult, planCheck } = await import("../up/machine/plan_check.ts");
-    const { readFacts } = await import("../up/machine/read_facts.ts");
-    const { recordedSocket } = await import("../up/container_runtime.ts");
-    const { USUAL_ROOT } = await import("../up/node_directories.ts");
-    const { IMAGES } = await import("../up/machine/setup/plan_setup.ts");
+    const { findDataDirectory } = await import("../operations/data_directory.ts");
+    const { checkNode } = await import("../operations/install/check_node.ts");
+    const { planCheck } = await import("../operations/install/plan_check.ts");
+    const { readFacts } = await import("../operations/install/read_facts.ts");
+    const { recordedSocket } = await import("../up/node/container_runtime.ts");
+    const { USUAL_ROOT } = await import("../up/node/node_directories.ts");
+    const { IMAGES } = await import("../operations/install/setup/plan_setup.ts");
     const { checkPaths, findNodeRecord } = await import("../up/addons/paths/check_paths.ts");
     const directory = dataDir ?? await findDataDirectory(null).catch(() => "/var/lib/balsa");
     const results = [

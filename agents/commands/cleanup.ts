@@ -10,7 +10,7 @@ export const command = defineCommand({
     "removed.",
   sections: { "Flags": CLEANUP_FLAGS },
   async run({ dataDir }) {
-    const { cleanUp } = await import("../up/machine/clean_up.ts");
+    const { cleanUp } = await import("../operations/install/clean_up.ts");
     const problems = await cleanUp(dataDir, (line) => console.log(line));
     for (const problem of problems) console.error(`balsa cleanup: ${problem}`);
     return problems.length === 0 ? 0 : 1;

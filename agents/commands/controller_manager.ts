@@ -46,7 +46,9 @@ export const command = defineCommand({
     }),
   ],
   async run(flags) {
-    const { bringUpControllerManager } = await import("../up/controller_manager_process.ts");
+    const { bringUpControllerManager } = await import(
+      "../up/processes/controller_manager_process.ts"
+    );
     const { kubeconfig } = flags;
     const config = {
       kubeconfig,

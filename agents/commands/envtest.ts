@@ -10,11 +10,11 @@ export const command = defineCommand({
   operands: ["DIRECTORY"],
   sections: { "Flags": OWN_CONTROLLER_FLAGS },
   async run({ controllers }, [directory]) {
-    const { writeAssets } = await import("../up/envtest_assets.ts");
+    const { writeAssets } = await import("../operations/envtest_assets.ts");
     const path = await writeAssets(directory, controllers);
     // Deno compiles a module when it is first loaded; the first test must not wait for that.
-    await import("../up/api_server_process.ts");
-    if (controllers.length > 0) await import("../up/api_server_controllers.ts");
+    await import("../up/processes/api_server_process.ts");
+    if (controllers.length > 0) await import("../up/processes/api_server_controllers.ts");
     console.log(path);
     return 0;
   },

@@ -47,7 +47,7 @@ const defined = defineCommand({
       return 1;
     }
     const { runExplain } = await import("../lab/explain/command.ts");
-    const { readNamed } = await import("../up/named_file.ts");
+    const { readNamed } = await import("../machine/named_file.ts");
     const { schedulerConfig } = flags;
     const text = schedulerConfig === null
       ? undefined

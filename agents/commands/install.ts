@@ -1,7 +1,7 @@
 /** `balsa install`: a service of this machine. */
 import { choice } from "../../store/base/flags/flag_types.ts";
 import { StartupError } from "../machine/startup_error.ts";
-import type { Role } from "../up/machine/install.ts";
+import type { Role } from "../operations/install/install.ts";
 import { defineCommand } from "./command.ts";
 import { INSTALL_FLAGS } from "../flags/server_flags.ts";
 
@@ -19,7 +19,7 @@ export const command = defineCommand({
   operands: ["ROLE"],
   sections: { "Flags": INSTALL_FLAGS },
   async run({ root }, [text]) {
-    const { configPath, install } = await import("../up/machine/install.ts");
+    const { configPath, install } = await import("../operations/install/install.ts");
     const role = readRole(text);
     for (const path of await install(role, root)) console.log(`created ${path}`);
     if (Deno.execPath().includes("/_npx/")) {

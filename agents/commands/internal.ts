@@ -8,8 +8,8 @@ export const upgradeStep = defineCommand({
   operands: ["DATA-DIR"],
   sections: {},
   async run(_, [dataDir]) {
-    const { readUpgradeState } = await import("../up/upgrade/local_service.ts");
-    const { runStep } = await import("../up/upgrade/run_step.ts");
+    const { readUpgradeState } = await import("../operations/upgrade/local_service.ts");
+    const { runStep } = await import("../operations/upgrade/run_step.ts");
     const { outcome, step } = await readUpgradeState({ dataDir });
     if (outcome?.phase !== "working" || step?.challenge !== outcome.challenge) {
       throw new StartupError(`the service of ${dataDir} has no step to perform`);

@@ -10,7 +10,7 @@ export const command = defineCommand({
     "removes them.",
   sections: { "Flags": KUBE_PROXY_FLAGS },
   async run(flags) {
-    const { bringUpKubeProxy, removeRules } = await import("../up/kube_proxy_process.ts");
+    const { bringUpKubeProxy, removeRules } = await import("../up/processes/kube_proxy_process.ts");
     if (!flags.cleanup) return await keepRunning((print) => bringUpKubeProxy(flags, print));
     await removeRules();
     console.log("removed the rules for Services from this machine");

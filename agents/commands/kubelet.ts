@@ -21,7 +21,7 @@ export const command = defineCommand({
       : []),
   ],
   async run(flags) {
-    const { bringUpKubelet } = await import("../up/kubelet_process.ts");
+    const { bringUpKubelet } = await import("../up/processes/kubelet_process.ts");
     return await keepRunning((print) => bringUpKubelet(flags, print));
   },
 });

@@ -39,7 +39,7 @@ export const command = defineCommand({
     }),
   ],
   async run(flags) {
-    const { bringUpScheduler } = await import("../up/scheduler_process.ts");
+    const { bringUpScheduler } = await import("../up/processes/scheduler_process.ts");
     const { kubeconfig, schedulerConfig, policy } = flags;
     const config = {
       kubeconfig,

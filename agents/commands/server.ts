@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { rangeProblems } from "../controller_manager/nodes/node_ranges.ts";
 import { warmRandom } from "../../store/base/deno/warm_random.ts";
+import { scheduledSnapshots, upgradeOrders } from "../operations/background.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
 import { securityOf, securityProblems, settingsOf } from "../flags/api_server_flags.ts";
@@ -49,7 +50,10 @@ export const command = defineCommand({
       ...flags,
       kubeconfig: flags.kubeconfig ?? join(flags.dataDir, "kubeconfig"),
       clientPort: flags.etcdPort,
-      namedFiles: namedFilesOf(flags),
+      operations: [
+        scheduledSnapshots(flags, namedFilesOf(flags)),
+        upgradeOrders("server", flags.dataDir),
+      ],
       cloud: sectionOf(CLOUD_FLAGS, flags),
       settings: settingsOf(flags),
       security: securityOf(flags),

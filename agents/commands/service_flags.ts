@@ -2,8 +2,8 @@
 import { existsSync } from "node:fs";
 import { type FlagSections, parseFlags } from "../../store/base/flags/flag_table.ts";
 import { StartupError } from "../machine/startup_error.ts";
-import { configPath, type Role } from "../up/machine/install.ts";
-import type { ServiceFlags } from "../up/machine/setup/service_flags.ts";
+import { configPath, type Role } from "../operations/install/install.ts";
+import type { ServiceFlags } from "../operations/install/setup/service_flags.ts";
 import { AGENT_SECTIONS } from "../flags/server_flags.ts";
 import { readConfiguration } from "./configuration.ts";
 import { SECTIONS as SERVER_SECTIONS } from "./server.ts";

@@ -16,7 +16,7 @@ export const command = defineCommand({
       : ["joining needs --server and a token; balsa token create on a server prints both"],
   ],
   async run(flags) {
-    const { setUp } = await import("../up/machine/setup/set_up.ts");
+    const { setUp } = await import("../operations/install/setup/set_up.ts");
     const { readServiceFlags } = await import("./service_flags.ts");
     await setUp(flags, readServiceFlags, (line) => console.log(line));
     return 0;

@@ -11,10 +11,10 @@ export const command = defineCommand({
     "not a terminal, it prints the state once, with exit code 1 if there are problems.",
   sections: { "Flags": STATUS_FLAGS },
   async run({ dataDir: given, once, output, snapshotDir, ...s3 }) {
-    const { findDataDirectory } = await import("../up/data_directory.ts");
-    const { openPlace } = await import("../up/snapshots/place.ts");
-    const { observeStatus } = await import("../up/status/observe.ts");
-    const { formatStatus, formatStatusJson } = await import("../up/status/plan_status.ts");
+    const { findDataDirectory } = await import("../operations/data_directory.ts");
+    const { openPlace } = await import("../operations/snapshots/place.ts");
+    const { observeStatus } = await import("../operations/status/observe.ts");
+    const { formatStatus, formatStatusJson } = await import("../operations/status/plan_status.ts");
     const dataDir = await findDataDirectory(given);
     const place = await openPlace(dataDir, snapshotDir, s3);
     const isLive = !once && output === "text" && Deno.stdout.isTerminal();

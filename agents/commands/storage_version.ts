@@ -26,12 +26,12 @@ export const command = defineCommand({
       throw new StartupError(`there is no storage version ${given}`, "choose 1 or 2");
     }
     const { changeVersion, readVersion, withVersionAccess } = await import(
-      "../up/storage_version/change.ts"
+      "../operations/storage_version/change.ts"
     );
-    const { describeVersion } = await import("../up/storage_version/plan_change.ts");
-    const { findDataDirectory } = await import("../up/data_directory.ts");
-    const { readDatastoreTls } = await import("../up/datastore_tls.ts");
-    const { canUndo } = await import("../up/upgrade/local_service.ts");
+    const { describeVersion } = await import("../operations/storage_version/plan_change.ts");
+    const { findDataDirectory } = await import("../operations/data_directory.ts");
+    const { readDatastoreTls } = await import("../up/datastore/datastore_tls.ts");
+    const { canUndo } = await import("../operations/upgrade/local_service.ts");
     const place = flags.datastoreEndpoint.length > 0
       ? { endpoints: flags.datastoreEndpoint, tls: await readDatastoreTls(flags) }
       : await findDataDirectory(flags.dataDir);

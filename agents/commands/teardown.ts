@@ -9,7 +9,7 @@ export const command = defineCommand({
     "the cluster.",
   sections: { "Flags": TEARDOWN_FLAGS },
   async run({ deleteData }) {
-    const { tearDown } = await import("../up/machine/setup/tear_down.ts");
+    const { tearDown } = await import("../operations/install/setup/tear_down.ts");
     const { readServiceFlags } = await import("./service_flags.ts");
     await tearDown(deleteData, readServiceFlags, (line) => console.log(line));
     return 0;

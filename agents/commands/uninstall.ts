@@ -17,7 +17,7 @@ export const command = defineCommand({
   operands: ["ROLE"],
   sections: { "Flags": INSTALL_FLAGS },
   async run({ root }, [text]) {
-    const { uninstall } = await import("../up/machine/install.ts");
+    const { uninstall } = await import("../operations/install/install.ts");
     const role = readRole(text);
     const { removed, kept } = await uninstall(role, root);
     for (const path of removed) console.log(`removed ${path}`);

@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { requireLinux } from "../machine/platform.ts";
 import { rangeProblems } from "../controller_manager/nodes/node_ranges.ts";
+import { scheduledSnapshots } from "../operations/background.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
 import {
@@ -62,7 +63,6 @@ export const command = defineCommand({
     const machine = { cloudProvider, cri, dataDir, rootDir, ...nodeSettingsOf(flags) };
     const config = {
       ...sectionOf(CLUSTER_FLAGS, flags),
-      ...sectionOf(SCHEDULE_FLAGS, flags),
       ...sectionOf(API_SERVER_SECTIONS["API server"], flags),
       tokenAuthFile: flags.tokenAuthFile,
       localPrograms: flags.localPrograms,
@@ -70,7 +70,7 @@ export const command = defineCommand({
       nodes: { ...machine, hollow: hollowOf(flags) },
       group: null,
       candidate: null,
-      namedFiles: namedFilesOf(flags),
+      operations: [scheduledSnapshots(flags, namedFilesOf(flags))],
       cloud: sectionOf(CLOUD_FLAGS, flags),
       settings: settingsOf(flags),
       security: securityOf(flags),

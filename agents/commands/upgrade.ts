@@ -19,11 +19,11 @@ export const command = defineCommand({
     if ([archives.length > 0, flags.undo, flags.confirm].filter(Boolean).length > 1) {
       throw new StartupError("ARCHIVE, --undo and --confirm are separate steps", "choose one");
     }
-    const { findDataDirectory } = await import("../up/data_directory.ts");
-    const { runUpgrade } = await import("../up/upgrade/upgrade.ts");
-    const { saveSnapshot } = await import("../up/snapshots/save.ts");
-    const { passphraseFor } = await import("../up/snapshots/passphrase.ts");
-    const { openPlace } = await import("../up/snapshots/place.ts");
+    const { findDataDirectory } = await import("../operations/data_directory.ts");
+    const { runUpgrade } = await import("../operations/upgrade/upgrade.ts");
+    const { saveSnapshot } = await import("../operations/snapshots/save.ts");
+    const { passphraseFor } = await import("../operations/snapshots/passphrase.ts");
+    const { openPlace } = await import("../operations/snapshots/place.ts");
     const dataDir = await findDataDirectory(flags.dataDir);
     const save = async () => {
       const place = await openPlace(dataDir, flags.snapshotDir, flags);

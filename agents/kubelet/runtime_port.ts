@@ -296,3 +296,11 @@ export const CONTAINER_NAME_LABEL = "io.kubernetes.container.name";
 export const OWNER_LABEL = "balsa/kubelet-root";
 /** An annotation of containers, as runtimes report an image by a name of their own choice. */
 export const SPEC_IMAGE_ANNOTATION = "balsa/spec-image";
+
+/** A connected runtime of this machine. */
+export interface FoundRuntime {
+  readonly runtime: ContainerRuntime;
+  readonly identity: { readonly name: string; readonly version: string };
+  /** Path of its socket. */
+  readonly path: string;
+}

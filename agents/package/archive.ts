@@ -5,8 +5,8 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
-import { BUNDLE } from "../up/machine/start_command.ts";
-import { directoryName, hashFile } from "../up/upgrade/release.ts";
+import { BUNDLE } from "../machine/start_command.ts";
+import { directoryName, hashFile } from "../operations/upgrade/release.ts";
 import { bundleCommand, LICENCES } from "./bundle_command.ts";
 import { copy, isShippedSource, run, temporaryDirectory, write } from "./files.ts";
 import { describeRelease } from "./manifest.ts";

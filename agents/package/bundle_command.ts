@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { dirname, join } from "node:path";
-import { BUNDLE, bundledName } from "../up/machine/start_command.ts";
+import { BUNDLE, bundledName } from "../machine/start_command.ts";
 import { filesIn, isShippedSource, run, temporaryDirectory, write } from "./files.ts";
 import { delayRequire, relocate } from "./relocate.ts";
 

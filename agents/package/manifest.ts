@@ -5,8 +5,8 @@ import { PROTOCOL_VERSION } from "../../store/peer/codec.ts";
 import { resources } from "../api/resources.ts";
 import { optionalResources } from "../api/rows/optional.ts";
 import { BALSA_VERSION, KUBERNETES_VERSION } from "../machine/version.ts";
-import { ARCHIVE_VERSION } from "../up/snapshots/archive.ts";
-import { hashFile, type Manifest, type StorageVersions } from "../up/upgrade/release.ts";
+import { ARCHIVE_VERSION } from "../operations/snapshots/archive.ts";
+import { hashFile, type Manifest, type StorageVersions } from "../operations/upgrade/release.ts";
 import { filesIn } from "./files.ts";
 
 export type { Manifest };

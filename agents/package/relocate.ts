@@ -3,7 +3,7 @@
  * the URLs of workers, and leaves `import.meta` to mean the output file.
  */
 import { dirname, join, relative } from "node:path";
-import { BUNDLE, bundledName } from "../up/machine/start_command.ts";
+import { BUNDLE, bundledName } from "../machine/start_command.ts";
 import { REQUIRE } from "./loader/module_script.ts";
 
 export interface Relocated {

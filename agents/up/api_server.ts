@@ -23,17 +23,17 @@ import { systemClock } from "../machine/clock.ts";
 import { type Log } from "../machine/log.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { Limits } from "../runtime/limits.ts";
-import { followAuthority, takeAuthority } from "./authority/follow_authority.ts";
-import { ServerCapacity } from "./capacity/capacity.ts";
-import type { Datastore } from "./datastore.ts";
-import { readKubeletClient } from "./kubelet_client_files.ts";
+import { followAuthority, takeAuthority } from "../apiserver/shared_values/follow_authority.ts";
+import { ServerCapacity } from "../apiserver/capacity/capacity.ts";
+import type { Datastore } from "./datastore/datastore.ts";
+import { readKubeletClient } from "./files/kubelet_client_files.ts";
 import { checkAddress } from "./listen_address.ts";
 import type { Step } from "./progress.ts";
-import { ReloadCounters } from "./reloadable_file.ts";
-import { followRing, hadOwnFile, noteOwnFile } from "./secrets_encryption/follow_ring.ts";
-import { readSecurity } from "./security_files.ts";
+import { ReloadCounters } from "./files/reloadable_file.ts";
+import { followRing, hadOwnFile, noteOwnFile } from "../apiserver/shared_values/follow_ring.ts";
+import { readSecurity } from "./files/security_files.ts";
 import { serverAddress } from "./server_address.ts";
-import { watchTokenFile } from "./token_file_watch.ts";
+import { watchTokenFile } from "./files/token_file_watch.ts";
 
 /** Settings of every command that runs an API server. */
 export interface ServingConfig {

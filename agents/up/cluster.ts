@@ -13,25 +13,34 @@ import { type Log, stderrLog } from "../machine/log.ts";
 import { ForkProcess } from "./addons/fork_process.ts";
 import { prepareApiServer, type ServingConfig, type StartedServer } from "./api_server.ts";
 import { COMPONENTS, type ControlPlane } from "./components.ts";
-import { connectRuntime } from "./container_runtime.ts";
+import { connectRuntime } from "./node/container_runtime.ts";
 import { labelControlPlane } from "./control_plane_label.ts";
 import {
   type Datastore,
   type DatastoreConfig,
   makeDataDirectory,
   openDatastore,
-} from "./datastore.ts";
-import { noteDatastore } from "./datastore_access.ts";
-import type { DatastoreTlsFlags } from "./datastore_tls.ts";
-import { howToStop, serviceUnit } from "../machine/service_manager.ts";
-import { addToKubeconfig, type KubeconfigOptions, readKubeconfigFile } from "./kubeconfig_file.ts";
+} from "./datastore/datastore.ts";
+import { noteDatastore } from "./datastore/datastore_access.ts";
+import type { DatastoreTlsFlags } from "./datastore/datastore_tls.ts";
+import { howToStop } from "../machine/service_manager.ts";
+import {
+  addToKubeconfig,
+  type KubeconfigOptions,
+  readKubeconfigFile,
+} from "./files/kubeconfig_file.ts";
 import { checkAddress } from "./listen_address.ts";
-import { checkLocalPrograms, removeLocalPrograms, startLocalPrograms } from "./local_programs.ts";
-import { KubeletDirectory, type NodesConfig, type NodesContext, startNodes } from "./nodes.ts";
-import { runManifests } from "./manifests/run_manifests.ts";
-import { checkClock } from "./machine/check_clock.ts";
+import {
+  checkLocalPrograms,
+  removeLocalPrograms,
+  startLocalPrograms,
+} from "./node/local_programs.ts";
+import { KubeletDirectory, type NodesConfig, type NodesContext, startNodes } from "./node/nodes.ts";
+import { startManifests } from "./addons/control_plane.ts";
+import { checkClock } from "./check_clock.ts";
 import {
   CONTAINERS_REMAIN,
+  type Operation,
   type Part,
   Progress,
   type RunningCluster,
@@ -41,7 +50,7 @@ import {
   checkPolicyFile,
   type LoadedSchedulerConfig,
   readSchedulerConfig,
-} from "./scheduler_file.ts";
+} from "./files/scheduler_file.ts";
 import { renewGrants } from "./server/agent_rights.ts";
 import { restartable, runWhileLeading, type Work } from "./server/leading.ts";
 import { runUnlessHeld } from "./server/yielding.ts";
@@ -49,9 +58,7 @@ import { ComponentLogs } from "./server_pods/component_logs.ts";
 import { ComponentMetrics } from "./server_pods/component_metrics.ts";
 import { showServer } from "./server_pods/run_server_pods.ts";
 import { serveLogs } from "./server_pods/serve_logs.ts";
-import { linkConfiguration } from "./snapshots/link_configuration.ts";
-import { refuseLostStore } from "./store_presence.ts";
-import { type SnapshotPolicy, startSnapshots } from "./snapshots/schedule.ts";
+import { refuseLostStore } from "./datastore/store_presence.ts";
 import { markRunning } from "../machine/turns/watchdog.ts";
 
 const RUN_ONCE = "run on the leading server";
@@ -63,8 +70,7 @@ export interface UpConfig
   extends
     Omit<ServingConfig, "pkiDirectory" | "sharesPki" | "kubelet">,
     DatastoreConfig,
-    Partial<DatastoreTlsFlags>,
-    SnapshotPolicy {
+    Partial<DatastoreTlsFlags> {
   /** Null = this machine runs no pods. */
   readonly nodes: NodesConfig | null;
   /** Directory of all persistent data. */
@@ -83,8 +89,8 @@ export interface UpConfig
   readonly clusterCidr: readonly string[];
   /** Path of a KubeSchedulerConfiguration; null = all defaults. */
   readonly schedulerConfig: string | null;
-  /** Files of flags, by their names in snapshots. */
-  readonly namedFiles: ReadonlyMap<string, string>;
+  /** Started last, when the cluster runs. */
+  readonly operations: readonly Operation[];
   /** Path of a custom scheduling policy. */
   readonly policy?: string | null;
   /** Containers that run as programs of this machine. */
@@ -120,9 +126,9 @@ export async function bringUp(
     const server = await startControlPlane(starting);
     // A server's output is usually a log, which must not contain the code.
     if (config.candidate === null) links.push(["browser", server.signInLink()]);
-    const { context, isCurrent } = await writeAccess(config, server.access());
+    const { context: entry, isCurrent } = await writeAccess(config, server.access());
     server.onAuthority(() => writeAccess(config, server.access()));
-    const choice = isCurrent ? "" : ` --context ${shellWord(context)}`;
+    const choice = isCurrent ? "" : ` --context ${shellWord(entry)}`;
     commands.push(
       `export KUBECONFIG=${shellWord(resolve(config.kubeconfig))}`,
       `kubectl${choice} get nodes -o wide`,
@@ -147,22 +153,11 @@ export async function bringUp(
       { name: "label", stop: labelControlPlane(own, showing) },
       { name: "pods", stop: showServer({ ...config, first, url: server.apiUrl }, showing) },
     );
-    const manifests = join(config.dataDir, "manifests");
-    await Deno.mkdir(manifests, { recursive: true, mode: 0o700 });
-    const client = server.clientOf("manifests");
-    parts.push({
-      name: "manifests",
-      stop: runManifests(manifests, {
-        client,
-        clock: systemClock,
-        log,
-        server: config.candidate ?? "",
-      }),
-    });
-    await linkConfiguration(config.dataDir, config.namedFiles);
-    const ports = { clock: systemClock, log };
-    parts.push({ name: "snapshots", stop: startSnapshots(config.dataDir, config, ports) });
-    await acceptUpgrades(starting, server);
+    const context = { name: config.candidate, clientOf: server.clientOf, log };
+    parts.push({ name: "manifests", stop: await startManifests(config.dataDir, context) });
+    for (const { name, start } of config.operations) {
+      parts.push({ name, stop: await start(context) });
+    }
   });
   progress.ready([
     ...commands.map((command, i) => [i === 0 ? "next" : "", command] as const),
@@ -217,14 +212,6 @@ interface Starting {
   readonly progress: Progress;
   readonly log: Log;
   readonly logs: ComponentLogs;
-}
-
-async function acceptUpgrades({ config, log, parts }: Starting, { clientOf }: NodesContext) {
-  const { candidate: name, dataDir } = config;
-  if (name === null || serviceUnit() !== "balsa-server") return;
-  const { followOrders } = await import("./upgrade/follow_orders.ts");
-  const stop = await followOrders({ role: "server", name, dataDir }, clientOf("upgrade"), log);
-  parts.push({ name: "upgrade", stop });
 }
 
 async function startPrograms(

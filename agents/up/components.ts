@@ -15,10 +15,9 @@ import { runControllerManager } from "../controller_manager/run.ts";
 import { runKubeScheduler } from "../kube_scheduler/run.ts";
 import type { Log } from "../machine/log.ts";
 import type { ServingConfig } from "./api_server.ts";
-import { addonControllers, ADDONS } from "./addons/control_plane.ts";
-import { runHelmCharts } from "./helm/run_charts.ts";
+import { addonControllers, ADDONS, runHelmCharts } from "./addons/control_plane.ts";
 import { provideLocalPath } from "../controller_manager/storage/local_path_class.ts";
-import type { LoadedSchedulerConfig } from "./scheduler_file.ts";
+import type { LoadedSchedulerConfig } from "./files/scheduler_file.ts";
 import type { Work } from "./server/leading.ts";
 
 /** Common dependencies of the components. */

@@ -41,3 +41,12 @@ function listenProblem(
   }
   return error;
 }
+
+export function isTaken(port: number, hostname = "0.0.0.0"): boolean {
+  try {
+    Deno.listen({ hostname, port }).close();
+    return false;
+  } catch {
+    return true;
+  }
+}

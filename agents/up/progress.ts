@@ -2,6 +2,21 @@
  * Starts and stops the parts of a long-running command: in order, with a line and a duration for
  * each, and in reverse order at the end.
  */
+import type { Client } from "../client/client.ts";
+import type { Log } from "../machine/log.ts";
+
+export interface OperationContext {
+  /** Name of this server or node; null = `balsa up`. */
+  readonly name: string | null;
+  readonly clientOf: (component: string) => Client;
+  readonly log: Log;
+}
+
+/** A part that the command adds to a server or an agent, from `../operations/`. */
+export interface Operation {
+  readonly name: string;
+  readonly start: (context: OperationContext) => Promise<Part["stop"]>;
+}
 
 export interface RunningCluster {
   /** Resolves when a part has failed permanently. */

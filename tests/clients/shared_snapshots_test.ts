@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { parseSchedule } from "../../agents/api/cron/schedule.ts";
 import { ManualClock } from "../../agents/machine/manual_clock.ts";
-import { startSnapshots } from "../../agents/up/snapshots/schedule.ts";
+import { startSnapshots } from "../../agents/operations/snapshots/schedule.ts";
 import { freePort } from "../free_port.ts";
 import { balsa, makeDataDir, startCluster } from "../system/cluster.ts";
 import { checkStop, systemTest } from "../system/tools.ts";

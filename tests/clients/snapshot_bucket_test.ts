@@ -1,7 +1,7 @@
 /** Tests of snapshots in a bucket, whose service rejects unsigned requests. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { signRequest } from "../../agents/up/snapshots/s3/sign.ts";
+import { signRequest } from "../../agents/operations/snapshots/s3/sign.ts";
 import { balsa, Kubectl, makeDataDir, startCluster, withCluster } from "../system/cluster.ts";
 import { freePort } from "../free_port.ts";
 import { systemTest } from "../system/tools.ts";

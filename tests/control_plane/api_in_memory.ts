@@ -11,7 +11,7 @@ import type { Client } from "../../agents/client/client.ts";
 import { createInProcessClient } from "../../agents/client/in_process.ts";
 import { seededFill } from "../../agents/lab/simulation/random.ts";
 import type { ManualClock } from "../../agents/machine/manual_clock.ts";
-import { KubeletDirectory } from "../../agents/up/nodes.ts";
+import { KubeletDirectory } from "../../agents/up/node/nodes.ts";
 import { MemoryStore } from "../../store/memory_store.ts";
 
 export interface ApiInMemory {

@@ -17,7 +17,7 @@ import { runHollowNodes } from "../../agents/kubelet/hollow/run.ts";
 import { seededFill } from "../../agents/lab/simulation/random.ts";
 import type { Log } from "../../agents/machine/log.ts";
 import { ManualClock, settle } from "../../agents/machine/manual_clock.ts";
-import { KubeletDirectory } from "../../agents/up/nodes.ts";
+import { KubeletDirectory } from "../../agents/up/node/nodes.ts";
 import { MemoryStore } from "../../store/memory_store.ts";
 import type { TxnRequest } from "../../store/mod.ts";
 import { findKind } from "../../agents/api/resources.ts";

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { basename, dirname, join } from "node:path";
 import { filesIn } from "../../agents/package/files.ts";
-import { hashFile, type Manifest } from "../../agents/up/upgrade/release.ts";
+import { hashFile, type Manifest } from "../../agents/operations/upgrade/release.ts";
 import { projectRoot } from "../source_tree.ts";
 import { checkRewriting } from "./bundle_checks.ts";
 import { checkLibraries } from "./library_checks.ts";

@@ -21,9 +21,9 @@ export const UNCHECKED: readonly string[] = [
   // Starts processes through the code that it tests.
   "agents/kube_scheduler/policy/process/remote_policy_test.ts",
   // The cipher of an archive that is rejected.
-  "agents/up/snapshots/archive_test.ts",
+  "agents/operations/snapshots/archive_test.ts",
   // Starts the thread through the code that it tests.
-  "agents/up/store_thread/",
+  "agents/up/datastore/open_on_thread_test.ts",
   // Timers of a workload outlast it.
   "bench/scheduler_perf/",
 ];

@@ -3,7 +3,7 @@
  * processor time than a start from the sources, so the runner builds one for a tier.
  */
 import { join } from "node:path";
-import { bundledTask, parseTask, startCommand } from "../../agents/up/machine/start_command.ts";
+import { bundledTask, parseTask, startCommand } from "../../agents/machine/start_command.ts";
 
 /** The directory of the bundle that tests start. Without it they start the sources. */
 export const BUNDLE_VARIABLE = "BALSA_TEST_BUNDLE";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { parse } from "yaml";
 import type { Client } from "../../agents/client/client.ts";
 import { createHttpsClient, type HttpsClientOptions } from "../../agents/client/https.ts";
-import { startCommand } from "../../agents/up/machine/start_command.ts";
+import { startCommand } from "../../agents/machine/start_command.ts";
 import { freePort } from "../free_port.ts";
 import { projectRoot } from "../source_tree.ts";
 import { DEADLINE_MILLIS, untilPasses } from "../until.ts";

@@ -21,7 +21,7 @@ import { ExtenderConnection } from "../../agents/kube_scheduler/extenders/extend
 import { systemClock as clock } from "../../agents/machine/clock.ts";
 import { dialSpdy } from "../../agents/spdy/dial.ts";
 import { RemoteCluster } from "../../agents/addons/ui/local/remote_cluster.ts";
-import { S3Service } from "../../agents/up/snapshots/s3/service.ts";
+import { S3Service } from "../../agents/operations/snapshots/s3/service.ts";
 import { dial as dialPeer } from "../../store/peer/socket.ts";
 import { Http2Client } from "../../store/base/http2/client.ts";
 import { serveProxy } from "../fakes/forward_proxy.ts";
@@ -226,7 +226,7 @@ export const CLIENTS: readonly Client[] = [{
   },
 }, {
   name: "S3",
-  files: ["agents/up/snapshots/s3/service.ts"],
+  files: ["agents/operations/snapshots/s3/service.ts"],
   has: ["system"],
   open: ({ url }) => ({ ca }) => {
     const credentials = () => Promise.resolve({ accessKeyId: "a", secretAccessKey: "s" });
@@ -280,7 +280,7 @@ export const OTHERS: Readonly<Record<string, string>> = {
   "store/base/tls/client.ts": "shared by all rows",
   "store/base/tls/https_agent.ts": "shared by several rows",
   [`${TRANSPORT}proxy.ts`]: "trusts only the system's CAs, which have their own test",
-  "agents/up/status/observe.ts": "sends no data; reports the verdict of connectTls",
+  "agents/operations/status/observe.ts": "sends no data; reports the verdict of connectTls",
   "agents/up/server/authority.ts": "unverified: reads the CA, and compares it with a token's hash",
   "agents/client/clock_difference.ts": "unverified: reads the Date header, without credentials",
   [`${API}http/proxy/backend.ts`]: "unverified as upstream: the proxy to pods and Services",

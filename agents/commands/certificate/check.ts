@@ -12,8 +12,8 @@ export const command = defineCommand({
     "certificates 90 days before they expire.",
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir }) {
-    const { findDataDirectory } = await import("../../up/data_directory.ts");
-    const { readCertificates } = await import("../../up/machine/certificates.ts");
+    const { findDataDirectory } = await import("../../operations/data_directory.ts");
+    const { readCertificates } = await import("../../operations/install/certificates.ts");
     const found = await readCertificates(await findDataDirectory(dataDir));
     const days = ({ expiresMillis }: { readonly expiresMillis: number }) =>
       Math.floor((expiresMillis - Date.now()) / DAY_MILLIS);

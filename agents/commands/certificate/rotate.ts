@@ -9,8 +9,8 @@ export const command = defineCommand({
     "new client certificates from its next start.",
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir }) {
-    const { findDataDirectory } = await import("../../up/data_directory.ts");
-    const { rotateCertificates } = await import("../../up/machine/certificates.ts");
+    const { findDataDirectory } = await import("../../operations/data_directory.ts");
+    const { rotateCertificates } = await import("../../operations/install/certificates.ts");
     const count = await rotateCertificates(await findDataDirectory(dataDir));
     console.log(`issued ${count} certificates; a running server uses them within a minute`);
     return 0;

@@ -12,7 +12,9 @@ export const command = defineCommand({
   check: ({ dropOld, path }) =>
     dropOld && path !== null ? ["--drop-old and --path don't go together: first one, later"] : [],
   async run({ dataDir, dropOld, path }) {
-    const { dropFormerAuthority, rotateAuthority } = await import("../../up/authority/rotate.ts");
+    const { dropFormerAuthority, rotateAuthority } = await import(
+      "../../operations/rotation/rotate_authority.ts"
+    );
     if (dropOld) {
       const hadOne = await dropFormerAuthority(dataDir);
       console.log(hadOne ? "the old CA is no longer trusted" : "there is no old CA");

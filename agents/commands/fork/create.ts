@@ -6,7 +6,7 @@ import { warmRandom } from "../../../store/base/deno/warm_random.ts";
 import { FORK_NAME, forkOfKubeconfig, NAME_RULE } from "../../lab/fork/fork_files.ts";
 import { handedCredentials, handOverCredentials } from "../../lab/sources/hand_over.ts";
 import { type SourceFlags, sourceOf } from "../../lab/sources/source.ts";
-import { startCommand } from "../../up/machine/start_command.ts";
+import { startCommand } from "../../machine/start_command.ts";
 import { type Command, defineCommand, type ExitCode } from "../command.ts";
 import { checkSource, SOURCE_FLAGS } from "../source_flags.ts";
 

@@ -7,8 +7,8 @@ export const command = defineCommand({
   description: "Lists the servers of the cluster, as the store knows them.",
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir }) {
-    const { findDataDirectory } = await import("../../up/data_directory.ts");
-    const { listMembers } = await import("../../up/server/administration.ts");
+    const { findDataDirectory } = await import("../../operations/data_directory.ts");
+    const { listMembers } = await import("../../operations/administration.ts");
     const members = await listMembers(await findDataDirectory(dataDir));
     const rows = members.map(({ id, name, peerUrls, isLearner }) => {
       const state = name === "" ? "not started" : isLearner ? "joining" : "member";

@@ -10,8 +10,8 @@ export const command = defineCommand({
   operands: ["NAME"],
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir }, [name]) {
-    const { findDataDirectory } = await import("../../up/data_directory.ts");
-    const { removeMember } = await import("../../up/server/administration.ts");
+    const { findDataDirectory } = await import("../../operations/data_directory.ts");
+    const { removeMember } = await import("../../operations/administration.ts");
     await removeMember(await findDataDirectory(dataDir), name);
     console.log(`removed ${name}; stop it if it still runs, and delete its data directory`);
     return 0;

@@ -10,8 +10,8 @@ export const command = defineCommand({
     "servers join with empty data directories. Its old log is kept next to the new one.",
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir: given }) {
-    const { findDataDirectory } = await import("../../up/data_directory.ts");
-    const { resetMember } = await import("../../up/server/reset_member.ts");
+    const { findDataDirectory } = await import("../../operations/data_directory.ts");
+    const { resetMember } = await import("../../operations/reset_member.ts");
     const dataDir = await findDataDirectory(given);
     const { keyCount, previous } = await resetMember(join(dataDir, "store"));
     console.log(`reset the cluster to this server, with ${keyCount} keys; start it again`);

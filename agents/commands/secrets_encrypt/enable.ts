@@ -9,7 +9,7 @@ export const command = defineCommand({
     "DATA-DIR/pki/secrets-encryption.yaml; snapshots contain them too.",
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir }) {
-    const { rotate } = await import("../../up/secrets_encryption/rotate.ts");
+    const { rotate } = await import("../../operations/rotation/rotate_encryption.ts");
     await rotate(dataDir, "enable", (line) => console.log(line));
     return 0;
   },

@@ -9,7 +9,7 @@ export const command = defineCommand({
     "key. The previous key is kept for decryption until the next rotation.",
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir }) {
-    const { rotate } = await import("../../up/secrets_encryption/rotate.ts");
+    const { rotate } = await import("../../operations/rotation/rotate_encryption.ts");
     await rotate(dataDir, "rotate", (line) => console.log(line));
     return 0;
   },

@@ -8,8 +8,8 @@ export const command = defineCommand({
     "code 1 if it is.",
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir }) {
-    const { readEncryption } = await import("../../up/secrets_encryption/rotate.ts");
-    const { nextStep } = await import("../../up/secrets_encryption/plan_rotation.ts");
+    const { readEncryption } = await import("../../operations/rotation/rotate_encryption.ts");
+    const { nextStep } = await import("../../operations/rotation/plan_encryption.ts");
     const { counts, ownFile, ring, stale } = await readEncryption(dataDir);
     const [current] = ring.keys;
     if (ownFile !== null) console.log(`keys: those of ${ownFile} (--encryption-provider-config)`);

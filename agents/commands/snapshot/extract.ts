@@ -9,9 +9,9 @@ export const command = defineCommand({
   operands: ["FILE", "FOLDER"],
   sections: { "Flags": PASSPHRASE_FLAGS },
   async run({ passphraseFile }, [archive, directory]) {
-    const { extractSnapshot } = await import("../../up/snapshots/restore.ts");
-    const { askPassphrase } = await import("../../up/snapshots/passphrase.ts");
-    const { readArchiveHead } = await import("../../up/snapshots/archive.ts");
+    const { extractSnapshot } = await import("../../operations/snapshots/restore.ts");
+    const { askPassphrase } = await import("../../operations/snapshots/passphrase.ts");
+    const { readArchiveHead } = await import("../../operations/snapshots/archive.ts");
     await readArchiveHead(archive);
     await extractSnapshot(archive, directory, () => askPassphrase(passphraseFile));
     console.log(

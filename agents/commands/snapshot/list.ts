@@ -8,10 +8,10 @@ export const command = defineCommand({
     "cluster, or with a damaged one, it lists all snapshots in --snapshot-dir.",
   sections: { "Flags": LIST_FLAGS },
   async run({ all, dataDir: given, snapshotDir, ...s3 }) {
-    const { findDataDirectory } = await import("../../up/data_directory.ts");
-    const { openPlace } = await import("../../up/snapshots/place.ts");
-    const { readArchiveHead } = await import("../../up/snapshots/archive.ts");
-    const { knownCluster } = await import("../../up/snapshots/identify_cluster.ts");
+    const { findDataDirectory } = await import("../../operations/data_directory.ts");
+    const { openPlace } = await import("../../operations/snapshots/place.ts");
+    const { readArchiveHead } = await import("../../operations/snapshots/archive.ts");
+    const { knownCluster } = await import("../../operations/snapshots/identify_cluster.ts");
     const dataDir = await findDataDirectory(given).catch((error) => {
       if (given !== null || snapshotDir === null) throw error;
       return null;

@@ -8,10 +8,10 @@ export const command = defineCommand({
     "--name are kept.",
   sections: { "Flags": PRUNE_FLAGS },
   async run({ dataDir: given, keep, label, snapshotDir, ...s3 }) {
-    const { findDataDirectory } = await import("../../up/data_directory.ts");
-    const { openPlace } = await import("../../up/snapshots/place.ts");
-    const { pruneSnapshots } = await import("../../up/snapshots/save.ts");
-    const { knownCluster } = await import("../../up/snapshots/identify_cluster.ts");
+    const { findDataDirectory } = await import("../../operations/data_directory.ts");
+    const { openPlace } = await import("../../operations/snapshots/place.ts");
+    const { pruneSnapshots } = await import("../../operations/snapshots/save.ts");
+    const { knownCluster } = await import("../../operations/snapshots/identify_cluster.ts");
     const dataDir = await findDataDirectory(given);
     const place = await openPlace(dataDir, snapshotDir, s3);
     const cluster = place.isShared ? await knownCluster(dataDir) : null;

@@ -1,8 +1,8 @@
 /** `balsa snapshot restore`: creates a data directory from a snapshot. */
 import { defineCommand } from "../command.ts";
 import { KUBEADM_FLAGS, PASSPHRASE_FLAGS, RESTORE_FLAGS } from "../../flags/snapshot_flags.ts";
-import type { KubeadmSource } from "../../up/snapshots/kubeadm/restore_kubeadm.ts";
-import type { RestoredCluster } from "../../up/snapshots/restore.ts";
+import type { KubeadmSource } from "../../operations/snapshots/kubeadm/restore_kubeadm.ts";
+import type { RestoredCluster } from "../../operations/snapshots/restore.ts";
 
 export const command = defineCommand({
   description:
@@ -20,7 +20,7 @@ export const command = defineCommand({
       ? [`--${dryRun ? "dry-run" : "ignore-flags"} needs --kubeadm-dir`]
       : [],
   async run({ dataDir, dryRun, ignoreFlags, kubeadmDir, passphraseFile, ...s3 }, [given]) {
-    const { openArchive } = await import("../../up/snapshots/place.ts");
+    const { openArchive } = await import("../../operations/snapshots/place.ts");
     const { done, path } = await openArchive(given, s3);
     const restored = await (kubeadmDir === null
       ? fromArchive(path, dataDir, passphraseFile)
@@ -44,9 +44,9 @@ async function fromArchive(
   dataDir: string,
   passphraseFile: string | null,
 ): Promise<RestoredCluster> {
-  const { refuseUsed, restoreCluster } = await import("../../up/snapshots/restore.ts");
-  const { askPassphrase } = await import("../../up/snapshots/passphrase.ts");
-  const { readArchiveHead } = await import("../../up/snapshots/archive.ts");
+  const { refuseUsed, restoreCluster } = await import("../../operations/snapshots/restore.ts");
+  const { askPassphrase } = await import("../../operations/snapshots/passphrase.ts");
+  const { readArchiveHead } = await import("../../operations/snapshots/archive.ts");
   await readArchiveHead(path);
   await refuseUsed(dataDir);
   return await restoreCluster(path, dataDir, await askPassphrase(passphraseFile));
@@ -57,8 +57,8 @@ async function fromKubeadm(
   source: KubeadmSource,
   { dataDir, dryRun }: { readonly dataDir: string; readonly dryRun: boolean },
 ): Promise<RestoredCluster | null> {
-  const { refuseUsed } = await import("../../up/snapshots/restore.ts");
-  const { examineKubeadm } = await import("../../up/snapshots/kubeadm/restore_kubeadm.ts");
+  const { refuseUsed } = await import("../../operations/snapshots/restore.ts");
+  const { examineKubeadm } = await import("../../operations/snapshots/kubeadm/restore_kubeadm.ts");
   await refuseUsed(dataDir);
   const cluster = await examineKubeadm(source);
   for (const line of cluster.report) console.log(line);

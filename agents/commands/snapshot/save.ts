@@ -9,10 +9,10 @@ export const command = defineCommand({
     "DATA-DIR/snapshot-passphrase, which is created if missing: keep a copy of it elsewhere.",
   sections: { "Flags": SAVE_FLAGS },
   async run({ dataDir: given, label, passphraseFile, snapshotDir, ...s3 }) {
-    const { findDataDirectory } = await import("../../up/data_directory.ts");
-    const { saveSnapshot } = await import("../../up/snapshots/save.ts");
-    const { passphraseFor } = await import("../../up/snapshots/passphrase.ts");
-    const { openPlace } = await import("../../up/snapshots/place.ts");
+    const { findDataDirectory } = await import("../../operations/data_directory.ts");
+    const { saveSnapshot } = await import("../../operations/snapshots/save.ts");
+    const { passphraseFor } = await import("../../operations/snapshots/passphrase.ts");
+    const { openPlace } = await import("../../operations/snapshots/place.ts");
     const dataDir = await findDataDirectory(given);
     const place = await openPlace(dataDir, snapshotDir, s3);
     const passphrase = await passphraseFor(dataDir, passphraseFile);

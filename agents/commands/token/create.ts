@@ -8,10 +8,10 @@ export const command = defineCommand({
     "contains a hash of the cluster's CA, with which the machine verifies it.",
   sections: { "Flags": TOKEN_FLAGS },
   async run({ dataDir, description, role, ttl }) {
-    const { administer, issueToken } = await import("../../up/server/administration.ts");
+    const { administer, issueToken } = await import("../../operations/administration.ts");
     const request = { description, role, ttlSeconds: ttl };
     console.log(await administer(dataDir, (server) => issueToken(server, request)));
-    const { isInstalled } = await import("../../up/machine/install.ts");
+    const { isInstalled } = await import("../../operations/install/install.ts");
     if (await isInstalled("server", "/")) {
       console.error("to install services on the new machine, run balsa setup with these flags");
     }

@@ -9,7 +9,7 @@ export const command = defineCommand({
   operands: ["TOKEN"],
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir }, [token]) {
-    const { administer } = await import("../../up/server/administration.ts");
+    const { administer } = await import("../../operations/administration.ts");
     const { deleteToken, findToken } = await import("../../up/server/tokens.ts");
     await administer(dataDir, async ({ client }) => {
       const found = await findToken(client, token);

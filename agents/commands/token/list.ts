@@ -7,7 +7,7 @@ export const command = defineCommand({
   description: "Lists the tokens for joining the cluster, without their secret parts.",
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir }) {
-    const { administer } = await import("../../up/server/administration.ts");
+    const { administer } = await import("../../operations/administration.ts");
     const { listTokens } = await import("../../up/server/tokens.ts");
     const tokens = await administer(dataDir, ({ client }) => listTokens(client));
     const rows = tokens.map((one) => [one.id, one.role, one.expires || "never", one.description]);

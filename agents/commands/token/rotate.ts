@@ -11,7 +11,7 @@ export const command = defineCommand({
   operands: ["TOKEN"],
   sections: { "Flags": flags },
   async run({ dataDir, ttl }, [token]) {
-    const { administer, issueToken } = await import("../../up/server/administration.ts");
+    const { administer, issueToken } = await import("../../operations/administration.ts");
     const { deleteToken, findToken } = await import("../../up/server/tokens.ts");
     await administer(dataDir, async (server) => {
       const old = await findToken(server.client, token);

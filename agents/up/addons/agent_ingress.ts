@@ -12,7 +12,7 @@ import type { Node } from "../../api/types.ts";
 import { sleep, within } from "../../machine/clock.ts";
 import { Informer } from "../../client/informer.ts";
 import type { IngressSettings } from "../../flags/ingress_flags.ts";
-import type { NodeContext } from "../component.ts";
+import type { NodeContext } from "../processes/component.ts";
 import { startIngress } from "./ingress.ts";
 import { INGRESS_PROBLEM } from "./plan_ingress.ts";
 import { INGRESS_ROLE } from "../server/agent_rights.ts";

@@ -4,7 +4,7 @@
 import { addressHost } from "../../addons/network/announce/host.ts";
 import { runAnnouncer } from "../../addons/network/announce/run.ts";
 import type { RunningKubeProxy } from "../../kube_proxy/run.ts";
-import type { NodeContext } from "../component.ts";
+import type { NodeContext } from "../processes/component.ts";
 
 export function startAnnouncer(
   context: NodeContext,

@@ -7,7 +7,7 @@ import { NftablesDataPlane } from "../../kube_proxy/nftables/nft.ts";
 import { RuleWriter } from "../../kube_proxy/nftables/rule_writer.ts";
 import { messageOf } from "../../machine/log.ts";
 import { runProgram } from "../../machine/program.ts";
-import type { CheckResult } from "../machine/plan_check.ts";
+import type { CheckResult } from "../../machine/check_result.ts";
 
 const POD = "10.42.0.2";
 

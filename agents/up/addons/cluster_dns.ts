@@ -10,7 +10,7 @@ import type { DnsChoice } from "../../flags/dns_flags.ts";
 import type { Log } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { checkAddress } from "../listen_address.ts";
-import type { StartingNode } from "../starting_node.ts";
+import type { StartingNode } from "../node/starting_node.ts";
 
 const FLAG = "--cluster-dns";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { foreignConfig } from "../../addons/network/host.ts";
 import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import { messageOf } from "../../machine/log.ts";
-import type { CheckResult } from "../machine/plan_check.ts";
+import type { CheckResult } from "../../machine/check_result.ts";
 
 const PLUGINS = ["bridge", "host-local", "portmap"];
 /** containerd calls it by itself. */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { foreignConfig } from "../../addons/network/host.ts";
 import { temporaryDirectory, write } from "../../package/files.ts";
-import { linkPlugins, unlinkPlugins } from "../machine/setup/plugin_links.ts";
+import { linkPlugins, unlinkPlugins } from "../../operations/install/setup/plugin_links.ts";
 import { checkPlugins, findPlugins } from "./cni_plugins.ts";
 
 function runtimeOf(name: string, directories: readonly string[]) {

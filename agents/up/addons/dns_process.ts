@@ -7,9 +7,9 @@ import type { DnsFlags } from "../../flags/dns_flags.ts";
 import { machineAddress } from "../../kubelet/node.ts";
 import { followText } from "../../machine/followed_file.ts";
 import { findResolvConf, followResolvConf } from "../../machine/resolv_conf.ts";
-import { bringUpComponent, readKubeconfig, serveHealth } from "../component.ts";
+import { bringUpComponent, readKubeconfig, serveHealth } from "../processes/component.ts";
 import { checkAddress } from "../listen_address.ts";
-import { readNamed } from "../named_file.ts";
+import { readNamed } from "../../machine/named_file.ts";
 import type { RunningCluster } from "../progress.ts";
 
 /** Errors: rejects with StartupError. */

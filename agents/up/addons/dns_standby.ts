@@ -9,13 +9,8 @@ import { runDns } from "../../addons/dns/run.ts";
 import { sleep, systemClock } from "../../machine/clock.ts";
 import { type Log, messageOf } from "../../machine/log.ts";
 import { followResolvConf } from "../../machine/resolv_conf.ts";
-import { bringUpComponent, readKubeconfig } from "../component.ts";
-import {
-  DNS_STANDBY,
-  startTransient,
-  stopTransient,
-  unitState,
-} from "../machine/transient_unit.ts";
+import { bringUpComponent, readKubeconfig } from "../processes/component.ts";
+import { DNS_STANDBY, startTransient, stopTransient, unitState } from "../transient_unit.ts";
 import type { RunningCluster } from "../progress.ts";
 import { KnownServers, SERVERS_FILE } from "../server/known_servers.ts";
 

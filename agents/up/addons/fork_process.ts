@@ -13,7 +13,7 @@ import {
 } from "../../apiserver/requests/message.ts";
 import { FORK_ROUTES } from "../../apiserver/http/fork_routes.ts";
 import type { GatewayPipe } from "../../lab/fork/gateway_pipe.ts";
-import { startCommand } from "../machine/start_command.ts";
+import { startCommand } from "../../machine/start_command.ts";
 
 export class ForkProcess {
   readonly #access: () => KubeconfigOptions;

@@ -12,10 +12,10 @@ import { CLASS_NAME, CONTROLLER, DEFAULT_CLASS } from "../../addons/ingress/plan
 import { type IngressOptions, runIngress, type RunningIngress } from "../../addons/ingress/run.ts";
 import { within } from "../../machine/clock.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
-import type { NodeContext } from "../component.ts";
-import { servingPair } from "../serving_pair.ts";
+import type { NodeContext } from "../processes/component.ts";
+import { servingPair } from "../files/serving_pair.ts";
 import { INGRESS_PROBLEM } from "./plan_ingress.ts";
-import { isTaken } from "../machine/read_facts.ts";
+import { isTaken } from "../listen_address.ts";
 
 const RETRY_MILLIS = 5_000;
 /** Stopping must not wait for an unavailable server. */

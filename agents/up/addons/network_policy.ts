@@ -9,10 +9,10 @@ import { runNetworkPolicy, type RunningNetworkPolicy } from "../../addons/networ
 import { findNft, nftRunner } from "../../machine/nft.ts";
 import { PeriodicTasks } from "../../runtime/periodic_tasks.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { type NodeContext, readKubeconfig } from "../component.ts";
+import { type NodeContext, readKubeconfig } from "../processes/component.ts";
 import { CNI_DIRECTORY } from "./pod_network.ts";
 import type { Part } from "../progress.ts";
-import { reachServer } from "../reach_server.ts";
+import { reachServer } from "../processes/reach_server.ts";
 
 export interface GuardedRuntime {
   readonly runtime: ContainerRuntime;

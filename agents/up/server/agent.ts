@@ -16,15 +16,15 @@ import { TextFileError } from "../../machine/text_file.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { serviceUnit } from "../../machine/service_manager.ts";
-import { connectRuntime, recordedSocket, usualSocket } from "../container_runtime.ts";
+import { connectRuntime, recordedSocket, usualSocket } from "../node/container_runtime.ts";
 import { keepStandby, type Standby } from "../addons/dns_standby.ts";
-import { makeDataDirectory } from "../datastore.ts";
-import { readKubeconfig } from "../component.ts";
-import { hasCertificate, joinCluster } from "../join_cluster.ts";
-import type { ServerAdvice } from "../reach_server.ts";
-import { bringUpKubelet } from "../kubelet_process.ts";
-import { chooseRoot, takeRoot } from "../node_directories.ts";
-import { CONTAINERS_REMAIN, type RunningCluster } from "../progress.ts";
+import { makeDataDirectory } from "../datastore/datastore.ts";
+import { readKubeconfig } from "../processes/component.ts";
+import { hasCertificate, joinCluster } from "../node/join_cluster.ts";
+import type { ServerAdvice } from "../processes/reach_server.ts";
+import { bringUpKubelet } from "../processes/kubelet_process.ts";
+import { chooseRoot, takeRoot } from "../node/node_directories.ts";
+import { CONTAINERS_REMAIN, type Operation, type RunningCluster } from "../progress.ts";
 import { findAgentServices } from "./agent_services.ts";
 import { fetchAuthority, hashCertificate } from "./authority.ts";
 import { readJoinToken } from "./join_group.ts";
@@ -56,6 +56,7 @@ export interface AgentConfig extends
   > {
   /** Settings of the components other than the kubelet. */
   readonly node: NodeSettings;
+  readonly operations: readonly Operation[];
   readonly dataDir: string;
   /** Directory of the kubelet; null = the default one. */
   readonly rootDir: string | null;
@@ -132,12 +133,8 @@ async function startAgent(
       },
       ...isService && {
         shareDns: (address, clusterDomain) => standby = { dataDir, address, clusterDomain },
-        async afterStart({ client, log, parts }, name) {
-          const { followOrders } = await import("../upgrade/follow_orders.ts");
-          const stop = await followOrders({ role: "agent", name, dataDir }, client, log);
-          parts.push({ name: "upgrade", stop });
-        },
       },
+      operations: config.operations,
     },
   );
   const beforeStop = isService ? keepStandby(standby, stderrLog("warn")) : undefined;

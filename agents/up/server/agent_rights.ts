@@ -10,8 +10,8 @@ import { clusterRoleBindings, clusterRoles, roleBindings, roles } from "../../ap
 import { ApiError } from "../../api/status.ts";
 import { ARCHIVES_PATH } from "../../apiserver/http/release_archives.ts";
 import type { Client } from "../../client/client.ts";
-import { PUBLISHED } from "../client_ca.ts";
-import { ADDONS_MAP } from "../existing_addons.ts";
+import { PUBLISHED } from "../files/client_ca.ts";
+import { ADDONS_MAP } from "../node/existing_addons.ts";
 
 const NAME = "balsa:agent";
 /** Not bound to nodes by default, because it reads Secrets, for the certificates of ingresses. */

@@ -9,9 +9,9 @@ import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import type { NodeSettings } from "../../flags/node_flags.ts";
 import { findNft } from "../../machine/nft.ts";
-import type { ComponentContext } from "../component.ts";
-import { leaveExistingAddons } from "../existing_addons.ts";
-import type { NodeServices } from "../kubelet_process.ts";
+import type { ComponentContext } from "../processes/component.ts";
+import { leaveExistingAddons } from "../node/existing_addons.ts";
+import type { NodeServices } from "../processes/kubelet_process.ts";
 
 /** Errors: rejects with ApiError. */
 export async function findAgentServices(

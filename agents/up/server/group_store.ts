@@ -8,7 +8,7 @@ import type { ServedStore, StoreOptions } from "../../../store/mod.ts";
 import { formatHostPort } from "../../api/ip.ts";
 import { type EtcdPki, openEtcdPki } from "../../apiserver/mod.ts";
 import type { Log } from "../../machine/log.ts";
-import type { StoreThread } from "../store_thread/open_on_thread.ts";
+import type { StoreThread } from "../datastore/open_on_thread.ts";
 
 const POLL_MILLIS = 200;
 const RENEW_MILLIS = 10 * 60_000;
@@ -57,7 +57,7 @@ export async function openGroupStore(
   const pki = await openEtcdPki(etcdPki, Date.now(), [host]);
   const others = joins ?? [];
   const peerUrls = [peerUrlOf(group)];
-  const { openOnThread } = await import("../store_thread/open_on_thread.ts");
+  const { openOnThread } = await import("../datastore/open_on_thread.ts");
   return await openOnThread({
     options: {
       ...options,

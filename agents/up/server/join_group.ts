@@ -10,7 +10,7 @@ import { ApiError } from "../../api/status.ts";
 import { openEtcdPki } from "../../apiserver/mod.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { recordStore } from "../store_presence.ts";
+import { recordStore } from "../datastore/store_presence.ts";
 import { fetchAuthority } from "./authority.ts";
 import { peerUrlOf } from "./group_store.ts";
 import { type JoinToken, parseJoinToken } from "./join_token.ts";

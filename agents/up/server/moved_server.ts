@@ -4,7 +4,7 @@ import { nodes } from "../../api/resources.ts";
 import { writeSecret } from "../../apiserver/auth/ca.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import { machineAddress } from "../../kubelet/node.ts";
-import { readKubeconfig } from "../component.ts";
+import { readKubeconfig } from "../processes/component.ts";
 
 const TIMEOUT_MILLIS = 10_000;
 

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { denoDeps, openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
 import { encodeKey, encodePrefixEnd, REGISTRY_ROOT } from "../../apiserver/registry.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { unansweredDatastore } from "../remote_datastore.ts";
+import { unansweredDatastore } from "../datastore/remote_datastore.ts";
 import { fetchServerKeys } from "./join_group.ts";
 import { type JoinFlags, readJoining } from "./joining.ts";
 import { writeServerKeys } from "./server_keys.ts";

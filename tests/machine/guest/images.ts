@@ -1,6 +1,6 @@
 /** Provides the guest's images: one in its registry, and the sandbox image in a directory. */
 import { join } from "node:path";
-import { IMAGES } from "../../../agents/up/machine/setup/plan_setup.ts";
+import { IMAGES } from "../../../agents/operations/install/setup/plan_setup.ts";
 import { run } from "../../system/runtime/directory.ts";
 import { makeTestImages, type TestImage, writeImages } from "../../system/runtime/image.ts";
 import { REGISTRY_PORT } from "./base_image.ts";

@@ -3,7 +3,7 @@
  * compiler runs on this machine, because the guest is slow.
  */
 import { basename, join } from "node:path";
-import { BUNDLE } from "../../../agents/up/machine/start_command.ts";
+import { BUNDLE } from "../../../agents/machine/start_command.ts";
 import { run } from "../../system/runtime/directory.ts";
 import { Archives } from "../upgrade/archives.ts";
 import { makeDisk, PAYLOAD } from "./base_image.ts";

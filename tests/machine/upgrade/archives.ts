@@ -2,7 +2,11 @@
 import { basename, join } from "node:path";
 import { run } from "../../../agents/package/files.ts";
 import { describeRelease } from "../../../agents/package/manifest.ts";
-import { directoryName, type Manifest, releaseName } from "../../../agents/up/upgrade/release.ts";
+import {
+  directoryName,
+  type Manifest,
+  releaseName,
+} from "../../../agents/operations/upgrade/release.ts";
 import { releaseArchive } from "../release_archive.ts";
 
 const MAIN = "dist/command/agents.main.js";

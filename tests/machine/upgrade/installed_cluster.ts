@@ -1,7 +1,7 @@
 /** A cluster of systemd services, with pods that send requests and DNS queries all the time. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import type { Role } from "../../../agents/up/machine/install.ts";
+import type { Role } from "../../../agents/operations/install/install.ts";
 import { untilPasses } from "../../until.ts";
 import {
   CONTAINERD_NEEDS,

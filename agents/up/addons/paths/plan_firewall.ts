@@ -1,6 +1,6 @@
 /** PURE. The lines of `balsa check` about firewalls, and commands that let traffic pass them. */
 import type { FirewallFacts } from "../../../addons/network/firewall/host.ts";
-import type { CheckResult } from "../../machine/plan_check.ts";
+import type { CheckResult } from "../../../machine/check_result.ts";
 
 export interface Opening {
   readonly protocol: "tcp" | "udp";

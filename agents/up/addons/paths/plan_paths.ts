@@ -6,7 +6,7 @@ import { DNS_SERVER_ANNOTATION } from "../../../api/dns_server.ts";
 import { formatHostPort } from "../../../api/ip.ts";
 import { addressesOf } from "../../../api/kinds/core/node_addresses.ts";
 import type { Node } from "../../../api/types.ts";
-import type { CheckResult } from "../../machine/plan_check.ts";
+import type { CheckResult } from "../../../machine/check_result.ts";
 import type { Attempt } from "./connect.ts";
 import { chainAdvice, openCommand } from "./plan_firewall.ts";
 

@@ -4,7 +4,7 @@
  * Source: the CNI specification 0.3.1.
  */
 import { runProgram } from "../../../machine/program.ts";
-import { startCommand } from "../../machine/start_command.ts";
+import { startCommand } from "../../../machine/start_command.ts";
 import type { Attempt } from "./connect.ts";
 
 /** Descriptor 3 is the machine's namespace. The shell releases the address even if its parent exits. */

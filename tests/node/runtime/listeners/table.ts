@@ -69,14 +69,15 @@ export const OTHER_SOCKETS: Readonly<Record<string, string>> = {
     "traffic of TCPRoutes, for the applications' clients",
   "agents/kube_proxy/health_ports.ts":
     "health for load balancers, metrics on loopback; as upstream",
-  "agents/up/component.ts": "health and metrics of dns and ingress, on loopback by default",
+  "agents/up/processes/component.ts":
+    "health and metrics of dns and ingress, on loopback by default",
   "agents/addons/ui/local/port_forwards.ts": "forwarded ports on loopback, as those of kubectl",
   "agents/kubelet/serve/pods_api.ts": "a unix socket in a directory of root",
   "agents/runtime/grpc/service_server.ts": "unix sockets in the kubelet's directory",
   "agents/kubelet/serve/in_process.ts": "has no socket; called by the API server of its process",
   "agents/lab/benchmark/virtual/socket_turns.ts": "accepts only its own connection, then closes",
   "agents/up/listen_address.ts": "only checks that a port is free",
-  "agents/up/machine/read_facts.ts": "only checks that a port is free",
+  "agents/operations/install/read_facts.ts": "only checks that a port is free",
   "store/base/held_connections.ts": "holds unread connections for a server that starts",
   "store/start_server.ts": "only checks that a port is free",
 };

@@ -1,0 +1,115 @@
+/** Imports the archives of `--image-dir` into containerd or CRI-O; the CRI has no call for that. */
+import { join } from "node:path";
+import { type Log, messageOf } from "../../../machine/log.ts";
+import { mustRun } from "../../../machine/program.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { fileProblem } from "../../../machine/text_file.ts";
+import type { FoundRuntime } from "../../runtime_port.ts";
+import { importIntoCrio } from "./crio_import.ts";
+import { readArchive } from "./read_archive.ts";
+
+/** In the kubelet's directory. */
+const RECORD = "imported-images.json";
+
+/** The program that decompresses a file, by its extension; null = it is not compressed. */
+const FORMATS: readonly (readonly [RegExp, string | null])[] = [
+  [/\.tar$/i, null],
+  [/\.(tar\.gz|tgz)$/i, "gzip"],
+  [/\.(tar\.zst|tzst)$/i, "zstd"],
+];
+
+interface Imported {
+  /** Size and modification time of the archive. */
+  readonly stamp: string;
+  readonly names: readonly string[];
+}
+
+/**
+ * Skips an unchanged archive whose images are present. A failed import is logged.
+ * @param root the kubelet's directory
+ * @returns the names of the directory's images
+ * Errors: rejects with StartupError.
+ */
+export async function importImages(
+  directory: string,
+  found: FoundRuntime,
+  { log, root }: { readonly log: Log; readonly root: string },
+): Promise<readonly string[]> {
+  const files = await filesOf(directory);
+  if (files.length > 0 && !["containerd", "cri-o"].includes(found.identity.name)) {
+    throw new StartupError(
+      `--image-dir needs containerd or CRI-O, not ${found.identity.name}`,
+      `import the files of ${directory} with the runtime's own tools, and remove them`,
+    );
+  }
+  const before = await readRecord(root);
+  const now: Record<string, Imported> = {};
+  for (const path of files) {
+    try {
+      now[path] = await importArchive(path, before[path], found, root);
+    } catch (error) {
+      log("warn", "failed to import images", { file: path, error: messageOf(error) });
+    }
+  }
+  await Deno.mkdir(root, { recursive: true });
+  await Deno.writeTextFile(join(root, RECORD), JSON.stringify(now));
+  return Object.values(now).flatMap(({ names }) => names);
+}
+
+/** @returns the files of the directory that the node's last start did not import */
+export async function skippedFiles(directory: string, root: string): Promise<readonly string[]> {
+  const imported = await readRecord(root);
+  return (await filesOf(directory)).filter((path) => imported[path] === undefined);
+}
+
+async function filesOf(directory: string): Promise<readonly string[]> {
+  const entries = await Array.fromAsync(Deno.readDir(directory)).catch((error) => {
+    throw new StartupError(`--image-dir ${directory}: ${fileProblem(error)}`);
+  });
+  return entries.filter(({ name }) => !name.startsWith("."))
+    .map(({ name }) => join(directory, name)).sort();
+}
+
+function readRecord(root: string): Promise<Readonly<Record<string, Imported | undefined>>> {
+  return Deno.readTextFile(join(root, RECORD)).then(JSON.parse).catch(() => ({}));
+}
+
+async function importArchive(
+  path: string,
+  before: Imported | undefined,
+  found: FoundRuntime,
+  root: string,
+): Promise<Imported> {
+  const [, program] = FORMATS.find(([extension]) => extension.test(path)) ?? [];
+  if (program === undefined) throw new Error("only .tar, .tar.gz and .tar.zst files are imported");
+  const { mtime, size } = await Deno.stat(path);
+  const stamp = `${size}/${mtime?.getTime()}`;
+  if (before?.stamp === stamp) {
+    const images = await Promise.all(
+      before.names.map((name) =>
+        found.runtime.findImage({ image: name, userSpecifiedImage: name })
+      ),
+    );
+    if (!images.includes(null)) return before;
+  }
+  if (program === null) return { stamp, names: await importTar(path, found, root) };
+  const tar = join(root, "importing.tar");
+  await Deno.mkdir(root, { recursive: true });
+  try {
+    await mustRun(["sh", "-c", 'umask 077; "$0" -dc < "$1" > "$2"', program, path, tar]);
+    return { stamp, names: await importTar(tar, found, root) };
+  } finally {
+    await Deno.remove(tar).catch(() => {});
+  }
+}
+
+/** @returns the names of its images */
+async function importTar(path: string, { identity, path: socket }: FoundRuntime, root: string) {
+  const images = await readArchive(path);
+  if (identity.name === "cri-o") {
+    await importIntoCrio({ archive: path, images, socket, work: join(root, "importing") });
+  } else {
+    await mustRun(["ctr", "--address", socket, "--namespace", "k8s.io", "images", "import", path]);
+  }
+  return images.map(({ name }) => name);
+}

@@ -1,0 +1,107 @@
+/**
+ * The file of `--private-registry`, and its translation for containerd and the kubelet.
+ * Source: k3s's registries.yaml; containerd's documentation of hosts.
+ */
+import { dirname, resolve } from "node:path";
+import * as z from "zod";
+import { fullName, type Login } from "../credentials.ts";
+import { readNamed } from "../../../machine/named_file.ts";
+import { readSettings } from "./read_settings.ts";
+
+const FLAG = "--private-registry";
+const HUB = { name: "docker.io", host: "registry-1.docker.io" };
+
+const host = z.string().regex(/^[a-z0-9][a-z0-9.-]*(:\d+)?$/, "must be HOST or HOST:PORT");
+const endpoint = z.string().refine((text) => {
+  const url = URL.parse(text);
+  return url !== null && /^https?:$/.test(url.protocol) && url.username + url.password === "";
+}, "must be a URL with https:// or http://, without credentials");
+
+const tls = z.strictObject({
+  ca_file: z.string().optional(),
+  cert_file: z.string().optional(),
+  key_file: z.string().optional(),
+  insecure_skip_verify: z.union([z.boolean(), z.stringbool()]).optional(),
+}).refine(
+  ({ cert_file, key_file }) => (cert_file === undefined) === (key_file === undefined),
+  "cert_file and key_file need each other",
+);
+
+const SCHEMA = z.strictObject({
+  mirrors: z.record(host, z.strictObject({ endpoint: z.array(endpoint) })).default({}),
+  configs: z.record(
+    host,
+    z.strictObject({
+      auth: z.strictObject({ username: z.string(), password: z.string() }).optional(),
+      tls: tls.optional(),
+    }),
+  ).default({}),
+});
+
+export type Registries = z.infer<typeof SCHEMA>;
+
+/** Errors: rejects with StartupError, also if a file that it names can't be read. */
+export async function readRegistries(path: string): Promise<Registries> {
+  // A password can look like a number.
+  const registries = await readSettings(FLAG, path, SCHEMA, { keepsText: true });
+  for (const { tls = {} } of Object.values(registries.configs)) {
+    for (const key of ["ca_file", "cert_file", "key_file"] as const) {
+      if (tls[key] === undefined) continue;
+      tls[key] = resolve(dirname(path), tls[key]);
+      await readNamed(`${FLAG} ${path}:`, tls[key]);
+    }
+  }
+  // Docker Hub has two names; as in k3s, that of its host has precedence.
+  const { configs } = registries;
+  if (HUB.host in configs) configs[HUB.name] = { ...configs[HUB.name], ...configs[HUB.host] };
+  return registries;
+}
+
+function hasOwnPath(url: string): boolean {
+  return !/^\/(v2\/?)?$/.test(new URL(url).pathname);
+}
+
+/** PURE. @returns the text of containerd's `hosts.toml`, by registry */
+export function planHostsFiles({ configs, mirrors }: Registries): ReadonlyMap<string, string> {
+  const quote = JSON.stringify;
+  const tlsLines = (name: string) => {
+    const { ca_file, cert_file, key_file, insecure_skip_verify } = configs[name]?.tls ?? {};
+    return [
+      ...ca_file === undefined ? [] : [`ca = ${quote(ca_file)}`],
+      ...cert_file === undefined ? [] : [`client = ${quote([[cert_file, key_file]])}`],
+      ...insecure_skip_verify ? ["skip_verify = true"] : [],
+    ];
+  };
+  const secured = Object.keys(configs).filter((name) => tlsLines(name).length > 0);
+  return new Map([...new Set([...Object.keys(mirrors), ...secured])].map((name) => {
+    const sections = (mirrors[name]?.endpoint ?? []).flatMap((url) => [
+      `[host.${quote(url)}]`,
+      'capabilities = ["pull", "resolve"]',
+      // Otherwise containerd appends `/v2`.
+      ...hasOwnPath(url) ? ["override_path = true"] : [],
+      ...tlsLines(new URL(url).host),
+    ]);
+    const server = `server = ${quote(`https://${name === HUB.name ? HUB.host : name}`)}`;
+    // Earlier versions of containerd 1.6 reject a file without this table.
+    return [name, [server, ...tlsLines(name), "[host]", ...sections, ""].join("\n")];
+  }));
+}
+
+/**
+ * PURE. The logins for an image's mirrors, then for its registry; each is for one host only.
+ * @param runtime its name. CRI-O would send a mirror's login to the registry, so it gets none here.
+ */
+export function loginsFor(
+  { configs, mirrors }: Registries,
+  image: string,
+  runtime: string,
+): readonly Login[] {
+  const [name] = fullName(image).split("/");
+  const endpoints = runtime === "cri-o" ? [] : mirrors[name]?.endpoint ?? [];
+  const hosts = [...endpoints.map((url) => new URL(url).host), name];
+  return [...new Set(hosts)].flatMap((one) => {
+    const auth = configs[one]?.auth;
+    const serverAddress = `https://${one === HUB.name ? HUB.host : one}`;
+    return auth === undefined ? [] : [{ ...auth, serverAddress }];
+  });
+}

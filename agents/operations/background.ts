@@ -1,0 +1,33 @@
+/** The operations that run in the process of a server or an agent. */
+import { systemClock } from "../machine/clock.ts";
+import { serviceUnit } from "../machine/service_manager.ts";
+import type { Operation } from "../up/progress.ts";
+import type { SnapshotPolicy } from "./snapshots/schedule.ts";
+
+/** @param namedFiles files of flags, by their names in snapshots */
+export function scheduledSnapshots(
+  config: SnapshotPolicy & { readonly dataDir: string },
+  namedFiles: ReadonlyMap<string, string>,
+): Operation {
+  return {
+    name: "snapshots",
+    async start({ log }) {
+      const { linkConfiguration } = await import("./snapshots/link_configuration.ts");
+      const { startSnapshots } = await import("./snapshots/schedule.ts");
+      await linkConfiguration(config.dataDir, namedFiles);
+      return startSnapshots(config.dataDir, config, { clock: systemClock, log });
+    },
+  };
+}
+
+/** Performs the orders of `balsa upgrade`, but only in the installed service. */
+export function upgradeOrders(role: "server" | "agent", dataDir: string): Operation {
+  return {
+    name: "upgrade",
+    async start({ clientOf, log, name }) {
+      if (name === null || serviceUnit() !== `balsa-${role}`) return () => {};
+      const { followOrders } = await import("./upgrade/follow_orders.ts");
+      return await followOrders({ role, name, dataDir }, clientOf("upgrade"), log);
+    },
+  };
+}

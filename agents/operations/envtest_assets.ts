@@ -1,0 +1,96 @@
+/**
+ * Writes the directory for `KUBEBUILDER_ASSETS`: scripts named `etcd` and `kube-apiserver` that start
+ * Balsa's store and API server.
+ * Source: controller-runtime's pkg/internal/testing/{controlplane,process}.
+ */
+import { delimiter, dirname, join, resolve } from "node:path";
+import { shellWord } from "../api/text/shell_word.ts";
+import { StartupError } from "../machine/startup_error.ts";
+import { fileProblem, nullIfMissing } from "../machine/text_file.ts";
+import { type StartCommand, startCommand } from "../machine/start_command.ts";
+
+const HEAD =
+  "#!/bin/sh\n# Written by balsa envtest; run it again after Balsa is moved or upgraded.\n";
+
+/**
+ * @param controllers passed to each start of the API server
+ * @returns the absolute path of the directory
+ * Errors: rejects with StartupError; no file that another program wrote is replaced.
+ */
+export async function writeAssets(path: string, controllers: readonly string[]): Promise<string> {
+  const directory = resolve(path);
+  const flags = controllers.length === 0 ? [] : [`--controllers=${controllers.join(",")}`];
+  const programs = {
+    "etcd": startCommand([], "store"),
+    "kube-apiserver": withLargeYoungHeap(startCommand(["apiserver", ...flags])),
+  };
+  try {
+    await Deno.mkdir(directory, { recursive: true });
+    for (const name of Object.keys(programs)) await refuseForeign(join(directory, name));
+    for (const [name, program] of Object.entries(programs)) {
+      // Tests that run at the same time must not see a partial file.
+      const draft = join(directory, `.${name}.${Deno.pid}`);
+      await Deno.writeTextFile(draft, formatScript(program, await helpOf(program)), {
+        mode: 0o755,
+      });
+      await Deno.rename(draft, join(directory, name));
+    }
+    await linkKubectl(join(directory, "kubectl"));
+  } catch (error) {
+    if (error instanceof StartupError) throw error;
+    throw new StartupError(`${directory}: ${fileProblem(error as Error)}`);
+  }
+  return directory;
+}
+
+/** Most objects of a start stay alive. In a young heap that holds them all, V8 copies none. */
+function withLargeYoungHeap({ command, environment }: StartCommand): StartCommand {
+  const sizes = "--v8-flags=--max-semi-space-size=32,--min-semi-space-size=32";
+  const words = command.map((word) =>
+    word.replace(/^--v8-flags=--max-semi-space-size=\d+$/, sizes)
+  );
+  return { command: words, environment };
+}
+
+/** envtest calls each program with `--help` before each start; the script answers without Deno. */
+function formatScript({ command, environment }: StartCommand, help: string): string {
+  const { DENO_DIR } = Deno.env.toObject();
+  const variables = Object.entries({ ...environment, ...DENO_DIR && { DENO_DIR } })
+    .map(([name, value]) => `[ -n "\${${name}-}" ] || export ${name}=${shellWord(value)}\n`);
+  return `${HEAD}[ "$*" != --help ] || exec printf %s ${shellWord(help)}\n` +
+    `${variables.join("")}exec ${command.map(shellWord).join(" ")} "$@"\n`;
+}
+
+/** This also downloads and compiles the program's modules, which would delay its first start. */
+async function helpOf({ command: [program, ...args], environment }: StartCommand): Promise<string> {
+  const env = { ...environment, ...Deno.env.toObject() };
+  const { stderr, stdout, success } = await new Deno.Command(program, {
+    args: [...args, "--help"],
+    env,
+  }).output();
+  const decoder = new TextDecoder();
+  if (success) return decoder.decode(stdout);
+  throw new StartupError(`${args.at(-1)} does not start: ${decoder.decode(stderr).trim()}`);
+}
+
+async function refuseForeign(path: string): Promise<void> {
+  using file = await Deno.open(path).catch(nullIfMissing);
+  if (file === null) return;
+  const start = new Uint8Array(HEAD.length);
+  await file.read(start);
+  if (new TextDecoder().decode(start) === HEAD) return;
+  throw new StartupError(`${path} is another program`, "choose another directory");
+}
+
+/** Only tests that call kubectl through envtest need it. */
+async function linkKubectl(link: string): Promise<void> {
+  if (await Deno.lstat(link).catch(nullIfMissing) !== null) return;
+  for (const directory of Deno.env.get("PATH")?.split(delimiter) ?? []) {
+    const kubectl = resolve(directory, "kubectl");
+    const { isFile = false } = await Deno.stat(kubectl).catch(() => null) ?? {};
+    if (!isFile || dirname(kubectl) === dirname(link)) continue;
+    return await Deno.symlink(kubectl, link).catch((error) => {
+      if (!(error instanceof Deno.errors.AlreadyExists)) throw error;
+    });
+  }
+}

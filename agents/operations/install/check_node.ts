@@ -1,0 +1,97 @@
+/** The checks of `balsa check` for a machine that runs pods. They change nothing. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { isNvidiaHandler } from "../../api/nvidia.ts";
+import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
+import { messageOf } from "../../machine/log.ts";
+import { packageOf, runProgram } from "../../machine/program.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { namesIn } from "../../kubelet/volumes/remove_tree.ts";
+import { checkRules } from "../../up/addons/check_nft.ts";
+import { checkPlugins } from "../../up/addons/cni_plugins.ts";
+import { CNI_DIRECTORY } from "../../up/addons/pod_network.ts";
+import { connectRuntime, installedRuntime, usualSocket } from "../../up/node/container_runtime.ts";
+import { USUAL_ROOT } from "../../up/node/node_directories.ts";
+import type { CheckResult } from "../../machine/check_result.ts";
+
+const PACKAGES =
+  "containerd containernetworking-plugins nftables iproute2 iptables conntrack procps";
+
+/** The state and the consequence if a program is missing. */
+const PROGRAMS = [
+  ["nft", "--version", "problem", "pods have no network and no Services"],
+  ["ip", "-Version", "problem", "pods have no network"],
+  ["sysctl", "--version", "problem", "pods have no network"],
+  ["iptables", "--version", "warning", "pods with a hostPort can't start"],
+  ["conntrack", "--version", "warning", "UDP flows continue to deleted endpoints"],
+] as const;
+const SKOPEO = ["skopeo", "--version", "warning", "CRI-O gets no images of --image-dir"] as const;
+
+/**
+ * @param socket of the container runtime; null = the usual one, which a server does not need
+ * @param imageDir the node's `--image-dir`
+ * @param state if no runtime responds
+ */
+export async function checkNode(
+  socket: string | null,
+  imageDir: string,
+  state: CheckResult["state"] = socket === null ? "warning" : "problem",
+): Promise<readonly CheckResult[]> {
+  const subject = "runtime";
+  let found;
+  try {
+    found = await connectRuntime(socket ?? usualSocket(), USUAL_ROOT);
+  } catch (error) {
+    if (!(error instanceof StartupError)) throw error;
+    const detail = `${error.message}: ${error.advice}`;
+    // Debian's containerd would replace Docker's, or take the pods of a stopped CRI-O.
+    if (socket !== null || installedRuntime() !== null) return [{ state, subject, detail }];
+    const needs = `${detail}. A node needs these Debian packages: ${PACKAGES}`;
+    return [{ state, subject, detail: needs, packages: PACKAGES.split(" ") }];
+  }
+  const { identity: { name, version }, path, runtime } = found;
+  try {
+    const archives = name === "cri-o" ? await namesIn(imageDir).catch(() => []) : [];
+    return [
+      { state: "ok", subject, detail: `${name} ${version} at unix://${path}` },
+      await checkPlugins(runtime, CNI_DIRECTORY),
+      ...await Promise.all([...PROGRAMS, ...archives.length > 0 ? [SKOPEO] : []].map(checkProgram)),
+      ...await checkNvidia(runtime, name),
+    ];
+  } finally {
+    runtime.close();
+  }
+}
+
+/** @returns nothing unless NVIDIA's container runtime is installed */
+async function checkNvidia(
+  runtime: ContainerRuntime,
+  runtimeName: string,
+): Promise<readonly CheckResult[]> {
+  const subject = "NVIDIA";
+  const names = (await runtime.features()).handlers.map(({ name }) => name).filter(isNvidiaHandler);
+  if (names.length > 0) {
+    return [{ state: "ok", subject, detail: `RuntimeClass ${names.join(", ")}` }];
+  }
+  // The GPU Operator installs it in the last directory.
+  const directories = [...Deno.env.get("PATH")?.split(":") ?? [], "/usr/local/nvidia/toolkit"];
+  if (!directories.some((one) => existsSync(join(one, "nvidia-container-runtime")))) return [];
+  const unit = runtimeName === "cri-o" ? "crio" : runtimeName;
+  const detail = `its runtime is installed, but ${runtimeName} does not offer it; for the ` +
+    `RuntimeClass nvidia, run nvidia-ctk runtime configure --runtime=${unit} && ` +
+    `systemctl restart ${unit}`;
+  return [{ state: "warning", subject, detail }];
+}
+
+async function checkProgram(
+  [subject, flag, state, consequence]: typeof PROGRAMS[number] | typeof SKOPEO,
+): Promise<CheckResult> {
+  try {
+    const { stdout } = await runProgram([subject, flag]);
+    const detail = /\d+(\.\d+)+/.exec(stdout)?.[0] ?? "installed";
+    return subject === "nft" ? await checkRules(detail) : { state: "ok", subject, detail };
+  } catch (error) {
+    const detail = `${messageOf(error)}; without it, ${consequence}`;
+    return { state, subject, detail, packages: [packageOf(subject)] };
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * Removes a stopped node's leftovers from this machine: containers, mounts, cgroups, logs, the pod
+ * network and the rules for Services and policies. The cluster's data stays, and so do volumes of
+ * PersistentVolumeClaims.
+ */
+import { dirname, join } from "node:path";
+import { removeLogs } from "../../kubelet/perform.ts";
+import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
+import { Logind } from "../../kubelet/shutdown/logind.ts";
+import { mountsBelow, namesIn, removeTree } from "../../kubelet/volumes/remove_tree.ts";
+import { findNft } from "../../machine/nft.ts";
+import { mustRun } from "../../machine/program.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { connectRuntime, usualSocket } from "../../up/node/container_runtime.ts";
+import { removeRegistries } from "../../kubelet/images/settings/runtime_registries.ts";
+import { removeRules } from "../../up/processes/kube_proxy_process.ts";
+import {
+  directoriesOf,
+  findRoots,
+  isKubeletRunning,
+  readRecord,
+  USUAL_ROOT,
+} from "../../up/node/node_directories.ts";
+import { CNI_DIRECTORY } from "../../up/addons/pod_network.ts";
+import { removeNetwork } from "../../up/addons/remove_network.ts";
+import { removeHostPortChains } from "../../up/addons/remove_host_ports.ts";
+import { removeCgroups } from "./remove_cgroups.ts";
+import { DNS_STANDBY, stopTransient } from "../../up/transient_unit.ts";
+
+/** Default data directories of `balsa up` and `balsa agent`. */
+const USUAL_DATA = [".balsa", "/var/lib/balsa-agent"];
+/** Directory with persistent volumes in a kubelet's directory. */
+const VOLUMES = "volumes";
+/** Between the stop signal and the kill of containers. */
+const GRACE_SECONDS = 2;
+
+/**
+ * @param given a data directory; null = the default ones
+ * @param print prints the removed parts
+ * @returns problems of parts that could not be removed
+ * Errors: rejects with StartupError while a node or its container runtime prevents the clean-up; a
+ * later clean-up finds the rest.
+ */
+export async function cleanUp(
+  given: string | null,
+  print: (line: string) => void,
+): Promise<readonly string[]> {
+  const roots = await findRoots(given === null ? USUAL_DATA : [given]);
+  if (roots.length === 0) {
+    throw new StartupError(
+      `no node of ${given ?? USUAL_DATA.join(" or ")} has run pods on this machine`,
+      "set --data-dir to the data directory of balsa up or balsa agent",
+    );
+  }
+  for (const root of roots) {
+    if (!await isKubeletRunning(root)) continue;
+    throw new StartupError(`a node still uses ${root}`, "stop balsa up or balsa agent first");
+  }
+  const problems: string[] = [];
+  const step = async (name: string, work: () => Promise<string>) => {
+    await work().then((done) => print(`${name.padEnd(12)}${done}`), ({ message }: Error) => {
+      problems.push(`${name}: ${message}`);
+    });
+  };
+  const networks = new Set<string>();
+  for (const root of roots) {
+    const uids = new Set(await namesIn(join(root, "pods")));
+    networks.add((await readRecord(root))?.cniConfDir ?? CNI_DIRECTORY);
+    // First, because the runtime removes them from the network.
+    print(`${"containers".padEnd(12)}${await removeSandboxes(root, uids)}`);
+    await step("mounts", () => unmountAll(root));
+    await step("cgroups", () => removeCgroups(uids));
+    await step("files", () => removeFiles(root, uids));
+  }
+  await step("network", () => removeRulesAndNetworks(networks));
+  return problems;
+}
+
+/** Removes the rules, networks and settings that all nodes of a machine share. */
+async function removeRulesAndNetworks(cniConfDirs: ReadonlySet<string>): Promise<string> {
+  for (const root of [...await findRoots(USUAL_DATA), USUAL_ROOT]) {
+    const isOurs = await readRecord(root) !== null;
+    if (isOurs && await isKubeletRunning(root)) return `kept, because the node of ${root} uses it`;
+  }
+  await stopTransient(DNS_STANDBY);
+  await new Logind().removeDelay();
+  const { problem } = await findNft();
+  if (problem !== null) return `no rules to remove: ${problem}`;
+  await removeRules();
+  for (const directory of cniConfDirs) await removeNetwork(directory);
+  await removeHostPortChains();
+  return "the pod network and the rules for services and network policies were removed";
+}
+
+/** @param uids receives the uids of the sandboxes' pods */
+async function removeSandboxes(root: string, uids: Set<string>): Promise<string> {
+  const path = (await readRecord(root))?.runtime ?? usualSocket();
+  const found = await connectRuntime(path, root);
+  const { runtime } = found;
+  try {
+    const removed = await removePods(runtime);
+    for (const uid of removed) uids.add(uid);
+    await removeRegistries(found, root);
+    return `${removed.size} pods removed from unix://${path}`;
+  } finally {
+    runtime.close();
+  }
+}
+
+/** @returns the uids of the kubelet's pods that the runtime had */
+export async function removePods(runtime: ContainerRuntime): Promise<ReadonlySet<string>> {
+  const own = (await runtime.listSandboxes()).filter(({ isForeign }) => !isForeign);
+  const running = (await runtime.listContainers())
+    .filter(({ sandboxId, state }) => state !== "exited" && own.some(({ id }) => id === sandboxId));
+  // To stop a sandbox, CRI-O waits minutes for a container that ignores its stop signal. A container
+  // that fails to stop here is stopped with its sandbox.
+  await Promise.allSettled(running.map(({ id }) => runtime.stopContainer(id, GRACE_SECONDS)));
+  for (const { id } of own) {
+    await runtime.stopSandbox(id);
+    await runtime.removeSandbox(id);
+  }
+  return new Set(own.map(({ podUid }) => podUid));
+}
+
+async function unmountAll(root: string): Promise<string> {
+  const mounts = mountsBelow(
+    await Deno.realPath(root),
+    await Deno.readTextFile("/proc/self/mountinfo"),
+  );
+  for (const path of mounts) await mustRun(["umount", path]);
+  return `${mounts.length} mounts removed below ${root}`;
+}
+
+/**
+ * Removes a kubelet's directory, except for persistent volumes.
+ * @returns text about removed files and remaining volumes
+ */
+export async function removeFiles(root: string, uids: ReadonlySet<string>): Promise<string> {
+  const { logRoot, volumesDirectory } = await directoriesOf(root);
+  for (const uid of uids) await removeLogs(logRoot, uid);
+  for (const directory of [logRoot, join(dirname(logRoot), "containers")]) {
+    // Only if it contains no other files.
+    await Deno.remove(directory).catch(() => {});
+  }
+  const names = (await namesIn(root)).filter((name) => name !== VOLUMES);
+  for (const name of names) await removeTree(join(root, name));
+  // Earlier releases have volumes in the root, even if new ones are in the data directory.
+  const inRoot = join(root, VOLUMES);
+  for (const directory of [inRoot, root]) await Deno.remove(directory).catch(() => {});
+  const stay: string[] = [];
+  for (const directory of new Set([volumesDirectory, inRoot])) {
+    const { length } = await namesIn(directory);
+    if (length > 0) stay.push(`volumes of ${length} claims are kept in ${directory}`);
+  }
+  return stay.length > 0 ? stay.join("; ") : `${root} was removed`;
+}

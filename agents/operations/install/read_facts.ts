@@ -1,0 +1,52 @@
+/** Collects the facts about this machine that `balsa check` evaluates. Changes nothing. */
+import { statfsSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { compareClocks } from "../../client/clock_difference.ts";
+import { missingControllers } from "../../kubelet/cgroups/hierarchy.ts";
+import { isStoreRunning } from "../../up/datastore/store_socket.ts";
+import { isTaken } from "../../up/listen_address.ts";
+import { readCertificates } from "./certificates.ts";
+import type { MachineFacts } from "./plan_check.ts";
+
+const SERVER_PORTS = [6443, 2379, 2380];
+const DAY_MILLIS = 86_400_000;
+
+export async function readFacts(
+  dataDir: string,
+  server: string | null,
+  ports: readonly number[] = SERVER_PORTS,
+): Promise<MachineFacts> {
+  const { bavail, blocks, bsize } = statfsSync(nearestDirectory(resolve(dataDir)));
+  const certificates = await readCertificates(dataDir).catch(() => []);
+  const [first] = certificates;
+  return {
+    kernel: Deno.osRelease(),
+    cgroups: isThere("/sys/fs/cgroup/cgroup.controllers")
+      ? 2
+      : isThere("/sys/fs/cgroup/memory")
+      ? 1
+      : null,
+    missingControllers: missingControllers(),
+    takenPorts: await isStoreRunning(dataDir) ? [] : ports.filter((port) => isTaken(port)),
+    clockAheadMillis: server === null ? null : await compareClocks(server),
+    freeBytes: bavail * bsize,
+    totalBytes: blocks * bsize,
+    certificateDays: first === undefined
+      ? null
+      : Math.floor((first.expiresMillis - Date.now()) / DAY_MILLIS),
+  };
+}
+
+/** The data directory might not exist yet; its disk is that of the nearest existing parent. */
+function nearestDirectory(path: string): string {
+  return isThere(path) || path === dirname(path) ? path : nearestDirectory(dirname(path));
+}
+
+function isThere(path: string): boolean {
+  try {
+    Deno.statSync(path);
+    return true;
+  } catch {
+    return false;
+  }
+}

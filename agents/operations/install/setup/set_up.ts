@@ -1,0 +1,244 @@
+/**
+ * `balsa setup`: checks the machine, installs and starts its services, and runs a pod. It can be
+ * repeated, also by another release.
+ */
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { ApiError } from "../../../api/status.ts";
+import { writeSecret } from "../../../apiserver/auth/ca.ts";
+import { readKubeconfig } from "../../../up/processes/component.ts";
+import { sleep, systemClock } from "../../../machine/clock.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { connectRuntime, recordedSocket, usualSocket } from "../../../up/node/container_runtime.ts";
+import { readContainerdImages } from "../../../kubelet/images/settings/containerd_config.ts";
+import { skippedFiles } from "../../../kubelet/images/settings/import_images.ts";
+import { readRegistries } from "../../../kubelet/images/settings/registries.ts";
+import { checkRegistries } from "../../../kubelet/images/settings/runtime_registries.ts";
+import { chooseRoot, isKubeletRunning } from "../../../up/node/node_directories.ts";
+import { administer, type Administration } from "../../administration.ts";
+import { grantAgents, grantIngress } from "../../../up/server/agent_rights.ts";
+import { readJoinToken } from "../../../up/server/join_group.ts";
+import {
+  digestOf,
+  JOINED_FILE,
+  type JoinFlags,
+  type Joining,
+  readJoining,
+} from "../../../up/server/joining.ts";
+import { createToken, deleteToken, listTokens } from "../../../up/server/tokens.ts";
+import { readStorePresence } from "../../../up/datastore/store_presence.ts";
+import { configPath, install, isInstalled, removeInstalled, type Role } from "../install.ts";
+import { isTaken } from "../../../up/listen_address.ts";
+import { linkCommand } from "./command_link.ts";
+import { IMAGES, planRoles, planSettings, STATIC_PODS, tokenPath } from "./plan_setup.ts";
+import { prepareMachine } from "./prepare_machine.ts";
+import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
+import { requireSystemd, startService } from "./systemctl.ts";
+import { testPaths } from "./test_paths.ts";
+import { runTestPod } from "./test_pod.ts";
+
+/** For a runtime whose configuration can't be read. */
+const USUAL_SANDBOX_IMAGE = "registry.k8s.io/pause:3.10";
+/** The token of the machine's own agent is deleted after its use, or else expires. */
+const TOKEN = { description: "the node of balsa setup", ttlSeconds: 3_600 };
+
+export interface SetupRequest extends JoinFlags {
+  readonly installPackages: boolean;
+  readonly testImage: string | null;
+  /** Seconds, for each step that waits. */
+  readonly timeout: number;
+}
+
+interface Setup extends SetupRequest {
+  readonly roles: readonly Role[];
+  readonly readFlags: ReadServiceFlags;
+  readonly print: (line: string) => void;
+}
+
+/** Errors: rejects with StartupError. */
+export async function setUp(
+  request: SetupRequest,
+  readFlags: ReadServiceFlags,
+  print: (line: string) => void,
+): Promise<void> {
+  const joining = request.server === null ? null : await readJoining(request);
+  const tokenRole = joining && (readJoinToken(joining.token).key === null ? "agent" : "server");
+  requireSystemd();
+  const { agent, server } = await readFlags();
+  const roles = planRoles(tokenRole, {
+    server: await isMember(server.dataDir),
+    agent: existsSync(join(agent.dataDir, "kubeconfig")),
+  });
+  const hasServer = roles.includes("server");
+  const root = await chooseRoot(agent.dataDir, agent.rootDir);
+  const socket = agent.containerRuntimeEndpoint ?? await recordedSocket(root);
+  await prepareMachine({
+    dataDir: hasServer ? server.dataDir : agent.dataDir,
+    ports: hasServer && server.datastoreEndpoint.length === 0
+      ? [server.port, server.etcdPort, server.peerPort]
+      : [],
+    server: request.server,
+    socket,
+    imageDir: agent.imageDir ?? IMAGES,
+    installsPackages: request.installPackages,
+  }, print);
+  const sandboxImage = await checkRuntime(socket ?? usualSocket(), root, agent.privateRegistry);
+  if (!await isKubeletRunning(root)) warnOfIngressPorts(agent, hasServer, print);
+  await linkCommand(print);
+  const setup = { ...request, roles, readFlags, print };
+  if (hasServer) {
+    await runService("server", joining, setup);
+    await Deno.mkdir(join(server.dataDir, "manifests"), { recursive: true, mode: 0o700 });
+    await runLocalAgent(server.dataDir, setup);
+  } else await runService("agent", joining, setup);
+  const flags = await readFlags();
+  await checkPods(flags.agent, request.testImage ?? sandboxImage, setup);
+  const { server: url } = await readKubeconfig(join(flags.agent.dataDir, "kubeconfig"));
+  for (const line of nextSteps(flags, hasServer ? null : url)) print(line);
+}
+
+function warnOfIngressPorts(
+  agent: ServiceFlags["agent"],
+  hasServer: boolean,
+  print: Setup["print"],
+) {
+  if (agent.configured.has("ingress") ? agent.ingress === "none" : !hasServer) return;
+  for (
+    const port of [agent.ingressHttpPort, agent.ingressHttpsPort].filter((one) => isTaken(one))
+  ) {
+    print(
+      `warning: Ingresses are not served on port ${port} while another program uses it; stop that, ` +
+        `or set ingress-http-port and ingress-https-port in ${configPath("agent")}`,
+    );
+  }
+}
+
+/** An interrupted joining does not count. */
+async function isMember(serverData: string): Promise<boolean> {
+  const { hasLog, hasSnapshots, record } = await readStorePresence(serverData);
+  return hasSnapshots || hasLog && record !== "joining" ||
+    existsSync(join(serverData, "datastore.json"));
+}
+
+async function runService(role: Role, joining: Joining | null, setup: Setup): Promise<void> {
+  const { print, readFlags, roles, timeout } = setup;
+  const isRepeated = await isInstalled(role, "/");
+  await removeInstalled(role, "/");
+  const { configured, dataDir } = (await readFlags())[role];
+  const facts = { role, configured, hasLocalServer: roles.includes("server") };
+  const settings = planSettings({ ...facts, server: joining?.server ?? null });
+  for (const path of await install(role, "/", settings)) {
+    print(isRepeated ? `wrote ${path} again; it had no changes of yours` : `created ${path}`);
+  }
+  for (const directory of role === "agent" ? [STATIC_PODS, IMAGES] : []) {
+    await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
+  }
+  if (joining !== null) await writeSecret(tokenPath(role), joining.token);
+  print(`${isRepeated ? "restarting" : "starting"} balsa-${role}`);
+  await startService(role, timeout);
+  if (joining === null) return;
+  // Later starts need no token.
+  await Deno.remove(tokenPath(role));
+  if (role === "server") return;
+  const joined = await Deno.readTextFile(join(dataDir, JOINED_FILE)).catch(() => null);
+  if (joined === digestOf(joining)) return;
+  throw new StartupError(
+    `the node can't join at ${joining.server}, and stays in its previous cluster`,
+    "journalctl --unit balsa-agent has the reason",
+  );
+}
+
+/** Joins the node to the server of its machine. */
+async function runLocalAgent(serverData: string, setup: Setup): Promise<void> {
+  const caPem = await Deno.readTextFile(join(serverData, "pki/ca.crt"));
+  const joining = await retry(serverData, setup, async ({ client, server }) => {
+    await grantAgents(client);
+    return { server, token: await createToken(client, { ...TOKEN, caPem, serverKeys: null }) };
+  });
+  await runService("agent", joining, setup);
+  const { agent } = await setup.readFlags();
+  await retry(serverData, setup, async ({ client }) => {
+    if (agent.ingress !== "none") await grantIngress(client, nodeNameOf(agent));
+    // Those of failed attempts too.
+    for (const token of await listTokens(client)) {
+      if (token.description === TOKEN.description) await deleteToken(client, token);
+    }
+  });
+}
+
+/** Requests can time out while a small machine starts its services. */
+async function retry<T>(
+  serverData: string,
+  { timeout }: Setup,
+  work: (administration: Administration) => Promise<T>,
+): Promise<T> {
+  const deadline = performance.now() + timeout * 1000;
+  for (;; await sleep(systemClock, 1_000)) {
+    try {
+      return await administer(serverData, work);
+    } catch (error) {
+      const isPassing = error instanceof ApiError && (error.code >= 500 || error.code === 429);
+      if (!isPassing || performance.now() > deadline) throw error;
+    }
+  }
+}
+
+async function checkPods(agent: ServiceFlags["agent"], image: string, setup: Setup): Promise<void> {
+  const root = await chooseRoot(agent.dataDir, agent.rootDir);
+  for (const path of agent.imageDir === null ? [] : await skippedFiles(agent.imageDir, root)) {
+    setup.print(`warning: ${path} is not imported; journalctl --unit balsa-agent has the reason`);
+  }
+  setup.print(`running a pod with the image ${image}`);
+  await runTestPod({
+    kubeconfig: join(agent.dataDir, "kubeconfig"),
+    nodeName: nodeNameOf(agent),
+    directory: agent.podManifestPath ?? STATIC_PODS,
+    image,
+    timeoutSeconds: setup.timeout,
+    whileRunning: () => testPaths(root, setup.timeout, setup.print),
+  }, setup.print);
+}
+
+/**
+ * Rejects registries that the runtime can't use, before a running agent restarts with them.
+ * @returns the sandbox image; every pod needs it, so the test needs no other
+ */
+async function checkRuntime(
+  socket: string,
+  root: string,
+  privateRegistry: string | null,
+): Promise<string> {
+  const found = await connectRuntime(socket, root);
+  const { runtime } = found;
+  try {
+    if (privateRegistry !== null) {
+      await checkRegistries(await readRegistries(privateRegistry), found, root);
+    }
+    const image = await runtime.sandboxImage?.() ??
+      await readContainerdImages(socket).then(({ sandboxImage }) => sandboxImage, () => "");
+    return image || USUAL_SANDBOX_IMAGE;
+  } finally {
+    runtime.close();
+  }
+}
+
+function nodeNameOf({ nodeName }: ServiceFlags["agent"]): string {
+  return nodeName ?? Deno.hostname().toLowerCase();
+}
+
+/** @param joined the URL of the cluster; null = this machine has a server */
+function nextSteps({ agent, server }: ServiceFlags, joined: string | null): readonly string[] {
+  const kubeconfig = server.kubeconfig ?? join(server.dataDir, "kubeconfig");
+  return [
+    `ready: the node ${nodeNameOf(agent)} has run a pod`,
+    ...joined === null
+      ? [
+        `  kubectl     export KUBECONFIG=${kubeconfig} (kubectl is a separate program)`,
+        `  manifests   files in ${join(server.dataDir, "manifests")} are applied`,
+        "  more nodes  balsa token create prints the flags for balsa setup on another machine",
+      ]
+      : [`  cluster     ${joined}`],
+    `  settings    ${dirname(configPath("agent"))}`,
+    "  removal     balsa teardown",
+  ];
+}

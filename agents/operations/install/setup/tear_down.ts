@@ -1,0 +1,93 @@
+/** `balsa teardown`: stops and removes the services of this machine, and the leftovers of its node. */
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { removeTree } from "../../../kubelet/volumes/remove_tree.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { findRoots } from "../../../up/node/node_directories.ts";
+import { knownMembers } from "../../administration.ts";
+import { cleanUp } from "../clean_up.ts";
+import { removeParentCgroups } from "../remove_cgroups.ts";
+import { CACHE, isInstalled, type Role, uninstall, unitPath } from "../install.ts";
+import { DNS_STANDBY, stopTransient } from "../../../up/transient_unit.ts";
+import { unlinkCommand } from "./command_link.ts";
+import { IMAGES, STATIC_PODS, tokenPath } from "./plan_setup.ts";
+import { unlinkPlugins } from "./plugin_links.ts";
+import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
+import { requireSystemd, stopService, systemctl } from "./systemctl.ts";
+
+/** In the order they stop. */
+const ROLES = ["agent", "server"] as const;
+const DATA = {
+  agent: "the node's certificate and the volumes of claims",
+  server: "the cluster's data, keys and snapshots",
+} as const;
+
+type Print = (line: string) => void;
+
+/** Errors: rejects with StartupError; another call continues. */
+export async function tearDown(
+  deletesData: boolean,
+  readFlags: ReadServiceFlags,
+  print: Print,
+): Promise<void> {
+  requireSystemd();
+  const flags = await readFlags();
+  const members = await knownMembers(flags.server.dataDir);
+  const isLast = members.length === 1;
+  const wasNode = existsSync(unitPath("agent"));
+  for (const role of ROLES) await stopTransient(`balsa-upgrade-${role}`);
+  for (const role of ROLES.filter((one) => existsSync(unitPath(one)))) {
+    await stopService(role);
+    print(`stopped balsa-${role}`);
+  }
+  await stopTransient(DNS_STANDBY);
+  await cleanUpNode(flags.agent.dataDir, print);
+  await unlinkPlugins(print);
+  for (const role of ROLES) await removeService(role, print);
+  await systemctl("daemon-reload");
+  await removeTree(CACHE);
+  for (const directory of [STATIC_PODS, dirname(STATIC_PODS), IMAGES]) {
+    // Only if it contains no other files.
+    await Deno.remove(directory).catch(() => {});
+    if (existsSync(directory)) print(`kept your files in ${directory}`);
+  }
+  for (const role of ROLES) await keepOrDelete(role, flags, deletesData, print);
+  await unlinkCommand(print);
+  print("kept the distribution's packages, and the images of the container runtime");
+  if (members.length > 1) print("next, on another server: balsa member remove NAME");
+  if (wasNode && !isLast) {
+    print("next, if the cluster has other machines: kubectl delete node NAME");
+  }
+}
+
+async function cleanUpNode(dataDir: string, print: Print): Promise<void> {
+  if ((await findRoots([dataDir])).length === 0) return;
+  const problems = await cleanUp(dataDir, print);
+  if (problems.length > 0) {
+    throw new StartupError(problems.join("; "), "run balsa teardown again after correcting that");
+  }
+  await removeParentCgroups("cgroupfs");
+}
+
+async function removeService(role: Role, print: Print): Promise<void> {
+  await removeTree(tokenPath(role));
+  if (!await isInstalled(role, "/")) return;
+  const { kept, removed } = await uninstall(role, "/");
+  for (const path of removed) print(`removed ${path}`);
+  for (const path of kept) print(`kept ${path}: it was changed after the installation`);
+}
+
+async function keepOrDelete(role: Role, flags: ServiceFlags, deletes: boolean, print: Print) {
+  const { dataDir } = flags[role];
+  if (!existsSync(dataDir)) return;
+  // A wrong `data-dir` must not cost other files.
+  const isOwn = ["kubeconfig", "pki/ca.crt"].some((name) => existsSync(join(dataDir, name)));
+  if (!deletes) print(`kept ${dataDir}: ${DATA[role]}`);
+  else if (!isOwn) print(`kept ${dataDir}: it has no data of a running ${role}`);
+  else {
+    await removeTree(dataDir).catch(({ message }: Error) => {
+      throw new StartupError(`can't delete ${dataDir}: ${message}`);
+    });
+    print(`deleted ${dataDir}`);
+  }
+}

@@ -1,0 +1,96 @@
+/** Runs one pod on this machine's node. It is a static pod, because nodes can't create others. */
+import { join } from "node:path";
+import { nodes, pods } from "../../../api/resources.ts";
+import { ApiError } from "../../../api/status.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import { createHttpsClient } from "../../../client/https.ts";
+import { sleep, systemClock } from "../../../machine/clock.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { readKubeconfig } from "../../../up/processes/component.ts";
+import { IMAGES } from "./plan_setup.ts";
+
+const NAMESPACE = "kube-system";
+const NOT_READY = "the node is not ready";
+const POLL_MILLIS = 1_000;
+/** A pod that takes longer probably has a problem. */
+const ADVICE_MILLIS = 30_000;
+
+export interface TestPod {
+  /** The node's own. */
+  readonly kubeconfig: string;
+  readonly nodeName: string;
+  /** The kubelet's directory of static pods. */
+  readonly directory: string;
+  readonly image: string;
+  readonly timeoutSeconds: number;
+  /** Called when the pod runs, which it does until this has resolved. */
+  readonly whileRunning: () => Promise<void>;
+}
+
+/**
+ * Resolves when the node is ready and the pod runs; the kubelet then deletes it.
+ * Errors: rejects with StartupError after the timeout.
+ */
+export async function runTestPod(test: TestPod, print: (line: string) => void): Promise<void> {
+  const { directory, image, kubeconfig, nodeName, timeoutSeconds } = test;
+  // The pod of an earlier setup might still exist.
+  const name = `balsa-setup-${crypto.randomUUID().slice(0, 5)}`;
+  const containers = [{ name: "test", image, imagePullPolicy: "IfNotPresent" }];
+  const spec = { containers, terminationGracePeriodSeconds: 1 };
+  const pod = { apiVersion: "v1", kind: "Pod", metadata: { name, namespace: NAMESPACE }, spec };
+  const file = join(directory, "balsa-setup.json");
+  const client = createHttpsClient({ ...await readKubeconfig(kubeconfig), userAgent: "balsa" });
+  const target = { namespace: NAMESPACE, name: `${name}-${nodeName}` };
+  const deadline = performance.now() + timeoutSeconds * 1000;
+  let adviceAt = performance.now() + ADVICE_MILLIS;
+  try {
+    await Deno.writeTextFile(file, JSON.stringify(pod));
+    for (let printed = "";; await sleep(systemClock, POLL_MILLIS)) {
+      const reason = await client.get<KubeObject>(nodes, { name: nodeName }).then(async (node) =>
+        nodeProblem(node) ?? podProblem(await client.get<KubeObject>(pods, target))
+      ).catch((error) => {
+        if (!(error instanceof ApiError)) throw error;
+        // A node may read only the pods that exist on it.
+        return error.code === 403 || error.code === 404 ? "the pod is not created" : error.message;
+      });
+      if (reason === null) return await test.whileRunning();
+      if (reason !== printed) print(`  ${printed = reason}`);
+      const advice = adviceFor(reason, image);
+      if (performance.now() >= deadline) {
+        const problem = `no pod has run after ${timeoutSeconds} s: ${reason}`;
+        throw new StartupError(problem, `${advice}. The services keep running`);
+      }
+      if (performance.now() < adviceAt) continue;
+      adviceAt = Infinity;
+      print(`  still waiting: ${advice}`);
+    }
+  } finally {
+    client.close();
+    await Deno.remove(file).catch(() => {});
+  }
+}
+
+/** PURE. @param reason why the pod does not run yet */
+export function adviceFor(reason: string, image: string): string {
+  const logs = "journalctl --unit balsa-agent --unit crio --unit containerd";
+  if (reason.startsWith(NOT_READY)) return `run balsa check; ${logs} has the details`;
+  const cause = `${logs} and the Events of ${NAMESPACE} have the cause`;
+  const needs = `the image ${image}, from its registry or from a .tar file in ${IMAGES}`;
+  if (/ErrImage|ImagePull/.test(reason)) return `the container runtime needs ${needs}; ${cause}`;
+  // A pod's status does not show why its sandbox is missing.
+  return /Pending|ContainerCreating/.test(reason)
+    ? `the pod's sandbox needs a network and ${needs}; ${cause}`
+    : cause;
+}
+
+function nodeProblem({ status }: KubeObject): string | null {
+  const ready = status?.conditions?.find(({ type }: { type: string }) => type === "Ready");
+  return ready?.status === "True" ? null : `${NOT_READY}: ${ready?.message ?? "no status"}`;
+}
+
+function podProblem({ status }: KubeObject): string | null {
+  const state = status?.containerStatuses?.[0]?.state;
+  if (state?.running !== undefined) return null;
+  const { reason = "Pending", message = "" } = state?.waiting ?? state?.terminated ?? status ?? {};
+  return `the pod is not running: ${reason} ${message}`.trim();
+}

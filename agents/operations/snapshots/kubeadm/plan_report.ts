@@ -1,0 +1,100 @@
+/** PURE. The parts of a kubeadm cluster that Balsa does not serve, and those that stay in charge. */
+import type { KubeObject } from "../../../api/meta.ts";
+import type { Resource } from "../../../api/resource.ts";
+import { apiVersionOf } from "../../../api/resource_names.ts";
+import * as rows from "../../../api/resources.ts";
+import { MANAGED, ON_START } from "../../../apiserver/aggregation/plan_register.ts";
+import { prefixOfKey, rowOfPrefix, storagePrefix } from "../../../apiserver/registry.ts";
+import { type ApiSwitch, planServed } from "../../../apiserver/runtime_config.ts";
+import type { ExistingAddons } from "../../../up/node/existing_addons.ts";
+import type { Contents } from "./contents.ts";
+
+/** kube-apiserver's own records, which are not objects of the API. */
+const RECORDS = /^\/registry\/(ranges\/|masterleases\/|peerserverleases\/|health$)/;
+const CONTROL_PLANE_LABEL = "node-role.kubernetes.io/control-plane";
+/** Directories that the DaemonSet of a pod network writes to. */
+const CNI_DIRECTORY = /^\/etc\/cni(\/|$)/;
+const DNS = "/registry/services/specs/kube-system/kube-dns";
+const PROXY = "/registry/daemonsets/kube-system/kube-proxy";
+
+/** Without kube-proxy or a DaemonSet of the pod network, another program does their work. */
+export function planAddons({ objects }: Contents): ExistingAddons {
+  const address = objects.get(DNS)?.spec.clusterIP;
+  return {
+    ...address && address !== "None" && { "cluster-dns": address },
+    "service-proxy": "none",
+    "pod-network": "none",
+    "network-policy": "none",
+  };
+}
+
+/**
+ * @param unapplied flags that Balsa does without
+ * @returns lines for the user
+ */
+export function planReport(
+  contents: Contents,
+  switches: readonly ApiSwitch[],
+  unapplied: readonly string[],
+): readonly string[] {
+  const { encryptedCount, objects } = contents;
+  const nodes = objectsOf(contents, rows.nodes);
+  const servers = nodes.filter(({ metadata }) => CONTROL_PLANE_LABEL in (metadata.labels ?? {}));
+  const section = (title: string, lines: readonly string[]) =>
+    lines.length === 0 ? [`${title}: nothing`] : [`${title}:`, ...lines.map((one) => `  ${one}`)];
+  return [
+    `objects: ${objects.size}, all readable; encrypted: ${encryptedCount}; nodes: ${nodes.length}`,
+    ...section("not served by Balsa", [
+      ...unservedVersions(contents, switches).map((one) => `API ${one}`),
+      ...unservedKeys(contents, switches),
+      ...unapplied.map((one) => `flag ${one}`),
+    ]),
+    ...section("left in charge", describeAddons(contents)),
+    ...servers.length < 2 ? [] : [
+      "stop the control plane on each of these nodes first: " +
+      servers.map(({ metadata }) => metadata.name).sort().join(", "),
+    ],
+  ];
+}
+
+function objectsOf({ objects }: Contents, resource: Resource): readonly KubeObject[] {
+  const prefix = storagePrefix(resource);
+  return [...objects].filter(([key]) => key.startsWith(prefix)).map(([, object]) => object);
+}
+
+/** kube-apiserver has an APIService for each built-in version that it serves. */
+function unservedVersions(contents: Contents, switches: readonly ApiSwitch[]): readonly string[] {
+  const served = new Set([...planServed(switches).on, ...rows.reviews].map(apiVersionOf));
+  return objectsOf(contents, rows.apiServices)
+    .filter(({ metadata }) => metadata.labels?.[MANAGED] === ON_START)
+    .map(({ spec }) => spec.group ? `${spec.group}/${spec.version}` : spec.version)
+    .filter((version) => !served.has(version)).sort();
+}
+
+function unservedKeys({ objects, otherKeys }: Contents, switches: readonly ApiSwitch[]): string[] {
+  const served = new Set(planServed(switches).on.map(storagePrefix));
+  const disabled = [...objects.keys()].filter((key) => {
+    const prefix = prefixOfKey(key)!;
+    return rowOfPrefix(prefix) !== undefined && !served.has(prefix);
+  });
+  const keys = [...otherKeys.filter((key) => !RECORDS.test(key)), ...disabled];
+  return Array.from(
+    Map.groupBy(keys, (key) => prefixOfKey(key) ?? key),
+    ([prefix, { length }]) => `objects in ${prefix}: ${length}; they stay in the store`,
+  ).sort();
+}
+
+function describeAddons(contents: Contents): readonly string[] {
+  const dns = planAddons(contents)["cluster-dns"];
+  const networks = objectsOf(contents, rows.daemonSets).filter(({ spec }) =>
+    spec.template.spec.volumes?.some((one: KubeObject) => CNI_DIRECTORY.test(one.hostPath?.path))
+  ).map(({ metadata }) => `DaemonSet ${metadata.namespace}/${metadata.name}`);
+  const proxy = contents.objects.has(PROXY)
+    ? "DaemonSet kube-system/kube-proxy"
+    : "the program that replaces kube-proxy";
+  return [
+    ...dns === undefined ? [] : [`DNS: Service kube-system/kube-dns at ${dns}`],
+    `Services: ${proxy}`,
+    `pod network and NetworkPolicies: ${networks.join(", ") || "the CNI plugins of the nodes"}`,
+  ];
+}

@@ -1,0 +1,83 @@
+/** Snapshots in a bucket of an S3 service. */
+import { join } from "node:path";
+import { type Clock, systemClock } from "../../../machine/clock.ts";
+import type { S3Flags } from "../../../flags/snapshot_flags.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { readNamed } from "../../../machine/named_file.ts";
+import type { PlacedSnapshot, SnapshotPlace } from "../contract.ts";
+import { parseSnapshotName } from "../plan_snapshots.ts";
+import { type BucketName, bucketUrl, parseListing } from "./bucket_name.ts";
+import { readCredentials } from "./credentials.ts";
+import { S3Service } from "./service.ts";
+import { uploadFile } from "./upload.ts";
+
+/** Maximum length of the first line of an archive. */
+const BEGINNING_BYTES = 4096;
+
+/**
+ * @param draftDirectory directory for temporary archives.
+ * Errors: all reject with StartupError.
+ */
+export async function openBucket(
+  { bucket, prefix }: BucketName,
+  flags: S3Flags,
+  draftDirectory: string,
+  clock: Clock = systemClock,
+): Promise<SnapshotPlace> {
+  const name = `s3://${bucket}/${prefix}`;
+  const caFile = flags.s3EndpointCa;
+  const credentials = () => readCredentials(flags.s3CredentialsFile);
+  await credentials();
+  const service = new S3Service({
+    name,
+    clock,
+    base: bucketUrl(bucket, flags.s3Endpoint, flags.s3Region, flags.s3BucketLookupType),
+    region: flags.s3Region,
+    credentials,
+    ...(caFile === null ? {} : { ca: await readNamed("--s3-endpoint-ca", caFile) }),
+  });
+  return {
+    name,
+    isShared: true,
+    draftDirectory,
+    async add(file) {
+      const path = join(draftDirectory, file);
+      await uploadFile(service, path, prefix + file);
+      await Deno.remove(path);
+      return name + file;
+    },
+    async open(file, part) {
+      const directory = await Deno.makeTempDir({ prefix: "balsa-snapshot-" });
+      const path = join(directory, file);
+      const done = () => Deno.remove(directory, { recursive: true });
+      const range = { range: `bytes=0-${BEGINNING_BYTES - 1}` };
+      try {
+        const headers = part === "all" ? {} : range;
+        await service.ask({ method: "GET", key: prefix + file, headers, into: path });
+      } catch (error) {
+        await done();
+        if (error instanceof StartupError) throw error;
+        throw new StartupError(`can't read ${name}${file}: ${(error as Error).message}`);
+      }
+      return { path, done };
+    },
+    async remove(file) {
+      await service.ask({ method: "DELETE", key: prefix + file });
+    },
+    async list() {
+      const found: PlacedSnapshot[] = [];
+      for (let token: string | null = ""; token !== null;) {
+        const filter = { "list-type": "2", "encoding-type": "url", prefix };
+        const query = token === "" ? filter : { ...filter, "continuation-token": token };
+        const { text } = await service.ask({ method: "GET", key: "", query });
+        const { next, objects } = parseListing(text);
+        for (const { bytes, key } of objects) {
+          const parsed = parseSnapshotName(key.slice(prefix.length));
+          if (parsed !== null && !parsed.file.includes("/")) found.push({ ...parsed, bytes });
+        }
+        token = next;
+      }
+      return found.sort((a, b) => a.takenMillis - b.takenMillis);
+    },
+  };
+}

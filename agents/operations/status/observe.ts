@@ -1,0 +1,290 @@
+/** Observes a cluster from one of its servers, for `balsa status`. Changes nothing. */
+import { connect } from "node:net";
+import { join, resolve } from "node:path";
+import type { RemoteStoreConfig } from "../../../store/client.ts";
+import { connectTls, isCertificateError } from "../../../store/base/tls/client.ts";
+import { pemBlocks } from "../../../store/base/tls/pem.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import {
+  daemonSets,
+  deployments,
+  endpointSlices,
+  jobs,
+  leases,
+  nodes,
+  pods,
+  statefulSets,
+} from "../../api/resources.ts";
+import type { Resource } from "../../api/resource.ts";
+import type { EndpointSlice } from "../../api/types.ts";
+import type { Client } from "../../client/client.ts";
+import { type Clock, sleep, systemClock } from "../../machine/clock.ts";
+import { compareClocks, namesClocks } from "../../client/clock_difference.ts";
+import { Informer } from "../../client/informer.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { checkPaths, findNodeRecord } from "../../up/addons/paths/check_paths.ts";
+import { readKubeconfig } from "../../up/processes/component.ts";
+import { planCheck } from "../install/plan_check.ts";
+import type { CheckResult } from "../../machine/check_result.ts";
+import { readFacts } from "../install/read_facts.ts";
+import { administer, isOtherMemberAt, knownMembers } from "../administration.ts";
+import { SERVER_SLICES, serverUrls } from "../../up/server/known_servers.ts";
+import type { SnapshotPlace } from "../snapshots/contract.ts";
+import { knownCluster } from "../snapshots/identify_cluster.ts";
+import { ownSnapshots } from "../snapshots/plan_snapshots.ts";
+import { readVersion, withVersionAccess } from "../storage_version/change.ts";
+import { NAMESPACE, reportOf, serverReports } from "../upgrade/mailbox.ts";
+import type { Report } from "../upgrade/orders.ts";
+import { observeLimits } from "./observe_limits.ts";
+import {
+  type ClusterFacts,
+  type ClusterStatus,
+  type ObservedServer,
+  planStatus,
+  quorumProblem,
+} from "./plan_status.ts";
+
+const CONNECT_MILLIS = 2_000;
+const OLD_LEASE_MILLIS = 60_000;
+/** Nodes renew their leases every 10 s. */
+const RENEWAL_MILLIS = 12_000;
+const LEASE_POLL_MILLIS = 1_000;
+/** Clock differences change slowly. */
+const CLOCKS_MILLIS = 10_000;
+/** Each check creates a network namespace. */
+const PATHS_MILLIS = 60_000;
+/** Snapshots can be in a bucket, and change twice a day. */
+const SNAPSHOT_MILLIS = 60_000;
+
+/**
+ * @param show receives the current status; the next one is read when it has resolved to true
+ * Errors: rejects with StartupError if no server responds at the start.
+ */
+export function observeStatus(
+  dataDir: string,
+  place: SnapshotPlace,
+  show: (status: ClusterStatus) => Promise<boolean>,
+): Promise<void> {
+  return administer(dataDir, async ({ client }) => {
+    const quorum = quorumProblem(await observeServers(dataDir));
+    if (quorum !== null) throw new StartupError(quorum.what, quorum.advice);
+    const { mtime } = await Deno.stat(join(dataDir, "pki/ca.crt"));
+    const [ownNodes, ownPods] = [follow(client, nodes), follow(client, pods)];
+    const workloads = [deployments, statefulSets, daemonSets, jobs]
+      .map((resource) => ({ kind: resource.kind, ...follow(client, resource) }));
+    const followed = [ownNodes, ownPods, ...workloads];
+    const lastSnapshot = remember(SNAPSHOT_MILLIS, async () => {
+      const cluster = place.isShared ? await knownCluster(dataDir) : null;
+      const own = ownSnapshots(await place.list(), { cluster, isShared: place.isShared });
+      return own.at(-1)?.takenMillis ?? null;
+    });
+    const clocks = remember(CLOCKS_MILLIS, () =>
+      // A server that fails later is shown, and does not end the command.
+      observeClocks(client).catch(() => ({
+        isResponding: false,
+        nodeLeases: [],
+        clocksAhead: [],
+        urls: [],
+      })));
+    const systemLeases = remember(
+      CLOCKS_MILLIS,
+      () =>
+        client.list<KubeObject>(leases, { namespace: NAMESPACE }).then(
+          ({ items }) => items,
+          () => [],
+        ),
+    );
+    const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
+    const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
+    try {
+      await Promise.all(followed.map(({ ready }) => ready));
+      let goesOn = true;
+      while (goesOn) {
+        const servers = await observeServers(dataDir);
+        const { urls, ...times } = await clocks();
+        const listed = ownNodes.informer.lister.list();
+        goesOn = await show(planStatus({
+          dataDir: resolve(dataDir),
+          servers,
+          nodes: listed,
+          releases: releasesOf(servers, await systemLeases(), listed),
+          pods: ownPods.informer.lister.list(),
+          workloads: workloads.flatMap(({ informer, kind }) =>
+            informer.lister.list().map((object) => ({ ...object, kind }))
+          ),
+          ...times,
+          limits: await observeLimits(dataDir, urls),
+          storage: await storage(),
+          checks: [...planCheck(await readFacts(dataDir, null)), ...await paths()],
+          lastSnapshotMillis: await lastSnapshot(),
+          sinceMillis: mtime?.getTime() ?? 0,
+          nowMillis: Date.now(),
+        }));
+      }
+    } finally {
+      for (const { informer } of followed) informer.stop();
+    }
+  });
+}
+
+/** The broken paths of the pods on this machine, if its node belongs to this cluster. */
+async function observePaths(dataDir: string): Promise<readonly CheckResult[]> {
+  const record = await findNodeRecord(dataDir);
+  if (record === null) return [];
+  const [own, ofNode] = await Promise.all(
+    [dataDir, record.dataDir].map((directory) =>
+      readKubeconfig(join(directory, "kubeconfig")).then(({ ca }) => ca, () => undefined)
+    ),
+  );
+  const isMember = pemBlocks(ofNode ?? "", "certificate").some((one) => own?.includes(one));
+  return isMember ? (await checkPaths(record)).filter(({ state }) => state === "problem") : [];
+}
+
+/** A store that does not respond is reported as a problem of its servers. */
+function observeStorage(dataDir: string): Promise<ClusterFacts["storage"]> {
+  return withVersionAccess(dataDir, readVersion)
+    .then(({ step, version }) => ({ version, step }), () => undefined);
+}
+
+/** PURE. The reports for `balsa upgrade`, without those of removed servers. */
+export function releasesOf(
+  servers: readonly Pick<ObservedServer, "name">[],
+  systemLeases: readonly KubeObject[],
+  listed: readonly KubeObject[],
+): readonly Report[] {
+  const reports = serverReports(systemLeases);
+  const names = servers.length > 0 ? servers.map(({ name }) => name) : [...reports.keys()];
+  return [...names.map((name) => reports.get(name) ?? null), ...listed.map(reportOf)]
+    .filter((report) => report !== null);
+}
+
+function follow(client: Client, resource: Resource) {
+  const refused = Promise.withResolvers<never>();
+  const informer = new Informer<KubeObject>({
+    client,
+    resource,
+    clock: systemClock,
+    onFailure: (error) => refused.reject(new StartupError(error.message, adviceOn(error))),
+  });
+  informer.start();
+  // Later failures are part of the displayed status.
+  refused.promise.catch(() => {});
+  return { informer, ready: Promise.race([informer.whenSynced(), refused.promise]) };
+}
+
+function adviceOn(error: Error): string {
+  return namesClocks(error) ? "" : "start the server on this machine";
+}
+
+async function observeClocks(client: Client) {
+  const [nodeLeases, { items: slices }] = await Promise.all([
+    readNodeLeases(client, systemClock),
+    client.list<EndpointSlice>(endpointSlices, SERVER_SLICES),
+  ]);
+  const clocksAhead = (await Promise.all(
+    serverUrls(slices).map(async (url) => {
+      const aheadMillis = await compareClocks(url);
+      return aheadMillis === null ? [] : [{ url, aheadMillis }];
+    }),
+  )).flat();
+  return { isResponding: true, nodeLeases, clocksAhead, urls: serverUrls(slices) };
+}
+
+/**
+ * An old lease has two possible causes: a clock that is behind, or a node that could not renew it
+ * for a while. Only with the first cause it is still old after a renewal.
+ * @returns leases without the second cause
+ */
+export async function readNodeLeases(
+  client: Pick<Client, "list">,
+  clock: Clock,
+): Promise<readonly KubeObject[]> {
+  const read = async () =>
+    (await client.list<KubeObject>(leases, { namespace: "kube-node-lease" })).items;
+  const isOld = ({ spec }: KubeObject) =>
+    clock.nowMillis() - Date.parse(spec?.renewTime) > OLD_LEASE_MILLIS;
+  const first = await read();
+  const versions = new Map(
+    first.filter(isOld).map(({ metadata }) => [
+      metadata.name,
+      metadata.resourceVersion,
+    ]),
+  );
+  const isDue = ({ metadata }: KubeObject) =>
+    versions.get(metadata.name) === metadata.resourceVersion;
+  const deadline = clock.nowMillis() + RENEWAL_MILLIS;
+  let latest = first;
+  while (latest.some(isDue) && clock.nowMillis() < deadline) {
+    await sleep(clock, LEASE_POLL_MILLIS);
+    latest = await read();
+  }
+  return latest.filter((lease) => !isDue(lease));
+}
+
+/** Empty if the store is external, or this machine's server does not respond. */
+async function observeServers(dataDir: string): Promise<readonly ObservedServer[]> {
+  const members = await knownMembers(dataDir);
+  const pki = join(dataDir, "pki/etcd");
+  const read = (name: string) => Deno.readTextFile(join(pki, name)).catch(() => undefined);
+  const tls = {
+    ca: await read("ca.crt"),
+    cert: await read("client.crt"),
+    key: await read("client.key"),
+  };
+  return await Promise.all(members.map(async ({ clientUrls, id, name }) => {
+    const url = clientUrls.find((one) => /^https?:/.test(one)) ?? "";
+    // The only member of `balsa up` has no address; it has just responded.
+    const found = url === "" || members.length === 1 ? "member" : await findAt(url, id, tls);
+    return {
+      name: name || id.toString(16),
+      url,
+      answers: found === "member",
+      isForeign: found === "foreign",
+    };
+  }));
+}
+
+type MemberTls = RemoteStoreConfig["tls"];
+type Found = "member" | "foreign" | "silent";
+
+/** @param id expected ID of the member */
+async function findAt(url: string, id: bigint, tls: MemberTls): Promise<Found> {
+  const found = await connectTo(url, tls);
+  const isOther = found === "member" && await isOtherMemberAt(url, id, tls);
+  return isOther ? "foreign" : found;
+}
+
+/** Completes the handshake, because servers log clients that do not. */
+function connectTo(url: string, tls: MemberTls): Promise<Found> {
+  const { hostname, port, protocol } = new URL(url);
+  const target = { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port) };
+  return new Promise((resolve) => {
+    const settle = (found: Found) => {
+      socket.destroy();
+      resolve(found);
+    };
+    const socket = protocol === "https:"
+      ? connectTls(target, tls ?? {}, () => settle("member"))
+      : connect(target, () => settle("member"));
+    socket.setTimeout(CONNECT_MILLIS, () => settle("silent"));
+    socket.on("error", (error) => settle(isCertificateError(error) ? "foreign" : "silent"));
+  });
+}
+
+/**
+ * Caches a result for this time, and longer while the next read fails: a temporarily unavailable
+ * bucket does not end the display.
+ */
+function remember<T>(ageMillis: number, ask: () => Promise<T>): () => Promise<T> {
+  let last: { readonly value: T; readonly atMillis: number } | null = null;
+  return async () => {
+    const [before, nowMillis] = [last, Date.now()];
+    if (before !== null && nowMillis - before.atMillis < ageMillis) return before.value;
+    const value = await ask().catch((error) => {
+      if (before === null) throw error;
+      return before.value;
+    });
+    last = { value, atMillis: nowMillis };
+    return value;
+  };
+}

@@ -1,0 +1,259 @@
+/** PURE. A summary of a cluster's state: its problems, and their solutions. */
+import { escapeControls } from "../../../store/base/process_output.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { isReady, isSimulated, nodeProblem, type Problem, stateOf } from "../../api/diagnose.ts";
+import { traitsOf } from "../../api/placement.ts";
+import { formatTime, parseMillis } from "../../api/time.ts";
+import { workloadProblems } from "../../api/workload_problems.ts";
+import type { VersionRecord } from "../../apiserver/storage_version/record.ts";
+import { CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
+import { ingressProblems } from "../../up/addons/plan_ingress.ts";
+import type { CheckResult } from "../../machine/check_result.ts";
+import { describeVersion } from "../storage_version/plan_change.ts";
+import type { Report } from "../upgrade/orders.ts";
+
+export interface ObservedServer {
+  readonly name: string;
+  readonly url: string;
+  /** True if the expected member responds there. */
+  readonly answers: boolean;
+  /** True if another member responds there, such as a server that created its own cluster. */
+  readonly isForeign?: boolean;
+}
+
+export interface ServerLimit extends Problem {
+  /** URL of the server that reports it. */
+  readonly url: string;
+}
+
+export interface ClusterFacts {
+  /** Absolute path. */
+  readonly dataDir: string;
+  /**
+   * True if this machine's server responds; if not, nodes and pods are in their last known state.
+   */
+  readonly isResponding: boolean;
+  /** Empty if the store is external. */
+  readonly servers: readonly ObservedServer[];
+  readonly nodes: readonly KubeObject[];
+  /** Leases with the heartbeats of nodes, and the times of their clocks. */
+  readonly nodeLeases: readonly KubeObject[];
+  /** Time when this machine's server got its data, milliseconds since 1970. */
+  readonly sinceMillis: number;
+  /** This clock minus that of each server that responds. */
+  readonly clocksAhead: readonly { readonly url: string; readonly aheadMillis: number }[];
+  /** The limits that the servers have reached; absent = none. */
+  readonly limits?: readonly ServerLimit[];
+  readonly pods: readonly KubeObject[];
+  /** Deployments, StatefulSets, DaemonSets and Jobs, each with its `kind`; absent = none. */
+  readonly workloads?: readonly KubeObject[];
+  /** Of the servers and agents that run from a release archive; absent = none. */
+  readonly releases?: readonly Pick<Report, "previous" | "release">[];
+  /** Absent = the store does not respond. */
+  readonly storage?: VersionRecord;
+  /** Results of `balsa check` on this machine. */
+  readonly checks: readonly CheckResult[];
+  /** Null = no snapshot was found. */
+  readonly lastSnapshotMillis: number | null;
+  readonly nowMillis: number;
+}
+
+export interface ClusterStatus {
+  readonly dataDir: string;
+  readonly servers: { readonly total: number; readonly answering: number };
+  readonly nodes: { readonly total: number; readonly ready: number };
+  /** Number of pods by kubectl's column STATUS: Running, Pending, CrashLoopBackOff, … */
+  readonly pods: Readonly<Record<string, number>>;
+  readonly certificates: string;
+  /** ISO 8601; null = none. */
+  readonly lastSnapshot: string | null;
+  /** The release of an upgrade that can still be undone; null = none. */
+  readonly unconfirmedRelease: string | null;
+  /** Null = unknown. */
+  readonly storage: VersionRecord | null;
+  readonly problems: readonly Problem[];
+}
+
+const DAY_MILLIS = 86_400_000;
+/** Snapshots are taken twice a day. */
+const OLD_SNAPSHOT_MILLIS = 2 * DAY_MILLIS;
+/** Each server saves its own snapshots, the first one within half a day. */
+const FIRST_SNAPSHOT_MILLIS = DAY_MILLIS;
+/** Nodes without a heartbeat for 50 s are not ready moments later. */
+const LONGEST_SILENCE_MILLIS = 120_000;
+/** Maximum number of listed problems of one kind. */
+const MAX_PROBLEMS = 5;
+
+const SILENT_SERVER: Problem = {
+  what:
+    "this machine's server does not respond: nodes and pods are shown in their last known state",
+  advice: "start it",
+};
+
+/** @returns the problem if the cluster has no quorum */
+export function quorumProblem(servers: readonly ObservedServer[]): Problem | null {
+  const missing = servers.filter((one) => !one.answers);
+  if (2 * missing.length < servers.length || missing.length === 0) return null;
+  const names = missing.map(({ name, url }) => `${name} at ${url}`).sort().join(", ");
+  return {
+    what: `${missing.length} of ${servers.length} servers do not respond, so that the cluster ` +
+      `has no quorum: ${names}`,
+    advice: "start them; if they are permanently lost, see balsa member reset --help",
+  };
+}
+
+export function planStatus(facts: ClusterFacts): ClusterStatus {
+  const { checks, isResponding, lastSnapshotMillis, nodes, pods, servers } = facts;
+  const quorum = quorumProblem(servers);
+  const states = pods.map(stateOf);
+  const counts: Record<string, number> = {};
+  for (const state of states) counts[state] = (counts[state] ?? 0) + 1;
+  return {
+    dataDir: facts.dataDir,
+    servers: { total: servers.length, answering: servers.filter((one) => one.answers).length },
+    nodes: { total: nodes.length, ready: nodes.filter(isReady).length },
+    pods: counts,
+    certificates: checks.find(({ subject }) => subject === "certificates")?.detail ?? "unknown",
+    lastSnapshot: lastSnapshotMillis === null ? null : formatTime(lastSnapshotMillis),
+    unconfirmedRelease: facts.releases?.find(({ previous }) => previous !== null)?.release ?? null,
+    storage: facts.storage ?? null,
+    problems: [
+      ...quorum === null
+        ? [
+          ...isResponding ? [] : [SILENT_SERVER],
+          ...servers.filter((one) => !one.answers).map(serverProblem),
+        ]
+        : [quorum],
+      ...(facts.limits ?? []).map(({ advice, url, what }) => ({ what: `${url}: ${what}`, advice })),
+      ...short(nodes.filter((node) => !isReady(node)).map(nodeProblem), "nodes are not ready"),
+      ...short(ingressProblems(nodes.filter(isReady)), "nodes don't serve Ingresses"),
+      ...short(clockProblems(facts), "clocks differ"),
+      ...short(problemsOfWorkloads(facts), "workloads have problems"),
+      ...machineProblems(facts),
+      ...snapshotProblem(facts),
+    ],
+  };
+}
+
+function problemsOfWorkloads({ nodes, pods, workloads = [] }: ClusterFacts): readonly Problem[] {
+  const counted = pods.map((pod) => ({ pod, count: 1 }));
+  return workloadProblems({ pods: counted, workloads, nodes: nodes.map(traitsOf) })
+    .map(({ advice, sinceMillis, what }) => ({ what, advice, sinceMillis }));
+}
+
+/** Subjects of `balsa check` that matter only for containers. */
+const OF_CONTAINERS: readonly string[] = ["kernel", "cgroups"];
+
+function machineProblems({ checks, nodes }: ClusterFacts): readonly Problem[] {
+  const isHollow = nodes.length > 0 && nodes.every(isSimulated);
+  return checks
+    .filter(({ state, subject }) =>
+      (state === "warning" || state === "problem") && !(isHollow && OF_CONTAINERS.includes(subject))
+    )
+    .map(({ detail, subject }) => ({ what: `this machine's ${subject}`, advice: detail }));
+}
+
+function short(problems: readonly Problem[], summary: string): readonly Problem[] {
+  if (problems.length <= MAX_PROBLEMS) return problems;
+  const rest = problems.length - MAX_PROBLEMS + 1;
+  const more = { what: `${rest} more ${summary}`, advice: "kubectl get nodes,pods -A" };
+  return [...problems.slice(0, MAX_PROBLEMS - 1), more];
+}
+
+function serverProblem({ isForeign = false, name, url }: ObservedServer): Problem {
+  if (isForeign) {
+    return {
+      what: `server ${name} at ${url} does not respond as a member of this cluster`,
+      advice: "if its disk was replaced or it was restored from a snapshot, stop it, delete its " +
+        "data directory, and start it with the flags that balsa token create --role server prints",
+    };
+  }
+  return {
+    what: `server ${name} does not respond at ${url}`,
+    advice: `start it; if it is permanently lost: balsa member remove ${name}`,
+  };
+}
+
+/**
+ * A ready node renewed its lease recently, so an old time in it shows the difference of its clock.
+ */
+function clockProblems(
+  { clocksAhead, nodeLeases, nodes, nowMillis }: ClusterFacts,
+): readonly Problem[] {
+  const ready = new Set(nodes.filter(isReady).map(({ metadata }) => metadata.name));
+  const ofNodes = nodeLeases.filter(({ metadata }) => ready.has(metadata.name))
+    .map(({ metadata, spec }) => ({
+      whose: `node ${metadata.name}'s`,
+      aheadMillis: nowMillis - parseMillis((spec as { readonly renewTime?: string }).renewTime),
+    }))
+    .filter(({ aheadMillis }) => aheadMillis < 0 || aheadMillis > LONGEST_SILENCE_MILLIS);
+  const ofServers = clocksAhead.map(({ aheadMillis, url }) => ({ whose: `${url}'s`, aheadMillis }));
+  return [...ofServers, ...ofNodes].flatMap(({ aheadMillis, whose }) => {
+    const what = describeClocks(aheadMillis, undefined, whose);
+    return what === null ? [] : [{ what, advice: CLOCK_ADVICE }];
+  });
+}
+
+function snapshotProblem(
+  { lastSnapshotMillis, nowMillis, servers, sinceMillis }: ClusterFacts,
+): readonly Problem[] {
+  if (lastSnapshotMillis === null) {
+    if (servers.length <= 1) {
+      return [{ what: "there is no snapshot", advice: "balsa snapshot save" }];
+    }
+    if (nowMillis - sinceMillis < FIRST_SNAPSHOT_MILLIS) return [];
+    return [{
+      what: "this server has no snapshot",
+      advice: "balsa snapshot save; balsa snapshot list shows those of other servers there",
+    }];
+  }
+  const ageMillis = nowMillis - lastSnapshotMillis;
+  if (ageMillis < OLD_SNAPSHOT_MILLIS) return [];
+  const days = Math.floor(ageMillis / DAY_MILLIS);
+  return [{ what: `the last snapshot is ${days} days old`, advice: "balsa snapshot save" }];
+}
+
+/** JSON without effects on a terminal: `JSON.stringify` escapes only the controls of ASCII. */
+export function formatStatusJson(status: ClusterStatus): string {
+  return JSON.stringify(status, null, 2).split("\n").map(escapeControls).join("\n");
+}
+
+function describeStorage({ storage, unconfirmedRelease }: ClusterStatus): string {
+  if (storage === null) return "unknown";
+  const canRaise = storage.version === 1 && !storage.step && unconfirmedRelease === null;
+  const advice = "; balsa storage-version 2 makes writes faster, and excludes earlier releases";
+  return describeVersion(storage) + (canRaise ? advice : "");
+}
+
+/** @returns lines of text; control characters in names and messages are escaped */
+export function formatStatus(status: ClusterStatus): readonly string[] {
+  const { certificates, dataDir, lastSnapshot, nodes, pods, problems, servers } = status;
+  const states = Object.entries(pods).sort(([, a], [, b]) => b - a)
+    .map(([state, count]) => `${count} ${state}`);
+  const rows = [
+    [
+      "servers",
+      servers.total === 0
+        ? "external datastore"
+        : `${servers.answering} of ${servers.total} respond`,
+    ],
+    ["nodes", nodes.total === 0 ? "none" : `${nodes.ready} of ${nodes.total} ready`],
+    ["pods", states.join(", ") || "none"],
+    ["certificates", certificates],
+    ["snapshot", lastSnapshot === null ? "none" : `last at ${lastSnapshot}`],
+    ["storage", describeStorage(status)],
+    ["directory", dataDir],
+  ];
+  // Not a problem: the exit code must allow a script to check the cluster before it confirms.
+  if (status.unconfirmedRelease !== null) {
+    const advice = "balsa upgrade --confirm keeps it, --undo returns";
+    rows.push(["upgrade", `to ${status.unconfirmedRelease} is not confirmed: ${advice}`]);
+  }
+  return [
+    ...rows.map(([name, text]) => `${name.padEnd(12)}  ${text}`),
+    "",
+    ...(problems.length === 0
+      ? ["all is well"]
+      : problems.flatMap(({ advice, what }) => [`! ${what}`, `  ${advice}`])),
+  ].map(escapeControls);
+}

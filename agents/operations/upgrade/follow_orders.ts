@@ -1,0 +1,188 @@
+/** Publishes the release of a server or an agent, and performs the orders of `balsa upgrade`. */
+import { createHash } from "node:crypto";
+import { resolve } from "node:path";
+import type { Client } from "../../client/client.ts";
+import { Informer } from "../../client/informer.ts";
+import { systemClock as clock } from "../../machine/clock.ts";
+import { type Log, messageOf } from "../../machine/log.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { SyncLoop } from "../../runtime/sync_loop.ts";
+import { readOwnUnit } from "../install/install.ts";
+import { DNS_STANDBY, startTransient, stopTransient, unitState } from "../../up/transient_unit.ts";
+import {
+  changeState,
+  connectionOf,
+  type LocalService,
+  readUpgradeState,
+  type Step,
+  trialPath,
+  type UpgradeState,
+} from "./local_service.ts";
+import { mailboxOf, ORDER, post, REPORT } from "./mailbox.ts";
+import { type Action, type Report, verifyOrder } from "./orders.ts";
+import { prepareRelease } from "./prepare_release.ts";
+import { type Release, releaseName, runningRelease } from "./release.ts";
+
+/** Interval at which the state is read while a step runs. */
+const POLL_MILLIS = 250;
+const MAX_MESSAGE_LENGTH = 1_000;
+const RETRY_MILLIS = 500;
+
+/** @returns stops it. It does nothing unless the service runs from a release archive. */
+export async function followOrders(
+  given: LocalService,
+  client: Client,
+  log: Log,
+): Promise<() => void> {
+  const running = await runningRelease();
+  if (running === null) return () => {};
+  const service = { ...given, dataDir: resolve(given.dataDir) };
+  const follower = new Follower(service, running, client, log);
+  return () => follower.stop();
+}
+
+class Follower {
+  readonly #release: string;
+  readonly #instance = crypto.randomUUID();
+  readonly #informer: Informer;
+  readonly #loop: SyncLoop;
+  #rejection: Report["rejection"] = null;
+  #cancelPoll = () => {};
+
+  constructor(
+    private readonly service: LocalService,
+    private readonly running: Release,
+    private readonly client: Client,
+    private readonly log: Log,
+  ) {
+    this.#release = releaseName(running.manifest);
+    const [resource, { name, namespace }] = mailboxOf(service);
+    const fieldSelector = `metadata.name=${name}`;
+    this.#informer = new Informer({ client, clock, resource, namespace, fieldSelector });
+    this.#loop = new SyncLoop({
+      clock,
+      sync: () => this.#sync(),
+      warn: (reason) => log("warn", "can't report this release for balsa upgrade", { reason }),
+      retryMillis: RETRY_MILLIS,
+      longestRetryMillis: 10 * RETRY_MILLIS,
+    });
+    this.#informer.addHandler(() => this.#loop.changed());
+    void this.#informer.whenSynced().then(() => this.#loop.changed());
+    this.#informer.start();
+  }
+
+  stop(): void {
+    this.#cancelPoll();
+    this.#informer.stop();
+    void this.#loop.stop();
+  }
+
+  async #sync(): Promise<void> {
+    const [resource, metadata] = mailboxOf(this.service);
+    const mailbox = this.#informer.lister.get(metadata);
+    if (mailbox === undefined) {
+      // The kubelet creates the Node.
+      if (this.service.role === "server") await this.client.create(resource, { metadata });
+      return;
+    }
+    const { [ORDER]: signed, [REPORT]: published } = mailbox.metadata.annotations ?? {};
+    const state = await this.#readState();
+    if (state.outcome?.phase === "working") {
+      this.#cancelPoll();
+      this.#cancelPoll = clock.after(POLL_MILLIS, () => this.#loop.changed());
+    } else if (signed !== undefined) await this.#receive(signed, state);
+    await this.#publish(published);
+  }
+
+  /** An order can be left unfinished by a crash, or by a restart of the machine. */
+  async #readState(): Promise<UpgradeState> {
+    const isWorking = (await readUpgradeState(this.service)).outcome?.phase === "working";
+    if (isWorking && ["inactive", "failed"].includes(await unitState(this.#stepUnit))) {
+      const { outcome } = await readUpgradeState(this.service);
+      if (outcome?.phase === "working") {
+        const message = "the service or its machine restarted during the step";
+        await changeState(this.service, { outcome: { ...outcome, phase: "failed", message } });
+      }
+    }
+    return await readUpgradeState(this.service);
+  }
+
+  get #stepUnit(): string {
+    return `balsa-upgrade-${this.service.role}`;
+  }
+
+  async #publish(published?: string): Promise<void> {
+    const { challenge, outcome, previous } = await readUpgradeState(this.service);
+    const report: Report = {
+      release: this.#release,
+      previous: previous?.of === this.#release ? previous.release : null,
+      platform: this.running.manifest.platform,
+      server: (await connectionOf(this.service)).server,
+      instance: this.#instance,
+      challenge,
+      outcome,
+      rejection: this.#rejection,
+    };
+    const text = JSON.stringify(report);
+    if (text !== published) await post(this.client, this.service, REPORT, text);
+  }
+
+  async #receive(signed: string, state: UpgradeState): Promise<void> {
+    const { service } = this;
+    const { challenge } = state;
+    const digest = createHash("sha256").update(signed).digest("hex");
+    if (digest === state.accepted || digest === this.#rejection?.order) return;
+    const { ca = "", certificate = "" } = await connectionOf(service);
+    const recipient = { service, challenge, ca, certificate, nowMillis: clock.nowMillis() };
+    const order = verifyOrder(signed, recipient);
+    if (typeof order === "string") {
+      this.#rejection = { order: digest, message: order };
+      return this.log("warn", `rejected an order of balsa upgrade: ${order}`);
+    }
+    // The last step can still be watching the service.
+    await stopTransient(this.#stepUnit);
+    const outcome = { challenge, phase: "working" } as const;
+    await changeState(service, { challenge: crypto.randomUUID(), accepted: digest, outcome });
+    try {
+      await this.#publish().catch(() => {});
+      const change = await this.#perform(order.action, state, challenge);
+      if (change === null) return this.#loop.changed();
+      await changeState(service, { ...change, outcome: { challenge, phase: "done" } });
+    } catch (error) {
+      const advice = error instanceof StartupError && error.advice ? `; ${error.advice}` : "";
+      const message = messageOf(error).slice(0, MAX_MESSAGE_LENGTH) + advice;
+      await changeState(service, { outcome: { challenge, phase: "failed", message } });
+    }
+  }
+
+  /** @returns null if a step continues, which writes the outcome */
+  async #perform(
+    action: Action,
+    { prepared, previous }: UpgradeState,
+    challenge: string,
+  ): Promise<Partial<UpgradeState> | null> {
+    const { running, service } = this;
+    if (action.kind === "confirm") {
+      // It can run from the earlier release, which the user now deletes.
+      if (service.role === "agent") await stopTransient(DNS_STANDBY);
+      return { previous: null, prepared: null };
+    }
+    const unit = await readOwnUnit(service.role);
+    if (action.kind === "prepare") {
+      return { prepared: await prepareRelease(action.archive, service, running) };
+    }
+    const isUndo = previous?.of === this.#release && previous.release === action.release;
+    const to = isUndo ? previous : prepared;
+    if (to?.release !== action.release) throw new Error(`${action.release} is not prepared`);
+    const from = { release: this.#release, root: running.root, unit };
+    const { timeoutSeconds } = action;
+    const step: Step = { service, challenge, from, to, isUndo, timeoutSeconds };
+    await changeState(service, { step });
+    const command = ["upgrade-step", service.dataDir];
+    await startTransient(this.#stepUnit, command, [
+      "Restart=on-abnormal",
+      `ExecStopPost=/bin/rm -f ${trialPath(step)}`,
+    ]);
+    return null;
+  }
+}

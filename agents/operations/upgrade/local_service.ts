@@ -1,0 +1,79 @@
+/** A service of this machine, and its file with the state of an upgrade. */
+import { join } from "node:path";
+import type { HttpsClientOptions } from "../../client/https.ts";
+import { readState, writeDurably } from "../../kubelet/durable_file.ts";
+import { readKubeconfig } from "../../up/processes/component.ts";
+import { KnownServers, SERVERS_FILE } from "../../up/server/known_servers.ts";
+import type { Outcome, ServiceName } from "./orders.ts";
+
+const FILE = "upgrade.json";
+const REQUEST_MILLIS = 5_000;
+
+export interface LocalService extends ServiceName {
+  /** Absolute. */
+  readonly dataDir: string;
+}
+
+/** A release on this machine. */
+export interface Installed {
+  readonly release: string;
+  readonly root: string;
+  /** The text of the service's unit. */
+  readonly unit: string;
+}
+
+/** The restart of a service with another release. */
+export interface Step {
+  readonly service: LocalService;
+  /** Of the order. */
+  readonly challenge: string;
+  readonly from: Installed;
+  readonly to: Installed;
+  readonly isUndo: boolean;
+  /** Time limit for the restart and the first health check. */
+  readonly timeoutSeconds: number;
+}
+
+/** The drop-in with the release on trial. The user's drop-ins come later, as they do after the unit. */
+export function trialPath({ service }: Step): string {
+  return `/run/systemd/system/balsa-${service.role}.service.d/00-upgrade.conf`;
+}
+
+export interface UpgradeState {
+  readonly challenge: string;
+  readonly outcome: Outcome | null;
+  /** SHA-256 of the last order. */
+  readonly accepted?: string;
+  readonly step?: Step;
+  readonly prepared: Installed | null;
+  /** Valid while the service runs the release `of`: `balsa setup` can replace that. */
+  readonly previous: (Installed & { readonly of: string }) | null;
+}
+
+export async function readUpgradeState(
+  service: Pick<LocalService, "dataDir">,
+): Promise<UpgradeState> {
+  const found = await readState<UpgradeState>(join(service.dataDir, FILE));
+  if (found !== null) return found;
+  const state = { challenge: crypto.randomUUID(), outcome: null, prepared: null, previous: null };
+  await writeDurably(join(service.dataDir, FILE), JSON.stringify(state));
+  return state;
+}
+
+/** True if the server of this directory has a previous release, to which `--undo` returns. */
+export async function canUndo(dataDir: string): Promise<boolean> {
+  return Boolean((await readState<UpgradeState>(join(dataDir, FILE)))?.previous);
+}
+
+/** The service calls it only while no step runs. */
+export async function changeState(service: LocalService, change: Partial<UpgradeState>) {
+  const state = { ...await readUpgradeState(service), ...change };
+  await writeDurably(join(service.dataDir, FILE), JSON.stringify(state));
+}
+
+/** The current credentials of the service. A server connects only to itself. */
+export async function connectionOf({ dataDir }: LocalService): Promise<HttpsClientOptions> {
+  const servers = await KnownServers.read(join(dataDir, SERVERS_FILE));
+  const options = await readKubeconfig(join(dataDir, "kubeconfig"));
+  return { ...options, otherServers: () => servers.list(), timeoutMillis: REQUEST_MILLIS };
+}

@@ -1,0 +1,25 @@
+/**
+ * Prevents a server from starting with an implausible clock: clients would reject its certificates
+ * and tokens.
+ */
+import { readCertificate } from "../apiserver/auth/certificates.ts";
+import { formatTime } from "../api/time.ts";
+import { StartupError } from "../machine/startup_error.ts";
+
+/**
+ * @param path path of the CA's certificate, which need not exist
+ * Errors: rejects with StartupError if the clock is outside of the CA's validity.
+ */
+export async function checkClock(path: string, nowMillis: number): Promise<void> {
+  const pem = await Deno.readTextFile(path).catch(() => null);
+  if (pem === null) return;
+  const { notAfterMillis, notBeforeMillis } = readCertificate(pem);
+  if (notBeforeMillis <= nowMillis && nowMillis <= notAfterMillis) return;
+  const isBehind = nowMillis < notBeforeMillis;
+  const bound = formatTime(isBehind ? notBeforeMillis : notAfterMillis);
+  throw new StartupError(
+    `this machine's clock shows ${formatTime(nowMillis)}, but the cluster's CA, ${path}, ` +
+      `${isBehind ? "is valid from" : "expired at"} ${bound}`,
+    "set the clock, and start chrony or systemd-timesyncd to keep it correct",
+  );
+}

@@ -1,0 +1,71 @@
+/** An external datastore. It is apart from `datastore.ts`, which loads the whole built-in store. */
+import {
+  denoDeps,
+  limitLog,
+  openRemoteStore,
+  type RemoteStoreConfig,
+} from "../../../store/client.ts";
+import type { Store, StoreFailure, StoreGroup } from "../../../store/mod.ts";
+import type { Log } from "../../machine/log.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import type { ThreadControl } from "./open_on_thread.ts";
+
+/** Revisions older than this are compacted, as kube-apiserver does to its etcd. */
+export const COMPACT_AFTER_MILLIS = 300_000;
+
+export interface Datastore {
+  readonly store: Store;
+  /** One line for the user. */
+  readonly detail: string;
+  /** "applied" if this process has the store's only member, "quorum" otherwise. */
+  readonly consistentReads: "applied" | "quorum";
+  /** True while the store of this server has no other member; absent for any other store. */
+  readonly isOnlyServer?: () => boolean;
+  /** Changes the storage version of the built-in store. */
+  readonly changeVersion?: StoreGroup["changeStorageVersion"];
+  /** Port of the etcd API on 127.0.0.1; null = none. */
+  readonly etcdPort: number | null;
+  /** Resolves if the built-in store fails permanently; only a new process can continue. */
+  readonly failed?: Promise<Error>;
+  /** Absent unless the store has its own thread in this process. */
+  readonly thread?: ThreadControl;
+  close(): Promise<void>;
+}
+
+/**
+ * Connects to an external store, Balsa's or an etcd.
+ * Errors: rejects with StartupError.
+ */
+export async function openRemoteDatastore(config: RemoteStoreConfig, log: Log): Promise<Datastore> {
+  const { timer } = denoDeps();
+  const ports = { timer, log: limitLog(log, () => timer.now()) };
+  const store = await openRemoteStore(config, ports);
+  if (!("put" in store)) throw unansweredDatastore(config, store);
+  let seen = store.revision;
+  const stopCompacting = ports.timer.every(COMPACT_AFTER_MILLIS, () => {
+    // If another API server has compacted further, the request is rejected, which has no effect.
+    void store.compact(seen);
+    seen = store.revision;
+  });
+  return {
+    store,
+    detail: `etcd at ${config.endpoints.join(", ")}, revision ${store.revision}`,
+    consistentReads: "quorum",
+    etcdPort: null,
+    async close() {
+      stopCompacting();
+      await store.close();
+    },
+  };
+}
+
+export function unansweredDatastore(
+  { endpoints }: RemoteStoreConfig,
+  failure: StoreFailure,
+): StartupError {
+  const reason = failure.kind === "auth" ? `it denies access (${failure.reason})` : failure.kind;
+  return new StartupError(
+    `no datastore responds at ${endpoints.join(", ")}: ${reason}`,
+    "start it, or correct --datastore-endpoint",
+  );
+}

@@ -1,0 +1,115 @@
+/**
+ * Writes the administrator's access to a cluster into a kubeconfig, and keeps other clusters in it.
+ */
+import { dirname } from "node:path";
+import defer * as yaml from "../../api/text/yaml.ts";
+import { formatKubeconfig } from "../../apiserver/mod.ts";
+import { writeSecret } from "../../apiserver/auth/ca.ts";
+import { readFollowed } from "../../machine/followed_file.ts";
+import { readTextFile, TextFileError } from "../../machine/text_file.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import {
+  type KubeconfigDocument,
+  mergeKubeconfig,
+  type OwnKubeconfig,
+} from "./merge_kubeconfig.ts";
+
+/** Connection data of the administrator. */
+export type KubeconfigOptions = Parameters<typeof formatKubeconfig>[0];
+
+/** Maximum time for writing a kubeconfig; an older lock is from a program that crashed. */
+const LOCK_MILLIS = 3_000;
+const POLL_MILLIS = 50;
+
+/**
+ * Adds the cluster to the file, or updates the entries of an earlier start.
+ * @returns the name of its context, and whether it is the current one
+ * Errors: rejects with StartupError, without a change to the file.
+ */
+export async function addToKubeconfig(
+  path: string,
+  access: KubeconfigOptions,
+): Promise<{ readonly context: string; readonly isCurrent: boolean }> {
+  const own = yaml.parseYaml(formatKubeconfig(access)).value as OwnKubeconfig;
+  try {
+    await Deno.mkdir(dirname(path), { recursive: true, mode: 0o700 });
+    // If the path is a link, its target is written.
+    const file = await Deno.realPath(path).catch(() => path);
+    return await withLock(`${file}.lock`, async () => {
+      const { context, document } = mergeKubeconfig(
+        await readKubeconfigFile(file, readComplete),
+        own,
+      );
+      await writeSecret(file, yaml.formatYaml(document));
+      return { context, isCurrent: document["current-context"] === context };
+    });
+  } catch (error) {
+    if (error instanceof StartupError) throw error;
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new StartupError(
+      `can't write the kubeconfig ${path}: ${reason}`,
+      "choose another with --write-kubeconfig",
+    );
+  }
+}
+
+/**
+ * Reads the file; a missing one is empty.
+ * Errors: rejects with StartupError if it is not a kubeconfig, so that other files are never
+ * overwritten.
+ */
+export async function readKubeconfigFile(
+  path: string,
+  read: (path: string) => Promise<string> = readTextFile,
+): Promise<KubeconfigDocument> {
+  const refuse = (reason: string) =>
+    new StartupError(`--write-kubeconfig ${path}: ${reason}`, "choose another file");
+  const text = await read(path).catch((error: TextFileError) => {
+    if (error.isMissing) return "";
+    throw refuse(error.reason);
+  });
+  let value: unknown;
+  try {
+    value = yaml.parseYaml(text).value ?? {};
+  } catch (error) {
+    throw refuse((error as Error).message);
+  }
+  const document = value as KubeconfigDocument;
+  const isConfig = typeof value === "object" && !Array.isArray(value) &&
+    (document.kind === undefined || document.kind === "Config") &&
+    [document.clusters, document.users, document.contexts].every((list) =>
+      list === undefined || list === null || Array.isArray(list)
+    );
+  if (!isConfig) throw refuse("this is not a kubeconfig");
+  return document;
+}
+
+/** Programs that take no lock can leave the file empty for a moment while they write it. */
+async function readComplete(path: string): Promise<string> {
+  const text = await readTextFile(path);
+  return text.trim() === "" ? await readFollowed(path, null, { mayBeEmpty: true }) : text;
+}
+
+/**
+ * kubectl uses the same lock.
+ * Source: client-go's clientcmd/loader.go.
+ */
+async function withLock<T>(path: string, work: () => Promise<T>): Promise<T> {
+  const deadline = performance.now() + LOCK_MILLIS;
+  const take = () =>
+    Deno.open(path, { createNew: true, write: true }).then((file) => file.close()).then(
+      () => true,
+      (error) => {
+        if (error instanceof Deno.errors.AlreadyExists) return false;
+        throw error;
+      },
+    );
+  while (!await take() && performance.now() < deadline) {
+    await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));
+  }
+  try {
+    return await work();
+  } finally {
+    await Deno.remove(path);
+  }
+}

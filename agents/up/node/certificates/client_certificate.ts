@@ -1,0 +1,52 @@
+/**
+ * Renews a node's client certificate in its kubeconfig. The rest of the file is not changed, nor is
+ * a certificate that is not a node's.
+ */
+import { X509Certificate } from "node:crypto";
+import { writeSecret } from "../../../apiserver/auth/ca.ts";
+import type { PemPair } from "../../../apiserver/auth/certificates.ts";
+import type { HttpsClientOptions } from "../../../client/https.ts";
+import { readTextFile } from "../../../machine/text_file.ts";
+import { type CertificateKeeping, keepCertificate } from "./keep_certificate.ts";
+
+export interface NodeCredentials {
+  /** Options for a client that always uses the current certificate. */
+  readonly options: HttpsClientOptions;
+  /** PEM. */
+  readonly current: () => string;
+  /** @returns stops the renewal */
+  readonly keep: (
+    parts: Pick<CertificateKeeping, "clock" | "log" | "metrics" | "request" | "renewedBy">,
+  ) => () => void;
+}
+
+/**
+ * @param path path of the kubeconfig from which `options` were read
+ * @returns null if its certificate is not the node's, or is in a separate file
+ */
+export async function nodeCredentials(
+  path: string,
+  name: string,
+  options: HttpsClientOptions,
+): Promise<NodeCredentials | null> {
+  const { certificate, privateKey: key } = options;
+  if (certificate === undefined || key === undefined) return null;
+  const subject = new X509Certificate(certificate).subject.split("\n");
+  const text = await readTextFile(path);
+  const isHeld = [certificate, key].every((pem) => text.includes(btoa(pem)));
+  if (!isHeld || !subject.includes(`CN=system:node:${name}`)) return null;
+  let current: PemPair = { certificate, key };
+  const use = async (next: PemPair) => {
+    const before = await readTextFile(path);
+    const after = before.replace(btoa(current.certificate), btoa(next.certificate))
+      .replace(btoa(current.key), btoa(next.key));
+    await writeSecret(path, after);
+    current = next;
+  };
+  const shown = () => ({ certificate: current.certificate, privateKey: current.key });
+  return {
+    options: { ...options, credentials: { current: shown } },
+    current: () => current.certificate,
+    keep: (parts) => keepCertificate({ ...parts, current, names: [], purpose: "client", use }),
+  };
+}

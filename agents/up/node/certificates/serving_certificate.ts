@@ -1,0 +1,58 @@
+/**
+ * The serving certificate of a kubelet, issued by its cluster. It is stored beside the kubelet's
+ * volumes, so that a restart reuses it.
+ */
+import { join } from "node:path";
+import { writeSecret } from "../../../apiserver/auth/ca.ts";
+import { type PemPair, readCertificate } from "../../../apiserver/auth/certificates.ts";
+import { readTextFile, TextFileError } from "../../../machine/text_file.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { type CertificateKeeping, keepCertificate } from "./keep_certificate.ts";
+
+/** The same name as in upstream. Contains the certificate, then its key. */
+const FILE = "kubelet-server-current.pem";
+const KEY_START = "-----BEGIN PRIVATE KEY-----";
+
+export interface ServingPlace {
+  /** The kubelet's directory. */
+  readonly root: string;
+  /** Uses it from the next connection on. */
+  readonly present: (pair: PemPair) => void;
+}
+
+/**
+ * @returns null if there is none, or an expired one
+ * Errors: rejects with StartupError, which contains the file, if it is invalid.
+ */
+export async function storedServingPair(root: string, nowMillis: number): Promise<PemPair | null> {
+  const path = join(root, "pki", FILE);
+  const text = await readTextFile(path).catch((error) => {
+    if (error instanceof TextFileError && error.isMissing) return null;
+    throw error;
+  });
+  if (text === null) return null;
+  const at = text.indexOf(KEY_START);
+  const pair = { certificate: text.slice(0, at), key: text.slice(at) };
+  try {
+    return readCertificate(pair.certificate).notAfterMillis > nowMillis ? pair : null;
+  } catch {
+    throw new StartupError(
+      `${path} contains no certificate and key`,
+      "remove it, and the kubelet requests a new certificate",
+    );
+  }
+}
+
+/** @returns stops it */
+export function keepServingCertificate(
+  { present, root }: ServingPlace,
+  keeping: Omit<CertificateKeeping, "purpose" | "use">,
+): () => void {
+  const use = async (pair: PemPair) => {
+    const directory = join(root, "pki");
+    await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
+    await writeSecret(join(directory, FILE), pair.certificate.trimEnd() + "\n" + pair.key);
+    present(pair);
+  };
+  return keepCertificate({ ...keeping, purpose: "serving", use });
+}

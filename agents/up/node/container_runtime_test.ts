@@ -1,0 +1,19 @@
+/** Tests of the search for a container runtime. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import type { Client } from "../../client/client.ts";
+import { temporaryDirectory } from "../../package/files.ts";
+import { findRuntime, recordedSocket } from "./container_runtime.ts";
+import { claimRoot } from "./node_directories.ts";
+
+Deno.test("once a node has run pods, auto selects no other runtime", async () => {
+  using directory = temporaryDirectory();
+  const [root, runtime] = [join(directory.path, "kubelet"), join(directory.path, "stopped.sock")];
+  await claimRoot(root, { dataDir: directory.path, runtime, cniConfDir: "/none" });
+  assert.equal(await recordedSocket(root), null);
+  await Deno.mkdir(join(root, "pods"));
+  assert.deepEqual(await findRuntime({ kind: "auto" }, { root, name: "a", client: {} as Client }), {
+    kind: "none",
+    reasons: [`this node's runtime does not respond at unix://${runtime} (--cri selects another)`],
+  });
+});

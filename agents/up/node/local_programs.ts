@@ -1,0 +1,84 @@
+/** `up --local-program`: starts the node of local programs, or removes that of an earlier start. */
+import { join } from "node:path";
+import { nodeUser } from "../../api/component_users.ts";
+import { LOCAL_NODE, type LocalProgram, programsOf } from "../../api/kinds/pod/local_programs.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { nodes, pods, replicaSets } from "../../api/resources.ts";
+import { ApiError } from "../../api/status.ts";
+import type { Client } from "../../client/client.ts";
+import type { NodesContext } from "./nodes.ts";
+import type { Step } from "../progress.ts";
+
+const DIRECTORY = "local-programs";
+
+/** Errors: rejects with StartupError. @returns the programs with absolute paths */
+export async function checkLocalPrograms(
+  programs: readonly LocalProgram[],
+): Promise<readonly LocalProgram[]> {
+  if (programs.length === 0) return [];
+  return await (await import("../../kubelet/programs/run.ts")).checkPrograms(programs);
+}
+
+/** @returns stops the programs */
+export async function startLocalPrograms(
+  programs: readonly LocalProgram[],
+  dataDir: string,
+  { apiUrl, clientAs, clientOf, clock, kubelets, log }: NodesContext,
+): Promise<Step<() => Promise<void>>> {
+  const { runLocalPrograms } = await import("../../kubelet/programs/run.ts");
+  await deleteMisplaced(clientOf(DIRECTORY), programs);
+  const { hostname, port } = new URL(apiUrl);
+  const { kubelet, stop } = await runLocalPrograms({
+    ...{ programs, clock, log },
+    client: clientAs(nodeUser(LOCAL_NODE)),
+    revisionOf: (pod) => revisionOf(clientOf(DIRECTORY), pod),
+    directory: join(dataDir, DIRECTORY),
+    apiServer: { host: hostname.replace(/^\[|\]$/g, ""), port: Number(port || 443) },
+  });
+  kubelets.add(LOCAL_NODE, kubelet);
+  const names = new Set(programs.map(({ deployment, namespace }) => `${namespace}/${deployment}`));
+  return { value: stop, detail: `node ${LOCAL_NODE} runs ${[...names].join(", ")}` };
+}
+
+/** Without this, the Deployments would keep their pods on a node that nothing runs. */
+export async function removeLocalPrograms(dataDir: string, client: Client): Promise<void> {
+  const directory = join(dataDir, DIRECTORY);
+  if (await Deno.stat(directory).then(() => false, () => true)) return;
+  await unlessDeleted(client.delete(nodes, { name: LOCAL_NODE }));
+  await deleteMisplaced(client, []);
+  await Deno.remove(directory, { recursive: true });
+}
+
+/** Deletes pods that were placed for other flags, so that their ReplicaSets replace them. */
+async function deleteMisplaced(client: Client, programs: readonly LocalProgram[]): Promise<void> {
+  const selections = [
+    { fieldSelector: `spec.nodeName=${LOCAL_NODE}` },
+    ...programs.map(({ namespace }) => ({ namespace })),
+  ];
+  for (const selection of selections) {
+    for (const pod of (await client.list<KubeObject>(pods, selection)).items) {
+      const isLocal = pod.spec.nodeName === LOCAL_NODE;
+      if (isLocal === programsOf(pod, programs).length > 0) continue;
+      const { name = "", namespace } = pod.metadata;
+      const options = isLocal ? { gracePeriodSeconds: 0 } : {};
+      await unlessDeleted(client.delete(pods, { namespace, name }, options));
+    }
+  }
+}
+
+async function unlessDeleted(deletion: Promise<unknown>): Promise<void> {
+  await deletion.catch((error) => {
+    if (!(error instanceof ApiError) || error.code !== 404) throw error;
+  });
+}
+
+/** A node may not read ReplicaSets. @returns 0 if the pod has none */
+async function revisionOf(client: Client, { metadata }: KubeObject): Promise<number> {
+  const owner = metadata.ownerReferences?.find(({ kind }) => kind === "ReplicaSet");
+  if (owner === undefined) return 0;
+  const found = await client.get(replicaSets, { namespace: metadata.namespace, name: owner.name })
+    .catch((error) =>
+      error instanceof ApiError && error.code === 404 ? null : Promise.reject(error)
+    );
+  return Number(found?.metadata.annotations?.["deployment.kubernetes.io/revision"]) || 0;
+}

@@ -1,0 +1,68 @@
+/** This machine as a node of `balsa up`, whose kubelet runs in the API server's process. */
+import type { CloudFlags } from "../../flags/cloud_flags.ts";
+import type { NodeSettings } from "../../flags/node_flags.ts";
+import { readMachine } from "../../kubelet/node.ts";
+import type { RunningKubelet } from "../../kubelet/run.ts";
+import { KUBELET_VERSION } from "../../machine/version.ts";
+import type { FoundRuntime } from "../../kubelet/runtime_port.ts";
+import { leaveExistingAddons } from "./existing_addons.ts";
+import { nodeAddress, watchAddress } from "../machine_address.ts";
+import { addressOf, startNode } from "./node_components.ts";
+import { claimRoot } from "./node_directories.ts";
+import { USUAL_CGROUPS } from "./pod_cgroups.ts";
+import type { Part } from "../progress.ts";
+import type { StartingNode } from "./starting_node.ts";
+
+export interface MachineConfig extends NodeSettings {
+  readonly dataDir: string;
+  readonly cloudProvider: CloudFlags["cloudProvider"];
+}
+
+export interface MachineContext
+  extends Pick<StartingNode, "addMetrics" | "clientOf" | "clock" | "log"> {
+  /** Registry of kubelets for the API server. */
+  readonly kubelets: { add(nodeName: string, kubelet: RunningKubelet): void };
+  /** URL of the API server for pods of this machine. */
+  readonly apiUrl: string;
+}
+
+/** @returns the parts to stop, and texts for the user */
+export async function startMachine(
+  { identity, path, runtime }: FoundRuntime,
+  { config, name, root }: {
+    readonly config: MachineConfig;
+    readonly name: string;
+    readonly root: string;
+  },
+  context: MachineContext,
+): Promise<{ readonly parts: readonly Part[]; readonly details: readonly string[] }> {
+  const { cloudProvider, dataDir, network: { cniConfDir } } = config;
+  await claimRoot(root, { dataDir, runtime: path, cniConfDir });
+  const parts: Part[] = [];
+  const details = [`${name} runs pods with ${identity.name} ${identity.version}`];
+  const cloud = cloudProvider === "external" ? { nodeIps: [] } : undefined;
+  if (cloud !== undefined) {
+    details.push("new nodes run pods when the cloud controller manager has initialised them");
+  }
+  const print = (line: string) => void details.push(line);
+  const addons = await leaveExistingAddons(config, context.clientOf("control-plane"), print);
+  const address = await nodeAddress(name, { client: context.clientOf("kubelet"), print });
+  parts.push(watchAddress(address, context.clock, context.log));
+  await startNode(addons.settings, {
+    ...context,
+    apiServer: addressOf(context.apiUrl),
+    identity: { name, runtime: identity, kubeletVersion: KUBELET_VERSION, cloud },
+    facts: { ...readMachine(), addresses: [address] },
+    root,
+    runtime,
+    dnsServers: addons.dnsServers,
+    clusterDomain: "cluster.local",
+    cgroups: USUAL_CGROUPS,
+    podLogsDir: null,
+    serve: (kubelet) => context.kubelets.add(name, kubelet),
+    hasPeers: false,
+    parts,
+    print,
+  });
+  return { parts, details };
+}

@@ -1,0 +1,154 @@
+/**
+ * Directories of this machine's kubelet. Log collectors, device plugins and CSI drivers have the usual
+ * ones in their manifests, so a node uses those unless another kubelet does.
+ * Source: pkg/kubelet/apis/config/v1beta1/defaults.go (v1.36), k8s.io/kubelet's DevicePluginPath.
+ */
+import { join, resolve } from "node:path";
+import { StartupError } from "../../machine/startup_error.ts";
+
+export const USUAL_ROOT = "/var/lib/kubelet";
+const USUAL_LOGS = "/var/log/pods";
+/** File in the root directory that contains the node that uses it. */
+const RECORD = "balsa.json";
+const DEVICE_SOCKET = "device-plugins/kubelet.sock";
+
+/** The data of a node that `balsa cleanup` needs. */
+export interface NodeRecord {
+  readonly dataDir: string;
+  /** Path of the container runtime's socket. */
+  readonly runtime: string;
+  /** CNI configuration directory of that runtime. */
+  readonly cniConfDir: string;
+  /** Value of `--pod-logs-dir`. */
+  readonly podLogsDir?: string | null;
+}
+
+/**
+ * Selects the kubelet's root directory.
+ * @param given value of `--root-dir`
+ * @param usual the default directory of kubelets
+ * @param isRoot only root can use that directory
+ * @returns the root. A node always keeps its first one, because volumes are mounted there.
+ */
+export async function chooseRoot(
+  dataDir: string,
+  given: string | null,
+  usual = USUAL_ROOT,
+  isRoot = Deno.uid() === 0,
+): Promise<string> {
+  if (given !== null) return resolve(given);
+  const own = ownRoot(dataDir);
+  const before = await linkedRoot(dataDir) ?? (await exists(own) ? own : usual);
+  if (before !== usual) return before;
+  return isRoot && await isFree(usual, resolve(dataDir)) ? usual : own;
+}
+
+export interface NodeDirectories {
+  readonly root: string;
+  /** Directory of container logs. */
+  readonly logRoot: string;
+  /** Persistent volumes: they are part of the cluster's data. */
+  readonly volumesDirectory: string;
+}
+
+/**
+ * @param root the result of `claimRoot`, if the node has a data directory
+ * @param podLogsDir value of `--pod-logs-dir`
+ */
+export async function directoriesOf(
+  root: string,
+  podLogsDir: string | null = null,
+): Promise<NodeDirectories> {
+  const record = await readRecord(root);
+  // Containers of earlier releases log to a directory in the root.
+  const logs = join(root, "logs");
+  const usual = root === USUAL_ROOT && !await exists(logs) ? USUAL_LOGS : logs;
+  const logRoot = resolve(podLogsDir ?? record?.podLogsDir ?? usual);
+  const isOwn = record === null || root === ownRoot(record.dataDir);
+  return { root, logRoot, volumesDirectory: join(isOwn ? root : record.dataDir, "volumes") };
+}
+
+/**
+ * @returns root directories that `balsa up` and `balsa agent` left, in `dataDirs` or without a data
+ *   directory
+ */
+export async function findRoots(
+  dataDirs: readonly string[],
+  usual = USUAL_ROOT,
+): Promise<readonly string[]> {
+  const roots = new Set<string>();
+  for (const dataDir of dataDirs) {
+    const root = await linkedRoot(dataDir) ?? ownRoot(dataDir);
+    if (await exists(join(root, "pods"))) roots.add(root);
+  }
+  const record = await readRecord(usual);
+  if (record !== null && !await exists(record.dataDir)) roots.add(usual);
+  return [...roots];
+}
+
+/**
+ * Records the owner of the root, and links `DATA-DIR/kubelet` to it.
+ * Errors: rejects with StartupError if another node has claimed it in the meantime.
+ */
+export async function claimRoot(root: string, record: NodeRecord): Promise<void> {
+  const dataDir = resolve(record.dataDir);
+  const own = ownRoot(dataDir);
+  const linked = await linkedRoot(dataDir);
+  if (linked !== null && linked !== root) await Deno.remove(own);
+  await Deno.mkdir(root, { recursive: true });
+  const text = `${JSON.stringify({ ...record, dataDir })}\n`;
+  const createNew = await readRecord(root) === null;
+  await Deno.writeTextFile(join(root, RECORD), text, { mode: 0o600, createNew }).catch((error) => {
+    if (!(error instanceof Deno.errors.AlreadyExists)) throw error;
+    throw new StartupError(`another node has just started to use ${root}`, "start this one again");
+  });
+  if (root !== own && linked !== root && !await exists(own)) await Deno.symlink(root, own);
+}
+
+/** Selects a root and claims it; safe for nodes of this machine that start at the same time. */
+export async function takeRoot(given: string | null, record: NodeRecord): Promise<string> {
+  const take = async () => {
+    const root = await chooseRoot(record.dataDir, given);
+    await claimRoot(root, record);
+    return root;
+  };
+  return await take().catch((error) => {
+    if (error instanceof StartupError) return take();
+    throw error;
+  });
+}
+
+/** @returns null if no node of `balsa up` or `balsa agent` has used it */
+export async function readRecord(root: string): Promise<NodeRecord | null> {
+  const text = await Deno.readTextFile(join(root, RECORD)).catch(() => null);
+  return text === null ? null : JSON.parse(text);
+}
+
+/** True if a running kubelet uses it. */
+export async function isKubeletRunning(root: string): Promise<boolean> {
+  const path = join(root, DEVICE_SOCKET);
+  return await Deno.connect({ transport: "unix", path }).then((connection) => {
+    connection.close();
+    return true;
+  }, () => false);
+}
+
+/** True if no other kubelet, running or stopped, has pods there. */
+async function isFree(root: string, dataDir: string): Promise<boolean> {
+  const record = await readRecord(root);
+  if (record !== null) return record.dataDir === dataDir || !await exists(record.dataDir);
+  const pods = await Array.fromAsync(Deno.readDir(join(root, "pods"))).catch(() => []);
+  return pods.length === 0 && !await isKubeletRunning(root);
+}
+
+function ownRoot(dataDir: string): string {
+  return join(resolve(dataDir), "kubelet");
+}
+
+async function linkedRoot(dataDir: string): Promise<string | null> {
+  return await Deno.readLink(ownRoot(dataDir)).catch(() => null);
+}
+
+function exists(path: string): Promise<boolean> {
+  return Deno.stat(path).then(() => true, () => false);
+}

@@ -1,0 +1,239 @@
+/** The nodes of `balsa up`: this machine if it has a container runtime, otherwise hollow nodes. */
+import type { Duplex } from "node:stream";
+import { nodeUser } from "../../api/component_users.ts";
+import { isSimulated } from "../../api/diagnose.ts";
+import type { KubeObject, UserInfo } from "../../api/meta.ts";
+import { nodes as nodeResource } from "../../api/resources.ts";
+import type {
+  ByteDuplex,
+  ExecOutcome,
+  ExecStreams,
+  KubeletPort,
+  KubeletRequest,
+} from "../../apiserver/mod.ts";
+import type { Client } from "../../client/client.ts";
+import { type Clock, systemClock } from "../../machine/clock.ts";
+import type { HollowNodesConfig } from "../../flags/hollow_flags.ts";
+import type { RuntimeChoice } from "../../flags/up_flags.ts";
+import { isKwokNode } from "../../kubelet/hollow/plan_adoption.ts";
+import { countNodes, type HollowConfig } from "../../kubelet/hollow/plan_hollow.ts";
+import {
+  joinKwokObjects,
+  type KwokObjects,
+  parseKwokObjects,
+} from "../../kubelet/hollow/kwok_objects.ts";
+import { readNamed, refused } from "../../machine/named_file.ts";
+import { type HollowNodes, runHollowNodes } from "../../kubelet/hollow/run.ts";
+import type { RunningKubelet } from "../../kubelet/run.ts";
+import { serveInProcess } from "../../kubelet/serve/in_process.ts";
+import type { KubeletServer } from "../../kubelet/server.ts";
+import type { Log } from "../../machine/log.ts";
+import { findRuntime, recordedSocket } from "./container_runtime.ts";
+import type { MachineConfig, MachineContext } from "./machine_node.ts";
+import { chooseRoot } from "./node_directories.ts";
+
+const HOLLOW_WITHOUT_RUNTIME = 3;
+
+export interface NodesConfig extends MachineConfig {
+  /** Directory of the kubelet; null = the default one. */
+  readonly rootDir?: string | null;
+  readonly hollow: HollowNodesConfig;
+  readonly cri: RuntimeChoice;
+}
+
+export interface NodesContext extends MachineContext {
+  readonly kubelets: KubeletDirectory;
+  readonly clientAs: (user: UserInfo) => Client;
+}
+
+export interface RunningNodes {
+  /** This machine's node, or the first simulated one; null = no nodes. */
+  readonly first: string | null;
+  /** Text for the user. */
+  readonly detail: string;
+  readonly hasContainers: boolean;
+  stop(): Promise<void>;
+}
+
+/** Errors: rejects with StartupError if the configured socket does not respond. */
+export async function startNodes(
+  config: NodesConfig,
+  context: NodesContext,
+): Promise<RunningNodes> {
+  const name = Deno.hostname().toLowerCase();
+  const root = await chooseRoot(config.dataDir, config.rootDir ?? null);
+  const clientOf = (component: string) =>
+    component === "kubelet" ? context.clientAs(nodeUser(name)) : context.clientOf(component);
+  const search = await findRuntime(config.cri, { root, name, client: clientOf("kubelet") });
+  // Simulated nodes would take the pods of a real node whose runtime is only stopped.
+  const isReal = search.kind === "found" ||
+    config.cri.kind === "auto" && await recordedSocket(root) !== null;
+  const nodes = config.hollow.nodes ?? (isReal ? 0 : HOLLOW_WITHOUT_RUNTIME);
+  const played = await readKwokObjects(config.hollow.stageFiles, context.clock);
+  const hollow = { ...config.hollow, nodes, ...played };
+  const stops: (() => void | Promise<void>)[] = [];
+  const details: string[] = [];
+  let first = search.kind === "found" ? name : null;
+  if (search.kind === "found") {
+    // Imported on demand: clusters with only simulated nodes don't need it, and it is a quarter of
+    // the program.
+    const { startMachine } = await import("./machine_node.ts");
+    const machine = await startMachine(search, { config, name, root }, { ...context, clientOf });
+    stops.push(...machine.parts.map(({ stop }) => stop));
+    details.push(...machine.details);
+  } else details.push(...search.reasons);
+  let names: readonly string[] = [];
+  if (countNodes(hollow) > 0 || hollow.replacesKwok) {
+    const fleet = await startHollow(hollow, context);
+    context.kubelets.addFleet(fleet);
+    names = fleet.names;
+    first ??= names[0] ?? null;
+    stops.push(() => fleet.stop());
+    const { length } = names;
+    const named = `${length} simulated (hollow) node${length === 1 ? "" : "s"}`;
+    if (length > 0) details.push(`${named}: pods become Running, no container starts`);
+  }
+  const { items } = await context.clientOf("hollow-nodes").list(nodeResource, {});
+  const warning = describeOmitted(items, names);
+  if (warning !== null) context.log("warn", warning);
+  return {
+    first,
+    detail: details.join("; ") || "none",
+    hasContainers: search.kind === "found",
+    stop: async () => {
+      await Promise.all(stops.map((stop) => stop()));
+    },
+  };
+}
+
+/**
+ * PURE. Describes the simulated nodes of an earlier start that the present flags omit.
+ * @param running names of the configured nodes
+ * @returns null if there are none
+ */
+export function describeOmitted(
+  stored: readonly KubeObject[],
+  running: readonly string[],
+): string | null {
+  const known = new Set(running);
+  const omitted = stored.filter((node) => isSimulated(node) && !isKwokNode(node))
+    .map(({ metadata }) => metadata.name!).filter((name) => !known.has(name));
+  if (omitted.length === 0) return null;
+  const more = omitted.length > 1 ? ` and ${omitted.length - 1} more` : "";
+  return `simulated nodes of an earlier start become NotReady: ${omitted[0]}${more}; repeat its ` +
+    "--hollow-nodes and --hollow-group, or remove them with kubectl delete node";
+}
+
+/** Thousands of nodes can have the same problem: it is logged once a minute, with one of them. */
+const REPEAT_MILLIS = 60_000;
+
+export function logFleetFailures(log: Log, clock: Clock): (where: string, error: Error) => void {
+  let logged = new Map<string, number>();
+  return (where, { message }) => {
+    const now = clock.nowMillis();
+    logged = new Map(Array.from(logged).filter(([, at]) => now - at < REPEAT_MILLIS));
+    if (logged.has(message)) return;
+    logged.set(message, now);
+    log("warn", `simulated nodes: ${where}: ${message}`);
+  };
+}
+
+/** Errors: rejects with StartupError for unsupported objects. */
+async function readKwokObjects(
+  files: readonly string[] = [],
+  { nowMillis, random }: Clock,
+): Promise<Pick<HollowConfig, "stages" | "usageRules">> {
+  const objects: KwokObjects[] = [];
+  for (const file of files) {
+    const parsed = parseKwokObjects(await readNamed("--hollow-stages", file), {
+      nowMillis,
+      random,
+    });
+    if (parsed.problems.length > 0) throw refused("--hollow-stages", file, parsed.problems);
+    objects.push(parsed);
+  }
+  const { stages, usageRules } = joinKwokObjects(objects);
+  return { stages, usageRules };
+}
+
+async function startHollow(
+  config: Partial<HollowConfig>,
+  { clientAs, clientOf, clock, log }: NodesContext,
+): Promise<HollowNodes> {
+  const fleet = runHollowNodes({
+    client: clientOf("hollow-nodes"),
+    clientOf: (node) => clientAs(nodeUser(node, { isSimulated: true })),
+    clock,
+    config,
+    onFailure: logFleetFailures(log, clock),
+  });
+  await fleet.ready;
+  return fleet;
+}
+
+/** Connects the API server to the kubelets of this process. */
+export class KubeletDirectory implements KubeletPort {
+  readonly #servers = new Map<string, KubeletServer>();
+  /** Connection to the HTTP API of each node, created for its first request. */
+  readonly #connections = new Map<string, () => Duplex>();
+  #fleet: Pick<HollowNodes, "resourceMetrics" | "served"> | null = null;
+
+  add(nodeName: string, kubelet: RunningKubelet): void {
+    this.#servers.set(nodeName, kubelet.server);
+    this.#connections.set(nodeName, serveInProcess(kubelet, systemClock.after));
+  }
+
+  knows(nodeName: string): boolean {
+    return this.#servers.has(nodeName);
+  }
+
+  /** Called first for each log. */
+  serverLogs?: KubeletPort["serverLogs"];
+
+  /** Adds nodes without machines. */
+  addFleet(fleet: Pick<HollowNodes, "resourceMetrics" | "served">): void {
+    this.#fleet = fleet;
+  }
+
+  /** Errors: rejects for another port of a simulated node. */
+  connect(nodeName: string, _node: unknown, port?: number): Promise<Duplex | null> {
+    const served = this.#fleet?.served(nodeName);
+    if (port !== undefined) {
+      if (served === undefined) return Promise.resolve(null);
+      return Promise.reject(new Error(`${nodeName} is a simulated node: it has no ports`));
+    }
+    let open = this.#connections.get(nodeName);
+    if (open === undefined && served !== undefined) {
+      open = serveInProcess(served, systemClock.after);
+      this.#connections.set(nodeName, open);
+    }
+    return Promise.resolve(open === undefined ? null : open());
+  }
+
+  async resourceMetrics(nodeName: string): Promise<string | null> {
+    return await this.#servers.get(nodeName)?.resourceMetrics() ??
+      this.#fleet?.resourceMetrics(nodeName) ?? null;
+  }
+
+  logs(request: KubeletRequest, signal: AbortSignal): Promise<ReadableStream<Uint8Array>> {
+    return this.#with(request, (server) => server.logs(request, signal));
+  }
+
+  exec(request: KubeletRequest, streams: ExecStreams): Promise<ExecOutcome> {
+    return this.#with(request, (server) => server.exec(request, streams));
+  }
+
+  attach(request: KubeletRequest, streams: ExecStreams): Promise<ExecOutcome> {
+    return this.#with(request, (server) => server.attach(request, streams));
+  }
+
+  portForward(request: KubeletRequest, port: number): Promise<ByteDuplex> {
+    return this.#with(request, (server) => server.portForward(request, port));
+  }
+
+  #with<T>(request: KubeletRequest, use: (server: KubeletServer) => Promise<T>): Promise<T> {
+    const server = this.#servers.get(request.nodeName);
+    if (server !== undefined) return use(server);
+    return Promise.reject(new Error(`node ${request.nodeName} has no kubelet in this process`));
+  }
+}

@@ -1,0 +1,50 @@
+/** The context in which the components and add-ons of a node start. */
+import type { Client } from "../../client/client.ts";
+import type { NodeSettings } from "../../flags/node_flags.ts";
+import type { KubeletConfig } from "../../kubelet/config.ts";
+import type { RunningKubelet } from "../../kubelet/run.ts";
+import type { NodeContext } from "../processes/component.ts";
+import type { CgroupChoice } from "./pod_cgroups.ts";
+import type { Part } from "../progress.ts";
+
+/** A machine while its components start; some change the settings of later ones. */
+export interface StartingNode extends
+  Omit<
+    KubeletConfig,
+    "cgroups" | "client" | "dns" | "logRoot" | "runtime" | "volumesDirectory"
+  > {
+  runtime: KubeletConfig["runtime"];
+  /** DNS servers for pods. */
+  dnsServers: readonly string[];
+  /** If set, the node's DNS server shares its port with a standby, and calls this when it runs. */
+  readonly shareDns?: (address: string, clusterDomain: string) => void;
+  readonly clusterDomain: string;
+  readonly cgroups: CgroupChoice;
+  /** Value of `--pod-logs-dir`. */
+  readonly podLogsDir: string | null;
+  readonly clientOf: (component: string) => Client;
+  /** Makes the kubelet's server available to the API server. */
+  readonly serve: (kubelet: RunningKubelet) => void;
+  /** True if other machines of the cluster can serve the same Ingresses. */
+  readonly hasPeers: boolean;
+  /** Adds lines to /metrics of the API server. */
+  readonly addMetrics: (lines: () => readonly string[]) => void;
+  /** Receives the parts that must be stopped. */
+  readonly parts: Part[];
+  readonly print: (line: string) => void;
+}
+
+export interface NodeComponent {
+  readonly name: string;
+  /** Default: always. */
+  readonly isWanted?: (settings: NodeSettings) => boolean;
+  /** @returns stops it */
+  readonly start: (settings: NodeSettings, node: StartingNode) => Promise<Part["stop"]>;
+}
+
+export function contextOf(
+  { clientOf, clock, identity, log }: StartingNode,
+  component: string,
+): NodeContext {
+  return { client: clientOf(component), clock, log, nodeName: identity.name };
+}

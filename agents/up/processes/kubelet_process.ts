@@ -1,0 +1,234 @@
+/** `balsa kubelet`: a node of a cluster whose API server is elsewhere and reaches it over HTTPS. */
+import { resolve } from "node:path";
+import { nodes } from "../../api/resources.ts";
+import { ApiError } from "../../api/status.ts";
+import type { PemPair } from "../../apiserver/auth/certificates.ts";
+import type { HttpsClientOptions } from "../../client/https.ts";
+import type { KubeletFlags } from "../../flags/kubelet_flags.ts";
+import type { NodeSettings } from "../../flags/node_flags.ts";
+import { periodsOf } from "../../flags/shutdown_flags.ts";
+import { type MachineFacts, readMachine } from "../../kubelet/node.ts";
+import { reservationProblem, sumReserved } from "../../kubelet/reserved.ts";
+import {
+  type KubeletAccess,
+  type KubeletListener,
+  listenKubelet,
+} from "../../kubelet/serve/listen.ts";
+import { systemClock } from "../../machine/clock.ts";
+import { howToStop } from "../../machine/service_manager.ts";
+import { StartupError } from "../../machine/startup_error.ts";
+import { KUBELET_VERSION } from "../../machine/version.ts";
+import { type AccessAttributes, delegateAccess } from "../../runtime/serving/delegated_access.ts";
+import { bringUpComponent, type ComponentContext, readKubeconfig } from "./component.ts";
+import { connectRuntime } from "../node/container_runtime.ts";
+import { openNodeImages } from "../node/node_images.ts";
+import { joinCluster } from "../node/join_cluster.ts";
+import { checkAddress } from "../listen_address.ts";
+import { nodeAddress, watchAddress } from "../machine_address.ts";
+import { CertificateMetrics } from "../node/certificates/certificate_metrics.ts";
+import { nodeCredentials } from "../node/certificates/client_certificate.ts";
+import { keepNodeCertificates } from "../node/certificates/keep_node_certificates.ts";
+import { storedServingPair } from "../node/certificates/serving_certificate.ts";
+import { addressOf, startNode } from "../node/node_components.ts";
+import type { Operation, RunningCluster } from "../progress.ts";
+import { openClientCa } from "../files/client_ca.ts";
+import type { Reloadable } from "../../apiserver/reloadable.ts";
+import { refusalOf, type ServerAdvice } from "./reach_server.ts";
+import { servingPair } from "../files/serving_pair.ts";
+import type { StartingNode } from "../node/starting_node.ts";
+
+const ACTION = "register nodes";
+
+/** Settings that depend on the cluster. */
+export interface NodeServices extends Pick<StartingNode, "dnsServers"> {
+  readonly settings: NodeSettings;
+  /** The API server's address for pods; absent = the server that the kubelet connected to first. */
+  readonly apiServer?: StartingNode["apiServer"];
+}
+
+/** Differences between `balsa agent` and `balsa kubelet`. */
+export interface KubeletSurroundings extends Pick<StartingNode, "shareDns"> {
+  readonly connection?: Pick<HttpsClientOptions, "otherServers" | "pingMillis">;
+  /** Advice for errors if the cluster is unreachable, or rejects the node. */
+  readonly advice?: ServerAdvice;
+  /** True to trust the cluster's current CAs, and to renew the node's certificate for a new one. */
+  readonly followsAuthority?: boolean;
+  /** Selects the kubelet's directory. Default: `--root-dir`. */
+  readonly takeRoot?: () => Promise<string>;
+  /** Default: those of `balsa kubelet`. */
+  readonly findServices?: (context: ComponentContext) => Promise<NodeServices>;
+  /** Started last, when the node runs. */
+  readonly operations?: readonly Operation[];
+}
+
+/** Errors: rejects with StartupError. */
+export async function bringUpKubelet(
+  config: KubeletFlags,
+  print: (line: string) => void,
+  {
+    advice,
+    connection,
+    findServices = () => Promise.resolve(servicesOf(config)),
+    followsAuthority = false,
+    operations = [],
+    shareDns,
+    takeRoot = () => Promise.resolve(resolve(config.rootDir)),
+  }: KubeletSurroundings = {},
+): Promise<RunningCluster> {
+  checkAddress(config, { address: "--bind-address", port: "--port" });
+  const name = config.hostnameOverride ?? Deno.hostname().toLowerCase();
+  const { bootstrapKubeconfig, kubeconfig } = config;
+  if (bootstrapKubeconfig !== null && kubeconfig !== null) {
+    await joinCluster({ bootstrapKubeconfig, kubeconfig, name, clock: systemClock, print });
+  }
+  const options = { ...await readKubeconfig(kubeconfig), ...connection };
+  const own = kubeconfig === null ? null : await nodeCredentials(kubeconfig, name, options);
+  const machine = readFacts(config);
+  return await bringUpComponent({
+    name: "kubelet",
+    options: own?.options ?? options,
+    probe: { resource: nodes, target: { name }, action: ACTION, advice },
+    async start(context) {
+      const { client, log, parts } = context;
+      const root = await takeRoot();
+      const found = await connectRuntime(config.containerRuntimeEndpoint, root);
+      const { settings, ...services } = await findServices(context);
+      const facts = { ...machine, addresses: await chooseAddresses(config, name, context) };
+      const names = [name, ...facts.addresses];
+      const isRotated = config.rotateServerCertificates;
+      const stored = isRotated ? await storedServingPair(root, Date.now()) : null;
+      const pair = stored ?? await servingPair(config, names);
+      const clientCa = followsAuthority || config.clientCaFile !== null
+        ? await openClientCa(config.clientCaFile, context)
+        : kubeconfigCa(config, options.ca);
+      const listener = await listen(config, pair, { client, name, ca: clientCa.initial });
+      parts.push({ name: "client CA", stop: clientCa.onReload(listener.trust) });
+      parts.push({ name: "server", stop: () => listener.close() });
+      const metrics = new CertificateMetrics();
+      const present = isRotated ? listener.present : null;
+      const kept = { name, names, client, root, own, present, followsAuthority, metrics };
+      parts.push({ name: "certificates", stop: keepNodeCertificates(kept, stored, log) });
+      await startNode(settings, {
+        ...context,
+        apiServer: addressOf(options.server),
+        ...services,
+        identity: { ...identityOf(config, name), runtime: found.identity, port: listener.port },
+        facts,
+        root,
+        runtime: found.runtime,
+        clusterDomain: config.clusterDomain,
+        cgroups: config,
+        images: await openNodeImages(config, found, { ...context, root }),
+        podLogsDir: config.podLogsDir,
+        ...podSettings(config),
+        metrics: () => metrics.lines(Date.now()),
+        clientOf: () => client,
+        serve: (kubelet) => listener.serve(kubelet),
+        hasPeers: true,
+        shareDns,
+        addMetrics: () => {},
+      }).catch((error) => {
+        throw error instanceof ApiError ? refusalOf(error, ACTION, advice) : error;
+      });
+      for (const operation of operations) {
+        const stop = await operation.start({
+          name,
+          clientOf: () => context.client,
+          log: context.log,
+        });
+        context.parts.push({ name: operation.name, stop });
+      }
+      return `${name} listens on port ${listener.port}`;
+    },
+    stop: `${howToStop()}; containers keep running`,
+  }, print);
+}
+
+function servicesOf(config: KubeletFlags): NodeServices {
+  const { clusterDns: dnsServers, networkPolicyKubeconfig: kubeconfig, serviceProxy } = config;
+  const networkPolicy = kubeconfig === null ? "none" as const : { kubeconfig };
+  const settings = { dns: null, networkPolicy, network: config, serviceProxy, ingress: null };
+  return { settings: { ...settings, oomScoreAdj: config.oomScoreAdj }, dnsServers };
+}
+
+/** Opens the port at which the API server reaches this kubelet. */
+async function listen(
+  config: KubeletFlags,
+  pair: PemPair,
+  { ca, client, name }: Pick<ComponentContext, "client"> & {
+    readonly ca: string;
+    readonly name: string;
+  },
+): Promise<KubeletListener> {
+  const access = delegateAccess(client);
+  return await listenKubelet({
+    ...pair,
+    bind: config.address,
+    port: config.port,
+    clientCa: ca,
+    identify: access.identify,
+    authorize: (request) => access.allows(request.user, aboutNode(name, request)),
+    after: systemClock.after,
+  });
+}
+
+/** The node's identity, from flags. */
+function identityOf(
+  { cloudProvider, maxPods, nodeIp: nodeIps, nodeLabels, providerId, registerWithTaints }:
+    KubeletFlags,
+  name: string,
+) {
+  return {
+    name,
+    cloud: cloudProvider === "external" ? { nodeIps } : undefined,
+    providerId,
+    kubeletVersion: KUBELET_VERSION,
+    labels: Object.fromEntries(nodeLabels),
+    taints: registerWithTaints,
+    mostPods: maxPods,
+  };
+}
+
+/** Settings for pods. */
+function podSettings(config: KubeletFlags) {
+  const { podManifestPath, userNamespacesIdsPerPod: idsPerPod } = config;
+  return {
+    idsPerPod,
+    allowedSysctls: config.allowedUnsafeSysctls,
+    shutdownPeriods: periodsOf(config),
+    ...(podManifestPath === null ? {} : { staticPods: podManifestPath }),
+  };
+}
+
+async function chooseAddresses({ nodeIp }: KubeletFlags, name: string, context: ComponentContext) {
+  if (nodeIp.length > 0) return nodeIp;
+  const address = await nodeAddress(name, context);
+  context.parts.push(watchAddress(address, context.clock, context.log));
+  return [address];
+}
+
+/** Errors: throws StartupError if more resources are reserved than the machine has. */
+function readFacts({ kubeReserved, systemReserved }: KubeletFlags): MachineFacts {
+  const machine = readMachine();
+  const reserved = sumReserved(kubeReserved, systemReserved);
+  const problem = reservationProblem(reserved, machine);
+  if (problem !== null) {
+    throw new StartupError(problem, "lower --kube-reserved or --system-reserved");
+  }
+  return { ...machine, reserved };
+}
+
+/** Errors: throws StartupError if the kubeconfig has no CA. */
+function kubeconfigCa({ kubeconfig }: KubeletFlags, ca: string | undefined): Reloadable<string> {
+  if (ca !== undefined) return { initial: ca, onReload: () => () => {} };
+  throw new StartupError(
+    `${kubeconfig ?? "the kubeconfig"} has no certificate-authority`,
+    "set a CA file with --client-ca-file",
+  );
+}
+
+/** Attributes for authorizing a request to this node's kubelet. */
+function aboutNode(name: string, { subresource, verb }: KubeletAccess): AccessAttributes {
+  const resource = { group: "", version: "v1", resource: "nodes" };
+  return { resourceAttributes: { verb, ...resource, subresource, name } };
+}

@@ -1,0 +1,42 @@
+/** Runs a command of this release in a systemd unit of its own, which outlives the calling service. */
+import { OOM_SCORE_ADJ } from "../flags/oom_flags.ts";
+import { mustRun, runProgram } from "../machine/program.ts";
+import { startCommand } from "../machine/start_command.ts";
+
+/** The DNS server that replaces an agent's own while the agent is stopped. */
+export const DNS_STANDBY = "balsa-dns-standby";
+
+/**
+ * @param args arguments of `balsa`
+ * @param properties of the unit, such as `Type=notify`
+ * Errors: rejects if the unit exists, or can't start.
+ */
+export async function startTransient(
+  unit: string,
+  args: readonly string[],
+  properties: readonly string[],
+): Promise<void> {
+  const { command, environment } = startCommand(args);
+  const cache = Deno.env.get("DENO_DIR");
+  const variables = Object.entries({ ...environment, ...cache && { DENO_DIR: cache } });
+  await mustRun([
+    ...["systemd-run", "--quiet", "--collect", `--unit=${unit}`, `--description=balsa ${args[0]}`],
+    ...[...properties, `OOMScoreAdjust=${OOM_SCORE_ADJ}`].map((one) => `--property=${one}`),
+    ...variables.map(([name, value]) => `--setenv=${name}=${value}`),
+    ...command.map((word, i) => i === 0 ? word : word.replaceAll("$", "$$$$")),
+  ]);
+}
+
+/** Does nothing if the unit, or systemd, does not exist. */
+export async function stopTransient(unit: string): Promise<void> {
+  await runProgram(["systemctl", "stop", unit]).catch(() => {});
+}
+
+export function unitProperty(unit: string, name: string): Promise<string> {
+  return mustRun(["systemctl", "show", "--value", `--property=${name}`, unit]);
+}
+
+/** @returns such as `active`, `activating` or `inactive` */
+export function unitState(unit: string): Promise<string> {
+  return unitProperty(unit, "ActiveState");
+}
