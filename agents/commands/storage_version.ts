@@ -7,7 +7,7 @@ import { defineCommand } from "./command.ts";
 export const command = defineCommand({
   description:
     "Shows the cluster's storage version, or changes it to VERSION while all servers run. With 2,\n" +
-    "built-in kinds are written as protobuf, which is faster, and releases up to 87b5f51a can't start.\n" +
+    "built-in kinds are written as protobuf, which is faster, and releases up to 0.4.0 can't start.\n" +
     "With 1, all objects are rewritten as JSON, which every release reads. Repeat the command after an\n" +
     "interruption.",
   operands: ["[VERSION]"],

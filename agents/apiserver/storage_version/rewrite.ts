@@ -21,7 +21,7 @@ import { expectKind, readValue } from "../storage/follow_key.ts";
 import { isUnchanged, type StoredRecord, VERSION_KEY } from "./record.ts";
 
 /**
- * Releases up to 87b5f51a know no storage version, but exit if they can't decode this object. It is
+ * Releases up to 0.4.0 know no storage version, but exit if they can't decode this object. It is
  * the first one to become protobuf, and the last one to become JSON again.
  */
 export const FENCE_KEY = `${REGISTRY_ROOT}namespaces/kube-system`;

@@ -1,5 +1,5 @@
 /**
- * The release of a simulated machine. An earlier one is the same code behind the limits of 87b5f51a:
+ * The release of a simulated machine. An earlier one is the same code behind the limits of 0.4.0:
  * it doesn't know the request for its versions, and rejects messages and files of storage version 2.
  */
 import { versionOfEntries } from "../../../store/entry_version.ts";
