@@ -4,10 +4,10 @@
  */
 import { dirname, join } from "node:path";
 import { closest } from "../store/base/flags/flag_table.ts";
-import { AGAINST_HELP, compareTrees, ComparisonError, parseComparison } from "./against.ts";
-import { type Choice, formatChoices } from "./flags.ts";
+import { AGAINST_HELP, compareTrees, ComparisonError, parseComparison } from "./harness/against.ts";
+import { type Choice, formatChoices } from "./harness/flags.ts";
 import { formatHeadlines } from "./readme.ts";
-import { printTable } from "./result.ts";
+import { printTable } from "./harness/result.ts";
 
 interface Bench extends Choice {
   readonly file: string;
@@ -20,69 +20,69 @@ interface Bench extends Choice {
 const BENCHES: readonly Bench[] = [
   {
     id: "up",
-    file: "up.ts",
+    file: "cluster/up.ts",
     name: "balsa up: time to ready, rollout of 1,000 pods, idle CPU and memory",
   },
   {
     id: "server",
-    file: "server.ts",
+    file: "cluster/server.ts",
     name: "balsa server: idle CPU and memory, restart with 140,000 pods; a node that joins",
   },
   {
     id: "workloads",
-    file: "workloads.ts",
+    file: "cluster/workloads.ts",
     name: "10,000 replicas, a Job of 10,000 pods, a namespace of 50,000 objects, and rest",
   },
   {
     id: "scaling",
-    file: "scaling.ts",
+    file: "cluster/scaling.ts",
     name: "CPU time per request, pod and event with 1, 10 and 100 times the pods, nodes, watches",
   },
   {
     id: "store",
-    file: "store.ts",
+    file: "store/tiny_values.ts",
     name: "the store with tiny values, without TLS: puts, reads, watches, leases, memory, start-up",
   },
   {
     id: "store_kubernetes",
-    file: "store_kubernetes.ts",
+    file: "store/kubernetes.ts",
     name: "the store beside etcd, with kube-apiserver's requests, values of 2 to 10 kB and TLS",
   },
   {
     id: "clients",
-    file: "clients.ts",
+    file: "apiserver/clients.ts",
     name: "the API server beside kube-apiserver, with client-go's requests and pods that differ",
   },
   {
     id: "apiserver",
-    file: "apiserver.ts",
+    file: "apiserver/tiny_objects/main.ts",
     name: "the API server with equal tiny JSON objects: creates, gets, lists, watches, leases",
   },
   {
     id: "writes",
-    file: "writes.ts",
+    file: "apiserver/writes.ts",
     name: "CPU time of a pod's life and of other writes, beside a commit and kube-apiserver",
     aliases: ["cores", "threads"],
     comparesItself: true,
   },
   {
     id: "kubelet",
-    file: "kubelet.ts",
+    file: "node/kubelet.ts",
     name: "the kubelet compared with the container runtime alone: pod starts, idle CPU and memory",
   },
   {
     id: "dns",
-    file: "dns.ts",
+    file: "node/dns.ts",
     name: "the cluster's DNS: questions a second, and how long one takes",
   },
   {
     id: "ingress",
-    file: "ingress.ts",
+    file: "node/ingress.ts",
     name: "the ingress proxy beside nginx: requests a second over TLS",
   },
   {
     id: "charts",
-    file: "scheduler_charts.ts",
+    file: "scheduler/charts.ts",
     name: "the scheduler beside kube-scheduler: 200 charts on mixed nodes that are 70 % full",
   },
   {
@@ -92,57 +92,57 @@ const BENCHES: readonly Bench[] = [
   },
   {
     id: "schedulers",
-    file: "schedulers.ts",
+    file: "scheduler/schedulers.ts",
     name: "balsa benchmark: schedulers side by side, and kube-scheduler also on kube-apiserver",
   },
   {
     id: "decisions",
-    file: "scheduler_decisions.ts",
+    file: "scheduler/decisions/main.ts",
     name: "scheduling decisions alone, also in difficult clusters, and a table of a million nodes",
   },
   {
     id: "micro",
-    file: "micro.ts",
+    file: "cluster/micro.ts",
     name: "codecs beside the runtime's JSON, patches, selectors, and the scheduler's kernels",
   },
   {
     id: "services",
-    file: "services.ts",
+    file: "node/services.ts",
     name: "the service proxy: 10,000 services from nothing, and one change",
   },
   {
     id: "ui",
-    file: "web_ui.ts",
+    file: "cluster/web_ui.ts",
     name: "the web UI with 100,000 pods: first rows, filter, sort, scrolling, memory of the tab",
   },
   {
     id: "fork",
-    file: "fork.ts",
+    file: "lab/fork.ts",
     name: "forks of 1,000 nodes, node removals beside kube-scheduler, estimates of start times",
   },
   {
     id: "soak",
-    file: "soak.ts",
+    file: "cluster/soak.ts",
     name: "memory of a busy cluster over two hours, and after its objects are deleted",
   },
   {
     id: "simulation",
-    file: "simulation.ts",
+    file: "lab/simulation.ts",
     name: "published GPU scheduling experiments run again, and a million pods",
   },
   {
     id: "queues",
-    file: "queues.ts",
+    file: "lab/queues.ts",
     name: "simulations with long queues, and a million jobs with backfilling",
   },
   {
     id: "reproductions",
-    file: "reproductions.ts",
+    file: "lab/reproductions.ts",
     name: "EASY backfilling on KTH-SP2 and four GPU schedulers on Helios, beside published results",
   },
   {
     id: "virtual",
-    file: "virtual_time.ts",
+    file: "lab/virtual_time.ts",
     name: "a trace through the real kube-scheduler in virtual time, beside balsa simulate",
   },
 ];

@@ -3,11 +3,11 @@
  * has them all: the text between `<!-- bench:NAME -->` markers, from results/NAME.json.
  */
 import { join } from "node:path";
-import { CASES } from "./decisions/cases.ts";
-import { formatNumber } from "./format_number.ts";
-import { type BenchResult, type DataItem, readResult } from "./result.ts";
-import { formatSchedulers } from "./schedulers_table.ts";
-import { writesTable } from "./writes_table.ts";
+import { CASES } from "./scheduler/decisions/cases.ts";
+import { formatNumber } from "./harness/format_number.ts";
+import { type BenchResult, type DataItem, readResult } from "./harness/result.ts";
+import { formatSchedulers } from "./scheduler/schedulers_table.ts";
+import { writesTable } from "./apiserver/writes_table.ts";
 
 const ROOT = join(import.meta.dirname!, "..");
 export const PAGES = ["README.md", "bench/README.md"] as const;
@@ -112,7 +112,7 @@ function formatTable(result: BenchResult): string {
     `${placeOf(result)} ${dataItems[0].labels.Statistic ?? "Medians"}.${against}\n`;
 }
 
-/** @returns the table of `bench/virtual_time.ts`, with its head */
+/** @returns the table of `bench/lab/virtual_time.ts`, with its head */
 export function virtualTimeRows(items: readonly DataItem[]): string[][] {
   const rows = items.map(({ data, labels, unit }) => {
     const spread = (mean: number, least: number, most: number) =>
@@ -149,7 +149,7 @@ function formatCosts({ dataItems }: BenchResult): string {
   return rows.length === 0 ? "" : `${head}\n${rows.join("\n")}\n\n`;
 }
 
-/** @returns the tables of `bench/clients.ts` that have rows, each with its head */
+/** @returns the tables of `bench/apiserver/clients.ts` that have rows, each with its head */
 export function clientTables(items: readonly DataItem[]): string[][][] {
   const table = (head: readonly string[], rows: readonly DataItem[], cells: readonly string[]) => [
     ["what", ...head],

@@ -1,7 +1,7 @@
 /**
  * Tests of the architecture: allowed imports between directories and files, no import cycles, and
- * no side effects in PURE files. Imported types count like values. Tests and benchmarks can import
- * anything.
+ * no side effects in PURE files. Imported types count like values. Benches can import anything, and
+ * tests anything but benches.
  */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
@@ -121,6 +121,16 @@ for (const directory of LAYERED) {
     assert.deepEqual(upward, []);
   });
 }
+
+// Benches start clusters and peers with the harness of tests; tests run benches as commands.
+Deno.test("nothing outside of bench/ imports it", () => {
+  const trespasses = readSourceTree().filter(({ path }) => !path.startsWith("bench/"))
+    .flatMap(({ path, imports }) =>
+      imports.filter(({ target }) => target.startsWith("bench/"))
+        .map(({ target }) => `${path} imports ${target}`)
+    );
+  assert.deepEqual(trespasses, []);
+});
 
 /** Flags and commands are the user interface of all parts; `up/addons/` starts the add-ons. */
 const OUTSIDE_CORE = /^agents\/(addons|lab|commands|flags|operations|up\/addons|simulation|ui)\//;

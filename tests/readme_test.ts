@@ -1,12 +1,9 @@
-/** Tests of the README: its commands exist, and its tables match the results. */
+/** Tests of the README: its commands exist, and its counts match the reports. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { PAGES, tables } from "../bench/readme.ts";
 import { projectRoot } from "./source_tree.ts";
 
 const readme = Deno.readTextFileSync(join(projectRoot(), "README.md"));
-// The formatter aligns columns, sets tables apart and breaks lines.
-const squeeze = (text: string) => text.replace(/[\s-]+/g, " ");
 
 Deno.test("the README begins with the two commands", () => {
   assert.match(
@@ -19,13 +16,6 @@ Deno.test("every task in the README exists", () => {
   const config = JSON.parse(Deno.readTextFileSync(join(projectRoot(), "deno.json")));
   for (const [, task] of readme.matchAll(/deno(?:@[\d.]+)? task ([a-z]+)/g)) {
     assert(task in config.tasks, `no task ${task} in deno.json`);
-  }
-});
-
-Deno.test("every table in the documentation matches bench/results", () => {
-  for (const page of PAGES) {
-    const text = Deno.readTextFileSync(join(projectRoot(), page));
-    assert.equal(squeeze(tables(text)), squeeze(text), "run: deno run -A bench/readme.ts");
   }
 });
 

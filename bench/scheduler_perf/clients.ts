@@ -9,7 +9,7 @@ import { sleep, systemClock } from "../../agents/machine/clock.ts";
 import { InformerSet } from "../../agents/client/informer_set.ts";
 import { runKubeScheduler } from "../../agents/kube_scheduler/run.ts";
 import { stderrLog } from "../../agents/machine/log.ts";
-import type { DataItem } from "../result.ts";
+import type { DataItem } from "../harness/result.ts";
 import { Addressing } from "../../agents/lab/benchmark/profiles/addressing.ts";
 import { BALSA } from "../../agents/lab/benchmark/profiles/built_in.ts";
 import { parseProfile } from "../../agents/lab/benchmark/profiles/profile.ts";

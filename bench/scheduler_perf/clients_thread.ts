@@ -2,7 +2,7 @@
  * Runs the clients in their own thread. The two threads communicate only over HTTPS on loopback.
  */
 import type { ApiServer } from "../../agents/apiserver/mod.ts";
-import type { DataItem } from "../result.ts";
+import type { DataItem } from "../harness/result.ts";
 import type { ClientsNews, ClientsTask } from "./clients_worker.ts";
 import { NotServed } from "../../agents/lab/benchmark/workloads/object_writer.ts";
 import { StallMeter } from "./meters.ts";

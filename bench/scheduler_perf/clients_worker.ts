@@ -1,6 +1,6 @@
 /** The thread of a run's clients: the load and the scheduler, over HTTPS. */
 import { createHttpsClient, type HttpsClientOptions } from "../../agents/client/https.ts";
-import type { DataItem } from "../result.ts";
+import type { DataItem } from "../harness/result.ts";
 import { runClients } from "./clients.ts";
 import { NotServed } from "../../agents/lab/benchmark/workloads/object_writer.ts";
 import { Meters } from "./meters.ts";

@@ -7,8 +7,8 @@
 import type { UserInfo } from "../../agents/api/meta.ts";
 import { createInProcessClient } from "../../agents/client/in_process.ts";
 import { choice, file, integer, name, repeatable } from "../../store/base/flags/flag_types.ts";
-import { jsonFlag, readFlags } from "../flags.ts";
-import { type BenchResult, type DataItem, printTable, writeResult } from "../result.ts";
+import { JSON_FLAG, readFlags } from "../harness/flags.ts";
+import { type BenchResult, type DataItem, printTable, writeResult } from "../harness/result.ts";
 import { runClients } from "./clients.ts";
 import { runClientsThread } from "./clients_thread.ts";
 import { NotServed } from "../../agents/lab/benchmark/workloads/object_writer.ts";
@@ -184,10 +184,9 @@ async function main(): Promise<number> {
       "how everything talks to the API server: in its thread, or from another over HTTPS",
     ],
     "samples": [integer(1), "3", "times that each workload runs; the median counts"],
-    "json": jsonFlag("scheduler"),
+    "json": JSON_FLAG,
   }, workloads);
-  const { client, config, samples } = values;
-  const json = values.json ?? undefined;
+  const { client, config, json, samples } = values;
   const source = { config, testCases: await casesOf(config) };
   const runs = chosen(source, values.workload, client);
   if (runs.length === 0) {
@@ -201,7 +200,7 @@ async function main(): Promise<number> {
       ? await runWorkload(runs[0].selected, runs[0].client)
       : await runAll(runs, { samples, json, config });
     if (items.length > 0) report(items);
-    console.log(`written to ${await writeResult("scheduler", items, json)}`);
+    await writeResult(json, items);
     return 0;
   } catch (error) {
     if (!(error instanceof NotServed)) throw error;
@@ -215,7 +214,7 @@ async function runAll(
   runs: readonly Run[],
   { samples, json, config }: {
     readonly samples: number;
-    readonly json: string | undefined;
+    readonly json: string | null;
     readonly config: string | null;
   },
 ): Promise<readonly DataItem[]> {
@@ -227,7 +226,7 @@ async function runAll(
       if (items === null) continue;
       taken[index].push(items);
       // A full run takes minutes; an interrupted one keeps its results so far.
-      await writeResult("scheduler", medians(), json);
+      await writeResult(json, medians());
     }
   }
   return medians();

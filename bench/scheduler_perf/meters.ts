@@ -1,7 +1,7 @@
 /**
  * Measurements of a run other than throughput: attempts, event loop stalls, memory and CPU time.
  */
-import { type DataItem, summarize } from "../result.ts";
+import { type DataItem, summarize } from "../harness/result.ts";
 import { cpuSeconds, peakResidentBytes } from "../../agents/machine/process_usage.ts";
 
 const TICK_MILLIS = 2;

@@ -2,7 +2,7 @@
  * Selects one of several runs of a workload. Throughput, latencies and memory of a row are always
  * from the same run.
  */
-import type { DataItem } from "../result.ts";
+import type { DataItem } from "../harness/result.ts";
 
 /**
  * The run of median throughput; of an even number, the slower of the two in the middle.

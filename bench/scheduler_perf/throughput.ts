@@ -3,7 +3,7 @@
  * collector, it counts every second, including the first and idle ones. The mean is all pods over
  * the time from the first creation to the last binding.
  */
-import type { DataItem } from "../result.ts";
+import type { DataItem } from "../harness/result.ts";
 
 const WINDOW_MILLIS = 1000;
 /** A last window shorter than this is too coarse to be a sample of its own. */

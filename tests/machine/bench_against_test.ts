@@ -1,15 +1,14 @@
 /** Tests of `deno task bench NAME --against COMMIT`, in a small clone with its own bench. */
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
-import { compareTrees } from "../../bench/against.ts";
-import { projectRoot } from "../source_tree.ts";
+import { projectRoot, readSourceTree } from "../source_tree.ts";
 import { run } from "../system/cluster.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
 
 /** Its time is the product's cost multiplied by the harness's load. It logs each run. */
 const BENCH = `
-import { COST } from ${JSON.stringify("../agents/cost.ts")};
-import { LOAD } from ${JSON.stringify("../tests/load.ts")};
+import { COST } from ${JSON.stringify("../../agents/cost.ts")};
+import { LOAD } from ${JSON.stringify("../../tests/load.ts")};
 const [log, , json] = Deno.args;
 if (log === "--help") Deno.exit(0);
 if (log === "--fail") Deno.exit(3);
@@ -18,6 +17,17 @@ Deno.writeTextFileSync(log, COST + " ", { append: true });
 const item = { data: { Average: COST * LOAD }, unit: "ms", labels: { Name: "step" } };
 Deno.writeTextFileSync(json, JSON.stringify({ dataItems: [item] }));
 `;
+
+/** @returns the texts of the command and of all files that it imports, by path */
+function commandFiles(): Record<string, string> {
+  const tree = new Map(readSourceTree().map((file) => [file.path, file]));
+  const paths = new Set(["deno.json", "bench/main.ts"]);
+  for (const path of paths) {
+    for (const { isLocal, target } of tree.get(path)?.imports ?? []) if (isLocal) paths.add(target);
+  }
+  const read = (path: string) => Deno.readTextFileSync(join(projectRoot(), path));
+  return Object.fromEntries([...paths].map((path) => [path, read(path)]));
+}
 
 systemTest("bench --against alternates two products under the current load", ["git"], async () => {
   await using stack = new AsyncDisposableStack();
@@ -44,11 +54,18 @@ systemTest("bench --against alternates two products under the current load", ["g
     await git("add", ".");
     await git("commit", "-m", "change");
   };
-  const compare = (commit: string, flag: string) =>
-    compareTrees(root, "step.ts", { commit, rounds: 2, flags: [flag] });
+  const compare = async (commit: string, flag: string) => {
+    const { code, stdout, stderr } = await run(Deno.execPath(), [
+      ...["run", "-A", "-q", `--config=${root}/deno.json`, join(root, "bench/main.ts"), "dns"],
+      ...["--against", commit, "--against-runs=2", flag],
+    ]);
+    if (code !== 0) throw new Error(stderr);
+    return stdout;
+  };
+  write(commandFiles());
   await assert.rejects(compare("HEAD", ""), /needs a git clone/);
   await git("init");
-  await commit({ "deno.json": "{}", "agents/cost.ts": "export {};", ".gitignore": "log" });
+  await commit({ "agents/cost.ts": "export {};", ".gitignore": "log" });
   await commit({
     "agents/cost.ts": "export const COST = 6;",
     "tests/load.ts": "export const LOAD = 1;",
@@ -56,12 +73,10 @@ systemTest("bench --against alternates two products under the current load", ["g
   await commit({
     "agents/cost.ts": "export const COST = 2;",
     "tests/load.ts": "export const LOAD = 100;",
-    "bench/step.ts": BENCH,
+    "bench/node/dns.ts": BENCH,
   });
   const log = join(root, "log");
-  assert.deepEqual((await compare("HEAD~1", log)).slice(1), [
-    ["step", "ms", "600", "200", "3.00", "HEAD~1 / now, above 1 is better"],
-  ]);
+  assert.match(await compare("HEAD~1", log), /^step +ms +600 +200 +3\.00 +HEAD~1 \/ now, above/m);
   assert.equal(Deno.readTextFileSync(log), "6 2 2 6 ");
   assert.equal(await git("status", "--porcelain"), "");
   await assert.rejects(compare("HEAD~2", log), /does not load with the code of HEAD~2.*COST/s);

@@ -34,3 +34,13 @@ export async function buildGo(
   if (code !== 0) throw new Error(`failed to compile ${name}:\n${stderr}`);
   return program;
 }
+
+/** The same for all Go files of a directory. */
+export function buildGoDirectory(
+  name: string,
+  directory: string,
+  mode: "fast build" | "optimised",
+): Promise<string> {
+  const sources = [...Deno.readDirSync(directory)].filter(({ name }) => name.endsWith(".go"));
+  return buildGo(name, sources.map(({ name }) => join(directory, name)).sort(), mode);
+}

@@ -6,6 +6,8 @@
 import { Buffer } from "node:buffer";
 import { join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
+import { parseTask } from "../../agents/machine/start_command.ts";
+import { run } from "../../agents/package/files.ts";
 import { projectRoot } from "../source_tree.ts";
 import type { StartWay } from "./cluster.ts";
 
@@ -26,4 +28,14 @@ export async function storeProgramOf(release: Release, directory: string): Promi
   const { readable } = await Deno.open(packed);
   await Deno.writeFile(path, readable.pipeThrough(new DecompressionStream("gzip")));
   return path;
+}
+
+/** Writes the sources of a commit to the directory. */
+export async function unpackCommit(commit: string, directory: string): Promise<StartWay> {
+  const [tarball, sources] = [join(directory, `${commit}.tar`), join(directory, commit)];
+  await run(["git", "archive", `--prefix=${commit}/`, "-o", tarball, commit], projectRoot());
+  await run(["tar", "-xf", tarball], directory);
+  const { tasks } = JSON.parse(await Deno.readTextFile(join(sources, "deno.json")));
+  const { command, environment } = parseTask(tasks.balsa, sources, []);
+  return { command, env: environment };
 }

@@ -6,7 +6,7 @@ import { nodes as nodeResource } from "../../../agents/api/resources.ts";
 import { createHttpsClient } from "../../../agents/client/https.ts";
 import { shellWord } from "../../../agents/api/text/shell_word.ts";
 import { parseYaml } from "../../../agents/api/text/yaml.ts";
-import { testKubernetes, withKubernetes } from "../../../bench/apiserver/kubernetes.ts";
+import { testKubernetes, withKubernetes } from "../../system/peer_kubernetes.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { until } from "../../until.ts";
 import { startBareKubernetes } from "../../system/bare_kubernetes.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { configMaps, namespaces } from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
-import { mainThreadSeconds, residentBytes } from "../../../bench/process_usage.ts";
+import { mainThreadSeconds, residentBytes } from "../../../agents/machine/process_usage.ts";
 import { clientOf, HOLLOW, withCluster } from "../../system/cluster.ts";
 import { systemTest } from "../../system/tools.ts";
 import { untilPasses } from "../../until.ts";

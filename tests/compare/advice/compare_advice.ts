@@ -10,7 +10,7 @@ import { defaultProfileOf } from "../../../agents/lab/fork/earlier_balance.ts";
 import { Fork } from "../../../agents/lab/fork/fork.ts";
 import { nameOf } from "../../../agents/lab/fork/image.ts";
 import { toOrigin } from "../../../agents/lab/fork/import_objects.ts";
-import { versionOf } from "../../../bench/apiserver/kubernetes.ts";
+import { versionOf } from "../../system/peer_kubernetes.ts";
 import { programOf } from "../../system/bare_kubernetes.ts";
 import { RealCluster } from "./real_actions.ts";
 import { RealPlane } from "./real_plane.ts";

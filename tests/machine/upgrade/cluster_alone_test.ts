@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { unpackCommit } from "../../../bench/up_archive.ts";
+import { unpackCommit } from "../../system/releases.ts";
 import { projectRoot } from "../../source_tree.ts";
 import type { BalancedWrite } from "../../system/servers/balanced_writer.ts";
 import { systemTest } from "../../system/tools.ts";

@@ -1,0 +1,241 @@
+/**
+ * The two sides of the store's bench: Balsa's members and etcd's, each in processes of their own.
+ * Each server has its own data directory and runs with fsync. Processes and directories are removed
+ * afterwards.
+ */
+import { join } from "node:path";
+import { freePort } from "../../tests/free_port.ts";
+import type { CertificateFiles } from "../../tests/system/store/certificates.ts";
+import { type ThreadUse, ThreadWatch } from "./store_metrics.ts";
+
+const READY_MILLIS = 120_000;
+const ROOT = join(import.meta.dirname!, "../..");
+const SERVER = "store/server.ts";
+
+export type SideName = "Balsa" | "etcd";
+
+export interface Side {
+  readonly name: SideName;
+  /** Program and its first arguments. */
+  readonly command: readonly [string, ...string[]];
+}
+
+/** One process and where it serves. */
+export interface ServingMember {
+  readonly port: number;
+  readonly pid: number;
+}
+
+/** Balsa as its users start it, by the task `store`. @param denoFlags for a profile */
+export function balsaSide(denoFlags: readonly string[] = []): Side {
+  const { tasks } = JSON.parse(Deno.readTextFileSync(join(ROOT, "deno.json")));
+  // The command can follow variables, such as DENO_TLS_CA_STORE=system.
+  const [, run, ...words] = String(tasks.store).split(" ").filter((word) => !/^\w+=/.test(word));
+  const flags = words.filter((word) => word !== SERVER);
+  const server = [join(ROOT, SERVER), "--log-level", "error"];
+  return { name: "Balsa", command: [Deno.execPath(), run, ...flags, ...denoFlags, ...server] };
+}
+
+/** @param path of the etcd program */
+export function etcdSide(path: string): Side {
+  return { name: "etcd", command: [path, "--logger", "zap", "--log-level", "fatal"] };
+}
+
+/** @returns `etcd 3.5.16`, from a running member: not every build has `--version` */
+export async function etcdVersion(path: string): Promise<string> {
+  const servers = await Servers.start(etcdSide(path));
+  try {
+    const response = await fetch(`http://127.0.0.1:${servers.port}/version`);
+    return `etcd ${(await response.json()).etcdserver}`;
+  } finally {
+    await servers.stop();
+  }
+}
+
+interface Place {
+  readonly name: string;
+  readonly directory: string;
+  readonly clientPort: number;
+  readonly peerPort: number;
+  /** A second port for clients, which need a certificate there. */
+  readonly tls?: { readonly port: number; readonly files: CertificateFiles };
+}
+
+/** A group of members of one side on fresh directories. */
+export class Servers {
+  readonly #side: Side;
+  readonly #root: string;
+  readonly #places: readonly Place[];
+  readonly #flags: readonly string[];
+  #processes: Deno.ChildProcess[] = [];
+  #watches: ThreadWatch[] = [];
+  #threadUse: ThreadUse[] = [];
+
+  private constructor(
+    side: Side,
+    parts: { root: string; places: readonly Place[]; flags: readonly string[] },
+  ) {
+    this.#side = side;
+    this.#root = parts.root;
+    this.#places = parts.places;
+    this.#flags = parts.flags;
+  }
+
+  /**
+   * Starts a group and waits until each member serves.
+   * @param options.members how many, default 1
+   * @param options.flags of etcd, which both sides understand
+   * @param options.tls for `tlsPort`
+   */
+  static async start(
+    side: Side,
+    options: {
+      readonly members?: number;
+      readonly flags?: readonly string[];
+      readonly tls?: CertificateFiles;
+    } = {},
+  ): Promise<Servers> {
+    const root = await Deno.makeTempDir({ prefix: "balsa-bench-" });
+    const places = Array.from({ length: options.members ?? 1 }, (_, i) => ({
+      name: `m${i + 1}`,
+      directory: join(root, `m${i + 1}`),
+      clientPort: freePort(),
+      peerPort: freePort(),
+      tls: options.tls && { port: freePort(), files: options.tls },
+    }));
+    const servers = new Servers(side, { root, places, flags: options.flags ?? [] });
+    await servers.run();
+    return servers;
+  }
+
+  get members(): ServingMember[] {
+    return this.#processes.map(({ pid }, i) => ({ pid, port: this.#places[i].clientPort }));
+  }
+
+  get port(): number {
+    return this.#places[0].clientPort;
+  }
+
+  get side(): SideName {
+    return this.#side.name;
+  }
+
+  /** @returns the leader's port for clients with TLS */
+  async tlsPort(): Promise<number> {
+    for (const { clientPort, tls } of this.#places) {
+      const metrics = await (await fetch(`http://127.0.0.1:${clientPort}/metrics`)).text();
+      if (/^etcd_server_is_leader 1/m.test(metrics)) return tls!.port;
+    }
+    throw new Error("no member is the leader");
+  }
+
+  get isWritingSnapshot(): boolean {
+    return this.side === "Balsa" &&
+      this.#places.some(({ directory }) =>
+        [...Deno.readDirSync(join(directory, "snapshots"))].some(({ name }) =>
+          name.endsWith(".tmp")
+        )
+      );
+  }
+
+  /** @returns a field of a file in /proc/PID, summed over the members */
+  sum(file: "io" | "status", field: string): number {
+    const line = new RegExp(`^${field}:\\s*(\\d+)`, "m");
+    const read = (pid: number) => Deno.readTextFileSync(`/proc/${pid}/${file}`);
+    return this.members.reduce((sum, { pid }) => sum + Number(line.exec(read(pid))![1]), 0);
+  }
+
+  get pid(): number {
+    return this.#processes[0].pid;
+  }
+
+  /** Starts every member, again after `halt`. @returns milliseconds until all serve */
+  async run(): Promise<number> {
+    const started = performance.now();
+    this.#processes = this.#places.map((place) => this.#spawn(place));
+    try {
+      for (const { clientPort } of this.#places) await untilServing(clientPort);
+    } catch (error) {
+      await this.stop();
+      throw error;
+    }
+    const elapsed = performance.now() - started;
+    if (this.#side.name === "Balsa") {
+      const watches = this.members.map(({ port, pid }) => ThreadWatch.start(port, pid));
+      this.#watches = await Promise.all(watches);
+    }
+    return elapsed;
+  }
+
+  /** The activity of each Balsa thread between a start and the following stop; empty for etcd. */
+  get threadUse(): readonly ThreadUse[] {
+    return this.#threadUse;
+  }
+
+  /** Ends every process as a user would; data stays. */
+  async halt(): Promise<void> {
+    for (const watch of this.#watches.splice(0)) this.#threadUse.push(await watch.end());
+    const running = this.#processes.splice(0);
+    for (const process of running) process.kill("SIGTERM");
+    for (const process of running) await process.status;
+  }
+
+  /** Ends everything and removes the data. */
+  async stop(): Promise<void> {
+    await this.halt();
+    await Deno.remove(this.#root, { recursive: true });
+  }
+
+  #spawn(place: Place): Deno.ChildProcess {
+    const [program, ...first] = this.#side.command;
+    const client = `http://127.0.0.1:${place.clientPort}`;
+    const peer = `http://127.0.0.1:${place.peerPort}`;
+    const cluster = this.#places.map(({ name, peerPort }) =>
+      `${name}=http://127.0.0.1:${peerPort}`
+    );
+    const flags: readonly (readonly [string, string])[] = [
+      ["name", place.name],
+      ["data-dir", place.directory],
+      ...listenFlags(this.#side, client, place.tls),
+      ["advertise-client-urls", client],
+      ["listen-peer-urls", peer],
+      ["initial-advertise-peer-urls", peer],
+      ["initial-cluster", cluster.join(",")],
+      ["quota-backend-bytes", String(8 * 2 ** 30)],
+    ];
+    return new Deno.Command(program, {
+      args: [...first, ...flags.flatMap(([name, value]) => [`--${name}`, value]), ...this.#flags],
+      stdin: "null",
+      stdout: "null",
+      // grpc-go complains for each call that h2load abandons at its end.
+      stderr: this.#side.name === "etcd" ? "null" : "inherit",
+    }).spawn();
+  }
+}
+
+function listenFlags(side: Side, plain: string, tls: Place["tls"]): [string, string][] {
+  if (tls === undefined) return [["listen-client-urls", plain]];
+  const secure = `https://127.0.0.1:${tls.port}`;
+  // etcd serves gRPC with TLS faster if other requests have a port of their own.
+  const urls: [string, string][] = side.name === "etcd"
+    ? [["listen-client-urls", secure], ["listen-client-http-urls", plain]]
+    : [["listen-client-urls", `${secure},${plain}`]];
+  const { ca, cert, key } = tls.files;
+  return [...urls, ["cert-file", cert], ["key-file", key], ["trusted-ca-file", ca]];
+}
+
+/** Both servers respond to `/health` with 200 once they have a leader and serve reads. */
+async function untilServing(port: number): Promise<void> {
+  const deadline = performance.now() + READY_MILLIS;
+  for (;;) {
+    try {
+      const response = await fetch(`http://127.0.0.1:${port}/health`);
+      const text = await response.text();
+      if (response.ok && text.includes("true")) return;
+    } catch {
+      // Not listening yet.
+    }
+    if (performance.now() > deadline) throw new Error(`nothing serves on port ${port}`);
+    await new Promise((resolve) => setTimeout(resolve, 10));
+  }
+}

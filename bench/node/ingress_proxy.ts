@@ -1,0 +1,54 @@
+/**
+ * The ingress proxy in a process of its own, over an API server in memory, for benches. Prints the
+ * port of HTTPS once its routes are in use; ends with its input.
+ * Arguments: the backend's port, files of a certificate and its key.
+ */
+import type { KubeObject } from "../../agents/api/meta.ts";
+import { endpointSlices, ingressClasses, ingresses, services } from "../../agents/api/resources.ts";
+import { systemClock } from "../../agents/machine/clock.ts";
+import { runIngress } from "../../agents/addons/ingress/run.ts";
+import { MemoryApi } from "../../tests/fakes/memory_api.ts";
+
+const [port, certificateFile, keyFile] = Deno.args;
+const HOST = "127.0.0.1";
+const metadata = { name: "web", namespace: "default" };
+const client = new MemoryApi(systemClock).client();
+const backend = { service: { name: "web", port: { number: 80 } } };
+
+await client.create(ingressClasses, {
+  metadata: { name: "balsa" },
+  spec: { controller: "balsa.dev/ingress" },
+} as KubeObject);
+await client.create(services, { metadata, spec: { ports: [{ port: 80 }] } } as KubeObject);
+await client.create(endpointSlices, {
+  metadata: { ...metadata, labels: { "kubernetes.io/service-name": "web" } },
+  ports: [{ port: Number(port) }],
+  endpoints: [{ addresses: [HOST] }],
+} as KubeObject);
+await client.create(ingresses, {
+  metadata,
+  spec: {
+    ingressClassName: "balsa",
+    rules: [{ http: { paths: [{ path: "/", pathType: "Prefix", backend }] } }],
+  },
+} as KubeObject);
+
+const ingress = await runIngress({
+  client,
+  clock: systemClock,
+  log: (_, message, fields) => console.error(message, fields),
+  listenAddress: HOST,
+  httpPort: 0,
+  httpsPort: 0,
+  fallback: {
+    certificate: await Deno.readTextFile(certificateFile),
+    key: await Deno.readTextFile(keyFile),
+  },
+  publishedAddresses: [HOST],
+  trusted: [],
+  isLeading: () => false,
+});
+await ingress.ready;
+console.log(ingress.httpsPort);
+await Deno.stdin.readable.pipeTo(new WritableStream());
+Deno.exit(0);

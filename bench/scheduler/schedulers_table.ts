@@ -1,0 +1,94 @@
+/** The tables of `bench/scheduler/schedulers.ts`, in Markdown. */
+import { formatNumber } from "../harness/format_number.ts";
+import type { DataItem } from "../harness/result.ts";
+
+const line = (cells: readonly string[]) => `| ${cells.join(" | ")} |\n`;
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  return [head, head.map(() => "---"), ...rows].map(line).join("");
+}
+
+/** With the sizes that parameters have changed. */
+function nameOf({ labels: { Name } }: DataItem): string {
+  const [name, ...changes] = Name.split(" ");
+  const sizes = /initNodes=(\d+).*(?:measurePods|jobs)=(\d+)/.exec(changes.join());
+  return sizes === null ? name : name.replace(/\/\d+Nodes_\d+/, `/${sizes[1]}Nodes_${sizes[2]}`);
+}
+
+/** False if the run has failed, or ended with waiting pods. */
+export function isComplete({ data }: DataItem): boolean {
+  return data.unbound_pods === 0;
+}
+
+const percent = ({ data }: DataItem) => `${Math.round(data.control_plane_percent)} %`;
+
+export function formatSchedulers(items: readonly DataItem[]): string {
+  const own = items.filter(({ labels }) => labels.Server === "Balsa");
+  const all = table(
+    [
+      ...["workload", "scheduler", "pods/s", "p99 ms", "CPU µs per pod", "MiB"],
+      ...["requests per pod", "violations", "control plane's share"],
+    ],
+    own.map((item, at) => {
+      const { data, labels } = item;
+      const name = own[at - 1]?.labels.Name === labels.Name ? "" : nameOf(item);
+      if (!isComplete(item)) return [name, labels.Scheduler, "incomplete", ...Array(6).fill("")];
+      return [
+        name,
+        labels.Scheduler + (/was the bottleneck/.test(labels.Warnings) ? " †" : ""),
+        ...[data.Average, data.latency_p99_ms, data.scheduler_cpu_micros].map(formatNumber),
+        ...[data.scheduler_peak_mib, data.requests_per_pod].map(formatNumber),
+        String(data.violations),
+        percent(item),
+      ];
+    }),
+  );
+  const tried = items.filter((item) => !own.includes(item)).map((peer) => {
+    const { Name, Scheduler } = peer.labels;
+    return [
+      own.find(({ labels }) => labels.Name === Name && labels.Scheduler === Scheduler)!,
+      peer,
+    ];
+  });
+  const pairs = tried.filter((pair) => pair.every(isComplete));
+  const omitted = tried.filter((pair) => !pairs.includes(pair)).map(([item]) => nameOf(item));
+  const isDisturbed = items.some(({ labels }) => /other processes/.test(labels.Warnings));
+  const note = [
+    omitted.length > 0 && `Not compared, because a run was incomplete: ${omitted.join(", ")}.`,
+    isDisturbed && "**Other processes were using the machine: compare CPU times, not speeds.**",
+  ].map((text) => text ? `\n${text}\n` : "").join("");
+  if (pairs.length === 0) return all + note;
+  const rankOf = (side: number, { data }: DataItem) =>
+    1 + pairs.filter((pair) => pair[side].data.Average > data.Average).length;
+  const both = table(
+    [
+      ...["kube-scheduler on", "Balsa, pods/s", "kube-apiserver", "ratio", "ranks"],
+      ...["control plane: CPU µs per pod", "its share"],
+    ],
+    pairs.map((pair) => [
+      nameOf(pair[0]),
+      ...pair.map(({ data }) => formatNumber(data.Average)),
+      `${(pair[0].data.Average / pair[1].data.Average).toFixed(1)}×`,
+      pair.map((item, side) => rankOf(side, item)).join(" / "),
+      pair.map(({ data }) => formatNumber(data.control_plane_cpu_micros)).join(" / "),
+      pair.map(percent).join(" / "),
+    ]),
+  );
+  return `${all}\n${both}${conclusionOf(pairs)}${note}`;
+}
+
+/** @param pairs each workload on Balsa and on kube-apiserver */
+function conclusionOf(pairs: readonly (readonly DataItem[])[]): string {
+  if (pairs.length < 2) return "";
+  const speeds = pairs.map((pair) => pair.map(({ data }) => data.Average));
+  const ratios = speeds.map(([own, peer]) => own / peer);
+  const [least, most] = [Math.min(...ratios), Math.max(...ratios)].map((it) => it.toFixed(1));
+  const agreements = speeds.flatMap((a, at) =>
+    speeds.slice(at + 1).map((b) => a[0] > b[0] === a[1] > b[1])
+  );
+  const changed = agreements.filter((isSame) => !isSame).length;
+  const ranking = changed === 0
+    ? "The workloads rank the same on both servers."
+    : `The workloads rank differently: ${changed} of ${agreements.length} pairs change their order.`;
+  return `\nkube-scheduler's throughput on Balsa is ${least} to ${most} times that on kube-apiserver.\n${ranking}\n`;
+}

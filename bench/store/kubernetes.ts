@@ -1,0 +1,252 @@
+/**
+ * Claim: the store needs less CPU time than etcd for the requests of kube-apiserver, over mutual TLS
+ * and with fsync. Each sample starts a new member, and the sides alternate. Writes tables and
+ * bench/results/store_kubernetes.json.
+ */
+import { cpuUsage } from "node:process";
+import { boolean, file, integer } from "../../store/base/flags/flag_types.ts";
+import { type CertificateFiles, writeCertificates } from "../../tests/system/store/certificates.ts";
+import { requireTool } from "../../tests/system/tools.ts";
+import { JSON_FLAG, onlyFlag, readFlags } from "../harness/flags.ts";
+import { clientTables, QUICK_RUN } from "../readme.ts";
+import { type DataItem, printTable, summarize, writeResult } from "../harness/result.ts";
+import { CpuMeter, untilIdle } from "./cpu.ts";
+import { Calls, type Endpoint, FULL_LOAD, type Requests } from "./kubernetes_calls.ts";
+import { PAGE_KEYS, Pods, PodWatch } from "./kubernetes_pods.ts";
+import { FULL_STORE_PODS, measureFullStore, SIZE_FIGURES } from "./kubernetes_size.ts";
+import { balsaSide, etcdSide, etcdVersion, Servers, type Side } from "../harness/store_servers.ts";
+
+/** Requests of a row: before the measurement, at the maximum load, at half of it, one at a time. */
+export type Phases = readonly [warmUp: number, most: number, half: number, oneClient: number];
+
+const FULL: Phases = [3_000, 16_000, 5_000, 1_000];
+/** Small enough for a test. */
+export const QUICK: Phases = [100, 400, 100, 20];
+export const QUICK_PODS = 1_000;
+
+interface Row {
+  readonly id: string;
+  readonly name: string;
+  readonly requestsOf: (pods: Pods) => Requests;
+  /** Factor for the number of requests, of a row that only reads. */
+  readonly repeats?: number;
+  /** Calls in progress per connection; default 32. */
+  readonly inProgress?: number;
+  readonly isWatched?: boolean;
+  /** Its write calls are those to files: etcd's include the responses, which are short here. */
+  readonly countsWrites?: boolean;
+  /** Default 1. */
+  readonly members?: number;
+}
+
+/** In the order in which they run; the first of a group of members creates the others' keys. */
+const ROWS: readonly Row[] = [
+  { id: "create", name: "create a pod", requestsOf: (pods) => pods.create(), countsWrites: true },
+  { id: "get", name: "get a pod", requestsOf: (pods) => pods.get(), repeats: 1.5 },
+  {
+    id: "list",
+    name: `list a page of ${PAGE_KEYS} pods`,
+    requestsOf: (pods) => pods.list(),
+    repeats: 0.008,
+    inProgress: 1,
+  },
+  { id: "update", name: "update a pod", requestsOf: (pods) => pods.update(), countsWrites: true },
+  {
+    id: "update-watched",
+    name: "update a pod, watched with prev_kv",
+    requestsOf: (pods) => pods.update(),
+    isWatched: true,
+  },
+  {
+    id: "delete-watched",
+    name: "delete a pod, watched with prev_kv",
+    requestsOf: (pods) => pods.delete(),
+    isWatched: true,
+  },
+  {
+    id: "create-three",
+    name: "create a pod, three members",
+    requestsOf: (pods) => pods.create(),
+    members: 3,
+  },
+];
+
+const CHOICES = [
+  ...ROWS,
+  { id: "size", name: "a store with --pods: its restart, and latency during a snapshot" },
+];
+
+/** If the load generator's thread is busier than this, it can limit the rate. */
+const BUSY_SHARE = 0.9;
+
+export interface KubernetesBenchOptions {
+  readonly phases: Phases;
+  /** In the store of the row "size". */
+  readonly pods: number;
+  readonly samples: number;
+  /** Balsa, and optionally its peer. */
+  readonly sides: readonly Side[];
+  /** Empty = all rows. */
+  readonly only: readonly string[];
+  readonly say: (line: string) => void;
+}
+
+type Sample = DataItem["data"];
+
+/** Errors: rejects if a request fails, or if a watch event is missing. */
+export async function benchStoreKubernetes(options: KubernetesBenchOptions): Promise<DataItem[]> {
+  const { only, phases, sides } = options;
+  const isChosen = (id: string) => only.length === 0 || only.includes(id);
+  await using stack = new AsyncDisposableStack();
+  const directory = await Deno.makeTempDir({ prefix: "balsa-bench-" });
+  stack.defer(() => Deno.remove(directory, { recursive: true }));
+  const run = { ...options, files: await writeCertificates(directory) };
+  const items: DataItem[] = [];
+  for (const [members, rows] of Map.groupBy(ROWS, ({ members = 1 }) => members)) {
+    if (!rows.some(({ id }) => isChosen(id))) continue;
+    const needed = rows.filter(({ id }, i) => i === 0 || isChosen(id));
+    const found = await measureRows(run, members, needed);
+    items.push(...found.filter((_, i) => isChosen(needed[i].id)));
+  }
+  if (isChosen("size")) items.push(...await measureSize(run));
+  const peer = sides.length > 1 ? { Peer: await etcdVersion(sides[1].command[0]) } : undefined;
+  const prefix = phases === QUICK ? QUICK_RUN : "";
+  return items.map((item) => ({ ...item, labels: { Name: prefix + item.labels.Name, ...peer } }));
+}
+
+type Run = KubernetesBenchOptions & { readonly files: CertificateFiles };
+
+/** Measures new members of each side alternately. @returns the samples by side */
+async function sampleSides<T>(
+  { files, samples, say, sides }: Run,
+  members: number,
+  measure: (servers: Servers, endpoint: Endpoint) => Promise<T>,
+): Promise<T[][]> {
+  const [ca, cert, key] = [files.ca, files.cert, files.key].map(Deno.readTextFileSync);
+  const flags = ["--client-cert-auth"];
+  const found = sides.map((): T[] => []);
+  for (let sample = 1; sample <= samples; sample++) {
+    for (const [i, side] of sides.entries()) {
+      say(`${side.name}: sample ${sample} of ${samples}`);
+      const servers = await Servers.start(side, { tls: files, flags, members });
+      try {
+        const endpoint = { port: await servers.tlsPort(), tls: { ca, cert, key } };
+        found[i].push(await measure(servers, endpoint));
+      } finally {
+        await servers.stop();
+      }
+    }
+  }
+  return found;
+}
+
+async function measureRows(run: Run, members: number, rows: readonly Row[]): Promise<DataItem[]> {
+  const { phases, say } = run;
+  const found = await sampleSides(run, members, async (servers, endpoint) => {
+    const pods = new Pods(phases.reduce((sum, count) => sum + count));
+    const samples: Sample[] = [];
+    for (const row of rows) {
+      samples.push(await measureRow(row, { servers, endpoint, pods, phases }));
+    }
+    return samples;
+  });
+  return rows.map((row, at) => {
+    const [ours, theirs = []] = found.map((samples) => samples.map((sample) => sample[at]));
+    const data = combine(ours, theirs);
+    const busy = `${Math.round(data.LoadBusy * 100)} %`;
+    const warning = data.LoadBusy > BUSY_SHARE ? ", and might have limited the rate" : "";
+    say(`${row.name}: with Balsa the load generator used ${busy} of a core${warning}`);
+    return { data, unit: "requests/s", labels: { Name: row.name } };
+  });
+}
+
+async function measureSize(run: Run): Promise<DataItem[]> {
+  const found = await sampleSides(run, 1, (...to) => measureFullStore(...to, run.pods));
+  return Object.entries(SIZE_FIGURES).flatMap(([figure, [name, unit]]) => {
+    const [ours, theirs = []] = found.map((samples) =>
+      samples.flatMap((sample: Sample) => sample[figure] ?? [])
+    );
+    if (ours.length === 0) return [];
+    const data = summarize(ours);
+    const Peer = summarize(theirs).Perc50;
+    const peer = theirs.length === 0 ? undefined : { Peer, Ratio: Peer / data.Perc50 };
+    const Name = `${run.pods.toLocaleString("en")} pods: ${name}, ${unit}`;
+    return [{ data: { ...data, Cost: data.Perc50, ...peer }, unit, labels: { Name } }];
+  });
+}
+
+async function measureRow(
+  { requestsOf, repeats = 1, inProgress = FULL_LOAD.inProgress, isWatched, countsWrites }: Row,
+  parts: { servers: Servers; endpoint: Endpoint; pods: Pods; phases: Phases },
+): Promise<Sample> {
+  const { servers, endpoint, pods, phases } = parts;
+  const [warmUp, most, half, oneClient] = phases.map((count) =>
+    Math.max(20, Math.round(count * repeats))
+  );
+  using watch = isWatched ? await PodWatch.start(endpoint) : null;
+  using calls = await Calls.open(endpoint, requestsOf(pods));
+  const run: Calls["run"] = async (count, pace) => {
+    const latencies = await calls.run(count, pace);
+    await watch?.received(calls.sent);
+    return latencies;
+  };
+  await run(warmUp, { ...FULL_LOAD, inProgress });
+  await untilIdle(servers);
+  const written = servers.sum("io", "wchar");
+  const [meter, own, started] = [new CpuMeter(servers), cpuUsage(), performance.now()];
+  await run(most, { ...FULL_LOAD, inProgress });
+  const [micros, { user, system }] = [(performance.now() - started) * 1000, cpuUsage(own)];
+  await untilIdle(servers);
+  const [ThreadMicros, CpuMicros] = meter.per(most);
+  const Rate = most / micros * 1e6;
+  const WrittenKb = (servers.sum("io", "wchar") - written) / most / 1000;
+  const MembersMb = servers.sum("status", "VmRSS") / 1000;
+  return {
+    ...{ Rate, ThreadMicros, CpuMicros, MembersMb, LoadBusy: (user + system) / micros },
+    ...countsWrites ? { WrittenKb } : {},
+    ...percentiles("HalfLoad", await run(half, { perSecond: Rate / 2 })),
+    ...percentiles("OneClient", await run(oneClient, { connections: 1, inProgress: 1 })),
+  };
+}
+
+function percentiles(name: string, latencies: readonly number[]): Sample {
+  const { Perc50, Perc99 } = summarize(latencies);
+  return { [`${name}Perc50`]: Perc50, [`${name}Perc99`]: Perc99 };
+}
+
+/** @returns the medians of both sides; a ratio above 1 is in Balsa's favour */
+function combine(ours: readonly Sample[], theirs: readonly Sample[]): Sample {
+  const data = summarize(ours.map(({ Rate }) => Rate));
+  for (const [prefix, samples] of [["", ours], ["Peer", theirs]] as const) {
+    for (const name of Object.keys(samples[0] ?? {})) {
+      data[prefix + name] = summarize(samples.map((sample) => sample[name])).Perc50;
+    }
+  }
+  if (theirs.length === 0) return data;
+  const CpuRatio = data.PeerCpuMicros / data.CpuMicros;
+  if ("WrittenKb" in data) data.WrittenRatio = data.PeerWrittenKb / data.WrittenKb;
+  return { ...data, Peer: data.PeerRate, Ratio: data.Rate / data.PeerRate, CpuRatio };
+}
+
+if (import.meta.main) {
+  const values = readFlags("store_kubernetes", {
+    "peer": [file, "", "etcd program, 3.5.8 or later (default: the tests' etcd 3.5)"],
+    "alone": [boolean, "false", "measure no peer"],
+    "only": onlyFlag(CHOICES),
+    "pods": [integer(1_000), String(FULL_STORE_PODS), "pods of 6 kB on average in the row size"],
+    "quick": [boolean, "false", "small rows, which show that the bench works"],
+    "samples": [integer(1), "3", "times that each row is measured; the median counts"],
+    "json": JSON_FLAG,
+  }, CHOICES);
+  const { only, quick, samples } = values;
+  const peers = values.alone ? [] : [etcdSide(values.peer ?? requireTool("etcd-3.5"))];
+  const [phases, sides] = [quick ? QUICK : FULL, [balsaSide(), ...peers]];
+  const pods = quick ? QUICK_PODS : values.pods;
+  const options = { phases, pods, samples, sides, only, say: console.log };
+  const items = await benchStoreKubernetes(options);
+  for (const table of clientTables(items)) {
+    console.log();
+    printTable(table);
+  }
+  await writeResult(values.json, items);
+}

@@ -1,0 +1,163 @@
+/** The peer: a new kube-apiserver with its etcd, which syncs its writes; without controllers. */
+import { generateKeyPairSync } from "node:crypto";
+import { dirname, join } from "node:path";
+import { namespaces } from "../../agents/api/resources.ts";
+import {
+  issueCertificate,
+  makeAuthority,
+  type PemPair,
+} from "../../agents/apiserver/auth/certificates.ts";
+import { createHttpsClient } from "../../agents/client/https.ts";
+import { freePort } from "../free_port.ts";
+import { requireTool } from "./tools.ts";
+
+/** Paths of the programs. */
+export interface Kubernetes {
+  readonly apiserver: string;
+  readonly etcd: string;
+  /** Started only for the row that needs it. */
+  readonly scheduler: string;
+}
+
+export interface RunningKubernetes {
+  readonly server: string;
+  readonly ca: string;
+  readonly token: string;
+  /** Has an admin's client certificate. */
+  readonly kubeconfig: string;
+  readonly pids: readonly number[];
+  readonly startScheduler: () => void;
+}
+
+type Access = Pick<RunningKubernetes, "server" | "ca" | "token">;
+
+interface Credentials {
+  readonly ca: string;
+  readonly token: string;
+  readonly admin: PemPair;
+  readonly flags: readonly string[];
+}
+
+const START_MILLIS = 300_000;
+/** Without the default limit of 50 requests per second, as in scheduler_perf. */
+export const SCHEDULER_FLAGS = [
+  ...["--leader-elect=false", "--secure-port=0"],
+  ...["--kube-api-qps=5000", "--kube-api-burst=5000"],
+];
+
+/** The programs of the tests, except for those that are given. */
+export function testKubernetes(
+  apiserver: string = requireTool("kube-apiserver"),
+  etcd: string = requireTool("etcd-3.5"),
+): Kubernetes {
+  return { apiserver, scheduler: join(dirname(apiserver), "kube-scheduler"), etcd };
+}
+
+/** @param program a component of Kubernetes */
+export async function versionOf(program: string): Promise<string> {
+  const { stdout } = await new Deno.Command(program, { args: ["--version"] }).output();
+  return /\d+\.\d+\.\d+/.exec(new TextDecoder().decode(stdout))?.[0] ?? "?";
+}
+
+/**
+ * @param moreFlags of kube-apiserver
+ * Errors: rejects if the server does not become ready.
+ */
+export async function withKubernetes<T>(
+  programs: Kubernetes,
+  use: (running: RunningKubernetes) => Promise<T>,
+  moreFlags: readonly string[] = [],
+): Promise<T> {
+  const directory = await Deno.makeTempDir({ prefix: "balsa-bench-kubernetes-" });
+  const children: Deno.ChildProcess[] = [];
+  const run = (program: string, args: string[]) => {
+    children.push(new Deno.Command(program, { args, stdout: "null", stderr: "null" }).spawn());
+  };
+  try {
+    const [etcd, peer] = [1, 2].map(() => `http://127.0.0.1:${freePort()}`);
+    run(programs.etcd, [
+      ...[`--data-dir=${directory}/etcd`, `--initial-cluster=default=${peer}`],
+      ...[`--listen-client-urls=${etcd}`, `--advertise-client-urls=${etcd}`],
+      ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
+    ]);
+    const port = freePort();
+    const { flags, admin, ...credentials } = await writeCredentials(directory);
+    run(programs.apiserver, [
+      ...[`--etcd-servers=${etcd}`, "--bind-address=127.0.0.1", `--secure-port=${port}`],
+      ...["--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none"],
+      ...["--authorization-mode=Node,RBAC", "--service-cluster-ip-range=10.96.0.0/16", ...flags],
+      ...moreFlags,
+    ]);
+    const pids = children.map(({ pid }) => pid);
+    const side = { server: `https://127.0.0.1:${port}`, ...credentials, pids };
+    await untilReady(side);
+    const kubeconfig = writeKubeconfig(directory, side, admin);
+    const startScheduler = () => {
+      run(programs.scheduler, [`--kubeconfig=${kubeconfig}`, ...SCHEDULER_FLAGS]);
+      pids.push(children.at(-1)!.pid);
+    };
+    return await use({ ...side, kubeconfig, startScheduler });
+  } finally {
+    for (const child of children) {
+      await Promise.try(() => child.kill("SIGKILL")).catch(() => {});
+      await child.status;
+    }
+    await Deno.remove(directory, { recursive: true });
+  }
+}
+
+async function writeCredentials(directory: string): Promise<Credentials> {
+  const write = (name: string, text: string) => {
+    Deno.writeTextFileSync(join(directory, name), text, { mode: 0o600 });
+    return join(directory, name);
+  };
+  const validity = { nowMillis: Date.now(), lifetimeMillis: 86_400_000 };
+  const authority = await makeAuthority({ commonName: "bench", ...validity });
+  const request = { subject: { commonName: "peer" }, names: ["127.0.0.1"], ...validity };
+  const serving = await issueCertificate(authority, { ...request, usage: "server" });
+  const subject = { commonName: "kubernetes-admin", organizations: ["system:masters"] };
+  const admin = await issueCertificate(authority, { subject, usage: "client", ...validity });
+  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const signing = write("sa.key", privateKey.export({ type: "sec1", format: "pem" }).toString());
+  const token = crypto.randomUUID();
+  const flags = [
+    `--tls-cert-file=${write("tls.crt", serving.certificate)}`,
+    `--tls-private-key-file=${write("tls.key", serving.key)}`,
+    `--client-ca-file=${write("ca.crt", authority.certificate)}`,
+    `--token-auth-file=${write("tokens.csv", `${token},bench,1,system:masters\n`)}`,
+    "--service-account-issuer=https://kubernetes.default.svc",
+    ...[`--service-account-key-file=${signing}`, `--service-account-signing-key-file=${signing}`],
+  ];
+  return { ca: authority.certificate, token, admin, flags };
+}
+
+function writeKubeconfig(directory: string, { server, ca }: Access, admin: PemPair): string {
+  const user = {
+    "client-certificate-data": btoa(admin.certificate),
+    "client-key-data": btoa(admin.key),
+  };
+  const kubeconfig = {
+    ...{ apiVersion: "v1", kind: "Config", "current-context": "peer" },
+    clusters: [{ name: "peer", cluster: { server, "certificate-authority-data": btoa(ca) } }],
+    users: [{ name: "peer", user }],
+    contexts: [{ name: "peer", context: { cluster: "peer", user: "peer" } }],
+  };
+  const path = join(directory, "kubeconfig");
+  Deno.writeTextFileSync(path, JSON.stringify(kubeconfig), { mode: 0o600 });
+  return path;
+}
+
+async function untilReady({ server, ca, token }: Access): Promise<void> {
+  const client = createHttpsClient({ server, ca, token });
+  const deadline = performance.now() + START_MILLIS;
+  try {
+    while (await client.get(namespaces, { name: "default" }).catch(() => null) === null) {
+      if (performance.now() > deadline) {
+        throw new Error(`kube-apiserver is not ready after ${START_MILLIS / 1000} s`);
+      }
+      await new Promise((resolve) => setTimeout(resolve, 50));
+    }
+  } finally {
+    client.close();
+  }
+}
