@@ -1,12 +1,11 @@
 /**
  * `deno task bench NAME [flags]` runs one bench in its own process, `deno task bench` those whose
- * results are in README.md.
+ * results are published.
  */
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
 import { closest } from "../store/base/flags/flag_table.ts";
 import { AGAINST_HELP, compareTrees, ComparisonError, parseComparison } from "./harness/against.ts";
 import { type Choice, formatChoices } from "./harness/flags.ts";
-import { formatHeadlines } from "./readme.ts";
 import { printTable } from "./harness/result.ts";
 
 interface Bench extends Choice {
@@ -147,24 +146,8 @@ const BENCHES: readonly Bench[] = [
   },
 ];
 
-/** Benches whose results are in README.md, and their duration on two idle cores. */
-const CLAIMS: readonly {
-  readonly id: string;
-  readonly flags: readonly string[];
-  readonly minutes: number;
-}[] = [
-  { id: "up", flags: ["--idle-seconds", "10"], minutes: 1 },
-  {
-    id: "store_kubernetes",
-    flags: ["--samples", "1", "--only", "create,get,update-watched"],
-    minutes: 1,
-  },
-  { id: "clients", flags: ["--only", "create,status"], minutes: 2 },
-  { id: "charts", flags: ["--only", "charts"], minutes: 2 },
-];
-
-const USAGE =
-  `Usage: deno task bench             what README.md claims, beside etcd and kube-apiserver
+const USAGE = `Usage: deno task bench [--quick]    all published rows, beside their peers
+       deno task bench --write --openb DIRECTORY --kth FILE    and replace bench/results
        deno task bench NAME [flags]
 
 ${formatChoices(BENCHES)}
@@ -175,10 +158,12 @@ ${AGAINST_HELP}`;
 
 /** @returns the exit code */
 async function main([name, ...flags]: readonly string[]): Promise<number> {
-  if (name === undefined) return await measureClaims();
   if (["--list", "--help", "-h", "list", "help"].includes(name)) {
     console.log(USAGE);
     return 0;
+  }
+  if (name === undefined || name.startsWith("-")) {
+    return await runBench({ file: "publish/main.ts" }, Deno.args);
   }
   const bench = BENCHES.find(({ aliases, id }) => id === name || aliases?.includes(name));
   if (bench === undefined) {
@@ -217,32 +202,6 @@ async function runBench(
     stdin: "null",
   }).spawn().status;
   return code;
-}
-
-/** Results go to a temporary directory: `bench/results` has complete ones only. */
-async function measureClaims(): Promise<number> {
-  const minutes = CLAIMS.reduce((sum, claim) => sum + claim.minutes, 0);
-  console.log(`Measures the claims of README.md on this machine, in about ${minutes} minutes:`);
-  const benches = CLAIMS.map((claim) => ({
-    ...claim,
-    ...BENCHES.find(({ id }) => id === claim.id)!,
-  }));
-  for (const { id, flags, minutes } of benches) {
-    console.log(`  ${[id, ...flags].join(" ")}, ${minutes} min`);
-  }
-  const directory = await Deno.makeTempDir();
-  try {
-    for (const bench of benches) {
-      console.log(`\n${bench.id}: ${bench.name}`);
-      const json = join(directory, `${bench.id}.json`);
-      const code = await runBench(bench, [...bench.flags, "--json", json]);
-      if (code !== 0) return code;
-    }
-    console.log(`\n${formatHeadlines(directory)}`);
-    return 0;
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
 }
 
 Deno.exit(await main(Deno.args));

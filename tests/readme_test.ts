@@ -5,11 +5,11 @@ import { projectRoot } from "./source_tree.ts";
 
 const readme = Deno.readTextFileSync(join(projectRoot(), "README.md"));
 
-Deno.test("the README begins with the two commands", () => {
-  assert.match(
-    readme,
-    /^# Balsa\n\n {4}npx -y deno@2\.9\.6 task up\n {4}npx -y deno@2\.9\.6 task test\n/,
-  );
+Deno.test("the README's first screen says what Balsa is and how fast, then the two commands", () => {
+  const screen = readme.split("\n").slice(0, 20).join("\n");
+  const commands = "    npx -y deno@2.9.6 task up\n    npx -y deno@2.9.6 task test\n";
+  assert(screen.includes(commands));
+  assert.match(screen.split(commands)[0], /^# Balsa\n\nBalsa is [^]+<!-- bench:summary -->/);
 });
 
 Deno.test("every task in the README exists", () => {

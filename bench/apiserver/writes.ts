@@ -22,7 +22,7 @@ import {
   withKubernetes,
 } from "../../tests/system/peer_kubernetes.ts";
 import { describeKubernetes } from "../harness/peer_name.ts";
-import { buildLoad, runLoad } from "./clients.ts";
+import { buildLoad, runLoad } from "../harness/client_go/load.ts";
 import type { Target } from "../harness/client_go/servers.ts";
 import { type Choice, JSON_FLAG, onlyFlag, readFlags } from "../harness/flags.ts";
 import { cpuShare, residentBytes } from "../harness/process_usage.ts";
@@ -73,8 +73,6 @@ export interface WritesOptions extends WritesScale {
   readonly earlier?: { readonly name: string; readonly root: string };
   /** Measured in the row of a pod's life. */
   readonly peer?: Kubernetes;
-  /** Compiles the load without optimisation. */
-  readonly isQuick?: boolean;
   readonly say: (line: string) => void;
 }
 
@@ -87,7 +85,7 @@ const SUM = "sum";
 /** Errors: rejects if a request fails, or if a watch event is missing. */
 export async function benchWrites(options: WritesOptions): Promise<DataItem[]> {
   const { earlier, only, peer, say } = options;
-  const program = await buildLoad(options.isQuick ?? false, "bench_writes");
+  const program = await buildLoad(false, "bench_writes");
   const roots = [projectRoot(), ...earlier === undefined ? [] : [earlier.root]];
   const ways = await Promise.all(roots.map(wayOf));
   const items: DataItem[] = [];

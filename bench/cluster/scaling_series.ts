@@ -9,6 +9,7 @@ import { freePort } from "../../tests/free_port.ts";
 import { clientOf, makeDataDir, startCluster } from "../../tests/system/cluster.ts";
 import { cpuSeconds } from "../harness/process_usage.ts";
 import { hollowNodes } from "../harness/hollow_nodes.ts";
+import { CONTAINERS, repeat, rollOut } from "./rollout.ts";
 
 /** Microseconds of CPU time, by unit of work. */
 export type Costs = Record<string, number>;
@@ -69,42 +70,6 @@ class Cluster {
   }
 }
 
-async function repeat(
-  count: number,
-  work: (at: number) => Promise<unknown>,
-  width = IN_FLIGHT,
-): Promise<void> {
-  let next = 0;
-  await Promise.all(Array.from({ length: width }, async () => {
-    while (next < count) await work(next++);
-  }));
-}
-
-const containers = [{
-  name: "c",
-  image: "registry.example/c:1",
-  resources: { requests: { cpu: "10m", memory: "10Mi" } },
-}];
-
-/** Creates a Deployment or a DaemonSet, and waits until this many of its pods are ready. */
-async function rollOut(client: Client, resource: Resource, name: string, count: number) {
-  const labels = { app: name };
-  await client.create<KubeObject>(resource, {
-    metadata: { name, namespace },
-    spec: {
-      ...(resource === deployments && { replicas: count }),
-      selector: { matchLabels: labels },
-      template: { metadata: { labels }, spec: { containers } },
-    },
-  });
-  const watch = await client.watch(resource, { namespace, fieldSelector: `metadata.name=${name}` });
-  for await (const batch of watch) {
-    const { status } = batch.at(-1)!.object;
-    if ((status?.readyReplicas ?? status?.numberReady) === count) return;
-  }
-  throw new Error(`the watch of ${name} ended before its pods were ready`);
-}
-
 /** One cluster grows by Deployments of the smallest size. */
 export async function scalePods(sizes: readonly number[], writes: number): Promise<Costs[]> {
   await using cluster = await Cluster.start(Math.ceil(sizes.at(-1)! / PODS_PER_NODE));
@@ -114,7 +79,8 @@ export async function scalePods(sizes: readonly number[], writes: number): Promi
     const added = size - sets * sizes[0];
     const rollout = await cluster.cost(added, async () => {
       while (sets * sizes[0] < size) {
-        await rollOut(cluster.client, deployments, `set-${sets++}`, sizes[0]);
+        const name = `set-${sets++}`;
+        await rollOut(cluster.client, { resource: deployments, namespace, name, pods: sizes[0] });
       }
     });
     // The first pass compiles the code.
@@ -144,7 +110,7 @@ async function podRequests(cluster: Cluster, writes: number): Promise<Costs> {
       body: { status: { message: `${writes} ${at}` } },
     });
   // No scheduler has this name.
-  const spec = { containers, schedulerName: "none" };
+  const spec = { containers: CONTAINERS, schedulerName: "none" };
   const probe = (at: number) => ({ namespace, name: `probe-${at}` });
   const create = (at: number) => client.create<KubeObject>(pods, { metadata: probe(at), spec });
   const count = Math.ceil(writes / ROUNDS);
@@ -176,7 +142,10 @@ export async function scaleNodes(sizes: readonly number[], writes: number): Prom
   for (const size of sizes) {
     await using cluster = await Cluster.start(size);
     const roll = (resource: Resource, name: string, count: number) =>
-      cluster.cost(count, () => rollOut(cluster.client, resource, name, count));
+      cluster.cost(
+        count,
+        () => rollOut(cluster.client, { resource, namespace, name, pods: count }),
+      );
     const start = cluster.micros / size;
     await roll(deployments, "first", Math.ceil(replicas / 4));
     all.push({

@@ -1,8 +1,8 @@
 /**
  * Claim: a server with everything on and no workload takes under 1.5 % of a core and 200 MB; it
  * restarts within seconds with 140,000 pods stored, and a machine is a Ready node seconds after
- * `balsa agent` starts. Writes a table and bench/results/server.json. Measures `balsa server` and
- * `balsa agent` from outside; joining needs root, for machines as network namespaces.
+ * `balsa agent` starts. Measures `balsa server` and `balsa agent` from outside; joining needs root,
+ * for machines as network namespaces.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ import { Machines } from "../../tests/system/servers/machines.ts";
 import { requireTool } from "../../tests/system/tools.ts";
 import { JSON_FLAG, onlyFlag, readFlags } from "../harness/flags.ts";
 import { cpuSeconds, cpuShare, residentBytes } from "../harness/process_usage.ts";
-import { type DataItem, printTable, summarize, writeResult } from "../harness/result.ts";
+import { type DataItem, reportResult, summarize } from "../harness/result.ts";
 
 const ROWS = [
   { id: "idle", name: "processor time and memory at rest, without nodes and pods" },
@@ -314,9 +314,5 @@ if (import.meta.main) {
     "json": JSON_FLAG,
   }, ROWS);
   const items = await benchServer(options);
-  printTable([
-    ["what", "median", "unit"],
-    ...items.map(({ data, labels, unit }) => [labels.Name, data.Perc50.toFixed(1), unit]),
-  ]);
-  await writeResult(json, items);
+  await reportResult(json, items);
 }

@@ -1,8 +1,8 @@
 /**
  * Claim: the memory of a busy cluster levels off once its first Events expire. The bar: after two
- * hours of rollouts, creates and deletes it is at most 10 % above its value after 20 minutes, and it
- * is back at that value or below once the objects are deleted. Measures `balsa up` from outside,
- * over HTTPS; prints a line per minute and writes every twentieth to bench/results/soak.json.
+ * hours of rollouts, creates and deletes it is at most 10 % above its value after 20 minutes, and
+ * it is back at that value or below once the objects are deleted. Measures `balsa up` from outside,
+ * over HTTPS; prints a line per minute.
  */
 import { events, pods } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";

@@ -1,251 +1,155 @@
 /**
  * Claim: a cluster is ready in under 3 s, runs 1,000 replicas in under 5 s and idles at next to
- * nothing. Writes a table and bench/results/up.json. Measures `balsa up` from outside, over HTTPS,
- * with the real kubectl for the apply. The peer for the start and the memory is only kube-apiserver
- * with etcd.
+ * nothing. Measures `balsa up` from outside, from the sources and from the release archive. The peer
+ * for the start and the memory is only kube-apiserver with etcd.
  */
-import { temporaryDirectory } from "../../agents/package/files.ts";
+import { basename, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { deployments } from "../../agents/api/resources.ts";
-import { freePort } from "../../tests/free_port.ts";
+import { ARCHITECTURE } from "../../agents/machine/platform.ts";
+import { buildArchives } from "../../agents/package/archive.ts";
+import { run, temporaryDirectory } from "../../agents/package/files.ts";
+import { boolean, integer } from "../../store/base/flags/flag_types.ts";
 import {
   balsaBy,
   clientOf,
   Kubectl,
-  makeDataDir,
   SOURCES,
-  startCluster,
   type StartWay,
-  type TestCluster,
+  withCluster,
 } from "../../tests/system/cluster.ts";
 import { startTestApi } from "../../tests/system/envtest.ts";
-import { boolean, integer } from "../../store/base/flags/flag_types.ts";
-import {
-  type Kubernetes,
-  testKubernetes,
-  withKubernetes,
-} from "../../tests/system/peer_kubernetes.ts";
-import { describeKubernetes } from "../harness/peer_name.ts";
+import { testKubernetes, withKubernetes } from "../../tests/system/peer_kubernetes.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
-import { cpuShare, residentBytes } from "../harness/process_usage.ts";
-import { type DataItem, printTable, summarize, writeResult } from "../harness/result.ts";
 import { hollowNodes } from "../harness/hollow_nodes.ts";
-import { unpackCommit } from "../../tests/system/releases.ts";
-import { compareStarts, unpackArchive } from "./up_archive.ts";
+import { describeKubernetes } from "../harness/peer_name.ts";
+import { cpuShare, residentBytes } from "../harness/process_usage.ts";
+import { type DataItem, reportResult, summarize } from "../harness/result.ts";
+import { untilReady, workloadOf } from "./rollout.ts";
 
-/** The last release that started from its sources. */
-const EARLIER = "2f0afb1a";
 const SETTLE_MILLIS = 5_000;
-const READY_ROW = "time to ready, 3 hollow nodes";
-const ENVTEST_ROW = "time to a test API, started and polled as by envtest";
-const memoryRow = (nodes: number): string => `resident memory, ${nodes} hollow nodes`;
 
-export interface UpBenchOptions {
-  readonly idleSeconds: number;
-  readonly replicas: number;
-  readonly readyRuns: number;
-  /** Cluster sizes to measure when idle. */
-  readonly idleNodes: readonly number[];
-  /** Absent = no comparison. */
-  readonly peer?: Kubernetes;
-  /** The command that writes envtest's programs; absent = the sources. */
-  readonly packed?: StartWay;
+const options = readFlags("up", {
+  "idle-seconds": [integer(1), "30", "seconds over which CPU and memory of an idle cluster count"],
+  "replicas": [integer(1), "1000", "pods of the Deployment that is applied"],
+  "samples": [integer(1), "5", "starts of each side; the median counts"],
+  "alone": [boolean, "false", "measure no peer"],
+  "only-archive": [boolean, "false", "measure only the rows of the release archive"],
+  "json": JSON_FLAG,
+});
+
+/** Starts a side on an empty directory, calls `use` when it is ready, and stops it. */
+type Starter = (use: (pids: readonly number[]) => Promise<void>) => Promise<void>;
+
+interface Starts {
+  readonly millis: readonly number[];
+  /** Of the last start, when it is idle. */
+  readonly cpuPercent: number;
+  readonly mib: number;
 }
 
-/** Runs every part and returns the measurements. */
-export async function benchUp(options: UpBenchOptions): Promise<DataItem[]> {
-  const items = [await timeToReady(options.readyRuns), await applyReplicas(options.replicas)];
-  items.push(await testApiRow(options.packed ?? SOURCES, options.readyRuns));
-  for (const nodes of options.idleNodes) items.push(...await idle(nodes, options.idleSeconds));
-  if (options.peer === undefined) return items;
-  const peer = await measurePeer(options.peer, options);
-  const name = `only ${await describeKubernetes(options.peer)}`;
-  return items.map(({ data, labels, unit }) => {
-    const Peer = peer.get(labels.Name);
-    if (Peer === undefined) return { data, labels, unit };
-    const Ratio = (data.Perc50 ?? data.Average) / Peer;
-    return { data: { ...data, Peer, Ratio }, labels: { ...labels, Peer: name }, unit };
-  });
+interface Peer extends Starts {
+  readonly name: string;
+  readonly testApiMillis: readonly number[];
 }
 
-/** @returns the peer's values by the name of their row */
-async function measurePeer(
-  peer: Kubernetes,
-  { readyRuns, idleSeconds }: UpBenchOptions,
-): Promise<ReadonlyMap<string, number>> {
-  const samples: number[] = [];
-  let bytes = 0;
-  for (let run = 1; run <= readyRuns; run++) {
+/** The first start fills caches, and is not counted. */
+async function measureStarts(start: Starter, samples = options.samples): Promise<Starts> {
+  const found = { millis: [] as number[], cpuPercent: 0, mib: 0 };
+  for (let sample = 0; sample <= samples; sample++) {
     const started = performance.now();
-    await withKubernetes(peer, async ({ pids }) => {
-      samples.push(performance.now() - started);
-      if (run < readyRuns) return;
-      await new Promise((resolve) => setTimeout(resolve, SETTLE_MILLIS + idleSeconds * 1000));
-      for (const pid of pids) bytes += residentBytes(pid);
+    await start(async (pids) => {
+      if (sample > 0) found.millis.push(performance.now() - started);
+      if (sample < samples) return;
+      await sleep(SETTLE_MILLIS);
+      found.cpuPercent = 100 * await cpuShare(pids[0], options.idleSeconds);
+      found.mib = pids.reduce((sum, pid) => sum + residentBytes(pid), 0) / 2 ** 20;
     });
   }
-  const testApi = await timeToTestApi(readyRuns, async (assets) => {
-    await Deno.symlink(peer.etcd, `${assets}/etcd`);
-    await Deno.symlink(peer.apiserver, `${assets}/kube-apiserver`);
-  });
-  return new Map([
-    [READY_ROW, summarize(samples).Perc50],
-    [ENVTEST_ROW, testApi.Perc50],
-    [memoryRow(3), bytes / 2 ** 20],
-  ]);
+  return found;
 }
 
-async function testApiRow(way: StartWay, runs: number): Promise<DataItem> {
-  const data = await timeToTestApi(runs, (assets) => balsaBy(way, [], ["envtest", assets]));
-  return { data, unit: "ms", labels: { Name: ENVTEST_ROW } };
+function starterOf(way: StartWay, nodes: number): Starter {
+  return (use) => withCluster(hollowNodes(nodes), ({ pid }) => use([pid]), way);
 }
 
 /** @param fill writes a directory for KUBEBUILDER_ASSETS */
-async function timeToTestApi(runs: number, fill: (assets: string) => Promise<unknown>) {
-  const assets = await makeDataDir();
-  try {
-    await fill(assets);
-    const samples: number[] = [];
-    for (let i = 0; i < runs; i++) {
-      await using api = await startTestApi(assets);
-      samples.push(api.startMillis);
-    }
-    return summarize(samples);
-  } finally {
-    await Deno.remove(assets, { recursive: true });
+async function measureTestApi(fill: (assets: string) => Promise<unknown>): Promise<number[]> {
+  using assets = temporaryDirectory();
+  await fill(assets.path);
+  const millis: number[] = [];
+  while (millis.length < options.samples) {
+    await using api = await startTestApi(assets.path);
+    millis.push(api.startMillis);
   }
+  return millis;
 }
 
-/** `balsa up` on an empty directory until it reports that it is ready, in ms. */
-async function timeToReady(runs: number): Promise<DataItem> {
-  const samples: number[] = [];
-  for (let i = 0; i < runs; i++) {
-    await withCluster(3, async (_, readyMillis) => {
-      samples.push(readyMillis);
-      await Promise.resolve();
-    });
-  }
+async function measurePeer(): Promise<Peer> {
+  const programs = testKubernetes();
   return {
-    data: summarize(samples),
-    unit: "ms",
-    labels: { Name: READY_ROW },
+    ...await measureStarts((use) => withKubernetes(programs, ({ pids }) => use(pids))),
+    name: `only ${await describeKubernetes(programs)}`,
+    testApiMillis: await measureTestApi(async (assets) => {
+      await Deno.symlink(programs.etcd, `${assets}/etcd`);
+      await Deno.symlink(programs.apiserver, `${assets}/kube-apiserver`);
+    }),
   };
 }
 
-/** kubectl apply of one Deployment on 100 hollow nodes until every replica is ready, in ms. */
-async function applyReplicas(replicas: number): Promise<DataItem> {
+/** @returns milliseconds from kubectl apply of a Deployment until every replica is ready */
+async function applyReplicas(pods: number): Promise<number> {
+  const rollout = { resource: deployments, namespace: "default", name: "many", pods };
   let millis = 0;
-  await withCluster(100, async (cluster) => {
+  await withCluster(hollowNodes(100), async (cluster) => {
     const client = await clientOf(cluster);
-    const kubectl = new Kubectl("kubectl-1.36", cluster);
     const started = performance.now();
-    await kubectl.ok("apply -f -", deploymentOf(replicas));
-    const watch = await client.watch(deployments, { namespace: "default" });
-    for await (const batch of watch) {
-      if (batch.some(({ object }) => object.status?.readyReplicas === replicas)) break;
-    }
+    await new Kubectl("kubectl-1.36", cluster).ok(
+      "apply -f -",
+      JSON.stringify(workloadOf(rollout)),
+    );
+    await untilReady(client, rollout);
     millis = performance.now() - started;
-    watch.close();
     client.close();
-  });
-  const Name = `kubectl apply of ${replicas} replicas on 100 hollow nodes, all Running`;
-  return { data: summarize([millis]), unit: "ms", labels: { Name } };
+  }, SOURCES);
+  return millis;
 }
 
-function deploymentOf(replicas: number): string {
-  return JSON.stringify({
-    apiVersion: "apps/v1",
-    kind: "Deployment",
-    metadata: { name: "many" },
-    spec: {
-      replicas,
-      selector: { matchLabels: { app: "many" } },
-      template: {
-        metadata: { labels: { app: "many" } },
-        spec: {
-          containers: [{
-            name: "c",
-            image: "registry.example/c:1",
-            resources: { requests: { cpu: "100m", memory: "100Mi" } },
-          }],
-        },
-      },
-    },
-  });
+/** Builds the archive for this machine, and unpacks it in the directory. */
+async function unpackArchive(directory: string): Promise<StartWay> {
+  const [archive] = await buildArchives(directory, [ARCHITECTURE]);
+  await run(["tar", "-xf", archive], directory);
+  return { command: [join(directory, basename(archive, ".tar.gz"), "bin/balsa")] };
 }
 
-async function idle(nodes: number, seconds: number): Promise<DataItem[]> {
-  let share = 0;
-  let bytes = 0;
-  await withCluster(nodes, async (cluster) => {
-    await new Promise((resolve) => setTimeout(resolve, SETTLE_MILLIS));
-    share = await cpuShare(cluster.pid, seconds);
-    bytes = residentBytes(cluster.pid);
-  });
-  return [
-    {
-      data: { Average: share * 100 },
-      unit: "% of a core",
-      labels: { Name: `idle CPU, ${nodes} hollow nodes` },
-    },
-    {
-      data: { Average: bytes / 2 ** 20 },
-      unit: "MiB",
-      labels: { Name: memoryRow(nodes) },
-    },
-  ];
-}
-
-async function withCluster(
-  nodes: number,
-  measure: (cluster: TestCluster, readyMillis: number) => Promise<void>,
-): Promise<void> {
-  const dataDir = await makeDataDir();
-  const started = performance.now();
-  const flags = hollowNodes(nodes);
-  const cluster = await startCluster({ dataDir, port: freePort(), flags });
-  try {
-    await measure(cluster, performance.now() - started);
-  } finally {
-    await cluster.stop();
-    await Deno.remove(dataDir, { recursive: true });
-  }
-}
-
-if (import.meta.main) {
-  const values = readFlags("up", {
-    "idle-seconds": [
-      integer(1),
-      "30",
-      "seconds over which CPU and memory of an idle cluster count",
-    ],
-    "replicas": [integer(1), "1000", "pods of the Deployment that is applied"],
-    "samples": [integer(1), "5", "starts of each side; the median counts"],
-    "alone": [boolean, "false", "measure no peer"],
-    "only-archive": [boolean, "false", "measure only the rows of the release archive"],
-    "json": JSON_FLAG,
-  });
+async function benchUp(): Promise<DataItem[]> {
   using directory = temporaryDirectory();
   const packed = await unpackArchive(directory.path);
-  const items = values.onlyArchive ? [await testApiRow(packed, values.samples)] : await benchUp({
-    packed,
-    idleSeconds: values.idleSeconds,
-    replicas: values.replicas,
-    readyRuns: values.samples,
-    idleNodes: [3, 1000],
-    peer: values.alone ? undefined : testKubernetes(),
-  });
-  const earlier = await unpackCommit(EARLIER, directory.path);
-  const idleMillis = SETTLE_MILLIS + values.idleSeconds * 1000;
-  const sides = { own: packed, earlier, earlierName: EARLIER };
-  items.push(...await compareStarts({ ...sides, runs: values.samples, idleMillis }));
-  printTable([
-    ["what", "median", "peer", "unit"],
-    ...items.map(({ data, labels, unit }) => [
-      labels.Name,
-      (data.Perc50 ?? data.Average).toFixed(1),
-      data.Peer?.toFixed(1) ?? "",
+  const peer = options.alone ? undefined : await measurePeer();
+  const items: DataItem[] = [];
+  const add = (Name: string, unit: string, own: readonly number[], theirs?: readonly number[]) =>
+    items.push({
+      data: { ...summarize(own), ...theirs && { Peer: summarize(theirs).Perc50 } },
       unit,
-    ]),
-  ]);
-  await writeResult(values.json, items);
+      labels: { Name, ...theirs && { Peer: peer!.name } },
+    });
+  const addStarts = (origin: string, { millis, mib }: Starts) => {
+    add(`time to ready${origin}, 3 hollow nodes`, "ms", millis, peer?.millis);
+    add(`resident memory${origin}, 3 hollow nodes`, "MiB", [mib], peer && [peer.mib]);
+  };
+  addStarts(" from the release archive", await measureStarts(starterOf(packed, 3)));
+  const testApi = await measureTestApi((assets) => balsaBy(packed, [], ["envtest", assets]));
+  add("time to a test API, started and polled as by envtest", "ms", testApi, peer?.testApiMillis);
+  if (options.onlyArchive) return items;
+  const small = await measureStarts(starterOf(SOURCES, 3));
+  addStarts("", small);
+  add("idle CPU, 3 hollow nodes", "% of a core", [small.cpuPercent]);
+  const large = await measureStarts(starterOf(SOURCES, 1000), 0);
+  add("idle CPU, 1000 hollow nodes", "% of a core", [large.cpuPercent]);
+  add("resident memory, 1000 hollow nodes", "MiB", [large.mib]);
+  const applied = `kubectl apply of ${options.replicas} replicas on 100 hollow nodes, all Running`;
+  add(applied, "ms", [await applyReplicas(options.replicas)]);
+  return items;
 }
+
+await reportResult(options.json, await benchUp());

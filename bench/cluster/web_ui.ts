@@ -1,12 +1,11 @@
 /**
  * Claim: the web UI stays fluent with 100,000 pods on 5,000 nodes: first rows within 0.5 s, filter
  * and sort within 100 ms, no frame longer than 50 ms while scrolling, less than 250 MB in the tab.
- * A server whose pages are closed uses no more memory or CPU than before they were opened.
- * Writes a table and bench/results/ui.json. Measures the real pages in Chromium.
+ * A server whose pages are closed uses no more memory or CPU than before they were opened. Measures
+ * the real pages in Chromium.
  */
 import type { Page } from "puppeteer-core";
 import { deployments } from "../../agents/api/resources.ts";
-import type { KubeObject } from "../../agents/api/meta.ts";
 import { choice, file, integer, optional } from "../../store/base/flags/flag_types.ts";
 import { freePort } from "../../tests/free_port.ts";
 import { shows, visit, withBrowser } from "../../tests/system/browser.ts";
@@ -19,8 +18,9 @@ import {
 import { linkOf } from "../../tests/system/web_ui_helpers.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { cpuShare, residentBytes } from "../harness/process_usage.ts";
+import { rollOut } from "./rollout.ts";
 import { serveHeadlamp } from "./web_ui_headlamp.ts";
-import { type DataItem, printTable, summarize, writeResult } from "../harness/result.ts";
+import { type DataItem, reportResult, summarize } from "../harness/result.ts";
 import { hollowNodes } from "../harness/hollow_nodes.ts";
 
 const REPLICAS = 10_000;
@@ -32,27 +32,8 @@ const MEGABYTE = 1e6;
 async function createPods(cluster: TestCluster, count: number): Promise<void> {
   const client = await clientOf(cluster);
   for (let left = count, index = 0; left > 0; left -= REPLICAS, index++) {
-    const name = `many-${index}`;
-    const labels = { app: name };
-    const replicas = Math.min(left, REPLICAS);
-    await client.create(deployments, {
-      metadata: { name, namespace: "default" },
-      spec: {
-        replicas,
-        selector: { matchLabels: labels },
-        template: {
-          metadata: { labels },
-          spec: { containers: [{ name: "c", image: "registry.example/c:1" }] },
-        },
-      },
-    });
-    const watch = await client.watch(deployments, { namespace: "default" });
-    for await (const batch of watch) {
-      const isReady = ({ metadata, status }: KubeObject) =>
-        metadata.name === name && status?.readyReplicas === replicas;
-      if (batch.some(({ object }) => isReady(object))) break;
-    }
-    watch.close();
+    const [name, pods] = [`many-${index}`, Math.min(left, REPLICAS)];
+    await rollOut(client, { resource: deployments, namespace: "default", name, pods });
   }
   client.close();
 }
@@ -247,9 +228,5 @@ if (import.meta.main) {
   };
   if (values.only !== "idle") await onCluster(values.nodes, measurePods);
   if (values.only !== "pods") await onCluster(3, (cluster) => measureIdleServer(cluster, add));
-  printTable([
-    ["what", "median", "unit"],
-    ...items.map(({ data, labels, unit }) => [labels.Name, data.Perc50.toFixed(1), unit]),
-  ]);
-  await writeResult(values.json, items);
+  await reportResult(values.json, items);
 }

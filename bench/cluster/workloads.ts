@@ -4,15 +4,15 @@
  * from outside, over HTTPS.
  */
 import type { KubeObject } from "../../agents/api/meta.ts";
-import type { Resource } from "../../agents/api/resource.ts";
 import { configMaps, deployments, jobs, namespaces } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { integer } from "../../store/base/flags/flag_types.ts";
 import { clientOf, type TestCluster, withCluster } from "../../tests/system/cluster.ts";
 import { JSON_FLAG, onlyFlag, readFlags } from "../harness/flags.ts";
 import { cpuSeconds, cpuShare } from "../harness/process_usage.ts";
-import { type DataItem, printTable, summarize, writeResult } from "../harness/result.ts";
+import { type DataItem, reportResult, summarize } from "../harness/result.ts";
 import { hollowNodes } from "../harness/hollow_nodes.ts";
+import { CONTAINERS, repeat, rollOut, untilObject } from "./rollout.ts";
 
 const ROWS = [
   { id: "rollout", name: "a Deployment, until every replica is Running" },
@@ -35,7 +35,6 @@ export interface WorkloadsBenchOptions {
 
 /** After a rollout, until all events and status updates are written; a part of the idle time. */
 const SETTLE_SHARE = 1 / 3;
-const CREATES_IN_FLIGHT = 256;
 
 /** Runs every part and returns the measurements. */
 export async function benchWorkloads(options: WorkloadsBenchOptions): Promise<DataItem[]> {
@@ -51,7 +50,7 @@ export async function benchWorkloads(options: WorkloadsBenchOptions): Promise<Da
   if (wants("rollout") || wants("idle")) {
     await on(async (cluster, client) => {
       const Name = `Deployment of ${replicas} replicas on ${nodes} hollow nodes, all Running`;
-      items.push(await time(cluster, Name, () => rollOut(client, "default", replicas)));
+      items.push(await time(cluster, Name, () => deploy(client, "default", replicas)));
       if (!wants("idle")) return;
       await new Promise((resolve) => setTimeout(resolve, idleSeconds * 1000 * SETTLE_SHARE));
       items.push({
@@ -93,69 +92,30 @@ async function time(
   };
 }
 
-const template = (app: string, more: Record<string, unknown> = {}) => ({
-  metadata: { labels: { app } },
-  spec: {
-    containers: [{
-      name: "c",
-      image: "registry.example/c:1",
-      resources: { requests: { cpu: "100m", memory: "100Mi" } },
-    }],
-    ...more,
-  },
-});
-
-async function rollOut(client: Client, namespace: string, replicas: number): Promise<void> {
-  await client.create<KubeObject>(deployments, {
-    metadata: { name: "many", namespace },
-    spec: { replicas, selector: { matchLabels: { app: "many" } }, template: template("many") },
-  });
-  await until(client, deployments, namespace, ({ status }) => status?.readyReplicas === replicas);
+function deploy(client: Client, namespace: string, pods: number): Promise<void> {
+  return rollOut(client, { resource: deployments, namespace, name: "many", pods });
 }
 
 async function complete(client: Client, completions: number): Promise<void> {
-  await client.create<KubeObject>(jobs, {
-    metadata: { name: "many", namespace: "default" },
-    spec: {
-      completions,
-      parallelism: completions,
-      template: template("many", { restartPolicy: "Never" }),
-    },
-  });
-  await until(
+  const metadata = { name: "many", namespace: "default" };
+  const template = { spec: { containers: CONTAINERS, restartPolicy: "Never" } };
+  const spec = { completions, parallelism: completions, template };
+  await client.create<KubeObject>(jobs, { metadata, spec });
+  await untilObject(
     client,
-    jobs,
-    "default",
+    { resource: jobs, ...metadata },
     ({ status }) => status?.conditions?.some(({ type }: { type: string }) => type === "Complete"),
   );
-}
-
-/** Waits for an object that satisfies a condition. */
-async function until(
-  client: Client,
-  resource: Resource,
-  namespace: string,
-  holds: (object: KubeObject) => boolean,
-): Promise<void> {
-  const watch = await client.watch(resource, { namespace });
-  for await (const batch of watch) {
-    if (batch.some(({ type, object }) => type !== "BOOKMARK" && holds(object))) break;
-  }
-  watch.close();
 }
 
 async function fill(client: Client, namespace: string, objects: number): Promise<void> {
   await client.create(namespaces, { metadata: { name: namespace } });
   const pods = Math.floor(objects / 10);
-  if (pods > 0) await rollOut(client, namespace, pods);
-  let next = pods;
-  const create = async () => {
-    while (next < objects) {
-      const metadata = { namespace, name: `m${next++}` };
-      await client.create<KubeObject>(configMaps, { metadata, data: { key: "value" } });
-    }
-  };
-  await Promise.all(Array.from({ length: CREATES_IN_FLIGHT }, create));
+  if (pods > 0) await deploy(client, namespace, pods);
+  await repeat(objects - pods, (at) => {
+    const metadata = { namespace, name: `m${at}` };
+    return client.create<KubeObject>(configMaps, { metadata, data: { key: "value" } });
+  });
 }
 
 async function removeNamespace(client: Client, name: string): Promise<void> {
@@ -179,14 +139,5 @@ if (import.meta.main) {
     "json": JSON_FLAG,
   }, ROWS);
   const items = await benchWorkloads(values);
-  printTable([
-    ["what", "measured", "unit", "CPU s"],
-    ...items.map(({ data, labels, unit }) => [
-      labels.Name,
-      (data.Perc50 ?? data.Average).toFixed(1),
-      unit,
-      data.CpuSeconds?.toFixed(1) ?? "",
-    ]),
-  ]);
-  await writeResult(values.json, items);
+  await reportResult(values.json, items);
 }

@@ -150,7 +150,7 @@ async function measure(
   const { code } = await benchCommand(root, file, [...flags, "--json", json], "inherit").output();
   if (code !== 0) throw new ComparisonError(`the bench failed in ${name} with exit code ${code}`);
   if (!existsSync(json)) throw new ComparisonError("with these flags the bench writes no result");
-  const { dataItems } = readResult("round", directory);
+  const { dataItems } = readResult(json);
   await Deno.remove(json);
   return [...dataItems];
 }

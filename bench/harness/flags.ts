@@ -31,14 +31,15 @@ export function readFlags<const Table extends FlagTable>(
   table: Table,
   choices: readonly Choice[] = [],
 ): TableValues<Table> {
+  const command = `bench ${name}`.trim();
   const parsed = parseFlags({ "Flags": table }, Deno.args);
   if (parsed.kind === "values") return parsed.values as unknown as TableValues<Table>;
   if (parsed.kind === "help") {
-    console.log(`Usage: deno task bench ${name} [flags]\n\n${formatFlags({ "Flags": table })}`);
+    console.log(`Usage: deno task ${command} [flags]\n\n${formatFlags({ "Flags": table })}`);
     if (choices.length > 0) console.log(`Measured:\n${formatChoices(choices)}`);
     Deno.exit(0);
   }
-  for (const problem of parsed.problems) console.error(`bench ${name}: ${problem}`);
+  for (const problem of parsed.problems) console.error(`${command}: ${problem}`);
   Deno.exit(1);
 }
 

@@ -1,4 +1,5 @@
 /** PURE. Compares the results of one bench in two trees, row by row. */
+import { isCost, mainOf } from "./figures.ts";
 import { formatNumber } from "./format_number.ts";
 import { type DataItem, summarize } from "./result.ts";
 
@@ -12,7 +13,7 @@ interface Series {
 }
 
 /** Labels that describe a run, and not what a row measures. */
-const OF_THE_RUN = new Set(["Peer", "Commit", "Samples", "Warnings"]);
+const OF_THE_RUN = new Set(["Peer", "Samples", "Warnings"]);
 /** Values that are compared in addition to a row's main one, with their units. */
 const COSTS: Readonly<Record<string, string>> = {
   CpuMicros: "µs of CPU time",
@@ -22,7 +23,6 @@ const COSTS: Readonly<Record<string, string>> = {
   scheduler_cpu_micros: "µs of the scheduler's CPU time",
   ResidentMb: "MB resident",
 };
-const IS_COST = /^(ns|µs|ms|s|bytes|kB|MB|MiB|% of a core)\b/;
 
 /**
  * @param commit names the earlier tree
@@ -40,10 +40,9 @@ export function ratioTable(commit: string, earlier: Rounds, now: Rounds): string
       table.push([row, unit, ...medians, "", old === undefined ? "only now" : `only in ${commit}`]);
       continue;
     }
-    const isCost = IS_COST.test(unit);
-    const ratio = isCost ? old / own : own / old;
-    const order = isCost ? `${commit} / now` : `now / ${commit}`;
-    const meaning = isCost || unit.endsWith("/s") ? `${order}, above 1 is better` : order;
+    const ratio = isCost(unit) ? old / own : own / old;
+    const order = isCost(unit) ? `${commit} / now` : `now / ${commit}`;
+    const meaning = isCost(unit) || unit.endsWith("/s") ? `${order}, above 1 is better` : order;
     table.push([row, unit, ...medians, Number.isFinite(ratio) ? ratio.toFixed(2) : "", meaning]);
   }
   return table;
@@ -69,11 +68,6 @@ export function rowsAgainst(commit: string, earlier: Rounds, now: Rounds): DataI
 function nameOf({ labels }: DataItem): string {
   return Object.entries(labels).filter(([name]) => !OF_THE_RUN.has(name))
     .map(([name, value]) => name === "Name" ? value : `${name} ${value}`).join(", ");
-}
-
-function mainOf({ data }: DataItem): number | undefined {
-  // Only a row with `Min` is a summary of samples; in others, `Perc50` is of single events.
-  return "Min" in data ? data.Perc50 ?? data.Average : data.Average ?? data.Rate;
 }
 
 function seriesOf(rounds: Rounds): Map<string, Series> {

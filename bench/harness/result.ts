@@ -2,8 +2,8 @@
  * Benchmark results, in the format of kube-scheduler's scheduler_perf. Values keep their measured
  * precision; the tables are generated from these files alone.
  */
-import { join } from "node:path";
 import { formatColumns } from "../../store/base/columns.ts";
+import { resultTables } from "./figures.ts";
 
 export interface DataItem {
   /** Average, Perc50, Perc90, Perc99, Min, Max, … in `unit`. */
@@ -21,7 +21,11 @@ export interface BenchResult {
   readonly dataItems: readonly DataItem[];
 }
 
-const RESULTS = join(import.meta.dirname!, "../results");
+/** Prefix of the rows of a run that is too small to measure anything. */
+export const QUICK_RUN = "Quick run, no result: ";
+
+/** The values of one run of one row on one side. */
+export type Sample = DataItem["data"];
 
 /** min, median, p99 and max of samples. @param samples at least one number */
 export function summarize(samples: readonly number[]): Record<string, number> {
@@ -38,6 +42,33 @@ export function summarize(samples: readonly number[]): Record<string, number> {
   };
 }
 
+/**
+ * @param main the name of the row's main value
+ * @returns its summary, and the medians of all values; those of the peer with the prefix `Peer`
+ */
+export function combineSamples(
+  main: string,
+  ours: readonly Sample[],
+  theirs: readonly Sample[],
+): DataItem["data"] {
+  const data = summarize(ours.map((sample) => sample[main]));
+  for (const [prefix, samples] of [["", ours], ["Peer", theirs]] as const) {
+    for (const name of Object.keys(samples[0] ?? {})) {
+      data[prefix + name] = summarize(samples.flatMap((sample) => sample[name] ?? [])).Perc50;
+    }
+  }
+  return theirs.length === 0 ? data : { ...data, Peer: data[`Peer${main}`] };
+}
+
+/** Prints the tables of a result, and writes it. */
+export async function reportResult(file: string | null, items: readonly DataItem[]): Promise<void> {
+  for (const table of resultTables(items)) {
+    console.log();
+    printTable(table);
+  }
+  await writeResult(file, items);
+}
+
 /** @param file null = nothing is written */
 export async function writeResult(
   file: string | null,
@@ -51,7 +82,7 @@ export async function writeResult(
       cores: navigator.hardwareConcurrency,
       memoryGib: Math.round(Deno.systemMemoryInfo().total / 2 ** 30),
     },
-    commit: await gitCommit(),
+    commit: await git("rev-parse", "--short", "HEAD") ?? "unknown",
     deno: Deno.version.deno,
     date: new Date().toISOString().slice(0, 10),
     dataItems,
@@ -59,17 +90,18 @@ export async function writeResult(
   await Deno.writeTextFile(file, `${JSON.stringify(result, null, 2)}\n`);
 }
 
-export function readResult(name: string, directory = RESULTS): BenchResult {
-  return JSON.parse(Deno.readTextFileSync(join(directory, `${name}.json`)));
+export function readResult(file: string): BenchResult {
+  return JSON.parse(Deno.readTextFileSync(file));
 }
 
-async function gitCommit(): Promise<string> {
+/** @returns its output; null without git, or outside of a clone */
+export async function git(...args: string[]): Promise<string | null> {
   try {
-    const args = ["rev-parse", "--short", "HEAD"];
-    const output = await new Deno.Command("git", { args, cwd: RESULTS }).output();
-    return new TextDecoder().decode(output.stdout).trim();
+    const { stdout, success } = await new Deno.Command("git", { args, cwd: import.meta.dirname })
+      .output();
+    return success ? new TextDecoder().decode(stdout).trimEnd() : null;
   } catch {
-    return "unknown";
+    return null;
   }
 }
 

@@ -145,6 +145,10 @@ export class Servers {
     return this.members.reduce((sum, { pid }) => sum + Number(line.exec(read(pid))![1]), 0);
   }
 
+  get pids(): number[] {
+    return this.#processes.map(({ pid }) => pid);
+  }
+
   get pid(): number {
     return this.#processes[0].pid;
   }

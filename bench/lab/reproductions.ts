@@ -59,7 +59,7 @@ function item(name: string, unit: string, ours: number, theirs: number): DataIte
   return {
     data: { Average: ours, Peer: theirs, Ratio: ours / theirs },
     unit,
-    labels: { Name: name, Peer: "the authors' simulators", Statistic: "Means" },
+    labels: { Name: name, Peer: "the authors' simulators" },
   };
 }
 

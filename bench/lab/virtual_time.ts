@@ -15,7 +15,7 @@ import { file, integer } from "../../store/base/flags/flag_types.ts";
 import { balsa } from "../../tests/system/cluster.ts";
 import { requireTool } from "../../tests/system/tools.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
-import { virtualTimeRows } from "../readme.ts";
+import { formatNumber } from "../harness/format_number.ts";
 import { type DataItem, printTable, writeResult } from "../harness/result.ts";
 import { findFile } from "./simulation.ts";
 
@@ -148,6 +148,21 @@ function compare(
     single("CPU time of kube-scheduler", ({ usage }) => usage.schedulerCpuSeconds),
     single("CPU time of Balsa", ({ usage }) => usage.controlPlaneCpuSeconds),
   ];
+}
+
+/** @returns the table with its head */
+function virtualTimeRows(items: readonly DataItem[]): string[][] {
+  const rows = items.map(({ data, labels, unit }) => {
+    const spread = (mean: number, least: number, most: number) =>
+      `${formatNumber(mean)} ${unit}` +
+      (least < most ? ` (${formatNumber(least)} to ${formatNumber(most)})` : "");
+    const real = spread(data.Average, data.Min, data.Max);
+    if (!("Simulated" in data)) return [labels.Name, real, "", ""];
+    const percent = Math.round(1000 * (data.Average / data.Simulated - 1)) / 10;
+    const simulated = spread(data.Simulated, data.SimulatedMin, data.SimulatedMax);
+    return [labels.Name, real, simulated, `${percent > 0 ? "+" : ""}${percent.toFixed(1)} %`];
+  });
+  return [["what", "kube-scheduler", "simulate", "difference"], ...rows];
 }
 
 if (import.meta.main) {

@@ -10,7 +10,7 @@ import { clientOf, run, startBalsa, withCluster } from "../../tests/system/clust
 import { requireTool } from "../../tests/system/tools.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { cpuSeconds } from "../harness/process_usage.ts";
-import { type DataItem, printTable, summarize, writeResult } from "../harness/result.ts";
+import { type DataItem, reportResult, summarize } from "../harness/result.ts";
 
 export interface DnsBenchOptions {
   readonly services: number;
@@ -103,9 +103,5 @@ if (import.meta.main) {
     "json": JSON_FLAG,
   });
   const items = await benchDns(options);
-  printTable(items.map(({ data, labels, unit }) => [
-    labels.Name,
-    `${data.Average.toFixed(2)} ${unit}`,
-  ]));
-  await writeResult(json, items);
+  await reportResult(json, items);
 }

@@ -9,8 +9,8 @@ import { freePort } from "../../tests/free_port.ts";
 import { requireTool } from "../../tests/system/tools.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { h2load } from "../harness/h2load.ts";
-import { cpuSeconds } from "../harness/process_usage.ts";
-import { type DataItem, printTable, summarize, writeResult } from "../harness/result.ts";
+import { CpuMeter } from "../harness/process_usage.ts";
+import { combineSamples, type DataItem, reportResult, type Sample } from "../harness/result.ts";
 import { childOf } from "../../tests/child_processes.ts";
 
 export interface IngressBenchOptions {
@@ -20,7 +20,6 @@ export interface IngressBenchOptions {
 }
 
 interface Proxy {
-  readonly name: string;
   readonly port: number;
   /** Of the process that does the work. */
   readonly pid: number;
@@ -42,28 +41,18 @@ export async function benchIngress(
     const proxies = await startAll(directory, running);
     const items: DataItem[] = [];
     for (const { name, ...load } of LOADS) {
-      const measured = proxies.map((proxy) => ({
-        proxy,
-        rates: [] as number[],
-        micros: [] as number[],
-      }));
+      const samples = proxies.map((): Sample[] => []);
       for (let round = 0; round <= rounds; round++) {
-        for (const { micros, proxy, rates } of measured) {
-          const before = cpuSeconds(proxy.pid);
-          const url = `https://${HOST}:${proxy.port}/`;
-          const { requestsPerSecond } = await h2load({ ...load, url, requests });
+        for (const [side, { pid, port }] of proxies.entries()) {
+          const meter = new CpuMeter({ pids: [pid] });
+          const url = `https://${HOST}:${port}/`;
+          const { requestsPerSecond: Rate } = await h2load({ ...load, url, requests });
           // The first round is for compilers and caches.
-          if (round === 0) continue;
-          rates.push(requestsPerSecond);
-          micros.push((cpuSeconds(proxy.pid) - before) * 1e6 / requests);
+          if (round > 0) samples[side].push({ Rate, CpuMicros: meter.per(requests)[1] });
         }
       }
-      for (const { micros, proxy, rates } of measured) {
-        const Name = `${proxy.name}, ${name}`;
-        items.push({ data: summarize(rates), unit: "requests/s", labels: { Name } });
-        const labels = { Name: `${Name}, processor time of a request` };
-        items.push({ data: summarize(micros), unit: "µs", labels });
-      }
+      const data = combineSamples("Rate", samples[0], samples[1]);
+      items.push({ data, unit: "requests/s", labels: { Name: name, Peer: await nginxVersion() } });
     }
     return items;
   } finally {
@@ -75,6 +64,12 @@ export async function benchIngress(
   }
 }
 
+async function nginxVersion(): Promise<string> {
+  const { stderr } = await new Deno.Command(requireTool("nginx"), { args: ["-v"] }).output();
+  return `nginx ${/\d+\.\d+\.\d+/.exec(new TextDecoder().decode(stderr))?.[0] ?? "?"}`;
+}
+
+/** @returns Balsa's proxy, and nginx */
 async function startAll(
   directory: string,
   running: Deno.ChildProcess[],
@@ -99,7 +94,7 @@ async function startAll(
       }
     }`;
   const pid = await startNginx(directory, { name: "proxy", running, server });
-  return [await startOurs(backendPort, files, running), { name: "nginx", port, pid }];
+  return [await startOurs(backendPort, files, running), { port, pid }];
 }
 
 async function startOurs(
@@ -115,7 +110,7 @@ async function startOurs(
   }).spawn();
   running.push(child);
   const { value = "" } = await child.stdout.pipeThrough(new TextDecoderStream()).getReader().read();
-  return { name: "Balsa", port: Number(value), pid: child.pid };
+  return { port: Number(value), pid: child.pid };
 }
 
 /** @returns the process id of its worker, which starts after the port is open */
@@ -167,9 +162,5 @@ if (import.meta.main) {
     "json": JSON_FLAG,
   });
   const items = await benchIngress(options);
-  printTable(items.map(({ data, labels, unit }) => [
-    labels.Name,
-    `${Math.round(data.Perc50)} ${unit}`,
-  ]));
-  await writeResult(json, items);
+  await reportResult(json, items);
 }

@@ -1,7 +1,7 @@
 /**
  * Claim: rules for 10,000 services with 10 endpoints each are in the kernel within seconds, and a
- * change among them within milliseconds. Writes bench/results/services.json. Works in its own
- * network namespace, not with this machine's rules. Needs root.
+ * change among them within milliseconds. Works in its own network namespace, not with this
+ * machine's rules. Needs root.
  */
 import type { KubeObject } from "../../agents/api/meta.ts";
 import { endpointSlices, nodes, services } from "../../agents/api/resources.ts";
@@ -20,7 +20,7 @@ import {
 import { must, NODE, withServiceNetwork } from "../../tests/system/service_network.ts";
 import { requireTool } from "../../tests/system/tools.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
-import { type DataItem, printTable, summarize, writeResult } from "../harness/result.ts";
+import { type DataItem, reportResult, summarize } from "../harness/result.ts";
 
 const STARTS = 3;
 const namespace = "default";
@@ -160,9 +160,5 @@ if (import.meta.main) {
     "json": JSON_FLAG,
   });
   const items = await benchServices(values);
-  printTable([
-    ["what", "median ms"],
-    ...items.map(({ data, labels }) => [labels.Name, data.Perc50.toFixed(1)]),
-  ]);
-  await writeResult(values.json, items);
+  await reportResult(values.json, items);
 }

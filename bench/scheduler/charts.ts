@@ -1,17 +1,16 @@
 /**
  * Claim: on workloads as published charts have them, Balsa's scheduler binds more pods per second
- * than kube-scheduler, with less CPU time. The load is that of `bench/apiserver/clients.ts`
- * (`chart_row.go`). Writes a table and bench/results/charts.json.
+ * than kube-scheduler, with less CPU time. The load is `chart_row.go` in
+ * `bench/harness/client_go`.
  */
 import { boolean, integer } from "../../store/base/flags/flag_types.ts";
-import { requireTool } from "../../tests/system/tools.ts";
-import { benchGroups } from "../apiserver/clients.ts";
-import type { ClientScale, Group } from "../harness/client_go/rows.ts";
+import { testKubernetes } from "../../tests/system/peer_kubernetes.ts";
+import { benchGroups } from "../harness/client_go/load.ts";
+import type { Group, Sizes } from "../harness/client_go/rows.ts";
 import { JSON_FLAG, onlyFlag, readFlags } from "../harness/flags.ts";
-import { clientTables } from "../readme.ts";
-import { printTable, writeResult } from "../harness/result.ts";
+import { reportResult } from "../harness/result.ts";
 
-export type ChartSizes = Pick<ClientScale, "nodes" | "warmUp" | "requests">;
+export type ChartSizes = Pick<Sizes, "nodes" | "warmUp" | "requests">;
 
 const FULL: ChartSizes = { nodes: 1_000, warmUp: 1_000, requests: 2_500 };
 /** Small enough for a test; every pool has nodes in every zone. */
@@ -55,13 +54,7 @@ if (import.meta.main) {
     isQuick: values.quick,
     samples: values.samples,
     only: values.only,
-    peer: values.alone ? undefined : {
-      scheduler: requireTool("kube-scheduler"),
-      apiserver: requireTool("kube-apiserver"),
-      etcd: requireTool("etcd-3.5"),
-    },
-    say: console.log,
+    peer: values.alone ? undefined : testKubernetes(),
   });
-  await writeResult(values.json, items);
-  for (const table of clientTables(items)) printTable(table);
+  await reportResult(values.json, items);
 }

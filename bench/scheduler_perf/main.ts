@@ -1,8 +1,7 @@
 /**
  * Claim: the number of pods per second that the scheduler binds through the API server and a
- * durable store. Writes a table and bench/results/scheduler.json, rows in the format of
- * kube-scheduler's scheduler_perf; of several samples the median run. Each workload has its own
- * process and heap.
+ * durable store. Its rows have the format of kube-scheduler's scheduler_perf; of several samples
+ * the median run. Each workload has its own process and heap.
  */
 import type { UserInfo } from "../../agents/api/meta.ts";
 import { createInProcessClient } from "../../agents/client/in_process.ts";

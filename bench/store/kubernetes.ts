@@ -1,16 +1,22 @@
 /**
  * Claim: the store needs less CPU time than etcd for the requests of kube-apiserver, over mutual TLS
- * and with fsync. Each sample starts a new member, and the sides alternate. Writes tables and
- * bench/results/store_kubernetes.json.
+ * and with fsync. Each sample starts a new member, and the sides alternate.
  */
 import { cpuUsage } from "node:process";
 import { boolean, file, integer } from "../../store/base/flags/flag_types.ts";
 import { type CertificateFiles, writeCertificates } from "../../tests/system/store/certificates.ts";
 import { requireTool } from "../../tests/system/tools.ts";
 import { JSON_FLAG, onlyFlag, readFlags } from "../harness/flags.ts";
-import { clientTables, QUICK_RUN } from "../readme.ts";
-import { type DataItem, printTable, summarize, writeResult } from "../harness/result.ts";
-import { CpuMeter, untilIdle } from "./cpu.ts";
+import {
+  combineSamples,
+  type DataItem,
+  QUICK_RUN,
+  reportResult,
+  type Sample,
+  summarize,
+} from "../harness/result.ts";
+import { CpuMeter } from "../harness/process_usage.ts";
+import { untilIdle } from "./cpu.ts";
 import { Calls, type Endpoint, FULL_LOAD, type Requests } from "./kubernetes_calls.ts";
 import { PAGE_KEYS, Pods, PodWatch } from "./kubernetes_pods.ts";
 import { FULL_STORE_PODS, measureFullStore, SIZE_FIGURES } from "./kubernetes_size.ts";
@@ -91,8 +97,6 @@ export interface KubernetesBenchOptions {
   readonly say: (line: string) => void;
 }
 
-type Sample = DataItem["data"];
-
 /** Errors: rejects if a request fails, or if a watch event is missing. */
 export async function benchStoreKubernetes(options: KubernetesBenchOptions): Promise<DataItem[]> {
   const { only, phases, sides } = options;
@@ -152,7 +156,7 @@ async function measureRows(run: Run, members: number, rows: readonly Row[]): Pro
   });
   return rows.map((row, at) => {
     const [ours, theirs = []] = found.map((samples) => samples.map((sample) => sample[at]));
-    const data = combine(ours, theirs);
+    const data = combineSamples("Rate", ours, theirs);
     const busy = `${Math.round(data.LoadBusy * 100)} %`;
     const warning = data.LoadBusy > BUSY_SHARE ? ", and might have limited the rate" : "";
     say(`${row.name}: with Balsa the load generator used ${busy} of a core${warning}`);
@@ -164,14 +168,13 @@ async function measureSize(run: Run): Promise<DataItem[]> {
   const found = await sampleSides(run, 1, (...to) => measureFullStore(...to, run.pods));
   return Object.entries(SIZE_FIGURES).flatMap(([figure, [name, unit]]) => {
     const [ours, theirs = []] = found.map((samples) =>
-      samples.flatMap((sample: Sample) => sample[figure] ?? [])
+      samples.filter((sample) => figure in sample).map((sample: Sample) => ({
+        Value: sample[figure],
+      }))
     );
     if (ours.length === 0) return [];
-    const data = summarize(ours);
-    const Peer = summarize(theirs).Perc50;
-    const peer = theirs.length === 0 ? undefined : { Peer, Ratio: Peer / data.Perc50 };
-    const Name = `${run.pods.toLocaleString("en")} pods: ${name}, ${unit}`;
-    return [{ data: { ...data, Cost: data.Perc50, ...peer }, unit, labels: { Name } }];
+    const Name = `${run.pods.toLocaleString("en")} pods: ${name}`;
+    return [{ data: combineSamples("Value", ours, theirs), unit, labels: { Name } }];
   });
 }
 
@@ -200,9 +203,9 @@ async function measureRow(
   const [ThreadMicros, CpuMicros] = meter.per(most);
   const Rate = most / micros * 1e6;
   const WrittenKb = (servers.sum("io", "wchar") - written) / most / 1000;
-  const MembersMb = servers.sum("status", "VmRSS") / 1000;
+  const ResidentMb = servers.sum("status", "VmRSS") / 1000;
   return {
-    ...{ Rate, ThreadMicros, CpuMicros, MembersMb, LoadBusy: (user + system) / micros },
+    ...{ Rate, ThreadMicros, CpuMicros, ResidentMb, LoadBusy: (user + system) / micros },
     ...countsWrites ? { WrittenKb } : {},
     ...percentiles("HalfLoad", await run(half, { perSecond: Rate / 2 })),
     ...percentiles("OneClient", await run(oneClient, { connections: 1, inProgress: 1 })),
@@ -212,20 +215,6 @@ async function measureRow(
 function percentiles(name: string, latencies: readonly number[]): Sample {
   const { Perc50, Perc99 } = summarize(latencies);
   return { [`${name}Perc50`]: Perc50, [`${name}Perc99`]: Perc99 };
-}
-
-/** @returns the medians of both sides; a ratio above 1 is in Balsa's favour */
-function combine(ours: readonly Sample[], theirs: readonly Sample[]): Sample {
-  const data = summarize(ours.map(({ Rate }) => Rate));
-  for (const [prefix, samples] of [["", ours], ["Peer", theirs]] as const) {
-    for (const name of Object.keys(samples[0] ?? {})) {
-      data[prefix + name] = summarize(samples.map((sample) => sample[name])).Perc50;
-    }
-  }
-  if (theirs.length === 0) return data;
-  const CpuRatio = data.PeerCpuMicros / data.CpuMicros;
-  if ("WrittenKb" in data) data.WrittenRatio = data.PeerWrittenKb / data.WrittenKb;
-  return { ...data, Peer: data.PeerRate, Ratio: data.Rate / data.PeerRate, CpuRatio };
 }
 
 if (import.meta.main) {
@@ -244,9 +233,5 @@ if (import.meta.main) {
   const pods = quick ? QUICK_PODS : values.pods;
   const options = { phases, pods, samples, sides, only, say: console.log };
   const items = await benchStoreKubernetes(options);
-  for (const table of clientTables(items)) {
-    console.log();
-    printTable(table);
-  }
-  await writeResult(values.json, items);
+  await reportResult(values.json, items);
 }

@@ -36,7 +36,6 @@ export const LATENCY_ROWS: readonly Row[] = [
       name: ({ rate }) =>
         `p99 of Put at ${grouped(rate)}/s, half of etcd's most, during a backup and a compaction`,
       unit: "ms",
-      aim: "0.7, at most 1",
     }],
     members: 1,
     flags: ["--snapshot-count", "5000"],

@@ -9,7 +9,8 @@ import {
   updateMessage,
   warmUp,
 } from "./requests.ts";
-import { cpuFigures, CpuMeter } from "./cpu.ts";
+import { CpuMeter } from "../harness/process_usage.ts";
+import { cpuFigures } from "./cpu.ts";
 import { readLogCounts } from "../harness/store_metrics.ts";
 import type { Servers } from "../harness/store_servers.ts";
 
@@ -17,8 +18,6 @@ import type { Servers } from "../harness/store_servers.ts";
 export interface Figure {
   readonly name: string | ((scale: Scale) => string);
   readonly unit: string;
-  /** The target ratio of Balsa to the peer, printed with the results. */
-  readonly aim?: string;
 }
 
 export interface Row {
@@ -61,7 +60,7 @@ export function grouped(count: number): string {
 }
 
 function loadRow(
-  row: Pick<Row, "id" | "maxSamples"> & Pick<Figure, "aim"> & {
+  row: Pick<Row, "id" | "maxSamples"> & {
     readonly name: string;
     readonly path: string;
     readonly message: Uint8Array;
@@ -75,9 +74,9 @@ function loadRow(
     readonly isLogged?: boolean;
   },
 ): Row {
-  const { id, name, aim, path, message } = row;
+  const { id, name, path, message } = row;
   const figures: Figure[] = [
-    { name, aim, unit: row.unit ?? "requests/s" },
+    { name, unit: row.unit ?? "requests/s" },
     ...cpuFigures(name, "request"),
   ];
   if (row.isLogged) figures.push({ name: `Records a sync: ${name}`, unit: "" });
@@ -108,7 +107,6 @@ export const LOAD_ROWS: readonly Row[] = [
     id: "put",
     isLogged: true,
     name: "Put, 1 member, 8 connections × 32 streams",
-    aim: "10",
     path: PATHS.put,
     message: putMessage(0),
   }),
@@ -116,7 +114,6 @@ export const LOAD_ROWS: readonly Row[] = [
     id: "put1",
     isLogged: true,
     name: "Put, 1 member, 1 connection × 1 stream",
-    aim: "1.8",
     path: PATHS.put,
     message: putMessage(0),
     connections: 1,
@@ -135,7 +132,6 @@ export const LOAD_ROWS: readonly Row[] = [
     id: "put3",
     isLogged: true,
     name: "Put, 3 members on one machine, 8 connections × 32 streams",
-    aim: "8",
     path: PATHS.put,
     message: putMessage(0),
     members: 3,
@@ -143,14 +139,12 @@ export const LOAD_ROWS: readonly Row[] = [
   loadRow({
     id: "range",
     name: "Range of one key, linearizable, 8 × 32",
-    aim: "12",
     path: PATHS.range,
     message: rangeMessage(0, { serializable: false }),
   }),
   loadRow({
     id: "stale",
     name: "Range of one key, serializable, 8 × 32",
-    aim: "12",
     maxSamples: 1,
     path: PATHS.range,
     message: rangeMessage(0, { serializable: true }),
@@ -158,7 +152,6 @@ export const LOAD_ROWS: readonly Row[] = [
   loadRow({
     id: "list",
     name: "Range of 10,000 keys of 256 bytes, 2 × 1",
-    aim: "8",
     path: PATHS.range,
     message: listMessage(0, LIST_KEYS),
     connections: 2,
@@ -169,7 +162,6 @@ export const LOAD_ROWS: readonly Row[] = [
   loadRow({
     id: "txn",
     name: "Txn compare and put, as Kubernetes updates, 8 × 32",
-    aim: "9",
     path: PATHS.txn,
     message: updateMessage(0),
   }),

@@ -2,8 +2,7 @@
  * Rows about many keys and many watches: memory, start-up, and the cost of a request with 1, 10 and
  * 100 times as many. Memory is read from the kernel's accounting.
  */
-import { residentBytes } from "../harness/process_usage.ts";
-import { CpuMeter } from "./cpu.ts";
+import { CpuMeter, residentBytes } from "../harness/process_usage.ts";
 import { RawClient } from "./raw_client.ts";
 import {
   callMany,
@@ -36,12 +35,10 @@ export const SIZE_ROWS: readonly Row[] = [
       {
         name: ({ keys }) => `Resident memory, ${grouped(keys)} keys × 256 bytes`,
         unit: "MiB",
-        aim: "0.7, at most 1",
       },
       {
         name: ({ keys }) => `Start-up with ${grouped(keys)} keys`,
         unit: "ms",
-        aim: "0.7, at most 1",
       },
       {
         name: ({ keys }) => `Memory beside key and value, ${grouped(keys)} keys`,
@@ -59,7 +56,6 @@ export const SIZE_ROWS: readonly Row[] = [
     figures: [{
       name: ({ watchers }) => `Memory of a watch, ${grouped(watchers * WATCHES)} on one stream`,
       unit: "bytes a watch",
-      aim: "at most 1",
     }],
     members: 1,
     maxSamples: 1,
@@ -71,7 +67,6 @@ export const SIZE_ROWS: readonly Row[] = [
       {
         name: (scale) => `Memory of a watch, ${grouped(watchSteps(scale)[2])} on one stream`,
         unit: "bytes a watch",
-        aim: "at most 1",
       },
       ...scalingFigures("Put with one event", "watches", watchSteps),
     ],

@@ -3,7 +3,8 @@
  * by one, not by message.
  */
 import { ProtoReader, ProtoWriter } from "../../store/base/protobuf.ts";
-import { cpuFigures, CpuMeter } from "./cpu.ts";
+import { CpuMeter } from "../harness/process_usage.ts";
+import { cpuFigures } from "./cpu.ts";
 import { RawClient } from "./raw_client.ts";
 import { call, connect, keyOf, PATHS, pause, putMessage } from "./requests.ts";
 import type { Row, Scale } from "./tiny_rows.ts";
@@ -22,7 +23,6 @@ export const STREAM_ROWS: readonly Row[] = [
     figures: [{
       name: "Watch fan-out, 1 writer, 1,000 watchers",
       unit: "events/s",
-      aim: "15",
     }, ...cpuFigures("Watch fan-out", "event")],
     members: 1,
     measure: fanOut,
@@ -32,7 +32,6 @@ export const STREAM_ROWS: readonly Row[] = [
     figures: [{
       name: "Lease keep-alives, 10,000 leases, 8 streams × 32",
       unit: "renewals/s",
-      aim: "8",
     }, ...cpuFigures("Lease keep-alives", "renewal")],
     members: 1,
     measure: keepAlives,

@@ -1,13 +1,13 @@
 /**
  * Claim: the store serves several times as many requests per second as etcd, both with fsync,
- * for values of 256 bytes without TLS (`store_kubernetes.ts` has the load of a cluster).
- * Writes a table with both sides and the ratio of their medians, and bench/results/store.json. The
- * sides alternate in one run, each sample on new data.
+ * for values of 256 bytes without TLS (`kubernetes.ts` has the load of a cluster).
+ * The sides alternate in one run, each sample on new data.
  */
 import { requireTool } from "../../tests/system/tools.ts";
 import { boolean, file, integer, optional } from "../../store/base/flags/flag_types.ts";
 import { JSON_FLAG, onlyFlag, readFlags } from "../harness/flags.ts";
-import { type DataItem, printTable, summarize, writeResult } from "../harness/result.ts";
+import { formatNumber } from "../harness/format_number.ts";
+import { type DataItem, QUICK_RUN, reportResult, summarize } from "../harness/result.ts";
 import { LATENCY_ROWS } from "./tiny_latency.ts";
 import type { ThreadUse } from "../harness/store_metrics.ts";
 import { type Figure, LOAD_ROWS, type Row, type Scale } from "./tiny_rows.ts";
@@ -57,10 +57,6 @@ export interface StoreBenchOptions {
 export async function benchStore(options: StoreBenchOptions): Promise<DataItem[]> {
   const { only, peer, say } = options;
   let { scale } = options;
-  const unknown = only.filter((id) => !ROWS.some((row) => row.id === id));
-  if (unknown.length > 0) {
-    throw new Error(`no row ${unknown.join(", ")}; rows: ${ROWS.map(({ id }) => id).join(" ")}`);
-  }
   const peerName = peer === null ? null : await etcdVersion(peer);
   const sides = [balsaSide(), ...(peer === null ? [] : [etcdSide(peer)])];
   const items: DataItem[] = [];
@@ -75,24 +71,18 @@ export async function benchStore(options: StoreBenchOptions): Promise<DataItem[]
     } catch (error) {
       // The other rows still count; this one is missing from the result.
       say(`${row.id} failed: ${error instanceof Error ? error.message : String(error)}`);
+      Deno.exitCode = 1;
       continue;
     }
     const [ours, theirs] = found.samples;
     for (const [i, figure] of row.figures.entries()) {
       const values = { ours: ours.map((one) => one[i]), theirs: theirs?.map((one) => one[i]) };
       const name = nameOf(figure, { row, scale, samples: ours.length });
-      const item = itemOf({ ...figure, name }, { ...values, peerName, thread: found.thread });
-      const { Perc50, Peer, Ratio } = item.data;
-      const aim = figure.aim === undefined ? "" : ` (aim ${figure.aim})`;
-      const against = Ratio === undefined
-        ? ""
-        : `, ${peerName} ${round(Peer)}: ${Ratio.toFixed(2)}×${aim}`;
-      say(`${name}: ${round(Perc50)} ${figure.unit}${against}`);
-      items.push(item);
+      items.push(itemOf({ ...figure, name }, { ...values, peerName, thread: found.thread }));
     }
     const most = items.at(-row.figures.length)?.data.Peer;
     if (row.id === "put" && most !== undefined) scale = { ...scale, rate: Math.round(most / 2) };
-    say(`  our thread: ${formatThread(found.thread)}`);
+    say(`${row.id}: Balsa's thread: ${formatThread(found.thread)}`);
   }
   return items;
 }
@@ -105,7 +95,7 @@ function nameOf(
   const full = typeof name === "string" ? name : name(scale);
   const fewer = samples < Math.min(FULL_SAMPLES, row.maxSamples ?? FULL_SAMPLES);
   const counted = fewer ? `${full}, ${samples} sample${samples === 1 ? "" : "s"}` : full;
-  return scale.isQuick ? `Quick run, no result: ${counted}` : counted;
+  return scale.isQuick ? QUICK_RUN + counted : counted;
 }
 
 interface RowSamples {
@@ -162,22 +152,14 @@ function itemOf(
   const labels = { Name: figure.name, Samples: String(ours.length) };
   if (theirs === undefined || peerName === null) return { data, unit: figure.unit, labels };
   const Peer = summarize(theirs).Perc50;
-  return {
-    data: { ...data, Peer, Ratio: data.Perc50 / Peer },
-    unit: figure.unit,
-    labels: { ...labels, Peer: peerName },
-  };
+  return { data: { ...data, Peer }, unit: figure.unit, labels: { ...labels, Peer: peerName } };
 }
 
 /** A row's bottleneck: the thread if it was always busy, otherwise the disk or the client. */
 function formatThread({ longestStall, running, syncing }: ThreadUse): string {
   const percent = (part: number) => `${Math.round(part * 100)} %`;
   return `${percent(running)} running, ${percent(syncing)} waiting for syncs, ` +
-    `longest stall ${round(longestStall)} ms`;
-}
-
-function round(value: number): string {
-  return value >= 100 ? Math.round(value).toLocaleString("en-US") : value.toPrecision(3);
+    `longest stall ${formatNumber(longestStall)} ms`;
 }
 
 if (import.meta.main) {
@@ -204,16 +186,5 @@ if (import.meta.main) {
     only,
     say: console.log,
   });
-  printTable([
-    ["what", "Balsa", "peer", "ratio", "unit", "longest stall, ms"],
-    ...items.map(({ data, labels, unit }) => [
-      labels.Name,
-      round(data.Perc50),
-      data.Peer === undefined ? "" : round(data.Peer),
-      data.Ratio === undefined ? "" : data.Ratio.toFixed(2),
-      unit,
-      round(data.LongestStallMillis),
-    ]),
-  ]);
-  await writeResult(values.json, items);
+  await reportResult(values.json, items);
 }

@@ -5,7 +5,7 @@ import { createHttpsClient } from "../../../agents/client/https.ts";
 import { until } from "../../../tests/until.ts";
 import { cpuShare, residentBytes } from "../../harness/process_usage.ts";
 import { h2load } from "../../harness/h2load.ts";
-import { type Cost, measureCost } from "./cost.ts";
+import { measureCost, type Measured } from "./cost.ts";
 import { DEFINITIONS, ROUTE, ROUTE_DEFINITION, routesPath } from "./custom_resource.ts";
 import { type LoadRequest, runLoad, type Server } from "./load.ts";
 import { measureScheduling } from "./scheduling.ts";
@@ -35,20 +35,10 @@ export interface ApiRow {
   readonly id: string;
   readonly name: string;
   readonly unit: string;
-  readonly atLeast: number;
-  readonly aim: number;
-  readonly lessIsBetter?: boolean;
   /** Needs the server's process, so a peer can't be measured. */
   readonly ownOnly?: boolean;
   readonly hollowNodes?: (scale: ApiScale) => number;
   readonly measure: (side: Side, scale: ApiScale) => Promise<Measured>;
-}
-
-export interface Measured extends Partial<Cost> {
-  /** In the row's unit. */
-  readonly value: number;
-  /** 99th percentile of the latency; absent if the row doesn't measure requests. */
-  readonly p99Millis?: number;
 }
 
 /** Everything but nodes is made in here. */
@@ -344,8 +334,6 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "create-pods",
     name: "create equal tiny JSON Pods, 8 connections × 8 streams",
     unit: "requests/s",
-    atLeast: 4_000,
-    aim: 8_000,
     measure: (side, { seconds }) => {
       const load = { ...EIGHT_BY_EIGHT, requests: 4_000 * seconds };
       return createMany(side, PODS, pod({ generateName: "bench-" }), load);
@@ -355,25 +343,18 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "get",
     name: "get one tiny JSON Pod, 8 × 32",
     unit: "requests/s",
-    atLeast: 25_000,
-    aim: 60_000,
     measure: (side, { seconds }) => getPod(side, { connections: 8, streams: 32, seconds }),
   },
   {
     id: "get-many",
     name: "get one tiny JSON Pod, 200 × 1",
     unit: "requests/s",
-    atLeast: 10_000,
-    aim: 30_000,
     measure: (side, { connections, seconds }) => getPod(side, { connections, streams: 1, seconds }),
   },
   {
     id: "list",
     name: "list 12,000 equal tiny JSON Pods, one client",
     unit: "s",
-    atLeast: 0.2,
-    aim: 0.12,
-    lessIsBetter: true,
     measure: async (side, { listed }) => {
       await createPods(side, listed);
       return await listSeconds(side, 5);
@@ -383,9 +364,6 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "memory",
     name: "resident memory after that",
     unit: "MB",
-    atLeast: 450,
-    aim: 250,
-    lessIsBetter: true,
     ownOnly: true,
     measure: async (side, { listed }) => {
       await createPods(side, listed);
@@ -397,17 +375,12 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "list-delay",
     name: "longest small get while 100,000 equal tiny JSON Pods are listed",
     unit: "ms",
-    atLeast: 20,
-    aim: 10,
-    lessIsBetter: true,
     measure: probeDuringLists,
   },
   {
     id: "create-nodes",
     name: "create Nodes, 50 connections, HTTP/1.1",
     unit: "requests/s",
-    atLeast: 3_000,
-    aim: 5_000,
     measure: (side, { seconds }) => {
       const load = { connections: 50, streams: 1, requests: 2_000 * seconds, http1: true };
       return createMany(side, NODES, node, load);
@@ -417,8 +390,6 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "create-custom",
     name: "create custom objects with CEL rules, 8 × 8",
     unit: "requests/s",
-    atLeast: 2_000,
-    aim: 5_000,
     measure: async (side, { seconds }) => {
       const path = routesPath(NAMESPACE);
       await createOnce(side, DEFINITIONS, ROUTE_DEFINITION);
@@ -430,8 +401,6 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "patch-status",
     name: "patch a tiny JSON Pod's status without a change, 8 × 8",
     unit: "requests/s",
-    atLeast: 4_000,
-    aim: 6_000,
     measure: async (side, { seconds }) => {
       await ask(side, PODS, { method: "POST", body: pod({ name: "patched" }) });
       const path = `${PODS}/patched/status`;
@@ -443,8 +412,6 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "change-status",
     name: "patch the status of equal tiny JSON Pods, 8 × 8",
     unit: "requests/s",
-    atLeast: 3_000,
-    aim: 6_000,
     measure: (side, { seconds }) =>
       changeEachPod(side, 2_000 * seconds, (name) => ({
         ...requestOf("PATCH", `${PODS}/${name}/status`, { status: { message: "bench" } }),
@@ -455,8 +422,6 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "bind",
     name: "bind equal tiny JSON Pods, 8 × 8",
     unit: "requests/s",
-    atLeast: 4_000,
-    aim: 10_000,
     measure: (side, { seconds }) =>
       changeEachPod(side, 2_000 * seconds, (name, i) => {
         const target = { kind: "Node", name: `node-${i % 5_000}` };
@@ -468,8 +433,6 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "schedule",
     name: "create, schedule and bind 10,000 equal tiny JSON Pods on 5,000 Nodes",
     unit: "pods/s",
-    atLeast: 1_000,
-    aim: 10_000,
     measure: async (side, { nodes }) => {
       side.startScheduler?.();
       const sizes = { nodes, pods: 2 * nodes };
@@ -482,8 +445,6 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "apply",
     name: "apply an unchanged ConfigMap, 8 × 8",
     unit: "requests/s",
-    atLeast: 3_000,
-    aim: 6_000,
     measure: (side, { seconds }) => {
       const path = `${MAPS}/watched-0?fieldManager=bench`;
       return patchAgain(side, seconds, { path, type: APPLY, patch: configMap(0, 0) });
@@ -493,17 +454,12 @@ export const API_ROWS: readonly ApiRow[] = [
     id: "watch",
     name: "1,000 watches of one object written all the time, delivered",
     unit: "events/s",
-    atLeast: 400_000,
-    aim: 1_000_000,
     measure: watchFanOut,
   },
   {
     id: "leases",
     name: "lease renewals of 5,000 nodes (500/s), CPU",
     unit: "% of a core",
-    atLeast: 10,
-    aim: 5,
-    lessIsBetter: true,
     ownOnly: true,
     hollowNodes: ({ nodes }) => nodes,
     measure: async (side, { seconds }) => {

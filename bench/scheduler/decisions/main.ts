@@ -1,8 +1,8 @@
 /**
- * Claim: decisions alone, without API and store, take microseconds on 5,000 nodes, also in difficult
- * clusters, and a table of a million nodes is built in seconds and filtered and scored in
- * milliseconds. Writes a table and bench/results/decisions.json. The scheduler runs without a clock.
- * Only its public interface is used, so that other commits can be measured, too.
+ * Claim: decisions alone, without API and store, take microseconds on 5,000 nodes, also in
+ * difficult clusters, and a table of a million nodes is built in seconds and filtered and scored in
+ * milliseconds. The scheduler runs without a clock. Only its public interface is used, so that
+ * other commits can be measured, too.
  */
 import { collectGarbage } from "../../../agents/machine/collect_garbage.ts";
 import { EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../../../scheduler/mod.ts";

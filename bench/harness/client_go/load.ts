@@ -1,0 +1,87 @@
+/** Runs the Go program of this directory. Each sample starts new servers; the sides alternate. */
+import { run } from "../../../tests/system/cluster.ts";
+import { buildGoDirectory } from "../../../tests/system/go_build.ts";
+import { type Kubernetes, versionOf } from "../../../tests/system/peer_kubernetes.ts";
+import { describeKubernetes } from "../peer_name.ts";
+import { combineSamples, type DataItem, QUICK_RUN } from "../result.ts";
+import type { Group } from "./rows.ts";
+import { type Target, withServer } from "./servers.ts";
+
+export interface GroupOptions {
+  readonly samples: number;
+  /** Empty = all rows. */
+  readonly only: readonly string[];
+  /** Absent = no comparison. */
+  readonly peer?: Kubernetes;
+  readonly isQuick: boolean;
+}
+
+/** One run of one row on one side, as the Go program prints it. */
+interface Sample {
+  readonly id: string;
+  readonly data: DataItem["data"];
+}
+
+/** Errors: rejects if a request fails, an event is missing, or a binding violates a constraint. */
+export async function benchGroups(
+  groups: readonly Group[],
+  options: GroupOptions,
+): Promise<DataItem[]> {
+  const { isQuick, only, peer } = options;
+  const program = await buildLoad(isQuick);
+  const items: DataItem[] = [];
+  for (const all of groups) {
+    const rows = all.rows.filter(({ id }) => only.length === 0 || only.includes(id));
+    if (rows.length === 0) continue;
+    const group = { ...all, rows };
+    const peerName = peer === undefined ? "" : await describePeer(group, peer);
+    const measure = (side: Kubernetes | undefined, ofPeer: readonly Sample[]) => {
+      console.log(
+        `${side === undefined ? "Balsa" : peerName}: ${rows.map(({ id }) => id).join(" ")}`,
+      );
+      return withServer(group, side, (target) => runLoad(program, group, target, ofPeer));
+    };
+    const [ours, theirs]: Sample[][] = [[], []];
+    for (let sample = 0; sample < options.samples; sample++) {
+      const ofPeer = peer === undefined || group.ownOnly ? [] : await measure(peer, []);
+      theirs.push(...ofPeer);
+      ours.push(...await measure(undefined, ofPeer));
+    }
+    for (const { id, name, unit = "requests/s" } of rows) {
+      const [own, others] = [ours, theirs]
+        .map((samples) => samples.filter((one) => one.id === id).map(({ data }) => data));
+      const data = combineSamples("Rate" in own[0] ? "Rate" : "KbPerPod", own, others);
+      const labels = { Name: (isQuick ? QUICK_RUN : "") + name };
+      items.push({ data, unit, labels: "Peer" in data ? { ...labels, Peer: peerName } : labels });
+    }
+  }
+  return items;
+}
+
+async function describePeer({ isOfScheduler }: Group, peer: Kubernetes): Promise<string> {
+  if (isOfScheduler) return `kube-scheduler ${await versionOf(peer.scheduler)}`;
+  return await describeKubernetes(peer);
+}
+
+export function buildLoad(isQuick: boolean, name = "bench_clients"): Promise<string> {
+  return buildGoDirectory(name, import.meta.dirname!, isQuick ? "fast build" : "optimised");
+}
+
+/** @param ofPeer its results; latencies are then also measured at half of its rates */
+export async function runLoad(
+  program: string,
+  { rows, sizes }: Group,
+  target: Target,
+  ofPeer: readonly Sample[] = [],
+): Promise<Sample[]> {
+  const peerRates = Object.fromEntries(ofPeer.map(({ id, data }) => [id, data.Rate]));
+  const { code, stdout, stderr } = await run(program, [
+    ...[`-kubeconfig=${target.kubeconfig}`, `-pids=${target.pids}`],
+    ...[`-rows=${rows.map(({ id }) => id)}`, `-nodes=${sizes.nodes}`],
+    ...[`-warm-up=${sizes.warmUp}`, `-requests=${sizes.requests}`],
+    ...[`-half-load=${sizes.halfLoad}`, `-one-client=${sizes.oneClient}`],
+    `-peer-rates=${JSON.stringify(peerRates)}`,
+  ]);
+  if (code !== 0) throw new Error(`the load failed: ${stderr}`);
+  return stdout.trim().split("\n").map((line) => JSON.parse(line));
+}

@@ -1,0 +1,89 @@
+/** PURE. The figures of a result's rows beside those of the peer, and their tables. */
+import { formatNumber } from "./format_number.ts";
+import type { DataItem } from "./result.ts";
+
+/** One measured value of a row. */
+export interface Figure {
+  readonly row: string;
+  /** Absent for the row's main value. */
+  readonly measure?: string;
+  readonly unit: string;
+  readonly own: number;
+  readonly peer?: number;
+  readonly peerName?: string;
+}
+
+/** Values in addition to a row's main one. The peer's have the prefix `Peer`. */
+const MEASURES: readonly (readonly [key: string, name: string, unit: string])[] = [
+  ["CpuMicros", "CPU time", "µs"],
+  ["CpuSeconds", "CPU time", "s"],
+  ["ThreadMicros", "busiest thread", "µs"],
+  ["ResidentMb", "memory", "MB"],
+  ["JsonKb", "JSON of a pod", "kB"],
+  ["WrittenKb", "written", "kB"],
+  ["LatencyPerc99", "p99 at full load", "ms"],
+  ["HalfLoadPerc50", "p50 at half load", "ms"],
+  ["HalfLoadPerc99", "p99 at half load", "ms"],
+  ["SameLoadPerc99", "p99 at the peer's half load", "ms"],
+  ["OneClientPerc50", "p50 with one client", "ms"],
+  ["OneClientPerc99", "p99 with one client", "ms"],
+];
+
+/** True if less is better. */
+export function isCost(unit: string): boolean {
+  return /^(ns|µs|ms|s|bytes|kB|MB|MiB|% of a core|requests per)\b/.test(unit);
+}
+
+export function mainOf({ data }: DataItem): number | undefined {
+  // Only a row with `Min` is a summary of samples; in others, `Perc50` is of single events.
+  return "Min" in data ? data.Perc50 ?? data.Average : data.Average ?? data.Rate;
+}
+
+/** @returns the main value first */
+export function figuresOf(item: DataItem): Figure[] {
+  const { data, labels, unit } = item;
+  const names = { row: labels.Name, peerName: labels.Peer };
+  const others = MEASURES.filter(([key]) => key in data).map(([key, measure, unit]) => (
+    { ...names, measure, unit, own: data[key], peer: data[`Peer${key}`] }
+  ));
+  return [{ ...names, unit, own: mainOf(item)!, peer: data.Peer }, ...others];
+}
+
+/** Above 1 is in Balsa's favour; NaN without a peer. */
+export function ratioOf({ own, peer = NaN, unit }: Figure): number {
+  return isCost(unit) ? peer / own : own / peer;
+}
+
+export function formatRatio(ratio: number): string {
+  return Number.isFinite(ratio) ? `${ratio.toFixed(ratio < 1.1 ? 2 : 1)}×` : "";
+}
+
+/** @returns the cells of Balsa, the peer and the ratio */
+export function cellsOf(figure: Figure): string[] {
+  const format = (value?: number) =>
+    value === undefined ? "" : `${formatNumber(value)} ${figure.unit}`.trim();
+  return [format(figure.own), format(figure.peer), formatRatio(ratioOf(figure))];
+}
+
+/** @returns the table of main values, and that of other values if there are any; with their heads */
+export function resultTables(items: readonly DataItem[]): string[][][] {
+  const rows = items.map(figuresOf);
+  const hasPeer = rows.some(([{ peer }]) => peer !== undefined);
+  const main = [
+    ["what", "Balsa", "peer", "ratio"],
+    ...rows.map(([figure]) => [figure.row, ...cellsOf(figure)]),
+  ].map((cells) => hasPeer ? cells : cells.slice(0, 2));
+  const headOf = ({ measure, unit }: Figure) => `${measure}, ${unit}`;
+  const heads = [...new Set(rows.flatMap((figures) => figures.slice(1).map(headOf)))];
+  if (heads.length === 0) return [main];
+  const others = rows.filter((figures) => figures.length > 1).map((figures) => [
+    figures[0].row,
+    ...heads.map((head) => formatPair(figures.find((figure) => headOf(figure) === head))),
+  ]);
+  return [main, [[hasPeer ? "Balsa / peer" : "what", ...heads], ...others]];
+}
+
+function formatPair(figure: Figure | undefined): string {
+  return [figure?.own, figure?.peer].filter((value) => value !== undefined)
+    .map(formatNumber).join(" / ");
+}

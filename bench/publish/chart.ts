@@ -1,0 +1,49 @@
+/** PURE. The chart of the headlines' ratios: bars that start at 1×, on a logarithmic axis. */
+import { formatRatio, ratioOf } from "../harness/figures.ts";
+import type { Comparison } from "./comparisons.ts";
+
+const WIDTH = 640;
+const ROW_HEIGHT = 24;
+const BAR_HEIGHT = 14;
+const TOP = 28;
+const LABEL_END = 190;
+/** The ends of the longest bars; the ratios are written beyond them. */
+const [LEFT, RIGHT] = [245, 590];
+const TICKS = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100];
+/** Each has a contrast of at least 4 on white and on black. */
+const [INK, AHEAD, BEHIND] = ["#777c84", "#2f7ddb", "#d4571f"];
+
+export function formatChart(headlines: readonly Comparison[]): string {
+  const ratios = headlines.map(({ figure }) => ratioOf(figure));
+  const [least, most] = [Math.min(0.5, ...ratios), Math.max(2, ...ratios)];
+  const xOf = (ratio: number) =>
+    Math.round(LEFT + (RIGHT - LEFT) * Math.log(ratio / least) / Math.log(most / least));
+  const bottom = TOP + ROW_HEIGHT * headlines.length;
+  const ticks = TICKS.filter((tick) => tick >= least && tick <= most).flatMap((tick) => [
+    `<path d="M${xOf(tick)} ${TOP}V${bottom}" stroke="${INK}" opacity="${tick === 1 ? 1 : 0.2}"/>`,
+    text(xOf(tick), bottom + 16, "middle", `${tick}×`),
+  ]);
+  const bars = ratios.flatMap((ratio, at) => {
+    const [y, isAhead] = [TOP + ROW_HEIGHT * (at + 0.5), ratio >= 1];
+    return [
+      text(LABEL_END, y + 4, "end", headlines[at].what.replaceAll("`", "")),
+      `<path d="M${xOf(1)} ${y}H${xOf(ratio)}" stroke="${isAhead ? AHEAD : BEHIND}" ` +
+      `stroke-width="${BAR_HEIGHT}"/>`,
+      text(xOf(ratio) + (isAhead ? 5 : -5), y + 4, isAhead ? "start" : "end", formatRatio(ratio)),
+    ];
+  });
+  const height = bottom + 24;
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" ` +
+    `viewBox="0 0 ${WIDTH} ${height}" font-family="sans-serif" font-size="13" fill="${INK}">`,
+    text(xOf(1) - 8, TOP - 10, "end", "← the peer is better"),
+    text(xOf(1) + 8, TOP - 10, "start", "Balsa is better →"),
+    ...ticks,
+    ...bars,
+    "</svg>\n",
+  ].join("\n");
+}
+
+function text(x: number, y: number, anchor: "start" | "middle" | "end", content: string): string {
+  return `<text x="${x}" y="${y}" text-anchor="${anchor}">${content}</text>`;
+}

@@ -1,0 +1,74 @@
+/** PURE. The generated text of a page: everything between `<!-- bench:NAME -->` and its end. */
+import { cellsOf, formatRatio, ratioOf, resultTables } from "../harness/figures.ts";
+import type { BenchResult, DataItem } from "../harness/result.ts";
+import { formatSchedulers } from "../scheduler/schedulers_table.ts";
+import { type Comparison, headlinesOf, lossesOf, type Results } from "./comparisons.ts";
+import { PUBLISHED } from "./published.ts";
+
+const MARK = /<!-- bench:([a-z_]+) -->\n[\s\S]*?<!-- \/bench:\1 -->/g;
+
+/** Errors: throws if a result or a row is missing. */
+export function fillSections(page: string, results: Results): string {
+  return page.replace(
+    MARK,
+    (_, name) => `<!-- bench:${name} -->\n${formatSection(name, results)}\n<!-- /bench:${name} -->`,
+  );
+}
+
+/** @returns the table with its head */
+export function comparisonTable(comparisons: readonly Comparison[]): string[][] {
+  return [
+    ["what", "Balsa", "peer", "ratio", "the peer is"],
+    ...comparisons.map(({ figure, what }) => [what, ...cellsOf(figure), figure.peerName ?? ""]),
+  ];
+}
+
+function formatSection(name: string, results: Results): string {
+  if (name === "summary") return formatSummary(results);
+  if (name === "losses") return formatTable(comparisonTable(lossesOf(results)));
+  if (name === "headlines") {
+    const place = formatPlace(PUBLISHED.flatMap(({ id }) => results.get(id) ?? []));
+    return `${formatTable(comparisonTable(headlinesOf(results)))}\n${place}`;
+  }
+  const result = results.get(name);
+  if (result === undefined) throw new Error(`there is no result ${name}.json`);
+  const { dataItems } = result;
+  if (name === "schedulers") return `${formatSchedulers(dataItems)}\n${formatPlace([result])}`;
+  if (name === "simulation") return formatTable(fragmentationTable(dataItems));
+  return resultTables(dataItems).map(formatTable).join("\n");
+}
+
+function formatSummary(results: Results): string {
+  const headlines = headlinesOf(results);
+  const ratios = headlines.filter(({ summary }) => summary !== undefined)
+    .map(({ figure, summary }) => `**${formatRatio(ratioOf(figure))}** ${summary}`);
+  const seconds = (headlines[0].figure.own / 1000).toFixed(1);
+  return `On ${results.get("up")!.machine.cores} cores, a cluster is ready in ${seconds} s. ` +
+    `Its parts reach ${new Intl.ListFormat("en").format(ratios)} ([details](#performance)).`;
+}
+
+function formatPlace(results: readonly BenchResult[]): string {
+  const { date, deno, machine: { cores, cpu, memoryGib } } = results[0];
+  const commits = [...new Set(results.map(({ commit }) => commit))].join(", ");
+  return `Measured on ${cores} cores (${cpu}) with ${memoryGib} GiB and Deno ${deno}; ` +
+    `commit ${commits}, ${date}.`;
+}
+
+/** Values at the highest demand; the distance is the largest at any demand. */
+function fragmentationTable(items: readonly DataItem[]): string[][] {
+  const compared = items.filter(({ data }) => "Published" in data);
+  const rows = [...Map.groupBy(compared, ({ labels }) => labels.Name)].map(([name, values]) => {
+    const pairs = ["GpuAllocated", "GpuFragmented"].map((metric) => {
+      const { data } = values.findLast(({ labels }) => labels.Metric === metric)!;
+      return `${data.Average.toFixed(2)} / ${data.Published.toFixed(2)}`;
+    });
+    return [name, ...pairs, Math.max(...values.map(({ data }) => data.StandardErrors)).toFixed(1)];
+  });
+  return [["Balsa / published", "GPUs allocated, %", "fragmented, %", "standard errors"], ...rows];
+}
+
+function formatTable([head, ...rows]: readonly (readonly string[])[]): string {
+  return [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |\n`).join(
+    "",
+  );
+}
