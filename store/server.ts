@@ -1,37 +1,17 @@
 /** One member as a command, under etcd's flag names. */
 import { closest } from "./base/flags/flag_table.ts";
-import { holdConnections } from "./base/held_connections.ts";
 import { guardConsole } from "./base/process_output.ts";
-import {
-  findStrayVariables,
-  formatHelp,
-  parseServerFlags,
-  type ServerSettings,
-} from "./server_flags.ts";
-import type { RunningServer } from "./start_server.ts";
-import { parseListenUrl } from "./wire/listen_url.ts";
+import { ETCD_VERSION } from "./member/etcd/etcd_api.ts";
+import { runRestore } from "./restore_command.ts";
+import { findStrayVariables, formatHelp, parseServerFlags } from "./server_flags.ts";
+import { startServer } from "./start_server.ts";
 
 /** Shutdown is aborted after this time, because a failing disk can hang forever. */
 const STOP_MILLIS = 5_000;
 
-/** The member's code is loaded only after its port is held. */
-async function start(settings: ServerSettings): Promise<RunningServer> {
-  const [url, ...others] = settings.listenClientUrls;
-  const address = parseListenUrl(url);
-  // envtest sets this flag, and pauses for 0.1 s after a refused connection.
-  const holds = settings.unsafeNoFsync && others.length === 0 && address?.kind === "http";
-  using held = holds ? holdConnections(address.hostname, address.port) : null;
-  const takeWaiting = await held?.bound ? held?.take : undefined;
-  const { startServer } = await import("./start_server.ts");
-  return await startServer(settings, takeWaiting);
-}
-
 async function main(args: readonly string[]): Promise<number> {
   const environment = Deno.env.toObject();
-  if (args[0] === "restore") {
-    const { runRestore } = await import("./restore_command.ts");
-    return await runRestore(args.slice(1), environment);
-  }
+  if (args[0] === "restore") return await runRestore(args.slice(1), environment);
   if (/^\w/.test(args[0] ?? "") && closest(args[0], ["restore"]) !== null) {
     return refuse([`unknown command ${args[0]} (did you mean restore?)`]);
   }
@@ -41,7 +21,7 @@ async function main(args: readonly string[]): Promise<number> {
       console.log(formatHelp());
       return 0;
     case "version":
-      console.log(`etcd API ${(await import("./member/etcd/etcd_api.ts")).ETCD_VERSION}`);
+      console.log(`etcd API ${ETCD_VERSION}`);
       return 0;
     case "problems":
       return refuse(parsed.problems);
@@ -52,7 +32,7 @@ async function main(args: readonly string[]): Promise<number> {
   for (const line of findStrayVariables(environment)) console.error(line);
   try {
     const signal = untilSignal();
-    const server = await Promise.race([start(parsed.settings), signal]);
+    const server = await Promise.race([startServer(parsed.settings), signal]);
     if (server === undefined) return 0;
     const failure = await Promise.race([signal, server.failed]);
     await Promise.race([server.close(), pause(STOP_MILLIS)]);

@@ -12,7 +12,7 @@ import type { ServerSettings } from "./server_flags.ts";
 import { readTlsFiles, watchTlsFiles } from "./tls_files.ts";
 import { parseListenUrl } from "./wire/listen_url.ts";
 import { processMetrics } from "./wire/process_metrics.ts";
-import { type ServeConfig, serveEtcd } from "./wire/serve.ts";
+import { serveEtcd } from "./wire/serve.ts";
 
 /** A serving member. */
 export interface RunningServer {
@@ -34,12 +34,10 @@ function warnOfSharedDirectory(directory: string, log: Log): void {
 
 /**
  * Opens the member and serves clients.
- * @param takeWaiting frees the only client port, if the caller holds it
  * Errors: rejects with a message that names the flag, file or address at fault.
  */
 export async function startServer(
   settings: ServerSettings,
-  takeWaiting?: ServeConfig["takeWaiting"],
 ): Promise<RunningServer> {
   const deps = { ...denoDeps({ logLevel: settings.logLevel }) };
   if (settings.unsafeNoFsync) {
@@ -48,14 +46,10 @@ export async function startServer(
   }
   const { clientTls } = settings;
   const tls = clientTls === null ? null : clientTlsOf(clientTls);
-  tryAddresses(takeWaiting === undefined ? settings : { ...settings, listenClientUrls: [] });
+  tryAddresses(settings);
   const opened = await openMember(settings.store, deps);
   try {
     warnOfSharedDirectory(settings.store.dataDirectory, deps.log);
-    // Connections that arrived while this thread was busy are accepted in the next turn.
-    if (takeWaiting !== undefined) {
-      await new Promise<void>((resolve) => deps.timer.after(0, resolve));
-    }
     const serving = await serveEtcd(
       {
         listenClientUrls: settings.listenClientUrls,
@@ -63,7 +57,6 @@ export async function startServer(
         ...settings.http,
         ...(tls === null ? {} : { tls }),
         processMetrics,
-        takeWaiting,
         ...(settings.store.maxRequestBytes === undefined
           ? {}
           : { maxRequestBytes: settings.store.maxRequestBytes }),

@@ -4,7 +4,7 @@
  * use.
  * Source: etcd reads its files at each handshake; polling once per second has the same effect.
  */
-import { getBuiltinModule } from "node:process";
+import { readFileSync, statSync } from "node:fs";
 import type { TlsFiles } from "./member/config.ts";
 import { isKeyOf, parseCertificate, selectPem } from "./base/tls/pem.ts";
 import { reasonOf } from "./platform_error.ts";
@@ -41,7 +41,7 @@ export function readTlsFiles(files: TlsFiles): TlsContents {
 function readPem(path: string): string {
   let bytes: Uint8Array;
   try {
-    bytes = getBuiltinModule("node:fs").readFileSync(path);
+    bytes = readFileSync(path);
   } catch (error) {
     throw new Error(`can't read ${path}: ${reasonOf(error)}`, { cause: error });
   }
@@ -99,7 +99,7 @@ function marksOf({ certFile, keyFile, trustedCaFile }: TlsFiles): string {
   return [certFile, keyFile, trustedCaFile].map((path) => {
     if (path === "") return "";
     try {
-      const { mtimeMs, size, ino } = getBuiltinModule("node:fs").statSync(path);
+      const { mtimeMs, size, ino } = statSync(path);
       return `${mtimeMs}/${size}/${ino}`;
     } catch {
       return "gone";

@@ -44,7 +44,7 @@ import { isPage, servePage } from "./http/pages.ts";
 import { storedSignOuts } from "./http/sign_outs.ts";
 import { createPaths } from "./http/paths.ts";
 import { joinKubelets, RemoteKubelets } from "./kubelets/remote_kubelets.ts";
-import { listen, type Listener, type ListenOptions } from "./serving/listen.ts";
+import { listen, type Listener } from "./serving/listen.ts";
 import { createMetrics } from "./metrics.ts";
 import { CallPipeline, openRecords, type Records } from "./pipeline/call_pipeline.ts";
 import { createPipeline, type Handler, type Pipeline } from "./pipeline/pipeline.ts";
@@ -110,8 +110,6 @@ export interface ApiServerPorts {
   readonly isTrial?: boolean;
   /** Wraps the handler of the listener's requests once, e.g. to measure them. */
   readonly intercept?: (handle: Handler) => Handler;
-  /** Provides the connections that were accepted on the port during the start. */
-  readonly takeWaiting?: ListenOptions["takeWaiting"];
 }
 
 export interface ApiServer {
@@ -267,12 +265,12 @@ async function introduce(
 /** The address of the listener, its certificates, and the handler of its requests. */
 function listenerOptions(
   { bindAddress, port }: ApiServerConfig,
-  { clock, intercept, log, takeWaiting }: ApiServerPorts,
+  { clock, intercept, log }: ApiServerPorts,
   { ca, pipeline: steps, server }: Pki & { readonly pipeline: Pipeline },
 ) {
   const pipeline = intercept === undefined ? steps : { ...steps, handle: intercept(steps.handle) };
   const clientCa = ca.certificate;
-  return { bindAddress, port, server, clientCa, pipeline, clock, log, takeWaiting };
+  return { bindAddress, port, server, clientCa, pipeline, clock, log };
 }
 
 /** Closes the connections to authentication, authorization and admission webhooks. */

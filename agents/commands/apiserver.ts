@@ -1,6 +1,5 @@
 /** `balsa apiserver`: one of any number of API servers on one datastore. */
 import { join } from "node:path";
-import { warmRandom } from "../../store/base/deno/warm_random.ts";
 import { defineCommand } from "./command.ts";
 import { unpaired } from "../flags/unpaired.ts";
 import {
@@ -53,15 +52,12 @@ export const command = defineCommand({
     ...securityProblems(flags),
   ],
   async run(flags) {
-    warmRandom();
     const { bringUpApiServer } = await import("../up/processes/api_server_process.ts");
     const config = {
       ...flags,
       pkiDirectory: flags.pkiDirectory ??
         (flags.certDir === null ? ".balsa/pki" : join(flags.certDir, "balsa-pki")),
       sharesPki: true,
-      // envtest sets this flag, and pauses for 0.1 s after a refused connection.
-      holdsConnections: flags.certDir !== null,
       kubelet: sectionOf(KUBELET_CLIENT_FLAGS, flags),
       settings: settingsOf(flags),
       security: securityOf(flags),

@@ -1,7 +1,6 @@
 /** `balsa server`: one of the servers of a cluster of several machines. */
 import { join } from "node:path";
 import { rangeProblems } from "../controller_manager/nodes/node_ranges.ts";
-import { warmRandom } from "../../store/base/deno/warm_random.ts";
 import { scheduledSnapshots, upgradeOrders } from "../operations/background.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
@@ -44,7 +43,6 @@ export const command = defineCommand({
     ...securityProblems(flags),
   ],
   async run(flags) {
-    warmRandom();
     const { bringUpServer } = await import("../up/server/server.ts");
     const config = {
       ...flags,

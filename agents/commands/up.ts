@@ -18,7 +18,6 @@ import { nodeSettingsOf } from "../flags/node_flags.ts";
 import { namedFilesOf } from "../flags/named_files.ts";
 import { SCHEDULE_FLAGS } from "../flags/snapshot_flags.ts";
 import { CLUSTER_FLAGS } from "../flags/up_flags.ts";
-import { warmRandom } from "../../store/base/deno/warm_random.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
 
@@ -57,7 +56,6 @@ export const command = defineCommand({
   async run(flags) {
     if (flags.cri.kind === "socket") requireLinux("--cri");
     if (flags.localPrograms.length > 0) requireLinux("--local-program");
-    warmRandom();
     const { bringUp } = await import("../up/cluster.ts");
     const { cloudProvider, cri, dataDir, rootDir } = flags;
     const machine = { cloudProvider, cri, dataDir, rootDir, ...nodeSettingsOf(flags) };

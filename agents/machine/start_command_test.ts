@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { projectRoot } from "../../tests/source_tree.ts";
+import { temporaryDirectory } from "../package/files.ts";
 import { bundledTask, parseTask, startCommand } from "./start_command.ts";
 
 const VARIABLE = "DENO_TLS_CA_STORE";
@@ -83,7 +84,8 @@ Deno.test("the installed command works without a home directory that it can writ
   const cacheFor = async (env: Record<string, string>) =>
     (await installedCommand({ TMPDIR, ...env }))[0];
   assert.equal(await cacheFor({ HOME: TMPDIR }), "");
-  assert.equal(await cacheFor({ HOME: "/proc/none", DENO_DIR: "/chosen" }), "/chosen");
+  const DENO_DIR = join(TMPDIR, "chosen");
+  assert.equal(await cacheFor({ HOME: "/proc/none", DENO_DIR }), DENO_DIR);
   const cache = `${TMPDIR}/balsa-deno-${Deno.uid()}`;
   assert.equal(await cacheFor({ HOME: "/proc/none" }), cache);
   assert.equal((await Deno.stat(cache)).mode! & 0o777, 0o700);
@@ -92,4 +94,22 @@ Deno.test("the installed command works without a home directory that it can writ
   // The command prints its advice and exits before it starts Deno.
   assert.equal(await cacheFor({ HOME: "/proc/none" }), "");
   await Deno.remove(TMPDIR, { recursive: true });
+});
+
+Deno.test("the installed command does not use a cache that another user can change", async () => {
+  using directory = temporaryDirectory();
+  const TMPDIR = directory.path;
+  const [DENO_DIR, own] = [join(TMPDIR, ".cache/deno"), `${TMPDIR}/balsa-deno-${Deno.uid()}`];
+  const cacheFor = async (env: Record<string, string>) =>
+    (await installedCommand({ TMPDIR, ...env }))[0];
+  assert.equal(await cacheFor({ DENO_DIR }), DENO_DIR);
+  for (const mode of [0o720, 0o702]) {
+    await Deno.chmod(DENO_DIR, mode);
+    assert.equal(await cacheFor({ DENO_DIR }), own);
+    assert.equal(await cacheFor({ HOME: TMPDIR }), own);
+  }
+  // Only root can give a directory away; for other users, `/` is another user's.
+  await Deno.chmod(DENO_DIR, 0o755);
+  if (Deno.uid() === 0) await Deno.chown(DENO_DIR, 65534, null);
+  assert.equal(await cacheFor({ DENO_DIR: Deno.uid() === 0 ? DENO_DIR : "/" }), own);
 });

@@ -22,17 +22,16 @@ export async function writeAssets(path: string, controllers: readonly string[]):
   const flags = controllers.length === 0 ? [] : [`--controllers=${controllers.join(",")}`];
   const programs = {
     "etcd": startCommand([], "store"),
-    "kube-apiserver": withLargeYoungHeap(startCommand(["apiserver", ...flags])),
+    "kube-apiserver": startCommand(["apiserver", ...flags]),
   };
   try {
     await Deno.mkdir(directory, { recursive: true });
     for (const name of Object.keys(programs)) await refuseForeign(join(directory, name));
     for (const [name, program] of Object.entries(programs)) {
+      await checkStart(program);
       // Tests that run at the same time must not see a partial file.
       const draft = join(directory, `.${name}.${Deno.pid}`);
-      await Deno.writeTextFile(draft, formatScript(program, await helpOf(program)), {
-        mode: 0o755,
-      });
+      await Deno.writeTextFile(draft, formatScript(program), { mode: 0o755 });
       await Deno.rename(draft, join(directory, name));
     }
     await linkKubectl(join(directory, "kubectl"));
@@ -43,34 +42,25 @@ export async function writeAssets(path: string, controllers: readonly string[]):
   return directory;
 }
 
-/** Most objects of a start stay alive. In a young heap that holds them all, V8 copies none. */
-function withLargeYoungHeap({ command, environment }: StartCommand): StartCommand {
-  const sizes = "--v8-flags=--max-semi-space-size=32,--min-semi-space-size=32";
-  const words = command.map((word) =>
-    word.replace(/^--v8-flags=--max-semi-space-size=\d+$/, sizes)
-  );
-  return { command: words, environment };
-}
-
-/** envtest calls each program with `--help` before each start; the script answers without Deno. */
-function formatScript({ command, environment }: StartCommand, help: string): string {
+function formatScript({ command, environment }: StartCommand): string {
   const { DENO_DIR } = Deno.env.toObject();
   const variables = Object.entries({ ...environment, ...DENO_DIR && { DENO_DIR } })
     .map(([name, value]) => `[ -n "\${${name}-}" ] || export ${name}=${shellWord(value)}\n`);
-  return `${HEAD}[ "$*" != --help ] || exec printf %s ${shellWord(help)}\n` +
-    `${variables.join("")}exec ${command.map(shellWord).join(" ")} "$@"\n`;
+  return `${HEAD}${variables.join("")}exec ${command.map(shellWord).join(" ")} "$@"\n`;
 }
 
-/** This also downloads and compiles the program's modules, which would delay its first start. */
-async function helpOf({ command: [program, ...args], environment }: StartCommand): Promise<string> {
+/** From a checkout, this downloads the program's packages, which could exceed envtest's time limit. */
+async function checkStart(
+  { command: [program, ...args], environment }: StartCommand,
+): Promise<void> {
   const env = { ...environment, ...Deno.env.toObject() };
-  const { stderr, stdout, success } = await new Deno.Command(program, {
+  const { stderr, success } = await new Deno.Command(program, {
     args: [...args, "--help"],
     env,
   }).output();
-  const decoder = new TextDecoder();
-  if (success) return decoder.decode(stdout);
-  throw new StartupError(`${args.at(-1)} does not start: ${decoder.decode(stderr).trim()}`);
+  if (success) return;
+  const reason = new TextDecoder().decode(stderr).trim();
+  throw new StartupError(`${args.at(-1)} does not start: ${reason}`);
 }
 
 async function refuseForeign(path: string): Promise<void> {

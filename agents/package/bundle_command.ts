@@ -2,15 +2,12 @@
  * Bundles the command and the store's server with their packages, so that they start sooner and
  * download nothing. Code is split at dynamic imports: a command loads only what it uses.
  */
-import { createHash } from "node:crypto";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { BUNDLE, bundledName } from "../machine/start_command.ts";
 import { filesIn, isShippedSource, run, temporaryDirectory, write } from "./files.ts";
-import { delayRequire, relocate } from "./relocate.ts";
+import { relocate } from "./relocate.ts";
 
 const PROGRAMS = ["agents/main.ts", "store/server.ts"];
-const LOADER = "agents/package/loader/loader.ts";
-const FLAGS = ["--quiet", "--platform=deno"];
 /** The bundler writes the path of each module above its code. */
 const PACKAGE_OF_MODULE =
   /^\/\/ (node_modules\/\.deno\/[^/]+\/node_modules\/(?:@[^/]+\/)?[^/]+)\//gm;
@@ -23,36 +20,19 @@ export async function bundleCommand(root: string): Promise<void> {
   using stage = temporaryDirectory();
   const entries = stageSources(root, stage.path);
   stagePackages(root, stage.path);
-  const flags = [...FLAGS, "--code-splitting", "--outdir=bundle"];
+  const flags = ["--quiet", "--platform=deno", "--code-splitting", "--outdir=bundle"];
   await run([Deno.execPath(), "bundle", ...flags, ...entries], stage.path);
   const output = join(root, BUNDLE);
   await Deno.mkdir(output, { recursive: true });
   await Deno.remove(output, { recursive: true });
   const packages = new Set<string>();
-  const hash = createHash("sha256");
-  const programs = PROGRAMS.map((path) => `${bundledName(path)}.js`);
-  for (const name of filesIn(join(stage.path, "bundle")).sort()) {
-    const text = delayRequire(Deno.readTextFileSync(join(stage.path, "bundle", name)));
-    write(join(output, programs.includes(name) ? `program.${name}` : name), text);
-    hash.update(name).update(text);
+  for (const name of filesIn(join(stage.path, "bundle"))) {
+    const text = Deno.readTextFileSync(join(stage.path, "bundle", name));
+    write(join(output, name), text);
     for (const [, path] of text.matchAll(PACKAGE_OF_MODULE)) packages.add(path);
-  }
-  const loader = await bundleLoader(root, stage.path);
-  const build = hash.update(loader).digest("hex");
-  for (const name of programs) {
-    write(join(output, name), `${loader}await runProgram("./program.${name}", "${build}");\n`);
   }
   const licences = [...packages].sort().map((path) => licenceOf(join(stage.path, path)));
   write(join(output, LICENCES), licences.join("\n"));
-}
-
-/** @returns a module that defines `runProgram` and imports no other file */
-async function bundleLoader(root: string, stage: string): Promise<string> {
-  for (const path of filesIn(root, dirname(LOADER))) {
-    write(join(stage, path), Deno.readTextFileSync(join(root, path)));
-  }
-  await run([Deno.execPath(), "bundle", ...FLAGS, "--output=loader.js", LOADER], stage);
-  return Deno.readTextFileSync(join(stage, "loader.js"));
 }
 
 /** @returns the entry points; all are in one directory, so that all output files are too */

@@ -4,7 +4,6 @@
  */
 import { dirname, join, relative } from "node:path";
 import { BUNDLE, bundledName } from "../machine/start_command.ts";
-import { REQUIRE } from "./loader/module_script.ts";
 
 export interface Relocated {
   readonly text: string;
@@ -15,6 +14,8 @@ export interface Relocated {
 const META =
   /new URL\("([^"]*worker\.ts)", import\.meta\.url\)|import\.meta\.(url|dirname|main)\b/g;
 const DEFERRED = /^import defer \* as (\w+) from "(.*)";$/gm;
+/** Reads a module synchronously. */
+const REQUIRE = 'globalThis.process.getBuiltinModule("module").createRequire(import.meta.url)';
 
 /**
  * `import.meta` continues to mean the source file, so that data files are found next to it.
@@ -44,11 +45,4 @@ export function relocate(path: string, source: string, isMain: boolean): Relocat
     return `let ${name} = new Proxy({}, { get: (_, key) => (${load})[key] });`;
   });
   return { text, entries };
-}
-
-/** The bundler's `require` would load `node:module` at each start, which takes 10 ms. */
-export function delayRequire(output: string): string {
-  const eager =
-    /^import \{ createRequire as (\w+) \} from "node:module";\nvar __require = \1\(.*$/m;
-  return output.replace(eager, `var __require = (name) => ${REQUIRE}(name);`);
 }

@@ -17,7 +17,6 @@ import {
 } from "../flags/api_server_flags.ts";
 import type { KubeletClientFlags } from "../flags/apiserver_flags.ts";
 import { flagsOf } from "../../store/base/flags/flag_table.ts";
-import { holdConnections } from "../../store/base/held_connections.ts";
 import { readVariable, WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
 import { systemClock } from "../machine/clock.ts";
 import { type Log } from "../machine/log.ts";
@@ -55,8 +54,6 @@ export interface ServingConfig {
   readonly archivesDirectory?: ApiServerConfig["archivesDirectory"];
   /** True if other API servers use `pkiDirectory` too. */
   readonly sharesPki: boolean;
-  /** Lets clients wait during the start; absent = they are refused, and can try another server. */
-  readonly holdsConnections?: boolean;
   /** How to reach kubelets of other machines; null = defaults. */
   readonly kubelet: KubeletClientFlags | null;
 }
@@ -118,8 +115,6 @@ export async function prepareApiServer(
   });
   const host = isUnspecified(config.bind) ? advertiseAddress : config.bind;
   return async (deps) => {
-    const holds = config.holdsConnections && config.port !== 0;
-    using held = holds ? holdConnections(config.bind, config.port) : null;
     const metrics = () => [...deps.metrics?.() ?? [], ...counters.lines()];
     const { store } = deps.datastore;
     const shared = { store, pkiDirectory: config.pkiDirectory, log };
@@ -129,7 +124,6 @@ export async function prepareApiServer(
     const api = await create({ ...server, encryption, hadEncryptionFile }, config.tokenAuthFile, {
       ...deps,
       metrics,
-      takeWaiting: held?.take,
     });
     try {
       await noteOwnFile(store, config.security.encryptionFile);
@@ -186,9 +180,7 @@ export function checkConfig(server: ApiServerConfig, log: Log): void {
 async function create(
   config: ApiServerConfig,
   tokenAuthFile: string | null,
-  { datastore, kubelets, components, forks, metrics, log, takeWaiting }:
-    & ServingDeps
-    & Pick<ApiServerPorts, "takeWaiting">,
+  { datastore, kubelets, components, forks, metrics, log }: ServingDeps,
 ): Promise<ApiServer> {
   const { every } = systemClock;
   const tokenFile = tokenAuthFile === null
@@ -219,7 +211,6 @@ async function create(
     ...(metrics === undefined ? {} : { metrics }),
     forks,
     log,
-    takeWaiting,
     limits,
     capacity,
     clock: systemClock,

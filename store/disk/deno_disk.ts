@@ -5,7 +5,7 @@
  * metadata to write and is faster. On busy cores a sync in another thread is slower, because both
  * threads wait for a core; hence `SyncPace`, and `syncsInBackground` only with spare cores.
  */
-import { getBuiltinModule } from "node:process";
+import { statfsSync } from "node:fs";
 import type { Disk, DiskFile } from "../interfaces.ts";
 import { SpareFiles } from "./spare_files.ts";
 
@@ -184,8 +184,7 @@ export function createDenoDisk(
       }
     },
     freeBytes(path) {
-      // An import of `node:fs` would add 10 ms to each start.
-      const { bavail, bsize } = getBuiltinModule("node:fs").statfsSync(path);
+      const { bavail, bsize } = statfsSync(path);
       return bavail * bsize;
     },
     lock(directory) {

@@ -18,12 +18,7 @@ import type { HttpExchange, HttpHandler } from "../base/http/exchange.ts";
 import { Http1Connection } from "../base/http/http1.ts";
 import { Http2Exchange } from "../base/http/http2_exchange.ts";
 import { parseListenUrl } from "./listen_url.ts";
-import {
-  Http2Server,
-  type ListenAddress,
-  type Listening,
-  type TlsServerConfig,
-} from "../base/http2/server.ts";
+import { Http2Server, type Listening, type TlsServerConfig } from "../base/http2/server.ts";
 import { commonNameOf, type PeerIdentity } from "../base/http2/socket.ts";
 import type { Http2Stream } from "../base/http2/stream.ts";
 
@@ -49,8 +44,6 @@ export interface ServeConfig extends PlainHttpOptions, AccessOptions {
   readonly maxConcurrentStreams?: number;
   /** True if JSON is served below /v3/; etcd's `--enable-grpc-gateway`. Default true. */
   readonly gateway?: boolean;
-  /** Provides the connections that wait on the port of the only client URL. */
-  readonly takeWaiting?: ListenAddress["takeWaiting"];
 }
 
 export interface ServeDeps {
@@ -83,7 +76,7 @@ export async function serveEtcd(
   const parts = { timer: deps.timer, refused, warn: (detail: string) => log("warn", detail) };
   const clients = clientServer(config, member, parts);
   const scrapers = httpServer(metricsHandler(member, config), parts);
-  const { takeWaiting, tls } = config;
+  const { tls } = config;
   const listening: Listening[] = [];
   const shutdown = async (graceMillis: number) => {
     await Promise.all([clients.shutdown(graceMillis), scrapers.shutdown(graceMillis)]);
@@ -94,7 +87,7 @@ export async function serveEtcd(
     const opened = new Map<string, Listening>();
     for (const [place, urls] of places) {
       const isBoth = new Set(urls).size > 1;
-      opened.set(place, await listen(clients, urls[0], { tls, isBoth, takeWaiting }));
+      opened.set(place, await listen(clients, urls[0], { tls, isBoth }));
     }
     for (const url of config.listenClientUrls) {
       listening.push(opened.get(url.replace(/^https?:/, ""))!);
@@ -195,7 +188,7 @@ function refuseCertificate(exchange: HttpExchange): void {
     );
 }
 
-interface PortOptions extends Pick<ListenAddress, "takeWaiting"> {
+interface PortOptions {
   readonly tls: TlsServerConfig | undefined;
   /** True if the port accepts both plain and TLS connections, regardless of the URL's scheme. */
   readonly isBoth?: boolean;
@@ -204,7 +197,7 @@ interface PortOptions extends Pick<ListenAddress, "takeWaiting"> {
 async function listen(
   server: Http2Server,
   url: string,
-  { tls, isBoth = false, takeWaiting }: PortOptions,
+  { tls, isBoth = false }: PortOptions,
 ): Promise<Listening> {
   const address = parseListenUrl(url);
   if (address === null) {
@@ -220,7 +213,7 @@ async function listen(
       await removeStaleSocket(address.path);
       return server.listenUnix(address.path);
     }
-    const at = { hostname: address.hostname, port: address.port, takeWaiting };
+    const at = { hostname: address.hostname, port: address.port };
     if (isBoth) return server.listenTcp(at, tls);
     const secure = address.kind === "https" ? tls! : null;
     return secure === null ? server.listenTcp(at) : await server.listenTls(at, secure);

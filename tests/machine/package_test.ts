@@ -4,13 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { basename, dirname, join } from "node:path";
+import { BALSA_VERSION } from "../../agents/machine/version.ts";
 import { filesIn } from "../../agents/package/files.ts";
 import { hashFile, type Manifest } from "../../agents/operations/upgrade/release.ts";
 import { projectRoot } from "../source_tree.ts";
-import { checkRewriting } from "./bundle_checks.ts";
 import { checkLibraries } from "./library_checks.ts";
 import { checkUp } from "./node_checks.ts";
-import { checkCluster, checkPacked, isolated } from "./packed_checks.ts";
+import { checkPacked, isolated } from "./packed_checks.ts";
 import { releaseArchive } from "./release_archive.ts";
 import { RUNTIME_NEEDS } from "../system/runtime/start.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
@@ -49,6 +49,7 @@ const INSTALL = ["install", "--global", "--prefer-offline", "--no-audit", "--pre
 
 const NEEDS = [
   "npm",
+  "git",
   "node-18",
   "root",
   "curl",
@@ -58,18 +59,35 @@ const NEEDS = [
   ...RUNTIME_NEEDS,
 ] as const;
 
+/** @returns the URL of a new repository with this checkout's files, also uncommitted ones */
+async function commitCheckout(repository: string): Promise<string> {
+  await run(["git", "init", "--quiet", repository], projectRoot());
+  const git = ["git", `--git-dir=${repository}/.git`, "--work-tree=.", "-c", "gc.auto=0"];
+  const author = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
+  await run([...git, "add", "--all"], projectRoot());
+  await run([...git, ...author, "commit", "--quiet", "--no-gpg-sign", "-m", "test"], projectRoot());
+  return `git+file://${repository}`;
+}
+
 systemTest(
-  "the npm package contains the balsa command and its libraries",
+  "the npm tarball, packed from a git URL, contains the balsa command and its libraries",
   NEEDS,
   (t) =>
     withDirectory(async (directory) => {
       const npm = requireTool("npm");
-      const pack = [npm, "pack", "--silent", "--pack-destination", directory];
-      const tarball = join(directory, (await run(pack, projectRoot())).trim());
+      const url = await commitCheckout(join(directory, "repository"));
+      await t.step("an installation that would link npm's clone is rejected", async () => {
+        const install = [npm, ...INSTALL, join(directory, "linked"), url];
+        const { stderr, success } = await attempt(install, directory);
+        assert.equal(success, false);
+        assert.match(stderr, /npm install --global "\$\(npm pack --silent URL\)"/);
+      });
+      const name = (await run([npm, "pack", "--silent", url], directory)).trim();
+      assert.equal(name, `balsa-balsa-${BALSA_VERSION}.tgz`);
       const prefix = join(directory, "installed");
-      await run([npm, ...INSTALL, prefix, tarball], directory);
+      await run([npm, ...INSTALL, prefix, join(directory, name)], directory);
       const version = await run([join(prefix, "bin/balsa"), "version"], directory);
-      assert.match(version, /^balsa \d+\.\d+\.\d+ \(Kubernetes v1\.37/);
+      assert(version.startsWith(`balsa ${BALSA_VERSION} (Kubernetes `), version);
 
       const modules = join(prefix, "lib/node_modules");
       await Deno.stat(join(modules, "@balsa/balsa/dist/types/scheduler/mod.d.ts"));
@@ -88,43 +106,12 @@ systemTest(
 );
 
 systemTest(
-  "the package from a git URL runs a cluster, and an installation that would link the clone is rejected",
-  ["npm", "curl", "kubectl-1.36"],
-  () =>
-    withDirectory(async (directory) => {
-      const npm = requireTool("npm");
-      const url = `git+file://${projectRoot()}`;
-      const tarball = (await run([npm, "pack", "--silent", url], directory)).trim();
-      const files = (await run(["tar", "-tf", tarball], directory)).split("\n");
-      for (
-        const name of [
-          "agents/package/balsa",
-          "dist/command/agents.main.js",
-          "dist/store.js",
-          "dist/types/store/mod.d.ts",
-        ]
-      ) {
-        assert(files.includes(`package/${name}`), `${tarball} lacks ${name}`);
-      }
-      const prefix = join(directory, "packed");
-      await run(
-        [npm, ...INSTALL, prefix, join(directory, tarball)],
-        directory,
-      );
-      await checkCluster(isolated(join(prefix, "bin/balsa"), directory), directory);
-      const install = [npm, ...INSTALL, join(directory, "installed"), url];
-      const { stderr, success } = await attempt(install, directory);
-      assert.equal(success, false);
-      assert.match(stderr, /npm install --global "\$\(npm pack --silent URL\)"/);
-    }),
-);
-
-systemTest(
   "the release archive matches its manifest, and runs without a registry or a home directory",
   ["npm", "curl", "kubectl-1.36"],
   (t) =>
     withDirectory(async (directory) => {
       const archive = await releaseArchive();
+      assert(basename(archive).startsWith(`balsa-${BALSA_VERSION}-`), archive);
       await run(["sha256sum", "--check", "SHA256SUMS"], dirname(archive));
       const releases = join(directory, "with space %20");
       await Deno.mkdir(releases);
@@ -151,7 +138,6 @@ systemTest(
       assert.equal(new Set(stamps).size, 1);
       const bundle = filesIn(root, "dist");
       assert.deepEqual(bundle.filter((path) => /balsa-build-|\/deno\/npm\//.test(read(path))), []);
-      checkRewriting(join(root, "dist/command"));
 
       await checkPacked(t, isolated(join(root, "bin/balsa"), directory), directory);
     }),

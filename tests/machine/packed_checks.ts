@@ -31,7 +31,7 @@ async function ok(way: StartWay, ...args: string[]): Promise<string> {
 
 /** @param directory the one of `isolated` */
 export async function checkPacked(t: Deno.TestContext, way: StartWay, directory: string) {
-  await t.step("a cluster runs a Deployment, reads YAML and serves its UI", () => {
+  await t.step("a cluster runs a Deployment, reads YAML, serves its UI and restarts", () => {
     return checkCluster(way, directory);
   });
   await t.step("policies of users run in threads and processes", () => {
@@ -50,7 +50,7 @@ export async function checkPacked(t: Deno.TestContext, way: StartWay, directory:
   });
 }
 
-export async function checkCluster(way: StartWay, directory: string): Promise<void> {
+async function checkCluster(way: StartWay, directory: string): Promise<void> {
   const [dataDir, port] = [join(directory, "data"), freePort()];
   const cluster = await startCluster({ dataDir, port, flags: HOLLOW, way });
   try {
@@ -78,6 +78,14 @@ export async function checkCluster(way: StartWay, directory: string): Promise<vo
     await cluster.stop();
   }
   assert.equal(await cluster.exited, 0, cluster.printed());
+  const restarted = await startCluster({ dataDir, port, flags: HOLLOW, way });
+  try {
+    const kubectl = new Kubectl("kubectl-1.36", restarted);
+    await kubectl.ok("set image deployment/web web=registry.example/web:2");
+    await kubectl.ok("rollout status deployment/web --timeout=120s");
+  } finally {
+    await restarted.stop();
+  }
 }
 
 async function checkLaboratory(way: StartWay, directory: string): Promise<void> {

@@ -1,8 +1,6 @@
 /** Builds the bundle of `bundle.ts` from the current sources, outside of the checkout. */
-import { rmSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { bundleCommand } from "../../agents/package/bundle_command.ts";
-import { cachePathOf } from "../../agents/package/loader/cache_file.ts";
 import { projectRoot } from "../source_tree.ts";
 import { BUNDLE_VARIABLE } from "./bundle.ts";
 
@@ -17,11 +15,7 @@ export interface TestBundle extends Disposable {
 /** Deno downloads its bundler at the first use, so call this outside of a network namespace. */
 export async function buildBundle(): Promise<TestBundle> {
   const root = Deno.realPathSync(Deno.makeTempDirSync({ prefix: "balsa-bundle-" }));
-  const remove = () => {
-    const cache = cachePathOf(root);
-    if (cache !== null) rmSync(dirname(cache), { recursive: true, force: true });
-    Deno.removeSync(root, { recursive: true });
-  };
+  const remove = () => Deno.removeSync(root, { recursive: true });
   try {
     for (const name of LINKED) Deno.symlinkSync(join(projectRoot(), name), join(root, name));
     await bundleCommand(root);

@@ -2,7 +2,7 @@
  * One address for HTTP/2, selected by ALPN, and HTTP/1.1; requests client certificates. Uses a
  * certificate's subject only if the peer has proved that it has the key.
  */
-import { Http2Server, type ListenAddress } from "../../../store/base/http2/server.ts";
+import { Http2Server } from "../../../store/base/http2/server.ts";
 import type { PemPair } from "../auth/certificates.ts";
 import { Peers } from "../auth/peers.ts";
 import type { ByteStream } from "../requests/message.ts";
@@ -13,7 +13,7 @@ import { IDLE_MILLIS, Overdue } from "./overdue.ts";
 import type { Pipeline } from "../pipeline/pipeline.ts";
 import type { Clock, Log } from "../interfaces.ts";
 
-export interface ListenOptions extends Pick<ListenAddress, "takeWaiting"> {
+export interface ListenOptions {
   readonly bindAddress: string;
   /** 0 = any free port. */
   readonly port: number;
@@ -59,10 +59,9 @@ export async function listen(options: ListenOptions): Promise<Listener> {
   const tlsOf = ({ certificate: cert, key }: PemPair, ca: string) => {
     return { cert, key, ca, requestCert: true };
   };
-  const { bindAddress: hostname, port, takeWaiting } = options;
-  const address = { hostname, port, takeWaiting };
+  const { bindAddress: hostname, port } = options;
   const tls = tlsOf(options.server, options.clientCa);
-  const listening = await server.listenTls(address, tls);
+  const listening = await server.listenTls({ hostname, port }, tls);
   const stopIdle = clock.every(IDLE_MILLIS, () => server.closeIdle());
   return {
     port: listening.port,

@@ -2,7 +2,6 @@
 import { boolean, name, optional } from "../../../store/base/flags/flag_types.ts";
 import { policy } from "../../flags/policy_flag.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { warmRandom } from "../../../store/base/deno/warm_random.ts";
 import { FORK_NAME, forkOfKubeconfig, NAME_RULE } from "../../lab/fork/fork_files.ts";
 import { handedCredentials, handOverCredentials } from "../../lab/sources/hand_over.ts";
 import { type SourceFlags, sourceOf } from "../../lab/sources/source.ts";
@@ -98,7 +97,6 @@ function forkInUse(flags: SourceFlags): string | null {
 
 /** @returns false, without serving, if the kubeconfig is a copy of a fork's */
 async function serve(flags: ForkFlags, name: string | null, isQuiet: boolean): Promise<boolean> {
-  warmRandom();
   const { serveFork } = await import("../../lab/fork/serve.ts");
   const served = await serveFork(flags, name);
   if (served === null) return false;

@@ -184,7 +184,7 @@ async function serviceCommand(role: Role): Promise<StartCommand> {
   return { command, environment: { DENO_DIR: denoDir, ...environment } };
 }
 
-/** The script `balsa` sets a temporary directory if the home directory is not writable. */
+/** The script `balsa` sets a temporary directory if it can't use the usual one. */
 function chosenCache(): string | null {
   const path = Deno.env.get("DENO_DIR");
   return !path || /\/balsa-deno-\d+$/.test(path) ? null : resolve(path);

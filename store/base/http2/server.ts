@@ -4,7 +4,7 @@
  * decides. Only verified client certificates are trusted (see `client_certificate.ts`).
  * Source: RFC 9113 section 3.
  */
-import type { AddressInfo, Server, Socket as NetSocket } from "node:net";
+import type { AddressInfo, Server } from "node:net";
 import type { Server as TlsServer, TLSSocket } from "node:tls";
 import type { ConnectionBudget } from "../connection_budget.ts";
 import { HANDSHAKE_MILLIS, keepAccepting } from "../node_server.ts";
@@ -18,7 +18,6 @@ import {
   type ByteSocket,
   type PeerIdentity,
   socketOfConn,
-  socketOfNet,
   socketOfTls,
   type SocketUser,
 } from "./socket.ts";
@@ -55,8 +54,6 @@ export interface Http2ServerOptions extends ConnectionLimits {
 export interface ListenAddress {
   readonly hostname: string;
   readonly port: number;
-  /** Frees the port of an earlier listener. @returns its paused connections, which are served */
-  readonly takeWaiting?: () => readonly NetSocket[];
 }
 
 export interface Listening {
@@ -102,12 +99,9 @@ export class Http2Server {
    * @param tls if given, the port accepts TLS in addition to plain connections
    * Errors: throws Deno's error when the address can't be bound.
    */
-  listenTcp({ hostname, port, takeWaiting }: ListenAddress, tls?: TlsServerConfig): Listening {
-    const waiting = takeWaiting?.() ?? [];
+  listenTcp({ hostname, port }: ListenAddress, tls?: TlsServerConfig): Listening {
     const listener = Deno.listen({ hostname, port, transport: "tcp" });
-    const tlsServer = tls && this.#createTls(tls);
-    for (const socket of waiting) this.#sniff(socketOfNet(socket.resume()), tlsServer);
-    return this.#accepting(listener, listener.addr.port, tlsServer);
+    return this.#accepting(listener, listener.addr.port, tls && this.#createTls(tls));
   }
 
   /** @param path file of the socket; must not exist */
@@ -126,15 +120,13 @@ export class Http2Server {
 
   async #listen(
     server: Server,
-    { hostname, port, takeWaiting }: ListenAddress,
+    { hostname, port }: ListenAddress,
     setTls: Listening["setTls"],
   ): Promise<Listening> {
-    const waiting = takeWaiting?.() ?? [];
     await new Promise<void>((resolve, reject) => {
       server.once("error", reject).listen(port, hostname, resolve);
     });
     const stopResuming = keepAccepting(server, this.#options.onExhausted);
-    for (const socket of waiting) server.emit("connection", socket);
     const close = () => {
       stopResuming();
       server.close();

@@ -78,6 +78,5 @@ export const OTHER_SOCKETS: Readonly<Record<string, string>> = {
   "agents/lab/benchmark/virtual/socket_turns.ts": "accepts only its own connection, then closes",
   "agents/up/listen_address.ts": "only checks that a port is free",
   "agents/operations/install/read_facts.ts": "only checks that a port is free",
-  "store/base/held_connections.ts": "holds unread connections for a server that starts",
   "store/start_server.ts": "only checks that a port is free",
 };
