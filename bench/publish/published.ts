@@ -64,7 +64,7 @@ export interface Headline {
   /** Absent for the row's main value. */
   readonly measure?: string;
   readonly what: string;
-  /** Its words in the README's first paragraph, after the ratio. */
+  /** Its words at the beginning of the README. */
   readonly summary?: string;
 }
 
@@ -77,7 +77,7 @@ export const HEADLINES: readonly Headline[] = [
     id: "store_kubernetes",
     row: "create a pod",
     what: "store: pods created",
-    summary: "etcd's rate of creates",
+    summary: "the store creates pods RATIO as fast as etcd",
   },
   {
     id: "store_kubernetes",
@@ -89,7 +89,7 @@ export const HEADLINES: readonly Headline[] = [
     id: "clients",
     row: "create a pod",
     what: "API server: pods created",
-    summary: "kube-apiserver's",
+    summary: "the API server RATIO as fast as kube-apiserver",
   },
   { id: "clients", row: "create a pod", measure: "CPU time", what: "API server: CPU per create" },
   { id: "clients", row: "patch a pod's status: running", what: "API server: status patches" },
@@ -97,13 +97,13 @@ export const HEADLINES: readonly Headline[] = [
     id: "charts",
     row: CHARTS,
     what: "scheduler: pods bound",
-    summary: "kube-scheduler's rate of bindings",
+    summary: "the scheduler binds them RATIO as fast as kube-scheduler",
   },
   { id: "charts", row: CHARTS, measure: "CPU time", what: "scheduler: CPU per pod" },
   {
     id: "ingress",
     row: "HTTP/2, 8 × 16",
     what: "ingress: requests over TLS",
-    summary: "nginx's rate of requests",
+    summary: "the ingress proxy is RATIO as fast as nginx",
   },
 ];

@@ -6,13 +6,18 @@ import { type Comparison, headlinesOf, lossesOf, type Results } from "./comparis
 import { PUBLISHED } from "./published.ts";
 
 const MARK = /<!-- bench:([a-z_]+) -->\n[\s\S]*?<!-- \/bench:\1 -->/g;
+/** The head of a table with six or more columns, which would mostly be spaces if it were aligned. */
+const WIDE_TABLE = /^(\|[^|\n]*){6,}\|\n\| ---/gm;
 
 /** Errors: throws if a result or a row is missing. */
 export function fillSections(page: string, results: Results): string {
-  return page.replace(
-    MARK,
-    (_, name) => `<!-- bench:${name} -->\n${formatSection(name, results)}\n<!-- /bench:${name} -->`,
-  );
+  return page.replace(MARK, (_, name) => {
+    const section = formatSection(name, results).replace(
+      WIDE_TABLE,
+      "<!-- deno-fmt-ignore -->\n$&",
+    );
+    return `<!-- bench:${name} -->\n${section}\n<!-- /bench:${name} -->`;
+  });
 }
 
 /** @returns the table with its head */
@@ -41,10 +46,10 @@ function formatSection(name: string, results: Results): string {
 function formatSummary(results: Results): string {
   const headlines = headlinesOf(results);
   const ratios = headlines.filter(({ summary }) => summary !== undefined)
-    .map(({ figure, summary }) => `**${formatRatio(ratioOf(figure))}** ${summary}`);
+    .map(({ figure, summary }) => summary!.replace("RATIO", `**${formatRatio(ratioOf(figure))}**`));
   const seconds = (headlines[0].figure.own / 1000).toFixed(1);
-  return `On ${results.get("up")!.machine.cores} cores, a cluster is ready in ${seconds} s. ` +
-    `Its parts reach ${new Intl.ListFormat("en").format(ratios)} ([details](#performance)).`;
+  return `On ${results.get("up")!.machine.cores} cores, a cluster is ready in ${seconds} s, ` +
+    `${new Intl.ListFormat("en").format(ratios)} ([details](#performance)).`;
 }
 
 function formatPlace(results: readonly BenchResult[]): string {
