@@ -1,9 +1,9 @@
 /** Validates the arguments of a policy's calls. All functions throw `PolicyError`. */
 import type { NodeTable } from "../rows/node_table.ts";
 import type { JobRecord } from "./job.ts";
-import { NO_REST } from "./lane.ts";
+import { NO_REST } from "./job_class.ts";
 import { PolicyError, show } from "./policy_error.ts";
-import type { Target } from "./seating.ts";
+import type { Target } from "./allocator.ts";
 
 export function fail(call: string, job: JobRecord | null, reason: string): never {
   throw new PolicyError(`${call}${job === null ? "" : ` of job ${job.input.name}`}: ${reason}`);
@@ -40,7 +40,7 @@ export function toTargets(
 ): Target[] {
   const names: unknown[] = Array.isArray(nodes)
     ? nodes
-    : new Array(job.seats.length || job.pods.length).fill(nodes);
+    : new Array(job.allocations.length || job.pods.length).fill(nodes);
   toPodCount(call, job, names.length);
   const rows = Array.from(names, (name) => toRow(call, job, table, name));
   if (gpus === undefined || gpus === null) return rows.map((row) => ({ row }));

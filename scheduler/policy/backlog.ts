@@ -1,7 +1,7 @@
 /**
  * Jobs that the scheduler has rejected, kept outside of its queue so that a long queue is cheap.
- * Equal jobs share a lane. When pods leave, only their rows are filtered, once per lane, and only
- * the first job of a lane is tried again. The order is by priority, then by arrival.
+ * Equal jobs form a class. When pods leave, only their rows are filtered, once per class, and only
+ * the first job of a class is tried again. The order is by priority, then by arrival.
  */
 import { type Filtering, filterRows, prepareFilters } from "../decide/decide.ts";
 import { CUSTOM_POLICY } from "../plugins/custom_policy.ts";
@@ -10,13 +10,13 @@ import { FEASIBLE, UNRESOLVABLE, verdictOrdinal } from "../plugins/plugin.ts";
 import type { Profile } from "../plugins/profile.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow, PodSpecRow } from "../rows/pod_row.ts";
-import { isBefore, Lane, LaneItem } from "./lane.ts";
+import { ClassMember, isBefore, JobClass } from "./job_class.ts";
 import { groupByTemplate, keyOf } from "./parts.ts";
 
 /** @returns the plugins that rejected the pods; null = they have started */
 export type Attempt = (pods: readonly PodRow[]) => ReadonlySet<string> | null;
 
-class WaitingJob extends LaneItem {
+class WaitingJob extends ClassMember {
   readonly pods: readonly PodRow[];
 
   constructor(id: number, pods: readonly PodRow[]) {
@@ -26,7 +26,7 @@ class WaitingJob extends LaneItem {
   }
 }
 
-class EqualJobs extends Lane<WaitingJob> {
+class RejectedClass extends JobClass<WaitingJob> {
   key = "";
   /** For each template, the filters that depend on one row alone. */
   filterings: readonly Filtering[] = [];
@@ -36,8 +36,8 @@ class EqualJobs extends Lane<WaitingJob> {
   cpuMilli = 0;
   gpuMilli = 0;
   rejectedBy: ReadonlySet<string> = new Set();
-  /** True if any change might help, not only room on a node; null = not known yet. */
-  isRestless: boolean | null = null;
+  /** True if any change might help, not only free capacity; null = not known yet. */
+  retriesOnChange: boolean | null = null;
   /** The values of the backlog's counters at the last rejection. */
   nodeChanges = 0;
   changes = 0;
@@ -47,8 +47,8 @@ class EqualJobs extends Lane<WaitingJob> {
 export class Backlog {
   readonly #table: NodeTable;
   readonly #profile: Profile;
-  readonly #lanes = new Map<string, EqualJobs>();
-  readonly #all: EqualJobs[] = [];
+  readonly #classes = new Map<string, RejectedClass>();
+  readonly #all: RejectedClass[] = [];
   /** Jobs that have not been tried, the first last. */
   #fresh: WaitingJob[] = [];
   /** Rows that pods have left since the end of the last `schedule`. */
@@ -61,8 +61,8 @@ export class Backlog {
   #nodeChanges = 0;
   #changes = 0;
   #releases = 0;
-  #hasRestless = false;
-  /** True after a change that might help any lane. */
+  #someRetryOnChange = false;
+  /** True after a change that might help any class. */
   #isStale = false;
 
   constructor(table: NodeTable, profile: Profile) {
@@ -89,14 +89,14 @@ export class Backlog {
     this.#isStale = true;
   }
 
-  /** The first job of each lane. */
+  /** The first job of each class. */
   *heads(): Iterable<readonly PodRow[]> {
-    for (const { head } of this.#lanes.values()) yield head!.pods;
+    for (const { head } of this.#classes.values()) yield head!.pods;
   }
 
   /** Tries each job that might fit, in order. `attempt` can call `release` and `add`. */
   schedule(attempt: Attempt): void {
-    let open: EqualJobs[] = [];
+    let open: RejectedClass[] = [];
     let sorted = 1;
     for (;;) {
       if (this.#fresh.length > sorted) this.#fresh.sort((a, b) => isBefore(a, b) ? 1 : -1);
@@ -113,10 +113,10 @@ export class Backlog {
     this.#released.length = 0;
   }
 
-  /** @returns the lanes that the amounts of the released rows don't rule out */
-  #openAmong(lanes: readonly EqualJobs[]): EqualJobs[] {
-    const open: EqualJobs[] = [];
-    if (lanes.length === 0) return open;
+  /** @returns the classes that the amounts of the released rows don't rule out */
+  #openAmong(classes: readonly RejectedClass[]): RejectedClass[] {
+    const open: RejectedClass[] = [];
+    if (classes.length === 0) return open;
     const table = this.#table;
     const { cpuAllocatable, cpuRequested, gpus, structureGeneration } = table;
     const { preemption, groupPreemption } = this.#profile;
@@ -130,87 +130,88 @@ export class Backlog {
       cpuMilli = Math.max(cpuMilli, cpuAllocatable[row] - cpuRequested[row]);
       if (gpus.width > 0) gpuMilli = Math.max(gpuMilli, gpus.freeMilli[row]);
     }
-    for (let i = 0; i < lanes.length; i++) {
-      const lane = lanes[i];
-      if (lane.head === null) continue;
-      const isKnown = lane.isRestless === false && lane.structure === structureGeneration;
-      if (lane.nodeChanges !== this.#nodeChanges) open.push(lane);
-      else if (!isKnown && this.#isRestless(lane)) {
-        if (lane.changes !== this.#changes) open.push(lane);
-      } else if (lane.releases !== this.#releases) {
-        const hasRoom = lane.cpuMilli <= cpuMilli && lane.gpuMilli <= gpuMilli;
-        if (hasRoom || lane.head.rank < evictsBelow) open.push(lane);
+    for (let i = 0; i < classes.length; i++) {
+      const jobClass = classes[i];
+      if (jobClass.head === null) continue;
+      const isKnown = jobClass.retriesOnChange === false &&
+        jobClass.structure === structureGeneration;
+      if (jobClass.nodeChanges !== this.#nodeChanges) open.push(jobClass);
+      else if (!isKnown && this.#retriesOnChange(jobClass)) {
+        if (jobClass.changes !== this.#changes) open.push(jobClass);
+      } else if (jobClass.releases !== this.#releases) {
+        const hasCapacity = jobClass.cpuMilli <= cpuMilli && jobClass.gpuMilli <= gpuMilli;
+        if (hasCapacity || jobClass.head.rank < evictsBelow) open.push(jobClass);
       }
     }
     return open;
   }
 
-  /** Removes the lanes before it from `open`. @returns the first lane that precedes a job and might fit */
-  #firstFitting(open: EqualJobs[], job: WaitingJob | undefined): EqualJobs | undefined {
+  /** @returns the first class before a job that might fit; those before it leave `open` */
+  #firstFitting(open: RejectedClass[], job: WaitingJob | undefined): RejectedClass | undefined {
     while (open.length > 0) {
       let first = 0;
       for (let at = 1; at < open.length; at++) {
         if (isBefore(open[at].head!, open[first].head!)) first = at;
       }
-      const lane = open[first];
-      if (job !== undefined && isBefore(job, lane.head!)) break;
-      if (this.#mightFit(lane)) return lane;
+      const jobClass = open[first];
+      if (job !== undefined && isBefore(job, jobClass.head!)) break;
+      if (this.#mightFit(jobClass)) return jobClass;
       open[first] = open[open.length - 1];
       open.pop();
     }
     return undefined;
   }
 
-  #try(job: WaitingJob, from: EqualJobs | undefined, attempt: Attempt): void {
+  #try(job: WaitingJob, from: RejectedClass | undefined, attempt: Attempt): void {
     // An equal job has been rejected, and nothing has helped it since. With random ties the
     // attempt is made anyway, because each decision advances the seed.
-    if (from === undefined && this.#lanes.size > 0 && this.#profile.ties === "first") {
-      const equal = this.#lanes.get(keyOf(job.pods));
+    if (from === undefined && this.#classes.size > 0 && this.#profile.ties === "first") {
+      const equal = this.#classes.get(keyOf(job.pods));
       if (equal !== undefined) return equal.add(job);
     }
     const rejectedBy = attempt(job.pods);
     if (rejectedBy === null) {
       this.#changes++;
-      this.#isStale ||= this.#hasRestless;
+      this.#isStale ||= this.#someRetryOnChange;
       from?.remove(job);
       if (from?.head !== null) return;
-      this.#lanes.delete(from.key);
+      this.#classes.delete(from.key);
       this.#all.splice(this.#all.indexOf(from), 1);
       return;
     }
-    const lane = from ?? this.#park(job);
-    lane.rejectedBy = rejectedBy;
-    lane.isRestless = null;
-    this.#hasRestless ||= this.#isRestless(lane);
-    lane.nodeChanges = this.#nodeChanges;
-    lane.changes = this.#changes;
-    lane.releases = this.#releases;
+    const jobClass = from ?? this.#park(job);
+    jobClass.rejectedBy = rejectedBy;
+    jobClass.retriesOnChange = null;
+    this.#someRetryOnChange ||= this.#retriesOnChange(jobClass);
+    jobClass.nodeChanges = this.#nodeChanges;
+    jobClass.changes = this.#changes;
+    jobClass.releases = this.#releases;
   }
 
-  #park(job: WaitingJob): EqualJobs {
+  #park(job: WaitingJob): RejectedClass {
     const key = keyOf(job.pods);
-    let lane = this.#lanes.get(key);
-    if (lane === undefined) {
-      this.#lanes.set(key, lane = new EqualJobs());
-      this.#all.push(lane);
+    let jobClass = this.#classes.get(key);
+    if (jobClass === undefined) {
+      this.#classes.set(key, jobClass = new RejectedClass());
+      this.#all.push(jobClass);
     }
-    lane.key = key;
-    lane.add(job);
-    return lane;
+    jobClass.key = key;
+    jobClass.add(job);
+    return jobClass;
   }
 
-  #mightFit(lane: EqualJobs): boolean {
-    if (lane.nodeChanges !== this.#nodeChanges || lane.isRestless) return true;
-    const priority = -lane.head!.rank;
-    const mayEvict = lane.head!.rank < this.#evictsBelow;
+  #mightFit(jobClass: RejectedClass): boolean {
+    if (jobClass.nodeChanges !== this.#nodeChanges || jobClass.retriesOnChange) return true;
+    const priority = -jobClass.head!.rank;
+    const mayEvict = jobClass.head!.rank < this.#evictsBelow;
     const range = this.#range;
     for (const row of this.#released) {
       range.from = row;
       range.to = row + 1;
-      for (const filtering of lane.filterings) {
+      for (const filtering of jobClass.filterings) {
         filterRows(this.#table, filtering, this.#verdicts, range);
         const verdict = this.#verdicts[row];
-        if (verdict === FEASIBLE) return this.#hasSlots(lane);
+        if (verdict === FEASIBLE) return this.#hasSlots(jobClass);
         if (mayEvict && (verdict & UNRESOLVABLE) === 0 && this.#hasVictim(row, priority)) {
           return true;
         }
@@ -220,7 +221,7 @@ export class Backlog {
   }
 
   /** False if the amounts of all rows rule out a gang, which saves placing most of its pods. */
-  #hasSlots({ head, cpuMilli, gpuMilli }: EqualJobs): boolean {
+  #hasSlots({ head, cpuMilli, gpuMilli }: RejectedClass): boolean {
     let missing = head!.pods.length;
     // Each attempt advances the seed, on which random ties and the choice of victims depend.
     const { ties, preemption, groupPreemption } = this.#profile;
@@ -242,13 +243,13 @@ export class Backlog {
     return this.#table.podsAt(row).some(({ template }) => template.spec.priority < priority);
   }
 
-  /** Also brings the lane's filters up to date. */
-  #isRestless(lane: EqualJobs): boolean {
-    if (lane.structure !== this.#table.structureGeneration) this.#prepare(lane);
-    return lane.isRestless ??= this.#dependsOnMore(lane);
+  /** Also brings the class's filters up to date. */
+  #retriesOnChange(jobClass: RejectedClass): boolean {
+    if (jobClass.structure !== this.#table.structureGeneration) this.#prepare(jobClass);
+    return jobClass.retriesOnChange ??= this.#dependsOnMore(jobClass);
   }
 
-  #dependsOnMore({ rejectedBy, filterings }: EqualJobs): boolean {
+  #dependsOnMore({ rejectedBy, filterings }: RejectedClass): boolean {
     const isLocal = (name: string) =>
       filterings.some(({ filters }) =>
         filters.some(({ mark }) => this.#profile.filters[verdictOrdinal(mark) - 1].name === name)
@@ -260,22 +261,25 @@ export class Backlog {
     return false;
   }
 
-  #prepare(lane: EqualJobs): void {
+  #prepare(jobClass: RejectedClass): void {
     const table = this.#table;
     if (this.#verdicts.length < table.rows) this.#verdicts = new Uint32Array(table.capacity);
-    const pods = groupByTemplate(lane.head!.pods).map(([pod]) => pod);
+    const pods = groupByTemplate(jobClass.head!.pods).map(([pod]) => pod);
     const leastOf = (filter: string, amountOf: (spec: PodSpecRow) => number) =>
       this.#profile.filters.some(({ name }) => name === filter)
         ? Math.min(...pods.map(({ template }) => amountOf(template.spec)))
         : 0;
-    lane.cpuMilli = leastOf("NodeResourcesFit", ({ requests }) => requests.cpuMilli);
-    lane.gpuMilli = leastOf("GpuShare", ({ gpu }) => gpu === undefined ? 0 : gpu.count * gpu.milli);
-    lane.filterings = pods.map((pod) => {
+    jobClass.cpuMilli = leastOf("NodeResourcesFit", ({ requests }) => requests.cpuMilli);
+    jobClass.gpuMilli = leastOf(
+      "GpuShare",
+      ({ gpu }) => gpu === undefined ? 0 : gpu.count * gpu.milli,
+    );
+    jobClass.filterings = pods.map((pod) => {
       const cycle = { table, pod, spec: pod.template.spec, verdicts: this.#verdicts };
       const filtering = prepareFilters(this.#profile, cycle);
       return { ...filtering, filters: filtering.filters.filter(({ run }) => run.local) };
     });
-    lane.structure = table.structureGeneration;
-    lane.isRestless = null;
+    jobClass.structure = table.structureGeneration;
+    jobClass.retriesOnChange = null;
   }
 }

@@ -24,9 +24,9 @@ export class Budgets {
   }
 
   /** @returns the first of some pods that can't be stopped together with those before it */
-  firstExcess(seats: readonly PlacedPod[]): PlacedPod | undefined {
+  firstExcess(allocations: readonly PlacedPod[]): PlacedPod | undefined {
     const left = new Map<DisruptionBudget, number>();
-    return seats.find(({ pod }) =>
+    return allocations.find(({ pod }) =>
       this.#budgetsOf(pod).some((budget) => {
         const allowed = left.get(budget) ?? this.#allowedBy(budget);
         left.set(budget, allowed - 1);
@@ -36,13 +36,13 @@ export class Budgets {
   }
 
   /** Counts pods that the policy has stopped. */
-  charge(seats: readonly PlacedPod[]): void {
+  charge(allocations: readonly PlacedPod[]): void {
     const current = this.#preemptor.budgets;
-    if (current.length === 0 || seats.length === 0) return;
+    if (current.length === 0 || allocations.length === 0) return;
     for (const [uid, { budgets, hasTerminated }] of this.#stopped) {
       if (hasTerminated && !budgets.some((it) => current.includes(it))) this.#stopped.delete(uid);
     }
-    for (const { pod } of seats) {
+    for (const { pod } of allocations) {
       const budgets = this.#budgetsOf(pod);
       if (budgets.length > 0) this.#stopped.set(pod.uid, { pod, budgets, hasTerminated: false });
     }

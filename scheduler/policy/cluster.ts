@@ -50,7 +50,7 @@ export class PolicyCluster implements Cluster {
   }
 
   get capacity(): Amounts {
-    const { nodes, structureGeneration } = this.#jobs.seating.table;
+    const { nodes, structureGeneration } = this.#jobs.allocator.table;
     if (this.#structure === structureGeneration) return this.#capacity;
     this.#structure = structureGeneration;
     const sum = emptySum();
@@ -67,9 +67,9 @@ export class PolicyCluster implements Cluster {
   }
 
   fitting(queue?: string): Iterable<Job> {
-    const { queues, seating } = this.#jobs;
+    const { queues, allocator } = this.#jobs;
     const fits = (job: JobRecord) =>
-      seating.fits(job, job.whole, this.nowMillis + job.lengthMillis);
+      allocator.fits(job, job.whole, this.nowMillis + job.lengthMillis);
     return viewsOf(queues.fitting(this.#queue("fitting", queue), this.nowMillis, fits));
   }
 
@@ -92,11 +92,11 @@ export class PolicyCluster implements Cluster {
   }
 
   nodes(): Node[] {
-    return this.#jobs.seating.order.refresh().rows.map((row) => this.#nodeAt(row));
+    return this.#jobs.allocator.order.refresh().rows.map((row) => this.#nodeAt(row));
   }
 
   node(name: string): Node {
-    return this.#nodeAt(toRow("node", null, this.#jobs.seating.table, name));
+    return this.#nodeAt(toRow("node", null, this.#jobs.allocator.table, name));
   }
 
   usage(tenant?: string): Amounts {
@@ -109,12 +109,12 @@ export class PolicyCluster implements Cluster {
     const job = this.#job("fits", given, ALIVE);
     const jobs = this.#jobs;
     if (nodes !== undefined) {
-      return jobs.objection(job, toTargets("fits", job, jobs.seating.table, { nodes, gpus })) ===
+      return jobs.conflict(job, toTargets("fits", job, jobs.allocator.table, { nodes, gpus })) ===
         "";
     }
     if (job.isAbsent && job.state !== "running") return false;
-    const pods = job.state === "running" ? job.pods.slice(0, job.seats.length) : job.whole;
-    return jobs.lifted(job, () => jobs.seating.fits(job, pods, jobs.untilOf(job)));
+    const pods = job.state === "running" ? job.pods.slice(0, job.allocations.length) : job.whole;
+    return jobs.whileWithdrawn(job, () => jobs.allocator.fits(job, pods, jobs.untilOf(job)));
   }
 
   filter(job: Job): string[] {
@@ -132,14 +132,16 @@ export class PolicyCluster implements Cluster {
     }
     const running = new Set<JobRecord>();
     for (const candidate of candidates) running.add(this.#job("victims", candidate, RUNNING));
-    const { seating, budgets } = this.#jobs;
+    const { allocator, budgets } = this.#jobs;
     let allowed = [...running].filter(({ view }) => view.isEvictable);
     while (!job.isAbsent) {
-      const victims = findVictims(seating, job, allowed, this.#jobs.untilOf(job));
+      const victims = findVictims(allocator, job, allowed, this.#jobs.untilOf(job));
       if (victims === null) break;
-      const excess = budgets.firstExcess(victims.flatMap(({ seats }) => seats));
+      const excess = budgets.firstExcess(victims.flatMap(({ allocations }) => allocations));
       if (excess === undefined) return victims.map(({ view }) => view);
-      allowed = allowed.filter(({ seats }) => !seats.some((seat) => seat === excess));
+      allowed = allowed.filter(({ allocations }) =>
+        !allocations.some((allocation) => allocation === excess)
+      );
     }
     return null;
   }
@@ -170,14 +172,14 @@ export class PolicyCluster implements Cluster {
 
   bind(given: Job, nodes: NodeNames, gpus?: GpuIndexes): void {
     const job = this.#job("bind", given, WAITING);
-    const targets = toTargets("bind", job, this.#jobs.seating.table, { nodes, gpus });
+    const targets = toTargets("bind", job, this.#jobs.allocator.table, { nodes, gpus });
     const reason = this.#jobs.bind(job, targets);
     if (reason !== "") fail("bind", job, reason);
   }
 
   evict(given: Job): boolean {
     const job = evictable("evict", this.#job("evict", given, RUNNING));
-    if (this.#jobs.budgets.firstExcess(job.seats) !== undefined) return false;
+    if (this.#jobs.budgets.firstExcess(job.allocations) !== undefined) return false;
     this.#jobs.evict(job);
     this.#session.reorder(job);
     return true;
@@ -185,8 +187,8 @@ export class PolicyCluster implements Cluster {
 
   migrate(given: Job, nodes: NodeNames, gpus?: GpuIndexes): boolean {
     const job = evictable("migrate", this.#job("migrate", given, RUNNING));
-    const targets = toTargets("migrate", job, this.#jobs.seating.table, { nodes, gpus });
-    if (this.#jobs.budgets.firstExcess(job.seats) !== undefined) return false;
+    const targets = toTargets("migrate", job, this.#jobs.allocator.table, { nodes, gpus });
+    if (this.#jobs.budgets.firstExcess(job.allocations) !== undefined) return false;
     const reason = this.#jobs.migrate(job, targets);
     if (reason !== "") fail("migrate", job, reason);
     return true;
@@ -195,21 +197,21 @@ export class PolicyCluster implements Cluster {
   resize(given: Job, pods: number): boolean {
     const job = this.#job("resize", given, RUNNING);
     const count = toPodCount("resize", job, pods);
-    if (count < job.seats.length) evictable("resize", job);
-    return this.#jobs.budgets.firstExcess(job.seats.slice(count)) === undefined &&
+    if (count < job.allocations.length) evictable("resize", job);
+    return this.#jobs.budgets.firstExcess(job.allocations.slice(count)) === undefined &&
       this.#jobs.resize(job, count);
   }
 
   reserve(given: Job): Reservation | null {
     const job = this.#job("reserve", given, WAITING);
-    const { seating } = this.#jobs;
-    const found = seating.reservations.reserve(job, seating.partsOf(job), this.nowMillis);
+    const { allocator } = this.#jobs;
+    const found = allocator.reservations.reserve(job, allocator.partsOf(job), this.nowMillis);
     const isKnown = found === null || found.startMillis < UNKNOWN_MILLIS / 2;
     return isKnown ? found : { ...found, startMillis: Infinity };
   }
 
   unreserve(job: Job): void {
-    this.#jobs.seating.reservations.cancel(this.#job("unreserve", job));
+    this.#jobs.allocator.reservations.cancel(this.#job("unreserve", job));
     this.#jobs.queues.actions++;
   }
 
@@ -248,7 +250,7 @@ export class PolicyCluster implements Cluster {
 
   switchOff(node: string): void {
     const { power } = this.#simulation("switchOff");
-    const { table } = this.#jobs.seating;
+    const { table } = this.#jobs.allocator;
     if (table.podCount[toRow("switchOff", null, table, node)] > 0) {
       fail("switchOff", null, `node ${node} has pods; evict or migrate their jobs first`);
     }
@@ -257,7 +259,7 @@ export class PolicyCluster implements Cluster {
 
   switchOn(node: string): void {
     const { power } = this.#simulation("switchOn");
-    toRow("switchOn", null, this.#jobs.seating.table, node);
+    toRow("switchOn", null, this.#jobs.allocator.table, node);
     power.switchOn(node, this.nowMillis);
     this.#jobs.queues.actions++;
   }
@@ -293,15 +295,18 @@ export class PolicyCluster implements Cluster {
   /** @returns the feasible nodes by name */
   #evaluate(job: JobRecord): NodeScore[] {
     const jobs = this.#jobs;
-    const { seating } = jobs;
-    const { rows, totals } = jobs.lifted(job, () => seating.evaluate(job, jobs.untilOf(job)));
-    const { ranks } = seating.order.refresh();
+    const { allocator } = jobs;
+    const { rows, totals } = jobs.whileWithdrawn(
+      job,
+      () => allocator.evaluate(job, jobs.untilOf(job)),
+    );
+    const { ranks } = allocator.order.refresh();
     return rows.toSorted((a, b) => ranks[a] - ranks[b])
-      .map((row) => ({ node: seating.table.nodeName(row), score: totals[row] }));
+      .map((row) => ({ node: allocator.table.nodeName(row), score: totals[row] }));
   }
 
   #nodeAt(row: number): Node {
-    const { table } = this.#jobs.seating;
+    const { table } = this.#jobs.allocator;
     const { name, labels, freeGpuMilli, gpuModel } = policyNode(table, row);
     const capacity = capacityOf(table.nodes[row]!);
     const free = { ...capacity };

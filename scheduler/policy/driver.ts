@@ -13,7 +13,7 @@ import { NodePower } from "./node_power.ts";
 import { describeError, show } from "./policy_error.ts";
 import { finishOf } from "./progress.ts";
 import type { Change, Job, QueuePolicy } from "./queue_policy.ts";
-import { Seating } from "./seating.ts";
+import { Allocator } from "./allocator.ts";
 
 const TIMER: Change = { kind: "timer" };
 
@@ -35,7 +35,7 @@ export class PolicyDriver implements Driver {
     this.#policy = policy;
     this.#profile = profile;
     const context = { nowMillis: 0, isOracle: policy.oracle === true };
-    this.#jobs = new Jobs(new Seating(placer), context, costs, new Budgets(placer.preemptor));
+    this.#jobs = new Jobs(new Allocator(placer), context, costs, new Budgets(placer.preemptor));
     this.#session = {
       changes: [],
       wakeMillis: Infinity,
@@ -43,7 +43,7 @@ export class PolicyDriver implements Driver {
       jobOf: (uid) => this.jobOf(uid),
       reorder: (job) => this.#reorder(job, false),
       simulation: simulation === undefined ? null : {
-        power: new NodePower(this.#jobs.seating, simulation),
+        power: new NodePower(this.#jobs.allocator, simulation),
         reject: (job) => this.#reject(job, simulation),
       },
     };
@@ -82,7 +82,7 @@ export class PolicyDriver implements Driver {
     this.#podIndex?.delete(uid);
     if (job.pods.length > 1) return this.#removeOneOf(job, uid);
     job.pods = NONE;
-    jobs.leave(job, job.seats);
+    jobs.leave(job, job.allocations);
     jobs.end(job);
     this.#changes.push({ kind: "end", job: job.view });
   }
@@ -98,10 +98,10 @@ export class PolicyDriver implements Driver {
 
   #removeOneOf(job: JobRecord, uid: string): void {
     job.dropPod(uid);
-    const seat = job.seats.find(({ pod }) => pod.uid === uid);
-    if (seat !== undefined) this.#jobs.leave(job, [seat]);
+    const allocation = job.allocations.find(({ pod }) => pod.uid === uid);
+    if (allocation !== undefined) this.#jobs.leave(job, [allocation]);
     if (job.state !== "running") this.#recount(job);
-    else if (job.seats.length === 0) this.#emptied.add(job);
+    else if (job.allocations.length === 0) this.#emptied.add(job);
   }
 
   replacePod(uid: string, pod: PodRow): void {
@@ -110,8 +110,10 @@ export class PolicyDriver implements Driver {
     this.#byPod.delete(uid);
     this.#byPod.set(pod.uid, job);
     job.pods = job.pods.map((it) => it.uid === uid ? pod : it);
-    job.seats = job.seats.map((seat) =>
-      seat.pod.uid === uid ? this.#jobs.reseat(seat, pod, seat.step.atMillis) : seat
+    job.allocations = job.allocations.map((allocation) =>
+      allocation.pod.uid === uid
+        ? this.#jobs.reallocate(allocation, pod, allocation.step.atMillis)
+        : allocation
     );
     if (job.state !== "running") this.#recount(job);
   }
@@ -147,7 +149,7 @@ export class PolicyDriver implements Driver {
 
   nodeChanged(node: string): void {
     this.#session.simulation?.power.nodeChanged(node);
-    const { table, timelines } = this.#jobs.seating;
+    const { table, timelines } = this.#jobs.allocator;
     if (table.rowOf(node) < 0) timelines.forget(node);
     this.#changes.push({ kind: "node", node });
   }
@@ -187,8 +189,8 @@ export class PolicyDriver implements Driver {
     if (job.state === "held") return "the scheduling policy holds the job";
     if (job.state !== "pending") return "";
     if (job.isAbsent) return "the job waits for the replacements of its stopped pods";
-    const { seating, queues } = this.#jobs;
-    const reservation = seating.reservations.of(job);
+    const { allocator, queues } = this.#jobs;
+    const reservation = allocator.reservations.of(job);
     const reason = this.#whyNot(job);
     if (reservation !== undefined) {
       const names = [...new Set(reservation.nodes)];
@@ -203,10 +205,10 @@ export class PolicyDriver implements Driver {
 
   /** @returns why a pending job does not fit; "" = it fits */
   #whyNot(job: JobRecord): string {
-    const { seating } = this.#jobs;
-    if (seating.fits(job, job.whole, this.#jobs.untilOf(job))) return "";
-    if (seating.fits(job, job.whole, -Infinity)) return "the job would delay a reservation";
-    return seating.diagnose(job) || `the ${job.whole.length} pods of the job don't fit together`;
+    const { allocator } = this.#jobs;
+    if (allocator.fits(job, job.whole, this.#jobs.untilOf(job))) return "";
+    if (allocator.fits(job, job.whole, -Infinity)) return "the job would delay a reservation";
+    return allocator.diagnose(job) || `the ${job.whole.length} pods of the job don't fit together`;
   }
 
   get #byPod(): Map<string, JobRecord> {

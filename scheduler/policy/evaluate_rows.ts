@@ -7,7 +7,7 @@ import { type Cycle, FEASIBLE, normaliseScores, verdictOrdinal } from "../plugin
 import type { Profile } from "../plugins/profile.ts";
 import type { PodRow, PodTemplate } from "../rows/pod_row.ts";
 import type { RowRange } from "../rows/selector.ts";
-import { FIXED_FILTERS } from "./room.ts";
+import { FIXED_FILTERS } from "./free_capacity.ts";
 
 /** From one in this many rows on, a single pass over all rows is faster than one for each. */
 const DENSE = 8;
@@ -62,7 +62,7 @@ export class RowEvaluator {
     return verdict === FEASIBLE ? "" : reasonsOf(filtering, verdict).join(", ") || "rejected";
   }
 
-  /** True if the pod fits into every slot that a `Room` counts. */
+  /** True if the pod fits into every slot that a `FreeCapacity` counts. */
   isCounted(pod: PodRow, profile: Profile): boolean {
     const { table, nominated } = this.#placer;
     const { template } = pod;

@@ -3,11 +3,11 @@ import type { Profile } from "../plugins/profile.ts";
 import type { Labels, PodRow } from "../rows/pod_row.ts";
 import { requestsOf, requestsOfAll } from "./amounts.ts";
 import type { JobInput, PlacedPod } from "./host.ts";
-import { type Lane, LaneItem } from "./lane.ts";
+import { ClassMember, type JobClass } from "./job_class.ts";
 import { PolicyError } from "./policy_error.ts";
 import { doneAt, NO_PROGRESS, ranAt } from "./progress.ts";
 import type { Amounts, Job } from "./queue_policy.ts";
-import type { Room } from "./room.ts";
+import type { FreeCapacity } from "./free_capacity.ts";
 import type { Step } from "./timelines.ts";
 
 /** Shared by the jobs of one driver. */
@@ -19,11 +19,11 @@ export interface JobContext {
 /** The pods of a job that have one template. */
 export interface Part {
   readonly pods: readonly PodRow[];
-  readonly room: Room;
+  readonly capacity: FreeCapacity;
 }
 
 /** A running pod, with its expected end. */
-export interface Seat extends PlacedPod {
+export interface PodAllocation extends PlacedPod {
   pod: PodRow;
   /** Of its node, at the time of the placement. */
   readonly row: number;
@@ -32,7 +32,7 @@ export interface Seat extends PlacedPod {
 
 export const NONE: readonly never[] = [];
 
-export class JobRecord extends LaneItem {
+export class JobRecord extends ClassMember {
   readonly input: JobInput;
   readonly context: JobContext;
   readonly profile: Profile;
@@ -42,7 +42,7 @@ export class JobRecord extends LaneItem {
   pods: readonly PodRow[];
   /** The same at the last time that it was not running. */
   whole: readonly PodRow[];
-  seats: readonly Seat[] = NONE;
+  allocations: readonly PodAllocation[] = NONE;
   progress = NO_PROGRESS;
   /** Counts the starts of all jobs. */
   startNumber = 0;
@@ -50,12 +50,12 @@ export class JobRecord extends LaneItem {
   /** See `Driver.setAbsent`. */
   isAbsent = false;
   /** null = it is in no queue. */
-  lane: Lane<JobRecord> | null = null;
+  jobClass: JobClass<JobRecord> | null = null;
   /** Caches of `whole`. */
   parts: readonly Part[] | null = null;
   requests: Amounts | null = null;
-  /** A copy of `seats` that no effect refers to. */
-  #ownSeats: Seat[] | null = null;
+  /** A copy of `allocations` that no effect refers to. */
+  #ownAllocations: PodAllocation[] | null = null;
 
   constructor(id: number, input: JobInput, context: JobContext, profile: Profile) {
     super(id);
@@ -71,13 +71,15 @@ export class JobRecord extends LaneItem {
     removeAt(this.pods = pods, pods.findIndex((pod) => pod.uid === uid));
   }
 
-  /** The same for one of its seats. */
-  dropSeat(seat: Seat): void {
-    if (this.seats !== this.#ownSeats) this.seats = this.#ownSeats = this.seats.slice();
-    removeAt(this.#ownSeats!, this.seats.indexOf(seat));
+  /** The same for one of its allocations. */
+  dropAllocation(allocation: PodAllocation): void {
+    if (this.allocations !== this.#ownAllocations) {
+      this.allocations = this.#ownAllocations = this.allocations.slice();
+    }
+    removeAt(this.#ownAllocations!, this.allocations.indexOf(allocation));
   }
 
-  /** Takes note of pods that were removed or replaced. */
+  /** Resets the caches after pods were removed or replaced. */
   recount(): void {
     this.whole = this.pods;
     this.parts = this.requests = null;
@@ -172,11 +174,11 @@ class JobView implements Job {
   }
 
   get nodes(): readonly string[] {
-    return this.#job.seats.map(({ nodeName }) => nodeName);
+    return this.#job.allocations.map(({ nodeName }) => nodeName);
   }
 
   get gpus(): readonly (readonly number[])[] {
-    return this.#job.seats.map(({ step }) => [...step.gpus]);
+    return this.#job.allocations.map(({ step }) => [...step.gpus]);
   }
 
   get startMillis(): number | null {

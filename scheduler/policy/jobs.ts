@@ -4,11 +4,11 @@ import { addTo, emptySum, requestsOf, type Sum } from "./amounts.ts";
 import type { Budgets } from "./budgets.ts";
 import type { Costs, Effect, PlacedPod } from "./host.ts";
 import { IdTable } from "./id_table.ts";
-import { type JobContext, type JobRecord, NONE, type Seat } from "./job.ts";
+import { type JobContext, type JobRecord, NONE, type PodAllocation } from "./job.ts";
 import { doneAt, finishOf, type Progress, started, stopped, type StopReason } from "./progress.ts";
 import { paused, unpaused, withSpeed } from "./progress.ts";
 import { Queues } from "./queues.ts";
-import type { Seating, Target } from "./seating.ts";
+import type { Allocator, Target } from "./allocator.ts";
 
 /** Replaces an unknown estimate, so that such jobs are expected to end in the order of starts. */
 export const UNKNOWN_MILLIS = 1e14;
@@ -16,7 +16,7 @@ export const UNKNOWN_MILLIS = 1e14;
 const NO_PODS: readonly PlacedPod[] = [];
 
 export class Jobs {
-  readonly seating: Seating;
+  readonly allocator: Allocator;
   readonly queues: Queues;
   readonly context: JobContext;
   readonly budgets: Budgets;
@@ -30,10 +30,10 @@ export class Jobs {
   /** By tenant; null = no policy has read it. */
   #usage: Map<string, Sum> | null = null;
 
-  constructor(seating: Seating, context: JobContext, costs: Costs, budgets: Budgets) {
+  constructor(allocator: Allocator, context: JobContext, costs: Costs, budgets: Budgets) {
     this.budgets = budgets;
-    this.seating = seating;
-    this.queues = new Queues(seating);
+    this.allocator = allocator;
+    this.queues = new Queues(allocator);
     this.context = context;
     this.#costs = costs;
   }
@@ -49,13 +49,13 @@ export class Jobs {
   get usage(): ReadonlyMap<string, Sum> {
     if (this.#usage === null) {
       this.#usage = new Map();
-      for (const job of this.running) this.#charge(job, job.seats, 1);
+      for (const job of this.running) this.#charge(job, job.allocations, 1);
     }
     return this.#usage;
   }
 
   /** The expected end of a job if it starts or migrates now. */
-  untilOf(job: JobRecord, pods = job.seats.length || job.pods.length): number {
+  untilOf(job: JobRecord, pods = job.allocations.length || job.pods.length): number {
     return this.context.nowMillis + this.#lengthOf(job, this.#resumed(job, pods, "migrate"));
   }
 
@@ -77,7 +77,9 @@ export class Jobs {
   setPaused(job: JobRecord, isPaused: boolean): void {
     if (job.state !== "running" || isPaused === (job.progress.worksFromMillis === Infinity)) return;
     job.progress = (isPaused ? paused : unpaused)(job.progress, this.#now);
-    if (!isPaused) this.seating.postpone(job.seats, this.#now + this.#lengthOf(job, job.progress));
+    if (!isPaused) {
+      this.allocator.postpone(job.allocations, this.#now + this.#lengthOf(job, job.progress));
+    }
   }
 
   /** @returns false if the running job has that speed */
@@ -85,13 +87,13 @@ export class Jobs {
     const progress = withSpeed(job.progress, this.#now, speed, this.#costs);
     if (progress === job.progress) return false;
     job.progress = progress;
-    this.seating.postpone(job.seats, this.#now + this.#lengthOf(job, progress));
+    this.allocator.postpone(job.allocations, this.#now + this.#lengthOf(job, progress));
     return true;
   }
 
   dequeue(job: JobRecord): void {
     this.queues.remove(job);
-    this.seating.reservations.cancel(job);
+    this.allocator.reservations.cancel(job);
   }
 
   /** @returns false if it does not fit */
@@ -100,26 +102,31 @@ export class Jobs {
     const isWhole = count === job.whole.length;
     const pods = isWhole ? job.whole : job.whole.slice(0, count);
     const until = isWhole ? this.context.nowMillis + job.lengthMillis : this.untilOf(job, count);
-    const seats = this.seating.seat(job, pods, until);
-    if (seats !== null) this.#begin(job, seats);
-    return seats !== null;
+    const allocations = this.allocator.allocate(job, pods, until);
+    if (allocations !== null) this.#begin(job, allocations);
+    return allocations !== null;
   }
 
   /** @returns the reason if it does not fit, otherwise "" */
   bind(job: JobRecord, targets: readonly Target[]): string {
-    const seats = this.seating.seatAt(job, job.whole, targets, this.untilOf(job, targets.length));
-    if (typeof seats === "string") return seats;
-    this.#begin(job, seats);
+    const allocations = this.allocator.allocateAt(
+      job,
+      job.whole,
+      targets,
+      this.untilOf(job, targets.length),
+    );
+    if (typeof allocations === "string") return allocations;
+    this.#begin(job, allocations);
     return "";
   }
 
   /** Registers a job whose pods are in the table. */
   adopt(job: JobRecord, sinceMillis: number): void {
-    const placed = job.pods.filter(({ uid }) => this.seating.table.pod(uid) !== undefined);
+    const placed = job.pods.filter(({ uid }) => this.allocator.table.pod(uid) !== undefined);
     if (placed.length === 0) return;
     job.progress = started(job.progress, sinceMillis, placed.length / job.pods.length, this.#costs);
     const untilMillis = sinceMillis + this.#lengthOf(job, job.progress, sinceMillis);
-    this.#run(job, placed.map(({ uid }) => this.seating.adopt(uid, untilMillis)));
+    this.#run(job, placed.map(({ uid }) => this.allocator.adopt(uid, untilMillis)));
   }
 
   evict(job: JobRecord): void {
@@ -128,68 +135,76 @@ export class Jobs {
 
   /** Takes a running job off its nodes, and puts it into its queue. */
   stop(job: JobRecord, reason: "evict" | "failure" | "resize"): Effect {
-    const { seats } = job;
-    this.leave(job, seats);
+    const { allocations } = job;
+    this.leave(job, allocations);
     const lostMillis = this.#advance(job, stopped(job.progress, this.#now, reason, this.#costs));
     this.#running?.delete(job);
     job.recount();
     this.enqueue(job);
-    return { kind: "evict", job: job.view, stopped: seats, started: NO_PODS, lostMillis };
+    return { kind: "evict", job: job.view, stopped: allocations, started: NO_PODS, lostMillis };
   }
 
   /** @returns the reason if it does not fit, otherwise "" */
   migrate(job: JobRecord, targets: readonly Target[]): string {
-    const reason = this.objection(job, targets);
+    const reason = this.conflict(job, targets);
     if (reason !== "") return reason;
-    const before = job.seats;
+    const before = job.allocations;
     const untilMillis = this.untilOf(job, targets.length);
     this.leave(job, before);
-    const seats = this.seating.seatAt(job, job.pods, targets, untilMillis);
-    if (typeof seats === "string") {
+    const allocations = this.allocator.allocateAt(job, job.pods, targets, untilMillis);
+    if (typeof allocations === "string") {
       // Only a filter whose results change by themselves gets here.
-      this.seating.putBack(before);
+      this.allocator.restore(before);
       this.#run(job, before);
-      return seats;
+      return allocations;
     }
-    const lostMillis = this.#advance(job, this.#resumed(job, seats.length, "migrate"));
-    this.#run(job, seats);
-    this.#emit({ kind: "migrate", job: job.view, stopped: before, started: seats, lostMillis });
+    const lostMillis = this.#advance(job, this.#resumed(job, allocations.length, "migrate"));
+    this.#run(job, allocations);
+    this.#emit({
+      kind: "migrate",
+      job: job.view,
+      stopped: before,
+      started: allocations,
+      lostMillis,
+    });
     return "";
   }
 
   /** @returns false if the additional pods don't fit */
   resize(job: JobRecord, count: number): boolean {
-    if (count === job.seats.length) return true;
+    if (count === job.allocations.length) return true;
     const progress = this.#resumed(job, count, "resize");
     const untilMillis = this.#now + this.#lengthOf(job, progress);
-    const seated = new Set(job.seats.map(({ pod }) => pod.uid));
-    const more = job.pods.filter(({ uid }) => !seated.has(uid))
-      .slice(0, Math.max(0, count - seated.size));
-    const added = more.length === 0 ? [] : this.seating.seat(job, more, untilMillis);
+    const allocated = new Set(job.allocations.map(({ pod }) => pod.uid));
+    const more = job.pods.filter(({ uid }) => !allocated.has(uid))
+      .slice(0, Math.max(0, count - allocated.size));
+    const added = more.length === 0 ? [] : this.allocator.allocate(job, more, untilMillis);
     if (added === null) return false;
-    const removed = job.seats.slice(count);
+    const removed = job.allocations.slice(count);
     this.leave(job, removed);
-    job.seats = job.seats.map((seat) => this.reseat(seat, seat.pod, untilMillis));
+    job.allocations = job.allocations.map((allocation) =>
+      this.reallocate(allocation, allocation.pod, untilMillis)
+    );
     job.progress = progress;
     this.#run(job, added);
     this.#emit({ kind: "resize", job: job.view, stopped: removed, started: added, lostMillis: 0 });
     return true;
   }
 
-  /** Replaces the pod of a seat, or changes its expected end. */
-  reseat(seat: Seat, pod: PodRow, untilMillis: number): Seat {
-    this.seating.lift([seat]);
-    const { gpus } = seat.pod;
-    this.seating.table.addPod(gpus === undefined ? pod : { ...pod, gpus }, seat.nodeName);
-    return this.seating.adopt(pod.uid, untilMillis);
+  /** Replaces the pod of a allocation, or changes its expected end. */
+  reallocate(allocation: PodAllocation, pod: PodRow, untilMillis: number): PodAllocation {
+    this.allocator.withdraw([allocation]);
+    const { gpus } = allocation.pod;
+    this.allocator.table.addPod(gpus === undefined ? pod : { ...pod, gpus }, allocation.nodeName);
+    return this.allocator.adopt(pod.uid, untilMillis);
   }
 
   /** Takes some pods of a job off their nodes. */
-  leave(job: JobRecord, seats: readonly Seat[]): void {
-    this.seating.unseat(seats);
-    this.#charge(job, seats, -1);
-    if (seats.length === job.seats.length) job.seats = NONE;
-    else for (const seat of seats) job.dropSeat(seat);
+  leave(job: JobRecord, allocations: readonly PodAllocation[]): void {
+    this.allocator.deallocate(allocations);
+    this.#charge(job, allocations, -1);
+    if (allocations.length === job.allocations.length) job.allocations = NONE;
+    else for (const allocation of allocations) job.dropAllocation(allocation);
   }
 
   end(job: JobRecord): void {
@@ -202,23 +217,23 @@ export class Jobs {
   }
 
   /** @returns why a job, running or not, does not fit on some targets; "" = it fits */
-  objection(job: JobRecord, targets: readonly Target[]): string {
+  conflict(job: JobRecord, targets: readonly Target[]): string {
     const untilMillis = this.untilOf(job, targets.length);
-    return this.lifted(job, () => {
-      const seats = this.seating.seatAt(job, job.pods, targets, untilMillis);
-      if (typeof seats === "string") return seats;
-      this.seating.unseat(seats);
+    return this.whileWithdrawn(job, () => {
+      const allocations = this.allocator.allocateAt(job, job.pods, targets, untilMillis);
+      if (typeof allocations === "string") return allocations;
+      this.allocator.deallocate(allocations);
       return "";
     });
   }
 
   /** Runs a function while a job is off its nodes. */
-  lifted<T>(job: JobRecord, run: () => T): T {
-    this.seating.lift(job.seats);
+  whileWithdrawn<T>(job: JobRecord, run: () => T): T {
+    this.allocator.withdraw(job.allocations);
     try {
       return run();
     } finally {
-      this.seating.putBack(job.seats);
+      this.allocator.restore(job.allocations);
     }
   }
 
@@ -226,20 +241,28 @@ export class Jobs {
     return this.context.nowMillis;
   }
 
-  #begin(job: JobRecord, seats: Seat[]): void {
+  #begin(job: JobRecord, allocations: PodAllocation[]): void {
     this.dequeue(job);
     job.parts = null;
-    job.progress = this.#resumed(job, seats.length, "migrate");
-    this.#run(job, seats);
-    this.#emit({ kind: "start", job: job.view, stopped: NO_PODS, started: seats, lostMillis: 0 });
+    job.progress = this.#resumed(job, allocations.length, "migrate");
+    this.#run(job, allocations);
+    this.#emit({
+      kind: "start",
+      job: job.view,
+      stopped: NO_PODS,
+      started: allocations,
+      lostMillis: 0,
+    });
   }
 
-  #run(job: JobRecord, seats: readonly Seat[]): void {
+  #run(job: JobRecord, allocations: readonly PodAllocation[]): void {
     if (job.state !== "running") job.startNumber = this.#starts++;
     job.state = "running";
-    job.seats = job.seats.length === 0 ? seats : job.seats.concat(seats);
+    job.allocations = job.allocations.length === 0
+      ? allocations
+      : job.allocations.concat(allocations);
     this.#running?.add(job);
-    this.#charge(job, seats, 1);
+    this.#charge(job, allocations, 1);
   }
 
   #emit(effect: Effect): void {
@@ -273,11 +296,11 @@ export class Jobs {
     );
   }
 
-  #charge(job: JobRecord, seats: readonly Seat[], sign: 1 | -1): void {
-    if (this.#usage === null || seats.length === 0) return;
+  #charge(job: JobRecord, allocations: readonly PodAllocation[], sign: 1 | -1): void {
+    if (this.#usage === null || allocations.length === 0) return;
     const { tenant } = job.input;
     const sum = this.#usage.get(tenant) ?? emptySum();
-    for (const { pod } of seats) addTo(sum, requestsOf(pod.template.spec), sign);
+    for (const { pod } of allocations) addTo(sum, requestsOf(pod.template.spec), sign);
     if (Object.values(sum).every((amount) => amount === 0)) this.#usage.delete(tenant);
     else this.#usage.set(tenant, sum);
   }

@@ -1,16 +1,16 @@
 /** The nodes that a policy has switched off. They stay in the table, and allow no pods. */
 import type { SimulationHost } from "./host.ts";
 import type { Power } from "./queue_policy.ts";
-import type { Seating } from "./seating.ts";
+import type { Allocator } from "./allocator.ts";
 
 export class NodePower {
-  readonly #seating: Seating;
+  readonly #allocator: Allocator;
   readonly #host: SimulationHost;
   /** The end of each boot, the earliest first. */
   readonly #boots = new Map<string, number>();
 
-  constructor(seating: Seating, host: SimulationHost) {
-    this.#seating = seating;
+  constructor(allocator: Allocator, host: SimulationHost) {
+    this.#allocator = allocator;
     this.#host = host;
   }
 
@@ -20,7 +20,7 @@ export class NodePower {
   }
 
   of(name: string): Power {
-    if (!this.#seating.timelines.switchedOff.has(name)) return "on";
+    if (!this.#allocator.timelines.switchedOff.has(name)) return "on";
     return this.#boots.has(name) ? "booting" : "off";
   }
 
@@ -50,17 +50,17 @@ export class NodePower {
   /** The host has replaced or removed the row of a node. */
   nodeChanged(name: string): void {
     if (this.of(name) === "on") return;
-    if (this.#seating.table.rowOf(name) >= 0) return this.#close(name);
-    this.#seating.timelines.switchedOff.delete(name);
+    if (this.#allocator.table.rowOf(name) >= 0) return this.#close(name);
+    this.#allocator.timelines.switchedOff.delete(name);
     this.#boots.delete(name);
   }
 
   #close(name: string): void {
-    this.#seating.timelines.switchedOff.set(name, this.#allow(name, 0));
+    this.#allocator.timelines.switchedOff.set(name, this.#allow(name, 0));
   }
 
   #open(name: string): void {
-    const { switchedOff } = this.#seating.timelines;
+    const { switchedOff } = this.#allocator.timelines;
     this.#allow(name, switchedOff.get(name)!);
     switchedOff.delete(name);
     this.#host.onPower(name, "on");
@@ -68,7 +68,7 @@ export class NodePower {
 
   /** @returns the number of pods that the node allowed before */
   #allow(name: string, allowedPods: number): number {
-    const { table } = this.#seating;
+    const { table } = this.#allocator;
     const node = table.nodes[table.rowOf(name)]!;
     table.setNode({ ...node, allowedPods });
     return node.allowedPods;

@@ -135,7 +135,7 @@ export interface Cluster {
   /** Requests of the running pods of a tenant, or of all tenants. */
   usage(tenant?: string): Amounts;
 
-  // ---- questions; for a running job they are answered as if it had left its nodes
+  // ---- queries; they treat a running job as if it had left its nodes
 
   /** True if the job can start now without delaying a reservation: anywhere, or as specified. */
   fits(job: Job, nodes?: NodeNames, gpus?: GpuIndexes): boolean;

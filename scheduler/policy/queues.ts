@@ -1,14 +1,14 @@
 /**
- * The pending jobs of a policy, in named queues. Each queue has a lane for each kind of job, and
- * finding the next job costs a constant time per lane, however many jobs the lanes have.
+ * The pending jobs of a policy, in named queues. Each queue has a class for each kind of job, and
+ * finding the next job costs a constant time per class, however many jobs the classes have.
  */
 import type { JobRecord, Part } from "./job.ts";
-import { isBefore, Lane, type Position } from "./lane.ts";
+import { isBefore, JobClass, type Position } from "./job_class.ts";
 import { keyOf } from "./parts.ts";
-import type { Seating } from "./seating.ts";
+import type { Allocator } from "./allocator.ts";
 
-class JobLane extends Lane<JobRecord> {
-  /** Its position among the lanes with jobs. */
+class PendingClass extends JobClass<JobRecord> {
+  /** Its position among the classes with jobs. */
   index = 0;
   readonly parts: readonly Part[];
 
@@ -21,14 +21,14 @@ class JobLane extends Lane<JobRecord> {
   get isViable(): boolean {
     const { parts } = this;
     for (let i = 0; i < parts.length; i++) {
-      if (parts[i].room.emptyTotal < parts[i].pods.length) return false;
+      if (parts[i].capacity.emptyTotal < parts[i].pods.length) return false;
     }
     return true;
   }
 }
 
 /** An iteration over jobs, which can change meanwhile. It returns no job twice. */
-class Walk {
+class Iteration {
   /** null = the beginning. */
   after: Position | null = null;
   #seen: Set<JobRecord> | null = null;
@@ -41,93 +41,96 @@ class Walk {
   }
 }
 
-const MAX_EMPTY_LANES = 256;
-const NO_LANES: ReadonlySet<JobLane> = new Set();
+const MAX_EMPTY_CLASSES = 256;
+const NO_CLASSES: ReadonlySet<PendingClass> = new Set();
 
 export class Queues {
   /** Counts actions, which can make a rejected job fit. */
   actions = 0;
-  readonly #seating: Seating;
-  /** Lanes with jobs, in no order. */
-  readonly #all: JobLane[] = [];
-  /** Includes empty lanes, which are dropped when there are too many. */
-  readonly #byQueue = new Map<string, Map<string, JobLane>>();
-  #laneCount = 0;
+  readonly #allocator: Allocator;
+  /** Classes with jobs, in no order. */
+  readonly #all: PendingClass[] = [];
+  /** Includes empty classes, which are dropped when there are too many. */
+  readonly #byQueue = new Map<string, Map<string, PendingClass>>();
+  #classCount = 0;
 
-  constructor(seating: Seating) {
-    this.#seating = seating;
+  constructor(allocator: Allocator) {
+    this.#allocator = allocator;
   }
 
   add(job: JobRecord): void {
-    if (this.#laneCount > 2 * this.#all.length + MAX_EMPTY_LANES) this.#dropEmptyLanes();
-    let lanes = this.#byQueue.get(job.queue);
-    if (lanes === undefined) this.#byQueue.set(job.queue, lanes = new Map());
+    if (this.#classCount > 2 * this.#all.length + MAX_EMPTY_CLASSES) this.#dropEmptyClasses();
+    let classes = this.#byQueue.get(job.queue);
+    if (classes === undefined) this.#byQueue.set(job.queue, classes = new Map());
     const key = keyOf(job.whole, job.profile.schedulerName);
-    let lane = lanes.get(key);
-    if (lane === undefined) {
-      lanes.set(key, lane = new JobLane(this.#seating.partsOf(job)));
-      this.#laneCount++;
+    let jobClass = classes.get(key);
+    if (jobClass === undefined) {
+      classes.set(key, jobClass = new PendingClass(this.#allocator.partsOf(job)));
+      this.#classCount++;
     }
-    if (lane.head === null) lane.index = this.#all.push(lane) - 1;
-    lane.add(job);
-    job.lane = lane;
+    if (jobClass.head === null) jobClass.index = this.#all.push(jobClass) - 1;
+    jobClass.add(job);
+    job.jobClass = jobClass;
   }
 
   remove(job: JobRecord): void {
-    const lane = job.lane as JobLane | null;
-    if (lane === null) return;
-    lane.remove(job);
-    job.lane = null;
-    if (lane.head !== null) return;
+    const jobClass = job.jobClass as PendingClass | null;
+    if (jobClass === null) return;
+    jobClass.remove(job);
+    job.jobClass = null;
+    if (jobClass.head !== null) return;
     const last = this.#all.pop()!;
-    if (last === lane) return;
-    last.index = lane.index;
+    if (last === jobClass) return;
+    last.index = jobClass.index;
     this.#all[last.index] = last;
   }
 
   /** Changes the rank and the queue of a job, which can be in any state. */
   move(job: JobRecord, { rank, rest }: Omit<Position, "id">, queue: string): void {
-    const lane = job.lane;
-    const isMoved = lane !== null && queue !== job.queue;
+    const jobClass = job.jobClass;
+    const isMoved = jobClass !== null && queue !== job.queue;
     if (isMoved) this.remove(job);
-    else lane?.remove(job);
+    else jobClass?.remove(job);
     job.rank = rank;
     job.rest = rest;
     job.queue = queue;
     if (isMoved) this.add(job);
-    else lane?.add(job);
+    else jobClass?.add(job);
   }
 
   names(): string[] {
     return [...this.#byQueue.keys()].filter((name) => this.first(name) !== null).sort();
   }
 
-  /** The first job of each lane, also of those that never fit. */
+  /** The first job of each class, also of those that never fit. */
   heads(): JobRecord[] {
     return Array.from(this.#all, ({ head }) => head!);
   }
 
-  first(queue?: string, after: Position | null = null, hidden = NO_LANES): JobRecord | null {
+  first(queue?: string, after: Position | null = null, hidden = NO_CLASSES): JobRecord | null {
     let best: JobRecord | null = null;
-    for (const lane of this.#lanesOf(queue)) {
-      if ((best !== null && isBefore(best, lane.head!)) || (hidden.size > 0 && hidden.has(lane))) {
+    for (const jobClass of this.#classesOf(queue)) {
+      if (
+        (best !== null && isBefore(best, jobClass.head!)) ||
+        (hidden.size > 0 && hidden.has(jobClass))
+      ) {
         continue;
       }
-      const job = lane.first(after);
-      if (job !== null && (best === null || isBefore(job, best)) && lane.isViable) best = job;
+      const job = jobClass.first(after);
+      if (job !== null && (best === null || isBefore(job, best)) && jobClass.isViable) best = job;
     }
     return best;
   }
 
-  /** @param skipsEqual true if a job that stays pending hides the rest of its lane */
+  /** @param skipsEqual true if a job that stays pending hides the rest of its class */
   *inOrder(queue: string | undefined, skipsEqual: boolean): Generator<JobRecord> {
-    const walk = new Walk();
-    const hidden = new Set<JobLane>();
-    for (let job; (job = this.first(queue, walk.after, hidden)) !== null;) {
-      const lane = job.lane as JobLane;
-      if (!walk.pass(job)) continue;
+    const iteration = new Iteration();
+    const hidden = new Set<PendingClass>();
+    for (let job; (job = this.first(queue, iteration.after, hidden)) !== null;) {
+      const jobClass = job.jobClass as PendingClass;
+      if (!iteration.pass(job)) continue;
       yield job;
-      if (skipsEqual && job.lane === lane) hidden.add(lane);
+      if (skipsEqual && job.jobClass === jobClass) hidden.add(jobClass);
     }
   }
 
@@ -140,16 +143,19 @@ export class Queues {
     nowMillis: number,
     accept: (job: JobRecord) => boolean,
   ): Generator<JobRecord> {
-    const walk = new Walk();
-    /** The latest end that can still fit, by lane. */
-    let deadlines: Map<Lane<JobRecord>, number> | null = null;
-    for (let job; (job = this.#nextFitting(queue, nowMillis, walk.after, deadlines)) !== null;) {
+    const iteration = new Iteration();
+    /** The latest end that can still fit, by class. */
+    let deadlines: Map<JobClass<JobRecord>, number> | null = null;
+    for (
+      let job;
+      (job = this.#nextFitting(queue, nowMillis, iteration.after, deadlines)) !== null;
+    ) {
       const { actions } = this;
-      if (!walk.pass(job)) continue;
+      if (!iteration.pass(job)) continue;
       if (accept(job)) yield job;
-      else if (this.#seating.reservations.of(job) === undefined) {
-        const deadline = this.#seating.timelines.startBefore(nowMillis + job.lengthMillis);
-        (deadlines ??= new Map()).set(job.lane!, deadline);
+      else if (this.#allocator.reservations.of(job) === undefined) {
+        const deadline = this.#allocator.timelines.startBefore(nowMillis + job.lengthMillis);
+        (deadlines ??= new Map()).set(job.jobClass!, deadline);
       }
       if (actions !== this.actions) deadlines = null;
     }
@@ -159,45 +165,45 @@ export class Queues {
     queue: string | undefined,
     nowMillis: number,
     after: Position | null,
-    deadlines: ReadonlyMap<Lane<JobRecord>, number> | null,
+    deadlines: ReadonlyMap<JobClass<JobRecord>, number> | null,
   ): JobRecord | null {
-    const seating = this.#seating;
+    const allocator = this.#allocator;
     let best: JobRecord | null = null;
-    for (const lane of this.#lanesOf(queue)) {
-      if (best !== null && isBefore(best, lane.head!)) continue;
-      if (!seating.hasRoom(lane.parts, -Infinity)) continue;
-      let longest = (deadlines?.get(lane) ?? Infinity) - nowMillis;
-      for (let job; (job = lane.first(after, longest)) !== null;) {
+    for (const jobClass of this.#classesOf(queue)) {
+      if (best !== null && isBefore(best, jobClass.head!)) continue;
+      if (!allocator.hasCapacity(jobClass.parts, -Infinity)) continue;
+      let longest = (deadlines?.get(jobClass) ?? Infinity) - nowMillis;
+      for (let job; (job = jobClass.first(after, longest)) !== null;) {
         if (best !== null && isBefore(best, job)) break;
         const untilMillis = nowMillis + job.lengthMillis;
-        if (seating.hasRoom(lane.parts, untilMillis)) {
+        if (allocator.hasCapacity(jobClass.parts, untilMillis)) {
           best = job;
           break;
         }
         // Rounding must not find the same job again.
         const shorter = job.lengthMillis * (1 - Number.EPSILON);
-        longest = Math.min(seating.timelines.startBefore(untilMillis) - nowMillis, shorter);
+        longest = Math.min(allocator.timelines.startBefore(untilMillis) - nowMillis, shorter);
       }
     }
     // The slots above exclude those of a job's own reservation.
-    for (const job of seating.reservations.jobs) {
-      if (job.lane === null || (queue !== undefined && job.queue !== queue)) continue;
+    for (const job of allocator.reservations.jobs) {
+      if (job.jobClass === null || (queue !== undefined && job.queue !== queue)) continue;
       if ((after !== null && !isBefore(after, job)) || (best && isBefore(best, job))) continue;
-      if (seating.hasRoom(seating.partsOf(job), -Infinity)) best = job;
+      if (allocator.hasCapacity(allocator.partsOf(job), -Infinity)) best = job;
     }
     return best;
   }
 
-  #lanesOf(queue: string | undefined): readonly JobLane[] {
+  #classesOf(queue: string | undefined): readonly PendingClass[] {
     if (queue === undefined) return this.#all;
     return [...this.#byQueue.get(queue)?.values() ?? []].filter(({ head }) => head !== null);
   }
 
-  #dropEmptyLanes(): void {
-    for (const [name, lanes] of this.#byQueue) {
-      for (const [key, { head }] of lanes) if (head === null) lanes.delete(key);
-      if (lanes.size === 0) this.#byQueue.delete(name);
+  #dropEmptyClasses(): void {
+    for (const [name, classes] of this.#byQueue) {
+      for (const [key, { head }] of classes) if (head === null) classes.delete(key);
+      if (classes.size === 0) this.#byQueue.delete(name);
     }
-    this.#laneCount = this.#all.length;
+    this.#classCount = this.#all.length;
   }
 }

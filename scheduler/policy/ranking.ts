@@ -19,7 +19,7 @@ const OWN_SCORES: ReadonlySet<string> = new Set([
 
 /** The state of a row: it has no slot, a slot that no reservation needs, or only other slots. */
 export const CLOSED = 1;
-export const LASTING = 2;
+export const UNRESERVED = 2;
 export const RESERVED = 3;
 const STATE_BITS = 2;
 const STATE_MASK = 3;
@@ -39,7 +39,7 @@ export class Ranking {
   /** null = all rows are equal. */
   readonly #score: ScoreRun | null;
   /** The scores plus 1 of the rows in these two states. */
-  readonly #lasting: Maxima;
+  readonly #unreserved: Maxima;
   readonly #reserved: Maxima;
   /** For each row, its state in the scores, and above it the new one if the row is in `#stale`. */
   readonly #states: Uint8Array;
@@ -54,11 +54,11 @@ export class Ranking {
     const [score] = prepareScores(profile, cycle, { rows: new Int32Array(0), count: 0 });
     this.#score = score?.run ?? null;
     this.#reserved = new Maxima(rows);
-    this.#lasting = new Maxima(rows);
+    this.#unreserved = new Maxima(rows);
     this.#states = new Uint8Array(rows);
   }
 
-  /** Takes note that a row has changed. */
+  /** Records that a row has changed. */
   note(row: number, state: number): void {
     const known = this.#states[row];
     if (known >> STATE_BITS === 0) this.#stale.push(row);
@@ -74,16 +74,16 @@ export class Ranking {
       if (before !== state) this.#scoresOf(before)?.set(row, 0);
       this.#scoresOf(state)?.set(row, 1 + this.#scoreOf(row));
     }
-    const lasting = this.#lasting;
+    const unreserved = this.#unreserved;
     const reserved = this.#reserved;
-    if (!takesReserved || reserved.most < lasting.most) return lasting.first();
-    return reserved.most > lasting.most
+    if (!takesReserved || reserved.most < unreserved.most) return unreserved.first();
+    return reserved.most > unreserved.most
       ? reserved.first()
-      : Math.min(reserved.first(), lasting.first());
+      : Math.min(reserved.first(), unreserved.first());
   }
 
   #scoresOf(state: number): Maxima | null {
-    return state === LASTING ? this.#lasting : state === RESERVED ? this.#reserved : null;
+    return state === UNRESERVED ? this.#unreserved : state === RESERVED ? this.#reserved : null;
   }
 
   #scoreOf(row: number): number {

@@ -1,54 +1,57 @@
 /** Selects the running jobs that have to leave for a pending job to fit. */
 import type { JobRecord } from "./job.ts";
-import type { Seating } from "./seating.ts";
+import type { Allocator } from "./allocator.ts";
 
 /**
  * See `Cluster.victims`.
  * @param candidates running jobs, without duplicates
  */
 export function findVictims(
-  seating: Seating,
+  allocator: Allocator,
   job: JobRecord,
   candidates: readonly JobRecord[],
   untilMillis: number,
 ): JobRecord[] | null {
-  const fits = () => seating.fits(job, job.whole, untilMillis);
+  const fits = () => allocator.fits(job, job.whole, untilMillis);
   if (fits()) return [];
-  if (!mightFitWithout(seating, job, candidates)) return null;
-  const lifted: JobRecord[] = [];
+  if (!mightFitWithout(allocator, job, candidates)) return null;
+  const withdrawn: JobRecord[] = [];
   try {
     do {
-      if (lifted.length === candidates.length) return null;
-      const next = candidates[lifted.length];
-      seating.lift(next.seats);
-      lifted.push(next);
+      if (withdrawn.length === candidates.length) return null;
+      const next = candidates[withdrawn.length];
+      allocator.withdraw(next.allocations);
+      withdrawn.push(next);
     } while (!fits());
-    for (let at = lifted.length - 2; at >= 0; at--) {
-      seating.putBack(lifted[at].seats);
-      if (fits()) lifted.splice(at, 1);
-      else seating.lift(lifted[at].seats);
+    for (let at = withdrawn.length - 2; at >= 0; at--) {
+      allocator.restore(withdrawn[at].allocations);
+      if (fits()) withdrawn.splice(at, 1);
+      else allocator.withdraw(withdrawn[at].allocations);
     }
-    return lifted;
+    return withdrawn;
   } finally {
-    for (const { seats } of lifted) seating.putBack(seats);
+    for (const { allocations } of withdrawn) allocator.restore(allocations);
   }
 }
 
 /** Counts slots without changing the table: in a long queue, most searches end here. */
 function mightFitWithout(
-  seating: Seating,
+  allocator: Allocator,
   job: JobRecord,
   candidates: readonly JobRecord[],
 ): boolean {
-  const byNode = Map.groupBy(candidates.flatMap(({ seats }) => seats), (it) => it.nodeName);
-  return seating.partsOf(job).every(({ room, pods }) => {
-    let { total } = room.refresh();
-    for (const [nodeName, seats] of byNode) {
-      const row = seating.table.rowOf(nodeName);
-      if (room.admits[row] !== 1) continue;
-      total -= room.demand.load(row).slots();
-      for (const { step } of seats) room.demand.add(step.spec, 1, step.gpus);
-      total += room.demand.slots();
+  const byNode = Map.groupBy(
+    candidates.flatMap(({ allocations }) => allocations),
+    (it) => it.nodeName,
+  );
+  return allocator.partsOf(job).every(({ capacity, pods }) => {
+    let { total } = capacity.refresh();
+    for (const [nodeName, allocations] of byNode) {
+      const row = allocator.table.rowOf(nodeName);
+      if (capacity.admits[row] !== 1) continue;
+      total -= capacity.demand.load(row).slots();
+      for (const { step } of allocations) capacity.demand.add(step.spec, 1, step.gpus);
+      total += capacity.demand.slots();
     }
     return total >= pods.length;
   });

@@ -4,18 +4,18 @@
  */
 import type { NodeTable } from "../rows/node_table.ts";
 import type { NodeOrder } from "./node_order.ts";
-import type { Room } from "./room.ts";
+import type { FreeCapacity } from "./free_capacity.ts";
 import { ALL_JOBS, type Timelines } from "./timelines.ts";
 
-/** An interval in which a row has room for one more pod. */
-export interface Gap {
+/** An interval in which a row has a free slot. */
+export interface BackfillWindow {
   readonly row: number;
   readonly fromMillis: number;
   readonly toMillis: number;
 }
 
 export interface Search {
-  readonly room: Room;
+  readonly capacity: FreeCapacity;
   readonly count: number;
   readonly notBeforeMillis: number;
   readonly lengthMillis: number;
@@ -23,17 +23,17 @@ export interface Search {
   readonly ignored: object | null;
 }
 
-export interface Found {
+export interface EarliestStart {
   readonly startMillis: number;
-  /** All gaps that are usable at that time. The latest come first: they waste the least. */
-  readonly gaps: readonly Gap[];
+  /** All windows that are usable at that time. The latest come first: they waste the least. */
+  readonly windows: readonly BackfillWindow[];
 }
 
 export class EarliestStarts {
   readonly #table: NodeTable;
   readonly #timelines: Timelines;
   readonly #order: NodeOrder;
-  readonly #trees = new WeakMap<Room, FirstSlots>();
+  readonly #trees = new WeakMap<FreeCapacity, FirstSlots>();
 
   constructor(table: NodeTable, timelines: Timelines, order: NodeOrder) {
     this.#table = table;
@@ -42,81 +42,86 @@ export class EarliestStarts {
   }
 
   /** @returns null if the pods never fit */
-  find(search: Search): Found | null {
-    const { room, count, lengthMillis } = search;
-    if (room.emptyTotal < count) return null;
-    let tree = this.#trees.get(room);
+  find(search: Search): EarliestStart | null {
+    const { capacity, count, lengthMillis } = search;
+    if (capacity.emptyTotal < count) return null;
+    let tree = this.#trees.get(capacity);
     if (tree === undefined) {
-      this.#trees.set(room, tree = new FirstSlots(this.#table, this.#timelines, room));
+      this.#trees.set(capacity, tree = new FirstSlots(this.#table, this.#timelines, capacity));
     }
-    const gaps: Gap[] = [];
+    const windows: BackfillWindow[] = [];
     let startMillis = Infinity;
     let enough = count;
     tree.inOrder(() => startMillis, (row) => {
-      this.#addGaps(gaps, row, search);
-      if (gaps.length < enough) return;
-      startMillis = earliestIn(gaps, search);
-      enough = 2 * gaps.length;
+      this.#addWindows(windows, row, search);
+      if (windows.length < enough) return;
+      startMillis = earliestIn(windows, search);
+      enough = 2 * windows.length;
     });
-    if (enough !== 2 * gaps.length) startMillis = earliestIn(gaps, search);
+    if (enough !== 2 * windows.length) startMillis = earliestIn(windows, search);
     if (startMillis === Infinity) return null;
     const { ranks } = this.#order.refresh();
-    const usable = gaps.filter(({ fromMillis, toMillis }) =>
+    const usable = windows.filter(({ fromMillis, toMillis }) =>
       fromMillis <= startMillis && startMillis + lengthMillis <= toMillis
     );
     usable.sort((a, b) =>
       a.fromMillis === b.fromMillis ? ranks[a.row] - ranks[b.row] : b.fromMillis - a.fromMillis
     );
-    return { startMillis, gaps: usable };
+    return { startMillis, windows: usable };
   }
 
-  /** Adds the gaps that begin until a time, the earliest first, if no reservation counts. */
-  addLastingGaps(gaps: Gap[], row: number, { room, count }: Search, untilMillis: number): void {
-    if (room.admits[row] === 0) return;
-    this.#timelines.sweep(room.demand, row, ALL_JOBS, (fromMillis, slots) => {
+  /** Adds the windows that begin until a time, the earliest first, if no reservation counts. */
+  addOpenWindows(
+    windows: BackfillWindow[],
+    row: number,
+    { capacity, count }: Search,
+    untilMillis: number,
+  ): void {
+    if (capacity.admits[row] === 0) return;
+    this.#timelines.sweep(capacity.demand, row, ALL_JOBS, (fromMillis, slots) => {
       if (fromMillis > untilMillis) return false;
-      while (gaps.length < Math.min(slots, count)) {
-        gaps.push({ row, fromMillis, toMillis: Infinity });
+      while (windows.length < Math.min(slots, count)) {
+        windows.push({ row, fromMillis, toMillis: Infinity });
       }
-      return gaps.length < count;
+      return windows.length < count;
     });
   }
 
-  /** Adds the gaps of a row that are long enough, at most `count` at any time. */
-  #addGaps(gaps: Gap[], row: number, search: Search): void {
-    const { room, count, notBeforeMillis, lengthMillis, ignored } = search;
-    if (room.admits[row] === 0) return;
+  /** Adds the windows of a row that are long enough, at most `count` at any time. */
+  #addWindows(windows: BackfillWindow[], row: number, search: Search): void {
+    const { capacity, count, notBeforeMillis, lengthMillis, ignored } = search;
+    if (capacity.admits[row] === 0) return;
     const opened: number[] = [];
     const isLong = (fromMillis: number, toMillis: number) =>
       Math.max(fromMillis, notBeforeMillis) + lengthMillis <= toMillis;
-    this.#timelines.sweep(room.demand, row, ignored, (atMillis, slots) => {
+    this.#timelines.sweep(capacity.demand, row, ignored, (atMillis, slots) => {
       // If the row alone has been enough, later times are of no interest.
       if (opened.length === count && isLong(opened[count - 1], atMillis)) return false;
       while (opened.length > slots) {
         const fromMillis = opened.pop()!;
-        if (isLong(fromMillis, atMillis)) gaps.push({ row, fromMillis, toMillis: atMillis });
+        if (isLong(fromMillis, atMillis)) windows.push({ row, fromMillis, toMillis: atMillis });
       }
       while (opened.length < Math.min(slots, count)) opened.push(atMillis);
       return true;
     });
-    for (const fromMillis of opened) gaps.push({ row, fromMillis, toMillis: Infinity });
+    for (const fromMillis of opened) windows.push({ row, fromMillis, toMillis: Infinity });
   }
 }
 
-/** @returns the first time at which `count` gaps can be used together; Infinity = none */
-function earliestIn(gaps: readonly Gap[], search: Search): number {
+/** @returns the first time at which `count` windows can be used together; Infinity = none */
+function earliestIn(windows: readonly BackfillWindow[], search: Search): number {
   const { count, notBeforeMillis, lengthMillis } = search;
   if (count === 1) {
     return Math.max(
       notBeforeMillis,
-      gaps.reduce((least, it) => Math.min(least, it.fromMillis), Infinity),
+      windows.reduce((least, it) => Math.min(least, it.fromMillis), Infinity),
     );
   }
-  const starts = new Float64Array(gaps.length);
-  const ends = new Float64Array(gaps.length);
-  for (let i = 0; i < gaps.length; i++) {
-    starts[i] = Math.max(gaps[i].fromMillis, notBeforeMillis);
-    ends[i] = gaps[i].toMillis;
+  const starts = new Float64Array(windows.length);
+  const ends = new Float64Array(windows.length);
+  for (let i = 0; i < windows.length; i++) {
+    starts[i] = Math.max(windows[i].fromMillis, notBeforeMillis);
+    ends[i] = windows[i].toMillis;
   }
   starts.sort();
   ends.sort();
@@ -134,7 +139,7 @@ function earliestIn(gaps: readonly Gap[], search: Search): number {
 class FirstSlots {
   readonly #table: NodeTable;
   readonly #timelines: Timelines;
-  readonly #room: Room;
+  readonly #capacity: FreeCapacity;
   /** Node i has the minimum of nodes 2i and 2i + 1; the rows follow from `#leaves` on. */
   #times = new Float64Array(0);
   #leaves = 0;
@@ -145,10 +150,10 @@ class FirstSlots {
   #seenTimelines = 0;
   #firstMillis = 0;
 
-  constructor(table: NodeTable, timelines: Timelines, room: Room) {
+  constructor(table: NodeTable, timelines: Timelines, capacity: FreeCapacity) {
     this.#table = table;
     this.#timelines = timelines;
-    this.#room = room;
+    this.#capacity = capacity;
   }
 
   /** @param limitOf returns the latest time that is of interest */
@@ -175,7 +180,7 @@ class FirstSlots {
   #refresh(): void {
     const table = this.#table;
     const { changes } = this.#timelines;
-    this.#room.refresh();
+    this.#capacity.refresh();
     const isKnown = this.#structure === table.structureGeneration &&
       table.generation - this.#seen <= table.rows && table.eachChange(this.#seen, this.#reset) &&
       changes.each(this.#seenTimelines, this.#reset);
@@ -203,14 +208,14 @@ class FirstSlots {
   };
 
   #boundOf(row: number): number {
-    if (this.#room.admits[row] === 0) return Infinity;
-    return this.#room.slotsNow(row) > 0 ? -Infinity : this.#timelines.firstEndOf(row);
+    if (this.#capacity.admits[row] === 0) return Infinity;
+    return this.#capacity.slotsNow(row) > 0 ? -Infinity : this.#timelines.firstEndOf(row);
   }
 
   #read(row: number): void {
     this.#isBound[row] = 0;
     this.#firstMillis = Infinity;
-    this.#timelines.sweep(this.#room.demand, row, ALL_JOBS, this.#untilSlot);
+    this.#timelines.sweep(this.#capacity.demand, row, ALL_JOBS, this.#untilSlot);
     this.#set(row, this.#firstMillis);
   }
 

@@ -1,6 +1,6 @@
 /**
- * Waiting jobs with equal demands, by rank. It is a treap in which each subtree knows its shortest
- * job, so the first job that ends before a given time is found in logarithmic time.
+ * An equivalence class: waiting jobs with equal demands, by rank. Each subtree of its treap stores
+ * its shortest job, so the first job that fits a backfill window is found in logarithmic time.
  */
 
 /** A position in the order of a queue. */
@@ -13,8 +13,8 @@ export interface Position {
 
 export const NO_REST: readonly number[] = [];
 
-/** An item of at most one lane. Its position and length must not change while it is there. */
-export class LaneItem implements Position {
+/** A member of at most one class. Its position and length must not change while it is there. */
+export class ClassMember implements Position {
   readonly id: number;
   rank = 0;
   rest = NO_REST;
@@ -40,8 +40,8 @@ export function isBefore(a: Position, b: Position): boolean {
   return a.id < b.id;
 }
 
-export class Lane<T extends LaneItem> {
-  /** The first item; null = the lane is empty. */
+export class JobClass<T extends ClassMember> {
+  /** The first item; null = the class is empty. */
   head: T | null = null;
   #root: T | null = null;
 
@@ -66,7 +66,7 @@ export class Lane<T extends LaneItem> {
   }
 }
 
-function find<T extends LaneItem>(
+function find<T extends ClassMember>(
   root: T | null,
   after: Position | null,
   longestMillis: number,
@@ -81,12 +81,12 @@ function find<T extends LaneItem>(
 }
 
 /** A hash of the ID replaces the random priority of a treap. */
-function weightOf({ id }: LaneItem): number {
+function weightOf({ id }: ClassMember): number {
   const mixed = Math.imul(id ^ (id >>> 16), 0x85ebca6b);
   return Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35) >> 1;
 }
 
-function measured<T extends LaneItem>(item: T): T {
+function measured<T extends ClassMember>(item: T): T {
   const { left, right } = item;
   let shortest = item.lengthMillis;
   if (left !== null && left.shortestMillis < shortest) shortest = left.shortestMillis;
@@ -95,7 +95,7 @@ function measured<T extends LaneItem>(item: T): T {
   return item;
 }
 
-function insert<T extends LaneItem>(root: T | null, item: T): T {
+function insert<T extends ClassMember>(root: T | null, item: T): T {
   if (root === null) return item;
   const isLeft = isBefore(item, root);
   const child = insert(isLeft ? root.left : root.right, item);
@@ -108,14 +108,14 @@ function insert<T extends LaneItem>(root: T | null, item: T): T {
   return measured(child);
 }
 
-function without<T extends LaneItem>(root: T, item: T): T | null {
+function without<T extends ClassMember>(root: T, item: T): T | null {
   if (root === item) return joined(root.left, root.right);
   if (isBefore(item, root)) root.left = without(root.left!, item);
   else root.right = without(root.right!, item);
   return measured(root);
 }
 
-function joined<T extends LaneItem>(left: T | null, right: T | null): T | null {
+function joined<T extends ClassMember>(left: T | null, right: T | null): T | null {
   if (left === null || right === null) return left ?? right;
   if (weightOf(left) > weightOf(right)) {
     left.right = joined(left.right, right);

@@ -1,5 +1,5 @@
 /**
- * Puts the pods of jobs on nodes and takes them off, in the table and in the timelines. The
+ * Allocates nodes to the pods of jobs, and frees them, in the table and in the timelines. The
  * scheduler's filters check every placement, and it must not delay a reservation.
  */
 import { explain, NO_NODES_MESSAGE } from "../decide/message.ts";
@@ -9,11 +9,11 @@ import type { Profile } from "../plugins/profile.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { type Evaluation, RowEvaluator } from "./evaluate_rows.ts";
-import type { JobRecord, Part, Seat } from "./job.ts";
+import type { JobRecord, Part, PodAllocation } from "./job.ts";
 import { NodeOrder } from "./node_order.ts";
 import { groupByTemplate } from "./parts.ts";
 import { Reservations } from "./reservations.ts";
-import { type Room, Rooms } from "./room.ts";
+import { FreeCapacities, type FreeCapacity } from "./free_capacity.ts";
 import { type Step, Timelines } from "./timelines.ts";
 
 /** Up to this many candidates are scored directly; more take the scheduler's shared columns. */
@@ -25,13 +25,13 @@ export interface Target {
   readonly gpus?: readonly number[];
 }
 
-export class Seating {
+export class Allocator {
   readonly table: NodeTable;
   readonly timelines: Timelines;
   readonly reservations: Reservations;
   readonly order: NodeOrder;
   readonly #placer: Placer;
-  readonly #rooms: Rooms;
+  readonly #capacities: FreeCapacities;
   readonly #evaluator: RowEvaluator;
 
   constructor(placer: Placer) {
@@ -40,7 +40,7 @@ export class Seating {
     this.timelines = new Timelines(table);
     this.order = new NodeOrder(table);
     this.reservations = new Reservations(table, this.timelines, this.order);
-    this.#rooms = new Rooms(table, this.timelines);
+    this.#capacities = new FreeCapacities(table, this.timelines);
     this.#evaluator = new RowEvaluator(placer);
   }
 
@@ -51,109 +51,118 @@ export class Seating {
   }
 
   #partsOf(pods: readonly PodRow[], profile: Profile): readonly Part[] {
-    if (pods.length === 1) return [{ pods, room: this.#rooms.of(pods[0], profile) }];
+    if (pods.length === 1) return [{ pods, capacity: this.#capacities.of(pods[0], profile) }];
     const parts: Part[] = [];
     for (const same of groupByTemplate(pods)) {
-      parts.push({ pods: same, room: this.#rooms.of(same[0], profile) });
+      parts.push({ pods: same, capacity: this.#capacities.of(same[0], profile) });
     }
     return parts;
   }
 
   /** False if the pods certainly don't fit from now until a time; -Infinity ignores reservations. */
-  hasRoom(parts: readonly Part[], untilMillis: number): boolean {
+  hasCapacity(parts: readonly Part[], untilMillis: number): boolean {
     for (let i = 0; i < parts.length; i++) {
-      if (!parts[i].room.refresh().has(parts[i].pods.length, untilMillis)) return false;
+      if (!parts[i].capacity.refresh().has(parts[i].pods.length, untilMillis)) return false;
     }
     return true;
   }
 
-  /** True if a job without seats fits until a time. */
+  /** True if a job without allocations fits until a time. */
   fits(job: JobRecord, pods: readonly PodRow[], untilMillis: number): boolean {
     const parts = this.partsOf(job, pods);
-    if (!this.hasRoom(parts, -Infinity)) return false;
+    if (!this.hasCapacity(parts, -Infinity)) return false;
     return this.reservations.without(job, () => {
-      if (!this.hasRoom(parts, untilMillis)) return false;
+      if (!this.hasCapacity(parts, untilMillis)) return false;
       if (parts.length === 1 && this.#evaluator.isCounted(pods[0], job.profile)) return true;
-      const seats = this.#seatAll(job, parts, untilMillis);
-      if (seats !== null) this.unseat(seats);
-      return seats !== null;
+      const allocations = this.#allocateAll(job, parts, untilMillis);
+      if (allocations !== null) this.deallocate(allocations);
+      return allocations !== null;
     });
   }
 
   /** Places pods on the best nodes, all or none. @returns null if they don't fit */
-  seat(job: JobRecord, pods: readonly PodRow[], untilMillis: number): Seat[] | null {
+  allocate(job: JobRecord, pods: readonly PodRow[], untilMillis: number): PodAllocation[] | null {
     const parts = this.partsOf(job, pods);
-    const seats = parts.length === 1 ? this.#seatDirectly(job, parts[0], untilMillis) : null;
-    if (seats !== null) return seats;
-    if (!this.hasRoom(parts, -Infinity)) return null;
-    if (this.reservations.of(job) !== undefined) return this.#seatReserved(job, parts, untilMillis);
-    return this.hasRoom(parts, untilMillis) ? this.#seatAll(job, parts, untilMillis) : null;
+    const allocations = parts.length === 1
+      ? this.#allocateDirectly(job, parts[0], untilMillis)
+      : null;
+    if (allocations !== null) return allocations;
+    if (!this.hasCapacity(parts, -Infinity)) return null;
+    if (this.reservations.of(job) !== undefined) {
+      return this.#allocateReserved(job, parts, untilMillis);
+    }
+    return this.hasCapacity(parts, untilMillis) ? this.#allocateAll(job, parts, untilMillis) : null;
   }
 
   /** It is a method of its own because each call of a method with a closure allocates. */
-  #seatReserved(job: JobRecord, parts: readonly Part[], untilMillis: number): Seat[] | null {
+  #allocateReserved(
+    job: JobRecord,
+    parts: readonly Part[],
+    untilMillis: number,
+  ): PodAllocation[] | null {
     return this.reservations.without(
       job,
-      () => this.hasRoom(parts, untilMillis) ? this.#seatAll(job, parts, untilMillis) : null,
+      () =>
+        this.hasCapacity(parts, untilMillis) ? this.#allocateAll(job, parts, untilMillis) : null,
     );
   }
 
   /** Places the first pods as specified, all or none. @returns the reason if they don't fit */
-  seatAt(
+  allocateAt(
     job: JobRecord,
     pods: readonly PodRow[],
     targets: readonly Target[],
     untilMillis: number,
-  ): Seat[] | string {
+  ): PodAllocation[] | string {
     return this.reservations.without(job, () => {
-      const seats: Seat[] = [];
+      const allocations: PodAllocation[] = [];
       for (const [at, target] of targets.entries()) {
         const pod = pods[at];
-        const room = this.#rooms.of(pod, job.profile).refresh();
+        const capacity = this.#capacities.of(pod, job.profile).refresh();
         const isOff = this.timelines.switchedOff.has(this.table.nodeName(target.row));
         const reason = isOff
           ? "the node is not on"
           : this.#evaluator.rejection(pod, job.profile, target.row) ||
-            this.#objection(room, target, untilMillis);
+            this.#conflict(capacity, target, untilMillis);
         if (reason !== "") {
-          this.unseat(seats);
+          this.deallocate(allocations);
           const which = targets.length === 1 ? "it" : `pod ${at + 1} of ${targets.length}`;
           return `${which} does not fit on ${this.table.nodeName(target.row)}: ${reason}`;
         }
-        seats.push(this.#put(job, pod, room, target, untilMillis));
+        allocations.push(this.#put(job, pod, capacity, target, untilMillis));
       }
-      return seats;
+      return allocations;
     });
   }
 
-  unseat(seats: readonly Seat[]): void {
-    for (const { pod, row, step } of seats) {
+  deallocate(allocations: readonly PodAllocation[]): void {
+    for (const { pod, row, step } of allocations) {
       this.table.removeAt(pod, row);
       this.#placer.unreserveInPlugins(pod.uid);
       this.timelines.remove(step);
     }
   }
 
-  /** Takes pods off their nodes for a question; their devices stay reserved. */
-  lift(seats: readonly Seat[]): void {
-    for (const seat of seats) {
+  /** Takes pods off their nodes for a trial; their devices stay reserved. */
+  withdraw(allocations: readonly PodAllocation[]): void {
+    for (const allocation of allocations) {
       // The host can have replaced the row.
-      seat.pod = this.table.pod(seat.pod.uid)?.pod ?? seat.pod;
-      this.table.removePod(seat.pod.uid);
-      this.timelines.remove(seat.step);
+      allocation.pod = this.table.pod(allocation.pod.uid)?.pod ?? allocation.pod;
+      this.table.removePod(allocation.pod.uid);
+      this.timelines.remove(allocation.step);
     }
   }
 
-  putBack(seats: readonly Seat[]): void {
-    for (const { pod, nodeName, step } of seats) {
+  restore(allocations: readonly PodAllocation[]): void {
+    for (const { pod, nodeName, step } of allocations) {
       this.table.addPod(pod, nodeName);
       this.timelines.add(step);
     }
   }
 
   /** Changes the expected end of running pods. */
-  postpone(seats: readonly Seat[], untilMillis: number): void {
-    for (const { nodeName, step } of seats) {
+  postpone(allocations: readonly PodAllocation[], untilMillis: number): void {
+    for (const { nodeName, step } of allocations) {
       this.timelines.remove(step);
       step.atMillis = untilMillis;
       this.timelines.add(step);
@@ -162,17 +171,17 @@ export class Seating {
   }
 
   /** Enters the expected end of a pod that is in the table. */
-  adopt(uid: string, untilMillis: number): Seat {
+  adopt(uid: string, untilMillis: number): PodAllocation {
     const { pod, nodeName } = this.table.pod(uid)!;
     this.timelines.touch(nodeName);
-    return this.#seatOf(pod, nodeName, this.table.rowOf(nodeName), untilMillis);
+    return this.#allocationOf(pod, nodeName, this.table.rowOf(nodeName), untilMillis);
   }
 
-  /** Filters and scores all nodes for the first pod of a job without seats. */
+  /** Filters and scores all nodes for the first pod of a job without allocations. */
   evaluate(job: JobRecord, untilMillis: number): Evaluation {
     const [pod] = job.pods;
     return this.reservations.without(job, () => {
-      const rows = candidatesOf(this.#rooms.of(pod, job.profile).refresh(), untilMillis);
+      const rows = candidatesOf(this.#capacities.of(pod, job.profile).refresh(), untilMillis);
       return this.#evaluator.evaluate(pod, job.profile, rows);
     });
   }
@@ -185,58 +194,69 @@ export class Seating {
   }
 
   /**
-   * While there is ample room and no reservation, the room is not kept up to date.
+   * While many rows are free and none is reserved, the free capacity is not kept up to date.
    * @returns null if that is not the case
    */
-  #seatDirectly(job: JobRecord, { room, pods }: Part, untilMillis: number): Seat[] | null {
+  #allocateDirectly(
+    job: JobRecord,
+    { capacity, pods }: Part,
+    untilMillis: number,
+  ): PodAllocation[] | null {
     const { profile } = job;
     if (this.timelines.hasReservations || profile.ties === "random") return null;
-    if (this.#isRanked(job, pods[0], room, untilMillis)) return null;
-    const wasAmple = room.isBuilt && room.open.size > FEW_ROWS && room.total >= pods.length;
+    if (this.#isRanked(job, pods[0], capacity, untilMillis)) return null;
+    const wasAmple = capacity.isBuilt && capacity.open.size > FEW_ROWS &&
+      capacity.total >= pods.length;
     if (!wasAmple || !this.order.refresh().isByRow) return null;
-    const seats: Seat[] = [];
+    const allocations: PodAllocation[] = [];
     for (const pod of pods) {
       const { decision } = this.#placer.decide({ pod, profile });
-      if (decision.kind !== "placed" || !room.hasSlot(decision.row)) {
-        this.unseat(seats);
+      if (decision.kind !== "placed" || !capacity.hasSlot(decision.row)) {
+        this.deallocate(allocations);
         return null;
       }
-      seats.push(this.#put(job, pod, room, { row: decision.row }, untilMillis));
+      allocations.push(this.#put(job, pod, capacity, { row: decision.row }, untilMillis));
     }
-    return seats;
+    return allocations;
   }
 
-  #seatAll(job: JobRecord, parts: readonly Part[], untilMillis: number): Seat[] | null {
-    // An array that grows by `push` has room for 17 elements, and this one lasts as long as the job.
-    const seats = new Array<Seat>(parts.reduce((sum, { pods }) => sum + pods.length, 0));
+  #allocateAll(
+    job: JobRecord,
+    parts: readonly Part[],
+    untilMillis: number,
+  ): PodAllocation[] | null {
+    // An array that grows by `push` reserves 17 elements, and this one lasts as long as the job.
+    const allocations = new Array<PodAllocation>(
+      parts.reduce((sum, { pods }) => sum + pods.length, 0),
+    );
     let count = 0;
-    for (const { pods, room } of parts) {
+    for (const { pods, capacity } of parts) {
       for (const pod of pods) {
-        const row = this.#bestRow(job, pod, room.refresh(), untilMillis);
+        const row = this.#bestRow(job, pod, capacity.refresh(), untilMillis);
         if (row < 0) {
-          this.unseat(seats.slice(0, count));
+          this.deallocate(allocations.slice(0, count));
           return null;
         }
-        seats[count++] = this.#put(job, pod, room, { row }, untilMillis);
+        allocations[count++] = this.#put(job, pod, capacity, { row }, untilMillis);
       }
     }
-    return seats;
+    return allocations;
   }
 
   /** @returns -1 = none */
-  #bestRow(job: JobRecord, pod: PodRow, room: Room, untilMillis: number): number {
-    if (this.#isRanked(job, pod, room, untilMillis)) return room.best(untilMillis);
+  #bestRow(job: JobRecord, pod: PodRow, capacity: FreeCapacity, untilMillis: number): number {
+    if (this.#isRanked(job, pod, capacity, untilMillis)) return capacity.best(untilMillis);
     const { profile } = job;
     const { ranks, isByRow } = this.order.refresh();
-    if (profile.ties === "random" || (isByRow && room.openUntil(untilMillis).size > FEW_ROWS)) {
+    if (profile.ties === "random" || (isByRow && capacity.openUntil(untilMillis).size > FEW_ROWS)) {
       const { decision } = this.#placer.decide({ pod, profile });
       if (decision.kind !== "placed") return -1;
-      if (room.slotsUntil(decision.row, untilMillis) > 0) return decision.row;
+      if (capacity.slotsUntil(decision.row, untilMillis) > 0) return decision.row;
     }
     const { rows, totals } = this.#evaluator.evaluate(
       pod,
       profile,
-      candidatesOf(room, untilMillis),
+      candidatesOf(capacity, untilMillis),
     );
     let best = -1;
     for (const row of rows) {
@@ -246,15 +266,20 @@ export class Seating {
     return best;
   }
 
-  /** True if the room alone knows the best row. */
-  #isRanked({ profile }: JobRecord, pod: PodRow, room: Room, untilMillis: number): boolean {
-    return room.isRanked(untilMillis) && this.order.refresh().isByRow &&
+  /** True if the ranking of the free capacity has the best row. */
+  #isRanked(
+    { profile }: JobRecord,
+    pod: PodRow,
+    capacity: FreeCapacity,
+    untilMillis: number,
+  ): boolean {
+    return capacity.isRanked(untilMillis) && this.order.refresh().isByRow &&
       this.#evaluator.isCounted(pod, profile);
   }
 
   /** @returns why chosen GPUs or a reservation rule out a target; "" = they don't */
-  #objection(room: Room, { row, gpus = [] }: Target, untilMillis: number): string {
-    const { gpu } = room.demand;
+  #conflict(capacity: FreeCapacity, { row, gpus = [] }: Target, untilMillis: number): string {
+    const { gpu } = capacity.demand;
     const { free, width, count } = this.table.gpus;
     for (const place of gpus) {
       if (place >= count[row]) return `it has no GPU ${place}, only 0 to ${count[row] - 1}`;
@@ -262,16 +287,16 @@ export class Seating {
       return `GPU ${place} has ${free[row * width + place]} thousandths free, ` +
         `and the pod needs ${gpu!.milli}`;
     }
-    if (room.slotsUntil(row, -Infinity) === 0) return "Insufficient resources";
+    if (capacity.slotsUntil(row, -Infinity) === 0) return "Insufficient resources";
     // Whole GPUs are interchangeable, so a reservation needs no particular ones.
-    const isClear = room.slotsUntil(row, untilMillis) > 0 &&
+    const isClear = capacity.slotsUntil(row, untilMillis) > 0 &&
       (gpus.length === 0 || gpu!.milli === GPU_MILLI ||
-        gpus.every((place) => this.#unreservedGpus(room, row, untilMillis).includes(place)));
+        gpus.every((place) => this.#unreservedGpus(capacity, row, untilMillis).includes(place)));
     return isClear ? "" : "it would delay a reservation";
   }
 
-  /** @returns the GPUs of a row with room for the pod until a time, the fullest first */
-  #unreservedGpus({ demand }: Room, row: number, untilMillis: number): number[] {
+  /** @returns the GPUs of a row that can take the pod until a time, the fullest first */
+  #unreservedGpus({ demand }: FreeCapacity, row: number, untilMillis: number): number[] {
     const free = new Int32Array(demand.gpus.length);
     this.timelines.slotsUntil(demand, row, untilMillis, free);
     const { gpus } = this.table;
@@ -282,22 +307,28 @@ export class Seating {
       .sort((a, b) => free[a] - free[b]);
   }
 
-  #put(job: JobRecord, pod: PodRow, room: Room, target: Target, untilMillis: number): Seat {
+  #put(
+    job: JobRecord,
+    pod: PodRow,
+    capacity: FreeCapacity,
+    target: Target,
+    untilMillis: number,
+  ): PodAllocation {
     const { row } = target;
-    const { gpu } = room.demand;
+    const { gpu } = capacity.demand;
     let { gpus } = target;
     if (gpus === undefined && gpu && gpu.milli < GPU_MILLI && this.timelines.isReserved(row)) {
-      const usable = this.#unreservedGpus(room, row, untilMillis);
+      const usable = this.#unreservedGpus(capacity, row, untilMillis);
       if (usable.length >= gpu.count) gpus = usable.slice(0, gpu.count);
     }
     const nodeName = this.table.nodeName(row);
     const reserved = this.#placer.reserveInPlugins(pod, job.profile, nodeName);
     const placed = gpus === undefined ? reserved : { ...reserved, gpus };
     this.table.addNew(placed, row);
-    return this.#seatOf(placed, nodeName, row, untilMillis);
+    return this.#allocationOf(placed, nodeName, row, untilMillis);
   }
 
-  #seatOf(pod: PodRow, nodeName: string, row: number, atMillis: number): Seat {
+  #allocationOf(pod: PodRow, nodeName: string, row: number, atMillis: number): PodAllocation {
     const { spec } = pod.template;
     const gpus = pod.gpus ?? this.table.gpus.givenTo(pod);
     const step: Step = {
@@ -314,11 +345,11 @@ export class Seating {
   }
 }
 
-function candidatesOf(room: Room, untilMillis: number): number[] {
+function candidatesOf(capacity: FreeCapacity, untilMillis: number): number[] {
   const rows: number[] = [];
-  const open = room.openUntil(untilMillis);
+  const open = capacity.openUntil(untilMillis);
   for (let row = open.next(0); row >= 0; row = open.next(row + 1)) {
-    if (room.slotsUntil(row, untilMillis) > 0) rows.push(row);
+    if (capacity.slotsUntil(row, untilMillis) > 0) rows.push(row);
   }
   return rows;
 }

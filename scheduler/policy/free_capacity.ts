@@ -1,6 +1,6 @@
 /**
- * The slots for one kind of pod on every row, updated from the rows that changed. Their sum shows
- * without a search that a job does not fit, which is the usual case in a long queue.
+ * The free capacity for one kind of pod: the slots of each row, updated from the rows that changed.
+ * Their sum shows without a search that a job does not fit, the usual case in a long queue.
  */
 import { filterRows, prepareFilters } from "../decide/decide.ts";
 import { FEASIBLE, verdictOrdinal } from "../plugins/plugin.ts";
@@ -9,7 +9,7 @@ import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow, PodTemplate } from "../rows/pod_row.ts";
 import { RowSet } from "../rows/row_set.ts";
 import { Demand } from "./demand.ts";
-import { canRank, CLOSED, LASTING, Ranking, RESERVED } from "./ranking.ts";
+import { canRank, CLOSED, Ranking, RESERVED, UNRESERVED } from "./ranking.ts";
 import { ALL_JOBS, type Timelines } from "./timelines.ts";
 
 /** Filters whose verdicts don't depend on the pods of any node. */
@@ -21,11 +21,11 @@ export const FIXED_FILTERS: ReadonlySet<string> = new Set([
   "NodeDeclaredFeatures",
 ]);
 
-/** Rows times rooms that are kept without a job that needs them. */
+/** Rows times instances that are kept without a job that needs them. */
 const MAX_CELLS = 2 ** 22;
 
 /** Call `refresh` before reading it. */
-export class Room {
+export class FreeCapacity {
   demand!: Demand;
   /** 1 for the rows that the pod could run on. */
   admits = new Uint8Array(0);
@@ -39,9 +39,9 @@ export class Room {
   readonly #pod: PodRow;
   /** Two for each row: its slots, and those that no reservation needs at any time. */
   #slots = new Int32Array(0);
-  #lastingTotal = 0;
-  #lastingRows = new RowSet(0);
-  /** null = it has not been needed since the room was built. */
+  #unreservedTotal = 0;
+  #unreservedRows = new RowSet(0);
+  /** null = it has not been needed since the last build. */
   #ranking: Ranking | null = null;
   readonly #canRank: boolean;
   #structure = -1;
@@ -64,7 +64,7 @@ export class Room {
     return this.#structure === this.#table.structureGeneration;
   }
 
-  /** It needs no `refresh` if the room `isBuilt`. */
+  /** It needs no `refresh` if it `isBuilt`. */
   hasSlot(row: number): boolean {
     return this.admits[row] === 1 && this.demand.slotsOf(row) > 0;
   }
@@ -92,8 +92,10 @@ export class Room {
 
   /** @returns the slots of a row from now until a time, without those of reservations */
   slotsUntil(row: number, untilMillis: number): number {
-    const lasting = this.#slots[2 * row + 1];
-    if (lasting === this.#slots[2 * row] || this.#timelines.isAfterAll(untilMillis)) return lasting;
+    const unreserved = this.#slots[2 * row + 1];
+    if (unreserved === this.#slots[2 * row] || this.#timelines.isAfterAll(untilMillis)) {
+      return unreserved;
+    }
     if (this.#timelines.startBefore(untilMillis) === -Infinity) return this.#slots[2 * row];
     return this.#timelines.slotsUntil(this.demand, row, untilMillis);
   }
@@ -110,7 +112,7 @@ export class Room {
     if (this.#ranking === null) {
       this.#ranking = new Ranking(this.#table, this.#profile, this.#pod);
       for (let row = this.open.next(0); row >= 0; row = this.open.next(row + 1)) {
-        this.#ranking.note(row, this.#slots[2 * row + 1] > 0 ? LASTING : RESERVED);
+        this.#ranking.note(row, this.#slots[2 * row + 1] > 0 ? UNRESERVED : RESERVED);
       }
     }
     return this.#ranking.best(!this.#timelines.isAfterAll(untilMillis));
@@ -118,13 +120,13 @@ export class Room {
 
   /** @returns a set with at least the rows that have a slot from now until a time */
   openUntil(untilMillis: number): RowSet {
-    return this.#timelines.isAfterAll(untilMillis) ? this.#lastingRows : this.open;
+    return this.#timelines.isAfterAll(untilMillis) ? this.#unreservedRows : this.open;
   }
 
   /** True if all rows together have that many slots from now until a time. */
   has(count: number, untilMillis: number): boolean {
     if (this.total < count) return false;
-    if (this.#lastingTotal >= count) return true;
+    if (this.#unreservedTotal >= count) return true;
     if (this.#timelines.startBefore(untilMillis) === -Infinity) return true;
     if (this.#timelines.isAfterAll(untilMillis)) return false;
     let left = count;
@@ -177,9 +179,9 @@ export class Room {
     this.demand = new Demand(table, spec, scalars.filter(({ isBacked }) => !isBacked));
     this.admits = new Uint8Array(rows);
     this.open = new RowSet(rows);
-    this.#lastingRows = new RowSet(rows);
+    this.#unreservedRows = new RowSet(rows);
     this.#slots = new Int32Array(2 * rows);
-    this.total = this.#lastingTotal = 0;
+    this.total = this.#unreservedTotal = 0;
     this.#foreignPods = -1;
     this.#ranking = null;
     this.#structure = table.structureGeneration;
@@ -193,43 +195,43 @@ export class Room {
   readonly #count = (row: number): void => {
     const slots = this.demand.slotsOf(row);
     if (slots === 0 ? !this.open.has(row) : this.admits[row] === 0) return;
-    const lasting = slots > 0 && this.#timelines.isReserved(row)
+    const unreserved = slots > 0 && this.#timelines.isReserved(row)
       ? this.#timelines.slotsUntil(this.demand, row, Infinity)
       : slots;
-    this.#ranking?.note(row, slots === 0 ? CLOSED : lasting > 0 ? LASTING : RESERVED);
+    this.#ranking?.note(row, slots === 0 ? CLOSED : unreserved > 0 ? UNRESERVED : RESERVED);
     this.total += slots - this.#slots[2 * row];
-    this.#lastingTotal += lasting - this.#slots[2 * row + 1];
+    this.#unreservedTotal += unreserved - this.#slots[2 * row + 1];
     this.#slots[2 * row] = slots;
-    this.#slots[2 * row + 1] = lasting;
+    this.#slots[2 * row + 1] = unreserved;
     this.open.put(row, slots > 0);
-    this.#lastingRows.put(row, lasting > 0);
+    this.#unreservedRows.put(row, unreserved > 0);
   };
 }
 
-/** Pods that differ only in what a room ignores, such as their labels, share one. */
-export class Rooms {
+/** Pods that differ only in what `FreeCapacity` ignores, such as their labels, share one. */
+export class FreeCapacities {
   readonly #table: NodeTable;
   readonly #timelines: Timelines;
   readonly #keys = new WeakMap<PodTemplate, string>();
-  readonly #rooms = new Map<Profile, Map<string, Room>>();
+  readonly #capacities = new Map<Profile, Map<string, FreeCapacity>>();
 
   constructor(table: NodeTable, timelines: Timelines) {
     this.#table = table;
     this.#timelines = timelines;
   }
 
-  of(pod: PodRow, profile: Profile): Room {
-    let rooms = this.#rooms.get(profile);
-    if (rooms === undefined) this.#rooms.set(profile, rooms = new Map());
+  of(pod: PodRow, profile: Profile): FreeCapacity {
+    let capacities = this.#capacities.get(profile);
+    if (capacities === undefined) this.#capacities.set(profile, capacities = new Map());
     const key = this.#keyOf(pod.template);
-    let room = rooms.get(key);
-    if (room === undefined) {
-      if (rooms.size * Math.max(1024, this.#table.rows) > MAX_CELLS) {
-        rooms.delete(rooms.keys().next().value!);
+    let capacity = capacities.get(key);
+    if (capacity === undefined) {
+      if (capacities.size * Math.max(1024, this.#table.rows) > MAX_CELLS) {
+        capacities.delete(capacities.keys().next().value!);
       }
-      rooms.set(key, room = new Room(this.#table, this.#timelines, profile, pod));
+      capacities.set(key, capacity = new FreeCapacity(this.#table, this.#timelines, profile, pod));
     }
-    return room;
+    return capacity;
   }
 
   #keyOf(template: PodTemplate): string {

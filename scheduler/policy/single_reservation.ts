@@ -1,27 +1,28 @@
 /**
- * The only reservation, of a job with equal pods. No row can lose a slot in the future then, so the
- * result of a new search follows from the rows that have changed, however many pods the job has.
+ * The only reservation, of a job with equal pods, as in EASY backfilling; its start is the shadow
+ * time. No row can lose a slot in the future then, so the result of a new search follows from the
+ * rows that have changed, however many pods the job has.
  */
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodSpecRow } from "../rows/pod_row.ts";
-import type { EarliestStarts, Found, Gap, Search } from "./earliest.ts";
+import type { BackfillWindow, EarliestStart, EarliestStarts, Search } from "./earliest_start.ts";
 import type { NodeOrder } from "./node_order.ts";
 import type { Reservation } from "./queue_policy.ts";
 import { reservedStep, type Step, type Timelines } from "./timelines.ts";
 
-export interface Booking {
+export interface ReservationRecord {
   readonly reservation: Reservation;
   readonly steps: readonly Step[];
 }
 
-export interface BookingDeps {
+export interface ReservationDeps {
   readonly table: NodeTable;
   readonly timelines: Timelines;
   readonly order: NodeOrder;
   readonly starts: EarliestStarts;
 }
 
-/** Room for one pod that is free at the start of the reservation. */
+/** A slot that is free at the shadow time. */
 interface Slot {
   readonly row: number;
   readonly nodeName: string;
@@ -33,12 +34,12 @@ interface Slot {
 
 const NO_SLOTS: readonly Slot[] = [];
 
-export class SoleBooking implements Booking {
+export class SingleReservation implements ReservationRecord {
   reservation: Reservation;
-  readonly #deps: BookingDeps;
+  readonly #deps: ReservationDeps;
   readonly #search: Search;
   readonly #spec: PodSpecRow;
-  /** In the order of `Found.gaps`; the first are reserved. */
+  /** In the order of `EarliestStart.windows`; the first are reserved. */
   readonly #slots: Slot[];
   readonly #byRow: Map<number, Slot[]>;
   readonly #structure: number;
@@ -49,13 +50,18 @@ export class SoleBooking implements Booking {
   readonly #released: number[] = [];
 
   /** The caller adds the steps to the timelines, and then calls `catchUp`. */
-  constructor(deps: BookingDeps, search: Search, spec: PodSpecRow, { startMillis, gaps }: Found) {
+  constructor(
+    deps: ReservationDeps,
+    search: Search,
+    spec: PodSpecRow,
+    { startMillis, windows }: EarliestStart,
+  ) {
     this.#deps = deps;
     this.#search = search;
     this.#spec = spec;
     this.#structure = deps.table.structureGeneration;
     this.#seen = deps.table.generation;
-    this.#slots = gaps.map((gap) => this.#slotOf(gap));
+    this.#slots = windows.map((window) => this.#slotOf(window));
     this.#byRow = Map.groupBy(this.#slots, ({ row }) => row);
     const reserved = this.#slots.slice(0, search.count);
     for (const slot of reserved) this.#giveSteps(slot, startMillis);
@@ -68,7 +74,7 @@ export class SoleBooking implements Booking {
     return steps;
   }
 
-  /** Takes note that the changes of the timelines so far are its own. */
+  /** Marks the changes of the timelines so far as its own. */
   catchUp(): void {
     this.#seenTimelines = this.#deps.timelines.changes.generation;
   }
@@ -99,25 +105,25 @@ export class SoleBooking implements Booking {
     const { startMillis } = this.reservation;
     const before = this.#byRow.get(row) ?? NO_SLOTS;
     const { timelines, starts } = this.#deps;
-    const mayOpen = timelines.firstEndOf(row) <= startMillis || this.#search.room.hasSlot(row);
+    const mayOpen = timelines.firstEndOf(row) <= startMillis || this.#search.capacity.hasSlot(row);
     if (before.length === 0 && !mayOpen) return;
-    const gaps: Gap[] = [];
-    starts.addLastingGaps(gaps, row, this.#search, startMillis);
-    this.#replace(row, before, gaps);
+    const windows: BackfillWindow[] = [];
+    starts.addOpenWindows(windows, row, this.#search, startMillis);
+    this.#replace(row, before, windows);
   };
 
-  #replace(row: number, before: readonly Slot[], gaps: Gap[]): void {
-    if (gaps.length === 0 && before.length === 0) return;
-    gaps.reverse();
-    const isSame = gaps.length === before.length &&
-      gaps.every(({ fromMillis }, at) => fromMillis === before[at].fromMillis);
+  #replace(row: number, before: readonly Slot[], windows: BackfillWindow[]): void {
+    if (windows.length === 0 && before.length === 0) return;
+    windows.reverse();
+    const isSame = windows.length === before.length &&
+      windows.every(({ fromMillis }, at) => fromMillis === before[at].fromMillis);
     if (isSame) return;
     this.#hasChanged = true;
     for (const slot of before) {
       this.#release(slot);
       this.#slots.splice(this.#slots.indexOf(slot), 1);
     }
-    const slots = gaps.map((gap) => this.#slotOf(gap));
+    const slots = windows.map((window) => this.#slotOf(window));
     for (const slot of slots) this.#slots.splice(this.#positionOf(slot), 0, slot);
     if (slots.length === 0) this.#byRow.delete(row);
     else this.#byRow.set(row, slots);
@@ -173,7 +179,7 @@ export class SoleBooking implements Booking {
     this.#released.push(slot.row);
   }
 
-  #slotOf({ row, fromMillis }: Gap): Slot {
+  #slotOf({ row, fromMillis }: BackfillWindow): Slot {
     return { row, nodeName: this.#deps.table.nodeName(row), fromMillis, begin: null, end: null };
   }
 
