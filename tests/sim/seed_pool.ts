@@ -4,6 +4,7 @@
  */
 import type { RunOptions } from "./run.ts";
 import type { SeedResult } from "./seed_worker.ts";
+import { ThreadClient } from "../../store/base/threads/requests.ts";
 
 /**
  * Runs every option set once.
@@ -15,25 +16,16 @@ export async function runPool(
 ): Promise<void> {
   const queue = runs[Symbol.iterator]();
   let going = true;
-  const work = () =>
-    new Promise<void>((resolve, reject) => {
-      const worker = new Worker(new URL("./seed_worker.ts", import.meta.url), { type: "module" });
-      const next = () => {
-        const item = going ? queue.next() : { done: true as const, value: undefined };
-        if (!item.done) return worker.postMessage(item.value);
-        worker.terminate();
-        resolve();
-      };
-      worker.onmessage = ({ data }: MessageEvent<SeedResult>) => {
-        if (!options.onResult(data)) going = false;
-        next();
-      };
-      worker.onerror = (event) => {
-        event.preventDefault();
-        worker.terminate();
-        reject(new Error(event.message));
-      };
-      next();
-    });
+  const work = async () => {
+    using thread = new ThreadClient<RunOptions, SeedResult>(
+      () => new Worker(new URL("./seed_worker.ts", import.meta.url), { type: "module" }),
+      { keepsIdle: true },
+    );
+    while (going) {
+      const { done, value } = queue.next();
+      if (done) return;
+      if (!options.onResult(await thread.request(value))) going = false;
+    }
+  };
   await Promise.all(Array.from({ length: options.threads }, work));
 }

@@ -1,6 +1,7 @@
 /** A thread that runs seeds one after the other. */
 import type { CoverageData } from "./coverage.ts";
 import { type RunOptions, runSeed } from "./run.ts";
+import { serveRequests } from "../../store/base/threads/requests.ts";
 
 /** A thread's report on one run. */
 export interface SeedResult {
@@ -10,18 +11,13 @@ export interface SeedResult {
   readonly failure: { readonly problem: string; readonly replay: string } | null;
 }
 
-const scope = self as unknown as {
-  onmessage: (event: MessageEvent<RunOptions>) => void;
-  postMessage(result: SeedResult): void;
-};
-
-scope.onmessage = async ({ data }) => {
-  const outcome = await runSeed(data);
-  scope.postMessage({
-    seed: data.seed,
+serveRequests(async (options: RunOptions): Promise<SeedResult> => {
+  const outcome = await runSeed(options);
+  return {
+    seed: options.seed,
     coverage: outcome.coverage.toData(),
     failure: outcome.kind === "failed"
       ? { problem: outcome.problem, replay: outcome.replay }
       : null,
-  });
-};
+  };
+});

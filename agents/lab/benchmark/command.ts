@@ -22,6 +22,7 @@ import { packFilesOf, reportOf } from "./report/report.ts";
 import { METHOD, type Results, type Run } from "./report/results.ts";
 import type { ClusterChoice, RunPlan, SchedulerSetup } from "./run_plan.ts";
 import { keepEarlierReport, logNameOf } from "./saved_results.ts";
+import { ThreadClient } from "../../../store/base/threads/requests.ts";
 
 export interface BenchmarkOptions extends GateFlags, SchedulerFlags, WorkloadFlags {
   readonly repeat: number;
@@ -161,23 +162,15 @@ function stopSignals(): Deno.Signal[] {
 }
 
 async function runInThread(plan: RunPlan, signal: AbortSignal): Promise<RunOutcome> {
-  const worker = new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
-  const stop = () => worker.postMessage("stop");
+  using thread = new ThreadClient<RunPlan | "stop", RunOutcome>(() =>
+    new Worker(new URL("./worker.ts", import.meta.url), { type: "module" })
+  );
+  const outcome = thread.request(plan)
+    .catch(({ message }): RunOutcome => ({ kind: "failed", reason: message }));
+  const stop = () => void thread.request("stop").catch(() => {});
+  if (signal.aborted) stop();
   signal.addEventListener("abort", stop);
-  try {
-    return await new Promise((resolve) => {
-      worker.onmessage = ({ data }: MessageEvent<RunOutcome>) => resolve(data);
-      worker.onerror = (event) => {
-        event.preventDefault();
-        resolve({ kind: "failed", reason: event.message });
-      };
-      worker.postMessage(plan);
-      if (signal.aborted) stop();
-    });
-  } finally {
-    signal.removeEventListener("abort", stop);
-    worker.terminate();
-  }
+  return await outcome.finally(() => signal.removeEventListener("abort", stop));
 }
 
 async function describeScheduler(

@@ -6,8 +6,8 @@ import { runOnce } from "./run.ts";
 import type { RunPlan } from "./run_plan.ts";
 import { NotServed } from "./workloads/object_writer.ts";
 import { Stalled } from "./workloads/progress.ts";
+import { serveRequests } from "../../../store/base/threads/requests.ts";
 
-const scope = self as unknown as Worker;
 const stopped = Promise.withResolvers<Error>();
 
 // An error of a background task ends the run in order, so that no program outlives it.
@@ -20,14 +20,13 @@ addEventListener("error", (event) => {
   stopped.resolve(event.error);
 });
 
-scope.onmessage = async ({ data }: MessageEvent<RunPlan | "stop">) => {
-  if (data === "stop") return stopped.resolve(new StartupError("the run was stopped"));
-  const outcome = await runOnce(data, stopped.promise).then(
+serveRequests<RunPlan | "stop", RunOutcome | void>((request) => {
+  if (request === "stop") return stopped.resolve(new StartupError("the run was stopped"));
+  return runOnce(request, stopped.promise).then(
     (measurements): RunOutcome => ({ kind: "measured", measurements }),
     (error): RunOutcome => ({ kind: "failed", reason: reasonOf(error) }),
   );
-  scope.postMessage(outcome);
-};
+});
 
 function reasonOf(error: Error): string {
   if (error instanceof SuppressedError) return reasonOf(error.suppressed);

@@ -8,7 +8,8 @@ import { divertConsole } from "./policies/divert_console.ts";
 import { loadPolicy, type PolicySource } from "./policies/load_policy.ts";
 import { stepWithin, Suspended } from "./policies/time_limit.ts";
 import { type Sampling, workloadOf } from "./resample.ts";
-import { type DecisionWatch, run, type RunInput, type RunResult, typicalPodsIn } from "./run.ts";
+import { run, type RunInput, type RunResult, typicalPodsIn } from "./run.ts";
+import { ThreadClient } from "../../../store/base/threads/requests.ts";
 
 export { workloadOf };
 
@@ -50,12 +51,11 @@ export function tasksOf({ policies, seeds }: WorkloadExperiment): Task[] {
   return policies.flatMap((policy) => seeds.map((seed) => ({ policy, seed })));
 }
 
-/** For `watch` and `onProgress`, see `RunInput`. Only the first seed has a timeline. */
+/** Only the first seed has a timeline. */
 export async function runTask(
   experiment: WorkloadExperiment,
   { policy: source, seed }: Task,
-  watch?: DecisionWatch,
-  onProgress?: RunInput["onProgress"],
+  observers: Pick<RunInput, "watch" | "onProgress"> = {},
 ): Promise<RunResult> {
   using _console = divertConsole(experiment.isQuiet);
   const seen = experiment.isStrict ? undefined : new SeenScores();
@@ -72,7 +72,7 @@ export async function runTask(
       note = exactEstimatesNote(experiment.trace);
     }
     try {
-      return await runPolicy(experiment, { policy, seed, watch, drive, onProgress });
+      return await runPolicy(experiment, { ...observers, policy, seed, drive });
     } catch (error) {
       if (!(error instanceof Suspended)) throw error;
       console.error(`policy ${source.name}: a step blocked or was suspended; the run is repeated`);
@@ -137,13 +137,19 @@ export async function runWorkloadExperiment(
   return results as RunResult[];
 }
 
+export interface TaskRequest {
+  /** Absent = that of the thread's previous task. */
+  readonly experiment?: WorkloadExperiment;
+  readonly task: Task;
+}
+
 /** Threads that are reused from one experiment to the next, with the code that they compiled. */
 export class WorkerPool implements Disposable {
-  readonly #workers: Worker[] = [];
-  readonly #cores: number;
+  readonly #threads: readonly ThreadClient<TaskRequest, RunResult>[];
 
   constructor(cores: number) {
-    this.#cores = cores;
+    const create = () => new ThreadClient<TaskRequest, RunResult>(startWorker, { keepsIdle: true });
+    this.#threads = Array.from({ length: cores }, create);
   }
 
   /**
@@ -157,41 +163,27 @@ export class WorkerPool implements Disposable {
     onRunning: (runs: number) => void = () => {},
   ): Promise<void> {
     let next = 0;
-    const fractions = new Float64Array(this.#cores);
-    const work = async (_: unknown, index: number) => {
-      const worker = this.#workers[index] ??= new Worker(new URL("./worker.ts", import.meta.url), {
-        type: "module",
-      });
-      worker.postMessage(experiment);
+    const fractions = new Float64Array(this.#threads.length);
+    await Promise.all(this.#threads.map(async (thread, index) => {
       const onFraction = (fraction: number) => {
         fractions[index] = fraction;
         onRunning(fractions.reduce((sum, it) => sum + it));
       };
-      for (let at = next++; at < tasks.length; at = next++) {
-        const result = await runOn(worker, tasks[at], onFraction);
+      for (let isFirst = true; next < tasks.length; isFirst = false) {
+        const at = next++;
+        const request = { task: tasks[at], ...isFirst && { experiment } };
+        const result = await thread.request(request, onFraction);
         onFraction(0);
         await onResult(result, at);
       }
-    };
-    await Promise.all(Array.from({ length: Math.min(this.#cores, tasks.length) }, work));
+    }));
   }
 
   [Symbol.dispose](): void {
-    for (const worker of this.#workers) worker.terminate();
+    for (const thread of this.#threads) thread[Symbol.dispose]();
   }
 }
 
-function runOn(
-  worker: Worker,
-  task: Task,
-  onFraction: (fraction: number) => void,
-): Promise<RunResult> {
-  return new Promise((resolve, reject) => {
-    worker.onmessage = ({ data }) => typeof data === "number" ? onFraction(data) : resolve(data);
-    worker.onerror = (event) => {
-      event.preventDefault();
-      reject(event.error ?? new Error(event.message));
-    };
-    worker.postMessage(task);
-  });
+function startWorker(): Worker {
+  return new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
 }

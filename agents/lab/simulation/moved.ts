@@ -64,11 +64,9 @@ export async function findMoves(
   const accounts: Map<number, Account>[] = [];
   for (const policy of explained.length > 0 ? [first, second] : []) {
     const byPod = new Map<number, Account>();
-    const watched = new Set(explained);
-    await runTask(experiment, { policy, seed }, {
-      watched,
-      onAccount: (at, account) => void byPod.set(at, account),
-    });
+    const onAccount = (at: number, account: Account) => void byPod.set(at, account);
+    const watch = { watched: new Set(explained), onAccount };
+    await runTask(experiment, { policy, seed }, { watch });
     accounts.push(byPod);
   }
   const { pods } = workloadOf(experiment, seed);

@@ -9,33 +9,32 @@ import { stderrLog } from "../log.ts";
 import type { Work } from "./current_work.ts";
 import { MAX_OBJECT_LENGTH, watchTurns } from "./long_turns.ts";
 import { SharedWork } from "./shared_work.ts";
+import { ThreadClient } from "../../../store/base/threads/requests.ts";
 
 const RUN_MILLIS = 10 * 60_000;
 
-let running: { readonly worker: Worker; readonly shared: SharedWork } | null = null;
+const thread = new ThreadClient<SharedArrayBuffer, void>(
+  () => new Worker(new URL("./watchdog_worker.ts", import.meta.url), { type: "module" }),
+  { keepsIdle: true },
+);
+/** null = the thread does not run. */
+let shared: SharedWork | null = null;
 let untilMillis = 0;
 let isWatching = false;
 
 /** @returns resolves when the thread runs, or has failed */
-function startThread(): Promise<void> {
+async function startThread(): Promise<void> {
   untilMillis = performance.now() + RUN_MILLIS;
-  if (running !== null) return Promise.resolve();
-  const worker = new Worker(new URL("./watchdog_worker.ts", import.meta.url), { type: "module" });
-  running = { worker, shared: new SharedWork() };
-  worker.postMessage(running.shared.buffer);
-  return new Promise((resolve) => {
-    worker.onmessage = () => resolve();
-    worker.onerror = (event) => {
-      event.preventDefault();
-      stderrLog("warn")("warn", "the watchdog's thread failed", { reason: event.message });
-      resolve();
-    };
+  if (shared !== null) return;
+  shared = new SharedWork();
+  await thread.request(shared.buffer).catch(({ message: reason }) => {
+    if (shared !== null) stderrLog("warn")("warn", "the watchdog's thread failed", { reason });
   });
 }
 
 function stopThread(): void {
-  running?.worker.terminate();
-  running = null;
+  thread[Symbol.dispose]();
+  shared = null;
 }
 
 /**
@@ -55,10 +54,10 @@ export function watchMainThread(): () => void {
       tick(hadLongTurn) {
         if (hadLongTurn) void startThread();
         else if (performance.now() > untilMillis) stopThread();
-        running?.shared.beat();
+        shared?.beat();
       },
       publish({ component, object }: Work) {
-        running?.shared.write(`${component} ${object.slice(0, MAX_OBJECT_LENGTH)}`);
+        shared?.write(`${component} ${object.slice(0, MAX_OBJECT_LENGTH)}`);
       },
     },
   });

@@ -2,23 +2,19 @@
 import { cpuUsage } from "node:process";
 import { stderrLog } from "../log.ts";
 import { SharedWork } from "./shared_work.ts";
+import { serveRequests } from "../../../store/base/threads/requests.ts";
 
 const CHECK_MILLIS = 500;
 /** CPU time until the first line; it doubles for each further line of the same turn. */
 const FIRST_MILLIS = 2_000;
-
-const scope = self as unknown as {
-  onmessage: (event: MessageEvent<SharedArrayBuffer>) => void;
-  postMessage(message: null): void;
-};
 
 function cpuMillis(): number {
   const { system, user } = cpuUsage();
   return (system + user) / 1000;
 }
 
-scope.onmessage = ({ data }) => {
-  const shared = new SharedWork(data);
+serveRequests((buffer: SharedArrayBuffer) => {
+  const shared = new SharedWork(buffer);
   const log = stderrLog("warn");
   const now = () => ({ beats: shared.beats, wall: performance.now(), cpu: cpuMillis() });
   let [since, dueMillis] = [now(), FIRST_MILLIS];
@@ -32,5 +28,4 @@ scope.onmessage = ({ data }) => {
     const fields = { millis, component, object: words.join(" ") };
     log("warn", "a long turn blocks all other work of this process", fields);
   }, CHECK_MILLIS);
-  scope.postMessage(null);
-};
+});

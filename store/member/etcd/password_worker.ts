@@ -2,29 +2,19 @@
  * The thread that hashes passwords, one after the other. Responses have the order of the requests.
  */
 import { compareSync, hashSync } from "bcryptjs";
+import { serveRequests } from "../../base/threads/requests.ts";
 
 const COST = 10;
 
-export interface PasswordQuestion {
-  readonly id: number;
+export interface PasswordRequest {
   readonly password: string;
   /** Hash to compare with; null requests a new hash. */
   readonly stored: string | null;
 }
 
-export interface PasswordResponse {
-  readonly id: number;
-  readonly answer: boolean | string;
-}
-
-const scope = self as unknown as {
-  onmessage: (event: MessageEvent<PasswordQuestion>) => void;
-  postMessage(response: PasswordResponse): void;
-};
-
-scope.onmessage = ({ data: { id, password, stored } }) => {
-  scope.postMessage({ id, answer: stored === null ? hash(password) : fits(password, stored) });
-};
+serveRequests(({ password, stored }: PasswordRequest) =>
+  stored === null ? hash(password) : fits(password, stored)
+);
 
 /** etcd writes `$2a$`; `$2b$` differs only in name. */
 function hash(password: string): string {

@@ -4,64 +4,29 @@
  * retained.
  * Source: bcrypt, `$2a$` with cost 10, as etcd's `--bcrypt-cost` has it by default.
  */
-import type { PasswordQuestion, PasswordResponse } from "./password_worker.ts";
+import type { PasswordRequest } from "./password_worker.ts";
+import { ThreadClient } from "../../base/threads/requests.ts";
 
 /** Further logins are rejected while this many are being checked. */
 const MAX_WAITING = 128;
 
-interface Waiting {
-  readonly resolve: (response: PasswordResponse["answer"]) => void;
-  readonly reject: (error: Error) => void;
-}
-
 export class Passwords {
-  #worker: Worker | null = null;
-  #nextId = 1;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #thread = new ThreadClient<PasswordRequest, boolean | string>(() =>
+    new Worker(new URL("./password_worker.ts", import.meta.url), { type: "module" })
+  );
 
   /** True if so many logins are waiting that a new one should be rejected. */
   get isBusy(): boolean {
-    return this.#waiting.size >= MAX_WAITING;
+    return this.#thread.pendingCount >= MAX_WAITING;
   }
 
   /** @returns a hash with a random salt. Errors: rejects when the thread fails. */
   async hash(password: string): Promise<string> {
-    return String(await this.#ask({ password, stored: null }));
+    return String(await this.#thread.request({ password, stored: null }));
   }
 
   /** @returns whether the password matches `stored`. Errors: rejects when the thread fails. */
   async check(password: string, stored: string): Promise<boolean> {
-    return await this.#ask({ password, stored }) === true;
-  }
-
-  #ask(question: Omit<PasswordQuestion, "id">): Promise<PasswordResponse["answer"]> {
-    const id = this.#nextId++;
-    const worker = this.#worker ??= this.#start();
-    return new Promise((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject });
-      worker.postMessage({ ...question, id } satisfies PasswordQuestion);
-    });
-  }
-
-  #start(): Worker {
-    const worker = new Worker(new URL("./password_worker.ts", import.meta.url), { type: "module" });
-    worker.onmessage = ({ data }: MessageEvent<PasswordResponse>) => {
-      this.#waiting.get(data.id)?.resolve(data.answer);
-      this.#waiting.delete(data.id);
-      // Logins are rare, and an idle thread would keep the process alive.
-      if (this.#waiting.size === 0) this.#end();
-    };
-    worker.onerror = (event) => {
-      event.preventDefault();
-      for (const { reject } of this.#waiting.values()) reject(new Error(event.message));
-      this.#waiting.clear();
-      this.#end();
-    };
-    return worker;
-  }
-
-  #end(): void {
-    this.#worker?.terminate();
-    this.#worker = null;
+    return await this.#thread.request({ password, stored }) === true;
   }
 }

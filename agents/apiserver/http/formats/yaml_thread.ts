@@ -8,10 +8,15 @@ import { decodeText } from "../../../api/text/decode_text.ts";
 import type { ParsedYaml } from "../../../api/text/yaml.ts";
 import { BODY_LIMIT_BYTES } from "../../body_limit.ts";
 import { readAsJson, YAML_LIMIT_BYTES } from "./bounded.ts";
-import type { YamlQuestion, YamlResponse } from "./yaml_worker.ts";
+import type { YamlResponse } from "./yaml_worker.ts";
+import { ThreadClient } from "../../../../store/base/threads/requests.ts";
 
 /** Shorter texts are parsed on the main thread. */
 const LONG_BYTES = 8 * 1024;
+
+const thread = new ThreadClient<string, YamlResponse>(() =>
+  new Worker(new URL("./yaml_worker.ts", import.meta.url), { type: "module" })
+);
 
 /** The content of a body. Errors: throws SyntaxError, or ApiError 413. */
 export type ReadYaml = () => ParsedYaml;
@@ -36,45 +41,12 @@ export function readLongYaml({ body, header }: Body): Promise<ReadYaml> | null {
   if (decoded.kind === "malformed") return null;
   const value = readAsJson(decoded.text);
   if (value !== undefined) return Promise.resolve(() => ({ value, duplicates: [] }));
-  return decoded.text.length > YAML_LIMIT_BYTES ? null : ask(decoded.text);
+  return decoded.text.length > YAML_LIMIT_BYTES ? null : parseInThread(decoded.text);
 }
 
-interface Waiting {
-  readonly resolve: (read: ReadYaml) => void;
-  readonly reject: (error: Error) => void;
-}
-
-const waiting = new Map<number, Waiting>();
-let worker: Worker | null = null;
-let lastId = 0;
-
-function ask(text: string): Promise<ReadYaml> {
-  const id = ++lastId;
-  worker ??= start();
-  worker.postMessage({ id, text } satisfies YamlQuestion);
-  return new Promise((resolve, reject) => waiting.set(id, { resolve, reject }));
-}
-
-function start(): Worker {
-  const started = new Worker(new URL("./yaml_worker.ts", import.meta.url), { type: "module" });
-  started.onmessage = ({ data }: MessageEvent<YamlResponse>) => {
-    waiting.get(data.id)?.resolve(() => contentOf(data));
-    waiting.delete(data.id);
-    // Most clients send JSON, and an idle thread would keep the process alive.
-    if (waiting.size === 0) end();
-  };
-  started.onerror = (event) => {
-    event.preventDefault();
-    for (const { reject } of waiting.values()) reject(new Error(event.message));
-    waiting.clear();
-    end();
-  };
-  return started;
-}
-
-function end(): void {
-  worker?.terminate();
-  worker = null;
+async function parseInThread(text: string): Promise<ReadYaml> {
+  const response = await thread.request(text);
+  return () => contentOf(response);
 }
 
 function contentOf(response: YamlResponse): ParsedYaml {

@@ -1,32 +1,17 @@
 /** The thread on which long YAML is read. Responds in the order of the requests. */
 import { type ParsedYaml, parseYaml } from "../../../api/text/yaml.ts";
 import { BODY_LIMIT_BYTES } from "../../body_limit.ts";
-
-export interface YamlQuestion {
-  readonly id: number;
-  readonly text: string;
-}
+import { serveRequests } from "../../../../store/base/threads/requests.ts";
 
 export type YamlResponse =
-  & { readonly id: number }
-  & (
-    | { readonly kind: "value"; readonly json: string; readonly duplicates: readonly string[] }
-    /** The aliases expand to more than the limit for a request. */
-    | { readonly kind: "tooLarge" }
-    | { readonly kind: "malformed"; readonly message: string }
-  );
+  | { readonly kind: "value"; readonly json: string; readonly duplicates: readonly string[] }
+  /** The aliases expand to more than the limit for a request. */
+  | { readonly kind: "tooLarge" }
+  | { readonly kind: "malformed"; readonly message: string };
 
-const scope = self as unknown as {
-  onmessage: (event: MessageEvent<YamlQuestion>) => void;
-  postMessage(response: YamlResponse): void;
-};
+serveRequests(read);
 
-scope.onmessage = ({ data: { id, text } }) => scope.postMessage({ id, ...read(text) });
-
-type Result = YamlResponse extends infer One ? One extends unknown ? Omit<One, "id"> : never
-  : never;
-
-function read(text: string): Result {
+function read(text: string): YamlResponse {
   let parsed: ParsedYaml;
   try {
     parsed = parseYaml(text);
