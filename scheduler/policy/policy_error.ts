@@ -22,15 +22,22 @@ export function show(value: unknown): string {
 }
 
 /** A frame of a stack trace; a module that is evaluated again has a query in its URL. */
-const FRAME = /^\s+at .*?([^/\s(?#]+)(?:[?#]\S*?)?:(\d+):\d+\)?$/;
-/** Frames of the scheduler's sources, of the bundled command, and of Deno. */
-const OWN_CODE =
-  /\/scheduler\/(?!policy\/baselines\/)[\w/]+\.ts:|\/dist\/command\/[\w.-]+\.js:|\b(ext|node):/;
+const FRAME = /^\s+at .*\/([^/?#]+)(?:[?#]\S*?)?:(\d+):\d+\)?$/;
+/** Frames of the driver, of a policy's process, of the bundled command, and of Deno. */
+const OWN_CODE = [
+  /\/scheduler\/(?!policy\/baselines\/)[\w/]+\.ts:/,
+  /\/kube_scheduler\/policy\/process\/\w+\.ts:/,
+  /\/dist\/command\/[\w.-]+\.js:/,
+  /\b(ext|node):/,
+];
+/** Frames of the hosts. An error from there has no place in the policy's code. */
+const HOST_CODE = /\/agents\/(lab|kube_scheduler)\//;
 
 /** @returns the message of anything that was thrown, with its place in the policy's code */
 export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return `the policy threw ${show(error)}`;
-  const line = error.stack?.split("\n").find((it) => FRAME.test(it) && !OWN_CODE.test(it));
-  const frame = line === undefined || line.includes("/agents/") ? null : FRAME.exec(line);
+  const line = error.stack?.split("\n")
+    .find((it) => FRAME.test(it) && !OWN_CODE.some((own) => own.test(it)));
+  const frame = line === undefined || HOST_CODE.test(line) ? null : FRAME.exec(line);
   return frame === null ? error.message : `${error.message} (${frame[1]}, line ${frame[2]})`;
 }

@@ -4,6 +4,7 @@
  */
 import { basename, extname, resolve } from "node:path";
 import type { Cancel, Clock } from "../../machine/clock.ts";
+import { readFollowed } from "../../machine/followed_file.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import {
   CUSTOM_POLICY,
@@ -55,8 +56,6 @@ export class FollowedPolicy implements ClusterPolicy {
   readonly #options: Omit<PolicyOptions, "clock">;
   #loaded: Loaded | null = null;
   #text = "";
-  /** The last text of the file. */
-  #seen = "";
   #lastProblem = "";
   #next: Cancel | undefined;
   #isStopped = false;
@@ -175,11 +174,8 @@ export class FollowedPolicy implements ClusterPolicy {
   async #check(clock: Clock): Promise<void> {
     const { path, log } = this.#options;
     try {
-      const text = await readTextFile(path);
-      // Until two reads are equal, a program might still be writing the file.
-      const isComplete = text === this.#seen;
-      this.#seen = text;
-      if (text !== this.#text && isComplete) {
+      const text = await readFollowed(path, this.#text, { mayBeEmpty: true });
+      if (text !== this.#text && !this.#isStopped) {
         this.#text = text;
         const loaded = await load({ path, text }, this.#watch(text, clock));
         if (this.#isStopped) return loaded.process.stop();
@@ -188,7 +184,6 @@ export class FollowedPolicy implements ClusterPolicy {
         this.onChange();
       }
     } catch (error) {
-      // An editor might still be writing; the previous policy is used until there is a valid one.
       const { message } = error as Error;
       if (!this.#isStopped && message !== this.#lastProblem) {
         const state = this.#loaded === null ? "none is used" : "the previous one is still used";
@@ -205,8 +200,7 @@ export class FollowedPolicy implements ClusterPolicy {
     return async () => {
       if (this.#isStopped || clock.nowMillis() < dueMillis) return this.#isStopped;
       dueMillis = clock.nowMillis() + POLL_MILLIS;
-      this.#seen = await readTextFile(this.#options.path).catch(() => text);
-      if (this.#seen === text) return false;
+      if (await readTextFile(this.#options.path).catch(() => text) === text) return false;
       // The version that was loading can return.
       this.#text = "";
       return true;

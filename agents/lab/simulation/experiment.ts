@@ -2,16 +2,15 @@
 import type { TimedObject } from "./controllers/timeline.ts";
 import { exactEstimatesNote } from "./estimates.ts";
 import { withoutDetails } from "./job_results.ts";
-import { isPythonModel, loadModel } from "./model/load_model.ts";
+import { loadModel } from "./model/load_model.ts";
 import { SeenScores } from "./policies/checked_scores.ts";
 import { divertConsole } from "./policies/divert_console.ts";
 import { loadPolicy, type PolicySource } from "./policies/load_policy.ts";
 import { stepWithin, Suspended } from "./policies/time_limit.ts";
-import { type Sampling, workloadOf } from "./resample.ts";
-import { run, type RunInput, type RunResult, typicalPodsIn } from "./run.ts";
+import type { Sampling } from "./resample.ts";
+import { type RunResult, runSeed, type SeedInput, typicalPodsIn } from "./run.ts";
 import { ThreadClient } from "../../../store/base/threads/requests.ts";
-
-export { workloadOf };
+import { isPython } from "../../kube_scheduler/policy/process/messages.ts";
 
 const STEP_LIMIT_MILLIS = 60_000;
 
@@ -55,15 +54,15 @@ export function tasksOf({ policies, seeds }: WorkloadExperiment): Task[] {
 export async function runTask(
   experiment: WorkloadExperiment,
   { policy: source, seed }: Task,
-  observers: Pick<RunInput, "watch" | "onProgress"> = {},
+  observers: Pick<SeedInput, "watch" | "onProgress"> = {},
 ): Promise<RunResult> {
   using _console = divertConsole(experiment.isQuiet);
   const seen = experiment.isStrict ? undefined : new SeenScores();
   const { stepLimitMillis = STEP_LIMIT_MILLIS } = experiment;
   // The process of a Python policy has its own limit.
   const isLimited = source.kind === "module"
-    ? !/\.py$/i.test(source.url)
-    : experiment.model !== undefined && !isPythonModel(experiment.model);
+    ? !isPython(source.url)
+    : experiment.model !== undefined && !isPython(experiment.model.path);
   let note = "";
   const attempt = async (isFirst: boolean): Promise<RunResult> => {
     const drive = isLimited ? stepWithin.bind(null, stepLimitMillis, isFirst) : undefined;
@@ -91,20 +90,18 @@ export async function runTask(
 
 async function runPolicy(
   experiment: WorkloadExperiment,
-  input: Omit<RunInput, "workload" | "typicalPods">,
+  input: SeedInput,
 ): Promise<RunResult> {
-  const { policy, seed } = input;
-  const typicalPods = typicalPodsIn(experiment.trace);
   if (experiment.cluster !== undefined) {
     // Imported on demand, because the API server and the controllers are most of the program.
     const { runCluster } = await import("./controllers/run.ts");
     const { trace: workload, cluster } = experiment;
-    return await runCluster({ workload, ...cluster, policy, seed, typicalPods });
+    const typicalPods = typicalPodsIn(workload);
+    return await runCluster({ ...input, ...cluster, workload, typicalPods });
   }
-  const workload = workloadOf(experiment, seed);
   const model = experiment.model && await loadModel(experiment.model);
   try {
-    return run({ ...input, workload, typicalPods, model, hasHistory: experiment.hasPodTimes });
+    return runSeed(experiment, { ...input, model, hasHistory: experiment.hasPodTimes });
   } finally {
     model?.close();
   }

@@ -3,7 +3,8 @@
  * all their scores when such a pod arrives.
  */
 import type { Account, NodeAccount } from "../../../scheduler/mod.ts";
-import { runTask, type WorkloadExperiment, workloadOf } from "./experiment.ts";
+import { runTask, type WorkloadExperiment } from "./experiment.ts";
+import { workloadOf } from "./resample.ts";
 import type { RunResult } from "./run.ts";
 
 /** The decision of one policy about a pod. */

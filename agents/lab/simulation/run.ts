@@ -31,7 +31,7 @@ import { PlacementDispatcher } from "./placement_dispatcher.ts";
 import { PodTimes, type TimesResult } from "./pod_times.ts";
 import type { Policy } from "./policies/policies.ts";
 import { QueueDispatcher } from "./queue_dispatcher.ts";
-import { gpuMilliOf } from "./resample.ts";
+import { gpuMilliOf, type Sampling, workloadOf } from "./resample.ts";
 import { findOverlooked } from "./run_checks.ts";
 import { hasGpus } from "./whole_gpus.ts";
 import type { NodeChange, SimulatedPod, Workload } from "./workload.ts";
@@ -121,6 +121,14 @@ export function run(input: RunInput): RunResult {
   } finally {
     input.policy.close?.();
   }
+}
+
+export type SeedInput = Omit<RunInput, "workload" | "typicalPods">;
+
+/** Runs the workload that a seed makes of a trace. */
+export function runSeed(sampling: Sampling, input: SeedInput): RunResult {
+  const workload = workloadOf(sampling, input.seed);
+  return run({ ...input, workload, typicalPods: typicalPodsIn(sampling.trace) });
 }
 
 function hasMetrics(model?: LoadedModel): model is LoadedModel {

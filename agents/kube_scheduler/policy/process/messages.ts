@@ -8,6 +8,10 @@ import type { PolicyParameters } from "../../../../scheduler/mod.ts";
 /** Precedes each message of a policy's process. Its other output is the policy's own. */
 export const MARK = "\x1e";
 
+export function isPython(path: string): boolean {
+  return /\.py$/i.test(path);
+}
+
 /** The name of a method of `Cluster`, and its arguments, with IDs for jobs. */
 export type Call = readonly [name: string, ...args: unknown[]];
 

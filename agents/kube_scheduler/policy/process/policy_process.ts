@@ -3,7 +3,7 @@
  * exits or runs out of memory can't stop the scheduler.
  */
 import { basename, join, resolve } from "node:path";
-import { type Call, MARK, parseMessage, type PolicyMessage } from "./messages.ts";
+import { type Call, isPython, MARK, parseMessage, type PolicyMessage } from "./messages.ts";
 import { Budget, PipeError, Pipes } from "./pipes.ts";
 
 export interface PolicyFile {
@@ -19,10 +19,6 @@ const POLL_MILLIS = 5;
 /** Time for Python to print its stack. */
 const STACK_MILLIS = 2000;
 const HERE = import.meta.dirname!;
-
-export function isPython(path: string): boolean {
-  return /\.py$/i.test(path);
-}
 
 function spawn(path: string): Deno.ChildProcess {
   const [program, ...args] = isPython(path) ? ["python3", "-Bu", join(HERE, "run_policy.py")] : [

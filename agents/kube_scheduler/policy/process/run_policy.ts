@@ -1,7 +1,7 @@
 /** The process of a policy in TypeScript: loads its module, then serves requests one at a time. */
-import { basename } from "node:path";
 import { pathToFileURL } from "node:url";
 import {
+  describeError,
   type PolicyColumns,
   type PolicyNode,
   type PolicyPod,
@@ -22,24 +22,14 @@ const lines = standardLines(Infinity);
 const send = (message: PolicyMessage) => lines.send(MARK + formatMessage(message));
 const receive = (): HostMessage => JSON.parse(lines.receive() ?? Deno.exit(0));
 
-/** Adds the innermost place in the policy's code. */
-function describe(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  const frames = [...(error.stack ?? "").matchAll(/^ +at .*?(file:\/\/.*):(\d+):\d+\)?$/gm)];
-  const own = frames.find(([, url]) =>
-    !/\/kube_scheduler\/policy\/|\/scheduler\/policy\//.test(url)
-  );
-  return own ? `${error.message} (${basename(own[1])}, line ${own[2]})` : error.message;
-}
-
 async function load(path: string): Promise<QueuePolicy> {
   const module = await import(pathToFileURL(path).href).catch((error) => {
-    throw new Error(`it can't be loaded: ${describe(error)}`);
+    throw new Error(`it can't be loaded: ${describeError(error)}`);
   });
   try {
     return toPolicy(module.default);
   } catch (error) {
-    throw new Error(`it ${describe(error)}`);
+    throw new Error(`it ${describeError(error)}`);
   }
 }
 
@@ -58,7 +48,7 @@ function serve(): HostMessage {
     try {
       send({ result: resultOf(message) ?? null });
     } catch (error) {
-      send({ failure: describe(error) });
+      send({ failure: describeError(error) });
     }
   }
 }
@@ -98,7 +88,7 @@ function evaluate(name: "filter" | "score", pod: PolicyPod, nodes: PolicyNode[])
     try {
       return run();
     } catch (error) {
-      problem ||= describe(error);
+      problem ||= describeError(error);
       return null;
     }
   };
@@ -148,7 +138,7 @@ const cluster = new RemoteCluster((calls) => {
   return serve();
 });
 const policy = await load(receive().path!).catch((error) => {
-  send({ failure: describe(error) });
+  send({ failure: describeError(error) });
   return Deno.exit(1);
 });
 send({ result: membersOf(policy) });

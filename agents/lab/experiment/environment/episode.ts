@@ -3,8 +3,8 @@ import { buildProfile, type Plugin } from "../../../../scheduler/mod.ts";
 import { metricsOf, problemOf } from "../../simulation/figures.ts";
 import type { LoadedModel } from "../../simulation/model/loaded_model.ts";
 import { GPU_FILTERS, type Policy } from "../../simulation/policies/policies.ts";
-import { type Sampling, workloadOf } from "../../simulation/resample.ts";
-import { run, typicalPodsIn } from "../../simulation/run.ts";
+import type { Sampling } from "../../simulation/resample.ts";
+import { runSeed } from "../../simulation/run.ts";
 import { remembered } from "./remembered_filter.ts";
 
 /** All episodes share one instance of its model. */
@@ -50,14 +50,7 @@ export function runEpisode(sampling: EpisodeWorkload, seed: number, ask: Ask): o
       preemption: isPreemptive,
     }),
   };
-  const workload = workloadOf(sampling, seed);
-  const result = run({
-    workload,
-    policy,
-    seed,
-    typicalPods: typicalPodsIn(sampling.trace),
-    model: sampling.loadedModel,
-  });
+  const result = runSeed(sampling, { policy, seed, model: sampling.loadedModel });
   if (problemOf(result) !== "") return { error: problemOf(result) };
   return { done: true, reward: observer.reward(), metrics: metricsOf(result) };
 }

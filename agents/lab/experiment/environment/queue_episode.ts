@@ -4,8 +4,7 @@ import { ClusterCalls } from "../../../kube_scheduler/policy/process/cluster_cal
 import type { Call } from "../../../kube_scheduler/policy/process/messages.ts";
 import { metricsOf, problemOf } from "../../simulation/figures.ts";
 import { fromModule } from "../../simulation/policies/load_policy.ts";
-import { workloadOf } from "../../simulation/resample.ts";
-import { run, typicalPodsIn } from "../../simulation/run.ts";
+import { runSeed } from "../../simulation/run.ts";
 import type { EpisodeWorkload } from "./episode.ts";
 
 export type QueueSettings = Pick<QueuePolicy, "placement" | "oracle">;
@@ -49,9 +48,7 @@ export function runQueueEpisode(
     return "";
   };
   const policy = fromModule("agent", { ...settings, schedule });
-  const workload = workloadOf(sampling, seed);
-  const typicalPods = typicalPodsIn(sampling.trace);
-  const result = run({ workload, policy, seed, typicalPods, drive, model: sampling.loadedModel });
+  const result = runSeed(sampling, { policy, seed, drive, model: sampling.loadedModel });
   if (problemOf(result) !== "") return { error: problemOf(result) };
   return { done: true, truncated, reward: 0, metrics: metricsOf(result) };
 }

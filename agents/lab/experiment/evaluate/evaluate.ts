@@ -4,9 +4,9 @@ import { StartupError } from "../../../machine/startup_error.ts";
 import { TextFileError } from "../../../machine/text_file.ts";
 import { describeSkipped } from "../../simulation/describe_skipped.ts";
 import { locatePolicy, withParameters } from "../../simulation/policies/load_policy.ts";
-import { type Sampling, workloadOf } from "../../simulation/resample.ts";
+import type { Sampling } from "../../simulation/resample.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
-import { run } from "../../simulation/run.ts";
+import { runSeed } from "../../simulation/run.ts";
 import { type Estimate, estimate, meanOf } from "../../simulation/statistics.ts";
 import { directionOf, type Experiment, loadEntry } from "../experiment_file.ts";
 import {
@@ -170,8 +170,7 @@ function findUnplaced(
   // If pods keep their nodes, better and worse policies differ in the number that they place.
   if (trace.pods.some(({ durationMillis }) => durationMillis === null)) return null;
   const policy = POLICIES.find(({ name }) => name === "first-fit")!;
-  const workload = workloadOf(sampling, seed);
-  const { unschedulable } = run({ workload, policy, seed, typicalPods: [] });
+  const { unschedulable } = runSeed(sampling, { policy, seed });
   return count <= unschedulable ? null : {
     reason: "unplaced",
     message: `${count} pods never got a node; with first-fit, ${unschedulable} don't`,

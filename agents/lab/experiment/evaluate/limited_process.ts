@@ -2,7 +2,7 @@
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { serialize } from "node:v8";
-import { isPython } from "../../../kube_scheduler/policy/process/policy_process.ts";
+import { isPython } from "../../../kube_scheduler/policy/process/messages.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import type { PolicySource } from "../../simulation/policies/load_policy.ts";
 import { policyFiles } from "../../simulation/report/provenance.ts";

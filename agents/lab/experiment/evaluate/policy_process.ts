@@ -3,8 +3,7 @@ import { deserialize } from "node:v8";
 import { metricsOf, problemOf } from "../../simulation/figures.ts";
 import { loadModel } from "../../simulation/model/load_model.ts";
 import { loadPolicy } from "../../simulation/policies/load_policy.ts";
-import { workloadOf } from "../../simulation/resample.ts";
-import { run, typicalPodsIn } from "../../simulation/run.ts";
+import { runSeed } from "../../simulation/run.ts";
 import type { Assignment, Report } from "./limited_process.ts";
 
 const MAX_MESSAGE_CHARACTERS = 2000;
@@ -24,11 +23,9 @@ for (const sampling of workloads) {
     const policy = await loadPolicy(source, undefined, seed).catch(({ message }) =>
       fail("load", message)
     );
-    const workload = workloadOf(sampling, seed);
     const model = sampling.model &&
       await loadModel(sampling.model).catch(({ message }) => fail("load", message));
-    const typicalPods = typicalPodsIn(sampling.trace);
-    const result = run({ workload, policy, seed, typicalPods, model });
+    const result = runSeed(sampling, { policy, seed, model });
     model?.close();
     if (problemOf(result) !== "") fail("error", problemOf(result));
     report({ metrics: metricsOf(result) });

@@ -9,18 +9,15 @@ import { forbidExit } from "../policies/forbid_exit.ts";
 import { importAfresh } from "../policies/import_afresh.ts";
 import type { LoadedModel, ModelCalls, ModelSource } from "./loaded_model.ts";
 import type { WorkloadModel } from "./workload_model.ts";
+import { isPython } from "../../../kube_scheduler/policy/process/messages.ts";
 
 /** Checks the file. Errors: rejects with StartupError. */
 export async function findModel(path: string): Promise<ModelSource> {
   using _console = divertConsole();
-  using _exit = isPythonModel({ path }) ? null : forbidExit();
+  using _exit = isPython(path) ? null : forbidExit();
   const { metrics, close } = await loadModel({ path });
   close();
   return { path: resolve(path), metrics };
-}
-
-export function isPythonModel({ path }: Pick<ModelSource, "path">): boolean {
-  return /\.py$/i.test(path);
 }
 
 /**
@@ -30,7 +27,7 @@ export function isPythonModel({ path }: Pick<ModelSource, "path">): boolean {
 export async function loadModel({ path }: Pick<ModelSource, "path">): Promise<LoadedModel> {
   let calls: ModelCalls | undefined;
   try {
-    const loaded = isPythonModel({ path })
+    const loaded = isPython(path)
       ? await (await import("./python_model.ts")).importPythonModel(path)
       : await importModule(path);
     calls = loaded.calls;

@@ -1,7 +1,6 @@
 /** Finds scores that the scheduler changes without notice: it clamps and truncates them. */
-import { createCustomPolicy, type SchedulingPolicy } from "../../../../scheduler/mod.ts";
-
-type Plugin = ReturnType<typeof createCustomPolicy>;
+import { createCustomPolicy, describeError } from "../../../../scheduler/mod.ts";
+import type { Plugin, SchedulingPolicy } from "../../../../scheduler/mod.ts";
 
 /** Rounding errors up to this size don't count. */
 const ROUNDING = 1e-6;
@@ -27,13 +26,6 @@ export class SeenScores {
       : `scores such as ${this.#clamped} were clamped to 0..100`;
     return `${change}, which makes different nodes equal; scale the scores to that range`;
   }
-}
-
-/** Adds the place in the policy's code to an error that JavaScript has raised there. */
-function describe(error: Error): string {
-  const isRaised = error instanceof TypeError || error instanceof ReferenceError;
-  const place = isRaised && /([^/\n]+):(\d+):\d+\)?$/m.exec(error.stack ?? "");
-  return place ? `${error.message} (${place[1]}, line ${place[2]})` : error.message;
 }
 
 /**
@@ -71,7 +63,7 @@ export function createCheckedPolicy(
       scoreRows(pod, nodes, scores, from, to);
       for (let row = from; row < to; row++) if (verdicts[row] === 0) check(scores[row]);
     }),
-  }, (error) => onProblem(describe(error)));
+  }, (error) => onProblem(describeError(error)));
   if (scoreRows === undefined) return plugin;
   return {
     ...plugin,

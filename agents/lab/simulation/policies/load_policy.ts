@@ -20,6 +20,7 @@ import { forbidExit } from "./forbid_exit.ts";
 import { importAfresh } from "./import_afresh.ts";
 import { combinationsOf, type Sweep } from "./parameters.ts";
 import { GPU_FILTERS, POLICIES, type Policy, withGpuShare } from "./policies.ts";
+import { isPython } from "../../../kube_scheduler/policy/process/messages.ts";
 
 /** Source of a policy, in a form that can be sent to another thread. */
 export type PolicySource =
@@ -52,7 +53,7 @@ export async function findPolicySource(text: string): Promise<PolicySource> {
 /** Loads and closes a policy. @returns the names of its parameters */
 async function tryPolicy(source: PolicySource): Promise<readonly string[]> {
   using _console = divertConsole();
-  using _exit = source.kind === "module" && !/\.py$/i.test(source.url) ? forbidExit() : null;
+  using _exit = source.kind === "module" && !isPython(source.url) ? forbidExit() : null;
   const { close, parameters = [] } = await loadPolicy(source);
   close?.();
   return parameters;
@@ -123,7 +124,7 @@ export async function locatePolicy(text: string): Promise<PolicySource> {
 /**
  * Makes the names of policies unique, also if a policy is compared with itself: `fgd`, `fgd (2)`.
  */
-export function nameApart(sources: readonly PolicySource[]): PolicySource[] {
+function nameApart(sources: readonly PolicySource[]): PolicySource[] {
   const counts = new Map<string, number>();
   return sources.map((source) => {
     const count = (counts.get(source.name) ?? 0) + 1;
@@ -155,7 +156,7 @@ export async function loadPolicy(
     case "module": {
       const { url, parameters = {} } = source;
       const run = { seed, parameters };
-      if (/\.py$/i.test(url)) return await loadPython(name, fileURLToPath(url), run, seen);
+      if (isPython(url)) return await loadPython(name, fileURLToPath(url), run, seen);
       return fromModule(name, await importPolicy(url, run), seen);
     }
   }

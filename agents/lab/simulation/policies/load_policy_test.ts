@@ -64,7 +64,10 @@ Deno.test("a custom policy can write whole columns of scores", async () => {
 
 Deno.test("the result of a failing policy is ignored", async () => {
   const broken = await pathOf("broken.js", "export default { score: () => { throw Error('no') } }");
-  assert.deepEqual(await placementsWith(broken), { placements: "a a a", problem: "no" });
+  assert.deepEqual(await placementsWith(broken), {
+    placements: "a a a",
+    problem: "no (broken.js, line 1)",
+  });
   const odd = await pathOf("odd.js", "export default { score: () => 'much' }");
   const problem = 'score must be a number from 0 to 100, not "much"';
   assert.deepEqual(await placementsWith(odd), { placements: "a a a", problem });

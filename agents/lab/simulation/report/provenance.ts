@@ -13,6 +13,7 @@ import { POLICIES } from "../policies/policies.ts";
 import type { Sampling } from "../resample.ts";
 import { filesBelow, findTrace } from "../traces/read_trace.ts";
 import { schedulerPerf } from "../traces/scheduler_perf.ts";
+import { isPython } from "../../../kube_scheduler/policy/process/messages.ts";
 
 export interface Provenance {
   readonly program: Program;
@@ -146,10 +147,9 @@ export async function policyFiles(path: string): Promise<string[]> {
   const files = new Set([resolve(path)]);
   for (const file of files) {
     if (!/\.(ts|js|mjs|py)$/i.test(file)) continue;
-    const isPython = /\.py$/i.test(file);
     const code = (await readTextFile(file)).replace(TYPE_IMPORT, "");
-    for (const [, target] of code.matchAll(isPython ? PYTHON_IMPORT : LOCAL_IMPORT)) {
-      const imported = resolve(dirname(file), isPython ? `${target}.py` : target);
+    for (const [, target] of code.matchAll(isPython(file) ? PYTHON_IMPORT : LOCAL_IMPORT)) {
+      const imported = resolve(dirname(file), isPython(file) ? `${target}.py` : target);
       // A match in a comment need not exist.
       if (await Deno.stat(imported).then((it) => it.isFile, () => false)) files.add(imported);
     }
