@@ -8,7 +8,7 @@ import { type Clock, sleep } from "../../machine/clock.ts";
 /** Requests that a program can send without a delay, in seconds of its rate. */
 export const BURST_SECONDS = 2;
 
-const EVENTS = /\/events(\/[^/]+)?$/;
+export const EVENTS = /\/events(\/[^/]+)?$/;
 const WATCH = /(^|[?&])watch=(true|1)(&|$)/;
 export const LEASES = /^\/apis\/coordination\.k8s\.io\//;
 

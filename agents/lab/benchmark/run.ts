@@ -62,8 +62,9 @@ export async function runOnce(plan: RunPlan, stopped: Promise<Error>): Promise<M
   stack.defer(() => progress.close());
   const failed = Promise.withResolvers<never>();
   void stopped.then(failed.reject);
-  const scheduler = new SchedulerUnderTest({ plan, cluster, directory, onFailure: failed.reject });
-  stack.use(scheduler);
+  const scheduler = stack.use(
+    new SchedulerUnderTest({ plan, cluster, informers, directory, onFailure: failed.reject }),
+  );
   const meters = new Meters({
     ...{ plan, history, pace, requests: cluster.own === null ? null : requests },
     driven: {

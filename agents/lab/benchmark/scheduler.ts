@@ -5,10 +5,12 @@ import { nodes, pods } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Node } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
+import type { InformerSet } from "../../client/informer_set.ts";
 import { encodeNode } from "../../kube_scheduler/encode.ts";
 import { sleep, systemClock } from "../../machine/clock.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { Cluster } from "./cluster.ts";
+import { collectGarbage } from "./collect_garbage.ts";
 import { startDeployed } from "./deployed_program.ts";
 import { BURST_SECONDS } from "./limit_requests.ts";
 import { Addressing, patched } from "./profiles/addressing.ts";
@@ -24,6 +26,7 @@ import type { Template } from "./workloads/workload.ts";
 export interface SchedulerDeps {
   readonly plan: RunPlan;
   readonly cluster: Cluster;
+  readonly informers: InformerSet;
   /** Private, and removed after the run. */
   readonly directory: string;
   /** Called if a program ends. */
@@ -53,6 +56,7 @@ export class SchedulerUnderTest implements AsyncDisposable {
   readonly #addressing: Addressing;
   readonly #writer: ObjectWriter;
   readonly #programs: RunningProgram[] = [];
+  #collector: { stop(): Promise<void> } | null = null;
   #isStopped = false;
 
   constructor(deps: SchedulerDeps) {
@@ -92,6 +96,7 @@ export class SchedulerUnderTest implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#programs.map((program) => program.stop()));
+    await this.#collector?.stop();
   }
 
   async #variables(): Promise<StartVariables> {
@@ -177,6 +182,9 @@ export class SchedulerUnderTest implements AsyncDisposable {
         throw new NotYet(`the pod has the schedulerName ${spec.schedulerName}, and no node`);
       }
     });
+    // Not earlier: now the scheduler's resources are established.
+    this.#collector = await collectGarbage(this.#client, this.#deps.informers);
+    if (this.#isStopped) return await this.#collector?.stop();
     await this.#client.delete(pods, place, { gracePeriodSeconds: 0 });
     await this.#retry("the first pod was not deleted", async () => {
       const [left] = (await this.#client.list(pods, { namespace: WARM_UP })).items;

@@ -8,6 +8,9 @@ export interface ReportedRun {
   readonly scheduler: string;
   readonly metrics: Readonly<Record<string, number>>;
   readonly violations: readonly { readonly rule: string; readonly count: number }[];
+  readonly requests: {
+    readonly kinds: readonly { readonly kind: string; readonly count: number }[];
+  };
   readonly failure?: string;
 }
 

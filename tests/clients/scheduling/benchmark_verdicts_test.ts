@@ -168,3 +168,31 @@ systemTest(
       assert.equal(code, 0, "no flag requests a gate");
     }),
 );
+
+const GROUP_DEFINITION = `apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: groups.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Group, plural: groups}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
+`;
+
+systemTest(
+  "benchmark: deletes a scheduler's objects with their pods, and counts its late writes",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const path = faulty(directory, "late", "groups=600");
+      const profile = { ...JSON.parse(Deno.readTextFileSync(path)), restMillis: 2000 };
+      Deno.writeTextFileSync(path, JSON.stringify(profile));
+      const { code, runs: [{ requests }], stderr } = await benchmark(
+        directory,
+        ...["--scheduler", path, "--workload", "SchedulingBasic/5Nodes", "--check"],
+        ...["--install", `late=${write(directory, "groups.yaml", GROUP_DEFINITION)}`],
+      );
+      assert.equal(code, 0, stderr);
+      assert.equal(requests.kinds.find(({ kind }) => kind === "patch groups")?.count, 10);
+    }),
+);

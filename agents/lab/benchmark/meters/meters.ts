@@ -61,8 +61,9 @@ export class Meters {
   }
 
   #rest(): Rest {
-    const { driven, plan: { scheduler: { qps }, timeoutMillis }, requests } = this.#deps;
-    return new Rest({ pids: driven.pids(), requests, qps, timeoutMillis });
+    const { driven, plan: { scheduler: { profile, qps }, timeoutMillis }, requests } = this.#deps;
+    const { restMillis } = profile;
+    return new Rest({ pids: driven.pids(), requests, qps, restMillis, timeoutMillis });
   }
 
   /** @returns the time of the scheduler's last write */

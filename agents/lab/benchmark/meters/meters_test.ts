@@ -14,7 +14,7 @@ import { UsageMeter } from "./usage_meter.ts";
 
 const PLAN = {
   cluster: { kind: "own" },
-  scheduler: { qps: 5000 },
+  scheduler: { profile: {}, qps: 5000 },
   workload: { testCase: { operations: [] } },
   timeoutMillis: 60_000,
 };
@@ -170,6 +170,19 @@ Deno.test("a phase includes the writes after its last binding, and a gang waits 
   );
   assert.deepEqual(run.requests!.kinds.map((it) => [it.kind, it.count]), [["create events", 1]]);
   assert.deepEqual(run.pods.map(({ waitedMicros }) => waitedMicros), [8, 8]);
+});
+
+Deno.test("a scheduler can rest while it repeats the Events of waiting pods", async () => {
+  const requests = new RequestMeter();
+  const handle = requests.intercept(() => Promise.resolve({ status: 200 } as ApiResponse));
+  const patch = (resource: string) => {
+    const path = `/api/v1/namespaces/default/${resource}/a`;
+    return handle({ method: "PATCH", path, query: "", user: { name: "a" } } as ApiRequest);
+  };
+  await patch("events");
+  assert.equal(requests.lastWriteMillis, 0);
+  await patch("pods");
+  assert(requests.lastWriteMillis > 0);
 });
 
 Deno.test("memory that a scheduler shares with its forks counts once", async () => {

@@ -2,7 +2,7 @@
 import type { Handler } from "../../../apiserver/pipeline/pipeline.ts";
 import type { ApiRequest } from "../../../apiserver/requests/message.ts";
 import { requestInfoOf } from "../../../apiserver/requests/request_info.ts";
-import { LEASES } from "../limit_requests.ts";
+import { EVENTS, LEASES } from "../limit_requests.ts";
 import type { RequestCount, Requests } from "../measurements.ts";
 import { steadyRateOf } from "./plan_steady_rate.ts";
 
@@ -30,7 +30,7 @@ export class RequestMeter {
   /** True once two bindings were in progress at the same time, also outside of a phase. */
   hasConcurrentBindings = false;
 
-  /** By `performance.now()`; Leases don't count. */
+  /** By `performance.now()`; Leases and repeated Events don't count, because they never end. */
   get lastWriteMillis(): number {
     return this.#writes > 0 ? performance.now() : this.#lastWriteMillis;
   }
@@ -40,7 +40,8 @@ export class RequestMeter {
       const { method, path, query, user: { name: user } } = request;
       const sample = { method, path, query, user, startMicros: nowMicros(), status: 0, micros: 0 };
       if (this.isRunning) this.#samples.push(sample);
-      const isWrite = method !== "GET" && !LEASES.test(path);
+      const isRepeated = method === "PATCH" && EVENTS.test(path);
+      const isWrite = method !== "GET" && !isRepeated && !LEASES.test(path);
       const isBinding = isWrite && BINDING.test(path);
       if (isWrite) this.#writes++;
       if (isBinding && ++this.#bindings > 1) this.hasConcurrentBindings = true;

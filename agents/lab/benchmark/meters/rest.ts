@@ -10,6 +10,8 @@ export interface RestOptions {
   readonly requests: Pick<RequestMeter, "lastWriteMillis"> | null;
   /** The rate limit, which spaces the writes. */
   readonly qps: number;
+  /** Of the scheduler's profile. */
+  readonly restMillis?: number;
   readonly timeoutMillis: number;
 }
 
@@ -33,8 +35,8 @@ export class Rest implements Disposable {
    * @returns the time of the last write, or of the call; null = it did not rest in time
    */
   async reached(): Promise<number | null> {
-    const { qps, requests, timeoutMillis } = this.#options;
-    const quietMillis = Math.max(QUIET_MILLIS, 2000 / qps);
+    const { qps, requests, restMillis = QUIET_MILLIS, timeoutMillis } = this.#options;
+    const quietMillis = Math.max(restMillis, 2000 / qps);
     const startMillis = performance.now();
     for (;;) {
       const lastMillis = Math.max(startMillis, requests?.lastWriteMillis ?? 0);

@@ -112,7 +112,7 @@ const KUEUE_MANAGER = {
 const KUEUE: ProfileDraft = {
   name: "kueue",
   description: "Kueue with one queue as large as the cluster; Balsa's scheduler binds the pods",
-  tested: "with commit ff69552e of August 2026, on bursts of Jobs and gangs",
+  tested: "with commit ff69552e of August 2026, on plain pods, Jobs and gangs",
   install: "manifests.yaml of a release of Kueue",
   patches: {
     "ConfigMap/kueue-manager-config": {
@@ -197,7 +197,9 @@ tiers:
 const VOLCANO: ProfileDraft = {
   name: "volcano",
   description: "Volcano's scheduler with the plugins of its chart, and two of its controllers",
-  tested: "never run",
+  tested: "with commit ed72c7c8 of August 2026, on plain pods, Jobs, gangs and a trace",
+  settings: "it schedules in cycles with a pause of one second, packs pods, and preempts none; " +
+    "it scores a sample of the nodes if there are more than 100",
   install: "Volcano's CustomResourceDefinitions, such as the directory config/crd/volcano/bases",
   files: { "scheduler.conf": VOLCANO_PLUGINS },
   programs: [
@@ -213,6 +215,8 @@ const VOLCANO: ProfileDraft = {
       versionArgs: ["--version"],
     },
   ],
+  // The cycle after a binding updates its PodGroup. Workloads begin in the middle of a pause.
+  restMillis: 1500,
   pod: { spec: { schedulerName: "volcano" } },
   gang: {
     objects: [{
@@ -228,7 +232,7 @@ const VOLCANO: ProfileDraft = {
 const YUNIKORN: ProfileDraft = {
   name: "yunikorn",
   description: "YuniKorn's scheduler with its default queues, without its admission controller",
-  tested: "with commit bb628d82 of July 2026, on bursts of Jobs and gangs",
+  tested: "with commit bb628d82 of July 2026, on plain pods, Jobs and gangs",
   setup: [{
     apiVersion: "v1",
     kind: "ConfigMap",
