@@ -49,12 +49,10 @@ export function encodeLabelMap(
 /** @returns requirements of a selector; null, which matches nothing, for a missing one. */
 export function encodeSelector(selector: LabelSelector | undefined): readonly Requirement[] | null {
   if (selector === undefined || selector === null) return null;
-  const expressions = (selector.matchExpressions ?? []).map(({ key, operator, values }) => ({
-    key,
-    operator,
-    values: values ?? [],
-  }));
-  return [...encodeLabelMap(selector.matchLabels), ...expressions];
+  return [
+    ...encodeLabelMap(selector.matchLabels),
+    ...encodeRequirements(selector.matchExpressions),
+  ];
 }
 
 function encodeRequirements(
@@ -115,7 +113,7 @@ function encodeSpread(
 }
 
 /** @returns the image's name, with the default tag if it has none. */
-export function normaliseImage(image: string): string {
+function normaliseImage(image: string): string {
   return image.lastIndexOf(":") <= image.lastIndexOf("/") ? `${image}:latest` : image;
 }
 

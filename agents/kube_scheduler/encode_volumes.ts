@@ -17,14 +17,14 @@ import type {
 } from "./storage/storage_objects.ts";
 import {
   bytesOf,
+  type FreePools,
   type FreeVolumes,
   isReserved,
   NO_FREE_VOLUMES,
   poolsFor,
-  roomIn,
-  type RoomyPools,
   sizeOf,
   termsOf,
+  termsOfPools,
   volumesFor,
 } from "./storage/storage_offers.ts";
 
@@ -92,12 +92,12 @@ function provisionTerms(storageClass: StorageClass): NodeTerm[] | null {
  */
 function bothTerms(
   base: readonly NodeTerm[],
-  room: readonly NodeTerm[],
+  others: readonly NodeTerm[],
 ): readonly NodeTerm[] | null {
-  if (room.length === 0) return null;
-  if (base.length === 0) return room;
+  if (others.length === 0) return null;
+  if (base.length === 0) return others;
   return base.flatMap((one) =>
-    room.map((other) => ({
+    others.map((other) => ({
       expressions: [...one.expressions, ...other.expressions],
       fields: [...one.fields, ...other.fields],
     }))
@@ -131,9 +131,9 @@ function attach({ draft, lookup }: Resolving, driver: string, handle: string): v
 function addSupply(
   resolving: Resolving,
   claim: Claim,
-  { free, roomy, provisions }: {
+  { free, pools, provisions }: {
     readonly free: FreeVolumes;
-    readonly roomy: RoomyPools | null;
+    readonly pools: FreePools | null;
     readonly provisions: boolean;
   },
 ): void {
@@ -141,10 +141,10 @@ function addSupply(
     storageClass: claim.spec?.storageClassName ?? "",
     requestBytes: bytesOf(sizeOf(claim)),
     volumeBytes: free.bytes,
-    pools: roomy?.items ?? [],
+    pools: pools?.items ?? [],
   });
   resolving.isUneven ||= free.isUneven || (provisions && free.bytes.length > 0) ||
-    roomy?.isUneven === true;
+    pools?.isUneven === true;
 }
 
 /**
@@ -193,11 +193,13 @@ function addWaiting(resolving: Resolving, claim: Claim): string {
   const { provisioner = NO_PROVISIONER, metadata: { name: className = "" } } = storageClass;
   const isTracked = provisioned !== null &&
     lookup.driver(provisioner)?.spec?.storageCapacity === true;
-  const roomy = isTracked ? poolsFor(claim, className, lookup) : null;
-  const room = roomIn(roomy);
-  addSupply(resolving, claim, { free, roomy, provisions: provisioned !== null });
-  draft.roomTerms = [...draft.roomTerms, room === null ? null : provisioned];
-  const places = provisioned === null || room === null ? provisioned : bothTerms(provisioned, room);
+  const pools = isTracked ? poolsFor(claim, className, lookup) : null;
+  const poolTerms = termsOfPools(pools);
+  addSupply(resolving, claim, { free, pools, provisions: provisioned !== null });
+  draft.roomTerms = [...draft.roomTerms, poolTerms === null ? null : provisioned];
+  const places = provisioned === null || poolTerms === null
+    ? provisioned
+    : bothTerms(provisioned, poolTerms);
   const made = places === null || selected === undefined
     ? places
     : bothTerms(places, [nodeTerm(selected)]);

@@ -5,7 +5,14 @@
  */
 import type { KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
-import { findResource, namespaces, nodes, podGroups, pods } from "../api/resources.ts";
+import {
+  disruptionBudgets,
+  namespaces,
+  nodes,
+  podGroups,
+  pods,
+  services,
+} from "../api/resources.ts";
 import { equalJson } from "../api/json_values.ts";
 import type { Node, Pod, PodDisruptionBudget, PodGroup, Selecting } from "../api/types.ts";
 import type { Change } from "../client/informer.ts";
@@ -18,7 +25,7 @@ import { labelsOf } from "./metrics/pod_event.ts";
 import type { SchedulerMetrics } from "./metrics/scheduler_metrics.ts";
 import { PodEncoder } from "./pod_encoder.ts";
 import type { PolicyQueue } from "./policy/plan_queue.ts";
-import { SELECTING, selectorsOf } from "./selectors.ts";
+import { CONTROLLERS, selectorsOf } from "./spread_selector.ts";
 import { NodeStorage } from "./storage/node_storage.ts";
 import { StorageWatch } from "./storage/storage_watch.ts";
 import type { VolumeBinder } from "./volume_binder.ts";
@@ -61,17 +68,17 @@ export class EventHandlers {
     const { clock, devices } = this.#sources;
     this.#on<KubeObject>(namespaces, (change) => this.#observeNamespace(change));
     this.#on<Node>(nodes, (change) => this.#observeNode(change));
-    this.#on<PodDisruptionBudget>(
-      findResource("policy", "v1", "poddisruptionbudgets"),
-      (change) => this.#observeBudget(change),
-    );
+    this.#on<PodDisruptionBudget>(disruptionBudgets, (change) => this.#observeBudget(change));
     this.#on<PodGroup>(podGroups, (change) => this.#observeGroup(change));
-    for (const resource of SELECTING) {
+    for (const resource of [services, ...CONTROLLERS]) {
       this.#on<Selecting>(resource, (change) => this.#observeSelecting(change));
     }
     for (const [resource, observe] of this.#storage.handlers()) this.#on(resource, observe);
     for (const [resource, nodesOf] of this.#nodeStorage.sources()) {
-      this.#on(resource, ({ object }) => nodesOf(object).flatMap((name) => this.#relook(name)));
+      this.#on(
+        resource,
+        ({ object }) => nodesOf(object).flatMap((name) => this.#refreshNode(name)),
+      );
     }
     const notify = (event: ClusterEvent) => this.#scheduler.notify(event, clock.nowMillis());
     const sink = { ledger: this.#scheduler.devices, notify };
@@ -97,12 +104,10 @@ export class EventHandlers {
     for (const event of events) this.#scheduler.notify(event, nowMillis);
   }
 
-  /** @param resource undefined if the API does not serve it. */
   #on<T extends KubeObject>(
-    resource: Resource | undefined,
+    resource: Resource,
     observe: (change: Change<T>) => readonly string[] | void,
   ): void {
-    if (resource === undefined) return;
     const handle = (changes: readonly Change<T>[]) => {
       const started = this.#sources.metrics.now();
       const labels: string[] = [];
@@ -125,7 +130,7 @@ export class EventHandlers {
    * Another object changed properties of the node.
    * @returns as `#observeNode`
    */
-  #relook(name: string): readonly string[] {
+  #refreshNode(name: string): readonly string[] {
     const object = this.#sources.informers.of<Node>(nodes).lister.get({ name });
     return object === undefined ? [] : this.#observeNode({ type: "add", object });
   }

@@ -100,7 +100,7 @@ export class PodReporter {
    * Publishes the planned nodes of pods that wait for resources, for cluster autoscalers. A failure
    * does not prevent the binding.
    */
-  async announcePlaces(
+  async announceNodes(
     placed: readonly { readonly entry: { readonly pod: PodRow }; readonly nodeName: string }[],
   ): Promise<void> {
     const reports = placed.flatMap(({ entry: { pod }, nodeName }) => {
@@ -150,12 +150,12 @@ export class PodReporter {
       message: truncateNote(message),
     });
     const staying = victims.filter(({ terminating }) => !terminating);
-    const evictions = staying.map((victim) => this.#eviction(victim, schedulerName));
+    const evictions = staying.map((victim) => this.#eviction(victim, preemptedBy(schedulerName)));
     const wanted = { type: "PodScheduled", status: "False", reason, message } as const;
     const own = this.#report(pod, wanted, nominatedNode);
     const statuses = [
       ...own === null ? [] : [own],
-      ...displaced.flatMap((one) => this.#unpromise(one)),
+      ...displaced.flatMap((one) => this.#clearNomination(one)),
     ];
     if (evictions.length + statuses.length === 0) return;
     const outcomes = await this.#client.reportMany([...statuses, ...evictions]);
@@ -190,8 +190,7 @@ export class PodReporter {
   async evict(evictions: readonly Eviction[]): Promise<readonly (Error | null)[]> {
     const outcomes = await this.#client.reportMany(evictions.map((it) => {
       const message = `${it.schedulerName}: ${it.message}`;
-      const wanted = { ...preemptedBy(it.schedulerName), message };
-      return { ...nameOf(it.pod), ...this.#plan(it.pod, wanted, null), evicts: true };
+      return this.#eviction(it.pod, { ...preemptedBy(it.schedulerName), message });
     })).catch((error: unknown) => {
       if (!(error instanceof ApiError)) throw error;
       return evictions.map(() => error);
@@ -204,8 +203,7 @@ export class PodReporter {
     return outcomes.map((outcome) => isMissing(outcome) ? null : outcome);
   }
 
-  #eviction(victim: PodRow, schedulerName: string): PodReport {
-    const wanted = preemptedBy(schedulerName);
+  #eviction(victim: PodRow, wanted: WantedCondition): PodReport {
     return { ...nameOf(victim), ...this.#plan(victim, wanted, null), evicts: true };
   }
 
@@ -231,7 +229,7 @@ export class PodReporter {
   }
 
   /** Clears the nominated node of a pod, if the API server has it. */
-  #unpromise(pod: PodRow): readonly PodReport[] {
+  #clearNomination(pod: PodRow): readonly PodReport[] {
     const isKnown = Boolean(this.lookUp(pod)?.status?.nominatedNodeName);
     return isKnown ? [{ ...nameOf(pod), nominatedNodeName: "", evicts: false }] : [];
   }

@@ -15,11 +15,12 @@ import type { Action, SchedulerConfig } from "../../scheduler/mod.ts";
 import {
   type BindAction,
   type BindingBatch,
+  type Preparation,
+  type RejectAction,
   toBindingBatches,
   WaitingBatches,
 } from "./binding/binding_batches.ts";
 import { createPreparation } from "./binding/preparation.ts";
-import type { Preparation } from "./binding/binding_batches.ts";
 import { DeviceBinder } from "./devices/device_binder.ts";
 import { DeviceWatch } from "./devices/device_watch.ts";
 import { ExtenderCalls } from "./extenders/extender_calls.ts";
@@ -29,7 +30,11 @@ import type { SchedulerDocument } from "./config/effective.ts";
 import { publishConfiguration } from "./config/published.ts";
 import type { Pod, PodGroup } from "../api/types.ts";
 import { podResourceLines } from "./metrics/pod_resources.ts";
-import { SchedulerMetrics, UnusedMetrics } from "./metrics/scheduler_metrics.ts";
+import {
+  type AttemptResult,
+  SchedulerMetrics,
+  UnusedMetrics,
+} from "./metrics/scheduler_metrics.ts";
 import type { ClusterPolicy } from "./policy/cluster_policy.ts";
 import { startPolicy } from "./policy/follow_policy.ts";
 import { QueueRunner, WITH_EXTENDERS } from "./policy/run_queue.ts";
@@ -38,6 +43,7 @@ import { PodReporter } from "./pod_reporter.ts";
 import { EventHandlers } from "./event_handlers.ts";
 import { VolumeBinder } from "./volume_binder.ts";
 import { runAs } from "../machine/turns/current_work.ts";
+import type { SchedulerLog } from "./scheduler_log.ts";
 
 /** Number of decisions between two reads of the clock. */
 const CHUNK = 32;
@@ -48,15 +54,8 @@ const BATCH = 512;
 const PLANNING = { component: "scheduler", object: "" };
 const BINDER = 'running Bind plugin "DefaultBinder"';
 
-type RejectAction = Action & { readonly kind: "reject" };
-
-export type SchedulerLog = (message: string, fields: Readonly<Record<string, unknown>>) => void;
-
 /** Called with the result of an attempt to schedule a pod, and its duration in milliseconds. */
-export type AttemptObserver = (
-  result: "scheduled" | "unschedulable" | "error",
-  millis: number,
-) => void;
+export type AttemptObserver = (result: AttemptResult, millis: number) => void;
 
 export interface KubeSchedulerOptions {
   readonly client: Client;
@@ -239,7 +238,7 @@ class Runner implements RunningKubeScheduler {
   #plan(): void {
     if (this.#stopped) return;
     const startedMillis = this.#clock.nowMillis();
-    this.#settleCohorts(startedMillis);
+    this.#settleBatches(startedMillis);
     this.#handlers.encodeChanged(startedMillis);
     this.#queue?.follow();
     this.#metrics.sample(this.scheduler, startedMillis);
@@ -289,7 +288,7 @@ class Runner implements RunningKubeScheduler {
   }
 
   /** Binds the batches that are ready, and reverts those that failed. */
-  #settleCohorts(nowMillis: number): void {
+  #settleBatches(nowMillis: number): void {
     const { complete, failed } = this.#waiting.settle(nowMillis);
     for (const { actions, startedMillis } of complete) {
       this.#metrics.passed(actions, { point: "PreBind", millis: nowMillis - startedMillis });
@@ -351,9 +350,9 @@ class Runner implements RunningKubeScheduler {
     });
   }
 
-  /** Prepares volumes and devices of scheduled pods; afterwards `#settleCohorts` continues. */
+  /** Prepares volumes and devices of scheduled pods; afterwards `#settleBatches` continues. */
   async #prepare(batch: BindingBatch): Promise<void> {
-    await this.#reporter.announcePlaces(batch.actions);
+    await this.#reporter.announceNodes(batch.actions);
     await this.#waiting.start(batch);
     this.#wake(0);
   }

@@ -3,6 +3,9 @@
  * Source: Kubernetes v1.36 scheduler helper DefaultSelector.
  */
 import type { LabelSelector } from "../api/meta.ts";
+import type { Resource } from "../api/resource.ts";
+import { replicaSets, replicationControllers, services, statefulSets } from "../api/resources.ts";
+import type { InformerSet } from "../client/informer_set.ts";
 import type { Requirement } from "../../scheduler/mod.ts";
 import { encodeLabelMap, encodeSelector } from "./encode.ts";
 import type { Pod, Selecting } from "../api/types.ts";
@@ -11,6 +14,19 @@ import type { Pod, Selecting } from "../api/types.ts";
 export interface Selectors {
   services(namespace: string): readonly Selecting[];
   controller(kind: string, place: { namespace: string; name: string }): Selecting | undefined;
+}
+
+/** The controllers whose selectors count. */
+export const CONTROLLERS: readonly Resource[] = [replicationControllers, replicaSets, statefulSets];
+
+export function selectorsOf(informers: InformerSet): Selectors {
+  const listerOf = (resource: Resource) => informers.of<Selecting>(resource).lister;
+  const listers = new Map(CONTROLLERS.map((resource) => [resource.kind, listerOf(resource)]));
+  const serviceLister = listerOf(services);
+  return {
+    services: (namespace) => serviceLister.list(namespace),
+    controller: (kind, place) => listers.get(kind)?.get(place),
+  };
 }
 
 type LabelMap = Readonly<Record<string, string>>;

@@ -2,10 +2,14 @@
  * Binds the claims of a placed pod to volumes before the pod is bound.
  * Source: the PreBind step of the Kubernetes v1.36 scheduler plugin VolumeBinding.
  */
-import type { KubeObject } from "../api/meta.ts";
 import { compareQuantities } from "../api/quantity.ts";
-import type { Resource } from "../api/resource.ts";
-import { findResource } from "../api/resources.ts";
+import {
+  csiDrivers,
+  csiStorageCapacities,
+  persistentVolumeClaims,
+  persistentVolumes,
+  storageClasses,
+} from "../api/resources.ts";
 import type { Client } from "../client/client.ts";
 import type { InformerSet } from "../client/informer_set.ts";
 import { compareResourceVersions } from "../client/lister.ts";
@@ -28,15 +32,6 @@ import type { Pod } from "../api/types.ts";
 const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
 const MERGE = "application/merge-patch+json";
 
-/** The resources for resolving claims, as far as the API serves them. */
-export const VOLUME_RESOURCES = {
-  claims: findResource("", "v1", "persistentvolumeclaims"),
-  volumes: findResource("", "v1", "persistentvolumes"),
-  classes: findResource("storage.k8s.io", "v1", "storageclasses"),
-  drivers: findResource("storage.k8s.io", "v1", "csidrivers"),
-  capacities: findResource("storage.k8s.io", "v1", "csistoragecapacities"),
-} as const;
-
 export class VolumeBinder {
   readonly #client: Client;
   readonly #lookup: VolumeLookup;
@@ -44,21 +39,19 @@ export class VolumeBinder {
   readonly #requested = new Map<string, Map<string, string>>();
 
   constructor(client: Client, informers: InformerSet) {
-    const listerOf = <T extends KubeObject>(resource: Resource | undefined) =>
-      resource && informers.of<T>(resource).lister;
-    const claims = listerOf<Claim>(VOLUME_RESOURCES.claims);
-    const volumes = listerOf<PersistentVolume>(VOLUME_RESOURCES.volumes);
-    const classes = listerOf<StorageClass>(VOLUME_RESOURCES.classes);
-    const drivers = listerOf<CsiDriver>(VOLUME_RESOURCES.drivers);
-    const capacities = listerOf<StorageCapacity>(VOLUME_RESOURCES.capacities);
+    const claims = informers.of<Claim>(persistentVolumeClaims).lister;
+    const volumes = informers.of<PersistentVolume>(persistentVolumes).lister;
+    const classes = informers.of<StorageClass>(storageClasses).lister;
+    const drivers = informers.of<CsiDriver>(csiDrivers).lister;
+    const capacities = informers.of<StorageCapacity>(csiStorageCapacities).lister;
     this.#client = client;
     this.#lookup = {
-      claim: (namespace, name) => claims?.get({ namespace, name }),
-      volume: (name) => volumes?.get({ name }),
-      volumes: () => volumes?.list() ?? [],
-      storageClass: (name) => classes?.get({ name }),
-      driver: (name) => drivers?.get({ name }),
-      capacities: () => capacities?.list() ?? [],
+      claim: (namespace, name) => claims.get({ namespace, name }),
+      volume: (name) => volumes.get({ name }),
+      volumes: () => volumes.list(),
+      storageClass: (name) => classes.get({ name }),
+      driver: (name) => drivers.get({ name }),
+      capacities: () => capacities.list(),
     };
   }
 
@@ -128,7 +121,7 @@ export class VolumeBinder {
     const { namespace, name } = claim.metadata;
     const body = { metadata: { annotations: { [SELECTED_NODE]: nodeName } } };
     const target = { namespace, name: name! };
-    return await this.#client.patch(VOLUME_RESOURCES.claims!, target, { type: MERGE, body });
+    return await this.#client.patch(persistentVolumeClaims, target, { type: MERGE, body });
   }
 
   async #reserveVolume(volume: PersistentVolume, claim: Claim): Promise<void> {
@@ -140,6 +133,6 @@ export class VolumeBinder {
     const metadata = { resourceVersion, annotations: { [BOUND_BY_CONTROLLER]: "yes" } };
     const body = { metadata, spec: { claimRef } };
     const target = { name: volume.metadata.name! };
-    await this.#client.patch(VOLUME_RESOURCES.volumes!, target, { type: MERGE, body });
+    await this.#client.patch(persistentVolumes, target, { type: MERGE, body });
   }
 }

@@ -7,6 +7,7 @@ import { ApiError } from "../../api/status.ts";
 import type { Action } from "../../../scheduler/mod.ts";
 
 export type BindAction = Action & { readonly kind: "bind" };
+export type RejectAction = Action & { readonly kind: "reject" };
 
 /** A reason other than an API error why a pod can't be bound to its node. */
 export class BindingFault extends Error {}
@@ -40,7 +41,7 @@ export interface BindingBatch {
   /** Uids of pods whose preparation has started and is not complete. */
   readonly waiting: Set<string>;
   /** Number of calls of `start` in progress. */
-  underWay: number;
+  inProgress: number;
   error: Error | null;
 }
 
@@ -71,7 +72,7 @@ export function toBindingBatches(
     due: preparation.timeouts(members[0]).map((millis) => nowMillis + millis)
       .sort((a, b) => a - b),
     waiting: new Set<string>(),
-    underWay: 0,
+    inProgress: 0,
     error: null,
   }));
   return { free, batches };
@@ -104,7 +105,7 @@ export class WaitingBatches {
     this.#waiting.add(batch);
     const needing = batch.actions.filter((action) => this.#preparation.needs(action));
     for (const { entry } of needing) batch.waiting.add(entry.pod.uid);
-    batch.underWay = needing.length;
+    batch.inProgress = needing.length;
     await Promise.all(needing.map(async (action) => {
       try {
         await this.#preparation.start(action);
@@ -112,7 +113,7 @@ export class WaitingBatches {
         if (!(error instanceof ApiError || error instanceof BindingFault)) throw error;
         batch.error ??= error;
       } finally {
-        batch.underWay--;
+        batch.inProgress--;
       }
     }));
   }
@@ -124,7 +125,7 @@ export class WaitingBatches {
     const complete: BindingBatch[] = [];
     const failed: BindingBatch[] = [];
     for (const batch of this.#waiting) {
-      if (batch.underWay > 0) continue;
+      if (batch.inProgress > 0) continue;
       if (batch.error === null) this.#check(batch, nowMillis);
       if (batch.error === null && batch.waiting.size > 0) continue;
       this.#waiting.delete(batch);

@@ -26,23 +26,17 @@ function waitsForVolumes({ entry }: BindAction): boolean {
   return entry.pod.template.spec.volumes.waitingTerms.length > 0;
 }
 
-/** Adds the name of the plugin to errors. */
-async function step(plugin: string, work: Promise<unknown>): Promise<void> {
-  try {
-    await work;
-  } catch (error) {
-    if (!(error instanceof ApiError || error instanceof BindingFault)) throw error;
-    throw new BindingFault(`running PreBind plugin "${plugin}": ${error.message}`);
-  }
+/** Throws an error again, with the name of the plugin. */
+function failIn(plugin: string, error: unknown): never {
+  if (!(error instanceof ApiError || error instanceof BindingFault)) throw error;
+  throw new BindingFault(`running PreBind plugin "${plugin}": ${error.message}`);
 }
 
-/** The same for a synchronous check. */
-function look<T>(plugin: string, work: () => T): T {
+function checkIn(plugin: string, check: () => boolean): boolean {
   try {
-    return work();
+    return check();
   } catch (error) {
-    if (!(error instanceof BindingFault)) throw error;
-    throw new BindingFault(`running PreBind plugin "${plugin}": ${error.message}`);
+    failIn(plugin, error);
   }
 }
 
@@ -79,26 +73,29 @@ export function createPreparation(
   }
 
   const devicesReady = ({ entry: { pod, profile } }: BindAction): boolean =>
-    look("DynamicResources", () => devices.readinessOf(pod, profile.deviceTimeoutMs) === "ready");
+    checkIn(
+      "DynamicResources",
+      () => devices.readinessOf(pod, profile.deviceTimeoutMs) === "ready",
+    );
 
   return {
     needs: (action) => waitsForVolumes(action) || usesDevices(action),
     async start(action) {
       const node = nodeOf(action);
       const pod = podOf(action);
-      if (waitsForVolumes(action)) await step("VolumeBinding", volumes.reserve(pod, node));
-      await step("DynamicResources", bindClaims(action));
+      if (waitsForVolumes(action)) {
+        await volumes.reserve(pod, node).catch((error) => failIn("VolumeBinding", error));
+      }
+      await bindClaims(action).catch((error) => failIn("DynamicResources", error));
       if (!devicesReady(action)) announceWait(action);
     },
     isComplete(action, waitedMillis) {
       const { pod: { uid }, profile: { bindTimeoutMs } } = action.entry;
       const pod = podOf(action);
-      const areBound = look("VolumeBinding", () => volumes.isComplete(pod, nodeOf(action)));
+      const areBound = checkIn("VolumeBinding", () => volumes.isComplete(pod, nodeOf(action)));
       if (areBound) volumes.forget(uid);
       if (!areBound && waitedMillis >= bindTimeoutMs) {
-        throw new BindingFault(
-          'running PreBind plugin "VolumeBinding": timed out waiting for volumes to be bound',
-        );
+        failIn("VolumeBinding", new BindingFault("timed out waiting for volumes to be bound"));
       }
       return devicesReady(action) && areBound;
     },

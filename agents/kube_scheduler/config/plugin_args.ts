@@ -184,7 +184,6 @@ const devicesArgs = z.strictObject({
     .optional(),
 }).transform(({ bindingTimeout }) => ({ bindTimeoutMs: bindingTimeout }));
 
-/** By plugin. */
 const gpuShareArgs = z.strictObject({
   ...header,
   selection: z.enum(["best", "worst", "random", "leastFragmentation"]).optional(),
@@ -202,6 +201,7 @@ const gpuFragmentationArgs = z.strictObject({
   })).optional(),
 });
 
+/** By plugin. */
 export const ARGS = {
   NodeAffinity: nodeAffinityArgs,
   NodeResourcesFit: fitArgs,

@@ -7,13 +7,12 @@ import { ApiError } from "../../api/status.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Client } from "../../client/client.ts";
 import type { SchedulerDocument } from "./effective.ts";
+import { retryOnConflict } from "../retry_on_conflict.ts";
 
 const LEASE = { namespace: "kube-system", name: "kube-scheduler" };
 const ANNOTATION = "balsa.dev/scheduler-configuration";
 /** The file name of its custom policy, or the name of a built-in one. */
 const POLICY = "balsa.dev/scheduler-policy";
-/** Attempts to update the Lease, which the leader also renews. */
-const TRIES = 5;
 
 type ReadingClient = Pick<Client, "get">;
 
@@ -30,22 +29,16 @@ export async function publishConfiguration(
     [ANNOTATION]: JSON.stringify(document),
     ...policy && { [POLICY]: policy.split("/").at(-1)! },
   };
-  for (let left = TRIES;; left--) {
-    try {
-      const lease = await readLease(client);
-      const { [POLICY]: before, ...others } = lease?.metadata.annotations ?? {};
-      const annotations: Record<string, string> = { ...others, ...own };
-      if (lease === null) await client.create(leases, { metadata: { ...LEASE, annotations } });
-      else if (others[ANNOTATION] !== own[ANNOTATION] || before !== annotations[POLICY]) {
-        await client.update(leases, { ...lease, metadata: { ...lease.metadata, annotations } });
-      }
-      return;
-    } catch (error) {
-      const isRace = error instanceof ApiError &&
-        (error.reason === "Conflict" || error.reason === "AlreadyExists");
-      if (!isRace || left <= 1) throw error;
+  // The leader also renews the Lease.
+  await retryOnConflict(async () => {
+    const lease = await readLease(client);
+    const { [POLICY]: before, ...others } = lease?.metadata.annotations ?? {};
+    const annotations: Record<string, string> = { ...others, ...own };
+    if (lease === null) await client.create(leases, { metadata: { ...LEASE, annotations } });
+    else if (others[ANNOTATION] !== own[ANNOTATION] || before !== annotations[POLICY]) {
+      await client.update(leases, { ...lease, metadata: { ...lease.metadata, annotations } });
     }
-  }
+  });
 }
 
 /** @returns a KubeSchedulerConfiguration as text, undefined if none is published or readable. */

@@ -23,10 +23,10 @@ import type {
 import { BindingFault } from "../binding/binding_batches.ts";
 import { Counter } from "../metrics/series.ts";
 import { encodeClaim, FOR_EXTENDED, formatAllocation, readinessOf } from "./encode_claims.ts";
+import { retryOnConflict } from "../retry_on_conflict.ts";
 
 const FINALIZER = "resource.kubernetes.io/delete-protection";
 const STRATEGIC = "application/strategic-merge-patch+json";
-const MAX_ATTEMPTS = 5;
 
 export class DeviceBinder {
   readonly #client: Client;
@@ -116,38 +116,27 @@ export class DeviceBinder {
   }
 
   async #remove(key: string): Promise<void> {
-    const [namespace, name] = key.split("/");
-    const target = { namespace, name };
-    for (let attempt = 1;; attempt++) {
-      try {
-        const claim = await this.#client.get<ResourceClaim>(resourceClaims, target);
-        const finalizers = claim.metadata.finalizers?.filter((it) => it !== FINALIZER);
-        const metadata = { ...claim.metadata, finalizers };
-        await this.#client.update(resourceClaims, { ...claim, metadata });
-        await this.#client.delete(resourceClaims, target);
-        return;
-      } catch (error) {
-        if (!(error instanceof ApiError)) throw error;
-        if (error.reason === "NotFound") return;
-        if (error.reason !== "Conflict" || attempt === MAX_ATTEMPTS) throw error;
-      }
-    }
+    const target = targetOf(key);
+    await retryOnConflict(async () => {
+      const claim = await this.#client.get<ResourceClaim>(resourceClaims, target);
+      const finalizers = claim.metadata.finalizers?.filter((it) => it !== FINALIZER);
+      const metadata = { ...claim.metadata, finalizers };
+      await this.#client.update(resourceClaims, { ...claim, metadata });
+      await this.#client.delete(resourceClaims, target);
+    }).catch((error) => {
+      if (!(error instanceof ApiError && error.reason === "NotFound")) throw error;
+    });
   }
 
-  async #bind(pod: PodRow, binding: ClaimBinding): Promise<void> {
-    const [namespace, name] = binding.key.split("/");
-    for (let attempt = 1;; attempt++) {
-      const claim = attempt === 1
-        ? this.#claims.get({ namespace, name })
-        : await this.#client.get<ResourceClaim>(resourceClaims, { namespace, name });
+  #bind(pod: PodRow, binding: ClaimBinding): Promise<void> {
+    const target = targetOf(binding.key);
+    return retryOnConflict(async (isFirst) => {
+      const claim = isFirst
+        ? this.#claims.get(target)
+        : await this.#client.get<ResourceClaim>(resourceClaims, target);
       if (claim === undefined) throw new BindingFault(`claim ${binding.key} no longer exists`);
-      try {
-        return await this.#write(claim, pod, binding);
-      } catch (error) {
-        const isStale = error instanceof ApiError && error.reason === "Conflict";
-        if (!isStale || attempt === MAX_ATTEMPTS) throw error;
-      }
-    }
+      await this.#write(claim, pod, binding);
+    });
   }
 
   async #write(claim: ResourceClaim, pod: PodRow, binding: ClaimBinding): Promise<void> {
@@ -198,14 +187,13 @@ export class DeviceBinder {
   readinessOf(pod: PodRow, timeoutMs: number): "ready" | "waiting" {
     const made = this.#made.get(pod);
     for (const key of [...pod.template.spec.devices.claims, ...made === undefined ? [] : [made]]) {
-      const [namespace, name] = key.split("/");
-      const claim = this.#claims.get({ namespace, name });
+      const claim = this.#claims.get(targetOf(key));
       if (claim?.status?.allocation === undefined) continue;
       const { isReady, failure, allocatedMs } = readinessOf(claim);
       if (failure !== "") throw new BindingFault(failure);
       if (isReady) continue;
       if (allocatedMs !== null && allocatedMs + timeoutMs < this.#clock.nowMillis()) {
-        throw new BindingFault(`device binding timeout: claim=${name}`);
+        throw new BindingFault(`device binding timeout: claim=${claim.metadata.name}`);
       }
       return "waiting";
     }
@@ -218,14 +206,13 @@ export class DeviceBinder {
    */
   unreserve(pod: PodRow, key: string): Promise<void> {
     return this.#afterOthers(key, async () => {
-      const [namespace, name] = key.split("/");
-      const claim = this.#claims.get({ namespace, name });
+      const claim = this.#claims.get(targetOf(key));
       if (claim === undefined) return;
       const body = {
         metadata: { uid: claim.metadata.uid },
         status: { reservedFor: [{ $patch: "delete", uid: pod.uid }] },
       };
-      const target = { namespace, name, subresource: "status" };
+      const target = { ...targetOf(key), subresource: "status" };
       await this.#client.patch(resourceClaims, target, { type: STRATEGIC, body })
         .catch(ignoreStale);
     });
@@ -237,8 +224,7 @@ export class DeviceBinder {
    */
   deallocate(key: string): Promise<void> {
     return this.#afterOthers(key, async () => {
-      const [namespace, name] = key.split("/");
-      const claim = this.#claims.get({ namespace, name });
+      const claim = this.#claims.get(targetOf(key));
       if (claim?.metadata.annotations?.[FOR_EXTENDED] === "true") return this.#remove(key);
       if (claim?.status?.allocation === undefined) return;
       const { allocation: _, reservedFor: __, devices: ___, ...status } = claim.status;
@@ -256,6 +242,11 @@ export class DeviceBinder {
     this.#writing.set(key, settled);
     return own;
   }
+}
+
+function targetOf(key: string): { readonly namespace: string; readonly name: string } {
+  const [namespace, name] = key.split("/");
+  return { namespace, name };
 }
 
 /** A claim for the extended resources of a pod, which owns the claim. */

@@ -53,25 +53,17 @@ function byDomain<T>(
   entries: Readonly<Record<string, T>>,
   valueOf: (entry: T) => Value,
 ): ByDomain {
-  const domains = new Map<string, Map<string, T>>();
-  for (const [name, entry] of Object.entries(entries)) {
-    const [domain, own] = splitName(name, driver);
-    const known = domains.get(domain);
-    if (known === undefined) domains.set(domain, new Map([[own, entry]]));
-    else known.set(own, entry);
+  const domains = new Map<string, LazyMap>();
+  const grouped = Map.groupBy(Object.keys(entries), (name) => splitName(name, driver)[0]);
+  for (const [domain, names] of grouped) {
+    const own = new Map(names.map((name) => [splitName(name, driver)[1], entries[name]]));
+    domains.set(domain, new LazyMap([...own.keys()], (name) => valueOf(own.get(name)!)));
   }
-  return new ByDomain(
-    new Map([...domains].map(([domain, own]) =>
-      [
-        domain,
-        new LazyMap([...own.keys()], (name) => valueOf(own.get(name)!)),
-      ] as const
-    )),
-  );
+  return new ByDomain(domains);
 }
 
 /** The variable `device`. */
-export function deviceValue(driver: string, device: Device): Record<string, unknown> {
+function deviceValue(driver: string, device: Device): Record<string, unknown> {
   const { attributes = {}, capacity = {}, allowMultipleAllocations = false } = device;
   return {
     driver,
@@ -99,14 +91,14 @@ export class DeviceSelector {
   }
 
   readonly matches: DeviceMatcher = (row, selector) => {
-    let responses = this.#results.get(row);
-    if (responses === undefined) this.#results.set(row, responses = new Map());
-    let response = responses.get(selector);
-    if (response === undefined) responses.set(selector, response = this.#ask(row, selector));
-    return response;
+    let results = this.#results.get(row);
+    if (results === undefined) this.#results.set(row, results = new Map());
+    let result = results.get(selector);
+    if (result === undefined) results.set(selector, result = this.#evaluate(row, selector));
+    return result;
   };
 
-  #ask(row: DeviceRow, selector: string): boolean | string {
+  #evaluate(row: DeviceRow, selector: string): boolean | string {
     const program = this.#program(selector);
     if (typeof program === "string") return `CEL compile error: ${program}`;
     const device = this.#values.get(row);

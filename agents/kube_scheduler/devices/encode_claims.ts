@@ -30,22 +30,22 @@ import { conditionsOf, selectorsOf, termsOf } from "./encode_devices.ts";
 
 function encodeAlternative(
   name: string,
-  ask: ExactDeviceRequest | DeviceSubRequest,
+  wanted: ExactDeviceRequest | DeviceSubRequest,
 ): Alternative {
   return {
     name,
-    className: ask.deviceClassName,
-    selectors: selectorsOf(ask.selectors),
-    mode: ask.allocationMode === "All" ? "All" : "ExactCount",
-    count: Number(ask.count ?? 1),
-    adminAccess: "adminAccess" in ask && ask.adminAccess === true,
-    tolerations: (ask.tolerations ?? []).map((it) => ({
+    className: wanted.deviceClassName,
+    selectors: selectorsOf(wanted.selectors),
+    mode: wanted.allocationMode === "All" ? "All" : "ExactCount",
+    count: Number(wanted.count ?? 1),
+    adminAccess: "adminAccess" in wanted && wanted.adminAccess === true,
+    tolerations: (wanted.tolerations ?? []).map((it) => ({
       key: it.key ?? "",
       operator: it.operator ?? "",
       value: it.value ?? "",
       effect: it.effect ?? "",
     })),
-    capacities: consumptionIn(ask.capacity?.requests),
+    capacities: consumptionIn(wanted.capacity?.requests),
   };
 }
 
@@ -56,7 +56,7 @@ function consumptionIn(amounts: Readonly<Record<string, string | number>> = {}):
 function encodeRequest({ name, exactly, firstAvailable }: DeviceRequest): RequestRow {
   const alternatives = exactly !== undefined
     ? [encodeAlternative(name, exactly)]
-    : (firstAvailable ?? []).map((ask) => encodeAlternative(`${name}/${ask.name}`, ask));
+    : (firstAvailable ?? []).map((wanted) => encodeAlternative(`${name}/${wanted.name}`, wanted));
   return { name, alternatives, isList: exactly === undefined };
 }
 
@@ -64,9 +64,9 @@ function encodeRequest({ name, exactly, firstAvailable }: DeviceRequest): Reques
 function unsupportedIn({ spec }: ResourceClaim): string {
   const { requests, constraints = [] } = spec.devices ?? {};
   for (const { name, exactly, firstAvailable = [] } of requests ?? []) {
-    const asks = exactly === undefined ? firstAvailable : [exactly];
-    if (asks.length === 0) return `request ${name}: unknown request type`;
-    for (const { selectors = [], allocationMode } of asks) {
+    const alternatives = exactly === undefined ? firstAvailable : [exactly];
+    if (alternatives.length === 0) return `request ${name}: unknown request type`;
+    for (const { selectors = [], allocationMode } of alternatives) {
       const empty = selectors.findIndex(({ cel }) => cel === undefined);
       if (empty >= 0) return `request ${name}, selector #${empty}: CEL expression empty`;
       if (!["All", "ExactCount", undefined].includes(allocationMode)) {
@@ -157,13 +157,13 @@ export function encodeClaim(claim: ResourceClaim): ClaimRow {
 }
 
 /** The selected alternative of each request of a claim, with its specification. */
-function chosenAsks({ spec }: ResourceClaim, { devices }: Allocation) {
+function chosenAlternatives({ spec }: ResourceClaim, { devices }: Allocation) {
   return (spec.devices?.requests ?? []).flatMap(({ name, exactly, firstAvailable = [] }) => {
-    if (exactly !== undefined) return [{ name, parent: name, ask: exactly }];
+    if (exactly !== undefined) return [{ name, parent: name, wanted: exactly }];
     const sub = firstAvailable.find((it) =>
       devices.some((d) => d.request === `${name}/${it.name}`)
     );
-    return sub === undefined ? [] : [{ name: `${name}/${sub.name}`, parent: name, ask: sub }];
+    return sub === undefined ? [] : [{ name: `${name}/${sub.name}`, parent: name, wanted: sub }];
   });
 }
 
@@ -176,18 +176,13 @@ function configOf(
   allocation: Allocation,
   classOf: (name: string) => DeviceClass | undefined,
 ): DeviceAllocationConfiguration[] {
-  const chosen = chosenAsks(claim, allocation);
-  const byClass = new Map<string, string[]>();
-  for (const { name, ask: { deviceClassName } } of chosen) {
-    const names = byClass.get(deviceClassName);
-    if (names === undefined) byClass.set(deviceClassName, [name]);
-    else names.push(name);
-  }
-  const ofClasses = [...byClass].flatMap(([name, requests]) =>
+  const chosen = chosenAlternatives(claim, allocation);
+  const byClass = Map.groupBy(chosen, ({ wanted }) => wanted.deviceClassName);
+  const ofClasses = [...byClass].flatMap(([name, users]) =>
     (classOf(name)?.spec.config ?? []).map((config) => ({
       ...config,
       source: "FromClass" as const,
-      requests,
+      requests: users.map(({ name }) => name),
     }))
   );
   const ofClaim = (claim.spec.devices?.config ?? []).filter(({ requests = [] }) =>
@@ -220,18 +215,16 @@ export function formatAllocation(
   allocation: Allocation,
   { classOf, newShareId }: AllocationParts,
 ): AllocationResult {
-  const chosen = chosenAsks(claim, allocation);
+  const chosen = chosenAlternatives(claim, allocation);
   const results = allocation.devices.map(({ adminAccess, share, conditions, ...device }) => {
-    const tolerations = chosen.find(({ name }) => name === device.request)?.ask.tolerations;
-    const { awaited: bindingConditions, failing: bindingFailureConditions } = conditions;
+    const tolerations = chosen.find(({ name }) => name === device.request)?.wanted.tolerations;
+    const { awaited, failing } = conditions;
     return {
       ...device,
       ...(adminAccess ? { adminAccess } : {}),
       ...(tolerations === undefined ? {} : { tolerations }),
-      ...(bindingConditions.length === 0 ? {} : { bindingConditions: [...bindingConditions] }),
-      ...(bindingFailureConditions.length === 0
-        ? {}
-        : { bindingFailureConditions: [...bindingFailureConditions] }),
+      ...(awaited.length === 0 ? {} : { bindingConditions: [...awaited] }),
+      ...(failing.length === 0 ? {} : { bindingFailureConditions: [...failing] }),
       ...(share === null ? {} : { shareID: newShareId() }),
       ...(share === null || share.size === 0 ? {} : { consumedCapacity: formatConsumption(share) }),
     };

@@ -24,12 +24,13 @@ import type {
 import type { ExtenderConfig } from "./extender_config.ts";
 import { ExtenderError, isUnverified } from "./extender_connection.ts";
 import { type ClusterView, HttpExtender } from "./http_extender.ts";
+import type { SchedulerLog } from "../scheduler_log.ts";
 
 export interface ExtenderDeps {
   readonly client: Pick<Client, "bindMany">;
   readonly clock: Clock;
   readonly informers: InformerSet;
-  readonly log: (message: string, fields: Readonly<Record<string, unknown>>) => void;
+  readonly log: SchedulerLog;
   /** The scheduler is created with `verbsOf`, and therefore later. */
   readonly scheduler: () => Scheduler;
   /** Called when the scheduler can continue. */

@@ -12,12 +12,12 @@ import type {
   SchedulerWatch,
   Stopwatch,
 } from "../../../scheduler/mod.ts";
+import type { RejectAction } from "../binding/binding_batches.ts";
 import type { Sample } from "../../runtime/metrics_text.ts";
-import { Counter, exponential, Histogram, readings } from "./series.ts";
+import { Counter, counterLines, exponential, gaugeLines, Histogram } from "./series.ts";
 
 export type AttemptResult = "scheduled" | "unschedulable" | "error";
 type Entry = Action["entry"];
-type RejectAction = Action & { readonly kind: "reject" };
 
 const ATTEMPT_BOUNDS = exponential(0.001, 2, 15);
 const SLI_BOUNDS = exponential(0.01, 2, 20);
@@ -262,36 +262,32 @@ function stateLines({ queue, table, assumedCount }: Scheduler): string[] {
   const { active, backoff, unschedulable, gated } = queue.sizes;
   const pending = { active, backoff, unschedulable, gated };
   return [
-    ...readings({
-      name: "pending_pods",
-      type: "gauge",
-      help: "Pending pods, by queue.",
-    }, labelled("queue", pending)),
-    ...readings({
-      name: "unschedulable_pods",
-      type: "gauge",
-      help: "Unschedulable pods, by the plugins that rejected them last.",
-    }, rejections),
-    ...readings({
-      name: "queue_incoming_pods_total",
-      type: "counter",
-      help: "Pods added to a queue, by queue and event.",
-    }, arrivals),
-    ...readings({
-      name: "queued_entities",
-      type: "gauge",
-      help: "Pending pod groups, and pending pods without a group, by queue.",
-    }, entities),
-    ...readings({
-      name: "queue_incoming_entities_total",
-      type: "counter",
-      help: "Pod groups, and pods without a group, added to a queue, by queue and event.",
-    }, entityArrivals),
-    ...readings({
-      name: "cache_size",
-      type: "gauge",
-      help: "Nodes and assigned pods in the scheduler's cache.",
-    }, labelled("type", cache)),
+    ...gaugeLines("pending_pods", "Pending pods, by queue.", labelled("queue", pending)),
+    ...gaugeLines(
+      "unschedulable_pods",
+      "Unschedulable pods, by the plugins that rejected them last.",
+      rejections,
+    ),
+    ...counterLines(
+      "queue_incoming_pods_total",
+      "Pods added to a queue, by queue and event.",
+      arrivals,
+    ),
+    ...gaugeLines(
+      "queued_entities",
+      "Pending pod groups, and pending pods without a group, by queue.",
+      entities,
+    ),
+    ...counterLines(
+      "queue_incoming_entities_total",
+      "Pod groups, and pods without a group, added to a queue, by queue and event.",
+      entityArrivals,
+    ),
+    ...gaugeLines(
+      "cache_size",
+      "Nodes and assigned pods in the scheduler's cache.",
+      labelled("type", cache),
+    ),
   ];
 }
 

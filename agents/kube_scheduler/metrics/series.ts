@@ -18,14 +18,12 @@ export class Histogram extends series.Histogram {
   }
 }
 
-/** @returns the lines of a metric whose values are stored elsewhere. */
-export function readings(
-  metric: {
-    readonly name: string;
-    readonly type: "counter" | "gauge";
-    readonly help: string;
-  },
-  values: readonly Sample[],
-): string[] {
-  return formatMetric({ ...metric, name: PREFIX + metric.name }, values);
+/** For a gauge whose values are stored elsewhere. */
+export function gaugeLines(name: string, help: string, values: readonly Sample[]): string[] {
+  return formatMetric({ name: PREFIX + name, type: "gauge", help }, values);
+}
+
+/** The same for a counter. */
+export function counterLines(name: string, help: string, values: readonly Sample[]): string[] {
+  return formatMetric({ name: PREFIX + name, type: "counter", help }, values);
 }

@@ -11,8 +11,7 @@ import {
   type SchedulerConfig,
   withGpuShare,
 } from "../../../scheduler/mod.ts";
-
-export type PolicyLog = (message: string, fields: Readonly<Record<string, unknown>>) => void;
+import type { SchedulerLog } from "../scheduler_log.ts";
 
 export interface ClusterPolicy {
   /** A built-in name, or the name of a file without its directory. */
@@ -41,7 +40,7 @@ export const BUILT_IN_POLICIES: readonly string[] = [...BASELINES, ...PLACEMENTS
 const WEIGHT = 1_000_000;
 
 /** @returns undefined if there is none of this name */
-export function builtInPolicy(name: string, log: PolicyLog): ClusterPolicy | undefined {
+export function builtInPolicy(name: string, log: SchedulerLog): ClusterPolicy | undefined {
   if (!BUILT_IN_POLICIES.includes(name)) return undefined;
   const queue = BASELINES.find((it) => it.name === name)?.create() ?? null;
   const policy = fixedPolicy(name, queue, (error) => log(QUEUE_FAILED, { policy: name, error }));

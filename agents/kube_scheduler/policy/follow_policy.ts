@@ -18,7 +18,6 @@ import {
   BUILT_IN_POLICIES,
   builtInPolicy,
   type ClusterPolicy,
-  type PolicyLog,
   QUEUE_FAILED,
   withPlacement,
   withPolicy,
@@ -26,12 +25,13 @@ import {
 import type { Members } from "./process/messages.ts";
 import { type PolicyFile, PolicyProcess } from "./process/policy_process.ts";
 import { checkMembers, remotePlugin, remoteQueuePolicy } from "./process/remote_policy.ts";
+import type { SchedulerLog } from "../scheduler_log.ts";
 
 export interface PolicyOptions {
   /** Of the module, or a built-in name. */
   readonly path: string;
   readonly clock: Clock;
-  readonly log: PolicyLog;
+  readonly log: SchedulerLog;
   /** Time limit for each call. Default: `NODES_MILLIS` and `QUEUE_MILLIS`. */
   readonly deadlineMillis?: number;
 }
@@ -84,7 +84,7 @@ export class FollowedPolicy implements ClusterPolicy {
    * For virtual time, which must not pass during the start. The file is not followed.
    * Errors: throws the reason why the file is not a policy.
    */
-  static startBlocking(file: PolicyFile, log: PolicyLog): FollowedPolicy {
+  static startBlocking(file: PolicyFile, log: SchedulerLog): FollowedPolicy {
     const process = new PolicyProcess(file);
     try {
       return new FollowedPolicy({ path: file.path, log }, checked(process, process.loaded()));
@@ -217,7 +217,7 @@ export async function startPolicy(options: PolicyOptions): Promise<ClusterPolicy
  * For virtual time.
  * @param source as from `checkPolicy`
  */
-export function startPolicyBlocking(source: string | PolicyFile, log: PolicyLog): ClusterPolicy {
+export function startPolicyBlocking(source: string | PolicyFile, log: SchedulerLog): ClusterPolicy {
   return typeof source === "string"
     ? builtInPolicy(source, log)!
     : FollowedPolicy.startBlocking(source, log);

@@ -9,8 +9,9 @@ import type { Pod } from "../../api/types.ts";
 import type { Lister } from "../../client/lister.ts";
 import type { Clock } from "../../machine/clock.ts";
 import type { PodReporter } from "../pod_reporter.ts";
-import type { ClusterPolicy, PolicyLog } from "./cluster_policy.ts";
+import type { ClusterPolicy } from "./cluster_policy.ts";
 import { type Eviction, PolicyQueue } from "./plan_queue.ts";
+import type { SchedulerLog } from "../scheduler_log.ts";
 
 export interface QueueDeps {
   readonly scheduler: Scheduler;
@@ -19,7 +20,7 @@ export interface QueueDeps {
   readonly pods: Lister<Pod>;
   readonly reporter: PodReporter;
   readonly clock: Clock;
-  readonly log: PolicyLog;
+  readonly log: SchedulerLog;
   /** Runs a write in parallel with planning. */
   readonly write: (writing: Promise<void>) => void;
   /** Requests planning. */

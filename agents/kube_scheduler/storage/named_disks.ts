@@ -1,5 +1,5 @@
 /**
- * Disks that pods name themselves, without a claim: those that can't be mounted wherever one likes.
+ * Inline volumes whose disks can conflict with those of other pods on a node.
  * Source: Kubernetes v1.36 scheduler plugin VolumeRestrictions.
  */
 import { NO_VOLUMES } from "../../../scheduler/mod.ts";

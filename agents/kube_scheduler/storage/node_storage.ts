@@ -5,17 +5,12 @@
  */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { findResource } from "../../api/resources.ts";
+import { csiNodes, persistentVolumes, volumeAttachments } from "../../api/resources.ts";
 import type { InformerSet } from "../../client/informer_set.ts";
 import type { Lister } from "../../client/lister.ts";
 import type { DriverVolume } from "../../../scheduler/mod.ts";
 import type { PersistentVolume } from "../encode_volumes.ts";
-import { VOLUME_RESOURCES } from "../volume_binder.ts";
 import type { NodeStorageRow } from "../encode.ts";
-
-export const CSI_NODES = findResource("storage.k8s.io", "v1", "csinodes");
-export const VOLUME_ATTACHMENTS = findResource("storage.k8s.io", "v1", "volumeattachments");
-const { volumes: VOLUMES } = VOLUME_RESOURCES;
 
 /** CSI drivers of a node, with their attach limits. */
 export interface CsiNode extends KubeObject {
@@ -36,7 +31,7 @@ export interface VolumeAttachment extends KubeObject {
 }
 
 /** @returns attach limit per driver; drivers without a limit are absent. */
-export function attachLimitsOf(csiNode: CsiNode | undefined): Record<string, number> {
+function attachLimitsOf(csiNode: CsiNode | undefined): Record<string, number> {
   const limits: Record<string, number> = {};
   for (const { name, allocatable } of csiNode?.spec?.drivers ?? []) {
     if (allocatable?.count !== undefined) limits[name] = allocatable.count;
@@ -71,15 +66,14 @@ const BY_NODE = "node";
 const BY_VOLUME = "volume";
 
 export class NodeStorage {
-  readonly #csiNodes: Lister<CsiNode> | undefined;
-  readonly #attachments: Lister<VolumeAttachment> | undefined;
-  readonly #volumes: Lister<PersistentVolume> | undefined;
+  readonly #csiNodes: Lister<CsiNode>;
+  readonly #attachments: Lister<VolumeAttachment>;
+  readonly #volumes: Lister<PersistentVolume>;
 
   constructor(informers: InformerSet) {
-    this.#csiNodes = CSI_NODES && informers.of<CsiNode>(CSI_NODES).lister;
-    this.#volumes = VOLUMES && informers.of<PersistentVolume>(VOLUMES).lister;
-    if (VOLUME_ATTACHMENTS === undefined) return;
-    const attachments = informers.of<VolumeAttachment>(VOLUME_ATTACHMENTS);
+    this.#csiNodes = informers.of<CsiNode>(csiNodes).lister;
+    this.#volumes = informers.of<PersistentVolume>(persistentVolumes).lister;
+    const attachments = informers.of<VolumeAttachment>(volumeAttachments);
     attachments.addIndex(BY_NODE, ({ spec }) => [spec?.nodeName ?? ""]);
     attachments.addIndex(BY_VOLUME, ({ spec }) => [spec?.source?.persistentVolumeName ?? ""]);
     this.#attachments = attachments.lister;
@@ -87,21 +81,21 @@ export class NodeStorage {
 
   of(nodeName: string): NodeStorageRow {
     return {
-      ...driversOf(this.#csiNodes?.get({ name: nodeName })),
+      ...driversOf(this.#csiNodes.get({ name: nodeName })),
       attached: attachedBy(
-        this.#attachments?.byIndex(BY_NODE, nodeName) ?? [],
-        (name) => this.#volumes?.get({ name }),
+        this.#attachments.byIndex(BY_NODE, nodeName),
+        (name) => this.#volumes.get({ name }),
       ),
     };
   }
 
   /** Resources to watch, with a function for the affected nodes. */
-  sources(): readonly (readonly [Resource | undefined, (object: KubeObject) => string[]])[] {
+  sources(): readonly (readonly [Resource, (object: KubeObject) => string[]])[] {
     return [
-      [CSI_NODES, ({ metadata }) => [metadata.name ?? ""]],
-      [VOLUME_ATTACHMENTS, ({ spec }: VolumeAttachment) => [spec?.nodeName ?? ""]],
-      [VOLUMES, ({ metadata }) => {
-        const users = this.#attachments?.byIndex(BY_VOLUME, metadata.name ?? "") ?? [];
+      [csiNodes, ({ metadata }) => [metadata.name ?? ""]],
+      [volumeAttachments, ({ spec }: VolumeAttachment) => [spec?.nodeName ?? ""]],
+      [persistentVolumes, ({ metadata }) => {
+        const users = this.#attachments.byIndex(BY_VOLUME, metadata.name ?? "");
         return users.map(({ spec }) => spec?.nodeName ?? "");
       }],
     ];

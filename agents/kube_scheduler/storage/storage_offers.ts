@@ -23,7 +23,7 @@ export interface Offered<Item, Terms> {
 
 export type FreeVolumes = Offered<PersistentVolume, readonly NodeTerm[]>;
 /** The term of a pool that all nodes reach is `EVERYWHERE`. */
-export type RoomyPools = Offered<ClaimSupply["pools"][number], NodeTerm>;
+export type FreePools = Offered<ClaimSupply["pools"][number], NodeTerm>;
 
 export const NO_FREE_VOLUMES: FreeVolumes = { items: [], terms: [], bytes: [], isUneven: false };
 const EVERYWHERE: NodeTerm = { expressions: [], fields: [] };
@@ -158,7 +158,7 @@ class Kept {
   >();
   readonly pools = new Map<
     string,
-    Offers<StorageCapacity, RoomyPools["items"][number], NodeTerm>
+    Offers<StorageCapacity, FreePools["items"][number], NodeTerm>
   >();
 }
 
@@ -189,7 +189,7 @@ export function volumesFor(claim: Claim, lookup: VolumeLookup): FreeVolumes {
   return kept(volumes, kind, () => new Offers(offerOf)).of(all, sizeOf(claim));
 }
 
-export function poolsFor(claim: Claim, className: string, lookup: VolumeLookup): RoomyPools {
+export function poolsFor(claim: Claim, className: string, lookup: VolumeLookup): FreePools {
   const offerOf = (one: StorageCapacity) =>
     one.storageClassName === className ? poolOffer(one) : null;
   return kept(keptFor(lookup).pools, className, () => new Offers(offerOf))
@@ -197,6 +197,6 @@ export function poolsFor(claim: Claim, className: string, lookup: VolumeLookup):
 }
 
 /** @returns nodes that reach one of the pools; null = all nodes. */
-export function roomIn(pools: RoomyPools | null): readonly NodeTerm[] | null {
+export function termsOfPools(pools: FreePools | null): readonly NodeTerm[] | null {
   return pools === null || pools.terms.includes(EVERYWHERE) ? null : pools.terms;
 }

@@ -8,7 +8,6 @@ import type { Change } from "../../client/informer.ts";
 import type { StorageEvent } from "../../../scheduler/mod.ts";
 import { claimKey, type ResolvedVolumes } from "../encode_volumes.ts";
 import type { Pod } from "../../api/types.ts";
-import { VOLUME_RESOURCES } from "../volume_binder.ts";
 import {
   capacityEvent,
   changeOfRequirement,
@@ -17,6 +16,13 @@ import {
   driverEvent,
   volumeEvent,
 } from "./storage_events.ts";
+import {
+  csiDrivers,
+  csiStorageCapacities,
+  persistentVolumeClaims,
+  persistentVolumes,
+  storageClasses,
+} from "../../api/resources.ts";
 
 type Observe = (change: Change<KubeObject>) => void;
 
@@ -41,10 +47,8 @@ export class StorageWatch {
   #changedForOpen = false;
   #events: StorageEvent[] = [];
 
-  /**
-   * @returns resources to watch, with their handlers; a resource that the API lacks is undefined.
-   */
-  handlers(): readonly (readonly [Resource | undefined, Observe])[] {
+  /** @returns resources to watch, with their handlers. */
+  handlers(): readonly (readonly [Resource, Observe])[] {
     const forOpen = <T extends KubeObject>(eventOf: (change: Change<T>) => StorageEvent | null) =>
       ((change: Change<T>) => {
         if (this.#pods.size === 0) return;
@@ -70,11 +74,11 @@ export class StorageWatch {
       ofDriver(change);
     };
     return [
-      [VOLUME_RESOURCES.claims, claim],
-      [VOLUME_RESOURCES.volumes, volume],
-      [VOLUME_RESOURCES.classes, forOpen(classEvent)],
-      [VOLUME_RESOURCES.drivers, driver],
-      [VOLUME_RESOURCES.capacities, forOpen(capacityEvent)],
+      [persistentVolumeClaims, claim],
+      [persistentVolumes, volume],
+      [storageClasses, forOpen(classEvent)],
+      [csiDrivers, driver],
+      [csiStorageCapacities, forOpen(capacityEvent)],
     ];
   }
 

@@ -5,15 +5,23 @@
 import { findCondition } from "../../api/conditions.ts";
 import type { KubeList, KubeObject } from "../../api/meta.ts";
 import {
+  csiDrivers,
+  csiNodes,
+  csiStorageCapacities,
   deviceClasses,
   deviceTaintRules,
   findResource,
   namespaces,
   nodes,
+  persistentVolumeClaims,
+  persistentVolumes,
   podGroups,
   pods,
   resourceClaims,
   resourceSlices,
+  services,
+  storageClasses,
+  volumeAttachments,
 } from "../../api/resources.ts";
 import type {
   DeviceClass,
@@ -56,19 +64,15 @@ import { listAt } from "../sources/list_all.ts";
 import type { ContextParts, GroupParts, PodState } from "./pod_context.ts";
 import { volumeClaimsOf } from "./pod_volumes.ts";
 import type { Node, Pod, PodDisruptionBudget, PodGroup, Selecting } from "../../api/types.ts";
-import { CONTROLLERS, SERVICES } from "../../kube_scheduler/selectors.ts";
-import { defaultSelector } from "../../kube_scheduler/spread_selector.ts";
+import { CONTROLLERS, defaultSelector } from "../../kube_scheduler/spread_selector.ts";
 import type { Selectors } from "../../kube_scheduler/spread_selector.ts";
 import {
   attachedBy,
-  CSI_NODES,
   type CsiNode,
   driversOf,
-  VOLUME_ATTACHMENTS,
   type VolumeAttachment,
 } from "../../kube_scheduler/storage/node_storage.ts";
 import type { NodeStorageRow } from "../../kube_scheduler/encode.ts";
-import { VOLUME_RESOURCES } from "../../kube_scheduler/volume_binder.ts";
 
 export interface ExplainTarget {
   readonly namespace: string;
@@ -108,15 +112,15 @@ function keyOf({ metadata: { namespace = "", name = "" } }: KubeObject): string 
 }
 
 async function readSelectors(read: Read): Promise<Selectors> {
-  const services = await read<Selecting>(SERVICES);
+  const allServices = await read<Selecting>(services);
   const controllers = new Map<string, Selecting>();
   for (const resource of CONTROLLERS) {
     for (const one of await read<Selecting>(resource)) {
-      controllers.set(`${resource!.kind}/${keyOf(one)}`, one);
+      controllers.set(`${resource.kind}/${keyOf(one)}`, one);
     }
   }
   return {
-    services: (namespace) => services.filter((it) => it.metadata.namespace === namespace),
+    services: (namespace) => allServices.filter((it) => it.metadata.namespace === namespace),
     controller: (kind, { namespace, name }) => controllers.get(`${kind}/${namespace}/${name}`),
   };
 }
@@ -124,11 +128,11 @@ async function readSelectors(read: Read): Promise<Selectors> {
 async function readVolumes(read: Read): Promise<VolumeLookup> {
   const byKey = <T extends KubeObject>(items: readonly T[]) =>
     new Map(items.map((item) => [keyOf(item), item]));
-  const claims = byKey(await read<Claim>(VOLUME_RESOURCES.claims));
-  const volumes = byKey(await read<PersistentVolume>(VOLUME_RESOURCES.volumes));
-  const classes = byKey(await read<StorageClass>(VOLUME_RESOURCES.classes));
-  const drivers = byKey(await read<CsiDriver>(VOLUME_RESOURCES.drivers));
-  const capacities = await read<StorageCapacity>(VOLUME_RESOURCES.capacities);
+  const claims = byKey(await read<Claim>(persistentVolumeClaims));
+  const volumes = byKey(await read<PersistentVolume>(persistentVolumes));
+  const classes = byKey(await read<StorageClass>(storageClasses));
+  const drivers = byKey(await read<CsiDriver>(csiDrivers));
+  const capacities = await read<StorageCapacity>(csiStorageCapacities);
   return {
     claim: (namespace, name) => claims.get(`${namespace}/${name}`),
     volume: (name) => volumes.get(`/${name}`),
@@ -144,9 +148,9 @@ async function readNodeStorage(
   read: Read,
   { volume }: VolumeLookup,
 ): Promise<(nodeName: string) => NodeStorageRow> {
-  const csiNodes = await read<CsiNode>(CSI_NODES);
-  const byName = new Map(csiNodes.map((it) => [it.metadata.name, it]));
-  const attachments = await read<VolumeAttachment>(VOLUME_ATTACHMENTS);
+  const found = await read<CsiNode>(csiNodes);
+  const byName = new Map(found.map((it) => [it.metadata.name, it]));
+  const attachments = await read<VolumeAttachment>(volumeAttachments);
   const byNode = Map.groupBy(attachments, ({ spec }) => spec?.nodeName ?? "");
   return (name) => ({
     ...driversOf(byName.get(name)),
