@@ -9,12 +9,12 @@ import { readTextFile } from "../../machine/text_file.ts";
 import { closest } from "../../../store/base/flags/flag_table.ts";
 import { findPolicySource, loadPolicy } from "../simulation/policies/load_policy.ts";
 import { POLICIES } from "../simulation/policies/policies.ts";
-import { filesBelow } from "../simulation/traces/read_trace.ts";
 import { named, readManifestFiles } from "../sources/files.ts";
 import { patched } from "./profiles/addressing.ts";
 import { BUILT_IN_PROFILES, policyProfile } from "./profiles/built_in.ts";
 import { parseProfile, type Profile, type ProfileDraft } from "./profiles/profile.ts";
 import type { RunPlan, SchedulerSetup } from "./run_plan.ts";
+import { filesBelow } from "../sources/files_below.ts";
 
 type Pairs = readonly (readonly [name: string, path: string])[];
 

@@ -9,7 +9,6 @@ import { copyProgram, writeDigests } from "../experiment/pack_files.ts";
 import { alignColumns } from "../simulation/format_table.ts";
 import { describeFile, describeProgram } from "../simulation/report/provenance.ts";
 import { writeFile } from "../simulation/report/write_results.ts";
-import { filesBelow } from "../simulation/traces/read_trace.ts";
 import { chooseGate, type GateFlags } from "./choose_gate.ts";
 import { builtInProfile, chooseSchedulers, type SchedulerFlags } from "./choose_schedulers.ts";
 import { casesOf, chooseWorkloads, type WorkloadFlags } from "./choose_workloads.ts";
@@ -23,6 +22,7 @@ import { METHOD, type Results, type Run } from "./report/results.ts";
 import type { ClusterChoice, RunPlan, SchedulerSetup } from "./run_plan.ts";
 import { keepEarlierReport, logNameOf } from "./saved_results.ts";
 import { ThreadClient } from "../../../store/base/threads/requests.ts";
+import { filesBelow } from "../sources/files_below.ts";
 
 export interface BenchmarkOptions extends GateFlags, SchedulerFlags, WorkloadFlags {
   readonly repeat: number;

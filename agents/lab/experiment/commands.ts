@@ -8,6 +8,7 @@ import {
   type ExperimentResults,
   formatLines,
   indexesOf,
+  type Manifest,
   mergeParts,
   type Part,
   readStored,
@@ -16,6 +17,7 @@ import {
 import { type LoadedExperiment, loadExperiment, runExperiment } from "./run_experiment.ts";
 import type { Experiment } from "./experiment_file.ts";
 import { reportOf } from "./experiment_report.ts";
+import { standardLines } from "../../machine/standard_lines.ts";
 
 export interface RunOptions {
   /** A directory; `-` = write the lines of a part to the standard output. */
@@ -35,14 +37,10 @@ export async function runCommand(
   const { manifest } = loaded;
   const indexes = indexesOf(manifest, part ?? undefined);
   if (out === "-") {
-    const print = (text: string) => {
-      const bytes = new TextEncoder().encode(text);
-      for (let at = 0; at < bytes.length;) at += Deno.stdout.writeSync(bytes.subarray(at));
-    };
-    print(formatLines([manifest]));
-    return warnOfProblems(
-      await runExperiment(loaded, indexes, cores, (run) => print(formatLines([run]))),
-    );
+    const { send } = standardLines(0);
+    const print = (line: Manifest | StoredRun) => send(JSON.stringify(line));
+    print(manifest);
+    return warnOfProblems(await runExperiment(loaded, indexes, cores, print));
   }
   const file = join(out, `part-${part?.number ?? 1}-of-${part?.count ?? 1}.jsonl`);
   const runs = await runInto(file, loaded, indexes, cores);

@@ -14,9 +14,9 @@ import { named } from "../sources/files.ts";
 import type { Sampling } from "../simulation/resample.ts";
 import { parseSeeds } from "../simulation/seeds.ts";
 import { parsePeriod } from "../simulation/traces/period.ts";
-import type { SkippedRow } from "../simulation/workload.ts";
 import { changeWorkload, MAX_LOAD } from "../simulation/workload_changes.ts";
 import { FRAGMENTATION_PAPER, fragmentationExperiment } from "./fragmentation_paper.ts";
+import { describeSkipped } from "../simulation/describe_skipped.ts";
 
 const text = z.string().min(1);
 const paths = z.union([text.transform((path) => [path]), z.array(text).min(1)]);
@@ -199,13 +199,14 @@ export function sourceOf(entry: ExperimentWorkload): WorkloadSource {
 }
 
 export interface LoadedEntry extends Sampling {
-  readonly skipped: readonly SkippedRow[];
+  readonly skippedRows: number;
 }
 
-/** Errors: rejects with StartupError, TextFileError. */
+/** Prints the skipped rows. Errors: rejects with StartupError, TextFileError. */
 export async function loadEntry(entry: ExperimentWorkload): Promise<LoadedEntry> {
   const { name, demand = null, scale = 1 } = entry;
   const { workload, skipped } = await loadWorkload(sourceOf(entry), entry.quotas);
+  for (const line of describeSkipped(skipped)) console.error(line);
   const trace = changeWorkload(workload, {
     load: entry.load,
     scale,
@@ -222,7 +223,7 @@ export async function loadEntry(entry: ExperimentWorkload): Promise<LoadedEntry>
   }
   const estimates = valueOf(parseFactors, entry.estimates);
   const model = entry.model === undefined ? undefined : await findModel(entry.model);
-  return { trace, demandPercent: demand, scale, estimates, model, skipped };
+  return { trace, demandPercent: demand, scale, estimates, model, skippedRows: skipped.length };
 }
 
 /** Errors: throws StartupError if neither Balsa nor a model of the workloads has the metric. */

@@ -5,7 +5,6 @@ import { stringify } from "yaml";
 import { StartupError } from "../../machine/startup_error.ts";
 import { inputsOf, policyFiles } from "../simulation/report/provenance.ts";
 import { writeFile } from "../simulation/report/write_results.ts";
-import { filesBelow } from "../simulation/traces/read_trace.ts";
 import { writeReport } from "./commands.ts";
 import { copyProgram, PACK, writeDigests } from "./pack_files.ts";
 import { containerfileOf, readmeOf } from "./pack_texts.ts";
@@ -13,6 +12,7 @@ import { indexesOf, mergeParts } from "./parts.ts";
 import { PUBLISHED_METRICS } from "./published.ts";
 import { loadExperiment, runExperiment } from "./run_experiment.ts";
 import { type Experiment, mapPaths, readExperiment, sourceOf } from "./experiment_file.ts";
+import { filesBelow } from "../sources/files_below.ts";
 
 export interface PackOptions {
   /** A new or empty directory. */

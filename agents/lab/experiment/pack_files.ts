@@ -8,8 +8,8 @@ import {
   sourceFiles,
 } from "../simulation/report/provenance.ts";
 import { writeFile } from "../simulation/report/write_results.ts";
-import { filesBelow } from "../simulation/traces/read_trace.ts";
 import { startScriptOf } from "./pack_texts.ts";
+import { filesBelow } from "../sources/files_below.ts";
 
 export const PACK = {
   experiment: "experiment.yaml",

@@ -6,9 +6,9 @@ import { z } from "zod";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { Provenance } from "../simulation/report/provenance.ts";
 import type { RunResult } from "../simulation/run.ts";
-import { filesBelow } from "../simulation/traces/read_trace.ts";
 import { readLines } from "../simulation/traces/trace_lines.ts";
 import type { Published } from "./published.ts";
+import { filesBelow } from "../sources/files_below.ts";
 
 export interface Manifest extends Provenance {
   readonly kind: "manifest";

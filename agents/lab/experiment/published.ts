@@ -5,7 +5,7 @@ import type { GpuSample } from "../simulation/gpu_samples.ts";
 import { named } from "../sources/files.ts";
 import { describeFile, type FileFacts } from "../simulation/report/provenance.ts";
 import { deviationOf, meanOf } from "../simulation/statistics.ts";
-import { readTable } from "../simulation/traces/table.ts";
+import { readTable, tableWithHeader } from "../simulation/traces/table.ts";
 
 /** Values of several seeds. */
 export interface Summary {
@@ -59,9 +59,8 @@ export async function readPublished(directory: string): Promise<Published> {
   for (const { name, file } of PUBLISHED_METRICS) {
     const path = join(directory, file);
     inputs.push(await describeFile(path));
-    const layout = { name: file, columns, required: columns, hasHeader: true };
     await named("published", () =>
-      readTable(path, layout, (row) => {
+      readTable(path, tableWithHeader(file, columns), (row) => {
         const mix = row.name("workload").replace(/^openb_pod_list_/, "");
         for (const demand of PUBLISHED_DEMANDS) {
           const key = publishedKey(name, mix, row.name("sc_policy"), demand);

@@ -1,6 +1,5 @@
 /** Runs an experiment, or some of its runs. */
 import { createHash } from "node:crypto";
-import { describeSkipped } from "../simulation/describe_skipped.ts";
 import { tasksOf, WorkerPool, type WorkloadExperiment } from "../simulation/experiment.ts";
 import { emptyClusterWarning } from "../simulation/offered_load.ts";
 import { findPolicySources } from "../simulation/policies/load_policy.ts";
@@ -34,11 +33,10 @@ export async function loadExperiment(
   const experiments: WorkloadExperiment[] = [];
   const workloads: WorkloadFacts[] = [];
   for (const entry of experiment.workloads) {
-    const { skipped, ...sampling } = await loadEntry(entry);
-    for (const line of describeSkipped(skipped)) console.error(line);
+    const sampling = await loadEntry(entry);
     experiments.push({ ...sampling, policies, seeds, isStrict: true, isQuiet });
     const { name, origin, quotas, heldOut } = entry;
-    const facts = { name, origin, quotas, source: sourceOf(entry), skippedRows: skipped.length };
+    const facts = { name, origin, quotas, source: sourceOf(entry) };
     const settings = heldOut ? { "held out": true } : undefined;
     workloads.push(await describeWorkload({ ...sampling, ...facts, settings }));
   }
@@ -48,9 +46,7 @@ export async function loadExperiment(
     title,
     metric,
     seeds,
-    policies: await Promise.all(
-      policies.map(describePolicy),
-    ),
+    policies: await Promise.all(policies.map(describePolicy)),
     workloads,
     ...experiment.published && { published: await readPublished(experiment.published) },
   };

@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import { describeFile } from "../simulation/report/provenance.ts";
-import { filesBelow } from "../simulation/traces/read_trace.ts";
 import { isBelow } from "./pack.ts";
 import { PACK } from "./pack_files.ts";
 import { describeRun, indexesOf, mergeParts, type Part, RUNS_FILE } from "./parts.ts";
 import { loadExperiment, runExperiment } from "./run_experiment.ts";
 import { readExperiment } from "./experiment_file.ts";
 import { reportOf } from "./experiment_report.ts";
+import { filesBelow } from "../sources/files_below.ts";
 
 const MAX_LISTED = 10;
 
@@ -73,7 +73,7 @@ async function checkDigests(pack: string): Promise<boolean> {
   const problems: string[] = [];
   const parts = [PACK.experiment, PACK.results, PACK.source, "inputs", "policies"];
   const existing = parts.map((it) => join(pack, it)).filter((it) => existsSync(it));
-  const unlisted = new Set((await Promise.all(existing.map(filesBelow))).flat());
+  const unlisted = new Set((await Promise.all(existing.map((it) => filesBelow(it)))).flat());
   for (const [at, line] of lines.entries()) {
     const [, sha256, name] = /^([0-9a-f]{64}) [ *](.+)$/.exec(line) ?? [];
     const path = join(pack, name ?? "..");

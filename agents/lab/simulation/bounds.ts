@@ -2,9 +2,7 @@
  * PURE. The best value of each metric that any policy could reach, from relaxations of the problem:
  * pods can be divided, and all nodes are one. Real schedules usually can't reach these values.
  */
-import { GPU_MILLI, type NodeRow } from "../../../scheduler/mod.ts";
-import { gpuMilliOf } from "./resample.ts";
-import type { SimulatedPod, Workload } from "./workload.ts";
+import { gpuMilliIn, gpuMilliOf, type SimulatedPod, type Workload } from "./workload.ts";
 
 /** Facts about a run that tighten the bounds. */
 interface Course {
@@ -87,10 +85,6 @@ function usableGpuMilli({ nodes, pods }: Workload): number {
     least = Math.min(least, cut);
   }
   return least;
-}
-
-function gpuMilliIn({ gpus }: NodeRow): number {
-  return (gpus?.count ?? 0) * GPU_MILLI;
 }
 
 function sum<T>(items: readonly T[], of: (item: T) => number): number {

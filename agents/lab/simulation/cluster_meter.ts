@@ -29,7 +29,7 @@ const ZERO: ClusterMeans = {
 };
 
 export class ClusterMeter {
-  /** Nodes that draw no power; call `checkAgain` after a change. */
+  /** Nodes that draw no power; call `reset` after a change. */
   readonly switchedOff = new Set<string>();
   readonly #scheduler: Scheduler;
   readonly #sampler: GpuSampler | null;
@@ -57,22 +57,18 @@ export class ClusterMeter {
     this.#scheduler = scheduler;
     this.#sampler = sampler;
     this.#nowMillis = nowMillis;
-    this.checkAgain();
+    this.reset();
   }
 
   /** Resets the cached state of the nodes after they have changed. */
-  checkAgain(): void {
+  reset(): void {
     const { table } = this.#scheduler;
     this.#cpuShare = new Float64Array(table.rows);
     this.#memory = new Float64Array(table.rows);
     this.#power = new Float64Array(table.rows);
     this.#isUsed = new Uint8Array(table.rows);
-    this.#cpuSum =
-      this.#shareSum =
-      this.#squareSum =
-      this.#memorySum =
-      this.#powerSum =
-        0;
+    this.#cpuSum = this.#shareSum = this.#squareSum = 0;
+    this.#memorySum = this.#powerSum = 0;
     this.#used = this.#cpuTotal = this.#memoryTotal = 0;
     for (let row = 0; row < table.rows; row++) {
       if (table.alive[row] === 0) continue;
@@ -81,7 +77,7 @@ export class ClusterMeter {
       this.#check(row);
     }
     this.#seen = table.generation;
-    this.#sampler?.checkAgain();
+    this.#sampler?.reset();
   }
 
   get mostNodesUsed(): number {
@@ -123,16 +119,11 @@ export class ClusterMeter {
 
   means(): ClusterMeans {
     if (this.#lastedMillis === 0) return this.current();
-    const mean = (name: keyof ClusterMeans) => this.#sums[name] / this.#lastedMillis;
-    return {
-      cpuAllocated: mean("cpuAllocated"),
-      memoryAllocated: mean("memoryAllocated"),
-      gpuAllocated: mean("gpuAllocated"),
-      gpuFragmented: mean("gpuFragmented"),
-      nodesUsed: mean("nodesUsed"),
-      imbalance: mean("imbalance"),
-      powerWatts: mean("powerWatts"),
-    };
+    const means = { ...this.#sums };
+    for (const name of Object.keys(means) as (keyof ClusterMeans)[]) {
+      means[name] /= this.#lastedMillis;
+    }
+    return means;
   }
 
   /** The current state. */

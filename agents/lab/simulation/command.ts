@@ -138,9 +138,7 @@ async function provenanceOf(
   const workload = { ...experiment, name: "workload", source, quotas, skippedRows, settings };
   return {
     program: await describeProgram(),
-    policies: await Promise.all(
-      experiment.policies.map(describePolicy),
-    ),
+    policies: await Promise.all(experiment.policies.map(describePolicy)),
     workloads: [await describeWorkload(workload)],
   };
 }

@@ -39,12 +39,12 @@ export class GpuSampler {
   constructor(scheduler: Scheduler, typicalPods: readonly TypicalPod[]) {
     this.#scheduler = scheduler;
     this.#fragmentation = new Fragmentation(typicalPods);
-    this.checkAgain();
+    this.reset();
     this.#first = { count: 1, allocated: 0, fragmented: this.fragmentedPart };
   }
 
   /** Resets the cached state of the nodes after they have changed. */
-  checkAgain(): void {
+  reset(): void {
     const { table } = this.#scheduler;
     this.#fragmented = new Float64Array(table.rows);
     this.#fragmentedSum = 0;

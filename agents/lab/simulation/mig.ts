@@ -10,7 +10,7 @@ import {
   type GpuSlices,
   type PodSpecRow,
 } from "../../../scheduler/mod.ts";
-import type { Workload } from "./workload.ts";
+import { everyNode, type Workload } from "./workload.ts";
 
 const PREFIX = "nvidia.com/mig-";
 
@@ -66,8 +66,8 @@ export function slicesOf(
 
 /** Converts MIG requests to slices if no node offers the requested profile. */
 export function withSlices<T extends Workload>(workload: T): T {
-  const { nodes, nodeChanges = [], pods } = workload;
-  const every = [...nodes, ...nodeChanges.flatMap(({ node }) => node ?? [])];
+  const { pods } = workload;
+  const every = everyNode(workload);
   const offered = new Set(
     every.flatMap(({ allocatable }) => allocatable.scalars.map(({ name }) => name)),
   );
@@ -76,11 +76,13 @@ export function withSlices<T extends Workload>(workload: T): T {
   const specOf = (spec: PodSpecRow) => {
     const known = changed.get(spec);
     if (known !== undefined) return known;
-    const [asked, ...others] = spec.requests.scalars.filter(({ name }) => name.startsWith(PREFIX));
-    const gpu = asked === undefined || others.length > 0 || offered.has(asked.name)
+    const [request, ...others] = spec.requests.scalars.filter(({ name }) =>
+      name.startsWith(PREFIX)
+    );
+    const gpu = request === undefined || others.length > 0 || offered.has(request.name)
       ? null
-      : demandOf(asked.name.slice(PREFIX.length), asked.amount, models);
-    const scalars = spec.requests.scalars.filter((it) => it !== asked);
+      : demandOf(request.name.slice(PREFIX.length), request.amount, models);
+    const scalars = spec.requests.scalars.filter((it) => it !== request);
     const after = gpu === null ? spec : { ...spec, gpu, requests: { ...spec.requests, scalars } };
     changed.set(spec, after);
     return after;

@@ -3,11 +3,11 @@
  * can do between the first arrival and the last. The resource with the highest load counts.
  * Source: Feitelson, "Workload Modeling for Computer Systems Performance Evaluation" (2015).
  */
-import { GPU_MILLI, type NodeRow, type PodSpecRow } from "../../../scheduler/mod.ts";
+import type { NodeRow, PodSpecRow } from "../../../scheduler/mod.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { SeededRandom } from "./random.ts";
 import type { RunResult } from "./run.ts";
-import type { Workload } from "./workload.ts";
+import { gpuMilliIn, gpuMilliOf, type Workload } from "./workload.ts";
 
 interface Resource {
   readonly name: string;
@@ -16,11 +16,7 @@ interface Resource {
 }
 
 const RESOURCES: readonly Resource[] = [
-  {
-    name: "GPUs",
-    offered: ({ gpus }) => (gpus?.count ?? 0) * GPU_MILLI,
-    requested: ({ gpu }) => gpu === undefined ? 0 : gpu.count * gpu.milli,
-  },
+  { name: "GPUs", offered: gpuMilliIn, requested: (spec) => gpuMilliOf({ spec }) },
   {
     name: "CPUs",
     offered: ({ allocatable }) => allocatable.cpuMilli,
@@ -162,7 +158,7 @@ function partOfNodes({ nodes, pods }: Workload, share: number): readonly NodeRow
   const largestFirst = [...jobSizesOf(pods)].sort(([a], [b]) =>
     RESOURCES.reduce((order, { requested }) => order || requested(b) - requested(a), 0)
   );
-  for (const [spec, count] of largestFirst) keepUntil(count, (node) => roomFor(spec, node));
+  for (const [spec, count] of largestFirst) keepUntil(count, (node) => slotsFor(spec, node));
   for (const { offered } of RESOURCES) {
     keepUntil(share * nodes.reduce((sum, node) => sum + offered(node), 0), offered);
   }
@@ -181,7 +177,7 @@ function jobSizesOf(pods: Workload["pods"]): Map<PodSpecRow, number> {
 }
 
 /** The number of equal pods that fit on an empty node, by resources, GPU model and node selector. */
-function roomFor(spec: PodSpecRow, node: NodeRow): number {
+function slotsFor(spec: PodSpecRow, node: NodeRow): number {
   const { gpu, nodeSelector, requests } = spec;
   if (gpu?.models.length && !gpu.models.includes(node.gpus?.model ?? "")) return 0;
   if (Object.entries(nodeSelector ?? {}).some(([key, it]) => node.labels[key] !== it)) return 0;

@@ -4,16 +4,11 @@
  * Source: the experiments of "Beware of Fragmentation" (USENIX ATC 2023), as
  * hkust-adsl/kubernetes-scheduler-simulator runs them.
  */
-import { GPU_MILLI } from "../../../scheduler/mod.ts";
 import { linkedGroups } from "./dependencies.ts";
 import { type EstimateFactors, withEstimates } from "./estimates.ts";
 import type { ModelSource } from "./model/loaded_model.ts";
 import { SeededRandom } from "./random.ts";
-import type { SimulatedPod, Workload } from "./workload.ts";
-
-export function gpuMilliOf({ spec: { gpu } }: SimulatedPod): number {
-  return gpu === undefined ? 0 : gpu.count * gpu.milli;
-}
+import { gpuMilliIn, gpuMilliOf, type SimulatedPod, type Workload } from "./workload.ts";
 
 /**
  * Random pods of the workload, which arrive once per second and never end.
@@ -21,8 +16,8 @@ export function gpuMilliOf({ spec: { gpu } }: SimulatedPod): number {
  */
 export function resample(workload: Workload, demandPercent: number, seed: number): Workload {
   const random = new SeededRandom(seed);
-  const gpus = workload.nodes.reduce((sum, { gpus }) => sum + (gpus?.count ?? 0), 0);
-  const target = gpus * GPU_MILLI * demandPercent / 100;
+  const capacity = workload.nodes.reduce((sum, node) => sum + gpuMilliIn(node), 0);
+  const target = capacity * demandPercent / 100;
   const all = jobsOf(workload.pods);
   const jobs = random.shuffled(all);
   let demand = demandOf(workload.pods);

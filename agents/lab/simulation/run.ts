@@ -31,10 +31,10 @@ import { PlacementDispatcher } from "./placement_dispatcher.ts";
 import { PodTimes, type TimesResult } from "./pod_times.ts";
 import type { Policy } from "./policies/policies.ts";
 import { QueueDispatcher } from "./queue_dispatcher.ts";
-import { gpuMilliOf, type Sampling, workloadOf } from "./resample.ts";
+import { type Sampling, workloadOf } from "./resample.ts";
 import { findOverlooked } from "./run_checks.ts";
 import { hasGpus } from "./whole_gpus.ts";
-import type { NodeChange, SimulatedPod, Workload } from "./workload.ts";
+import { gpuMilliOf, type NodeChange, type SimulatedPod, type Workload } from "./workload.ts";
 
 export interface RunInput {
   readonly workload: Workload;
@@ -262,7 +262,7 @@ class Run implements RunState {
       rejected = this.#rejected;
       this.#abortFor(this.#dispatcher.schedule(now));
     }
-    if (this.#switches.length > switches) this.#meter.checkAgain();
+    if (this.#switches.length > switches) this.#meter.reset();
     if (this.#speeds !== null && !this.#isAborted) this.#applySpeeds(this.#speeds, now);
   }
 
@@ -326,7 +326,7 @@ class Run implements RunState {
     }
     this.#speeds?.nodeChanged(name);
     this.#dispatcher.nodeChanged(name, lost, now);
-    this.#meter.checkAgain();
+    this.#meter.reset();
   }
 
   #arrive(at: number, now: number): void {

@@ -3,8 +3,7 @@
  * show. The nodes depend only on the workload, so the timelines of policies can be compared.
  */
 import { GPU_MILLI, type NodeRow } from "../../../scheduler/mod.ts";
-import { gpuMilliOf } from "./resample.ts";
-import type { Workload } from "./workload.ts";
+import { everyNode, gpuMilliOf, type Workload } from "./workload.ts";
 
 export interface Timeline {
   readonly resource: "GPUs" | "CPUs";
@@ -43,9 +42,9 @@ export class TimelineRecorder {
   #lastSeconds = 0;
   #isFull = false;
 
-  constructor({ nodes, nodeChanges = [], pods }: Workload) {
-    this.#pods = pods;
-    const every = [...nodes, ...nodeChanges.flatMap(({ node }) => node ?? [])];
+  constructor(workload: Workload) {
+    const pods = this.#pods = workload.pods;
+    const every = everyNode(workload);
     this.#hasGpus = every.some(({ gpus }) => gpus) && pods.some(({ spec }) => spec.gpu);
     const amountOf = ({ gpus, allocatable }: NodeRow) =>
       this.#hasGpus ? gpus?.count ?? 0 : allocatable.cpuMilli / 1000;

@@ -6,11 +6,7 @@ import {
   NVIDIA_GPU,
   type PodSpecRow,
 } from "../../../scheduler/mod.ts";
-import type { Workload } from "./workload.ts";
-
-function everyNode({ nodes, nodeChanges = [] }: Workload): NodeRow[] {
-  return [...nodes, ...nodeChanges.flatMap(({ node }) => node ?? [])];
-}
+import { everyNode, type Workload } from "./workload.ts";
 
 const offersResource = ({ allocatable }: NodeRow) =>
   allocatable.scalars.some(({ name, amount }) => name === NVIDIA_GPU && amount > 0);

@@ -1,4 +1,5 @@
 /** The input of a simulation: nodes, and pods that arrive and leave. */
+import { GPU_MILLI } from "../../../scheduler/mod.ts";
 import type { Costs, Labels, NodeRow, PodSpecRow } from "../../../scheduler/mod.ts";
 
 export interface SimulatedPod {
@@ -65,4 +66,17 @@ export interface SkippedRow {
   readonly file: string;
   readonly line: number;
   readonly reason: string;
+}
+
+export function gpuMilliOf({ spec: { gpu } }: Pick<SimulatedPod, "spec">): number {
+  return gpu === undefined ? 0 : gpu.count * gpu.milli;
+}
+
+export function gpuMilliIn({ gpus }: NodeRow): number {
+  return (gpus?.count ?? 0) * GPU_MILLI;
+}
+
+/** Each version of each node that exists at some time. */
+export function everyNode({ nodes, nodeChanges = [] }: Workload): NodeRow[] {
+  return [...nodes, ...nodeChanges.flatMap(({ node }) => node ?? [])];
 }

@@ -1,9 +1,9 @@
 /** Reads manifests and recordings. */
-import { join } from "node:path";
 import { StartupError } from "../../machine/startup_error.ts";
 import { fileProblem, readTextFile } from "../../machine/text_file.ts";
 import { type ReadEvents, readEvents } from "../simulation/recording/format.ts";
 import type { ManifestFile } from "../simulation/traces/manifests.ts";
+import { filesBelow } from "./files_below.ts";
 
 /** The longest string of V8 has 512 MiB. */
 const MAX_MANIFEST_BYTES = 500 * 2 ** 20;
@@ -28,24 +28,15 @@ export async function readManifestFiles(paths: readonly string[]): Promise<Manif
 export async function manifestNames(paths: readonly string[]): Promise<string[]> {
   const lists = await Promise.all(paths.map(async (path) => {
     if (!(await Deno.stat(path).catch(() => null))?.isDirectory) return [path];
-    const names = await namesBelow(path);
+    const names = await filesBelow(path, isManifest);
     if (names.length > 0) return names;
     throw new StartupError(`${path}: the directory has no .yaml, .yml or .json file`);
   }));
   return lists.flat();
 }
 
-async function namesBelow(directory: string): Promise<string[]> {
-  const entries = await Array.fromAsync(Deno.readDir(directory)).catch((error: Error) => {
-    throw new StartupError(`${directory}: ${fileProblem(error)}`);
-  });
-  const lists: string[][] = [];
-  for (const { name, isDirectory } of entries) {
-    if (name.startsWith(".")) continue;
-    if (isDirectory) lists.push(await namesBelow(join(directory, name)));
-    else if (/\.(ya?ml|json)$/i.test(name)) lists.push([join(directory, name)]);
-  }
-  return lists.flat().sort();
+function isManifest({ name, isDirectory }: Deno.DirEntry): boolean {
+  return !name.startsWith(".") && (isDirectory || /\.(ya?ml|json)$/i.test(name));
 }
 
 /** Errors: rejects with StartupError. */

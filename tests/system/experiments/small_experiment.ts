@@ -1,8 +1,8 @@
 /** An experiment of 24 short runs, with a custom policy, gangs, spot jobs and quotas. */
 import assert from "node:assert/strict";
 import { dirname, join, relative } from "node:path";
-import { filesBelow } from "../../../agents/lab/simulation/traces/read_trace.ts";
 import { balsa } from "../cluster.ts";
+import { filesBelow } from "../../../agents/lab/sources/files_below.ts";
 
 export function table(head: string, count: number, row: (at: number) => unknown[]): string {
   return `${head}\n${Array.from({ length: count }, (_, at) => `${row(at)}\n`).join("")}`;

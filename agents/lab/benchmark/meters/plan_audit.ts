@@ -141,7 +141,7 @@ class Replay {
   #offer(node: string, gpus: number): void {
     this.#gpus.offered += gpus - (this.#nodeGpus.get(node) ?? 0);
     this.#nodeGpus.set(node, gpus);
-    this.#meter?.checkAgain();
+    this.#meter?.reset();
   }
 
   #bind(pod: Pod, atMicros: number): void {

@@ -1,8 +1,8 @@
 /** One run in which an agent chooses the nodes; `agents/docs/experiments.md` has the messages. */
-import { buildProfile, type Plugin } from "../../../../scheduler/mod.ts";
+import { buildProfile, GPU_FILTERS, type Plugin } from "../../../../scheduler/mod.ts";
 import { metricsOf, problemOf } from "../../simulation/figures.ts";
 import type { LoadedModel } from "../../simulation/model/loaded_model.ts";
-import { GPU_FILTERS, type Policy } from "../../simulation/policies/policies.ts";
+import type { Policy } from "../../simulation/policies/policies.ts";
 import type { Sampling } from "../../simulation/resample.ts";
 import { runSeed } from "../../simulation/run.ts";
 import { remembered } from "./remembered_filter.ts";
@@ -18,12 +18,12 @@ type Table = Cycle["table"];
  * @param isFeasible checks the index of a node
  * @returns the index of a feasible node
  */
-export type Ask = (observation: object, isFeasible: (node: number) => boolean) => number;
+export type ChooseNode = (observation: object, isFeasible: (node: number) => boolean) => number;
 
 const COSTLY_FILTERS = ["NodeResourcesFit", "GpuShare"];
 
 /** @returns the last message */
-export function runEpisode(sampling: EpisodeWorkload, seed: number, ask: Ask): object {
+export function runEpisode(sampling: EpisodeWorkload, seed: number, choose: ChooseNode): object {
   const observer = new Observer();
   const plugin: Plugin = {
     name: "Agent",
@@ -33,7 +33,7 @@ export function runEpisode(sampling: EpisodeWorkload, seed: number, ask: Ask): o
       score(out, verdicts, { from, to }) {
         out.fill(0, from, to);
         const isFeasible = (node: number) => node < to && verdicts[node] === 0;
-        out[ask(observer.observe(cycle, rows, count), isFeasible)] = 1;
+        out[choose(observer.observe(cycle, rows, count), isFeasible)] = 1;
       },
     }),
   };

@@ -10,17 +10,17 @@ import type { EpisodeWorkload } from "./episode.ts";
 export type QueueSettings = Pick<QueuePolicy, "placement" | "oracle">;
 
 /** Sends an observation, and serves the agent's calls until it ends its step. */
-export type AskQueue = (observation: object, respond: (calls: readonly Call[]) => object) => void;
+export type RunStep = (observation: object, respond: (calls: readonly Call[]) => object) => void;
 
 /**
  * @returns the last message
- * Errors: throws the errors of `ask`.
+ * Errors: throws the errors of `runStep`.
  */
 export function runQueueEpisode(
   sampling: EpisodeWorkload,
   seed: number,
   settings: QueueSettings,
-  ask: AskQueue,
+  runStep: RunStep,
 ): object {
   const calls = new ClusterCalls(settings.oracle === true);
   const errors: unknown[] = [];
@@ -35,7 +35,10 @@ export function runQueueEpisode(
       jobs += kind === "arrival" ? 1 : kind === "end" ? -1 : 0;
     }
     try {
-      ask({ ...calls.observe(cluster), done: false, reward }, (it) => calls.respond(cluster, it));
+      runStep(
+        { ...calls.observe(cluster), done: false, reward },
+        (it) => calls.respond(cluster, it),
+      );
     } catch (error) {
       // The driver would report it as a failure of the policy.
       errors.push(error);

@@ -1,14 +1,11 @@
 /** `balsa experiment env`: episodes over JSON lines. The scheduler blocks while the agent decides. */
 import { type Lines, standardLines } from "../../../machine/standard_lines.ts";
-import { describeSkipped } from "../../simulation/describe_skipped.ts";
 import { loadModel } from "../../simulation/model/load_model.ts";
 import { divertConsole } from "../../simulation/policies/divert_console.ts";
 import { type Experiment, loadEntry } from "../experiment_file.ts";
-import { type Ask, type EpisodeWorkload, runEpisode } from "./episode.ts";
-import { type AskQueue, runQueueEpisode } from "./queue_episode.ts";
+import { type ChooseNode, type EpisodeWorkload, runEpisode } from "./episode.ts";
+import { runQueueEpisode, type RunStep } from "./queue_episode.ts";
 import { type Action, EXPECTED, parseRequest, type Reset } from "./requests.ts";
-
-export type Channel = Lines;
 
 /** Calls can rank a whole queue. */
 const MAX_LINE_CHARACTERS = 2 ** 24;
@@ -26,8 +23,7 @@ export async function serveEnvironment(experiment: Experiment): Promise<0> {
   using _console = divertConsole();
   const workloads = new Map<string, EpisodeWorkload>();
   for (const entry of experiment.workloads) {
-    const { skipped, ...sampling } = await loadEntry(entry);
-    for (const line of describeSkipped(skipped)) console.error(line);
+    const sampling = await loadEntry(entry);
     const loadedModel = sampling.model && await loadModel(sampling.model);
     workloads.set(entry.name, { ...sampling, loadedModel });
   }
@@ -44,7 +40,7 @@ export async function serveEnvironment(experiment: Experiment): Promise<0> {
 /** Responds to each line with one line, until the input ends. */
 export function serve(
   workloads: ReadonlyMap<string, EpisodeWorkload>,
-  { receive, send }: Channel,
+  { receive, send }: Lines,
 ): void {
   /**
    * Reads lines until `accept` returns a result.
@@ -60,7 +56,7 @@ export function serve(
     }
     throw new Interrupted(null);
   };
-  const ask: Ask = (observation, isFeasible) => {
+  const choose: ChooseNode = (observation, isFeasible) => {
     send(JSON.stringify(observation));
     return until<number>((action) => {
       if (!("node" in action)) return { error: EXPECTED.node };
@@ -68,7 +64,7 @@ export function serve(
       return { error: `node ${action.node} is not feasible; choose another one` };
     });
   };
-  const askQueue: AskQueue = (observation, respond) => {
+  const runStep: RunStep = (observation, respond) => {
     send(JSON.stringify(observation));
     for (;;) {
       const action = until<Action>((result) =>
@@ -80,8 +76,8 @@ export function serve(
   };
   const play = ({ sampling, seed, queue }: Reset) =>
     queue === null
-      ? runEpisode(sampling, seed, ask)
-      : runQueueEpisode(sampling, seed, queue, askQueue);
+      ? runEpisode(sampling, seed, choose)
+      : runQueueEpisode(sampling, seed, queue, runStep);
   for (let reset: Reset | null = null;;) {
     try {
       if (reset !== null) send(JSON.stringify(play(reset)));

@@ -2,7 +2,6 @@
 import type { PolicyParameters } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { TextFileError } from "../../../machine/text_file.ts";
-import { describeSkipped } from "../../simulation/describe_skipped.ts";
 import { locatePolicy, withParameters } from "../../simulation/policies/load_policy.ts";
 import type { Sampling } from "../../simulation/resample.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
@@ -108,8 +107,7 @@ async function loadWorkloads({ experiment, heldOut }: EvaluateOptions): Promise<
         `workload ${entry.name} has a demand, so its times have no meaning; set --metric to another one`,
       );
     }
-    const { skipped, ...sampling } = await loadEntry(entry);
-    for (const line of describeSkipped(skipped)) console.error(line);
+    const sampling = await loadEntry(entry);
     workloads.push({ name: entry.name, ...sampling });
   }
   if (workloads.length > 0) return workloads;

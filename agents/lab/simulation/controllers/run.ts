@@ -88,7 +88,7 @@ class ClusterRun {
   #hasChanged = false;
   #measured: Measured;
   /** Number of pending changes to objects and nodes. */
-  #toCome = 0;
+  #scheduled = 0;
   /** Time of the next check for further activity. */
   #quietMillis = START_MILLIS + QUIET_MILLIS;
 
@@ -109,9 +109,9 @@ class ClusterRun {
   }
 
   #at(atMillis: number, act: () => Promise<void>): void {
-    this.#toCome++;
+    this.#scheduled++;
     this.#clock.after(atMillis, () => {
-      this.#toCome--;
+      this.#scheduled--;
       // The effects of a node's failure on its pods follow minutes later.
       this.#quietMillis = this.#clock.nowMillis() + QUIET_MILLIS;
       void act();
@@ -126,13 +126,13 @@ class ClusterRun {
       if (dueMillis > this.#clock.nowMillis()) this.#sample();
       if (dueMillis > endMillis) return;
       if (dueMillis > this.#quietMillis) {
-        if (!await this.#willGoOn()) return;
+        if (!await this.#expectsActivity()) return;
         this.#quietMillis = dueMillis + QUIET_MILLIS;
       }
       this.#meter.advance(dueMillis - START_MILLIS);
       const nodes = table.nodeCount;
       await this.#clock.tick();
-      if (table.nodeCount !== nodes) this.#meter.checkAgain();
+      if (table.nodeCount !== nodes) this.#meter.reset();
       if (!this.#hasChanged) continue;
       this.#hasChanged = false;
       this.#meter.refresh();
@@ -148,9 +148,9 @@ class ClusterRun {
   }
 
   /** True if activity is expected after a quiet time. */
-  async #willGoOn(): Promise<boolean> {
+  async #expectsActivity(): Promise<boolean> {
     const { client, nodes } = this.#cluster;
-    if (this.#toCome > 0 || nodes.ending > 0) return true;
+    if (this.#scheduled > 0 || nodes.ending > 0) return true;
     const { items: schedules } = await client.list<CronJob>(cronJobs);
     if (schedules.some(({ spec }) => spec?.suspend !== true)) return true;
     const { items: running } = await client.list<Job>(jobs);

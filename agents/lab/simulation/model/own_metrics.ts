@@ -1,7 +1,7 @@
 /** Gives the history of a run to the metrics of a model. */
 import { requestsOf } from "../../../../scheduler/mod.ts";
 import type { PodColumns } from "../job_results.ts";
-import type { Workload } from "../workload.ts";
+import { everyNode, type Workload } from "../workload.ts";
 import type { LoadedModel, OwnMetrics } from "./loaded_model.ts";
 import { checkedNumber, modelJobOf, modelNodeOf } from "./views.ts";
 import type { Interval, JobHistory, NodeHistory, RunHistory } from "./workload_model.ts";
@@ -67,20 +67,25 @@ function jobHistoryOf(job: readonly number[], { workload, pods }: RunRecord): Jo
 }
 
 function nodeHistoriesOf(
-  { workload: { nodes, nodeChanges = [] }, switches }: RunRecord,
+  { workload, switches }: RunRecord,
   whole: Interval,
 ): Record<string, NodeHistory> {
-  const initial = nodes.map(({ name }) => ({ name, atMillis: whole.fromMillis, isOn: true }));
-  const byName = Map.groupBy([...initial, ...switches], ({ name }) => name);
-  const rows = [...nodes, ...nodeChanges.flatMap(({ node }) => node ?? [])];
-  return Object.fromEntries(rows.map((row) => {
-    const changes = (byName.get(row.name) ?? [])
-      .filter(({ isOn }, at, all) => isOn !== (all[at - 1]?.isOn ?? false));
-    const intervals = changes.flatMap(({ atMillis, isOn }, at) => {
-      const fromMillis = Math.max(atMillis, whole.fromMillis);
-      const toMillis = Math.min(changes[at + 1]?.atMillis ?? Infinity, whole.toMillis);
-      return isOn && fromMillis < toMillis ? [{ fromMillis, toMillis }] : [];
-    });
-    return [row.name, { ...modelNodeOf(row), intervals }];
+  const initial = workload.nodes.map(({ name }) => ({
+    name,
+    atMillis: whole.fromMillis,
+    isOn: true,
   }));
+  const byName = Map.groupBy([...initial, ...switches], ({ name }) => name);
+  return Object.fromEntries(
+    everyNode(workload).map((row) => {
+      const changes = (byName.get(row.name) ?? [])
+        .filter(({ isOn }, at, all) => isOn !== (all[at - 1]?.isOn ?? false));
+      const intervals = changes.flatMap(({ atMillis, isOn }, at) => {
+        const fromMillis = Math.max(atMillis, whole.fromMillis);
+        const toMillis = Math.min(changes[at + 1]?.atMillis ?? Infinity, whole.toMillis);
+        return isOn && fromMillis < toMillis ? [{ fromMillis, toMillis }] : [];
+      });
+      return [row.name, { ...modelNodeOf(row), intervals }];
+    }),
+  );
 }

@@ -3,6 +3,7 @@ import { basename, extname, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import {
   CUSTOM_POLICY,
+  GPU_FILTERS,
   isQueuePolicy,
   PolicyError,
   type PolicyParameters,
@@ -11,6 +12,7 @@ import {
   profileOf,
   type QueuePolicy,
   toPolicy,
+  withGpuShare,
 } from "../../../../scheduler/mod.ts";
 import { readTextFile } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
@@ -19,7 +21,7 @@ import { divertConsole } from "./divert_console.ts";
 import { forbidExit } from "./forbid_exit.ts";
 import { importAfresh } from "./import_afresh.ts";
 import { combinationsOf, type Sweep } from "./parameters.ts";
-import { GPU_FILTERS, POLICIES, type Policy, withGpuShare } from "./policies.ts";
+import { POLICIES, type Policy } from "./policies.ts";
 import { isPython } from "../../../kube_scheduler/policy/process/messages.ts";
 
 /** Source of a policy, in a form that can be sent to another thread. */

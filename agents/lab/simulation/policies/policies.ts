@@ -8,8 +8,6 @@ import {
   type TypicalPod,
 } from "../../../../scheduler/mod.ts";
 
-export { GPU_FILTERS, withGpuShare } from "../../../../scheduler/mod.ts";
-
 export interface PolicyInput {
   /** The most frequent pods of the workload. */
   readonly typicalPods: readonly TypicalPod[];

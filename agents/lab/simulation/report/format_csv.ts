@@ -1,10 +1,9 @@
 /** Results as CSV, with all digits. */
 import type { Comparison } from "../compare.ts";
 import { figuresOf, problemOf } from "../figures.ts";
-import { gpuMilliOf } from "../resample.ts";
 import type { RunResult } from "../run.ts";
 import type { Estimate } from "../statistics.ts";
-import type { Workload } from "../workload.ts";
+import { gpuMilliOf, type Workload } from "../workload.ts";
 
 export type CsvLine = readonly (string | number)[];
 

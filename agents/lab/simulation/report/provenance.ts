@@ -11,9 +11,10 @@ import type { WorkloadSource } from "../load_workload.ts";
 import type { PolicySource } from "../policies/load_policy.ts";
 import { POLICIES } from "../policies/policies.ts";
 import type { Sampling } from "../resample.ts";
-import { filesBelow, findTrace } from "../traces/read_trace.ts";
+import { findTrace } from "../traces/read_trace.ts";
 import { schedulerPerf } from "../traces/scheduler_perf.ts";
 import { isPython } from "../../../kube_scheduler/policy/process/messages.ts";
+import { filesBelow } from "../../sources/files_below.ts";
 
 export interface Provenance {
   readonly program: Program;

@@ -9,6 +9,7 @@ import type { Workload } from "../workload.ts";
 import { describeTrace } from "./describe.ts";
 import { formatDescription } from "./format_description.ts";
 import { synthesise, type SyntheticSize } from "./synthesise.ts";
+import { joinBytes } from "../../../../store/base/join_bytes.ts";
 
 /** Errors of all three: rejects with StartupError, TextFileError, ApiError. */
 export async function describeCommand(
@@ -54,27 +55,11 @@ async function load(source: WorkloadSource): Promise<Workload> {
   return workload;
 }
 
-const BATCH_BYTES = 1 << 20;
+const BATCH_EVENTS = 10_000;
 
 async function write(workload: Workload, path: string): Promise<0> {
   try {
-    using file = await Deno.open(path, { write: true, createNew: true });
-    const writer = file.writable.getWriter();
-    const encoder = new EventEncoder();
-    let batch = new Uint8Array(BATCH_BYTES);
-    let filled = 0;
-    for (const event of toEvents(workload)) {
-      const bytes = encoder.encode(event);
-      if (filled + bytes.length > batch.length) {
-        await writer.write(batch.subarray(0, filled));
-        batch = new Uint8Array(Math.max(BATCH_BYTES, bytes.length));
-        filled = 0;
-      }
-      batch.set(bytes, filled);
-      filled += bytes.length;
-    }
-    await writer.write(batch.subarray(0, filled));
-    await writer.close();
+    await Deno.writeFile(path, ReadableStream.from(encodeInBatches(workload)), { createNew: true });
   } catch (error) {
     const reason = error instanceof Deno.errors.AlreadyExists
       ? "the file already exists; choose another name"
@@ -84,4 +69,13 @@ async function write(workload: Workload, path: string): Promise<0> {
   const { pods, nodes } = workload;
   console.log(`${pods.length} pods and ${nodes.length} nodes in ${path}`);
   return 0;
+}
+
+function* encodeInBatches(workload: Workload): Generator<Uint8Array> {
+  const encoder = new EventEncoder();
+  const batch: Uint8Array[] = [];
+  for (const event of toEvents(workload)) {
+    if (batch.push(encoder.encode(event)) === BATCH_EVENTS) yield joinBytes(batch.splice(0));
+  }
+  yield joinBytes(batch);
 }

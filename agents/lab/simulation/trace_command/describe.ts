@@ -1,8 +1,7 @@
 /** Summarises a trace: nodes by shape, pods by their requests, and arrival times. */
 import type { NodeRow } from "../../../../scheduler/mod.ts";
 import { type Spread, spreadOf } from "../statistics.ts";
-import { gpuMilliOf } from "../resample.ts";
-import type { Workload } from "../workload.ts";
+import { gpuMilliOf, type Workload } from "../workload.ts";
 
 export interface NodeShape {
   readonly count: number;

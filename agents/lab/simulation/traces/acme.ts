@@ -4,22 +4,18 @@
  */
 import { StartupError } from "../../../machine/startup_error.ts";
 import { addGpuJob, addGpuNodes, checkedSize, ONLY_GPUS, requiredTime } from "./batch_jobs.ts";
-import { type TableLayout, Unreadable } from "./table.ts";
+import { tableWithHeader, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat } from "./trace_format.ts";
 
 const COLUMNS = ["job_id", "user", "gpu_num", "type", "submit_time", "start_time", "end_time"];
-
-function layout(name: string, own: readonly string[]): TableLayout {
-  return { name, columns: [...COLUMNS, ...own], required: [...COLUMNS, ...own], hasHeader: true };
-}
 
 /**
  * Kalos is first: a renamed file is recognised by its header, and Seren's is a part of it. The trace
  * has no table of nodes; together these have the 4,704 GPUs that its authors report.
  */
 const CLUSTERS = [
-  { table: layout("trace_kalos", ["mem_per_pod_gb"]), nodes: 302 },
-  { table: layout("trace_seren", []), nodes: 286 },
+  { table: tableWithHeader("trace_kalos", [...COLUMNS, "mem_per_pod_gb"]), nodes: 302 },
+  { table: tableWithHeader("trace_seren", COLUMNS), nodes: 286 },
 ] as const;
 
 export const acme: TraceFormat = {

@@ -3,7 +3,7 @@
  * Source: cluster-trace-gpu-v2026/docs/schema.md of alibaba/clusterdata.
  */
 import { StartupError } from "../../../machine/startup_error.ts";
-import { type Row, type TableLayout, Unreadable } from "./table.ts";
+import { type Row, tableWithHeader, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import {
   gpuDemandOf,
@@ -15,23 +15,11 @@ import {
 const SERVER_COLUMNS = ["server_id", "gpu_spec_public", "gpu_count", "cpu_capacity_cores"];
 const POD_COLUMNS = ["pod_id", "gpu_request", "cpu_request_cores", "priority_class"];
 
-const SERVERS: TableLayout = {
-  name: "asi_opensource_server_hourly",
-  columns: SERVER_COLUMNS,
-  required: SERVER_COLUMNS,
-  hasHeader: true,
-};
-
-const PODS: TableLayout = {
-  name: "asi_opensource_pod_hourly",
-  columns: [
-    ...POD_COLUMNS,
-    ...["workload_id", "state_public", "job_type_public", "gpu_spec_public", "day", "hour"],
-    "used_gpu_hours",
-  ],
-  required: POD_COLUMNS,
-  hasHeader: true,
-};
+const SERVERS = tableWithHeader("asi_opensource_server_hourly", SERVER_COLUMNS);
+const PODS = tableWithHeader("asi_opensource_pod_hourly", POD_COLUMNS, [
+  ...["workload_id", "state_public", "job_type_public", "gpu_spec_public", "day", "hour"],
+  "used_gpu_hours",
+]);
 
 const HOUR_MILLIS = 3_600_000;
 /** States in which a pod holds no resources. The GPUs of a Standby pod are lent to others. */

@@ -2,17 +2,18 @@
  * Alibaba's trace of high-priority and spot jobs on GPUs, published with GFS (ASPLOS 2026).
  * Source: cluster-trace-v2026-spot-gpu/README.md of alibaba/clusterdata.
  */
-import { type TableLayout, Unreadable } from "./table.ts";
+import { tableWithHeader, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat } from "./trace_format.ts";
 import { gpuDemandOf, nodeOf, UNPUBLISHED_MEMORY_BYTES } from "./workload_builder.ts";
 
-function layout(name: string, columns: readonly string[]): TableLayout {
-  return { name, columns, required: columns, hasHeader: true };
-}
+const NODES = tableWithHeader("node_info_df", [
+  "node_name",
+  "gpu_model",
+  "gpu_capacity_num",
+  "cpu_num",
+]);
 
-const NODES = layout("node_info_df", ["node_name", "gpu_model", "gpu_capacity_num", "cpu_num"]);
-
-const JOBS = layout("job_info_df", [
+const JOBS = tableWithHeader("job_info_df", [
   "job_name",
   "organization",
   "gpu_model",

@@ -4,17 +4,12 @@
  */
 import { DatabaseSync } from "node:sqlite";
 import { StartupError } from "../../../machine/startup_error.ts";
-import type { TableLayout } from "./table.ts";
+import { fileNamed } from "./table.ts";
 import type { TraceFormat, TraceInput } from "./trace_format.ts";
 import { begins, readContent, SQLITE } from "./trace_lines.ts";
 import { type Amounts, GIBIBYTE, nodeOf } from "./workload_builder.ts";
 
-const DATABASE: TableLayout = {
-  name: "packing_trace",
-  columns: [],
-  required: [],
-  hasHeader: false,
-};
+const DATABASE = fileNamed("packing_trace");
 
 /** Assumed size of a machine; the trace publishes resources as fractions of it. */
 const WHOLE = { cpuMilli: 100_000, memoryBytes: 100 * GIBIBYTE, ephemeralBytes: 100 * GIBIBYTE };

@@ -1,7 +1,13 @@
 /** Jobs of batch systems, which request whole nodes or parts of one: their times, pods and nodes. */
 import { GPU_MILLI } from "../../../../scheduler/mod.ts";
 import { type Row, Unreadable } from "./table.ts";
-import { GIBIBYTE, nodeOf, type TracedPod, type WorkloadBuilder } from "./workload_builder.ts";
+import {
+  type Amounts,
+  GIBIBYTE,
+  nodeOf,
+  type TracedPod,
+  type WorkloadBuilder,
+} from "./workload_builder.ts";
 
 const DATE_AND_TIME =
   /^(\d{4})[-/](\d\d)[-/](\d\d)(?:[ T](\d\d?):(\d\d)(?::(\d\d)(\.\d+)?)?)? ?(?:Z|([+-])(\d\d):?(\d\d)?)?$/i;
@@ -57,6 +63,11 @@ export const ONLY_GPUS =
   "energy are not those of the cluster; jobs without GPUs are left out; a job with more than " +
   `${GPUS_PER_NODE} GPUs is a gang that fills whole nodes`;
 
+/** For traces without CPU and memory, which were allocated in proportion to GPUs. */
+export function amountsForGpus(count: number): Amounts {
+  return { cpuMilli: 1000 * count, memoryBytes: GIBIBYTE * count };
+}
+
 export interface GpuJob
   extends Pick<TracedPod, "name" | "tenant" | "arrivalMillis" | "durationMillis"> {
   readonly gpus: number;
@@ -71,15 +82,14 @@ export function addGpuJob(builder: WorkloadBuilder, { gpus, name, ...job }: GpuJ
       ...job,
       name: gang === undefined ? name : `${name}-${at}`,
       gang,
-      cpuMilli: 1000 * count,
-      memoryBytes: GIBIBYTE * count,
+      ...amountsForGpus(count),
       gpu: { count, milli: GPU_MILLI, models: [] },
     });
   }
 }
 
 export function addGpuNodes(builder: WorkloadBuilder, count: number, model: string): void {
-  const amounts = { cpuMilli: 1000 * GPUS_PER_NODE, memoryBytes: GIBIBYTE * GPUS_PER_NODE };
+  const amounts = amountsForGpus(GPUS_PER_NODE);
   for (let at = 0; at < count; at++) {
     builder.addNode(nodeOf(`node-${at}`, amounts, { gpus: { count: GPUS_PER_NODE, model } }));
   }

@@ -5,11 +5,11 @@
  */
 import { StartupError } from "../../../machine/startup_error.ts";
 import { ProcessorPool } from "./processor_pool.ts";
-import { type TableLayout, Unreadable } from "./table.ts";
+import { fileNamed, Unreadable } from "./table.ts";
 import type { TraceFormat } from "./trace_format.ts";
 import { readLines } from "./trace_lines.ts";
 
-const WORKLOAD: TableLayout = { name: "batsim.json", columns: [], required: [], hasHeader: false };
+const WORKLOAD = fileNamed("batsim.json");
 
 /** Members that only such a file has. */
 export const BATSIM_MEMBERS = /"(nb_res|subtime)"\s*:/;

@@ -3,41 +3,24 @@
  * a Borg cell.
  * Source: clusterdata_trace_format_v3.proto of google/cluster-data.
  */
-import type { Row, TableLayout } from "./table.ts";
+import { type Row, tableWithHeader } from "./table.ts";
 import { Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import { type Amounts, GIBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";
 
-const MACHINE_EVENTS: TableLayout = {
-  name: "machine_events",
-  columns: [
-    "time",
-    "machine_id",
-    "type",
-    "switch_id",
-    "capacity_cpus",
-    "capacity_memory",
-    "platform_id",
-  ],
-  required: ["time", "machine_id", "type"],
-  hasHeader: true,
-};
+const MACHINE_EVENTS = tableWithHeader("machine_events", ["time", "machine_id", "type"], [
+  "switch_id",
+  "capacity_cpus",
+  "capacity_memory",
+  "platform_id",
+]);
 
-const INSTANCE_EVENTS: TableLayout = {
-  name: "instance_events",
-  columns: [
-    "time",
-    "type",
-    "collection_id",
-    "priority",
-    "alloc_collection_id",
-    "instance_index",
-    "resource_request_cpus",
-    "resource_request_memory",
-  ],
-  required: ["time", "type", "collection_id", "instance_index"],
-  hasHeader: true,
-};
+const INSTANCE_EVENTS = tableWithHeader("instance_events", [
+  "time",
+  "type",
+  "collection_id",
+  "instance_index",
+], ["priority", "alloc_collection_id", "resource_request_cpus", "resource_request_memory"]);
 
 /**
  * CPU and memory are published as fractions of the largest machine; these are its assumed sizes.

@@ -11,25 +11,14 @@ import {
   ONLY_GPUS,
   requiredTime,
 } from "./batch_jobs.ts";
-import type { TableLayout } from "./table.ts";
+import { tableWithHeader } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 
 const JOB_COLUMNS = ["job_id", "user", "vc", "gpu_num", "submit_time", "duration"];
-
-const JOBS: TableLayout = {
-  name: "cluster_log",
-  columns: JOB_COLUMNS,
-  required: JOB_COLUMNS,
-  hasHeader: true,
-};
+const JOBS = tableWithHeader("cluster_log", JOB_COLUMNS);
 
 /** It also has one column per virtual cluster. */
-const SIZES: TableLayout = {
-  name: "cluster_gpu_number",
-  columns: ["date", "total"],
-  required: ["date", "total"],
-  hasHeader: true,
-};
+const SIZES = tableWithHeader("cluster_gpu_number", ["date", "total"]);
 
 const DAY_MILLIS = 86_400_000;
 

@@ -5,45 +5,38 @@
 import { basename } from "node:path";
 import { GPU_MILLI, type Labels, type ScalarAmount } from "../../../../scheduler/mod.ts";
 import { parseAfter } from "../dependencies.ts";
-import { type Row, type TableLayout, Unreadable } from "./table.ts";
+import { type Row, type TableLayout, tableWithHeader, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import { MEBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";
 
 const MIG_COLUMN = "nvidia_com_mig_";
 
-export const OPENB_NODES: TableLayout = {
-  name: "openb_node_list",
-  columns: ["sn", "cpu_milli", "memory_mib", "gpu", "model"],
-  required: ["sn", "cpu_milli", "memory_mib", "gpu", "model"],
-  hasHeader: true,
-};
+export const OPENB_NODES = tableWithHeader("openb_node_list", [
+  "sn",
+  "cpu_milli",
+  "memory_mib",
+  "gpu",
+  "model",
+]);
 
-export const OPENB_PODS: TableLayout = {
-  name: "openb_pod_list",
-  columns: [
-    "name",
-    "cpu_milli",
-    "memory_mib",
-    "num_gpu",
-    "gpu_milli",
-    "gpu_spec",
-    "qos",
-    "pod_phase",
-    "creation_time",
-    "deletion_time",
-    "scheduled_time",
-    // Users can add these.
-    "after",
-    "estimate",
-    "gang",
-    "min_pods",
-    "priority",
-    "spot",
-    "tenant",
-  ],
-  required: ["name", "cpu_milli", "memory_mib", "num_gpu", "gpu_milli"],
-  hasHeader: true,
-};
+const PUBLISHED_COLUMNS = [
+  "gpu_spec",
+  "qos",
+  "pod_phase",
+  "creation_time",
+  "deletion_time",
+  "scheduled_time",
+];
+/** Users can add these. */
+const ADDED_COLUMNS = ["after", "estimate", "gang", "min_pods", "priority", "spot", "tenant"];
+
+export const OPENB_PODS = tableWithHeader("openb_pod_list", [
+  "name",
+  "cpu_milli",
+  "memory_mib",
+  "num_gpu",
+  "gpu_milli",
+], [...PUBLISHED_COLUMNS, ...ADDED_COLUMNS]);
 
 export const openb: TraceFormat = {
   title: "Alibaba's GPU trace of 2023 (openb)",

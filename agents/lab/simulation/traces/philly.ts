@@ -4,28 +4,17 @@
  */
 import { GPU_MILLI } from "../../../../scheduler/mod.ts";
 import { type JsonObject, ObjectSplitter } from "./json_objects.ts";
-import { Unreadable } from "./table.ts";
-import type { TableLayout } from "./table.ts";
+import { readOrSkip, tableWithHeader, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import { readLines } from "./trace_lines.ts";
-import { type Amounts, GIBIBYTE, nodeOf } from "./workload_builder.ts";
+import { nodeOf } from "./workload_builder.ts";
+import { amountsForGpus, parseDateAndTime } from "./batch_jobs.ts";
 
-const MACHINES: TableLayout = {
-  name: "cluster_machine_list",
-  columns: ["machineid", "number_of_gpus", "single_gpu_mem"],
-  required: ["machineid", "number_of_gpus"],
-  hasHeader: true,
-};
+const MACHINES = tableWithHeader("cluster_machine_list", ["machineid", "number_of_gpus"], [
+  "single_gpu_mem",
+]);
 
-const JOBS: TableLayout = {
-  name: "cluster_job_log",
-  columns: ["jobid", "submitted_time", "attempts"],
-  required: ["jobid", "submitted_time", "attempts"],
-  hasHeader: true,
-};
-
-/** CPU and memory are not published; they were allocated in proportion to GPUs. */
-const PER_GPU: Amounts = { cpuMilli: 1000, memoryBytes: GIBIBYTE };
+const JOBS = tableWithHeader("cluster_job_log", ["jobid", "submitted_time", "attempts"]);
 
 interface Job {
   readonly jobid?: string;
@@ -51,7 +40,7 @@ export const philly: TraceFormat = {
       const count = row.whole("number_of_gpus");
       const model = row.text("single_gpu_mem");
       input.builder.addNode(
-        nodeOf(row.name("machineid"), timesGpus(count), { gpus: { count, model } }),
+        nodeOf(row.name("machineid"), amountsForGpus(count), { gpus: { count, model } }),
       );
     });
     for (const path of input.files.get(JOBS.name) ?? []) await readJobs(path, input);
@@ -60,14 +49,8 @@ export const philly: TraceFormat = {
 
 async function readJobs(file: string, { builder }: TraceInput): Promise<void> {
   const objects = new ObjectSplitter();
-  const read = ({ line, text }: JsonObject) => {
-    try {
-      addJob(JSON.parse(text), builder);
-    } catch (error) {
-      if (!(error instanceof Unreadable) && !(error instanceof SyntaxError)) throw error;
-      builder.skip({ file, line, reason: error.message });
-    }
-  };
+  const read = ({ line, text }: JsonObject) =>
+    readOrSkip(file, line, builder.skip, () => addJob(JSON.parse(text), builder));
   for await (const lines of readLines(file)) objects.add(lines, read);
   if (objects.isOpen) {
     const reason = "the file ends in the middle of a job";
@@ -90,7 +73,7 @@ function addJob({ jobid, submitted_time, attempts }: Job, builder: TraceInput["b
     const count = gpus?.length ?? 0;
     builder.addPod({
       name: detail!.length === 1 ? jobid : `${jobid}-${at}`,
-      ...timesGpus(count),
+      ...amountsForGpus(count),
       ...(count > 0 && { gpu: { count, milli: GPU_MILLI, models: [] } }),
       arrivalMillis,
       durationMillis: runMillisOf(attempts),
@@ -107,17 +90,10 @@ function runMillisOf(attempts: readonly Attempt[]): number | null {
   }, 0);
 }
 
-const TIME = /^(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?: P[SD]T)?$/;
-
 /** @returns null = missing */
 function timeOf(text: string | null | undefined): number | null {
   if (text === undefined || text === null || text === "" || text === "None") return null;
-  const match = TIME.exec(text);
-  const millis = match === null ? NaN : Date.parse(`${match[1]}T${match[2]}Z`);
-  if (!Number.isNaN(millis)) return millis;
+  const millis = parseDateAndTime(String(text).replace(/ P[SD]T$/, ""));
+  if (millis !== null) return millis;
   throw new Unreadable(`${JSON.stringify(text)} is not a time such as 2017-10-07 01:12:09`);
-}
-
-function timesGpus(count: number): Amounts {
-  return { cpuMilli: PER_GPU.cpuMilli * count, memoryBytes: PER_GPU.memoryBytes * count };
 }

@@ -1,14 +1,9 @@
 /** Quotas of tenants, from a table with the columns `tenant`, and `gpus` or `cpus` or both. */
 import { GPU_MILLI } from "../../../../scheduler/mod.ts";
 import type { Quota, SkippedRow, Workload } from "../workload.ts";
-import { readTable, type Row, type TableLayout, Unreadable } from "./table.ts";
+import { readTable, type Row, tableWithHeader, Unreadable } from "./table.ts";
 
-const QUOTAS: TableLayout = {
-  name: "quotas",
-  columns: ["tenant", "gpus", "cpus"],
-  required: ["tenant"],
-  hasHeader: true,
-};
+const QUOTAS = tableWithHeader("quotas", ["tenant"], ["gpus", "cpus"]);
 
 /** Names of columns that were meant as a limit; others, such as a comment, are ignored. */
 const RESOURCE = /gpu|cpu|mem/;

@@ -1,7 +1,6 @@
 /** Reads a trace of any supported format, which it recognises by file and column names. */
-import { basename, join } from "node:path";
+import { basename } from "node:path";
 import type { NodeRow } from "../../../../scheduler/mod.ts";
-import { fileProblem } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { acme } from "./acme.ts";
 import { alibaba2018 } from "./alibaba_2018.ts";
@@ -20,6 +19,7 @@ import { namesTable, type TableLayout } from "./table.ts";
 import type { TraceFormat } from "./trace_format.ts";
 import { begins, readContent, readLines, SQLITE } from "./trace_lines.ts";
 import { type LoadedTrace, type ReadOptions, WorkloadBuilder } from "./workload_builder.ts";
+import { filesBelow } from "../../sources/files_below.ts";
 
 export const FORMATS: readonly TraceFormat[] = [
   openb,
@@ -79,12 +79,11 @@ export async function findTrace(
   const files = new Map<string, string[]>();
   const formats = new Map<TraceFormat, string>();
   for (const path of paths) {
-    const inDirectory = await filesIn(path);
-    for (const file of inDirectory ?? [path]) {
+    for (const file of await filesBelow(path, (it) => !it.isDirectory || PARTITION.test(it.name))) {
       const found = await findTable(file);
       if (found === null) {
         // Directories also contain tables that are irrelevant to scheduling, such as usage.
-        if (inDirectory !== null) continue;
+        if (file !== path) continue;
         throw new StartupError(`unknown trace format: ${file}; ${KNOWN}`);
       }
       formats.set(found.format, file);
@@ -109,41 +108,8 @@ const KNOWN = `files are recognised by their names: ${
   FORMATS.flatMap(({ tables }) => tables.map(({ name }) => name)).join(", ")
 }`;
 
-/**
- * @returns the files in a directory and its subdirectories, sorted; for a file, itself
- * Errors: rejects with StartupError.
- */
-export async function filesBelow(path: string): Promise<string[]> {
-  try {
-    if (!(await Deno.stat(path)).isDirectory) return [path];
-    const files: string[] = [];
-    for await (const { name, isDirectory } of Deno.readDir(path)) {
-      files.push(...isDirectory ? await filesBelow(join(path, name)) : [join(path, name)]);
-    }
-    return files.sort();
-  } catch (error) {
-    if (error instanceof StartupError) throw error;
-    throw new StartupError(`${path}: ${fileProblem(error as Error)}`);
-  }
-}
-
 /** Subdirectories that are read too: those of partitioned tables. */
 const PARTITION = /^(asi_opensource_\w+_hourly|day=\d+|hour=\d+)$/;
-
-/** @returns null if the path is not a directory */
-async function filesIn(path: string): Promise<string[] | null> {
-  try {
-    if (!(await Deno.stat(path)).isDirectory) return null;
-    const files: string[] = [];
-    for await (const { name, isDirectory } of Deno.readDir(path)) {
-      if (!isDirectory) files.push(join(path, name));
-      else if (PARTITION.test(name)) files.push(...await filesBelow(join(path, name)));
-    }
-    return files.sort();
-  } catch (error) {
-    throw new StartupError(`${path}: ${fileProblem(error as Error)}`);
-  }
-}
 
 async function findTable(file: string): Promise<FoundTable | null> {
   const all = FORMATS.flatMap((format) => format.tables.map((table) => ({ format, table })));

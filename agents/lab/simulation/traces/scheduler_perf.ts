@@ -5,15 +5,10 @@ import { StartupError } from "../../../machine/startup_error.ts";
 import { readPerformanceConfig } from "../../benchmark/workloads/performance_config.ts";
 import { nodesOf, podsOf } from "../../benchmark/workloads/templates.ts";
 import type { Count, CreatePods, Operation, Selected } from "../../benchmark/workloads/workload.ts";
-import type { TableLayout } from "./table.ts";
+import { fileNamed } from "./table.ts";
 import type { TraceFormat, TraceInput } from "./trace_format.ts";
 
-const CONFIG: TableLayout = {
-  name: "performance-config",
-  columns: [],
-  required: [],
-  hasHeader: false,
-};
+const CONFIG = fileNamed("performance-config");
 
 /**
  * Each operation waits for the pods of the previous one; virtual time needs only a short interval

@@ -6,12 +6,12 @@
  */
 import { StartupError } from "../../../machine/startup_error.ts";
 import { ProcessorPool } from "./processor_pool.ts";
-import { type TableLayout, Unreadable } from "./table.ts";
+import { fileNamed, readOrSkip, Unreadable } from "./table.ts";
 import type { TraceFormat } from "./trace_format.ts";
 import { readLines } from "./trace_lines.ts";
 import type { WorkloadBuilder } from "./workload_builder.ts";
 
-const LOG: TableLayout = { name: ".swf", columns: [], required: [], hasHeader: false };
+const LOG = fileNamed(".swf");
 
 const FIELDS = 18;
 /** Statuses of the parts of a job that was checkpointed; it also has a line as a whole. */
@@ -48,13 +48,7 @@ async function readLog(file: string, log: Log, builder: WorkloadBuilder): Promis
   let line = 0;
   for await (const lines of readLines(file)) {
     for (const text of lines) {
-      line++;
-      try {
-        readLine(text.trim(), log, builder);
-      } catch (error) {
-        if (!(error instanceof Unreadable)) throw error;
-        builder.skip({ file, line, reason: error.message });
-      }
+      readOrSkip(file, ++line, builder.skip, () => readLine(text.trim(), log, builder));
     }
   }
 }

@@ -25,8 +25,37 @@ export interface TableLayout {
   readonly advice?: string;
 }
 
+/** A table whose file starts with the names of its columns. */
+export function tableWithHeader(
+  name: string,
+  required: readonly string[],
+  optional: readonly string[] = [],
+): TableLayout {
+  return { name, columns: [...required, ...optional], required, hasHeader: true };
+}
+
+/** A file that is not read as a table, and is recognised only by its name. */
+export function fileNamed(name: string): TableLayout {
+  return { name, columns: [], required: [], hasHeader: false };
+}
+
 /** Reason why a row is skipped. */
 export class Unreadable extends Error {}
+
+/** Reads one record, and reports it as skipped if that throws Unreadable or SyntaxError. */
+export function readOrSkip(
+  file: string,
+  line: number,
+  onSkipped: (row: SkippedRow) => void,
+  read: () => void,
+): void {
+  try {
+    read();
+  } catch (error) {
+    if (!(error instanceof Unreadable) && !(error instanceof SyntaxError)) throw error;
+    onSkipped({ file, line, reason: error.message.replace(/^line \d+: /, "") });
+  }
+}
 
 /** Errors: all except `text` throw Unreadable. */
 export class Row {
@@ -149,17 +178,11 @@ export async function readTable(
   onRow: (row: Row) => void,
   onSkipped: (row: SkippedRow) => void,
 ): Promise<void> {
-  const attempt = (line: number, makeRow: () => Row) => {
-    try {
-      onRow(makeRow());
-    } catch (error) {
-      if (!(error instanceof Unreadable) && !(error instanceof SyntaxError)) throw error;
-      onSkipped({ file, line, reason: error.message.replace(/^line \d+: /, "") });
-    }
-  };
+  const attempt = (line: number, makeRow: () => Row) =>
+    readOrSkip(file, line, onSkipped, () => onRow(makeRow()));
+  const places = placesOf(layout);
   if (/\.parquet$/i.test(file)) {
     const { readParquet } = await import("./parquet.ts");
-    const places = new Map(layout.columns.map((name, at) => [name, at]));
     let line = 0;
     for await (const rows of readParquet(file, layout)) {
       for (const fields of rows) attempt(++line, () => new Row(places, fields));
@@ -167,20 +190,21 @@ export async function readTable(
     return;
   }
   let read: ((lines: readonly string[]) => void) | null = null;
-  let isJson = false;
   const objects = new ObjectSplitter();
+  const readObject = ({ line, text }: JsonObject) =>
+    attempt(line, () => new Row(places, fieldsIn(JSON.parse(text), layout)));
   for await (const lines of readLines(file)) {
     if (read === null) {
       const first = lines.find((line) => line.trim() !== "");
       if (first === undefined) continue;
-      isJson = /^\s*[[{]/.test(first);
+      const isJson = /^\s*[[{]/.test(first);
       read = isJson
-        ? (more) => objects.add(more, (object) => attempt(object.line, () => rowOf(layout, object)))
+        ? (more) => objects.add(more, readObject)
         : rowReader(findDialect(file, layout, lines), attempt);
     }
     read(lines);
   }
-  if (isJson && objects.isOpen) {
+  if (objects.isOpen) {
     onSkipped({ file, line: objects.line, reason: "the file ends in the middle of an object" });
   }
 }
@@ -274,7 +298,7 @@ function unquotedSplitter(names: readonly string[], layout: TableLayout): Dialec
 }
 
 function findDialect(file: string, layout: TableLayout, lines: readonly string[]): Dialect {
-  const { columns, required, hasHeader, advice } = layout;
+  const { required, hasHeader, advice } = layout;
   const header = findHeader(lines, layout);
   if (header !== null) return header;
   const start = lines.findIndex((line) => line.trim() !== "");
@@ -290,8 +314,7 @@ function findDialect(file: string, layout: TableLayout, lines: readonly string[]
   const width = (separator: string) => lines[start].split(separator).length;
   const separator = SEPARATORS.reduce((a, b) => width(b) > width(a) ? b : a);
   const split = (line: string) => fieldsOf(line, separator);
-  const places = new Map(columns.map((name, at) => [name, at]));
-  return { separator, columns: places, headerLine: 0, split };
+  return { separator, columns: placesOf(layout), headerLine: 0, split };
 }
 
 function namesIn(line: string, separator: string): ReadonlyMap<string, number> {
@@ -306,17 +329,12 @@ function missing(required: readonly string[], names: ReadonlyMap<string, number>
   return required.filter((name) => !names.has(name));
 }
 
-const placesOf = new WeakMap<TableLayout, ReadonlyMap<string, number>>();
+function placesOf({ columns }: TableLayout): ReadonlyMap<string, number> {
+  return new Map(columns.map((name, at) => [name, at]));
+}
 
-function rowOf(layout: TableLayout, { text }: JsonObject): Row {
-  const object = JSON.parse(text) as Record<string, unknown>;
-  const fields = layout.columns.map((column) => textOf(fieldOf(object, column)));
-  let places = placesOf.get(layout);
-  if (places === undefined) {
-    places = new Map(layout.columns.map((name, at) => [name, at]));
-    placesOf.set(layout, places);
-  }
-  return new Row(places, fields);
+function fieldsIn(object: Record<string, unknown>, { columns }: TableLayout): string[] {
+  return columns.map((column) => String(fieldOf(object, column) ?? ""));
 }
 
 /** `capacity_cpus` of `{capacity: {cpus: 1}}`. */
@@ -328,8 +346,4 @@ function fieldOf(object: Record<string, unknown>, column: string): unknown {
     }
   }
   return undefined;
-}
-
-function textOf(value: unknown): string {
-  return value === undefined || value === null ? "" : String(value);
 }

@@ -69,7 +69,7 @@ export async function* readLines(path: string): AsyncGenerator<readonly string[]
   };
   for await (const chunk of readContent(path)) {
     if (linesBefore === 0 && waitingBytes === 0) {
-      refuseTar(path, chunk);
+      rejectTar(path, chunk);
       isWide = begins(chunk, "fffe") || begins(chunk, "feff");
     }
     // In UTF-16, the byte of a line end can be half of another character, so the file is read
@@ -127,7 +127,7 @@ async function* decompressed(
   }
 }
 
-function refuseTar(path: string, start: Uint8Array): void {
+function rejectTar(path: string, start: Uint8Array): void {
   if (!begins(start, TAR_MARK.hex, TAR_MARK.at)) return;
   throw new TextFileError(path, `the file is a tar archive; unpack it first: tar xf ${path}`);
 }
