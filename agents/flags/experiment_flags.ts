@@ -10,8 +10,8 @@ import {
   repeatable,
   single,
 } from "../../store/base/flags/flag_types.ts";
-import { parseFactors } from "../lab/simulation/estimates.ts";
-import { MAX_LOAD } from "../lab/simulation/workload_changes.ts";
+import { parseFactors } from "../lab/simulation/workloads/estimates.ts";
+import { MAX_LOAD } from "../lab/simulation/workloads/workload_changes.ts";
 import { parseParameter } from "../lab/simulation/policies/parameters.ts";
 import { POLICIES } from "../lab/simulation/policies/policies.ts";
 import { parseSeeds } from "../lab/simulation/seeds.ts";

@@ -28,7 +28,7 @@ import type { PolicyQueue } from "./policy/plan_queue.ts";
 import { CONTROLLERS, selectorsOf } from "./spread_selector.ts";
 import { NodeStorage } from "./storage/node_storage.ts";
 import { StorageWatch } from "./storage/storage_watch.ts";
-import type { VolumeBinder } from "./volume_binder.ts";
+import type { VolumeBinder } from "./storage/volume_binder.ts";
 
 export interface EventSources {
   readonly scheduler: Scheduler;

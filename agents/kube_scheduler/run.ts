@@ -41,7 +41,7 @@ import { QueueRunner, WITH_EXTENDERS } from "./policy/run_queue.ts";
 import { gpuAnnotations } from "./gpu_shares.ts";
 import { PodReporter } from "./pod_reporter.ts";
 import { EventHandlers } from "./event_handlers.ts";
-import { VolumeBinder } from "./volume_binder.ts";
+import { VolumeBinder } from "./storage/volume_binder.ts";
 import { runAs } from "../machine/turns/current_work.ts";
 import type { SchedulerLog } from "./scheduler_log.ts";
 

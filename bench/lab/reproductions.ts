@@ -4,8 +4,8 @@
  */
 import { join } from "node:path";
 import { runTask } from "../../agents/lab/simulation/experiment.ts";
-import { problemOf } from "../../agents/lab/simulation/figures.ts";
-import type { JobResult } from "../../agents/lab/simulation/job_results.ts";
+import { problemOf } from "../../agents/lab/simulation/analysis/figures.ts";
+import type { JobResult } from "../../agents/lab/simulation/analysis/job_results.ts";
 import { loadWorkload } from "../../agents/lab/simulation/load_workload.ts";
 import { findPolicySource } from "../../agents/lab/simulation/policies/load_policy.ts";
 import type { TraceOptions } from "../../agents/lab/simulation/traces/read_trace.ts";

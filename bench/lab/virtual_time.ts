@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { readCsv } from "../../agents/api/text/csv.ts";
-import { indexOf } from "../../agents/lab/simulation/dispatcher.ts";
+import { indexOf } from "../../agents/lab/simulation/engine/dispatcher.ts";
 import { loadWorkload } from "../../agents/lab/simulation/load_workload.ts";
 import { POLICIES, type Policy } from "../../agents/lab/simulation/policies/policies.ts";
 import { run, type RunResult } from "../../agents/lab/simulation/run.ts";

@@ -2,7 +2,7 @@
 import { boolean, integer, optional, text } from "../../../store/base/flags/flag_types.ts";
 import { parameters, policy, seeds } from "../../flags/experiment_flags.ts";
 import { seconds } from "../../flags/types.ts";
-import { FIGURES } from "../../lab/simulation/figures.ts";
+import { FIGURES } from "../../lab/simulation/analysis/figures.ts";
 import { joinSweeps } from "../../lab/simulation/policies/parameters.ts";
 import { defineCommand } from "../command.ts";
 import { checkExperimentFlags, EXPERIMENT_FLAGS, experimentOf } from "./experiment_flags.ts";

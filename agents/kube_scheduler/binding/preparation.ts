@@ -6,7 +6,7 @@ import { ApiError } from "../../api/status.ts";
 import type { NodeRow, PodRow, Scheduler } from "../../../scheduler/mod.ts";
 import type { DeviceBinder } from "../devices/device_binder.ts";
 import type { Pod } from "../../api/types.ts";
-import type { VolumeBinder } from "../volume_binder.ts";
+import type { VolumeBinder } from "../storage/volume_binder.ts";
 import { type BindAction, BindingFault, type Preparation } from "./binding_batches.ts";
 
 /** Allocation times of claims are in full seconds, so timeouts are checked a second later. */

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { NO_SURROUNDINGS, Scheduler } from "../../../scheduler/mod.ts";
 import { encodeNode, encodePod, encodeSpec } from "../encode.ts";
-import { resolveVolumes } from "../encode_volumes.ts";
-import type { VolumeLookup } from "../encode_volumes.ts";
+import { resolveVolumes } from "./encode_volumes.ts";
+import type { VolumeLookup } from "./encode_volumes.ts";
 import type { Pod, Volume } from "../../api/types.ts";
 
 const NOTHING: VolumeLookup = {

@@ -9,7 +9,7 @@ import { csiNodes, persistentVolumes, volumeAttachments } from "../../api/resour
 import type { InformerSet } from "../../client/informer_set.ts";
 import type { Lister } from "../../client/lister.ts";
 import type { DriverVolume } from "../../../scheduler/mod.ts";
-import type { PersistentVolume } from "../encode_volumes.ts";
+import type { PersistentVolume } from "./encode_volumes.ts";
 import type { NodeStorageRow } from "../encode.ts";
 
 /** CSI drivers of a node, with their attach limits. */

@@ -13,8 +13,8 @@ import type {
   PersistentVolume,
   StorageCapacity,
   StorageClass,
-} from "../encode_volumes.ts";
-import { zonesOf } from "../encode_volumes.ts";
+} from "./encode_volumes.ts";
+import { zonesOf } from "./encode_volumes.ts";
 
 /** @param users uids of the pending pods with the claim */
 export function claimEvent(

@@ -5,8 +5,8 @@ import { scaled } from "../../../tests/scale.ts";
 import { Dice } from "../../../tests/support/scheduler/generate.ts";
 import { couldServe } from "../../api/kinds/storage/volume_matching.ts";
 import { compareQuantities } from "../../api/quantity.ts";
-import { resolveVolumes } from "../encode_volumes.ts";
-import type { Claim, PersistentVolume, StorageCapacity, VolumeLookup } from "../encode_volumes.ts";
+import { resolveVolumes } from "./encode_volumes.ts";
+import type { Claim, PersistentVolume, StorageCapacity, VolumeLookup } from "./encode_volumes.ts";
 import { poolsFor, sizeOf, volumesFor } from "./storage_offers.ts";
 
 const SIZES = ["1G", "1Gi", "1024Mi", "2Gi", "1500m", "1600m"];

@@ -4,7 +4,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import type { Change } from "../../client/informer.ts";
 import { NO_VOLUMES } from "../../../scheduler/mod.ts";
 import type { StorageEvent } from "../../../scheduler/mod.ts";
-import type { ResolvedVolumes } from "../encode_volumes.ts";
+import type { ResolvedVolumes } from "./encode_volumes.ts";
 import type { Pod } from "../../api/types.ts";
 import {
   capacityEvent,

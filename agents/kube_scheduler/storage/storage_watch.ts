@@ -6,7 +6,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import type { Change } from "../../client/informer.ts";
 import type { StorageEvent } from "../../../scheduler/mod.ts";
-import { claimKey, type ResolvedVolumes } from "../encode_volumes.ts";
+import { claimKey, type ResolvedVolumes } from "./encode_volumes.ts";
 import type { Pod } from "../../api/types.ts";
 import {
   capacityEvent,

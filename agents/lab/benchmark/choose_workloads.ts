@@ -6,10 +6,10 @@ import {
   type EstimateFactors,
   exactEstimatesNote,
   withEstimates,
-} from "../simulation/estimates.ts";
+} from "../simulation/workloads/estimates.ts";
 import { loadWorkload, type WorkloadSource } from "../simulation/load_workload.ts";
 import { describeFile, type FileFacts, inputsOf } from "../simulation/report/provenance.ts";
-import { changeWorkload } from "../simulation/workload_changes.ts";
+import { changeWorkload } from "../simulation/workloads/workload_changes.ts";
 import { named } from "../sources/files.ts";
 import type { RunPlan } from "./run_plan.ts";
 import { ALL_CASES } from "./workloads/cases/mod.ts";

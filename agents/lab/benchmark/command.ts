@@ -6,7 +6,7 @@ import { shellWord } from "../../api/text/shell_word.ts";
 import { formatYaml } from "../../api/text/yaml.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { copyProgram, writeDigests } from "../experiment/pack_files.ts";
-import { alignColumns } from "../simulation/format_table.ts";
+import { alignColumns } from "../simulation/report/format_table.ts";
 import { describeFile, describeProgram } from "../simulation/report/provenance.ts";
 import { writeFile } from "../simulation/report/write_results.ts";
 import { chooseGate, type GateFlags } from "./choose_gate.ts";

@@ -1,7 +1,7 @@
 /** `balsa experiment run` and `merge`. Errors of both: rejects with StartupError, TextFileError. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { problemOf } from "../simulation/figures.ts";
+import { problemOf } from "../simulation/analysis/figures.ts";
 import { writeFile } from "../simulation/report/write_results.ts";
 import {
   describeRun,

@@ -1,7 +1,7 @@
 /** PURE. All files of an experiment's results. They depend on nothing but its manifest and runs. */
-import { compareAll, type Comparison } from "../simulation/compare.ts";
-import { type Figure, figuresOf } from "../simulation/figures.ts";
-import { nameOf } from "../simulation/format_table.ts";
+import { compareAll, type Comparison } from "../simulation/analysis/compare.ts";
+import { type Figure, figuresOf } from "../simulation/analysis/figures.ts";
+import { nameOf } from "../simulation/report/format_table.ts";
 import { barChart } from "../simulation/report/bar_chart.ts";
 import { drawCharts } from "../simulation/report/charts.ts";
 import {

@@ -1,7 +1,7 @@
 /** Reads the results that the authors of "Beware of Fragmentation" published. */
 import { join } from "node:path";
 import { StartupError } from "../../machine/startup_error.ts";
-import type { GpuSample } from "../simulation/gpu_samples.ts";
+import type { GpuSample } from "../simulation/engine/gpu_samples.ts";
 import { named } from "../sources/files.ts";
 import { describeFile, type FileFacts } from "../simulation/report/provenance.ts";
 import { deviationOf, meanOf } from "../simulation/statistics.ts";

@@ -1,9 +1,9 @@
 /** PURE. Checks whether the ranking of policies on the first workload holds on the others. */
-import { differ } from "../simulation/compare.ts";
-import { type Figure, validRuns } from "../simulation/figures.ts";
+import { differ } from "../simulation/analysis/compare.ts";
+import { type Figure, validRuns } from "../simulation/analysis/figures.ts";
 import type { Table } from "../simulation/report/tables.ts";
 import type { RunResult } from "../simulation/run.ts";
-import { ALPHA, holm } from "../simulation/significance.ts";
+import { ALPHA, holm } from "../simulation/analysis/significance.ts";
 import { meanOf } from "../simulation/statistics.ts";
 
 export interface Ranking {

@@ -51,7 +51,7 @@ import {
   encodeSpec,
   isFinished,
 } from "../../kube_scheduler/encode.ts";
-import { resolveVolumes } from "../../kube_scheduler/encode_volumes.ts";
+import { resolveVolumes } from "../../kube_scheduler/storage/encode_volumes.ts";
 import type {
   Claim,
   CsiDriver,
@@ -59,7 +59,7 @@ import type {
   StorageCapacity,
   StorageClass,
   VolumeLookup,
-} from "../../kube_scheduler/encode_volumes.ts";
+} from "../../kube_scheduler/storage/encode_volumes.ts";
 import { listAt } from "../sources/list_all.ts";
 import type { ContextParts, GroupParts, PodState } from "./pod_context.ts";
 import { volumeClaimsOf } from "./pod_volumes.ts";

@@ -1,8 +1,8 @@
 /** The state of a pod's claims and their volumes. */
-import { claimKeys, isBound } from "../../kube_scheduler/encode_volumes.ts";
-import type { Claim, VolumeLookup } from "../../kube_scheduler/encode_volumes.ts";
+import { claimKeys, isBound } from "../../kube_scheduler/storage/encode_volumes.ts";
+import type { Claim, VolumeLookup } from "../../kube_scheduler/storage/encode_volumes.ts";
 import type { Pod } from "../../api/types.ts";
-import { SELECTED_NODE } from "../../kube_scheduler/encode_volumes.ts";
+import { SELECTED_NODE } from "../../kube_scheduler/storage/encode_volumes.ts";
 
 export interface VolumeClaimAccount {
   /** "namespace/name" */

@@ -1,16 +1,16 @@
 /** Runs the experiments of `balsa simulate`, prints their results and writes them to files. */
 import { StartupError } from "../../machine/startup_error.ts";
-import { compare } from "./compare.ts";
+import { compare } from "./analysis/compare.ts";
 import { printOmissions } from "./describe_skipped.ts";
-import type { EstimateFactors } from "./estimates.ts";
+import type { EstimateFactors } from "./workloads/estimates.ts";
 import { runWorkloadExperiment, tasksOf, type WorkloadExperiment } from "./experiment.ts";
-import { problemOf } from "./figures.ts";
-import { formatTable } from "./format_table.ts";
+import { problemOf } from "./analysis/figures.ts";
+import { formatTable } from "./report/format_table.ts";
 import { KeptResults } from "./kept_results.ts";
 import { type LoadedWorkload, loadWorkload, type WorkloadSource } from "./load_workload.ts";
 import { findModel } from "./model/load_model.ts";
-import { findMoves, formatMoves } from "./moved.ts";
-import { emptyClusterWarning } from "./offered_load.ts";
+import { findMoves, formatMoves } from "./analysis/moved.ts";
+import { emptyClusterWarning } from "./workloads/offered_load.ts";
 import { findPolicySources } from "./policies/load_policy.ts";
 import { joinSweeps, type Sweep } from "./policies/parameters.ts";
 import { Progress } from "./progress.ts";
@@ -22,7 +22,7 @@ import {
 } from "./report/provenance.ts";
 import { type ResultFiles, writePods, writeResults } from "./report/write_results.ts";
 import type { RunResult } from "./run.ts";
-import { changeWorkload, type WorkloadChanges } from "./workload_changes.ts";
+import { changeWorkload, type WorkloadChanges } from "./workloads/workload_changes.ts";
 
 export interface SimulateOptions extends ResultFiles, WorkloadChanges {
   readonly source: WorkloadSource;

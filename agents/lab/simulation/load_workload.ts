@@ -5,9 +5,9 @@ import { podGroups } from "../../api/resources.ts";
 import type { PodGroup } from "../../api/types.ts";
 import { encodeGroup, isFinished } from "../../kube_scheduler/encode.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { checkDependencies } from "./dependencies.ts";
+import { checkDependencies } from "./engine/dependencies.ts";
 import { describeSkipped } from "./describe_skipped.ts";
-import { withSlices } from "./mig.ts";
+import { withSlices } from "./workloads/mig.ts";
 import { isRecording, named, readManifestFiles, readRecording } from "../sources/files.ts";
 import { readCluster } from "../sources/read_cluster.ts";
 import type { ClusterSource } from "../sources/source.ts";
@@ -18,7 +18,7 @@ import { readQuotas } from "./traces/quotas.ts";
 import { withGangs } from "./traces/pod_groups.ts";
 import { readTrace, type TraceOptions } from "./traces/read_trace.ts";
 import { type LoadedTrace, WorkloadBuilder } from "./traces/workload_builder.ts";
-import { withGpuResource, withWholeGpus } from "./whole_gpus.ts";
+import { withGpuResource, withWholeGpus } from "./workloads/whole_gpus.ts";
 import type { SkippedRow, Workload } from "./workload.ts";
 
 /** Source of a workload. */

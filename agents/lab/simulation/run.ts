@@ -17,23 +17,23 @@ import {
   typicalPodsOf,
 } from "../../../scheduler/mod.ts";
 import { garbageLimit } from "../../machine/collect_garbage.ts";
-import { Admission } from "./admission.ts";
-import { boundsOf } from "./bounds.ts";
-import { type ClusterMeans, ClusterMeter } from "./cluster_meter.ts";
-import { Departures } from "./departures.ts";
-import { Dependencies } from "./dependencies.ts";
-import { type Dispatcher, type RunState, uidOf } from "./dispatcher.ts";
-import { type GpuSample, GpuSampler } from "./gpu_samples.ts";
+import { Admission } from "./engine/admission.ts";
+import { boundsOf } from "./engine/bounds.ts";
+import { type ClusterMeans, ClusterMeter } from "./engine/cluster_meter.ts";
+import { Departures } from "./engine/departures.ts";
+import { Dependencies } from "./engine/dependencies.ts";
+import { type Dispatcher, type RunState, uidOf } from "./engine/dispatcher.ts";
+import { type GpuSample, GpuSampler } from "./engine/gpu_samples.ts";
 import type { LoadedModel, OwnMetrics } from "./model/loaded_model.ts";
 import { type NodeSwitch, ownMetricsOf } from "./model/own_metrics.ts";
 import { Speeds } from "./model/speeds.ts";
-import { PlacementDispatcher } from "./placement_dispatcher.ts";
-import { PodTimes, type TimesResult } from "./pod_times.ts";
+import { PlacementDispatcher } from "./engine/placement_dispatcher.ts";
+import { PodTimes, type TimesResult } from "./engine/pod_times.ts";
 import type { Policy } from "./policies/policies.ts";
-import { QueueDispatcher } from "./queue_dispatcher.ts";
-import { type Sampling, workloadOf } from "./resample.ts";
-import { findOverlooked } from "./run_checks.ts";
-import { hasGpus } from "./whole_gpus.ts";
+import { QueueDispatcher } from "./engine/queue_dispatcher.ts";
+import { type Sampling, workloadOf } from "./workloads/resample.ts";
+import { findOverlooked } from "./engine/run_checks.ts";
+import { hasGpus } from "./workloads/whole_gpus.ts";
 import { gpuMilliOf, type NodeChange, type SimulatedPod, type Workload } from "./workload.ts";
 
 export interface RunInput {

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { EMPTY_NODE, EMPTY_SPEC, type NodeRow, type PodSpecRow } from "../../../scheduler/mod.ts";
 import { POLICIES } from "./policies/policies.ts";
 import { SeededRandom } from "./random.ts";
-import { resample, scale } from "./resample.ts";
+import { resample, scale } from "./workloads/resample.ts";
 import { run, typicalPodsIn } from "./run.ts";
 import { readManifests } from "./traces/manifests.ts";
 import { gpuMilliOf, type SimulatedPod, type Workload } from "./workload.ts";

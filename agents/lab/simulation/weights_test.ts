@@ -6,7 +6,7 @@ import {
   EMPTY_SPEC,
   type ProfileConfig,
 } from "../../../scheduler/mod.ts";
-import { compare } from "./compare.ts";
+import { compare } from "./analysis/compare.ts";
 import { SeededRandom } from "./random.ts";
 import { run, type RunResult } from "./run.ts";
 import type { Workload } from "./workload.ts";

@@ -1,11 +1,11 @@
 /** Pods with claims, which are encoded from API objects as in a cluster. */
 import type { Pod } from "../../../agents/api/types.ts";
-import { resolveVolumes } from "../../../agents/kube_scheduler/encode_volumes.ts";
+import { resolveVolumes } from "../../../agents/kube_scheduler/storage/encode_volumes.ts";
 import type {
   PersistentVolume,
   StorageCapacity,
   VolumeLookup,
-} from "../../../agents/kube_scheduler/encode_volumes.ts";
+} from "../../../agents/kube_scheduler/storage/encode_volumes.ts";
 import { NO_VOLUMES } from "../../../scheduler/mod.ts";
 import { HOST, termOf, ZONE } from "./charts.ts";
 import type { ChartCluster } from "./cluster.ts";

@@ -13,7 +13,7 @@ import {
 import type { Pod } from "../../../api/types.ts";
 import { encodeNode } from "../../../kube_scheduler/encode.ts";
 import { PodEncoder } from "../../../kube_scheduler/pod_encoder.ts";
-import { ClusterMeter } from "../../simulation/cluster_meter.ts";
+import { ClusterMeter } from "../../simulation/engine/cluster_meter.ts";
 import type { Placement, Violation } from "../measurements.ts";
 import { gangOf } from "../profiles/addressing.ts";
 import { GPU } from "../workloads/trace_objects.ts";

@@ -1,8 +1,8 @@
 /** PURE. Compares schedulers with the first one; the runs of one round are a pair. */
-import { differ } from "../../simulation/compare.ts";
-import { formatEstimate, MARKS } from "../../simulation/format_table.ts";
+import { differ } from "../../simulation/analysis/compare.ts";
+import { formatEstimate, MARKS } from "../../simulation/report/format_table.ts";
 import type { Table } from "../../simulation/report/tables.ts";
-import { ALPHA, holm, studentTail } from "../../simulation/significance.ts";
+import { ALPHA, holm, studentTail } from "../../simulation/analysis/significance.ts";
 import { type Estimate, estimate, meanOf } from "../../simulation/statistics.ts";
 import type { Metric } from "./metrics.ts";
 import { faultOf, type Series, titleOf } from "./results.ts";

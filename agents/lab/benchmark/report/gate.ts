@@ -1,6 +1,6 @@
 /** PURE. The checks with which a benchmark fails in CI: validity, thresholds and regressions. */
 import { closest } from "../../../../store/base/flags/flag_table.ts";
-import { ALPHA, studentTail } from "../../simulation/significance.ts";
+import { ALPHA, studentTail } from "../../simulation/analysis/significance.ts";
 import { deviationOf, meanOf } from "../../simulation/statistics.ts";
 import { type Metric, metricsOf } from "./metrics.ts";
 import { faultOf, type Results, seriesOf } from "./results.ts";

@@ -1,6 +1,6 @@
 /** The times of a replay's pods. They are recorded and evaluated by the code of simulations. */
-import { FIGURES } from "../../simulation/figures.ts";
-import { PodTimes as Recorder } from "../../simulation/pod_times.ts";
+import { FIGURES } from "../../simulation/analysis/figures.ts";
+import { PodTimes as Recorder } from "../../simulation/engine/pod_times.ts";
 import type { RunResult } from "../../simulation/run.ts";
 import type { PodTimes } from "../measurements.ts";
 import type { Replay } from "./workload.ts";

@@ -1,10 +1,10 @@
 /** Tests of the protocol of `balsa experiment env`, with agents in this process. */
 import assert from "node:assert/strict";
 import { readTraceFiles } from "../../../../tests/support/trace_files.ts";
-import { metricsOf } from "../../simulation/figures.ts";
+import { metricsOf } from "../../simulation/analysis/figures.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
 import { SeededRandom } from "../../simulation/random.ts";
-import { type Sampling, workloadOf } from "../../simulation/resample.ts";
+import { type Sampling, workloadOf } from "../../simulation/workloads/resample.ts";
 import { run, typicalPodsIn } from "../../simulation/run.ts";
 import { serve } from "./serve.ts";
 

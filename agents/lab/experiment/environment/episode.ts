@@ -1,9 +1,9 @@
 /** One run in which an agent chooses the nodes; `agents/docs/experiments.md` has the messages. */
 import { buildProfile, GPU_FILTERS, type Plugin } from "../../../../scheduler/mod.ts";
-import { metricsOf, problemOf } from "../../simulation/figures.ts";
+import { metricsOf, problemOf } from "../../simulation/analysis/figures.ts";
 import type { LoadedModel } from "../../simulation/model/loaded_model.ts";
 import type { Policy } from "../../simulation/policies/policies.ts";
-import type { Sampling } from "../../simulation/resample.ts";
+import type { Sampling } from "../../simulation/workloads/resample.ts";
 import { runSeed } from "../../simulation/run.ts";
 import { remembered } from "./remembered_filter.ts";
 

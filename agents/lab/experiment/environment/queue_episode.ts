@@ -2,7 +2,7 @@
 import type { Cluster, QueuePolicy } from "../../../../scheduler/mod.ts";
 import { ClusterCalls } from "../../../kube_scheduler/policy/process/cluster_calls.ts";
 import type { Call } from "../../../kube_scheduler/policy/process/messages.ts";
-import { metricsOf, problemOf } from "../../simulation/figures.ts";
+import { metricsOf, problemOf } from "../../simulation/analysis/figures.ts";
 import { fromModule } from "../../simulation/policies/load_policy.ts";
 import { runSeed } from "../../simulation/run.ts";
 import type { EpisodeWorkload } from "./episode.ts";

@@ -3,7 +3,7 @@ import type { PolicyParameters } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { TextFileError } from "../../../machine/text_file.ts";
 import { locatePolicy, withParameters } from "../../simulation/policies/load_policy.ts";
-import type { Sampling } from "../../simulation/resample.ts";
+import type { Sampling } from "../../simulation/workloads/resample.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
 import { runSeed } from "../../simulation/run.ts";
 import { type Estimate, estimate, meanOf } from "../../simulation/statistics.ts";

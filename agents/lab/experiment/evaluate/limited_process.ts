@@ -6,7 +6,7 @@ import { isPython } from "../../../kube_scheduler/policy/process/messages.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import type { PolicySource } from "../../simulation/policies/load_policy.ts";
 import { policyFiles } from "../../simulation/report/provenance.ts";
-import type { Sampling } from "../../simulation/resample.ts";
+import type { Sampling } from "../../simulation/workloads/resample.ts";
 
 export interface Assignment {
   readonly policy: PolicySource;

@@ -1,6 +1,6 @@
 /** The process of `limited_process.ts`: reads an assignment, and reports each run in a line. */
 import { deserialize } from "node:v8";
-import { metricsOf, problemOf } from "../../simulation/figures.ts";
+import { metricsOf, problemOf } from "../../simulation/analysis/figures.ts";
 import { loadModel } from "../../simulation/model/load_model.ts";
 import { loadPolicy } from "../../simulation/policies/load_policy.ts";
 import { runSeed } from "../../simulation/run.ts";

@@ -3,7 +3,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import { nodes, resources } from "../../../api/resources.ts";
 import type { ListingClient } from "../../explain/cluster.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { AFTER } from "../dependencies.ts";
+import { AFTER } from "../engine/dependencies.ts";
 import {
   emptyWorkload,
   type LoadedWorkload,

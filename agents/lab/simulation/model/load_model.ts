@@ -3,7 +3,7 @@ import { basename, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { describeError } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { FIGURES } from "../figures.ts";
+import { FIGURES } from "../analysis/figures.ts";
 import { divertConsole } from "../policies/divert_console.ts";
 import { forbidExit } from "../policies/forbid_exit.ts";
 import { importAfresh } from "../policies/import_afresh.ts";

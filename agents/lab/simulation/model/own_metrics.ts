@@ -1,6 +1,6 @@
 /** Gives the history of a run to the metrics of a model. */
 import { requestsOf } from "../../../../scheduler/mod.ts";
-import type { PodColumns } from "../job_results.ts";
+import type { PodColumns } from "../analysis/job_results.ts";
 import { everyNode, type Workload } from "../workload.ts";
 import type { LoadedModel, OwnMetrics } from "./loaded_model.ts";
 import { checkedNumber, modelJobOf, modelNodeOf } from "./views.ts";

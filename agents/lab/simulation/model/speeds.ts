@@ -1,5 +1,5 @@
 /** Applies the `speed` of a model to the jobs whose nodes or neighbours have changed. */
-import { type Dispatcher, indexOf, type RunState, uidOf } from "../dispatcher.ts";
+import { type Dispatcher, indexOf, type RunState, uidOf } from "../engine/dispatcher.ts";
 import type { LoadedModel } from "./loaded_model.ts";
 import { checkedNumber, modelJobOf, modelNodeOf } from "./views.ts";
 import type { ModelJob, UsedNode } from "./workload_model.ts";

@@ -2,10 +2,10 @@
  * PURE. The charts of an experiment. If jobs end: distributions of their times, and timelines.
  * Otherwise: allocated and unusable GPU capacity by demand.
  */
-import { validRuns } from "../figures.ts";
+import { validRuns } from "../analysis/figures.ts";
 import type { RunResult } from "../run.ts";
-import type { GpuSample } from "../gpu_samples.ts";
-import type { Distribution, JobResult } from "../job_results.ts";
+import type { GpuSample } from "../engine/gpu_samples.ts";
+import type { Distribution, JobResult } from "../analysis/job_results.ts";
 import { estimate } from "../statistics.ts";
 import { type Chart, type Line, lineChart } from "./line_chart.ts";
 import { timelineChart } from "./timeline_chart.ts";

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { readTraceFiles } from "../../../../tests/support/trace_files.ts";
 import { POLICIES } from "../policies/policies.ts";
 import { run, type RunResult } from "../run.ts";
-import type { Bar } from "../timeline.ts";
+import type { Bar } from "../engine/timeline.ts";
 import { barChart } from "./bar_chart.ts";
 import { chartsOf, drawCharts } from "./charts.ts";
 import { stack } from "./timeline_chart.ts";

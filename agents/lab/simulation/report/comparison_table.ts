@@ -1,7 +1,7 @@
 /** PURE. Comparisons of policies as tables for papers. */
-import type { ComparedFigure, Comparison } from "../compare.ts";
-import { formatBound, formatEstimate, isTelling, markOf, nameOf } from "../format_table.ts";
-import { hasUntested, NO_BASELINE, NOT_TESTED, SAME_WORKLOAD } from "../format_table.ts";
+import type { ComparedFigure, Comparison } from "../analysis/compare.ts";
+import { formatBound, formatEstimate, isTelling, markOf, nameOf } from "./format_table.ts";
+import { hasUntested, NO_BASELINE, NOT_TESTED, SAME_WORKLOAD } from "./format_table.ts";
 import type { Table } from "./tables.ts";
 
 /** One row per metric. */

@@ -1,6 +1,6 @@
 /** Results as CSV, with all digits. */
-import type { Comparison } from "../compare.ts";
-import { figuresOf, problemOf } from "../figures.ts";
+import type { Comparison } from "../analysis/compare.ts";
+import { figuresOf, problemOf } from "../analysis/figures.ts";
 import type { RunResult } from "../run.ts";
 import type { Estimate } from "../statistics.ts";
 import { gpuMilliOf, type Workload } from "../workload.ts";

@@ -1,8 +1,8 @@
 /** An experiment as one self-contained page: table, charts, and how to repeat it. */
-import { compare, type Difference } from "../compare.ts";
-import { formatBound, formatEstimate, isTelling, SAME_WORKLOAD } from "../format_table.ts";
-import { hasUntested, markOf, NOT_TESTED } from "../format_table.ts";
-import { formatMoves } from "../moved.ts";
+import { compare, type Difference } from "../analysis/compare.ts";
+import { formatBound, formatEstimate, isTelling, SAME_WORKLOAD } from "./format_table.ts";
+import { hasUntested, markOf, NOT_TESTED } from "./format_table.ts";
+import { formatMoves } from "../analysis/moved.ts";
 import { drawCharts } from "./charts.ts";
 import { escapeXml } from "./line_chart.ts";
 import { definitionsAsHtml, provenanceAsHtml } from "./provenance_html.ts";

@@ -1,6 +1,6 @@
 /** PURE. The sections of a report that state where its results come from. */
-import { type Figure, TIME_OF_MEANS } from "../figures.ts";
-import { nameOf } from "../format_table.ts";
+import { type Figure, TIME_OF_MEANS } from "../analysis/figures.ts";
+import { nameOf } from "./format_table.ts";
 import { escapeXml } from "./line_chart.ts";
 import type { FileFacts, Program, Provenance, WorkloadFacts } from "./provenance.ts";
 import { type Table, tableAsHtml } from "./tables.ts";

@@ -1,5 +1,5 @@
 /** Results of an experiment, as every kind of report takes them. */
-import type { Moves } from "../moved.ts";
+import type { Moves } from "../analysis/moved.ts";
 import type { RunResult } from "../run.ts";
 import type { Provenance } from "./provenance.ts";
 

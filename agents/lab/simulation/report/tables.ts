@@ -1,5 +1,5 @@
 /** PURE. Tables of reports in each format. All cells are text, whatever characters they contain. */
-import { alignColumns } from "../format_table.ts";
+import { alignColumns } from "./format_table.ts";
 import { escapeXml } from "./line_chart.ts";
 
 export interface Table {

@@ -1,5 +1,5 @@
 /** PURE. A timeline as standalone SVG: one lane per node, one rectangle per stay of a pod on it. */
-import type { Bar, Timeline } from "../timeline.ts";
+import type { Bar, Timeline } from "../engine/timeline.ts";
 import { escapeXml, frame, PLOT, scaleOf, xTicks } from "./line_chart.ts";
 
 /** The shortest waiting time of each class. The colours get darker, for print. */

@@ -1,10 +1,10 @@
 /** Writes the results of an experiment to files. */
 import { join } from "node:path";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { compare } from "../compare.ts";
-import { validRuns } from "../figures.ts";
-import { withoutDetails } from "../job_results.ts";
-import { type Sampling, workloadOf } from "../resample.ts";
+import { compare } from "../analysis/compare.ts";
+import { validRuns } from "../analysis/figures.ts";
+import { withoutDetails } from "../analysis/job_results.ts";
+import { type Sampling, workloadOf } from "../workloads/resample.ts";
 import type { RunResult } from "../run.ts";
 import { drawCharts } from "./charts.ts";
 import { comparisonTable } from "./comparison_table.ts";

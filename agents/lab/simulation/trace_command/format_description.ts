@@ -1,5 +1,5 @@
 /** A trace's description for the terminal. */
-import { alignColumns } from "../format_table.ts";
+import { alignColumns } from "../report/format_table.ts";
 import type { Spread } from "../statistics.ts";
 import type { TraceDescription } from "./describe.ts";
 

@@ -9,7 +9,7 @@ import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import { encodeGroup, encodeNode, encodeSpec } from "../../../kube_scheduler/encode.ts";
 import { estimateMillisOf } from "../../../kube_scheduler/policy/job_attributes.ts";
 import type { GroupPolicy, NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
-import { AFTER, parseAfter } from "../dependencies.ts";
+import { AFTER, parseAfter } from "../engine/dependencies.ts";
 import type { NodeChange, SkippedRow, Workload } from "../workload.ts";
 import { type GroupedPod, withGangs } from "./pod_groups.ts";
 import { readTimes } from "./times.ts";

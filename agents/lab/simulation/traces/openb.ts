@@ -4,7 +4,7 @@
  */
 import { basename } from "node:path";
 import { GPU_MILLI, type Labels, type ScalarAmount } from "../../../../scheduler/mod.ts";
-import { parseAfter } from "../dependencies.ts";
+import { parseAfter } from "../engine/dependencies.ts";
 import { type Row, type TableLayout, tableWithHeader, Unreadable } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import { MEBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";

@@ -1,0 +1,251 @@
+/**
+ * A pod's requirements for its node because of its volumes, from claims, volumes and storage
+ * classes.
+ * Source: Kubernetes v1.37 scheduler plugins VolumeBinding, VolumeZone, NodeVolumeLimits,
+ * VolumeRestrictions.
+ */
+import { claimNameOf } from "../../api/kinds/pod/claims.ts";
+import { NO_VOLUMES } from "../../../scheduler/mod.ts";
+import type { ClaimSupply, NodeTerm, VolumeNeeds } from "../../../scheduler/mod.ts";
+import type { Pod, Volume } from "../../api/types.ts";
+import { namedDisks } from "./named_disks.ts";
+import type { Claim, PersistentVolume, StorageClass, VolumeLookup } from "./storage_objects.ts";
+import {
+  bytesOf,
+  type FreePools,
+  type FreeVolumes,
+  isReserved,
+  NO_FREE_VOLUMES,
+  poolsFor,
+  sizeOf,
+  termsOf,
+  termsOfPools,
+  volumesFor,
+} from "./storage_offers.ts";
+
+export type * from "./storage_objects.ts";
+
+/** The requirements that follow from a pod's claims. */
+export interface ResolvedVolumes {
+  readonly needs: VolumeNeeds;
+  /** Claims that are bound after the pod has been scheduled (WaitForFirstConsumer). */
+  readonly waiting: readonly Claim[];
+  /** Objects that the result depends on, existing or not: `claimKey`s, and names of volumes. */
+  readonly sources: readonly string[];
+  /** True if the result depends on any volume, class, driver or capacity. */
+  readonly isOpen: boolean;
+}
+
+const NO_CLAIMS: ResolvedVolumes = { needs: NO_VOLUMES, waiting: [], sources: [], isOpen: false };
+
+/** Annotation of a claim with the node for which its volume is provisioned. */
+export const SELECTED_NODE = "volume.kubernetes.io/selected-node";
+const NO_PROVISIONER = "kubernetes.io/no-provisioner";
+const ZONE_KEYS = [
+  "topology.kubernetes.io/zone",
+  "topology.kubernetes.io/region",
+  "failure-domain.beta.kubernetes.io/zone",
+  "failure-domain.beta.kubernetes.io/region",
+];
+
+/** @returns a unique key for a claim, which can't be the name of a volume. */
+export function claimKey(namespace: string, name: string): string {
+  return `${namespace}/${name}`;
+}
+
+/** @returns `claimKey` of each claim of the pod's volumes. */
+export function claimKeys(pod: Pod): string[] {
+  return (pod.spec.volumes ?? []).flatMap((volume) => {
+    const name = claimNameOf(pod, volume);
+    return name === undefined ? [] : [claimKey(pod.metadata.namespace ?? "", name)];
+  });
+}
+
+export function isBound(claim: Claim): boolean {
+  return !!claim.spec?.volumeName && claim.status?.phase === "Bound";
+}
+
+/** @returns zones in which the labels of a volume allow its use. */
+export function zonesOf(volume: PersistentVolume): VolumeNeeds["zones"] {
+  const { labels } = volume.metadata;
+  if (labels === undefined) return [];
+  return ZONE_KEYS.filter((key) => labels[key] !== undefined)
+    .map((key) => ({ key, values: labels[key].split("__") }));
+}
+
+/** @returns terms for nodes on which a new volume can be provisioned; null = none. */
+function provisionTerms(storageClass: StorageClass): NodeTerm[] | null {
+  if ((storageClass.provisioner ?? NO_PROVISIONER) === NO_PROVISIONER) return null;
+  return (storageClass.allowedTopologies ?? []).map(({ matchLabelExpressions = [] }) => ({
+    expressions: matchLabelExpressions.map(({ key, values }) => ({ key, operator: "In", values })),
+    fields: [],
+  }));
+}
+
+/**
+ * @returns terms of nodes that match one of each list; null = none match. An empty `base` = all.
+ */
+function bothTerms(
+  base: readonly NodeTerm[],
+  others: readonly NodeTerm[],
+): readonly NodeTerm[] | null {
+  if (others.length === 0) return null;
+  if (base.length === 0) return others;
+  return base.flatMap((one) =>
+    others.map((other) => ({
+      expressions: [...one.expressions, ...other.expressions],
+      fields: [...one.fields, ...other.fields],
+    }))
+  );
+}
+
+/** Requirements of a pod's claims so far; lists are those of `NO_VOLUMES` while empty. */
+type Draft = { -readonly [Part in keyof VolumeNeeds]: VolumeNeeds[Part] };
+
+/** State of the resolution of a pod's claims. */
+interface Resolving {
+  readonly lookup: VolumeLookup;
+  readonly draft: Draft;
+  waiting: readonly Claim[];
+  sources: readonly string[];
+  isOpen: boolean;
+  /** Of the waiting claims; absent = there is none. */
+  supplies?: ClaimSupply[];
+  /** True if nodes can differ in the size of the storage that a claim gets. */
+  isUneven?: boolean;
+}
+
+function attach({ draft, lookup }: Resolving, driver: string, handle: string): void {
+  draft.attachments = [...draft.attachments, { driver, handle }];
+  if (lookup.driver(driver)?.spec?.preventPodSchedulingIfMissing === true) {
+    draft.requiredDrivers = [...new Set(draft.requiredDrivers).add(driver)];
+  }
+}
+
+/** Adds the sizes that the score of VolumeBinding compares. */
+function addSupply(
+  resolving: Resolving,
+  claim: Claim,
+  { free, pools, provisions }: {
+    readonly free: FreeVolumes;
+    readonly pools: FreePools | null;
+    readonly provisions: boolean;
+  },
+): void {
+  (resolving.supplies ??= []).push({
+    storageClass: claim.spec?.storageClassName ?? "",
+    requestBytes: bytesOf(sizeOf(claim)),
+    volumeBytes: free.bytes,
+    pools: pools?.items ?? [],
+  });
+  resolving.isUneven ||= free.isUneven || (provisions && free.bytes.length > 0) ||
+    pools?.isUneven === true;
+}
+
+/**
+ * Adds the requirements of a bound claim.
+ * @returns the reason why it can't be used, "" if it can.
+ */
+function addBound(resolving: Resolving, claim: Claim): string {
+  const { draft, lookup } = resolving;
+  const name = claim.spec!.volumeName!;
+  resolving.sources = [...resolving.sources, name];
+  const volume = lookup.volume(name);
+  if (volume === undefined) {
+    return "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)";
+  }
+  const terms = termsOf(volume);
+  if (terms.length > 0) draft.boundTerms = [...draft.boundTerms, terms];
+  const zones = zonesOf(volume);
+  if (zones.length > 0) draft.zones = [...draft.zones, ...zones];
+  const { csi } = volume.spec ?? {};
+  if (csi) attach(resolving, csi.driver, csi.volumeHandle);
+  return "";
+}
+
+function nodeTerm(name: string): NodeTerm {
+  return { expressions: [], fields: [{ key: "metadata.name", operator: "In", values: [name] }] };
+}
+
+/**
+ * Adds the candidates for a claim that is bound after scheduling.
+ * @returns the reason why it can't be used, "" if it can.
+ */
+function addWaiting(resolving: Resolving, claim: Claim): string {
+  const { draft, lookup } = resolving;
+  resolving.isOpen = true;
+  const storageClass = lookup.storageClass(claim.spec?.storageClassName ?? "");
+  if (storageClass?.volumeBindingMode !== "WaitForFirstConsumer") {
+    return "pod has unbound immediate PersistentVolumeClaims";
+  }
+  const serving = volumesFor(claim, lookup);
+  // If a volume has a claimRef to the claim, it is the only candidate, and none is provisioned.
+  const hasOwn = isReserved(serving.items[0]);
+  // A volume in provisioning is for the node that was selected before.
+  const selected = hasOwn ? undefined : claim.metadata.annotations?.[SELECTED_NODE];
+  const free = selected === undefined ? serving : NO_FREE_VOLUMES;
+  const provisioned = hasOwn ? null : provisionTerms(storageClass);
+  const { provisioner = NO_PROVISIONER, metadata: { name: className = "" } } = storageClass;
+  const isTracked = provisioned !== null &&
+    lookup.driver(provisioner)?.spec?.storageCapacity === true;
+  const pools = isTracked ? poolsFor(claim, className, lookup) : null;
+  const poolTerms = termsOfPools(pools);
+  addSupply(resolving, claim, { free, pools, provisions: provisioned !== null });
+  draft.roomTerms = [...draft.roomTerms, poolTerms === null ? null : provisioned];
+  const places = provisioned === null || poolTerms === null
+    ? provisioned
+    : bothTerms(provisioned, poolTerms);
+  const made = places === null || selected === undefined
+    ? places
+    : bothTerms(places, [nodeTerm(selected)]);
+  draft.waitingTerms = [...draft.waitingTerms, made === null ? free.terms : [...free.terms, made]];
+  if (provisioner !== NO_PROVISIONER) {
+    // The volume has no handle yet, but counts towards the driver's attach limit on a node.
+    const { namespace = "", name = "" } = claim.metadata;
+    attach(resolving, provisioner, `claim ${claimKey(namespace, name)}`);
+  }
+  resolving.waiting = [...resolving.waiting, claim];
+  return "";
+}
+
+/** Resolves all volumes of a pod. */
+export function resolveVolumes(pod: Pod, lookup: VolumeLookup): ResolvedVolumes {
+  const disks = namedDisks(pod);
+  let resolving: Resolving | undefined;
+  for (const volume of pod.spec.volumes ?? []) {
+    const name = claimNameOf(pod, volume);
+    if (name === undefined) continue;
+    const { namespace = "" } = pod.metadata;
+    resolving ??= { ...NO_CLAIMS, lookup, draft: { ...NO_VOLUMES, disks } };
+    resolving.sources = [...resolving.sources, claimKey(namespace, name)];
+    const claim = lookup.claim(namespace, name);
+    const reason = claim === undefined ? missing(name, volume, lookup) : addClaim(resolving, claim);
+    if (resolving.draft.rejection === "") resolving.draft.rejection = reason;
+  }
+  if (resolving === undefined) {
+    return disks.length === 0 ? NO_CLAIMS : { ...NO_CLAIMS, needs: { ...NO_VOLUMES, disks } };
+  }
+  const { draft, waiting, sources, isOpen, isUneven, supplies } = resolving;
+  if (isUneven) draft.supplies = supplies;
+  return { needs: draft, waiting, sources, isOpen };
+}
+
+function missing(name: string, volume: Volume, { areClaimsUnread }: VolumeLookup): string {
+  return volume.ephemeral
+    ? `waiting for ephemeral volume controller to create the persistentvolumeclaim "${name}"`
+    : `persistentvolumeclaim "${name}" ${areClaimsUnread ? "could not be read" : "not found"}`;
+}
+
+function addClaim(resolving: Resolving, claim: Claim): string {
+  const { draft } = resolving;
+  const { name = "", namespace = "", deletionTimestamp } = claim.metadata;
+  if (claim.status?.phase === "Lost") {
+    const volume = claim.spec?.volumeName ?? "";
+    return `persistentvolumeclaim "${name}" bound to non-existent persistentvolume "${volume}"`;
+  }
+  if (deletionTimestamp !== undefined) return `persistentvolumeclaim "${name}" is being deleted`;
+  if (claim.spec?.accessModes?.includes("ReadWriteOncePod")) {
+    draft.exclusiveClaims = [...draft.exclusiveClaims, claimKey(namespace, name)];
+  }
+  return isBound(claim) ? addBound(resolving, claim) : addWaiting(resolving, claim);
+}

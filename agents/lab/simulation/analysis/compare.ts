@@ -1,0 +1,150 @@
+/**
+ * Compares policies with the first one. Runs of one seed have the same workload, so they are
+ * compared in pairs, which cancels the variation between seeds.
+ */
+import { type Figure, figuresOf, problemOf } from "./figures.ts";
+import type { RunResult } from "../run.ts";
+import { ALPHA, holm, pValueOf } from "./significance.ts";
+import { deviationOf, type Estimate, estimate, meanOf } from "../statistics.ts";
+
+export interface Difference {
+  /** Difference from the first policy, estimated over the seeds. */
+  readonly estimate: Estimate;
+  /**
+   * The mean difference in standard deviations (Cohen's d of pairs); null = every seed shows the same
+   * difference, apart from rounding.
+   */
+  readonly effect: number | null;
+  /** Of the paired t-test; 1 if the difference is below the table's precision, or for one seed. */
+  readonly pValue: number;
+  /** Corrected for all comparisons that were made together (Holm). */
+  readonly adjustedPValue: number;
+  /** Set if all seeds repeat one pair of values on one workload: that is a single observation. */
+  readonly isUntested?: true;
+  /** "same" unless the corrected p-value is significant. */
+  readonly verdict: "better" | "worse" | "same";
+}
+
+export interface ComparedFigure {
+  readonly figure: Figure;
+  /** One per policy, in the order of the runs; null = it failed. */
+  readonly estimates: readonly (Estimate | null)[];
+  /** One per policy except the first; null = it failed, or the first did. */
+  readonly differences: readonly (Difference | null)[];
+  /** Mean over the seeds of the best value that any policy could reach; null = unknown. */
+  readonly bound: number | null;
+}
+
+export interface Comparison {
+  readonly policies: readonly string[];
+  readonly seeds: number;
+  /** True if each seed has its own workload; otherwise seeds only decide between equal nodes. */
+  readonly isSampled: boolean;
+  /** One per policy: why its results are not valid; "" = they are. */
+  readonly problems: readonly string[];
+  readonly figures: readonly ComparedFigure[];
+}
+
+export function compare(runs: readonly RunResult[]): Comparison {
+  return compareAll([runs])[0];
+}
+
+/**
+ * Compares the policies on each of several workloads. All differences are one family of tests,
+ * except those of metrics in which two policies are equal for every seed.
+ * @param figures default: all
+ */
+export function compareAll(
+  workloads: readonly (readonly RunResult[])[],
+  figures: readonly Figure[] = figuresOf(workloads.flat()),
+): Comparison[] {
+  const comparisons = workloads.map((runs) => compareOne(runs, figures));
+  const tests = comparisons.flatMap(({ figures }) => figures)
+    .flatMap(({ figure, differences }) =>
+      differences.flatMap((it) => it ? [[figure, it] as const] : [])
+    )
+    .filter(([, { estimate, isUntested }]) =>
+      !isUntested && (estimate.low !== 0 || estimate.high !== 0)
+    );
+  holm(tests.map(([, { pValue }]) => pValue)).forEach((adjustedPValue, at) => {
+    const [{ better }, difference] = tests[at];
+    const isBetter = difference.estimate.mean > 0 === (better === "higher");
+    const verdict = adjustedPValue > ALPHA ? "same" : isBetter ? "better" : "worse";
+    Object.assign(difference, { adjustedPValue, verdict });
+  });
+  return comparisons;
+}
+
+/** Without verdicts. */
+function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Comparison {
+  const byPolicy = [...Map.groupBy(runs, ({ policy }) => policy)];
+  const figures = all.filter(({ of }) => runs.every((run) => of(run) !== undefined));
+  const problems = byPolicy.map(([, runs]) => runs.map(problemOf).find((it) => it !== "") ?? "");
+  const isSampled = runs.every(({ isSampled }) => isSampled);
+  return {
+    policies: byPolicy.map(([policy]) => policy),
+    seeds: byPolicy[0]?.[1].length ?? 0,
+    isSampled,
+    problems,
+    figures: figures.map((figure) => {
+      const [first, ...others] = byPolicy.map(([, runs], at) =>
+        problems[at] === "" ? runs.map((run) => figure.of(run)!) : null
+      );
+      return {
+        figure,
+        estimates: [first, ...others].map((values) => values && estimate(values)),
+        differences: others.map((values) => first && values && differ(first, values, !isSampled)),
+        bound: boundOf(figure, runs),
+      };
+    }),
+  };
+}
+
+/** Of each seed, the bound that holds for all policies. */
+function boundOf({ name, better, bound: own }: Figure, runs: readonly RunResult[]): number | null {
+  const otherwise = own === null ? NaN : own ?? (better === "higher" ? 100 : 0);
+  const loosest = better === "higher" ? Math.max : Math.min;
+  const bound = meanOf(
+    [...Map.groupBy(runs, ({ seed }) => seed).values()].map((runs) =>
+      loosest(...runs.map(({ bounds }) => bounds?.[name] ?? otherwise))
+    ),
+  );
+  return Number.isNaN(bound) ? null : bound;
+}
+
+/** Rounding error of sums of floating-point numbers, relative to the largest value. */
+const ROUNDING = 1e-9;
+/** Half of the last digit, by the number of decimals. */
+const PRECISIONS = [0.5, 0.05, 0.005, 0.0005];
+
+/**
+ * @param isOneWorkload true if the pairs are the seeds of one workload, and so can be copies
+ * @returns the difference without a verdict
+ */
+export function differ(
+  first: readonly number[],
+  values: readonly number[],
+  isOneWorkload = false,
+): Difference {
+  const differences = values.map((value, at) => value - first[at]);
+  const range = estimate(differences);
+  const size = Math.max(...values.map(Math.abs), ...first.map(Math.abs));
+  const deviation = deviationOf(differences);
+  const isVisible = Math.abs(range.mean) >= PRECISIONS[digitsOf(size)];
+  const isUntested = isOneWorkload && isVisible && values.length > 1 &&
+    [first, values].every((own) => deviationOf(own) <= size * ROUNDING);
+  return {
+    estimate: range,
+    effect: deviation <= size * ROUNDING ? null : range.mean / deviation,
+    pValue: isVisible && !isUntested ? pValueOf(differences) : 1,
+    ...isUntested && { isUntested },
+    adjustedPValue: 1,
+    verdict: "same",
+  };
+}
+
+/** @returns number of decimals in tables for a value of this size */
+export function digitsOf(size: number): number {
+  if (size >= 1000) return 0;
+  return size >= 1 ? 2 : 3;
+}

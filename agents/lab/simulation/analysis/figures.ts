@@ -1,0 +1,348 @@
+/**
+ * The metrics that runs are compared by, one entry each. Tables, files and reports are derived from
+ * them.
+ */
+import { type JobResult, SHORT_JOB_SECONDS } from "./job_results.ts";
+import type { RunResult } from "../run.ts";
+
+export interface Figure {
+  /** Column name in CSV files. */
+  readonly name: string;
+  readonly title: string;
+  /** `figures_test.ts` has an example of each. */
+  readonly definition: string;
+  readonly unit: string;
+  readonly better: "higher" | "lower";
+  /** True if only workloads with spot pods or gangs have it, so that tables can omit its row. */
+  readonly isOptional?: true;
+  /** The best value if a run has no `bounds` for it; null = unknown. Default: 0, or 100 % if higher is better. */
+  readonly bound?: number | null;
+  /** Absent if the metric doesn't apply to a run, such as GPUs without GPU nodes. */
+  readonly of: (run: RunResult) => number | undefined;
+}
+
+/** The definition of "over time" in those of the metrics. */
+export const TIME_OF_MEANS = "Time runs from the first arrival to the last event of a run.";
+
+const percent = (part: number) => 100 * part;
+
+/** Undefined if no job ended. */
+function ofJobs(of: (jobs: JobResult) => number): Figure["of"] {
+  return ({ jobs }) => jobs !== undefined && jobs.ended > 0 ? of(jobs) : undefined;
+}
+
+/** Without gangs, it would repeat the metric of pods. */
+function ofGangs(of: (jobs: JobResult) => number): Figure["of"] {
+  return (run) => run.jobs?.count === run.pods ? undefined : ofJobs(of)(run);
+}
+
+export const FIGURES: readonly Figure[] = [
+  {
+    name: "gpu_allocated_percent",
+    title: "GPU allocated",
+    definition: "Requested GPU capacity of the pods on nodes, divided by the capacity of all " +
+      "GPUs. Mean over time; with a demand, mean over the arrivals in its last whole " +
+      "percent.",
+    unit: "%",
+    better: "higher",
+    of: ({ isUntimed, means, samples }) => {
+      if (samples.length === 0) return undefined;
+      return isUntimed ? samples.at(-1)!.allocatedPercent : percent(means.gpuAllocated);
+    },
+  },
+  {
+    name: "gpu_fragmented_percent",
+    title: "GPU fragmented",
+    definition: "Free GPU capacity that a typical pod can't use, averaged over typical pods by " +
+      "their frequency, divided by the capacity of all GPUs. Of a node, a pod can't use" +
+      " GPUs with less room than its share; it can use none if it requests no GPU, or " +
+      "if the node lacks the CPUs, GPUs or model for it. Typical pods are the most " +
+      "frequent kinds that make up 95 % of the trace. Averaged like GPU allocated.",
+    unit: "%",
+    better: "lower",
+    of: ({ isUntimed, means, samples }) => {
+      if (samples.length === 0) return undefined;
+      return isUntimed ? samples.at(-1)!.fragmentedPercent : percent(means.gpuFragmented);
+    },
+  },
+  {
+    name: "cpu_allocated_percent",
+    title: "CPU allocated",
+    definition: "CPU requests of the pods on nodes, divided by the allocatable CPUs of all nodes." +
+      " Mean over time; with a demand, the final value.",
+    unit: "%",
+    better: "higher",
+    of: ({ means }) => percent(means.cpuAllocated),
+  },
+  {
+    name: "memory_allocated_percent",
+    title: "memory allocated",
+    definition: "The same as CPU allocated, for memory.",
+    unit: "%",
+    better: "higher",
+    of: ({ means }) => percent(means.memoryAllocated),
+  },
+  {
+    name: "unschedulable_pods",
+    title: "unschedulable pods",
+    definition: "Pods that are pending when the run ends, including those that a quota holds " +
+      "back.",
+    unit: "",
+    better: "lower",
+    of: ({ unschedulable }) => unschedulable,
+  },
+  {
+    name: "waiting_mean_seconds",
+    title: "waiting, mean",
+    definition: "Mean time that a pod was pending before its last start, in total if it " +
+      "restarted. Pods that never started are not counted. A pod of an elastic job waits only " +
+      "while none of the job's pods runs.",
+    unit: "s",
+    better: "lower",
+    of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.mean,
+  },
+  {
+    name: "waiting_p50_seconds",
+    title: "waiting, p50",
+    definition: "The smallest waiting time that 50 % of the started pods don't exceed.",
+    unit: "s",
+    better: "lower",
+    of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.p50,
+  },
+  {
+    name: "waiting_p90_seconds",
+    title: "waiting, p90",
+    definition: "The smallest waiting time that 90 % of the started pods don't exceed.",
+    unit: "s",
+    better: "lower",
+    of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.p90,
+  },
+  {
+    name: "waiting_p99_seconds",
+    title: "waiting, p99",
+    definition: "The smallest waiting time that 99 % of the started pods don't exceed.",
+    unit: "s",
+    better: "lower",
+    of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.p99,
+  },
+  {
+    name: "waiting_max_seconds",
+    title: "waiting, longest",
+    definition: "The longest waiting time of a pod that started.",
+    unit: "s",
+    better: "lower",
+    of: ({ waitingSeconds, isUntimed }) => isUntimed ? undefined : waitingSeconds.most,
+  },
+  {
+    name: "completion_mean_seconds",
+    title: "completion (arrival to end), mean",
+    definition: "Mean time from a pod's arrival to its end, of the pods that ended.",
+    unit: "s",
+    better: "lower",
+    bound: null,
+    of: ({ completionSeconds }) => completionSeconds.count > 0 ? completionSeconds.mean : undefined,
+  },
+  {
+    name: "job_waiting_mean_seconds",
+    title: "waiting of jobs, mean",
+    definition:
+      "Mean waiting time of the jobs that ended. A job is a gang, or a pod that is in none.",
+    unit: "s",
+    better: "lower",
+    isOptional: true,
+    of: ofGangs(({ waitingSeconds }) => waitingSeconds.mean),
+  },
+  {
+    name: "job_completion_mean_seconds",
+    title: "completion of jobs, mean",
+    definition: "Mean time from the arrival of a job to the end of its last pod (JCT).",
+    unit: "s",
+    better: "lower",
+    isOptional: true,
+    bound: null,
+    of: ofGangs(({ completionSeconds }) => completionSeconds.mean),
+  },
+  {
+    name: "slowdown_mean",
+    title: "slowdown, mean",
+    definition: "Mean bounded slowdown of the jobs that ended: the time from arrival to end, " +
+      `divided by the duration or by ${SHORT_JOB_SECONDS} s if that is more; at least 1.`,
+    unit: "",
+    better: "lower",
+    bound: 1,
+    of: ofJobs(({ slowdown }) => slowdown.mean),
+  },
+  {
+    name: "slowdown_p99",
+    title: "slowdown, p99",
+    definition: "The smallest bounded slowdown that 99 % of the ended jobs don't exceed.",
+    unit: "",
+    better: "lower",
+    bound: 1,
+    of: ofJobs(({ slowdown }) => slowdown.percentiles[99]),
+  },
+  {
+    name: "fairness_percent",
+    title: "fairness",
+    definition:
+      "Jain's index of the tenants' mean slowdowns; with fewer than two tenants, of the " +
+      "jobs' slowdowns. It is 100 % if all are equal, and approaches 100 / n if one of n is far higher.",
+    unit: "%",
+    better: "higher",
+    of: ofJobs(({ fairness }) => percent(fairness)),
+  },
+  {
+    name: "makespan_seconds",
+    title: "makespan",
+    definition: "Time from the first arrival to the last end of a job.",
+    unit: "s",
+    better: "lower",
+    bound: null,
+    of: ofJobs(({ makespanSeconds }) => makespanSeconds),
+  },
+  {
+    name: "nodes_used",
+    title: "nodes used (mean)",
+    definition: "Nodes with at least one pod. Mean over time; with a demand, the final value.",
+    unit: "",
+    better: "lower",
+    bound: null,
+    of: ({ means }) => means.nodesUsed,
+  },
+  {
+    name: "imbalance_percent",
+    title: "imbalance of CPU",
+    definition: "Population standard deviation of the nodes' CPU allocation, in percentage " +
+      "points. Mean over time; with a demand, the final value.",
+    unit: "%",
+    better: "lower",
+    of: ({ means }) => percent(means.imbalance),
+  },
+  {
+    name: "preemptions",
+    title: "preemptions",
+    definition: "Evictions of pods, by a policy or for pods with a higher priority. All pods of " +
+      "an evicted gang count.",
+    unit: "",
+    better: "lower",
+    of: ({ preemptions }) => preemptions,
+  },
+  {
+    name: "energy_kwh",
+    title: "energy",
+    definition: "Estimated power of all nodes, integrated over time. A processor has 32 CPUs and " +
+      "draws 120 W if requests need it, otherwise 15 W. A GPU with a pod draws the full" +
+      " power of its model, otherwise its idle power: 70 and 10 W for a T4, 250 and 25 " +
+      "W for unknown models.",
+    unit: "kWh",
+    better: "lower",
+    bound: null,
+    of: ({ energyKwh, isUntimed }) => isUntimed ? undefined : energyKwh,
+  },
+  {
+    name: "guaranteed_waiting_mean_seconds",
+    title: "waiting of non-spot pods, mean",
+    definition: "Mean waiting time of the pods that are not spot pods.",
+    unit: "s",
+    better: "lower",
+    isOptional: true,
+    of: ({ spot, isUntimed }) => isUntimed ? undefined : spot?.guaranteedWaitingSeconds,
+  },
+  {
+    name: "spot_waiting_mean_seconds",
+    title: "waiting of spot pods, mean",
+    definition: "Mean waiting time of the spot pods.",
+    unit: "s",
+    better: "lower",
+    isOptional: true,
+    of: ({ spot, isUntimed }) => isUntimed ? undefined : spot?.waitingSeconds,
+  },
+  {
+    name: "spot_evicted_percent",
+    title: "spot pods evicted",
+    definition: "Spot pods that were evicted at least once, divided by those that started.",
+    unit: "%",
+    better: "lower",
+    isOptional: true,
+    of: ({ spot }) => spot && percent(spot.evicted),
+  },
+  {
+    name: "lost_gpu_hours",
+    title: "lost work",
+    definition:
+      "GPUs of each pod that was evicted or lost its node, times the hours of work that " +
+      "it has to repeat: those since its last start or checkpoint.",
+    unit: "GPU h",
+    better: "lower",
+    of: ({ jobs, spot, isUntimed, samples }) =>
+      isUntimed || samples.length === 0 ? undefined : (jobs ?? spot)?.lostGpuHours,
+  },
+  {
+    name: "lost_cpu_hours",
+    title: "lost work",
+    definition: "The same as for GPUs, with the CPU requests.",
+    unit: "CPU h",
+    better: "lower",
+    of: ({ jobs }) => jobs?.lostCpuHours,
+  },
+];
+
+const REJECTED: Figure = {
+  name: "rejected_pods",
+  title: "rejected pods",
+  definition: "Pods that the policy rejected. They count in no completion time.",
+  unit: "",
+  better: "lower",
+  of: ({ rejected = 0 }) => rejected,
+};
+
+/** `FIGURES`, and the metrics that only some experiments have. */
+export function figuresOf(runs: readonly RunResult[]): Figure[] {
+  const own = new Map(runs.flatMap(({ metrics = {} }) => Object.entries(metrics)));
+  return [
+    ...FIGURES,
+    ...runs.some(({ rejected }) => rejected !== undefined) ? [REJECTED] : [],
+    ...[...own].map(([name, { better }]): Figure => ({
+      name,
+      title: name,
+      definition: "Defined by the model of the workload.",
+      unit: "",
+      better,
+      bound: null,
+      of: ({ metrics }) => metrics?.[name]?.value,
+    })),
+  ];
+}
+
+/** Percentages outside of 0 to 100 by more than this show an invalid result. */
+const ROUNDING_PERCENT = 0.01;
+
+/** @returns why a run's results are not valid; "" = they are */
+export function problemOf(run: RunResult): string {
+  if (run.problem !== "") return run.problem;
+  for (const { title, unit, of } of FIGURES) {
+    const value = of(run);
+    if (unit !== "%" || value === undefined) continue;
+    if (value >= -ROUNDING_PERCENT && value <= 100 + ROUNDING_PERCENT) continue;
+    return `${title} is ${
+      value.toFixed(2)
+    } %: the policy placed pods on nodes without room for them`;
+  }
+  return "";
+}
+
+/** @returns the runs of the policies that failed in none of them */
+export function validRuns(runs: readonly RunResult[]): RunResult[] {
+  const failed = new Set(runs.filter((run) => problemOf(run) !== "").map(({ policy }) => policy));
+  return runs.filter(({ policy }) => !failed.has(policy));
+}
+
+/** @returns the metrics that apply to a run, by name */
+export function metricsOf(run: RunResult): Record<string, number> {
+  return Object.fromEntries(
+    figuresOf([run]).flatMap(({ name, of }) => {
+      const value = of(run);
+      return value === undefined ? [] : [[name, value]];
+    }),
+  );
+}

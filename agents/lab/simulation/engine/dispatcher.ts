@@ -1,0 +1,47 @@
+/** The boundary between a run and the code that gives its pods their nodes. */
+import type { PodRow, Power, Profile, Scheduler } from "../../../../scheduler/mod.ts";
+import type { Workload } from "../workload.ts";
+
+/** The engine caches decimal strings of numbers, which makes them slower as keys. */
+export function uidOf(at: number): string {
+  return at.toString(36);
+}
+
+export function indexOf(uid: string): number {
+  return parseInt(uid, 36);
+}
+
+/** Pods are identified by their index in the workload. */
+export interface RunState {
+  readonly workload: Workload;
+  readonly scheduler: Scheduler;
+  readonly profile: Profile;
+  rowOf(at: number): PodRow;
+  arrivalOf(at: number): number;
+  /** @returns the pods of its job that have not ended */
+  jobOf(at: number): readonly number[];
+  start(at: number, nowMillis: number, nodeName: string): void;
+  /** @param lostMillis default: all work since the start */
+  stop(at: number, nowMillis: number, isEviction: boolean, lostMillis?: number): void;
+  /** Replaces the time at which a pod ends; Infinity = none. */
+  setEnd(at: number, atMillis: number): void;
+  /** A pending job leaves. `schedule` is called again at the same time. */
+  reject(job: readonly number[], nowMillis: number): void;
+  setPower(nodeName: string, power: Power, nowMillis: number): void;
+}
+
+export interface Dispatcher {
+  /** The next time for which `schedule` is requested; Infinity = none. */
+  readonly wakeMillis: number;
+  /** @param job a pod, or all pods of a gang */
+  submit(job: readonly number[], nowMillis: number): void;
+  end(at: number, nowMillis: number): void;
+  /** @param lost the pods that ran on the node, if it was removed */
+  nodeChanged(name: string, lost: readonly PodRow[], nowMillis: number): void;
+  /** @returns an error of the policy that ends the run, "" = none */
+  schedule(nowMillis: number): string;
+  /** @param running the running pods of a job @param speed its work per time */
+  setSpeed(running: readonly number[], speed: number, nowMillis: number): void;
+  /** @returns the first of each group of equal pending jobs */
+  heads(): Iterable<readonly PodRow[]>;
+}

@@ -1,0 +1,167 @@
+/**
+ * Schedules for a policy that only filters and scores: the scheduler places gangs and preempts as in
+ * a cluster. Rejected jobs wait in a `Backlog` instead of the scheduler's queue, without backoff.
+ */
+import { type Action, Backlog, type Costs, DEFAULT_COSTS } from "../../../../scheduler/mod.ts";
+import {
+  doneAt,
+  finishOf,
+  NO_PROGRESS,
+  started,
+  stopped,
+  withSpeed,
+} from "../../../../scheduler/mod.ts";
+import type { PodRow, Progress } from "../../../../scheduler/mod.ts";
+import { type Dispatcher, indexOf, type RunState, uidOf } from "./dispatcher.ts";
+
+export class PlacementDispatcher implements Dispatcher {
+  readonly wakeMillis = Infinity;
+  readonly #run: RunState;
+  readonly #backlog: Backlog;
+  /** null = a stopped pod starts over, without a delay. */
+  readonly #costs: Costs | null;
+  readonly #progress = new Map<number, Progress>();
+  /** If false, only the table and the plugins know the pods. */
+  #hasUsedQueue = false;
+
+  /** @param hasSpeeds true if `setSpeed` is called */
+  constructor(run: RunState, hasSpeeds: boolean) {
+    const { costs } = run.workload;
+    this.#run = run;
+    this.#backlog = new Backlog(run.scheduler.table, run.profile);
+    this.#costs = costs === undefined && !hasSpeeds
+      ? null
+      : { ...DEFAULT_COSTS, savesOnEviction: false, ...costs };
+  }
+
+  submit(job: readonly number[]): void {
+    this.#backlog.add(job.map((at) => this.#run.rowOf(at)));
+  }
+
+  end(at: number, nowMillis: number): void {
+    this.#remove(at, nowMillis);
+    this.#progress.delete(at);
+  }
+
+  nodeChanged(_name: string, lost: readonly PodRow[], nowMillis: number): void {
+    this.#backlog.nodeChanged();
+    for (const pod of lost) this.#startOver(pod, nowMillis, "failure");
+  }
+
+  schedule(nowMillis: number): string {
+    this.#backlog.schedule((pods) =>
+      this.#needsQueue(pods) ? this.#attempt(pods, nowMillis) : this.#place(pods, nowMillis)
+    );
+    return "";
+  }
+
+  setSpeed(running: readonly number[], speed: number, nowMillis: number): void {
+    for (const at of running) {
+      const progress = withSpeed(this.#progress.get(at)!, nowMillis, speed, this.#costs!);
+      const work = this.#run.workload.pods[at].durationMillis ?? Infinity;
+      this.#progress.set(at, progress);
+      this.#run.setEnd(at, finishOf(progress, work));
+    }
+  }
+
+  heads(): Iterable<readonly PodRow[]> {
+    return this.#backlog.heads();
+  }
+
+  /** Gates and preemption are the work of the scheduler's queue. */
+  #needsQueue(pods: readonly PodRow[]): boolean {
+    const { profile: { preemption, groupPreemption }, scheduler: { table } } = this.#run;
+    return pods.some(({ template: { spec } }) =>
+      spec.schedulingGates.length > 0 ||
+      ((preemption || groupPreemption) && table.lowestPriority < spec.priority)
+    );
+  }
+
+  /** Places all pods or none. @returns the plugins that rejected one; null = none did */
+  #place(pods: readonly PodRow[], now: number): ReadonlySet<string> | null {
+    const { profile, scheduler: { placer } } = this.#run;
+    const nodeNames: string[] = [];
+    for (const pod of pods) {
+      const { decision } = placer.decide({ pod, profile });
+      if (decision.kind !== "placed") {
+        nodeNames.forEach((_, index) => placer.unreserve(pods[index].uid));
+        return decision.kind === "noNodes" ? new Set() : decision.diagnosis.plugins;
+      }
+      placer.reserve({ pod, profile }, decision.nodeName);
+      nodeNames.push(decision.nodeName);
+    }
+    nodeNames.forEach((nodeName, index) => this.#start(pods[index], nodeName, now));
+    return null;
+  }
+
+  /**
+   * Evictions free resources immediately, so the job that caused them is retried. Its victims are
+   * tried only after that: otherwise they could take the room again, without end.
+   */
+  #attempt(pods: readonly PodRow[], now: number): ReadonlySet<string> | null {
+    const { scheduler, profile } = this.#run;
+    const [{ group, uid }] = pods;
+    this.#hasUsedQueue = true;
+    if (group !== "") scheduler.setGroup(group, { minCount: pods.length }, now);
+    for (const pod of pods) scheduler.setPending(pod, profile.schedulerName, now);
+    for (let hasEvicted = true; hasEvicted;) {
+      hasEvicted = false;
+      for (const action of scheduler.plan(now, Infinity)) {
+        this.#perform(action, now);
+        hasEvicted ||= action.kind === "reject" && action.victims.length > 0;
+      }
+    }
+    if (scheduler.table.pod(uid) !== undefined) return null;
+    const { rejectedBy } = scheduler.queue.find(uid)!.entry;
+    for (const pod of pods) scheduler.removePod(pod.uid, now);
+    return rejectedBy;
+  }
+
+  #perform(action: Action, now: number): void {
+    if (action.kind === "reject") {
+      for (const victim of action.victims) this.#startOver(victim, now, "evict");
+      return;
+    }
+    const { entry: { pod }, nodeName } = action;
+    this.#run.scheduler.setAssigned(pod, nodeName, now);
+    this.#start(pod, nodeName, now);
+  }
+
+  #start({ uid }: PodRow, nodeName: string, now: number): void {
+    const at = indexOf(uid);
+    const work = this.#run.workload.pods[at].durationMillis ?? Infinity;
+    this.#run.start(at, now, nodeName);
+    if (this.#costs === null) return this.#run.setEnd(at, now + work);
+    const progress = started(this.#progress.get(at) ?? NO_PROGRESS, now, 1, this.#costs);
+    this.#progress.set(at, progress);
+    this.#run.setEnd(at, finishOf(progress, work));
+  }
+
+  /** Replaces the pods of a pod's job, like its controller would, unless that has happened. */
+  #startOver({ uid }: PodRow, now: number, reason: "evict" | "failure"): void {
+    if (this.#run.scheduler.table.pod(uid) === undefined) return;
+    const job = this.#run.jobOf(indexOf(uid));
+    for (const at of job) {
+      this.#remove(at, now);
+      this.#run.setEnd(at, Infinity);
+      this.#run.stop(at, now, reason === "evict", this.#lose(at, now, reason));
+    }
+    this.submit(job);
+  }
+
+  /** @returns the work that a stopped pod loses; undefined = all */
+  #lose(at: number, now: number, reason: "evict" | "failure"): number | undefined {
+    if (this.#costs === null) return undefined;
+    const before = this.#progress.get(at)!;
+    const after = stopped(before, now, reason, this.#costs);
+    this.#progress.set(at, after);
+    return doneAt(before, now) - after.doneMillis;
+  }
+
+  #remove(at: number, now: number): void {
+    const uid = uidOf(at);
+    this.#backlog.release(this.#run.scheduler.table.pod(uid)!.nodeName);
+    if (this.#hasUsedQueue) this.#run.scheduler.removePod(uid, now);
+    else this.#run.scheduler.placer.unreserve(uid);
+  }
+}

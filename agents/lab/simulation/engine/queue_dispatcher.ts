@@ -1,0 +1,114 @@
+/** Schedules for a queue policy: it is the host of a `PolicyDriver` in virtual time. */
+import { DEFAULT_COSTS, type Effect, PolicyDriver } from "../../../../scheduler/mod.ts";
+import type { Job, PodRow, QueuePolicy, SimulationHost } from "../../../../scheduler/mod.ts";
+import { type Dispatcher, indexOf, type RunState, uidOf } from "./dispatcher.ts";
+
+export class QueueDispatcher implements Dispatcher {
+  readonly #run: RunState;
+  readonly #driver: PolicyDriver;
+  /** The job of each pod that has not ended. */
+  readonly #jobs: (Job | null)[];
+
+  /** Jobs that the current step has rejected; its effects can still refer to them. */
+  readonly #rejected: (readonly PodRow[])[] = [];
+  #nowMillis = 0;
+
+  /** @param bootMillis see `SimulationHost` */
+  constructor(run: RunState, policy: QueuePolicy, bootMillis: number) {
+    const costs = { ...DEFAULT_COSTS, ...run.workload.costs };
+    this.#run = run;
+    this.#jobs = new Array(run.workload.pods.length).fill(null);
+    const simulation: SimulationHost = {
+      bootMillis,
+      onReject: (pods) => void this.#rejected.push(pods),
+      onPower: (node, power) => run.setPower(node, power, this.#nowMillis),
+    };
+    const options = { policy, profile: run.profile, costs, simulation };
+    this.#driver = new PolicyDriver(run.scheduler.placer, options);
+  }
+
+  get wakeMillis(): number {
+    return this.#driver.wakeMillis;
+  }
+
+  submit(job: readonly number[], nowMillis: number): void {
+    const { pods } = this.#run.workload;
+    const { name, gang, tenant, minPods, spec, labels } = pods[job[0]];
+    // A pod with a scheduling gate is pending for the whole run.
+    if (job.some((at) => pods[at].spec.schedulingGates.length > 0)) return;
+    let estimateMillis = 0;
+    for (const at of job) {
+      const own = pods[at].estimateMillis ?? pods[at].durationMillis ?? Infinity;
+      estimateMillis = Math.max(estimateMillis, own);
+    }
+    const submitted = this.#driver.submit({
+      name: gang ?? name,
+      tenant: tenant ?? spec.namespace,
+      pods: job.map((at) => this.#run.rowOf(at)),
+      labels: labels && { ...spec.labels, ...labels },
+      minPods,
+      arrivalMillis: this.#run.arrivalOf(job[job.length - 1]),
+      estimateMillis,
+      durationMillis: this.#longestOf(job),
+    }, nowMillis);
+    for (const at of job) this.#jobs[at] = submitted;
+  }
+
+  end(at: number, nowMillis: number): void {
+    this.#driver.removePod(uidOf(at), nowMillis, this.#jobs[at]!);
+    this.#jobs[at] = null;
+  }
+
+  nodeChanged(name: string, lost: readonly PodRow[], nowMillis: number): void {
+    const driver = this.#driver;
+    driver.nodeChanged(name);
+    for (const job of new Set(lost.map(({ uid }) => this.#jobs[indexOf(uid)]!))) {
+      this.#perform(driver.interrupt(job, nowMillis), nowMillis, false);
+    }
+  }
+
+  schedule(nowMillis: number): string {
+    const { effects, problem } = this.#driver.step(this.#nowMillis = nowMillis);
+    for (const effect of effects) this.#perform(effect, nowMillis, effect.kind === "evict");
+    if (this.#rejected.length === 0) return problem;
+    for (const pods of this.#rejected.splice(0)) {
+      const job = pods.map(({ uid }) => indexOf(uid));
+      for (const at of job) this.#jobs[at] = null;
+      this.#run.reject(job, nowMillis);
+    }
+    return problem;
+  }
+
+  setSpeed([first]: readonly number[], speed: number, nowMillis: number): void {
+    const job = this.#jobs[first]!;
+    if (this.#driver.setSpeed(job, speed, nowMillis)) this.#setEnds(job, first);
+  }
+
+  heads(): Iterable<readonly PodRow[]> {
+    return this.#driver.heads();
+  }
+
+  #perform({ job, stopped, started, lostMillis }: Effect, now: number, isEviction: boolean): void {
+    const run = this.#run;
+    for (const { pod } of stopped) run.stop(indexOf(pod.uid), now, isEviction, lostMillis);
+    for (const { pod, nodeName } of started) run.start(indexOf(pod.uid), now, nodeName);
+    this.#setEnds(job, indexOf((started[0] ?? stopped[0]).pod.uid));
+  }
+
+  /** @param member one of the job's pods */
+  #setEnds(job: Job, member: number): void {
+    const run = this.#run;
+    const pods = run.jobOf(member);
+    // The pods of an elastic job share its work, and end together.
+    const shared = job.minPods < job.pods ? this.#longestOf(pods) : null;
+    for (const at of pods) {
+      const work = shared ?? run.workload.pods[at].durationMillis ?? Infinity;
+      run.setEnd(at, job.state === "running" ? this.#driver.finishMillis(job, work) : Infinity);
+    }
+  }
+
+  #longestOf(job: readonly number[]): number {
+    const { pods } = this.#run.workload;
+    return job.reduce((most, at) => Math.max(most, pods[at].durationMillis ?? Infinity), 0);
+  }
+}

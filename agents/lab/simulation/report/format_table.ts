@@ -1,0 +1,114 @@
+/** Results of an experiment for the terminal. */
+import {
+  type ComparedFigure,
+  type Comparison,
+  type Difference,
+  digitsOf,
+} from "../analysis/compare.ts";
+import { type Figure, FIGURES } from "../analysis/figures.ts";
+import type { Estimate } from "../statistics.ts";
+
+/**
+ * One line per metric, one column per policy; several seeds add ranges and differences from the
+ * first policy.
+ * @param isFull with effect sizes and bounds, and with metrics that are 0 for every policy or don't apply
+ */
+export function formatTable(comparison: Comparison, isFull = false): string {
+  const { policies, problems, seeds, figures } = comparison;
+  const hasRanges = seeds > 1 && policies.length > 1;
+  const hasEffects = isFull && hasRanges;
+  const rows = figures.filter((it) => isFull || isTelling(it)).map((it): readonly string[] => [
+    nameOf(it.figure),
+    ...it.estimates.flatMap((value, at) => {
+      const text = formatEstimate(value);
+      if (at === 0 || !hasRanges) return [text];
+      const difference = it.differences[at - 1];
+      if (difference === null) return hasEffects ? [text, ""] : [text];
+      return hasEffects
+        ? [text, formatEffect(difference)]
+        : [`${text} ${markOf(difference).padEnd(MARKS.better.length)}`];
+    }),
+    ...isFull ? [formatBound(it.bound)] : [],
+  ]);
+  if (isFull) {
+    const known = new Set(figures.map(({ figure }) => figure));
+    for (const [at, figure] of FIGURES.entries()) {
+      const cells = policies.flatMap((_, at) => at > 0 && hasEffects ? ["-", ""] : ["-"]);
+      if (known.has(figure) || figure.isOptional) continue;
+      rows.splice(at, 0, [nameOf(figure), ...cells, "-"]);
+    }
+  }
+  const heads = policies.flatMap((policy, at) => {
+    const name = problems[at] === "" ? policy : `${policy} (failed)`;
+    return at > 0 && hasEffects ? [name, "effect"] : [name];
+  });
+  const table = alignColumns([["", ...heads, ...isFull ? ["bound"] : []], ...rows]);
+  if (!hasRanges) return table;
+  if (problems[0] !== "") return `${table}\n\n${NO_BASELINE}`;
+  const marks = `better or worse than ${
+    policies[0]
+  }; n.s. = no significant difference over ${seeds} seeds (95 %, with Holm's correction)`;
+  const note = comparison.isSampled ? "" : `\n${SAME_WORKLOAD}`;
+  const untested = hasUntested(comparison) ? `\n${NOT_TESTED}` : "";
+  return `${table}\n\n${marks}${hasEffects ? EFFECT : ""}${note}${untested}`;
+}
+
+export function nameOf({ title, unit }: Figure): string {
+  return `${title} ${unit}`.trimEnd();
+}
+
+/** Without this note, the ranges could be mistaken for the uncertainty of the results. */
+export const SAME_WORKLOAD =
+  "all seeds run the same workload and only decide between equal nodes: " +
+  "ranges do not show how results vary with the workload";
+
+export const NOT_TESTED = "n.t. = not tested: every seed gave the same values, which count as " +
+  "one run; a policy's function setup receives the seed for its random choices";
+
+export function hasUntested({ figures }: Pick<Comparison, "figures">): boolean {
+  return figures.some(({ differences }) => differences.some((it) => it?.isUntested));
+}
+
+export const NO_BASELINE = "The first policy failed, so no differences are tested.";
+
+const EFFECT = "\neffect: the mean difference from seed to seed, in standard deviations" +
+  "\nbound: no policy can be better";
+
+/** `better 4.1`, or only a mark if every seed shows the same difference. */
+function formatEffect(difference: Difference): string {
+  const { effect } = difference;
+  return markOf(difference) + (effect === null ? "" : ` ${Math.abs(effect).toFixed(1)}`);
+}
+
+export function markOf({ verdict, isUntested }: Difference): string {
+  return isUntested ? "n.t." : MARKS[verdict];
+}
+
+/** Aligns the first column to the left, the others to the right. */
+export function alignColumns(lines: readonly (readonly string[])[]): string {
+  const widths = lines[0].map((_, at) => Math.max(...lines.map((line) => line[at].length)));
+  return lines.map((line) =>
+    line.map((cell, at) => at === 0 ? cell.padEnd(widths[at]) : cell.padStart(widths[at]))
+      .join("  ").trimEnd()
+  ).join("\n");
+}
+
+export const MARKS = { better: "better", worse: "worse", same: "n.s." } as const;
+
+export function formatBound(bound: number | null): string {
+  return bound === null ? "-" : formatEstimate({ mean: bound, low: bound, high: bound });
+}
+
+/** True if any policy has a value other than 0. */
+export function isTelling({ estimates }: ComparedFigure): boolean {
+  return estimates.some((it) => it !== null && (it.low !== 0 || it.high !== 0));
+}
+
+/** `95.39 ±0.06`: the mean, and half the width of the range; a dash for a failed policy. */
+export function formatEstimate(estimate: Estimate | null): string {
+  if (estimate === null) return "-";
+  const { mean, high } = estimate;
+  const half = high - mean;
+  const digits = half === 0 && Number.isInteger(mean) ? 0 : digitsOf(Math.abs(mean));
+  return half === 0 ? mean.toFixed(digits) : `${mean.toFixed(digits)} ±${half.toFixed(digits)}`;
+}

@@ -1,0 +1,34 @@
+/** PURE. Changes of a trace that flags and experiment files have in common, and all seeds share. */
+import type { Costs } from "../../../../scheduler/mod.ts";
+import { withLoad } from "./offered_load.ts";
+import type { Workload } from "../workload.ts";
+
+/** A higher one is probably meant as a percentage. */
+export const MAX_LOAD = 10;
+
+/** Absent or null = no change. Times are milliseconds; see `Costs`. */
+export interface WorkloadChanges {
+  readonly load?: number | null;
+  readonly scale?: number;
+  readonly restartCost?: number | null;
+  readonly migrationCost?: number | null;
+  readonly checkpointCost?: number | null;
+  readonly checkpointEvery?: number | null;
+  readonly onEviction?: "save" | "lose" | null;
+}
+
+/** Errors: throws StartupError. */
+export function changeWorkload(trace: Workload, changes: WorkloadChanges): Workload {
+  const { load, scale, onEviction } = changes;
+  const costs: Partial<Costs> = Object.fromEntries(
+    Object.entries({
+      restartMillis: changes.restartCost,
+      migrationMillis: changes.migrationCost,
+      checkpointMillis: changes.checkpointCost,
+      checkpointEveryMillis: changes.checkpointEvery || null,
+      savesOnEviction: onEviction && onEviction === "save",
+    }).filter(([, value]) => value !== null && value !== undefined),
+  );
+  const workload = load ? withLoad(trace, load, scale) : trace;
+  return Object.keys(costs).length === 0 ? workload : { ...workload, costs };
+}
