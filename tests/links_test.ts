@@ -35,7 +35,7 @@ Deno.test("every link and anchor resolves", () => {
 });
 
 Deno.test("every page is reachable from the README", () => {
-  assert.deepEqual(unreachablePages(readPages()), [], "link them in agents/docs/development.md");
+  assert.deepEqual(unreachablePages(readPages()), [], "link them in agents/docs/README.md");
 });
 
 Deno.test("the checks find missing files, missing anchors and unlinked pages", () => {

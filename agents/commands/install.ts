@@ -25,7 +25,8 @@ export const command = defineCommand({
     if (Deno.execPath().includes("/_npx/")) {
       console.log(`note: the service runs ${Deno.execPath()}, which npm deletes with its cache;`);
       console.log(
-        "  to avoid that, install Deno or the package (agents/docs/operating.md) and run this again",
+        "  to avoid that, install Deno or the package, and run this again " +
+          "(agents/docs/clusters/operating.md)",
       );
     }
     const joining = role === "agent" ? " (server and token-file at least)" : "";

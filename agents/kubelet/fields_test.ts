@@ -13,7 +13,7 @@ const TYPES = [
 for (const type of TYPES) {
   Deno.test(`the manual describes each field of ${type}`, () => {
     const fields = [...mustTypeInfo(fullTypeName("core.v1", type)).byName.keys()];
-    const manual = Deno.readTextFileSync(new URL("../docs/nodes.md", import.meta.url));
+    const manual = Deno.readTextFileSync(new URL("../docs/workloads/nodes.md", import.meta.url));
     assert.deepEqual(fields.filter((name) => !manual.includes(`\`${name}\``)), []);
   });
 }

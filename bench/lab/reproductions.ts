@@ -1,6 +1,7 @@
 /**
  * Claim: the baselines give the results that others published for them. The logs are not part of
- * the project; agents/docs/reproductions.md names their sources, and those of the reference values.
+ * the project; agents/docs/research/reproductions.md names their sources, and those of the
+ * reference values.
  */
 import { join } from "node:path";
 import { runTask } from "../../agents/lab/simulation/experiment.ts";
@@ -110,7 +111,9 @@ async function main(): Promise<number> {
     "json": JSON_FLAG,
   });
   if (kth === null && venus === null) {
-    console.error("bench reproductions: set --kth or --venus; see agents/docs/reproductions.md");
+    console.error(
+      "bench reproductions: set --kth or --venus; see agents/docs/research/reproductions.md",
+    );
     return 1;
   }
   const items = [

@@ -1,6 +1,6 @@
 /**
- * Tests of agents/docs/migration.md. Balsa and kube-apiserver store the same objects of every kind,
- * each in its own etcd, and then exchange their etcds.
+ * Tests of agents/docs/clusters/migration.md. Balsa and kube-apiserver store the same objects of
+ * every kind, each in its own etcd, and then exchange their etcds.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

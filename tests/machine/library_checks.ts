@@ -71,7 +71,9 @@ export async function checkLibraries(
     }).output();
     return (new TextDecoder().decode(stdout) + new TextDecoder().decode(stderr)).trim();
   };
-  const manual = await Deno.readTextFile(join(projectRoot(), "agents/docs/libraries.md"));
+  const manual = await Deno.readTextFile(
+    join(projectRoot(), "agents/docs/development/libraries.md"),
+  );
   const [scheduler, client, store] = Array.from(
     manual.matchAll(/```js\n([^]*?)```/g),
     (it) => it[1],

@@ -16,9 +16,9 @@ const END_OF_BLOCK = "--- end of block ---";
 
 /** Each guide with the names of the programs that it requires. */
 const GUIDES: Record<string, Record<string, Tool>> = {
-  run_a_cluster: { kubectl: "kubectl-1.36" },
-  benchmark_a_scheduler: { kubectl: "kubectl-1.36", "kube-scheduler": "kube-scheduler" },
-  do_research: {},
+  "clusters/run_a_cluster": { kubectl: "kubectl-1.36" },
+  "testing/compare_schedulers": { kubectl: "kubectl-1.36", "kube-scheduler": "kube-scheduler" },
+  "research/do_research": {},
 };
 
 async function runGuide(name: string, directory: string): Promise<void> {

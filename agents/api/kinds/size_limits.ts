@@ -1,6 +1,6 @@
 /**
  * PURE. Limits of lists that multiply with other lists, in the API server or in a component that
- * reads the object. Upstream has none of them; docs/limits.md lists them.
+ * reads the object. Upstream has none of them; agents/docs/clusters/limits.md lists them.
  */
 import type { KubeObject } from "../meta.ts";
 import type { FieldError, Resource } from "../resource.ts";

@@ -7,8 +7,8 @@ export const command = defineCommand({
   description:
     "Runs every policy and seed of an experiment file on each of its workloads, and writes a report,\n" +
     "tables in LaTeX and CSV, and figures in SVG. The same command resumes after an interruption.\n" +
-    "EXPERIMENT is a file (agents/docs/experiments.md), or beware-of-fragmentation for the 1,020\n" +
-    "runs of that paper.\n" +
+    "EXPERIMENT is a file (agents/docs/research/experiments.md), or beware-of-fragmentation for\n" +
+    "the 1,020 runs of that paper.\n" +
     "Example: balsa experiment run beware-of-fragmentation --data kubernetes-scheduler-simulator",
   operands: ["EXPERIMENT"],
   sections: {

@@ -9,7 +9,7 @@ export const command = defineCommand({
     "Creates a data directory from a snapshot: a file, or s3://BUCKET/FOLDER/FILE. The directory\n" +
     "must be missing or empty; start the cluster with it afterwards. Kubeconfigs and nodes of the\n" +
     "old cluster remain valid if the new one has the same address. With --kubeadm-dir it moves a\n" +
-    "kubeadm cluster to Balsa, with its keys and flags (agents/docs/migration.md).",
+    "kubeadm cluster to Balsa, with its keys and flags (agents/docs/clusters/migration.md).",
   operands: ["FILE"],
   sections: {
     "Flags": { ...RESTORE_FLAGS, ...PASSPHRASE_FLAGS },

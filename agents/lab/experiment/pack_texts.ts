@@ -49,7 +49,7 @@ On a Kubernetes cluster:
 | \`results/report.html\` | tables, figures, definitions of the metrics, digests of the inputs |
 | \`results/tables/\`, \`results/figures/\` | LaTeX, CSV and SVG |
 | \`results/runs.jsonl\` | the result of each run |
-| \`source/\` | Balsa (MIT licence); \`source/agents/docs/experiments.md\` is the manual |
+| \`source/\` | Balsa (MIT licence); \`source/agents/docs/research/experiments.md\` is the manual |
 | \`SHA256SUMS\` | digests, for \`sha256sum --check\` |
 
 The data remains under the terms of its publishers. Origin:

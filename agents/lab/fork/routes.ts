@@ -1,4 +1,7 @@
-/** JSON routes of forks and advice, for the commands and the web UI (`agents/docs/forks.md`). */
+/**
+ * JSON routes of forks and advice, for the commands and the web UI
+ * (`agents/docs/clusters/forks.md`).
+ */
 import * as z from "zod";
 import { badRequest, unknownPath } from "../../api/status.ts";
 import { objectsIn } from "../../api/text/manifest_objects.ts";

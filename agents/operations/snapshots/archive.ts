@@ -143,7 +143,7 @@ async function readHeadLine(path: string): Promise<Uint8Array> {
   if (head?.format !== FORMAT) {
     throw new StartupError(
       `${path} is not a snapshot of balsa snapshot save`,
-      "to restore a snapshot of etcd, add --kubeadm-dir (agents/docs/migration.md)",
+      "to restore a snapshot of etcd, add --kubeadm-dir (agents/docs/clusters/migration.md)",
     );
   }
   if (head.version !== ARCHIVE_VERSION) {

@@ -54,7 +54,7 @@ async function readArchive(path: string): Promise<Archive> {
   if (manifest.storage === undefined) {
     throw new StartupError(
       `the release of ${path} is older than balsa upgrade`,
-      "install it on each machine (agents/docs/upgrades.md)",
+      "install it on each machine (agents/docs/clusters/upgrades.md)",
     );
   }
   const facts = {

@@ -93,7 +93,7 @@ function requireHealthy(services: readonly Service[]): readonly Reporting[] {
     services.filter(({ report }) => report === null),
     () => "it has not reported a release",
     "balsa upgrade needs services of balsa setup or balsa install from a release archive " +
-      "(agents/docs/upgrades.md); --skip-nodes leaves out other nodes",
+      "(agents/docs/clusters/upgrades.md); --skip-nodes leaves out other nodes",
   );
   reject(
     services.filter(({ problem }) => problem !== null),

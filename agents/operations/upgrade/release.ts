@@ -23,7 +23,7 @@ export interface Manifest {
   readonly platform: string;
   readonly kubernetes: string;
   readonly deno: string;
-  /** The versions that the release writes; see agents/docs/formats.md. */
+  /** The versions that the release writes; see agents/docs/clusters/formats.md. */
   readonly formats: Readonly<Record<string, number>>;
   /** By the name of a format or a built-in resource. */
   readonly storage: Readonly<Record<string, StorageVersions>>;

@@ -121,7 +121,7 @@ class Upgrade {
     if (failed.length === 0) return due.length > 0;
     throw new StartupError(
       `the upgrade is not undone on ${failed.join(", ")}`,
-      "repeat balsa upgrade --undo, or return there by hand (agents/docs/upgrades.md)",
+      "repeat balsa upgrade --undo, or return there by hand (agents/docs/clusters/upgrades.md)",
     );
   }
 

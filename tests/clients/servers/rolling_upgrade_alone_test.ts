@@ -1,7 +1,7 @@
 /**
- * Tests of upgrading three servers of an earlier release one by one, as agents/docs/upgrades.md
- * describes it, while clients behind a load balancer write: no write fails, and none waits longer
- * than two seconds.
+ * Tests of upgrading three servers of an earlier release one by one, as
+ * agents/docs/clusters/upgrades.md describes it, while clients behind a load balancer write: no
+ * write fails, and none waits longer than two seconds.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

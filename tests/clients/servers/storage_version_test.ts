@@ -1,6 +1,6 @@
 /**
- * Tests of the storage version with three servers of 87b5f51a, as agents/docs/upgrades.md describes
- * it. Clients write all the time, and a server is killed at each step.
+ * Tests of the storage version with three servers of 87b5f51a, as agents/docs/clusters/upgrades.md
+ * describes it. Clients write all the time, and a server is killed at each step.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";

@@ -17,7 +17,9 @@ export interface GuestCluster {
 }
 
 async function readGuide(): Promise<string> {
-  const page = await Deno.readTextFile(join(projectRoot(), "agents/docs/run_a_cluster.md"));
+  const page = await Deno.readTextFile(
+    join(projectRoot(), "agents/docs/clusters/run_a_cluster.md"),
+  );
   const commands = /^## On real machines\n[^]*?\n((?: {4}.+\n)+)/m.exec(page)![1];
   assert.equal(commands.trim().split("\n").length, 3, commands);
   return commands;

@@ -1,6 +1,6 @@
 /**
- * Tests of agents/docs/upgrades.md with three servers and two nodes, each with its own systemd. A
- * client writes all the time, and pods send requests to a Service and resolve its name.
+ * Tests of agents/docs/clusters/upgrades.md with three servers and two nodes, each with its own
+ * systemd. A client writes all the time, and pods send requests to a Service and resolve its name.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ const HANGING_AGENT = `if (Deno.args[0] === "agent" && Deno.readTextFileSync("/r
 
 /** The guide's commands for one service. */
 function guideSteps(): string {
-  const guide = Deno.readTextFileSync(join(projectRoot(), "agents/docs/upgrades.md"));
+  const guide = Deno.readTextFileSync(join(projectRoot(), "agents/docs/clusters/upgrades.md"));
   return /```sh\n([^`]*balsa uninstall[^`]*)```/.exec(guide)![1];
 }
 

@@ -1,4 +1,4 @@
-/** Follows agents/docs/migration.md on a cluster of kubeadm: to Balsa, and back. */
+/** Follows agents/docs/clusters/migration.md on a cluster of kubeadm: to Balsa, and back. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { KubeObject } from "../../../agents/api/meta.ts";
@@ -180,7 +180,7 @@ async function assertAgentLeavesAddons(machine: Machine): Promise<void> {
 }
 
 async function moveAndReturn(test: Deno.TestContext, machine: Machine): Promise<void> {
-  const page = await Deno.readTextFile(join(projectRoot(), "agents/docs/migration.md"));
+  const page = await Deno.readTextFile(join(projectRoot(), "agents/docs/clusters/migration.md"));
   const [check, move, back, ...others] = stepsOf(page);
   assert.deepEqual(others, []);
   const step = async (name: string, work: () => Promise<void>) =>

@@ -77,7 +77,9 @@ export const PRESENT = {
   ],
 } as const;
 
-/** Have no series in such a cluster. `agents/docs/monitoring.md` gives the reason of each. */
+/**
+ * Have no series in such a cluster. `agents/docs/clusters/monitoring.md` gives the reason of each.
+ */
 export const ABSENT = [
   // Nothing has happened that they count.
   ...["aggregator_unavailable_apiservice_total", "apiserver_request_terminations_total"],

@@ -279,6 +279,6 @@ async function checkNames(prometheus: TestPrometheus): Promise<void> {
   // The kubelet measures volumes in the background, so their series can be the last to appear.
   const names = await untilPasses(check, 1_000);
   assert.deepEqual(ABSENT.filter((name) => names.has(name)), [], "these have series after all");
-  const readme = await Deno.readTextFile(join(projectRoot(), "agents/docs/monitoring.md"));
+  const readme = await Deno.readTextFile(join(projectRoot(), "agents/docs/clusters/monitoring.md"));
   assert.deepEqual(ABSENT.filter((name) => !readme.includes(`\`${name}\``)), [], "not explained");
 }

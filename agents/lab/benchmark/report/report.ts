@@ -113,7 +113,7 @@ function schedulerTable({ program, schedulers }: Results): string {
   });
 }
 
-/** `agents/docs/benchmarks.md` describes the formats. */
+/** `agents/docs/testing/benchmark_reference.md` describes the formats. */
 function dataFilesOf(
   results: Results,
   metrics: readonly Metric[],

@@ -1,4 +1,7 @@
-/** One run in which an agent chooses the nodes; `agents/docs/experiments.md` has the messages. */
+/**
+ * One run in which an agent chooses the nodes; `agents/docs/research/experiments.md` has the
+ * messages.
+ */
 import { buildProfile, GPU_FILTERS, type Plugin } from "../../../../scheduler/mod.ts";
 import { metricsOf, problemOf } from "../../simulation/analysis/figures.ts";
 import type { LoadedModel } from "../../simulation/model/loaded_model.ts";

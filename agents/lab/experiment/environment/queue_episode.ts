@@ -1,4 +1,7 @@
-/** One run in which an agent is the `schedule` of a policy; `agents/docs/python.md` has the messages. */
+/**
+ * One run in which an agent is the `schedule` of a policy; `agents/docs/research/python.md` has the
+ * messages.
+ */
 import type { Cluster, QueuePolicy } from "../../../../scheduler/mod.ts";
 import { ClusterCalls } from "../../../kube_scheduler/policy/process/cluster_calls.ts";
 import type { Call } from "../../../kube_scheduler/policy/process/messages.ts";
