@@ -149,7 +149,7 @@ export function contains(block: Block, address: Address): boolean {
   return block.bits >> free === address.bits >> free;
 }
 
-function isMapped({ family, bits }: Address): boolean {
+export function isMapped({ family, bits }: Address): boolean {
   return family === 6 && bits >> 32n === MAPPED_PREFIX;
 }
 

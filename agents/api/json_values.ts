@@ -108,3 +108,8 @@ export function semanticEqual(a: Json, b: Json): boolean {
 function isEmpty(value: Json): boolean {
   return (value ?? null) === null || Array.isArray(value) && value.length === 0;
 }
+
+/** A shallow copy without undefined members. */
+export function compact<T extends object>(value: T): T {
+  return Object.fromEntries(Object.entries(value).filter(([, item]) => item !== undefined)) as T;
+}

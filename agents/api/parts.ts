@@ -164,13 +164,9 @@ export function derive<Value, Inputs extends readonly unknown[]>(
   value: Value,
   ...inputs: Inputs
 ): Value {
-  const part = partOf(value);
-  if (part === undefined) return change(value, ...inputs);
-  const known = findResult(part, change, inputs);
-  if (known !== undefined) return known.value as Value;
-  const made = change(value, ...inputs);
-  addResult(part, { compute: change, inputs, value: made });
-  if (made !== value) parts.set(deepFreeze(made), new Part(part.table, part.bytes));
+  const made = remember(change, value, ...inputs);
+  const part = made === value || parts.has(made) ? undefined : partOf(value);
+  if (part !== undefined) parts.set(deepFreeze(made), new Part(part.table, part.bytes));
   return made;
 }
 

@@ -352,11 +352,6 @@ export function expired(message: string): ApiError {
   return failure({ code: 410, reason: "Expired", message });
 }
 
-/** 410: a watch starts before the oldest available revision. */
-export function watchTooOld(): ApiError {
-  return expired("The resourceVersion for the provided watch is too old.");
-}
-
 /** 410: a watch cache no longer contains the revision. */
 export function tooOldResourceVersion(requested: number | string, oldest: number | string) {
   return expired(`too old resource version: ${requested} (${oldest})`);

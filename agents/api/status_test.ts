@@ -53,12 +53,6 @@ Deno.test("status: messages match those of upstream", () => {
       'forbidden: User "u" cannot get path "/metrics"',
     ],
     [
-      status.watchTooOld(),
-      410,
-      "Expired",
-      "The resourceVersion for the provided watch is too old.",
-    ],
-    [
       status.tooOldResourceVersion(1, 5),
       410,
       "Expired",

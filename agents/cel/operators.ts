@@ -31,6 +31,7 @@ import {
   MapValue,
   NONE,
   Optional,
+  plainText,
   Timestamp,
   Uint,
   type Value,
@@ -199,18 +200,14 @@ export function elementAt(list: ListValue, index: Value): Value | undefined {
 
 function index(list: ListValue, at: Value): Value {
   const element = elementAt(list, at);
-  if (element === undefined) throw new CelError(`index out of bounds: ${shown(at)}`);
+  if (element === undefined) throw new CelError(`index out of bounds: ${plainText(at)}`);
   return element;
 }
 
 function lookup(map: MapValue, key: Value): Value {
   const value = map.get(key);
-  if (value === undefined) throw new CelError(`no such key: ${shown(key)}`);
+  if (value === undefined) throw new CelError(`no such key: ${plainText(key)}`);
   return value;
-}
-
-function shown(key: Value): string {
-  return key instanceof Uint ? String(key.amount) : String(key);
 }
 
 /** `container[?key]`, where the container itself may be an optional that is empty. */

@@ -180,7 +180,7 @@ export class LiteralMap extends MapValue {
   }
 }
 
-function plainText(key: Value): string {
+export function plainText(key: Value): string {
   return key instanceof Uint ? String(key.amount) : String(key);
 }
 

@@ -13,8 +13,6 @@ import { openTransport } from "./transport/https.ts";
 import type { Transport, TransportOptions } from "./transport/transport.ts";
 import { type Trimmer, trimObject } from "./transport/trimming.ts";
 
-export type { Trimmer };
-
 export type HttpsClientOptions = TransportOptions & {
   /** Number of concurrent bindings. Default 256. */
   readonly bindConcurrency?: number;

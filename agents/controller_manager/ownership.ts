@@ -5,6 +5,7 @@
  */
 import type { KubeObject, OwnerReference } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
+import { apiVersionOf } from "../api/resource_names.ts";
 import { matchesLabels, type ParsedLabelSelector } from "../api/selector.ts";
 import type { SelectorField, Subset } from "../client/label_indexes.ts";
 import { objectKey } from "../client/lister.ts";
@@ -29,10 +30,6 @@ export function controllerOf(object: KubeObject): OwnerReference | undefined {
 export function controllerIndex(object: KubeObject): readonly string[] {
   const owner = controllerOf(object);
   return owner === undefined ? [] : [owner.uid];
-}
-
-export function apiVersionOf(resource: Resource): string {
-  return resource.group === "" ? resource.version : `${resource.group}/${resource.version}`;
 }
 
 /** The ownerReference that a controller sets on the objects that it creates. */

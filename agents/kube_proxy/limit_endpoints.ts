@@ -2,6 +2,7 @@
  * PURE. A Service has a rule for each endpoint at each of its ports and addresses. These are in
  * different objects, so the API server can't limit their product.
  */
+import { fnv1a } from "../api/text/fnv.ts";
 import type { Endpoint, EndpointSlice } from "../api/types.ts";
 
 /** Of one Service on one node. */
@@ -46,14 +47,7 @@ function preferred(endpoints: readonly Endpoint[], nodeName: string): Endpoint[]
   const ranked = endpoints.map((endpoint) => {
     const { addresses, conditions } = endpoint;
     const rank = (conditions?.ready === false ? 2 : 0) + (endpoint.nodeName === nodeName ? 0 : 1);
-    return { endpoint, order: rank * 2 ** 32 + hashOf(`${addresses?.[0]} ${nodeName}`) };
+    return { endpoint, order: rank * 2 ** 32 + fnv1a(`${addresses?.[0]} ${nodeName}`) };
   });
   return ranked.sort((left, right) => left.order - right.order).map(({ endpoint }) => endpoint);
-}
-
-/** FNV-1a. */
-function hashOf(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
-  return hash >>> 0;
 }

@@ -5,6 +5,7 @@
 import { isSimulated } from "../../api/diagnose.ts";
 import { addressesOf } from "../../api/kinds/core/node_addresses.ts";
 import { parseAddress } from "../../api/ip.ts";
+import { fnv1a } from "../../api/text/fnv.ts";
 import type { Node } from "../../api/types.ts";
 import { type Interface, interfaceWith } from "../../machine/network_interfaces.ts";
 import { gatewaysOf, usesTunnel } from "./node_facts.ts";
@@ -84,15 +85,8 @@ export function linkMtu(address: string, interfaces: readonly Interface[]): numb
  */
 function hardwareAddressOf({ metadata: { uid, name = "" } }: Node): string {
   const text = uid ?? name;
-  const bytes = [0x02, ...hash(text, 0x811c9dc5), hash(text, 0x01000193)[0]];
-  return bytes.map((byte) => byte.toString(16).padStart(2, "0")).join(":");
-}
-
-/** FNV-1a. */
-function hash(text: string, start: number): readonly number[] {
-  let value = start;
-  for (const letter of text) value = Math.imul(value ^ letter.charCodeAt(0), 0x01000193);
-  return [value >>> 24, (value >>> 16) & 255, (value >>> 8) & 255, value & 255];
+  const digits = (hash: number) => hash.toString(16).padStart(8, "0").match(/../g)!;
+  return ["02", ...digits(fnv1a(text)), digits(fnv1a(text, 0x01000193))[0]].join(":");
 }
 
 export interface TunnelCommands {

@@ -5,6 +5,7 @@
  */
 import { append } from "../../api/lists.ts";
 import { parseExactJson } from "../../api/large_integers.ts";
+import { isObject } from "../../api/patch/merge_patch.ts";
 
 type Step = (values: readonly unknown[]) => unknown[];
 
@@ -25,10 +26,6 @@ export function parseJsonPath(text: string): PathResult {
     if (!(problem instanceof Problem)) throw problem;
     return { kind: "error", message: problem.message };
   }
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function member(name: string): Step {

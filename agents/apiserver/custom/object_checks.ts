@@ -10,8 +10,9 @@ import type { KubeObject } from "../../api/meta.ts";
 import { checkDns1035Label, checkPathSegment } from "../../api/names.ts";
 import { validateAnnotations, validateLabels } from "../../api/object_meta.ts";
 import { Problems } from "../../api/kinds/problems.ts";
+import { isObject } from "../../api/patch/merge_patch.ts";
 import type { FieldError } from "../../api/resource.ts";
-import { isEmbedded, isObject, itemsOf, type Schema, valuesOf } from "./schema/prune.ts";
+import { isEmbedded, itemsOf, type Schema, valuesOf } from "./schema/prune.ts";
 import { SchemaRules } from "./schema/rules.ts";
 import { validateLists, validateValue } from "./schema/validate.ts";
 

@@ -3,6 +3,7 @@
  * Source: start-time fair queuing (Goyal, Vin, Cheng 1996); shuffle sharding and the wording of
  * rejections as in apiserver's fairqueuing/queueset (v1.36).
  */
+import { fnv1a } from "../../api/text/fnv.ts";
 
 /** The queues of a level; null = requests are rejected instead of queued. */
 export interface QueueShape {
@@ -182,7 +183,7 @@ export class FairLevel<T> {
  */
 export function dealHand(flow: string, { queues, handSize }: QueueShape): Int32Array {
   const hand = new Int32Array(handSize);
-  let state = hashText(flow);
+  let state = fnv1a(flow);
   for (let i = 0; i < handSize; i++) {
     state = mix(state + 0x9e3779b9);
     let card = state % (queues - i);
@@ -192,15 +193,6 @@ export function dealHand(flow: string, { queues, handSize }: QueueShape): Int32A
     hand[i] = card;
   }
   return hand;
-}
-
-/** FNV-1a. */
-function hashText(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < text.length; i++) {
-    hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
-  }
-  return hash >>> 0;
 }
 
 /** Spreads each bit over all others (the finalizer of MurmurHash3). */

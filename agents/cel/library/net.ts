@@ -13,6 +13,7 @@ import {
   isGlobalUnicast,
   isLinkLocalUnicast,
   isLoopback,
+  isMapped,
   parseAddress,
   parseBlock,
 } from "../../api/ip.ts";
@@ -63,12 +64,6 @@ class CidrValue extends Opaque {
   override text(): string {
     return `${formatAddress(this.block)}/${this.block.prefixLength}`;
   }
-}
-
-const MAPPED_PREFIX = 0xffffn;
-
-function isMapped({ family, bits }: Address): boolean {
-  return family === 6 && bits >> 32n === MAPPED_PREFIX;
 }
 
 function addressOf(text: string): Address {

@@ -6,12 +6,13 @@
 import { exactInteger, int64Of } from "../../api/large_integers.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
+import { apiVersionOf } from "../../api/resource_names.ts";
 import { controllerRevisions } from "../../api/resources.ts";
 import type { ParsedLabelSelector } from "../../api/selector.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { ControllerRevision, PodTemplateSpec } from "../../api/types.ts";
 import type { View, Watch, Write } from "../../runtime/controller.ts";
-import { apiVersionOf, claim, controllerReference, owns } from "../ownership.ts";
+import { claim, controllerReference, owns } from "../ownership.ts";
 import { equalTemplates, templateHash } from "./template_hash.ts";
 
 /** On pods: which revision they were made from. */

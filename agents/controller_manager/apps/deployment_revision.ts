@@ -2,9 +2,10 @@
  * PURE. Revisions: which ReplicaSet is the Deployment's newest, its annotations, and a new one.
  * Source: pkg/controller/deployment/util (v1.36).
  */
+import { apiVersionOf } from "../../api/resource_names.ts";
 import { deployments, replicaSets } from "../../api/resources.ts";
 import type { Deployment, ReplicaSet } from "../../api/types.ts";
-import { apiVersionOf, controllerReference } from "../ownership.ts";
+import { controllerReference } from "../ownership.ts";
 import {
   byAge,
   DESIRED_REPLICAS,

@@ -4,6 +4,7 @@
  * Source: pkg/controller ComputeHash (32-bit FNV-1a, encoded in letters that spell no words); the
  * text that is hashed is Balsa's own.
  */
+import { fnv1a } from "../../api/text/fnv.ts";
 import type { PodTemplateSpec } from "../../api/types.ts";
 
 export const TEMPLATE_HASH_LABEL = "pod-template-hash";
@@ -65,16 +66,6 @@ function canonical(value: unknown): unknown {
     sorted[key] = canonical(field);
   }
   return sorted;
-}
-
-function fnv1a(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let index = 0; index < text.length; index++) {
-    const unit = text.charCodeAt(index);
-    hash = Math.imul(hash ^ (unit & 0xff), 0x01000193);
-    if (unit > 0xff) hash = Math.imul(hash ^ (unit >> 8), 0x01000193);
-  }
-  return hash >>> 0;
 }
 
 function safeEncode(digits: string): string {

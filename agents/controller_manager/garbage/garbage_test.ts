@@ -2,6 +2,7 @@
  * Tests of garbage collection by owner references: background, foreground, orphan, missing owners.
  */
 import assert from "node:assert/strict";
+import { apiVersionOf } from "../../api/resource_names.ts";
 import { configMaps, pods, replicaSets, resources } from "../../api/resources.ts";
 import { resourceName } from "../../client/informer_set.ts";
 import type { KubeObject, OwnerReference } from "../../api/meta.ts";
@@ -9,7 +10,6 @@ import type { Resource } from "../../api/resource.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { memoryView } from "../../../tests/fakes/memory_view.ts";
-import { apiVersionOf } from "../ownership.ts";
 import { runControllerManager } from "../run.ts";
 import { garbageCollector } from "./plan_garbage_collector.ts";
 

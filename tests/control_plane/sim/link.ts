@@ -16,11 +16,11 @@ import type {
 import type { KubeObject, UserInfo, WatchEvent } from "../../../agents/api/meta.ts";
 import {
   ApiError,
+  expired,
   internalError,
   serviceUnavailable,
   timeout,
   tooManyRequests,
-  watchTooOld,
 } from "../../../agents/api/status.ts";
 import { type Clock, sleep } from "../../../agents/machine/clock.ts";
 
@@ -84,7 +84,9 @@ export class Link implements ApiPort {
   async watch(target: CallTarget, options: WatchOptions): Promise<WatchStream> {
     await this.#before();
     const resumes = !options.sendInitialEvents && options.resourceVersion !== undefined;
-    if (resumes && this.#clock.random() < this.trouble.refused) throw watchTooOld();
+    if (resumes && this.#clock.random() < this.trouble.refused) {
+      throw expired("the watch is too old");
+    }
     const stream = await this.#port.watch(target, options);
     if (this.#isDead) {
       stream.close();

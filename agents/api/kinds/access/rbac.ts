@@ -17,16 +17,6 @@ import type {
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { Problems } from "../problems.ts";
 
-export type {
-  ClusterRole,
-  ClusterRoleBinding,
-  PolicyRule,
-  Role,
-  RoleBinding,
-  RoleRef,
-  Subject,
-} from "../../schema/generated/rbac_v1.ts";
-
 const GROUP = "rbac.authorization.k8s.io";
 const SUBJECT_KINDS = ["ServiceAccount", "User", "Group"];
 

@@ -16,10 +16,6 @@ import { Problems } from "../problems.ts";
 import { validateSigner } from "./signers.ts";
 import { decodeBase64 } from "./x509.ts";
 
-export type {
-  CertificateSigningRequest,
-  CertificateSigningRequestCondition,
-} from "../../schema/generated/certificates_v1.ts";
 import { repeatedIndexes } from "../../repeats.ts";
 
 const USAGES = [
@@ -117,8 +113,7 @@ function validateConditions(problems: Problems, conditions: readonly Condition[]
     const at = `${path}[${index}]`;
     if (!type) problems.required(`${at}.type`);
     const allowed = FINAL.includes(type) ? ["True"] : STATUSES;
-    if (!status) problems.required(`${at}.status`);
-    else if (!allowed.includes(status)) problems.notSupported(`${at}.status`, status, allowed);
+    problems.oneOf(`${at}.status`, status, allowed);
     const opposite = DECISIONS.find((decision) => decision !== type) ?? "";
     if (DECISIONS.includes(type) && before.has(opposite)) {
       problems.invalid(path, type, "Approved and Denied conditions are mutually exclusive");

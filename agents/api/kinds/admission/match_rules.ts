@@ -84,9 +84,7 @@ export function validateRule(problems: Problems, at: string, rule: RuleWithOpera
     if (version === "") problems.required(`${at}.apiVersions[${index}]`);
   });
   validateResources(problems, `${at}.resources`, resources);
-  if (scope !== undefined && !SCOPES.includes(scope)) {
-    problems.notSupported(`${at}.scope`, scope, SCOPES);
-  }
+  problems.supported(`${at}.scope`, scope, SCOPES);
 }
 
 /** Validates the names of CEL conditions; admission checks that they compile. */

@@ -33,12 +33,6 @@ import {
   validateMatchResources,
 } from "./match_rules.ts";
 
-export type {
-  MutatingAdmissionPolicy,
-  MutatingAdmissionPolicyBinding,
-  ValidatingAdmissionPolicy,
-  ValidatingAdmissionPolicyBinding,
-} from "../../schema/generated/admissionregistration_v1.ts";
 import { repeatedIndexes } from "../../repeats.ts";
 
 const MUTATED_OPERATIONS = ["*", "CONNECT", "CREATE", "UPDATE"];
@@ -130,9 +124,7 @@ function validateValidation(problems: Problems, at: string, item: Validation): v
     const detail = "message must be specified if expression contains line breaks";
     problems.required(`${at}.message`, detail);
   }
-  if (reason !== undefined && !REASONS.includes(reason)) {
-    problems.notSupported(`${at}.reason`, reason, REASONS);
-  }
+  problems.supported(`${at}.reason`, reason, REASONS);
 }
 
 function validateAnnotations(
@@ -234,10 +226,7 @@ function validateParamRef(problems: Problems, at: string, reference: ParamRef | 
     problems.required(at, "one of name or selector must be specified");
   }
   validateLabelSelector(problems, `${at}.selector`, selector);
-  if (!action) problems.required(`${at}.parameterNotFoundAction`);
-  else if (!NOT_FOUND_ACTIONS.includes(action)) {
-    problems.notSupported(`${at}.parameterNotFoundAction`, action, NOT_FOUND_ACTIONS);
-  }
+  problems.oneOf(`${at}.parameterNotFoundAction`, action, NOT_FOUND_ACTIONS);
 }
 
 function validateBinding(draft: KubeObject, isValidating: boolean): FieldError[] {

@@ -23,12 +23,6 @@ import {
   validateRule,
 } from "./match_rules.ts";
 
-export type {
-  MutatingWebhook,
-  MutatingWebhookConfiguration,
-  ValidatingWebhook,
-  ValidatingWebhookConfiguration,
-} from "../../schema/generated/admissionregistration_v1.ts";
 import { repeatedIndexes } from "../../repeats.ts";
 
 type Webhook = ValidatingWebhook & Pick<MutatingWebhook, "reinvocationPolicy">;
@@ -150,27 +144,16 @@ export function validateReviewVersions(
   }
 }
 
-function validateChoice(
-  problems: Problems,
-  path: string,
-  value: string | undefined,
-  supported: readonly string[],
-): void {
-  if (value !== undefined && !supported.includes(value)) {
-    problems.notSupported(path, value, supported);
-  }
-}
-
 function validateWebhook(problems: Problems, at: string, webhook: Webhook): void {
   validateFullName(problems, `${at}.name`, webhook.name);
   (webhook.rules ?? []).forEach((rule, index) =>
     validateRule(problems, `${at}.rules[${index}]`, rule)
   );
-  validateChoice(problems, `${at}.failurePolicy`, webhook.failurePolicy, FAILURE_POLICIES);
-  validateChoice(problems, `${at}.matchPolicy`, webhook.matchPolicy, MATCH_POLICIES);
+  problems.supported(`${at}.failurePolicy`, webhook.failurePolicy, FAILURE_POLICIES);
+  problems.supported(`${at}.matchPolicy`, webhook.matchPolicy, MATCH_POLICIES);
   if (webhook.sideEffects === undefined) {
     problems.required(`${at}.sideEffects`, `must specify one of ${SIDE_EFFECTS.join(", ")}`);
-  } else validateChoice(problems, `${at}.sideEffects`, webhook.sideEffects, SIDE_EFFECTS);
+  } else problems.supported(`${at}.sideEffects`, webhook.sideEffects, SIDE_EFFECTS);
   const seconds = webhook.timeoutSeconds;
   if (seconds !== undefined && (seconds < 1 || seconds > MAX_TIMEOUT_SECONDS)) {
     const detail = "the timeout value must be between 1 and 30 seconds";
@@ -178,7 +161,7 @@ function validateWebhook(problems: Problems, at: string, webhook: Webhook): void
   }
   validateLabelSelector(problems, `${at}.namespaceSelector`, webhook.namespaceSelector);
   validateLabelSelector(problems, `${at}.objectSelector`, webhook.objectSelector);
-  validateChoice(problems, `${at}.reinvocationPolicy`, webhook.reinvocationPolicy, REINVOCATIONS);
+  problems.supported(`${at}.reinvocationPolicy`, webhook.reinvocationPolicy, REINVOCATIONS);
   validateClientConfig(problems, `${at}.clientConfig`, webhook.clientConfig ?? {});
   validateMatchConditions(problems, `${at}.matchConditions`, webhook.matchConditions ?? []);
   validateReviewVersions(

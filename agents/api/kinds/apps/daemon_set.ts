@@ -19,8 +19,6 @@ import { validatePart } from "./shares.ts";
 import { selectorCell, validateSelectorAndTemplate, validateSelectorKept } from "./replica_set.ts";
 import { type ReplicaCounts, validateReplicaCounts } from "../replica_counts.ts";
 
-export type { DaemonSet, DaemonSetSpec, DaemonSetStatus } from "../../schema/generated/apps_v1.ts";
-
 function setDefaults(draft: KubeObject): void {
   const set = draft as DaemonSet;
   const spec: DaemonSetSpec = set.spec ??= {} as DaemonSetSpec;

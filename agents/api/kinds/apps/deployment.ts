@@ -13,11 +13,6 @@ import { Problems } from "../problems.ts";
 import { validatePart, validateShare } from "./shares.ts";
 import { selectorCell, validateSelectorAndTemplate, validateSelectorKept } from "./replica_set.ts";
 
-export type {
-  Deployment,
-  DeploymentSpec,
-  DeploymentStatus,
-} from "../../schema/generated/apps_v1.ts";
 import { type ReplicaCounts, validateReplicaCounts } from "../replica_counts.ts";
 
 function setDefaults(draft: KubeObject): void {

@@ -15,11 +15,6 @@ import { setPodTemplateDefaults } from "../pod/defaults.ts";
 import { validatePodTemplate } from "../pod/validate.ts";
 import { Problems } from "../problems.ts";
 
-export type {
-  ReplicaSet,
-  ReplicaSetSpec,
-  ReplicaSetStatus,
-} from "../../schema/generated/apps_v1.ts";
 import { type ReplicaCounts, validateReplicaCounts } from "../replica_counts.ts";
 
 /** A selector as kubectl prints it. */

@@ -18,11 +18,6 @@ import { setClaimDefaults, validateClaimSpec } from "../storage/persistent_volum
 import { validatePart } from "./shares.ts";
 import { validateSelectorAndTemplate } from "./replica_set.ts";
 
-export type {
-  StatefulSet,
-  StatefulSetSpec,
-  StatefulSetStatus,
-} from "../../schema/generated/apps_v1.ts";
 import { type ReplicaCounts, validateReplicaCounts } from "../replica_counts.ts";
 
 const IMMUTABLE = ["selector", "volumeClaimTemplates", "serviceName", "podManagementPolicy"];

@@ -22,15 +22,6 @@ import { validateContainerResourceName } from "../core/resource_names.ts";
 import { cpuMetric, DEFAULT_CPU_PERCENT, METRICS, toV2 } from "./versions.ts";
 import { metricsCell } from "./metrics_cell.ts";
 
-export type {
-  HorizontalPodAutoscaler,
-  HorizontalPodAutoscalerSpec,
-  HorizontalPodAutoscalerStatus,
-  HPAScalingRules,
-  MetricSpec,
-  MetricStatus,
-} from "../../schema/generated/autoscaling_v2.ts";
-
 const MAX_WINDOW_SECONDS = 3600;
 const MAX_PERIOD_SECONDS = 1800;
 const SELECT_POLICIES = ["Disabled", "Max", "Min"];
@@ -208,9 +199,7 @@ function validateScaling(
     const detail = `must be less than or equal to ${MAX_WINDOW_SECONDS}`;
     problems.invalid(windowPath, seconds, detail);
   }
-  if (selectPolicy !== undefined && !SELECT_POLICIES.includes(selectPolicy)) {
-    problems.notSupported(`${at}.selectPolicy`, selectPolicy, SELECT_POLICIES);
-  }
+  problems.supported(`${at}.selectPolicy`, selectPolicy, SELECT_POLICIES);
   if (policies.length === 0) {
     problems.required(`${at}.policies`, "must specify at least one Policy");
   }

@@ -3,6 +3,7 @@
  * modified. Fields that v1 lacks are stored in annotations.
  * Source: pkg/apis/autoscaling/v1/conversion.go, pkg/apis/autoscaling/annotations.go (v1.36).
  */
+import { compact } from "../../json_values.ts";
 import type { KubeObject } from "../../meta.ts";
 import type { Json } from "../../patch/outcome.ts";
 import type { Resource } from "../../resource.ts";
@@ -32,11 +33,6 @@ export function cpuMetric(averageUtilization: number): v2.MetricSpec {
 function isCpuUtilization(metric: v2.MetricSpec): boolean {
   return metric.type === "Resource" && metric.resource?.name === "cpu" &&
     metric.resource.target.averageUtilization !== undefined;
-}
-
-/** Omits undefined members, as Go omits nil. */
-function compact<T extends object>(value: T): T {
-  return Object.fromEntries(Object.entries(value).filter(([, item]) => item !== undefined)) as T;
 }
 
 type Resourceful = { readonly target: v2.MetricTarget };

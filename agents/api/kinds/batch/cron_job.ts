@@ -15,8 +15,6 @@ import { Problems } from "../problems.ts";
 import { setJobTemplateDefaults } from "./job.ts";
 import { validateJobSpec } from "./validate_job.ts";
 
-export type { CronJob, CronJobSpec, CronJobStatus } from "../../schema/generated/batch_v1.ts";
-
 /** A name, a dash and the minute must fit into a job's name. */
 const MAX_NAME = 52;
 const POLICIES = ["Allow", "Forbid", "Replace"];

@@ -19,8 +19,6 @@ import { Problems } from "../problems.ts";
 import { validateJobStatusUpdate } from "./validate_job_status.ts";
 import { validateJobSpec } from "./validate_job.ts";
 
-export type { Job, JobSpec, JobStatus } from "../../schema/generated/batch_v1.ts";
-
 const UID_LABEL = "batch.kubernetes.io/controller-uid";
 const NAME_LABEL = "batch.kubernetes.io/job-name";
 const FOREVER = 2 ** 31 - 1;

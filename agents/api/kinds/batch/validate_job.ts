@@ -50,9 +50,7 @@ export function validateJobSpec(problems: Problems, path: string, spec: JobSpec)
   }
   const replacements = spec.podFailurePolicy ? ["Failed"] : ["Failed", "TerminatingOrFailed"];
   const { podReplacementPolicy: replacement } = spec;
-  if (replacement !== undefined && !replacements.includes(replacement)) {
-    problems.notSupported(`${path}.podReplacementPolicy`, replacement, replacements);
-  }
+  problems.supported(`${path}.podReplacementPolicy`, replacement, replacements);
   validatePodTemplate(problems, `${path}.template`, spec.template);
   validateRestarts(problems, `${path}.template.spec.restartPolicy`, spec);
 }

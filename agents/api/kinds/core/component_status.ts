@@ -8,8 +8,6 @@ import type { Rules } from "../../resource.ts";
 import type { ComponentCondition } from "../../schema/generated/core_v1.ts";
 import { column, nameColumn } from "../columns.ts";
 
-export type { ComponentStatus } from "../../schema/generated/core_v1.ts";
-
 function healthOf({ conditions }: KubeObject): ComponentCondition | undefined {
   return findCondition(conditions, "Healthy");
 }

@@ -12,8 +12,6 @@ import { hadEmptyField } from "../../schema/empty_fields.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { Problems } from "../problems.ts";
 
-export type { ConfigMap, Secret, ServiceAccount } from "../../schema/generated/core_v1.ts";
-
 /** Maximum size of all values of one ConfigMap or Secret together. */
 const MAX_BYTES = 1024 * 1024;
 const IMMUTABLE = "field is immutable when `immutable` is set";

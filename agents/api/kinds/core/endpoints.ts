@@ -15,8 +15,6 @@ import { ageColumn, column, nameColumn } from "../columns.ts";
 import { Problems } from "../problems.ts";
 import { validateEndpointAddress } from "./endpoint_address.ts";
 
-export type { Endpoints } from "../../schema/generated/core_v1.ts";
-
 const SHOWN = 3;
 
 function setDefaults(draft: KubeObject): void {

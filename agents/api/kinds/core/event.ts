@@ -11,9 +11,6 @@ import { ageSince } from "../../time.ts";
 import { column } from "../columns.ts";
 import { Problems } from "../problems.ts";
 
-export type { Event } from "../../schema/generated/core_v1.ts";
-export type { Event as EventV1 } from "../../schema/generated/events_v1.ts";
-
 const FIXED = [
   "involvedObject",
   "reason",

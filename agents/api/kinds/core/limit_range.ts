@@ -14,8 +14,6 @@ import {
   validateResourceName,
 } from "./resource_names.ts";
 
-export type { LimitRange, LimitRangeItem } from "../../schema/generated/core_v1.ts";
-
 const TYPES = ["Pod", "Container", "PersistentVolumeClaim"];
 const LISTS = ["max", "min", "default", "defaultRequest", "maxLimitRequestRatio"] as const;
 

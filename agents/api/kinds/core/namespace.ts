@@ -11,8 +11,6 @@ import { ageColumn, column, nameColumn } from "../columns.ts";
 import { restoreFields } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
-export type { Namespace } from "../../schema/generated/core_v1.ts";
-
 /** Remains in spec.finalizers until the namespace is empty. */
 export const NAMESPACE_FINALIZER = "kubernetes";
 

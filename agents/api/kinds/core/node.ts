@@ -14,8 +14,6 @@ import { Problems } from "../problems.ts";
 import { checkNonNegative, checkWhole } from "../quantities.ts";
 import { isWhole } from "./resource_names.ts";
 
-export type { Node, NodeCondition, NodeSpec, NodeStatus } from "../../schema/generated/core_v1.ts";
-
 const ROLE_PREFIX = "node-role.kubernetes.io/";
 const ROLE_LABEL = "kubernetes.io/role";
 const EFFECTS = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
@@ -42,10 +40,7 @@ function validateTaints(problems: Problems, taints: readonly Taint[]): void {
     const path = `metadata.taints[${index}]`;
     problems.checkName(`${path}.key`, taint.key ?? "", checkQualifiedName);
     if (taint.value) problems.checkName(`${path}.value`, taint.value, checkLabelValue);
-    if (!taint.effect) problems.required(`${path}.effect`);
-    else if (!EFFECTS.includes(taint.effect)) {
-      problems.notSupported(`${path}.effect`, taint.effect, EFFECTS);
-    }
+    problems.oneOf(`${path}.effect`, taint.effect, EFFECTS);
     const identity = `${taint.key}:${taint.effect}`;
     if (seen.has(identity)) problems.duplicate(path, taint);
     seen.add(identity);

@@ -13,11 +13,6 @@ import { validatePodTemplate } from "../pod/validate.ts";
 import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
-export type {
-  ReplicationController,
-  ReplicationControllerSpec,
-  ReplicationControllerStatus,
-} from "../../schema/generated/core_v1.ts";
 import { type ReplicaCounts, validateReplicaCounts } from "../replica_counts.ts";
 
 function setDefaults(draft: KubeObject): void {

@@ -13,12 +13,6 @@ import { Problems } from "../problems.ts";
 import { checkNonNegative, checkWhole } from "../quantities.ts";
 import { COMPUTE, isOfQuotas, isWhole, validateQuotaResourceName } from "./resource_names.ts";
 
-export type {
-  ResourceQuota,
-  ResourceQuotaSpec,
-  ResourceQuotaStatus,
-} from "../../schema/generated/core_v1.ts";
-
 const POD_SCOPES = [
   "Terminating",
   "NotTerminating",

@@ -20,8 +20,6 @@ import { setLoadBalancerDefaults, validateServiceStatus } from "./load_balancer_
 import { followChange, statusAfter, validateKeptValues } from "./service_change.ts";
 import { isReachableFromOutside, validateTraffic } from "./service_traffic.ts";
 
-export type { Service, ServicePort, ServiceSpec } from "../../schema/generated/core_v1.ts";
-
 const TYPES = ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
 const PROTOCOLS = ["SCTP", "TCP", "UDP"];
 const AFFINITY_SECONDS = 10_800;

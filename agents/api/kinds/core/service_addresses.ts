@@ -38,9 +38,7 @@ export function validateAddresses(problems: Problems, spec: ServiceSpec): void {
     if (!FAMILIES.includes(family)) problems.notSupported(at, family, FAMILIES);
     if (repeated.has(index)) problems.duplicate(at, family);
   });
-  if (ipFamilyPolicy !== undefined && !POLICIES.includes(ipFamilyPolicy)) {
-    problems.notSupported("spec.ipFamilyPolicy", ipFamilyPolicy, POLICIES);
-  }
+  problems.supported("spec.ipFamilyPolicy", ipFamilyPolicy, POLICIES);
   validateEach(problems, path, clusterIPs, ipFamilies, isHeadless(spec));
 }
 

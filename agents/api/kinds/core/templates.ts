@@ -12,9 +12,6 @@ import { setPodTemplateDefaults } from "../pod/defaults.ts";
 import { validatePodTemplate } from "../pod/validate.ts";
 import { Problems } from "../problems.ts";
 
-export type { ControllerRevision } from "../../schema/generated/apps_v1.ts";
-export type { PodTemplate } from "../../schema/generated/core_v1.ts";
-
 export const podTemplateRules: Rules = {
   returnDeletedObject: true,
   setDefaults: (draft) => setPodTemplateDefaults((draft as PodTemplate).template ??= {}),

@@ -30,12 +30,6 @@ import { Problems } from "../problems.ts";
 import { dropFreedDevices, validateClaimStatus } from "./claim_status.ts";
 import { LIST_LIMIT, requestNames, tooMany, validateNames, validateSettings } from "./requests.ts";
 
-export type {
-  DeviceClass,
-  ResourceClaim,
-  ResourceClaimTemplate,
-} from "../../schema/generated/resource_v1.ts";
-
 const FIRST_AVAILABLE_LIMIT = 8;
 const TOLERATIONS_LIMIT = 16;
 const EXPRESSION_LIMIT = 10 * 1024;

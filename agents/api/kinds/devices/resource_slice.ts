@@ -19,8 +19,6 @@ import { validateDriverName } from "../storage/volume_sources.ts";
 import { tooMany } from "./requests.ts";
 import { LISTS, validateCounters, validateDevice, validatePoolName } from "./device.ts";
 
-export type { Device, ResourceSlice } from "../../schema/generated/resource_v1.ts";
-
 const MAX_DEVICES = 128;
 /** Devices with taints, counters or lists of values are fewer. */
 const MAX_RICH_DEVICES = 64;

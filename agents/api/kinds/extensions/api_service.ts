@@ -12,11 +12,7 @@ import { ageColumn, column, nameColumn } from "../columns.ts";
 import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
-export type {
-  APIService,
-  APIServiceSpec,
-  APIServiceStatus,
-} from "../../schema/generated/apiregistration_v1.ts";
+export type { APIService, APIServiceStatus } from "../../schema/generated/apiregistration_v1.ts";
 
 const MAX_GROUP_PRIORITY = 20_000;
 const MAX_VERSION_PRIORITY = 1000;

@@ -30,7 +30,6 @@ import { unsupportedIn, validateStructuralSchema } from "./structural_schema.ts"
 export type {
   CustomResourceDefinition,
   CustomResourceDefinitionNames,
-  CustomResourceDefinitionSpec,
   CustomResourceDefinitionVersion,
   JSONSchemaProps,
 } from "../../schema/generated/apiextensions_v1.ts";

@@ -3,7 +3,7 @@
  * them. Fields that are equal in all versions of a definition are in its spec there.
  * Source: apiextensions-apiserver's conversions of v1beta1 and v1 (v1.36).
  */
-import { copyJson } from "../../json_values.ts";
+import { compact, copyJson } from "../../json_values.ts";
 import type { KubeObject } from "../../meta.ts";
 
 export const STORED_DEFINITION = "apiextensions.k8s.io/v1beta1";
@@ -16,19 +16,15 @@ export function fromStoredDefinition(stored: KubeObject): KubeObject {
   const { version: _, validation: schema, preserveUnknownFields, ...rest } = stored.spec;
   const { additionalPrinterColumns, selectableFields, subresources, ...spec } = rest;
   if (preserveUnknownFields !== false) throw new TypeError("spec.preserveUnknownFields is true");
-  const common = defined({ schema, subresources, additionalPrinterColumns, selectableFields });
+  const common = compact({ schema, subresources, additionalPrinterColumns, selectableFields });
   spec.versions = spec.versions.map((own: KubeObject) => {
     const version = { ...own, ...copyJson(common) };
     const columns = version.additionalPrinterColumns
       ?.map(({ JSONPath: jsonPath, ...column }: KubeObject) => ({ ...column, jsonPath }));
-    return defined({ ...version, additionalPrinterColumns: columns });
+    return compact({ ...version, additionalPrinterColumns: columns });
   });
   const { conversionReviewVersions, strategy, webhookClientConfig } = spec.conversion;
-  const webhook = defined({ clientConfig: webhookClientConfig, conversionReviewVersions });
+  const webhook = compact({ clientConfig: webhookClientConfig, conversionReviewVersions });
   spec.conversion = strategy === "Webhook" ? { strategy, webhook } : { strategy };
   return { ...stored, apiVersion: "apiextensions.k8s.io/v1", spec };
-}
-
-function defined(object: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined));
 }

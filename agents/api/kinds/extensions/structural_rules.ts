@@ -60,9 +60,7 @@ export function validateRules(problems: Problems, at: string, schema: JSONSchema
       const detail = "messageExpression must be non-empty if specified";
       problems.required(`${path}.messageExpression`, detail);
     }
-    if (reason !== undefined && !REASONS.includes(reason)) {
-      problems.notSupported(`${path}.reason`, reason, REASONS);
-    }
+    problems.supported(`${path}.reason`, reason, REASONS);
     if (fieldPath === "") return;
     const place = `${path}.fieldPath`;
     if (fieldPath.trim() === "") problems.invalid(place, fieldPath, NOT_BLANK);

@@ -12,8 +12,6 @@ import { ageColumn, column, nameColumn } from "../columns.ts";
 import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
-export type { IPAddress, ServiceCIDR } from "../../schema/generated/networking_v1.ts";
-
 function validateServiceCidr(draft: KubeObject): FieldError[] {
   const problems = new Problems();
   const { spec = {} } = draft as ServiceCIDR;

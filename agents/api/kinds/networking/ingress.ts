@@ -28,13 +28,6 @@ import { validateIngressAddress } from "../core/load_balancer_status.ts";
 import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
-export type {
-  Ingress,
-  IngressBackend,
-  IngressClass,
-  IngressRule,
-} from "../../schema/generated/networking_v1.ts";
-
 const PATH_TYPES = ["Exact", "ImplementationSpecific", "Prefix"];
 const BAD_SEQUENCES = ["//", "/./", "/../", "%2f", "%2F"];
 const BAD_SUFFIXES = ["/..", "/."];

@@ -19,8 +19,6 @@ import { hadEmptyField } from "../../schema/empty_fields.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { Problems } from "../problems.ts";
 
-export type { NetworkPolicy, NetworkPolicySpec } from "../../schema/generated/networking_v1.ts";
-
 const PROTOCOLS = ["TCP", "UDP", "SCTP"];
 const TYPES = ["Ingress", "Egress"] as const;
 
@@ -38,9 +36,7 @@ function setDefaults(draft: KubeObject): void {
 
 function validatePort(problems: Problems, at: string, item: NetworkPolicyPort): void {
   const { protocol, port, endPort } = item;
-  if (protocol !== undefined && !PROTOCOLS.includes(protocol)) {
-    problems.notSupported(`${at}.protocol`, protocol, PROTOCOLS);
-  }
+  problems.supported(`${at}.protocol`, protocol, PROTOCOLS);
   const endPath = `${at}.endPort`;
   if (port === undefined) {
     if (endPort !== undefined) {

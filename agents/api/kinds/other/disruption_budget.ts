@@ -13,8 +13,6 @@ import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { validateReplicaCounts } from "../replica_counts.ts";
 
-export type { PodDisruptionBudget } from "../../schema/generated/policy_v1.ts";
-
 function validate(draft: KubeObject): FieldError[] {
   const problems = new Problems();
   const { spec } = draft as PodDisruptionBudget;

@@ -22,8 +22,6 @@ import { validateEndpointAddress } from "../core/endpoint_address.ts";
 import { tooMany } from "../devices/requests.ts";
 import { Problems } from "../problems.ts";
 
-export type { Endpoint, EndpointPort, EndpointSlice } from "../../schema/generated/discovery_v1.ts";
-
 const TYPES = ["FQDN", "IPv4", "IPv6"];
 const PROTOCOLS = ["SCTP", "TCP", "UDP"];
 const MAX_ENDPOINTS = 1000;

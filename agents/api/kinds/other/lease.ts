@@ -8,8 +8,6 @@ import type { Lease } from "../../schema/generated/coordination_v1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { Problems } from "../problems.ts";
 
-export type { Lease, LeaseSpec } from "../../schema/generated/coordination_v1.ts";
-
 function validate(draft: KubeObject): FieldError[] {
   const problems = new Problems();
   const spec = (draft as Lease).spec ?? {};

@@ -7,8 +7,6 @@ import type { FieldError, Rules } from "../../resource.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { Problems } from "../problems.ts";
 
-export type { PriorityClass } from "../../schema/generated/scheduling_v1.ts";
-
 /** Maximum priority of users' classes; higher ones are reserved for the system. */
 export const HIGHEST_USER_PRIORITY = 1_000_000_000;
 /** The classes that a cluster always has. */

@@ -11,8 +11,6 @@ import { validateTolerations } from "../pod/validate_placement.ts";
 import { validateContainerResources } from "../pod/validate_resources.ts";
 import { Problems } from "../problems.ts";
 
-export type { RuntimeClass } from "../../schema/generated/node_v1.ts";
-
 export const runtimeClassRules: Rules = {
   allowCreateOnUpdate: true,
   allowUnconditionalUpdate: false,

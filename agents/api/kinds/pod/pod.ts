@@ -19,21 +19,6 @@ import { validatePodMeta } from "./validate_annotations.ts";
 import { keepObservedGeneration, validatePodStatusUpdate } from "./validate_status.ts";
 import { validatePodUpdate } from "./validate_update.ts";
 
-export type {
-  Affinity,
-  Container,
-  ContainerPort,
-  ContainerStatus,
-  Pod,
-  PodCondition,
-  PodSpec,
-  PodStatus,
-  PodTemplateSpec,
-  Taint,
-  Toleration,
-  Volume,
-} from "../../schema/generated/core_v1.ts";
-
 /** Sets the condition of gated pods at creation, so that no scheduler has to write it. */
 function gateCondition(pod: Pod, nowMillis: number): void {
   if ((pod.spec.schedulingGates ?? []).length === 0 || pod.status === undefined) return;

@@ -44,9 +44,7 @@ export function validateContainerSecurity(
     }
   }
   const { procMount, allowPrivilegeEscalation, capabilities } = security;
-  if (procMount !== undefined && !PROC_MOUNTS.includes(procMount)) {
-    problems.notSupported(`${at}.procMount`, procMount, PROC_MOUNTS);
-  }
+  problems.supported(`${at}.procMount`, procMount, PROC_MOUNTS);
   if (procMount === "Unmasked" && !hasOwnUsers) {
     const detail = "`hostUsers` must be false to use `Unmasked`";
     problems.invalid(`${at}.procMount`, procMount, detail);
@@ -113,9 +111,7 @@ export function validatePodSecurity(problems: Problems, path: string, spec: PodS
     problems.invalid(`${at}.supplementalGroups[${index}]`, id, rangeMessage(0, MAX_ID));
   });
   const policy = security.supplementalGroupsPolicy;
-  if (policy !== undefined && !GROUP_POLICIES.includes(policy)) {
-    problems.notSupported(`${at}.supplementalGroupsPolicy`, policy, GROUP_POLICIES);
-  }
+  problems.supported(`${at}.supplementalGroupsPolicy`, policy, GROUP_POLICIES);
   validateSysctls(problems, `${at}.sysctls`, spec);
 }
 

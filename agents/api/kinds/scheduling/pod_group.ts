@@ -25,8 +25,6 @@ import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
 import { tooMany } from "../devices/requests.ts";
 import { Problems } from "../problems.ts";
 
-export type { PodGroup } from "../../schema/generated/scheduling_v1beta1.ts";
-
 /** The condition that is true once a group has been placed. */
 export const SCHEDULED = "PodGroupInitiallyScheduled";
 

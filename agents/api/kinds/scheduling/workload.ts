@@ -11,8 +11,6 @@ import { tooMany } from "../devices/requests.ts";
 import { Problems } from "../problems.ts";
 import { requireName, validateGroupChange, validateGroupFields } from "./pod_group.ts";
 
-export type { Workload } from "../../schema/generated/scheduling_v1beta1.ts";
-
 const MAX_TEMPLATES = 8;
 
 function validate(draft: KubeObject): FieldError[] {

@@ -24,13 +24,6 @@ import { checkNonNegative } from "../quantities.ts";
 import { validateInlineSpec } from "./persistent_volume.ts";
 import { validateDriverName } from "./volume_sources.ts";
 
-export type {
-  CSIDriver,
-  CSINode,
-  CSIStorageCapacity,
-  VolumeAttachment,
-} from "../../schema/generated/storage_v1.ts";
-
 const NODE_ID_LIMIT = 256;
 const METADATA_BYTES = 256 * 1024;
 const ERROR_BYTES = 1024;

@@ -26,12 +26,6 @@ import {
   validateSharedSource,
 } from "./volume_sources.ts";
 
-export type {
-  PersistentVolume,
-  PersistentVolumeSpec,
-  PersistentVolumeStatus,
-} from "../../schema/generated/core_v1.ts";
-
 /** Older claims and volumes name their class in this annotation. */
 export const CLASS_ANNOTATION = "volume.beta.kubernetes.io/storage-class";
 
@@ -137,9 +131,7 @@ export function validateVolumeMode(
   path: string,
   mode: string | undefined,
 ): void {
-  if (mode !== undefined && !VOLUME_MODES.includes(mode)) {
-    problems.notSupported(path, mode, VOLUME_MODES);
-  }
+  problems.supported(path, mode, VOLUME_MODES);
 }
 
 function validateCapacity(problems: Problems, path: string, spec: PersistentVolumeSpec): void {

@@ -29,12 +29,6 @@ import {
   volumeModeColumn,
 } from "./persistent_volume.ts";
 
-export type {
-  PersistentVolumeClaim,
-  PersistentVolumeClaimSpec,
-  PersistentVolumeClaimStatus,
-} from "../../schema/generated/core_v1.ts";
-
 const RESIZE_STATES = [
   "ControllerResizeInProgress",
   "ControllerResizeInfeasible",

@@ -12,8 +12,6 @@ import { Problems } from "../problems.ts";
 import { repeatedIndexes } from "../../repeats.ts";
 import { semanticEqual } from "../../json_values.ts";
 
-export type { StorageClass, VolumeAttributesClass } from "../../schema/generated/storage_v1.ts";
-
 const MAX_PARAMETERS = 512;
 const MAX_PARAMETER_BYTES = 256 * 1024;
 const RECLAIM_POLICIES = ["Delete", "Retain"];

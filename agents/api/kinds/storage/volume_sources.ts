@@ -251,9 +251,7 @@ export function validateHostPath(
   if (path.split("/").includes("..")) {
     problems.invalid(`${at}.path`, path, "must not contain '..'");
   }
-  if (type !== undefined && !HOST_PATH_TYPES.includes(type)) {
-    problems.notSupported(`${at}.type`, type, HOST_PATH_TYPES);
-  }
+  problems.supported(`${at}.type`, type, HOST_PATH_TYPES);
 }
 
 /** The name of a CSI driver. */

@@ -74,7 +74,8 @@ function parse(texts: readonly string[]): Map<string, TypeText> {
   return found;
 }
 
-function texts(): ReadonlyMap<string, TypeText> {
+/** All descriptions, by `group.version.Type`. */
+export function texts(): ReadonlyMap<string, TypeText> {
   return parsed ??= parse([
     coreDescriptions,
     workloadDescriptions,
@@ -108,6 +109,3 @@ export function describeField(typeName: string, field: string): string {
   }
   return own === undefined && !typeName.endsWith("List") ? "" : SHARED[field] ?? "";
 }
-
-/** All descriptions, by `group.version.Type`: for the test that none of them is stale. */
-export const describedFields: () => ReadonlyMap<string, Readonly<TypeText>> = texts;

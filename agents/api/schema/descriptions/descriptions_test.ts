@@ -4,7 +4,7 @@ import { optionalResources, resources } from "../../resources.ts";
 import { disabledGateOf } from "../disabled_fields.ts";
 import { type TypeInfo, typeInfo } from "../fields.ts";
 import { buildOpenApiV3 } from "../openapi_v3.ts";
-import { describedFields, describeField, describeType } from "./descriptions.ts";
+import { describeField, describeType, texts } from "./descriptions.ts";
 
 /** All types of the served kinds, including nested ones, by `group.version.Type`. */
 function typesServed(): Map<string, TypeInfo> {
@@ -39,7 +39,7 @@ Deno.test("descriptions: every served type and field has one", () => {
 Deno.test("descriptions: every description belongs to an existing type or field", () => {
   const served = typesServed();
   const stale: string[] = [];
-  const described = describedFields();
+  const described = texts();
   for (const [name, { fields, like }] of described) {
     if (!served.has(name)) stale.push(name);
     if (like !== "" && !described.has(like)) stale.push(`${name} is like ${like}`);

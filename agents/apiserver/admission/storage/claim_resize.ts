@@ -2,6 +2,7 @@
  * Rejects an expansion of a PersistentVolumeClaim unless its StorageClass allows it.
  * Source: plugin/pkg/admission/storage/persistentvolume/resize (v1.36).
  */
+import { storageClassOf } from "../../../api/kinds/storage/persistent_volume.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { compareQuantities } from "../../../api/quantity.ts";
 import { persistentVolumeClaims, storageClasses } from "../../../api/resources.ts";
@@ -10,7 +11,6 @@ import type { WatchCache } from "../../cache/watch_cache.ts";
 import { groupResourceOf } from "../../../api/resource_names.ts";
 import { cacheOf, keyOf } from "../../cache/lookup.ts";
 import type { AdmissionPlugin } from "../admission.ts";
-import { CLASS_ANNOTATION } from "./default_storage_class.ts";
 
 export const persistentVolumeClaimResize: AdmissionPlugin = {
   name: "PersistentVolumeClaimResize",
@@ -34,13 +34,9 @@ function sizeOf(claim: KubeObject): string {
   return claim.spec?.resources?.requests?.storage ?? "0";
 }
 
-function classOf(claim: KubeObject): string {
-  return claim.metadata.annotations?.[CLASS_ANNOTATION] ?? claim.spec?.storageClassName ?? "";
-}
-
 function mayGrow(watchCache: WatchCache, claim: KubeObject, old: KubeObject): boolean {
-  const name = classOf(claim);
-  if (name === "" || name !== classOf(old)) return false;
+  const name = storageClassOf(claim);
+  if (name === "" || name !== storageClassOf(old)) return false;
   const key = keyOf({ resource: storageClasses, namespace: "", name });
   return cacheOf(watchCache, storageClasses).get(key)?.object.allowVolumeExpansion === true;
 }

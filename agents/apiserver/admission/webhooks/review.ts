@@ -4,6 +4,7 @@
  */
 import type { DeleteOptions, WriteOptions } from "../../../api/call.ts";
 import { parseExactJson } from "../../../api/large_integers.ts";
+import { isObject } from "../../../api/patch/merge_patch.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { checkDecoded } from "../../../api/schema/strict.ts";
 import type { Status } from "../../../api/status.ts";
@@ -180,10 +181,6 @@ function refusalOf(status: Json): Refusal {
 
 function malformed(message: string): Verdict {
   return { kind: "malformed", message };
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function notesOf(response: Json): Notes {

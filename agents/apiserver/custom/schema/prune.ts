@@ -4,6 +4,7 @@
  */
 import type { JSONSchemaProps } from "../../../api/kinds/extensions/custom_resource_definition.ts";
 import { copyJson } from "../../../api/json_values.ts";
+import { isObject } from "../../../api/patch/merge_patch.ts";
 import { countValues, MAX_CUSTOM_VALUES, VALUES_PER_CHAR } from "../../../api/value_count.ts";
 
 export type Schema = JSONSchemaProps;
@@ -39,10 +40,6 @@ export function itemsOf(schema: Schema): Schema | undefined {
   return typeof items === "object" && items !== null && !Array.isArray(items)
     ? items as Schema
     : undefined;
-}
-
-export function isObject(value: unknown): value is Json {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /**

@@ -4,6 +4,7 @@
  * Source: apiextensions-apiserver's schema/cel/{compilation,validation}.go (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";
+import { isObject } from "../../../api/patch/merge_patch.ts";
 import type { FieldError } from "../../../api/resource.ts";
 import {
   compile,
@@ -18,7 +19,7 @@ import {
 } from "../../../cel/mod.ts";
 import { fromJson } from "../../../cel/mod.ts";
 import { typeOfSchema } from "./cel_types.ts";
-import { isObject, itemsOf, type Schema, valuesOf } from "./prune.ts";
+import { itemsOf, type Schema, valuesOf } from "./prune.ts";
 import { twins } from "./validate.ts";
 
 type Source = NonNullable<Schema["x-kubernetes-validations"]>[number];

@@ -3,16 +3,8 @@
  * Source: kube-openapi pkg/schemaconv; apiextensions' x-kubernetes-list-type and -map-type.
  */
 import { type Shape, shapeOfType } from "../../../api/patch/apply/shape.ts";
-import {
-  hasDefault,
-  HEADER,
-  isEmbedded,
-  isObject,
-  isOpen,
-  itemsOf,
-  type Schema,
-  valuesOf,
-} from "./prune.ts";
+import { isObject } from "../../../api/patch/merge_patch.ts";
+import { hasDefault, HEADER, isEmbedded, isOpen, itemsOf, type Schema, valuesOf } from "./prune.ts";
 
 const SCALAR: Shape = { kind: "scalar" };
 const ATOMIC: Shape = { kind: "atomic" };

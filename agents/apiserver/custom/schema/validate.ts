@@ -6,13 +6,14 @@
  * validation/ratcheting.go (v1.36).
  */
 import { append } from "../../../api/lists.ts";
+import { isObject } from "../../../api/patch/merge_patch.ts";
 import { MAX_CAUSES } from "../../../api/status.ts";
 import { equalJson } from "../../../api/json_values.ts";
 import { int64Of, type Integer } from "../../../api/large_integers.ts";
 import type { FieldError } from "../../../api/resource.ts";
 import { isKnownFormat, isOfFormat } from "../../../api/schema/formats.ts";
 import { compileRegex } from "../../../api/regex.ts";
-import { isObject, itemsOf, type Schema, valuesOf } from "./prune.ts";
+import { itemsOf, type Schema, valuesOf } from "./prune.ts";
 
 /** The new and old value at the same path. */
 interface Pair {

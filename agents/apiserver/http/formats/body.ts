@@ -10,7 +10,7 @@ import { REQUEST_PARTS } from "../../../api/request_parts.ts";
 import { decodeObject, type DecodeOptions, hasMagic, PLAIN } from "../../../api/schema/protobuf.ts";
 import { planOf } from "../../../api/schema/protobuf_plan.ts";
 import { findDuplicates } from "../../../api/schema/duplicates.ts";
-import { checkAs, strictMessage } from "../../../api/schema/strict.ts";
+import { checkAs, strictMessage, typeOfJson } from "../../../api/schema/strict.ts";
 import {
   ApiError,
   badRequest,
@@ -98,7 +98,7 @@ export function decodeBody(parts: BodyParts): DecodedBody {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw badRequest(
       "couldn't get version/kind; json parse error: json: cannot unmarshal " +
-        `${goTypeOf(value)} into Go value of type struct { APIVersion string ` +
+        `${typeOfJson(value)} into Go value of type struct { APIVersion string ` +
         '"json:\\"apiVersion,omitempty\\""; Kind string "json:\\"kind,omitempty\\"" }',
     );
   }
@@ -138,13 +138,6 @@ function checkBody(
     throw badRequest(subject + strictMessage(problems));
   }
   return problems;
-}
-
-function goTypeOf(value: unknown): string {
-  if (value === null) return "null";
-  if (Array.isArray(value)) return "array";
-  if (typeof value === "bigint") return "number";
-  return typeof value === "boolean" ? "bool" : typeof value;
 }
 
 function mediaType(contentType: string | undefined): string {

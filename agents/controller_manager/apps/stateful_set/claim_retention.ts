@@ -6,9 +6,10 @@
  */
 import type { KubeObject, OwnerReference } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
+import { apiVersionOf } from "../../../api/resource_names.ts";
 import { pods, statefulSets } from "../../../api/resources.ts";
 import type { PersistentVolumeClaim, Pod, StatefulSet } from "../../../api/types.ts";
-import { apiVersionOf, controllerReference } from "../../ownership.ts";
+import { controllerReference } from "../../ownership.ts";
 import { identityOf, isInRange } from "./identity.ts";
 
 export type Ownership =
