@@ -364,7 +364,7 @@ async function begin(
 /** Returns the function that reads a node's resource usage from its kubelet. */
 function measureOf(kubelets: KubeletPort, watchCache: WatchCache) {
   return async (name: string) => {
-    const node = cachedObject(watchCache, nodes, { namespace: "", name }) ?? null;
+    const node = cachedObject(watchCache, nodes, { name }) ?? null;
     return await kubelets.resourceMetrics?.(name, node) ?? null;
   };
 }

@@ -17,7 +17,15 @@ import {
   runsOnce,
   unnamedObjects,
 } from "./plan_manifests.ts";
-import { parseInSlices, parseManifest } from "./read_manifests.ts";
+import { parseInSlices, parseSteps } from "./read_manifests.ts";
+
+function parseManifest(file: string, text: string): ManifestFile {
+  const steps = parseSteps(file, text);
+  for (;;) {
+    const { done, value } = steps.next();
+    if (done) return value;
+  }
+}
 
 const reference = (text: string): ObjectReference => {
   const [apiVersion, kind, namespace, name] = text.split(" ");

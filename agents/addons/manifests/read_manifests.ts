@@ -74,16 +74,10 @@ export function checksumOf(text: string): string {
   return createHash("sha256").update(text).digest("hex");
 }
 
-/** Errors in the text are returned in `problem`, not thrown. */
-export function parseManifest(file: string, text: string): ManifestFile {
-  const steps = parseSteps(file, text);
-  for (;;) {
-    const { done, value } = steps.next();
-    if (done) return value;
-  }
-}
-
-/** The same in time slices, because the API server of this process must respond meanwhile. */
+/**
+ * Parses in time slices, because the API server of this process must respond meanwhile. Errors in
+ * the text are returned in `problem`, not thrown.
+ */
 export async function parseInSlices(file: string, text: string): Promise<ManifestFile> {
   const steps = parseSteps(file, text);
   for (let start = performance.now();;) {
@@ -96,7 +90,7 @@ export async function parseInSlices(file: string, text: string): Promise<Manifes
 }
 
 /** Pauses after each object. */
-function* parseSteps(file: string, text: string): Generator<void, ManifestFile> {
+export function* parseSteps(file: string, text: string): Generator<void, ManifestFile> {
   const objects: ManifestObject[] = [];
   let problem = "";
   try {

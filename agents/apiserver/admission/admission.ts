@@ -4,10 +4,11 @@
  * Source: apiserver's admission package (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";
+import { groupResourceOf } from "../../api/resource_names.ts";
 import type { AdmissionChain, AdmissionStep, WriteDependencies } from "../dependencies.ts";
 import type { AdmissionRequest, AdmissionRound } from "../requests/admission_request.ts";
 import { sizeError } from "../../api/kinds/size_limits.ts";
-import { invalid } from "../../api/status.ts";
+import { type ApiError, forbidden, invalid } from "../../api/status.ts";
 
 export interface AdmissionPlugin {
   readonly name: string;
@@ -21,6 +22,11 @@ export interface AdmissionPlugin {
    * Errors: throws ApiError.
    */
   readonly validate?: (request: AdmissionRequest, deps: WriteDependencies) => void | Promise<void>;
+}
+
+/** The 403 with which a plugin rejects a request. */
+export function rejection({ resource, name }: AdmissionRequest, reason: string): ApiError {
+  return forbidden(groupResourceOf(resource), name, reason);
 }
 
 export function chainOf(plugins: readonly AdmissionPlugin[]): AdmissionChain {

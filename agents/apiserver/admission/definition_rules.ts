@@ -58,13 +58,6 @@ export async function definitionErrors(
   return namePlacesOnce(errors, versions);
 }
 
-/** Problems of a schema's rules and defaults. */
-export function checkSchema(schema: Schema, at: string): FieldError[] {
-  const check = new SchemaCheck(schema, at);
-  while (check.step());
-  return check.result();
-}
-
 function overBudget(what: string, factor: number): string {
   const shown = factor > 100
     ? "more than 100x"
@@ -96,7 +89,7 @@ interface Part {
 }
 
 /** Checks a schema part by part. */
-class SchemaCheck {
+export class SchemaCheck {
   readonly #errors: FieldError[] = [];
   readonly #ofDefaults: FieldError[] = [];
   readonly #defaultRules = new DefaultRules();

@@ -4,11 +4,19 @@
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { checkSchema } from "./definition_rules.ts";
+import type { FieldError } from "../../api/resource.ts";
+import { SchemaCheck } from "./definition_rules.ts";
 import { parseJsonPath } from "../custom/json_path.ts";
 import { dropNulls, pruneObject, type Schema, setDefaults } from "../custom/schema/prune.ts";
 import { SchemaRules } from "../custom/schema/rules.ts";
 import { validateLists, validateValue } from "../custom/schema/validate.ts";
+
+/** Problems of a schema's rules and defaults. */
+function checkSchema(schema: Schema, at: string): FieldError[] {
+  const check = new SchemaCheck(schema, at);
+  while (check.step());
+  return check.result();
+}
 
 const withSpec = (spec: Schema): Schema => ({ type: "object", properties: { spec } });
 const rule = (text: string, more: object = {}) => [{ rule: text, ...more }];

@@ -5,10 +5,9 @@
 import { namespaces } from "../../api/resources.ts";
 import { type ApiError, forbidden, notFound } from "../../api/status.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
-import { groupResourceOf } from "../../api/resource_names.ts";
 import { waitFresh } from "../storage/store_errors.ts";
 import { cacheOf, keyOf } from "../cache/lookup.ts";
-import type { AdmissionPlugin } from "./admission.ts";
+import { type AdmissionPlugin, rejection } from "./admission.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 
 /** Namespaces that a cluster can't be without. */
@@ -58,7 +57,7 @@ function terminating(request: AdmissionRequest): ApiError {
   const { namespace } = request;
   const reason = `unable to create new content in namespace ${namespace} ` +
     "because it is being terminated";
-  const error = forbidden(groupResourceOf(request.resource), request.name, reason);
+  const error = rejection(request, reason);
   const details = (error.status.details ??= {});
   details.causes = [
     ...(details.causes ?? []),

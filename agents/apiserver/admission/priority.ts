@@ -4,12 +4,11 @@
  * Source: plugin/pkg/admission/priority (v1.37).
  */
 import type { KubeObject } from "../../api/meta.ts";
-import { groupResourceOf } from "../../api/resource_names.ts";
 import { pods, priorityClasses } from "../../api/resources.ts";
 import { forbidden } from "../../api/status.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import { cacheOf, keyOf, prefixOf } from "../cache/lookup.ts";
-import type { AdmissionPlugin } from "./admission.ts";
+import { type AdmissionPlugin, rejection } from "./admission.ts";
 import { createsPodGroup } from "./pod_group_protection.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 
@@ -57,7 +56,7 @@ function setPriority(request: AdmissionRequest, watchCache: WatchCache): KubeObj
     const reason = `the integer value of priority (${spec.priority}) must not be provided in ` +
       `${request.resource === pods ? "pod" : "pod group"} spec; priority admission controller ` +
       `computed ${value} from the given PriorityClass name`;
-    throw forbidden(groupResourceOf(request.resource), request.name, reason);
+    throw rejection(request, reason);
   }
   spec.priority = value;
   return chosen;
@@ -81,7 +80,7 @@ function classByName(watchCache: WatchCache, request: AdmissionRequest, name: st
   const stored = cacheOf(watchCache, priorityClasses).get(key);
   if (stored !== undefined) return stored.object;
   const reason = `no PriorityClass with name ${name} was found`;
-  throw forbidden(groupResourceOf(request.resource), request.name, reason);
+  throw rejection(request, reason);
 }
 
 /** The lowest of the classes that call themselves the default. */

@@ -12,7 +12,7 @@ import type { Container, Pod, PodSpec, Volume } from "../../api/types.ts";
 import { namesOf } from "../auth/node_relations.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import type { Dependencies } from "../dependencies.ts";
-import { cacheOf, keyOf } from "../cache/lookup.ts";
+import { cachedObject, cacheOf, keyOf } from "../cache/lookup.ts";
 import type { AdmissionPlugin } from "./admission.ts";
 import { mountableSecretsReason } from "./mountable_secrets.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
@@ -92,8 +92,7 @@ function accountOf(
   request: AdmissionRequest,
   name: string,
 ): KubeObject | undefined {
-  const key = keyOf({ resource: serviceAccounts, namespace: request.namespace, name });
-  return cacheOf(watchCache, serviceAccounts).get(key)?.object;
+  return cachedObject(watchCache, serviceAccounts, { namespace: request.namespace, name });
 }
 
 async function waitForAccount(

@@ -16,7 +16,7 @@ import {
   upgradedResponse,
 } from "../requests/message.ts";
 import type { Dependencies } from "../dependencies.ts";
-import { cacheOf, keyOf, prefixOf } from "../cache/lookup.ts";
+import { cachedObject, cacheOf, prefixOf } from "../cache/lookup.ts";
 import { RemoteDocuments } from "./documents.ts";
 import { formatLabels } from "../../runtime/metrics_text.ts";
 import { Counter } from "../../runtime/series.ts";
@@ -156,8 +156,7 @@ export class Aggregation {
 
   /** A Service, and the EndpointSlices with its pods. */
   backendOf({ namespace, name }: Reference): { service?: KubeObject; slices: KubeObject[] } {
-    const key = keyOf({ resource: services, namespace, name });
-    const service = cacheOf(this.deps.watchCache, services).get(key)?.object;
+    const service = cachedObject(this.deps.watchCache, services, { namespace, name });
     const slices = cacheOf(this.deps.watchCache, endpointSlices).readable({
       keyPrefix: `${prefixOf(endpointSlices)}${namespace}/`,
       matches: ({ metadata }) => metadata.labels?.[SERVICE_LABEL] === name,

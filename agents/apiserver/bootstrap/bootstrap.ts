@@ -19,11 +19,10 @@ import { ApiError } from "../../api/status.ts";
 import { APISERVER } from "../auth/authorize.ts";
 import { FRONT_PROXY_CLIENT } from "../auth/ca.ts";
 import { bootstrapClusterRoles, bootstrapNamespaceRoles } from "./bootstrap_roles.ts";
-import type { WatchCache } from "../cache/watch_cache.ts";
 import { copyJson, equalJson } from "../../api/json_values.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
-import { cacheOf, keyOf } from "../cache/lookup.ts";
+import { cachedObject } from "../cache/lookup.ts";
 import { createOwn, deleteOwn, updateOwn } from "../verbs/own_writes.ts";
 
 const SYSTEM_NAMESPACES = ["default", "kube-system", "kube-public", "kube-node-lease"] as const;
@@ -63,7 +62,7 @@ export async function bootstrap(deps: WriteDependencies): Promise<void> {
 async function endTokenTracking(deps: WriteDependencies): Promise<void> {
   const name = "kube-apiserver-legacy-service-account-token-tracking";
   const metadata = { namespace: "kube-system", name };
-  if (find(deps.watchCache, configMaps, { metadata }) === undefined) return;
+  if (cachedObject(deps.watchCache, configMaps, metadata) === undefined) return;
   const target = { resource: configMaps, subresource: "", ...metadata, user: APISERVER };
   await deleteOwn(deps, target).catch((error) => {
     // Another server of the same store was faster.
@@ -103,7 +102,8 @@ export async function publishServiceRange(
   cidrs: readonly string[],
 ): Promise<void> {
   const range = { metadata: { name: "kubernetes" }, spec: { cidrs } };
-  const before: readonly string[] = find(deps.watchCache, serviceCidrs, range)?.spec.cidrs ?? [];
+  const before: readonly string[] =
+    cachedObject(deps.watchCache, serviceCidrs, range.metadata)?.spec.cidrs ?? [];
   // A range is immutable, but a second family can be added.
   if (before.length === 1 && cidrs.length === 2 && before[0] === cidrs[0]) {
     await keep(deps, serviceCidrs, range, ["spec"]);
@@ -165,21 +165,12 @@ export async function publishApiService(deps: WriteDependencies, where: ApiAddre
   }, ["endpoints", "ports"]);
 }
 
-function find(
-  watchCache: WatchCache,
-  resource: Resource,
-  object: KubeObject,
-): KubeObject | undefined {
-  const { namespace = "", name = "" } = object.metadata;
-  return cacheOf(watchCache, resource).get(keyOf({ resource, namespace, name }))?.object;
-}
-
 async function ensure(
   deps: WriteDependencies,
   resource: Resource,
   object: KubeObject,
 ): Promise<void> {
-  if (find(deps.watchCache, resource, object) !== undefined) return;
+  if (cachedObject(deps.watchCache, resource, object.metadata) !== undefined) return;
   const { namespace = "" } = object.metadata;
   const draft = { kind: resource.kind, apiVersion: apiVersionOf(resource), ...copyJson(object) };
   const target = { resource, subresource: "", namespace, name: "", user: APISERVER };
@@ -198,7 +189,7 @@ export async function keep(
   object: KubeObject,
   fields: readonly string[],
 ): Promise<void> {
-  const found = find(deps.watchCache, resource, object);
+  const found = cachedObject(deps.watchCache, resource, object.metadata);
   if (found === undefined) return ensure(deps, resource, object);
   if (fields.every((field) => equalJson(found[field], object[field]))) return;
   const draft = { ...copyJson(found), ...copyJson(object), metadata: copyJson(found.metadata) };

@@ -10,7 +10,7 @@ import type { ClusterRole } from "../../api/schema/generated/rbac_v1.ts";
 import { ApiError } from "../../api/status.ts";
 import { copyJson } from "../../api/json_values.ts";
 import type { WriteDependencies } from "../dependencies.ts";
-import { cacheOf, keyOf } from "../cache/lookup.ts";
+import { cachedObject } from "../cache/lookup.ts";
 import { createOwn, deleteOwn, updateOwn } from "../verbs/own_writes.ts";
 import { APISERVER } from "../auth/authorize.ts";
 import { parseBindings, parseRoles } from "../auth/rbac/parse_policy.ts";
@@ -58,8 +58,7 @@ async function ensure(
   const { namespace = "", name = "" } = wanted.metadata;
   const target = { resource, subresource: "", namespace, name, user: APISERVER };
   const create = () => createOwn(deps, { ...target, name: "" }, copyJson(wanted));
-  const found = cacheOf(deps.watchCache, resource).get(keyOf({ resource, namespace, name }))
-    ?.object;
+  const found = cachedObject(deps.watchCache, resource, { namespace, name });
   try {
     if (found === undefined) {
       await create();

@@ -12,7 +12,7 @@ import { APISERVER, AUTHENTICATED_GROUP, UNAUTHENTICATED_GROUP } from "../auth/a
 import { copyJson, equalJson } from "../../api/json_values.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
-import { cacheOf, keyOf } from "../cache/lookup.ts";
+import { cachedObject } from "../cache/lookup.ts";
 import { createOwn, updateOwn } from "../verbs/own_writes.ts";
 
 const AUTO_UPDATE = "apf.kubernetes.io/autoupdate-spec";
@@ -163,8 +163,7 @@ async function ensure(
 ): Promise<void> {
   const name = wanted.metadata.name!;
   const target = { resource, subresource: "", namespace: "", user: APISERVER };
-  const found = cacheOf(deps.watchCache, resource).get(keyOf({ resource, namespace: "", name }))
-    ?.object;
+  const found = cachedObject(deps.watchCache, resource, { name });
   try {
     if (found === undefined) {
       await createOwn(deps, { ...target, name: "" }, copyJson(wanted));

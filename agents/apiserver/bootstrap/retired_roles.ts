@@ -9,7 +9,7 @@ import type { ClusterRole, ClusterRoleBinding } from "../../api/schema/generated
 import { ApiError } from "../../api/status.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import type { WriteDependencies } from "../dependencies.ts";
-import { cacheOf, keyOf, prefixOf } from "../cache/lookup.ts";
+import { cachedObject, cacheOf, prefixOf } from "../cache/lookup.ts";
 import { deleteOwn } from "../verbs/own_writes.ts";
 import { APISERVER } from "../auth/authorize.ts";
 import { parseRoles } from "../auth/rbac/parse_policy.ts";
@@ -34,7 +34,7 @@ export async function removeRetiredRoles(deps: WriteDependencies): Promise<void>
   for (const made of parseRoles(RETIRED)) {
     const name = made.metadata.name!;
     const target = { resource: clusterRoles, subresource: "", namespace: "", name };
-    const found = cacheOf(deps.watchCache, clusterRoles).get(keyOf(target))?.object as
+    const found = cachedObject(deps.watchCache, clusterRoles, target) as
       | ClusterRole
       | undefined;
     if (found === undefined || !isAsMade(found, made)) continue;

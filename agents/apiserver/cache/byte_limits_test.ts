@@ -26,7 +26,13 @@ function open(queueBytes: number) {
     assert.ok(outcome.kind === "started");
     return outcome.watcher;
   };
-  const canResume = (changes: number) => cache.replayAfter(seen.revision - changes, () => {});
+  const canResume = (changes: number) => {
+    const selection = { keyPrefix: PREFIX, matches: () => true };
+    const start = { kind: "after", revision: seen.revision - changes } as const;
+    const outcome = cache.watch(start, { selection, wantsBookmarks: false });
+    if (outcome.kind === "started") outcome.watcher.close();
+    return outcome.kind === "started";
+  };
   return { cache, canResume, put, seen, watch };
 }
 

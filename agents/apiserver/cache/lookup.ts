@@ -1,6 +1,6 @@
 /** Objects and keys of a resource in the watch cache. */
 import type { CallTarget } from "../../api/call.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { KubeObject, ObjectMeta } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { storageKey, storagePrefix } from "../registry.ts";
 import type { WatchCache } from "./watch_cache.ts";
@@ -18,11 +18,11 @@ export function prefixOf(resource: Resource): string {
   return prefix;
 }
 
-/** The object as the watch cache has it now. @param namespace "" = the resource has none */
+/** The object as the watch cache has it now. */
 export function cachedObject(
   watchCache: WatchCache,
   resource: Resource,
-  { namespace, name }: { readonly namespace: string; readonly name: string },
+  { namespace = "", name = "" }: Pick<ObjectMeta, "namespace" | "name">,
 ): KubeObject | undefined {
   const prefix = prefixOf(resource);
   return watchCache.cache(prefix).get(storageKey(prefix, namespace, name))?.object;

@@ -25,12 +25,6 @@ export class OrderedKeys {
     if (this.#removed.size >= MAX_CHANGES) this.#settle();
   }
 
-  clear(): void {
-    this.#sorted = [];
-    this.#added.clear();
-    this.#removed.clear();
-  }
-
   /**
    * Calls `visit` with each key under `prefix` in order, until it returns false.
    * @param from the first key; "" = the prefix's first

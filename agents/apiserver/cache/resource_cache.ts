@@ -101,11 +101,6 @@ export class ResourceCache {
     return this.#history;
   }
 
-  /** Calls `visit` for each change after a revision. @returns false if some are not retained */
-  replayAfter(revision: number, visit: (change: Change) => void): boolean {
-    return this.#ring.replayAfter(revision, visit);
-  }
-
   get watcherCount(): number {
     return this.#watchers.size;
   }

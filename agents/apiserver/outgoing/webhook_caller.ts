@@ -9,7 +9,7 @@ import type { WebhookClientConfig } from "../../api/schema/generated/admissionre
 import { Histogram } from "../../runtime/series.ts";
 import { cleanPath, type Credentials, messageOf, Poster, refusalOf } from "./post.ts";
 import { BODY_LIMIT_BYTES } from "../body_limit.ts";
-import { cacheOf, keyOf, prefixOf } from "../cache/lookup.ts";
+import { cachedObject, cacheOf, prefixOf } from "../cache/lookup.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import type { Clock } from "../interfaces.ts";
 
@@ -117,8 +117,7 @@ export class WebhookCaller {
     if (url !== undefined) return { url: new URL(url), address: null };
     if (service === undefined) return "webhook configuration must have either service or URL";
     const { namespace, name, port = 443, path = "" } = service;
-    const key = keyOf({ resource: services, namespace, name });
-    const found = cacheOf(context.watchCache, services).get(key)?.object;
+    const found = cachedObject(context.watchCache, services, { namespace, name });
     if (found === undefined) return `service ${JSON.stringify(name)} not found`;
     // The API requires no ports of a service that is only another name.
     const isServed = found.spec?.type === "ExternalName" ||

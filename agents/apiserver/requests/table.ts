@@ -92,14 +92,7 @@ export function partialOf(object: KubeObject): Record<string, unknown> {
   return { kind: "PartialObjectMetadata", apiVersion: META_VERSION, metadata: object.metadata };
 }
 
-export function partialListOf(
-  objects: readonly KubeObject[],
-  metadata: ListMeta,
-): Record<string, unknown> {
-  return {
-    kind: "PartialObjectMetadataList",
-    apiVersion: META_VERSION,
-    metadata,
-    items: objects.map(partialOf),
-  };
+/** A PartialObjectMetadataList without its items. */
+export function partialListOf(metadata: ListMeta): Record<string, unknown> {
+  return { kind: "PartialObjectMetadataList", apiVersion: META_VERSION, metadata };
 }

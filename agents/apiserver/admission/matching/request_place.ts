@@ -8,7 +8,7 @@ import type { Resource } from "../../../api/resource.ts";
 import { namespaces, resources } from "../../../api/resources.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import type { ServedResources } from "../../custom/served_resources.ts";
-import { cacheOf, keyOf, prefixOf } from "../../cache/lookup.ts";
+import { cachedObject, prefixOf } from "../../cache/lookup.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
 export interface GroupVersionKind {
@@ -40,8 +40,7 @@ export function namespaceObjectOf(
   request: AdmissionRequest,
 ): KubeObject | null {
   if (request.namespace === "") return null;
-  const key = keyOf({ resource: namespaces, namespace: "", name: request.namespace });
-  return cacheOf(watchCache, namespaces).get(key)?.object ?? null;
+  return cachedObject(watchCache, namespaces, { name: request.namespace }) ?? null;
 }
 
 const versions = new Map<string, readonly Resource[]>();

@@ -29,7 +29,7 @@ export const nodeDeclaredFeatureValidator: AdmissionPlugin = {
     const needed = Object.keys(NEEDS).filter((feature) => NEEDS[feature](old!.spec, object!.spec));
     if (needed.length === 0) return;
     const refused = (reason: string) => forbidden({ group: "", resource: "pods" }, name, reason);
-    const node = cachedObject(deps.watchCache, nodes, { namespace: "", name: nodeName });
+    const node = cachedObject(deps.watchCache, nodes, { name: nodeName });
     if (node === undefined) throw refused(`node "${nodeName}" not found`);
     const missing = needed.filter((feature) => !node.status?.declaredFeatures?.includes(feature));
     if (missing.length === 0) return;

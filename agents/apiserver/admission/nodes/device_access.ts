@@ -22,7 +22,7 @@ import { accessForbidden } from "../../../api/status.ts";
 import type { Authorizer } from "../../auth/authorize.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import type { Dependencies } from "../../dependencies.ts";
-import { cacheOf, keyOf } from "../../cache/lookup.ts";
+import { cachedObject } from "../../cache/lookup.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
 const ADMIN_LABEL = "resource.kubernetes.io/admin-access";
@@ -56,8 +56,7 @@ function adminErrors(
   path: string | undefined,
 ): FieldError[] {
   if (path === undefined) return [];
-  const key = keyOf({ resource: namespaces, namespace: "", name: namespace });
-  const labels = cacheOf(watchCache, namespaces).get(key)?.object.metadata.labels;
+  const labels = cachedObject(watchCache, namespaces, { name: namespace })?.metadata.labels;
   if (labels?.[ADMIN_LABEL] === "true") return [];
   const detail = `admin access to devices requires the \`${ADMIN_LABEL}: true\` label on the ` +
     "containing namespace";

@@ -6,10 +6,9 @@
 import type { KubeObject } from "../../../api/meta.ts";
 import { milliOf, unitsOf } from "../../../api/quantity.ts";
 import { nodes, pods } from "../../../api/resources.ts";
-import { type ApiError, forbidden } from "../../../api/status.ts";
-import { cacheOf, keyOf } from "../../cache/lookup.ts";
-import type { AdmissionPlugin } from "../admission.ts";
-import type { AdmissionRequest } from "../../requests/admission_request.ts";
+import type { ApiError } from "../../../api/status.ts";
+import { cachedObject } from "../../cache/lookup.ts";
+import { type AdmissionPlugin, rejection } from "../admission.ts";
 import { podTotal } from "../../../api/kinds/pod/totals.ts";
 
 export const podResizeValidator: AdmissionPlugin = {
@@ -19,24 +18,19 @@ export const podResizeValidator: AdmissionPlugin = {
     if (resource !== pods || operation !== "UPDATE" || subresource !== "resize") return;
     const nodeName: string = object!.spec?.nodeName ?? "";
     if (nodeName === "" || old!.metadata.generation === object!.metadata.generation) return;
-    const key = keyOf({ resource: nodes, namespace: "", name: nodeName });
-    const node = cacheOf(deps.watchCache, nodes).get(key)?.object;
+    const node = cachedObject(deps.watchCache, nodes, { name: nodeName });
     const named = JSON.stringify(nodeName);
-    if (node === undefined) throw refused(request, `node ${named} not found`);
+    if (node === undefined) throw rejection(request, `node ${named} not found`);
     const os = node.metadata.labels?.["kubernetes.io/os"] ?? "linux";
     if (os !== "linux") {
       const reason = `pod resize is only supported on linux nodes, node ${named} is ` +
         JSON.stringify(os);
-      throw caused(refused(request, reason), "UnsupportedPlatform");
+      throw caused(rejection(request, reason), "UnsupportedPlatform");
     }
     const problem = beyond(object!, node.status?.allocatable ?? {});
-    if (problem !== null) throw caused(refused(request, problem), "NodeCapacity");
+    if (problem !== null) throw caused(rejection(request, problem), "NodeCapacity");
   },
 };
-
-function refused(request: AdmissionRequest, reason: string): ApiError {
-  return forbidden({ group: "", resource: "pods" }, request.name, reason);
-}
 
 function caused(error: ApiError, reason: string): ApiError {
   const details = (error.status.details ??= {});

@@ -6,7 +6,7 @@
 import type { KubeObject } from "../../../api/meta.ts";
 import { nodes, pods } from "../../../api/resources.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
-import { cacheOf, keyOf } from "../../cache/lookup.ts";
+import { cachedObject } from "../../cache/lookup.ts";
 import type { AdmissionPlugin } from "../admission.ts";
 
 const COPIED = ["topology.kubernetes.io/zone", "topology.kubernetes.io/region"] as const;
@@ -32,8 +32,7 @@ export function topologyLabelsOf(
   watchCache: WatchCache,
   nodeName: string,
 ): Record<string, string> | null {
-  const key = keyOf({ resource: nodes, namespace: "", name: nodeName });
-  const labels = cacheOf(watchCache, nodes).get(key)?.object.metadata.labels;
+  const labels = cachedObject(watchCache, nodes, { name: nodeName })?.metadata.labels;
   if (labels === undefined) return null;
   let found: Record<string, string> | null = null;
   for (const name of COPIED) {

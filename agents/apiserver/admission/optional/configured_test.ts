@@ -9,7 +9,7 @@ import { startWebhookServer } from "../../../../tests/fakes/webhook_server.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { DEFAULT_CONFIG, validateConfig } from "../../config.ts";
 import { type AdmissionSettings, DEFAULT_ADMISSION, type Toleration } from "../settings.ts";
-import { covers, mergeTolerations } from "./pod_toleration_restriction.ts";
+import { covers, mergeTolerations } from "../tolerations.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
 const EVENTS = "/api/v1/namespaces/default/events";

@@ -4,13 +4,12 @@
  * Source: plugin/pkg/admission/namespace/{autoprovision,exists} (v1.36).
  */
 import { namespaces } from "../../../api/resources.ts";
-import { ApiError, forbidden, notFound } from "../../../api/status.ts";
+import { ApiError, notFound } from "../../../api/status.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
-import { groupResourceOf } from "../../../api/resource_names.ts";
 import { waitFresh } from "../../storage/store_errors.ts";
 import { cachedObject } from "../../cache/lookup.ts";
-import type { AdmissionPlugin } from "../admission.ts";
+import { type AdmissionPlugin, rejection } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
 export const namespaceAutoProvision: AdmissionPlugin = {
@@ -38,7 +37,7 @@ function isInNamespace({ namespace, resource }: AdmissionRequest): boolean {
 }
 
 function isThere(watchCache: WatchCache, { namespace: name }: AdmissionRequest): boolean {
-  return cachedObject(watchCache, namespaces, { namespace: "", name }) !== undefined;
+  return cachedObject(watchCache, namespaces, { name }) !== undefined;
 }
 
 /** Errors: rejects with ApiError 403 if the namespace can't be created. */
@@ -51,7 +50,7 @@ async function provision(deps: WriteDependencies, request: AdmissionRequest): Pr
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     if (error.reason === "AlreadyExists") return;
-    throw forbidden(groupResourceOf(request.resource), request.name, error.message);
+    throw rejection(request, error.message);
   } finally {
     // The following plugins must find it.
     await waitFresh(deps.watchCache);

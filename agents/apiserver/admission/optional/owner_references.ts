@@ -7,11 +7,9 @@
 import { equalJson } from "../../../api/json_values.ts";
 import type { OwnerReference } from "../../../api/meta.ts";
 import { pods } from "../../../api/resources.ts";
-import { forbidden } from "../../../api/status.ts";
 import type { Authorizer } from "../../auth/authorize.ts";
 import type { Dependencies } from "../../dependencies.ts";
-import { groupResourceOf } from "../../../api/resource_names.ts";
-import type { AdmissionPlugin } from "../admission.ts";
+import { type AdmissionPlugin, rejection } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
 export const ownerReferences: AdmissionPlugin = {
@@ -41,7 +39,7 @@ export const ownerReferences: AdmissionPlugin = {
 };
 
 function refused(request: AdmissionRequest, reason: string): Error {
-  return forbidden(groupResourceOf(request.resource), request.name, reason);
+  return rejection(request, reason);
 }
 
 function mayDelete(authorizer: Authorizer, request: AdmissionRequest): boolean {

@@ -4,10 +4,9 @@
  * Source: plugin/pkg/admission/podnodeselector (v1.36).
  */
 import { namespaces, pods } from "../../../api/resources.ts";
-import { type ApiError, forbidden } from "../../../api/status.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import { cachedObject } from "../../cache/lookup.ts";
-import type { AdmissionPlugin } from "../admission.ts";
+import { type AdmissionPlugin, rejection } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
 export const ANNOTATION = "scheduler.alpha.kubernetes.io/node-selector";
@@ -38,7 +37,7 @@ export function podNodeSelector(selectors: Pairs): AdmissionPlugin {
       const allowed = parsePairs(selectors[request.namespace] ?? "");
       if (Object.keys(allowed).length === 0) return;
       if (Object.entries(own).every(([label, value]) => allowed[label] === value)) return;
-      throw refused(
+      throw rejection(
         request,
         "pod node label selector labels conflict with its namespace whitelist",
       );
@@ -49,19 +48,15 @@ export function podNodeSelector(selectors: Pairs): AdmissionPlugin {
 /** Errors: throws ApiError 403. */
 function refuseConflict(request: AdmissionRequest, wanted: Pairs, own: Pairs): void {
   if (!Object.keys(own).some((label) => label in wanted && wanted[label] !== own[label])) return;
-  throw refused(
+  throw rejection(
     request,
     "pod node label selector conflicts with its namespace node label selector",
   );
 }
 
-function refused({ name }: AdmissionRequest, reason: string): ApiError {
-  return forbidden({ group: "", resource: "pods" }, name, reason);
-}
-
 /** The namespace's selector, otherwise the cluster's default. */
 function wantedIn(watchCache: WatchCache, name: string, selectors: Pairs): Pairs {
-  const namespace = cachedObject(watchCache, namespaces, { namespace: "", name });
+  const namespace = cachedObject(watchCache, namespaces, { name });
   const text = namespace?.metadata.annotations?.[ANNOTATION];
   return parsePairs(text ?? selectors[CLUSTER_DEFAULT] ?? "");
 }

@@ -4,7 +4,6 @@
  * Source: plugin/pkg/admission/podtolerationrestriction, pkg/util/tolerations (v1.36).
  */
 import { append } from "../../../api/lists.ts";
-import { equalJson } from "../../../api/json_values.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { namespaces, pods } from "../../../api/resources.ts";
 import { ApiError } from "../../../api/status.ts";
@@ -15,6 +14,7 @@ import { cachedObject } from "../../cache/lookup.ts";
 import type { AdmissionPlugin } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import type { AdmissionSettings, Toleration } from "../settings.ts";
+import { covers, mergeTolerations } from "../tolerations.ts";
 
 const DEFAULTS = "scheduler.alpha.kubernetes.io/defaultTolerations";
 const WHITELIST = "scheduler.alpha.kubernetes.io/tolerationsWhitelist";
@@ -68,7 +68,7 @@ function tolerationsIn(
   name: string,
   key: string,
 ): readonly Toleration[] | null {
-  const namespace = cachedObject(watchCache, namespaces, { namespace: "", name });
+  const namespace = cachedObject(watchCache, namespaces, { name });
   const text = (namespace as KubeObject | undefined)?.metadata.annotations?.[key];
   if (text === undefined) return null;
   if (text === "") return [];
@@ -86,36 +86,4 @@ function tolerationsIn(
 function plain(message: string): ApiError {
   const status = { kind: "Status", apiVersion: "v1", metadata: {}, status: "Failure" } as const;
   return new ApiError({ ...status, message, code: 500 });
-}
-
-/** Merges two lists; if one toleration covers another, only the former is retained. */
-export function mergeTolerations(
-  first: readonly Toleration[],
-  second: readonly Toleration[],
-): Toleration[] {
-  const all = [...first, ...second];
-  const merged: Toleration[] = [];
-  for (const [i, one] of all.entries()) {
-    const isKnown = merged.some((other) => covers(other, one));
-    const isCovered = all.slice(i + 1).some((other) =>
-      !equalJson(one, other) && covers(other, one)
-    );
-    if (!isKnown && !isCovered) merged.push(one);
-  }
-  return merged;
-}
-
-/** True if `wide` tolerates all taints that `one` tolerates. */
-export function covers(wide: Toleration, one: Toleration): boolean {
-  if (equalJson(wide, one)) return true;
-  const { key = "", operator = "", effect = "", tolerationSeconds } = wide;
-  if ((one.key ?? "") !== key && (key !== "" || operator !== "Exists")) return false;
-  if ((one.effect ?? "") !== effect && effect !== "") return false;
-  if (effect === "NoExecute" && tolerationSeconds !== undefined) {
-    if (one.tolerationSeconds === undefined) return false;
-    if (one.tolerationSeconds > tolerationSeconds) return false;
-  }
-  if (operator === "Exists") return true;
-  if (operator !== "" && operator !== "Equal") return false;
-  return one.operator === "Equal" && (one.value ?? "") === (wide.value ?? "");
 }

@@ -20,7 +20,7 @@ import {
 import type { Resource } from "../../../api/resource.ts";
 import { forbidden, invalid } from "../../../api/status.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
-import { cacheOf, keyOf } from "../../cache/lookup.ts";
+import { cachedObject } from "../../cache/lookup.ts";
 import { type AdmissionPlugin, annotate, warn } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { describeViolations, type Standard, type Violation, violations } from "./checks.ts";
@@ -112,8 +112,7 @@ function evaluate(
   const note = (key: string, value: string) => annotate(request, LABEL_PREFIX + key, value);
   if (exempt.namespaces.includes(namespace)) return note("exempt", "namespace");
   if (exempt.usernames.includes(user.name)) return note("exempt", "user");
-  const key = keyOf({ resource: namespaces, namespace: "", name: namespace });
-  const labels = cacheOf(watchCache, namespaces).get(key)?.object.metadata.labels;
+  const labels = cachedObject(watchCache, namespaces, { name: namespace })?.metadata.labels;
   const { policy, errors } = policyOf(labels, config.defaults);
   const isLax = isPrivileged(policy.audit) && isPrivileged(policy.warn) &&
     (!isPod || isPrivileged(policy.enforce));

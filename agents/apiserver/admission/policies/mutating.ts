@@ -7,13 +7,12 @@ import {
   mutatingAdmissionPolicies,
   mutatingAdmissionPolicyBindings,
 } from "../../../api/resources.ts";
-import { type ApiError, forbidden } from "../../../api/status.ts";
+import type { ApiError } from "../../../api/status.ts";
 import { copyJson, equalJson } from "../../../api/json_values.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { ConversionDependencies } from "../../custom/webhook.ts";
 import type { PolicyDependencies } from "../../dependencies.ts";
-import { groupResourceOf } from "../../../api/resource_names.ts";
-import { type AdmissionPlugin, beginTurn, endTurn, reinvoke } from "../admission.ts";
+import { type AdmissionPlugin, beginTurn, endTurn, reinvoke, rejection } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { meetsAll } from "../../expressions/conditions.ts";
 import { lazyVariables, newBudget, OutOfBudget } from "../../expressions/expression.ts";
@@ -127,7 +126,7 @@ function refusal(request: AdmissionRequest, { policy, binding, message }: Proble
     ? JSON.stringify(policy.name)
     : `'${policy.name}' with binding '${binding.name}'`;
   const text = `policy ${by} denied request: ${message}`;
-  const error = forbidden(groupResourceOf(request.resource), request.name, text);
+  const error = rejection(request, text);
   const { status } = error;
   status.message = text;
   status.reason = "Invalid";

@@ -7,10 +7,9 @@ import {
   validatingAdmissionPolicies,
   validatingAdmissionPolicyBindings,
 } from "../../../api/resources.ts";
-import { type ApiError, forbidden, type StatusReason } from "../../../api/status.ts";
+import type { ApiError, StatusReason } from "../../../api/status.ts";
 import type { PolicyDependencies } from "../../dependencies.ts";
-import { groupResourceOf } from "../../../api/resource_names.ts";
-import { type AdmissionPlugin, annotate, warn } from "../admission.ts";
+import { type AdmissionPlugin, annotate, rejection, warn } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { type Shown, ShownRequest } from "../matching/shown_request.ts";
 import {
@@ -134,7 +133,7 @@ function refusal(
 ): ApiError {
   const by = binding === null ? "" : ` with binding '${binding.name}'`;
   const text = `ValidatingAdmissionPolicy '${policy.name}'${by} denied request: ${message}`;
-  const error = forbidden(groupResourceOf(request.resource), request.name, text);
+  const error = rejection(request, text);
   const { status } = error;
   status.reason = reason as StatusReason;
   status.code = CODES[reason] ?? 422;

@@ -11,15 +11,16 @@ import type { LimitedResource } from "../../../api/quota/limited.ts";
 import type { Around, Measure } from "../../../api/quota/contract.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { deviceClasses, pods, resourceClaims, resourceQuotas } from "../../../api/resources.ts";
-import { conflict, forbidden } from "../../../api/status.ts";
+import { conflict } from "../../../api/status.ts";
 import { APISERVER } from "../../auth/authorize.ts";
 import type { StoredObject } from "../../cache/stored_object.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import { type CallDependencies, commitStatus } from "../../storage/calls.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import { groupResourceOf } from "../../../api/resource_names.ts";
-import { cacheOf, keyOf, prefixOf } from "../../cache/lookup.ts";
+import { cachedObject, cacheOf, prefixOf } from "../../cache/lookup.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
+import { rejection } from "../admission.ts";
 
 interface Waiter {
   readonly request: AdmissionRequest;
@@ -44,7 +45,7 @@ export class QuotaGate {
   ) {
     this.#deps = deps;
     const find = (resource: Resource, namespace: string, name: string) =>
-      cacheOf(deps.watchCache, resource).get(keyOf({ resource, namespace, name }))?.object;
+      cachedObject(deps.watchCache, resource, { namespace, name });
     this.#around = {
       deviceClass: (name) => find(deviceClasses, "", name),
       pod: (namespace, name) => find(pods, namespace, name),
@@ -139,7 +140,7 @@ export class QuotaGate {
         : { limited: { limits: this.#limits, group, resource: plural } };
       const outcome = checkQuotas(running, measure, { change, nowMillis, around, ...limited });
       if (outcome.kind === "refused") {
-        reject(forbidden(groupResourceOf(request.resource), request.name, outcome.reason));
+        reject(rejection(request, outcome.reason));
       } else if (request.dryRun || outcome.used.size === 0) resolve();
       else {
         for (const [name, used] of outcome.used) charged.set(name, used);

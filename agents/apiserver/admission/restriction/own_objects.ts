@@ -16,9 +16,8 @@ import {
   persistentVolumes,
   pods,
 } from "../../../api/resources.ts";
-import type { Resource } from "../../../api/resource.ts";
 import type { Dependencies } from "../../dependencies.ts";
-import { cacheOf, keyOf } from "../../cache/lookup.ts";
+import { cachedObject } from "../../cache/lookup.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
 const LEASE_NAMESPACE = "kube-node-lease";
@@ -106,7 +105,7 @@ export function tokenReason(
   const isOfPod = bound?.apiVersion === "v1" && bound.kind === "Pod" && !!bound.name;
   if (!isOfPod) return "node requested token not bound to a pod";
   if (!bound.uid) return "node requested token with a pod binding without a uid";
-  const pod = find(deps.watchCache, pods, namespace, bound.name);
+  const pod = cachedObject(deps.watchCache, pods, { namespace, name: bound.name });
   // The verb itself rejects a request for a pod that does not exist.
   if (pod === undefined) return null;
   if (pod.metadata.uid !== bound.uid) {
@@ -155,7 +154,9 @@ function audiencesOf(watchCache: WatchCache, pod: KubeObject): ReadonlySet<strin
     const driver = claimName === undefined
       ? volume.csi?.driver
       : driverOfClaim(watchCache, namespace, claimName);
-    const found = driver === undefined ? undefined : find(watchCache, csiDrivers, "", driver);
+    const found = driver === undefined
+      ? undefined
+      : cachedObject(watchCache, csiDrivers, { name: driver });
     for (const { audience = "" } of found?.spec?.tokenRequests ?? []) audiences.add(audience);
   }
   return audiences;
@@ -166,17 +167,9 @@ function driverOfClaim(
   namespace: string,
   claimName: string,
 ): string | undefined {
-  const claim = find(watchCache, persistentVolumeClaims, namespace, claimName);
-  return find(watchCache, persistentVolumes, "", claim?.spec?.volumeName ?? "")?.spec?.csi?.driver;
-}
-
-function find(
-  watchCache: WatchCache,
-  resource: Resource,
-  namespace: string,
-  name: string,
-): KubeObject | undefined {
-  return cacheOf(watchCache, resource).get(keyOf({ resource, namespace, name }))?.object;
+  const claim = cachedObject(watchCache, persistentVolumeClaims, { namespace, name: claimName });
+  const volume = cachedObject(watchCache, persistentVolumes, { name: claim?.spec?.volumeName });
+  return volume?.spec?.csi?.driver;
 }
 
 /** A kubelet may only request certificates for its own name. */

@@ -10,7 +10,7 @@ import { MIRROR_ANNOTATION } from "../../auth/authorize.ts";
 import { apiReferenceOf } from "../../auth/node_relations.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import type { Dependencies } from "../../dependencies.ts";
-import { cacheOf, keyOf } from "../../cache/lookup.ts";
+import { cachedObject } from "../../cache/lookup.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
 export function podReason(
@@ -43,7 +43,7 @@ function elsewhere(
   request: AdmissionRequest,
   what: string,
 ): string | null {
-  const pod = request.old ?? cacheOf(watchCache, pods).get(keyOf(request))?.object;
+  const pod = request.old ?? cachedObject(watchCache, pods, request);
   if (pod === undefined || pod.spec?.nodeName === node) return null;
   return `node ${JSON.stringify(node)} can only ${what} with spec.nodeName set to itself`;
 }
@@ -101,7 +101,6 @@ function ownerReason(watchCache: WatchCache, node: string, pod: KubeObject): str
   if (owner.blockOwnerDeletion === true) {
     return `node ${quotedNode} must not set blockOwnerDeletion on an owner reference`;
   }
-  const key = keyOf({ resource: nodes, namespace: "", name: node });
-  const uid = cacheOf(watchCache, nodes).get(key)?.object.metadata.uid ?? "";
+  const uid = cachedObject(watchCache, nodes, { name: node })?.metadata.uid ?? "";
   return owner.uid === uid ? null : `node ${node} UID mismatch: expected ${owner.uid} got ${uid}`;
 }

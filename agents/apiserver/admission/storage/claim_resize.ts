@@ -9,7 +9,7 @@ import { persistentVolumeClaims, storageClasses } from "../../../api/resources.t
 import { forbidden } from "../../../api/status.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import { groupResourceOf } from "../../../api/resource_names.ts";
-import { cacheOf, keyOf } from "../../cache/lookup.ts";
+import { cachedObject } from "../../cache/lookup.ts";
 import type { AdmissionPlugin } from "../admission.ts";
 
 export const persistentVolumeClaimResize: AdmissionPlugin = {
@@ -37,6 +37,5 @@ function sizeOf(claim: KubeObject): string {
 function mayGrow(watchCache: WatchCache, claim: KubeObject, old: KubeObject): boolean {
   const name = storageClassOf(claim);
   if (name === "" || name !== storageClassOf(old)) return false;
-  const key = keyOf({ resource: storageClasses, namespace: "", name });
-  return cacheOf(watchCache, storageClasses).get(key)?.object.allowVolumeExpansion === true;
+  return cachedObject(watchCache, storageClasses, { name })?.allowVolumeExpansion === true;
 }

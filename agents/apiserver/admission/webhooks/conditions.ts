@@ -2,10 +2,9 @@
  * Checks whether a webhook's rules, selectors and match conditions apply to a request.
  * Source: apiserver's webhook/generic and webhook/matchconditions (v1.36).
  */
-import { forbidden } from "../../../api/status.ts";
 import type { PolicyDependencies } from "../../dependencies.ts";
-import { groupResourceOf } from "../../../api/resource_names.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
+import { rejection } from "../admission.ts";
 import { bindingsOf } from "../bindings.ts";
 import { meetsAll } from "../../expressions/conditions.ts";
 import { matchRequest } from "../matching/match_request.ts";
@@ -30,5 +29,5 @@ export async function hookWants(
   const met = meetsAll(hook.conditions, bindingsOf(deps.authorizer, request, shown), mayFail);
   if (met.kind === "met") return shown;
   if (met.kind === "unmet") return null;
-  throw forbidden(groupResourceOf(request.resource), request.name, met.message);
+  throw rejection(request, met.message);
 }

@@ -114,6 +114,6 @@ async function kubeletRequest(
   }
   const nodeName: string = pod.spec.nodeName ?? "";
   if (nodeName === "") return null;
-  const node = cachedObject(deps.watchCache, nodes, { namespace: "", name: nodeName }) ?? null;
+  const node = cachedObject(deps.watchCache, nodes, { name: nodeName }) ?? null;
   return { nodeName, node, pod, container, query };
 }

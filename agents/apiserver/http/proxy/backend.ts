@@ -59,7 +59,7 @@ export function findBackend(
     host: `${pod.status?.podIP ?? pod.metadata.name}:${port}`,
     serverMetrics: () => kubelets.serverMetrics?.(pod, port) ?? null,
     async connect() {
-      const node = cachedObject(deps.watchCache, nodes, { namespace: "", name: nodeName }) ?? null;
+      const node = cachedObject(deps.watchCache, nodes, { name: nodeName }) ?? null;
       const query = new URLSearchParams();
       const request = { nodeName, node, pod, container: "", query };
       const connection = duplexOf(await kubelets.portForward(request, port));
@@ -93,7 +93,7 @@ function nodeBackend(
   kubelets: KubeletPort,
   { isSecure, name, port }: Wanted,
 ): Backend {
-  const node = cachedObject(watchCache, nodes, { namespace: "", name });
+  const node = cachedObject(watchCache, nodes, { name });
   if (node === undefined) throw notFound(groupResourceOf(nodes), name);
   // A kubelet in the API server's own process has no port; requests for the default port are sent
   // to it.
@@ -118,7 +118,7 @@ interface PodPort {
 }
 
 function findPod(watchCache: WatchCache, namespace: string, { name, port }: Wanted): PodPort {
-  const pod = cacheOf(watchCache, pods).get(keyOf({ resource: pods, namespace, name }))?.object;
+  const pod = cachedObject(watchCache, pods, { namespace, name });
   if (pod === undefined) throw notFound(groupResourceOf(pods), name);
   const ports: { name?: string; containerPort: number }[] = pod.spec.containers.flatMap(
     (one: { ports?: unknown[] }) => one.ports ?? [],
@@ -170,8 +170,7 @@ function* readyPods(watchCache: WatchCache, slice: KubeObject, port: number): Ge
     if (conditions?.ready === false || targetRef?.kind !== "Pod") continue;
     const { namespace = "", name } = targetRef;
     if (namespace !== slice.metadata.namespace) continue;
-    const pod = cacheOf(watchCache, pods).get(keyOf({ resource: pods, namespace, name }))
-      ?.object;
+    const pod = cachedObject(watchCache, pods, { namespace, name });
     if (pod !== undefined) yield { pod, port };
   }
 }

@@ -14,7 +14,7 @@ import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import { madeObject, serve, type VerbResponse } from "../../storage/responses.ts";
 import type { Dependencies, WriteDependencies } from "../../dependencies.ts";
-import { cacheOf, keyOf } from "../../cache/lookup.ts";
+import { cachedObject, cacheOf, keyOf } from "../../cache/lookup.ts";
 import { readStored } from "../get.ts";
 import { formatTime } from "../meta_rules.ts";
 import type { BoundObject } from "../../auth/tokens.ts";
@@ -192,7 +192,6 @@ function boundObject(
   }
   const nodeName: string = (kind === "Pod" ? object.spec.nodeName : "") ?? "";
   if (nodeName === "") return { kind, name, uid: found };
-  const nodeKey = keyOf({ resource: nodes, namespace: "", name: nodeName });
-  const nodeUid = cacheOf(watchCache, nodes).get(nodeKey)?.object.metadata.uid;
+  const nodeUid = cachedObject(watchCache, nodes, { name: nodeName })?.metadata.uid;
   return { kind, name, uid: found, node: { name: nodeName, uid: nodeUid } };
 }
