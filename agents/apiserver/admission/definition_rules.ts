@@ -34,11 +34,12 @@ const SCHEMA_LIMIT = 100_000_000;
  * @param found the errors of the kind's rules. A schema that is not structural has no types for
  *   its rules, and is skipped.
  */
-export async function definitionErrors(
-  { object, old }: AdmissionRequest,
+export async function definitionCauses(
+  { object, old, subresource }: AdmissionRequest,
   found: readonly FieldError[],
-  clock: SliceClock,
-): Promise<FieldError[]> {
+  { clock }: { readonly clock: SliceClock },
+): Promise<readonly FieldError[]> {
+  if (subresource !== "") return found;
   const slice = new TimeSlice(clock);
   const before = (old as CustomResourceDefinition | null)?.spec;
   const versions = (object as CustomResourceDefinition).spec?.versions ?? [];
@@ -55,7 +56,7 @@ export async function definitionErrors(
     while (check.step()) if (slice.isOver) await slice.next();
     append(errors, check.result());
   }
-  return namePlacesOnce(errors, versions);
+  return [...found, ...namePlacesOnce(errors, versions)];
 }
 
 function overBudget(what: string, factor: number): string {

@@ -1,22 +1,34 @@
 /**
  * The end of a create or an update: one rejection with all causes, then the plugins that only
  * validate. A kind's own validation is pure; checks that need the CEL compiler, other objects or
- * the authorizer are added here.
+ * the authorizer are rows of `KIND_CHECKS`.
  * Source: Validate and ValidateUpdate of upstream's registry strategies (v1.36).
  */
-import type { FieldError } from "../../api/resource.ts";
-import { customResourceDefinitions, deviceClasses } from "../../api/resources.ts";
+import type { FieldError, Resource } from "../../api/resource.ts";
+import { customResourceDefinitions } from "../../api/resources.ts";
 import { invalid } from "../../api/status.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 import { validate } from "./admission.ts";
-import { definitionErrors } from "./definition_rules.ts";
+import { definitionCauses } from "./definition_rules.ts";
 import { addKindWarnings } from "./kind_warnings.ts";
-import { deviceAccessErrors } from "./nodes/device_access.ts";
-import { deviceSelectorErrors } from "./nodes/device_selectors.ts";
-import { expressionErrors } from "./policies/check_expressions.ts";
+import { DEVICE_KINDS, deviceCauses } from "./nodes/device_selectors.ts";
+import { EXPRESSION_KINDS, expressionCauses } from "./policies/check_expressions.ts";
 
 type Causes = readonly FieldError[];
+
+/** @returns all causes: those that the kind's rules have found, and its own */
+type KindCheck = (
+  request: AdmissionRequest,
+  found: Causes,
+  deps: WriteDependencies,
+) => Causes | Promise<Causes>;
+
+const KIND_CHECKS: ReadonlyMap<Resource, KindCheck> = new Map<Resource, KindCheck>([
+  [customResourceDefinitions, definitionCauses],
+  ...DEVICE_KINDS.map((kind) => [kind, deviceCauses] as const),
+  ...EXPRESSION_KINDS.map((kind) => [kind, expressionCauses] as const),
+]);
 
 /**
  * Returns a Promise only if a step waits.
@@ -35,24 +47,6 @@ export function validateDraft(
     addKindWarnings(request);
     return isAdmitted ? undefined : validate(deps, request);
   };
-  const causes = allCauses(deps, request, found);
+  const causes = KIND_CHECKS.get(request.resource)?.(request, found, deps) ?? found;
   return causes instanceof Promise ? causes.then(conclude) : conclude(causes);
-}
-
-function allCauses(
-  deps: WriteDependencies,
-  request: AdmissionRequest,
-  found: Causes,
-): Causes | Promise<Causes> {
-  const { resource, subresource, object, old } = request;
-  if (resource.group === deviceClasses.group) {
-    const selectors = deviceSelectorErrors(request, found);
-    return [...deviceAccessErrors(request, deps), ...found, ...selectors];
-  }
-  if (subresource !== "") return found;
-  if (resource === customResourceDefinitions) {
-    return definitionErrors(request, found, deps.clock).then((errors) => [...found, ...errors]);
-  }
-  const errors = expressionErrors(resource, object!, old, found);
-  return errors.length === 0 ? found : [...found, ...errors];
 }

@@ -4,7 +4,7 @@
  * Source: validateCELSelector of pkg/apis/resource/validation (v1.36).
  */
 import type { KubeObject } from "../../../api/meta.ts";
-import type { FieldError } from "../../../api/resource.ts";
+import type { FieldError, Resource } from "../../../api/resource.ts";
 import { deviceClasses, resourceClaims, resourceClaimTemplates } from "../../../api/resources.ts";
 import type {
   DeviceRequest,
@@ -12,19 +12,30 @@ import type {
   ResourceClaimSpec,
 } from "../../../api/schema/generated/resource_v1.ts";
 import { compileDeviceSelector } from "../../../cel/device.ts";
+import type { Dependencies } from "../../dependencies.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
+import { deviceAccessErrors } from "./device_access.ts";
 
 type Placed = readonly [path: string, source: string];
 
+/** The errors of the kind's rules, between those of access to devices and those of selectors. */
+export function deviceCauses(
+  request: AdmissionRequest,
+  found: readonly FieldError[],
+  deps: Pick<Dependencies, "authorizer" | "watchCache">,
+): FieldError[] {
+  return [...deviceAccessErrors(request, deps), ...found, ...selectorErrors(request, found)];
+}
+
 /** @param found the errors of the kind's rules; selectors that they reject are skipped */
-export function deviceSelectorErrors(
+function selectorErrors(
   { resource, object, old, subresource }: AdmissionRequest,
   found: readonly FieldError[],
 ): FieldError[] {
-  const placesOf = PLACES.get(resource);
+  const placesOf = PLACES.get(resource)!;
   // The spec of a claim is immutable, and not validated again.
   const isFinal = resource === resourceClaims && old !== null;
-  if (placesOf === undefined || subresource !== "" || isFinal) return [];
+  if (subresource !== "" || isFinal) return [];
   const existing = new Set(old === null ? [] : placesOf(old).map(([, source]) => source));
   const tooLarge = found.filter(({ type }) => type === "tooLong" || type === "tooMany");
   return placesOf(object!).flatMap(([path, value]): FieldError[] => {
@@ -41,6 +52,8 @@ const PLACES = new Map([
   [resourceClaims, ({ spec }: KubeObject) => claimOf("spec", spec)],
   [resourceClaimTemplates, ({ spec }: KubeObject) => claimOf("spec.spec", spec?.spec)],
 ]);
+
+export const DEVICE_KINDS: readonly Resource[] = [...PLACES.keys()];
 
 function selectorsOf(path: string, selectors: readonly DeviceSelector[] = []): Placed[] {
   return selectors.flatMap(({ cel }, index): Placed[] =>

@@ -14,6 +14,7 @@ import {
 import { mutatingAdmissionPoliciesV1beta1 } from "../../../api/rows/optional.ts";
 import { compileConditions } from "../../expressions/conditions.ts";
 import { compileProblem, type Expression } from "../../expressions/expression.ts";
+import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { CONDITION_NAMES } from "../webhooks/hooks.ts";
 import { compileValidating } from "./evaluate.ts";
 import { compileMutating } from "./mutate.ts";
@@ -51,6 +52,16 @@ const PLACES = new Map([
   [validatingWebhookConfigurations, hooksOf],
   [mutatingWebhookConfigurations, hooksOf],
 ]);
+
+export const EXPRESSION_KINDS: readonly Resource[] = [...PLACES.keys()];
+
+export function expressionCauses(
+  { resource, subresource, object, old }: AdmissionRequest,
+  found: readonly FieldError[],
+): readonly FieldError[] {
+  if (subresource !== "") return found;
+  return [...found, ...expressionErrors(resource, object!, old, found)];
+}
 
 const PATCH_FIELDS = new Map([
   ["JSONPatch", "jsonPatch"],
