@@ -8,7 +8,11 @@ import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom
 import type { KubeObject } from "../../api/meta.ts";
 import type { Conversion, Resource } from "../../api/resource.ts";
 import { copyJson, deepFreeze } from "../../api/json_values.ts";
+import { MAX_CUSTOM_VALUES } from "../../api/value_count.ts";
 import { dropNulls, hasDefaults, pruneObject, type Schema, setDefaults } from "./schema/prune.ts";
+
+/** The annotation of an object that is read without some of its defaults. */
+export const MISSING_DEFAULTS = "balsa.dev/missing-defaults";
 
 /** For one state of a definition: with other schemas or another webhook, the results differ. */
 export class DefinitionConversion implements Conversion {
@@ -29,7 +33,11 @@ export class DefinitionConversion implements Conversion {
     pruneObject(schema, made);
     if (!hasDefaults(schema)) return made;
     dropNulls(schema, made);
-    setDefaults(schema, made);
+    if (setDefaults(schema, made)) return made;
+    // An error would break all lists and watches of the resource.
+    const notice = `the schema's defaults add more than ${MAX_CUSTOM_VALUES} values, so the ` +
+      "others are missing; shorten the object's lists, or remove defaults from its definition";
+    made.metadata.annotations = { ...made.metadata.annotations, [MISSING_DEFAULTS]: notice };
     return made;
   }
 

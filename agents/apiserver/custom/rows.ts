@@ -3,6 +3,7 @@
  * Source: apiextensions-apiserver's registry/customresource/strategy.go and
  * apiserver/customresource_handler.go (v1.36).
  */
+import { restoreFields } from "../../api/kinds/prepare.ts";
 import { requestEntityTooLarge } from "../../api/status.ts";
 import { MAX_CUSTOM_VALUES } from "../../api/value_count.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
@@ -16,7 +17,7 @@ import type { Conversion, CustomType, Resource, Rules, Subresource } from "../..
 import { ALL_VERBS, PART_VERBS, scaleOf } from "../../api/row.ts";
 import { checkDecoded, type CheckedDecode } from "../../api/schema/strict.ts";
 import { columnsOf } from "./columns.ts";
-import { storedAsOf } from "./convert.ts";
+import { MISSING_DEFAULTS, storedAsOf } from "./convert.ts";
 import { parseJsonPath } from "./json_path.ts";
 import { ObjectChecks } from "./object_checks.ts";
 import { dropNulls, pruneObject, type Schema, setDefaults } from "./schema/prune.ts";
@@ -149,6 +150,7 @@ function rulesOf(version: Version, schema: Schema, hasStatus: boolean): Rules {
   const decode = (draft: KubeObject) => {
     pruneObject(schema, draft);
     dropNulls(schema, draft);
+    removeNotice(draft);
     if (setDefaults(schema, draft)) return;
     throw requestEntityTooLarge(`the schema's defaults add more than ${MAX_CUSTOM_VALUES} values`);
   };
@@ -163,7 +165,7 @@ function rulesOf(version: Version, schema: Schema, hasStatus: boolean): Rules {
       draft.metadata.generation = 1;
     },
     prepareForUpdate: (draft, old) => {
-      if (hasStatus) restore(draft, old, "status");
+      if (hasStatus) restoreFields(draft, old, ["status"]);
     },
     allowUnconditionalUpdate: false,
     prepareForStatusUpdate: keepAllButStatus,
@@ -182,15 +184,17 @@ function rulesOf(version: Version, schema: Schema, hasStatus: boolean): Rules {
   };
 }
 
-function restore(draft: KubeObject, old: KubeObject, field: string): void {
-  if (old[field] === undefined) delete draft[field];
-  else draft[field] = old[field];
+/** A write gets all defaults, or fails. */
+function removeNotice(draft: KubeObject): void {
+  if (draft.metadata?.annotations?.[MISSING_DEFAULTS] === undefined) return;
+  const { [MISSING_DEFAULTS]: _notice, ...annotations } = draft.metadata.annotations;
+  draft.metadata = { ...draft.metadata, annotations };
+  if (Object.keys(annotations).length === 0) delete draft.metadata.annotations;
 }
 
 function keepAllButStatus(draft: KubeObject, old: KubeObject): void {
-  for (const field of new Set([...Object.keys(draft), ...Object.keys(old)])) {
-    if (field !== "status" && field !== "metadata") restore(draft, old, field);
-  }
+  const fields = [...new Set([...Object.keys(draft), ...Object.keys(old)])];
+  restoreFields(draft, old, fields.filter((field) => field !== "status" && field !== "metadata"));
   const { managedFields } = draft.metadata;
   draft.metadata = { ...old.metadata };
   if (managedFields === undefined) delete draft.metadata.managedFields;

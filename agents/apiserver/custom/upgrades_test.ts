@@ -319,3 +319,16 @@ apiTest("schema: defaults and choices that multiply with a list are limited", as
   assert.match(checked.json.message, /times the choices of their schemas exceed 500000/);
   assert.deepEqual([defaulted.status, checked.status], [413, 422]);
 });
+
+apiTest("schema: an object that is read without some defaults has an annotation", async (api) => {
+  const listOf = (properties: Json) => ({ type: "array", items: { type: "object", properties } });
+  await define(api, [{ d: listOf({}) }]);
+  await apply(api, "git", "v1", { d: new Array(200).fill({}) });
+  const large = { type: "array", items: INTEGER, default: new Array(1_000).fill(1) };
+  await define(api, [{ d: listOf({ large }) }]);
+  const [{ metadata, spec }] = (await api.ask("GET", urlOf("v1"))).json.items;
+  assert.deepEqual([spec.d[0].large.length, spec.d[199]], [1_000, {}]);
+  assert.match(metadata.annotations["balsa.dev/missing-defaults"], /more than 160000 values/);
+  const { status, json } = await patch(api, "v1", { spec: { d: [{}] } });
+  assert.deepEqual([status, json.metadata.annotations], [200, undefined]);
+});
