@@ -5,15 +5,15 @@
 import type { WatchStream } from "../api/call.ts";
 import type { KubeObject, WatchEvent } from "../api/meta.ts";
 
+const MAX_PENDING_BATCHES = 64;
+
 export interface WatchPipeOptions {
   /** The reader has closed the stream; release the source. */
   readonly onClose?: () => void;
-  /** More than `highWater` batches are pending. */
+  /** More than `MAX_PENDING_BATCHES` batches are pending. */
   readonly onFull?: () => void;
   /** The reader has read all pending batches. */
   readonly onDrained?: () => void;
-  /** Number of pending batches at which `onFull` is called. Default 64. */
-  readonly highWater?: number;
 }
 
 type Batch<T extends KubeObject> = readonly WatchEvent<T>[];
@@ -26,7 +26,6 @@ interface Waiter<T extends KubeObject> {
 /** Errors: iteration rejects with the error passed to `fail`, after the batches before it. */
 export class WatchPipe<T extends KubeObject = KubeObject> implements WatchStream<T> {
   readonly #options: WatchPipeOptions;
-  readonly #highWater: number;
   #batches: Batch<T>[] = [];
   #waiter: Waiter<T> | undefined;
   #ended = false;
@@ -35,7 +34,6 @@ export class WatchPipe<T extends KubeObject = KubeObject> implements WatchStream
 
   constructor(options: WatchPipeOptions = {}) {
     this.#options = options;
-    this.#highWater = options.highWater ?? 64;
   }
 
   /** Adds one batch; empty ones are ignored. */
@@ -48,7 +46,7 @@ export class WatchPipe<T extends KubeObject = KubeObject> implements WatchStream
       return;
     }
     this.#batches.push(batch);
-    if (!this.#full && this.#batches.length > this.#highWater) {
+    if (!this.#full && this.#batches.length > MAX_PENDING_BATCHES) {
       this.#full = true;
       this.#options.onFull?.();
     }

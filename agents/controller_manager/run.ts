@@ -134,8 +134,6 @@ export interface ControllerManagerOptions {
 export interface ControllerManager {
   /** Resolves when all informers have synced and every controller plans. */
   readonly ready: Promise<void>;
-  /** Nothing waits to be planned. */
-  readonly idle: boolean;
   /** Metrics of each controller's queue, in Prometheus' text format. */
   metrics(): readonly string[];
   stop(): Promise<void>;
@@ -263,9 +261,6 @@ export function runControllerManager(options: ControllerManagerOptions): Control
   return {
     ready,
     metrics: () => [...queueMetrics.lines(), ...claimMetrics.lines(claims.list())],
-    get idle() {
-      return whole.idle && loops.every((loop) => loop.idle);
-    },
     async stop() {
       stopped = true;
       informers.stop();
@@ -294,10 +289,6 @@ class WholeLoops {
     informers.of(customResourceDefinitions);
     informers.of(apiServices);
     this.#loops = make(resources);
-  }
-
-  get idle(): boolean {
-    return this.#loops.every((loop) => loop.idle);
   }
 
   async start(): Promise<void> {

@@ -5,7 +5,7 @@
  */
 import { objectKey } from "../client/lister.ts";
 import type { KubeObject } from "../api/meta.ts";
-import type { Log } from "../machine/log.ts";
+import { type Log, messageOf } from "../machine/log.ts";
 import type { ServiceHealth } from "./plan_service.ts";
 
 const HEADERS = { "Content-Type": "application/json", "X-Content-Type-Options": "nosniff" };
@@ -71,7 +71,7 @@ export class ServiceHealthPorts {
       const server = servePort({ hostname: null, port: health.port }, () => this.#respond(service));
       this.#open.set(key, { health, server });
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.#log("warn", `health check port ${health.port} of service ${key} is not served`, {
         error: reason,
       });

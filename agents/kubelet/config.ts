@@ -9,7 +9,6 @@ import type { DnsDefaults } from "./dns_config.ts";
 import type { MachineFacts, NodeIdentity } from "./node.ts";
 import type { ApiServerAddress } from "./pod_api.ts";
 import type { ContainerRuntime, ImageCredentials } from "./runtime_port.ts";
-import type { ShutdownManager } from "./shutdown/logind.ts";
 import type { ShutdownPeriod } from "./shutdown/plan_shutdown.ts";
 import type { VolumeContext } from "./volumes/contract.ts";
 
@@ -44,8 +43,6 @@ export interface KubeletConfig extends Pick<VolumeContext, "mountForFiles"> {
   readonly memoryControl?: MemoryControl;
   /** Longest time for which the machine's shutdown waits for pods. Default: none. */
   readonly shutdownPeriods?: readonly ShutdownPeriod[];
-  /** Default: systemd's login manager. */
-  readonly shutdownManager?: ShutdownManager;
   /** Sysctls that pods can set in addition to the safe ones. */
   readonly allowedSysctls?: readonly string[];
   /** User ids of a pod with `hostUsers: false`. Default 65,536. */

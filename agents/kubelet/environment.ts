@@ -77,13 +77,9 @@ export function textData(kind: "configMap" | "secret", object: KubeObject): Reco
   return Object.fromEntries(
     Object.entries(object.data ?? {}).map(([key, value]) => [
       key,
-      decoder.decode(decodeBase64(String(value))),
+      decoder.decode(Uint8Array.fromBase64(String(value))),
     ]),
   );
-}
-
-export function decodeBase64(text: string): Uint8Array {
-  return Uint8Array.from(atob(text), (char) => char.charCodeAt(0));
 }
 
 /** null = leave the variable out (an optional reference without a target). */

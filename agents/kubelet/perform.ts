@@ -4,6 +4,7 @@
  */
 import { basename, dirname, join } from "node:path";
 import type { KubeObject } from "../api/meta.ts";
+import { messageOf } from "../machine/log.ts";
 import { unlinkLogs } from "./logs/log_links.ts";
 import type { PerformContext, PodWork } from "./perform_context.ts";
 import type { PodAction } from "./plan_pod.ts";
@@ -96,7 +97,7 @@ async function runSandbox(attempt: number, { pod, memory }: PodWork, context: Pe
   } catch (error) {
     memory.sandboxFailure = noteFailure(memory.sandboxFailure, {
       reason: "FailedCreatePodSandBox",
-      message: error instanceof Error ? error.message : String(error),
+      message: messageOf(error),
       atMillis: context.nowMillis(),
     });
     context.events.record({

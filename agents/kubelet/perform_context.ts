@@ -68,3 +68,12 @@ export function recordContainer(
   const fieldPath = `spec.${kind ?? "containers"}{${containerName}}`;
   events.record({ about: pod, type: note.type ?? "Normal", ...note, fieldPath });
 }
+
+export function podIPsOf(
+  pod: KubeObject,
+  observed: Observed,
+  hostIPs: readonly string[],
+): readonly string[] {
+  if (pod.spec.hostNetwork) return hostIPs;
+  return observed.sandboxes.find((one) => one.ready)?.ips ?? [];
+}

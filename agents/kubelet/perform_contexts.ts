@@ -4,7 +4,7 @@ import type { KubeObject } from "../api/meta.ts";
 import type { CompleteConfig } from "./config.ts";
 import type { PodCredentials } from "./credentials/pod_credentials.ts";
 import { PullRecords } from "./images/pull_records.ts";
-import type { PerformContext } from "./perform_context.ts";
+import { type PerformContext, podIPsOf } from "./perform_context.ts";
 import type { PodApi } from "./pod_api.ts";
 import type { Observed } from "./pod_state.ts";
 import type { PodSyncParts } from "./pod_sync_parts.ts";
@@ -75,13 +75,4 @@ export class PerformContexts {
       deletePod: (target) => api.forget(target),
     };
   }
-}
-
-export function podIPsOf(
-  pod: KubeObject,
-  observed: Observed,
-  hostIPs: readonly string[],
-): readonly string[] {
-  if (pod.spec.hostNetwork) return hostIPs;
-  return observed.sandboxes.find((one) => one.ready)?.ips ?? [];
 }

@@ -16,8 +16,8 @@ import { Leftovers } from "./leftovers.ts";
 import { rotateRunningLogs } from "./log_rotation.ts";
 import { withLostRuns } from "./lost_runs.ts";
 import { perform, removeFiles, removeLogs } from "./perform.ts";
-import { type PerformContext, recordContainer } from "./perform_context.ts";
-import { PerformContexts, podIPsOf } from "./perform_contexts.ts";
+import { type PerformContext, podIPsOf, recordContainer } from "./perform_context.ts";
+import { PerformContexts } from "./perform_contexts.ts";
 import { planPod } from "./plan_pod.ts";
 import { PodApi } from "./pod_api.ts";
 import {

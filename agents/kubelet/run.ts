@@ -173,10 +173,10 @@ class Kubelet implements RunningKubelet {
   }
 
   #newShutdown(): NodeShutdown {
-    const { clock, shutdownManager, shutdownPeriods } = this.#config;
+    const { clock, shutdownPeriods } = this.#config;
     return new NodeShutdown({
       periods: shutdownPeriods ?? [],
-      manager: shutdownManager ?? new Logind(),
+      manager: new Logind(),
       clock,
       pods: () => this.pods().filter((pod) => !this.#sync.isOver(pod)),
       evict: (pod, ending) => this.#sync.evict(pod, ending),

@@ -10,7 +10,7 @@ import { recordFallback, runHook } from "./hooks.ts";
 import { ensureImage } from "./images/pull.ts";
 import { linkLog } from "./logs/log_links.ts";
 import { unusedAttempt } from "./logs/unused_attempt.ts";
-import { type PerformContext, type PodWork, recordContainer } from "./perform_context.ts";
+import { type PerformContext, podIPsOf, type PodWork, recordContainer } from "./perform_context.ts";
 import type { PodAction } from "./plan_pod.ts";
 import {
   backOffKey,
@@ -118,7 +118,7 @@ async function afterStart(
   const hook = spec.lifecycle?.postStart;
   if (hook === undefined) return;
   const { runtime, signal } = context;
-  const podIP = podIPsOf(pod, observed, context)[0] ?? "";
+  const podIP = podIPsOf(pod, observed, context.hostIPs)[0] ?? "";
   const onHttpFallback = recordFallback(context.events, pod);
   try {
     await runHook(hook, { containerId, container: spec, podIP, runtime, signal, onHttpFallback });
@@ -136,11 +136,6 @@ async function afterStart(
     await stopContainer(stop, work, context);
     throw new StartError("PostStartHookError", error);
   }
-}
-
-function podIPsOf(pod: KubeObject, { sandboxes }: Observed, { hostIPs }: PerformContext) {
-  if (pod.spec.hostNetwork) return hostIPs;
-  return sandboxes.find((one) => one.ready)?.ips ?? [];
 }
 
 /** The container whose processes an ephemeral one sees. */
@@ -162,7 +157,7 @@ async function create(
   const logs = join(context.logRoot, podLogDirectory(pod));
   const isLost = runsOf(observed, spec.name).every((run) => run.isLost);
   const attempt = isLost ? unusedAttempt(join(logs, spec.name), planned) : planned;
-  const inner = { ...context, podIPs: podIPsOf(pod, observed, context) };
+  const inner = { ...context, podIPs: podIPsOf(pod, observed, context.hostIPs) };
   const targetId = targetOf(spec, observed);
   const seccompRoot = join(context.root, "seccomp");
   const make = async () => {

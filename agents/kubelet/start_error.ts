@@ -1,6 +1,7 @@
 /** A start of a container that failed, with the reason that its status shows. */
+import { messageOf } from "../machine/log.ts";
 export class StartError extends Error {
   constructor(readonly reason: string, cause: unknown) {
-    super(cause instanceof Error ? cause.message : String(cause), { cause });
+    super(messageOf(cause), { cause });
   }
 }

@@ -1,4 +1,5 @@
 /** Runs `nft`: one process and one atomic transaction per change. */
+import { messageOf } from "./log.ts";
 import { namespaceFile } from "./netlink/namespace.ts";
 import { readTables } from "./netlink/nftables.ts";
 import { runProgram } from "./program.ts";
@@ -106,6 +107,6 @@ export async function findNft(): Promise<{ readonly problem: string | null }> {
     if (success) return { problem: null };
     return { problem: `nft can't change this machine's rules: ${stderr.split("\n")[0]}` };
   } catch (error) {
-    return { problem: error instanceof Error ? error.message : String(error) };
+    return { problem: messageOf(error) };
   }
 }

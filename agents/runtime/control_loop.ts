@@ -102,11 +102,6 @@ export class ControlLoop {
     });
   }
 
-  /** True if no key is pending, in progress, due later, or waits for its writes. */
-  get idle(): boolean {
-    return this.#queue.idle && this.#parked.size === 0;
-  }
-
   /** Call this when the informers have synced: it queues the keys of every object. */
   start(): void {
     const { informers, controller } = this.#options;

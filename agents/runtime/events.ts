@@ -1,6 +1,6 @@
 /**
  * Records Event objects about other objects, in the background. It does not block or fail its
- * caller; if the queue is full, events are dropped and counted. Events of different objects are
+ * caller; if the queue is full, events are dropped. Events of different objects are
  * written at the same time, so that they share a sync of the store; those of one object keep their
  * order.
  * Source: client-go's tools/record (12 tries, 10 s apart).
@@ -59,23 +59,13 @@ export class EventRecorder {
   #sending: Promise<void> | undefined;
   #sequence = 0;
   #stopped = false;
-  #dropped = 0;
 
   constructor(options: EventRecorderOptions) {
     this.#options = options;
   }
 
-  /** Number of events dropped because the queue was full. */
-  get dropped(): number {
-    return this.#dropped;
-  }
-
   record(note: EventNote): void {
-    if (this.#stopped) return;
-    if (this.#queuedBytes >= QUEUE_BYTES) {
-      this.#dropped++;
-      return;
-    }
+    if (this.#stopped || this.#queuedBytes >= QUEUE_BYTES) return;
     const nowMillis = this.#options.clock.nowMillis();
     const series = this.#correlator.correlate(note, nowMillis);
     if (series === null) return;
@@ -87,12 +77,7 @@ export class EventRecorder {
     this.#sending ??= this.#send();
   }
 
-  /** Resolves when all recorded events are written or dropped. */
-  async flush(): Promise<void> {
-    while (this.#sending !== undefined) await this.#sending;
-  }
-
-  /** As `flush`, but without waiting for events that are recorded later. */
+  /** Resolves when the events that were recorded so far are written or dropped. */
   whenWritten(): Promise<void> {
     if (this.#last === undefined || this.#stopped) return Promise.resolve();
     const wait = this.#waits.get(this.#last) ?? Promise.withResolvers();

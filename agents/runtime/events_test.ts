@@ -32,7 +32,7 @@ function world() {
 Deno.test("events: an event contains its object, source and times", async () => {
   const { api, recorder, note } = world();
   recorder.record({ ...note("Pulled", "image is there"), fieldPath: "spec.containers{web}" });
-  await recorder.flush();
+  await recorder.whenWritten();
   const [event] = api.all("events");
   assert.deepEqual(event.involvedObject, {
     kind: "Pod",
@@ -53,7 +53,7 @@ Deno.test("events: equal ones increase the count of one object", async () => {
   const { api, recorder, note, clock } = world();
   for (let time = 0; time < 3; time++) {
     recorder.record(note("BackOff", "again"));
-    await recorder.flush();
+    await recorder.whenWritten();
     await clock.advance(1000);
   }
   const [event, ...others] = api.all("events");
@@ -66,7 +66,7 @@ Deno.test("events: equal ones increase the count of one object", async () => {
 Deno.test("events: similar messages are combined from the tenth on", async () => {
   const { api, recorder, note } = world();
   for (let index = 0; index < 12; index++) recorder.record(note("Created", `pod ${index}`));
-  await recorder.flush();
+  await recorder.whenWritten();
   const all = api.all("events");
   assert.equal(all.length, 10);
   assert.equal(all[9].message, "(combined from similar events): pod 11");
@@ -76,12 +76,12 @@ Deno.test("events: similar messages are combined from the tenth on", async () =>
 Deno.test("events: more than 25 events of one object are rate-limited", async () => {
   const { api, recorder, note, clock } = world();
   for (let index = 0; index < 60; index++) recorder.record(note(`Reason${index}`, "x"));
-  await recorder.flush();
+  await recorder.whenWritten();
   assert.equal(api.all("events").length, 25);
   await clock.advance(300_000);
   recorder.record(note("Later", "x"));
   recorder.record(note("Later2", "x"));
-  await recorder.flush();
+  await recorder.whenWritten();
   assert.equal(api.all("events").length, 26);
 });
 
@@ -100,14 +100,14 @@ Deno.test("events: writes are retried after an outage, and expired events create
   const { name, namespace } = api.all("events")[0].metadata;
   await api.client().delete(events, { name: name!, namespace });
   recorder.record(note("A", "x"));
-  await recorder.flush();
+  await recorder.whenWritten();
   assert.equal(api.all("events")[0].count, 2);
 
   api.beforeCall = () => {
     throw failure(403, "Forbidden", "namespace is being terminated");
   };
   recorder.record(note("B", "x"));
-  await recorder.flush();
+  await recorder.whenWritten();
   assert.equal(api.all("events").length, 1);
 });
 
@@ -131,7 +131,7 @@ Deno.test("events: one that fails without a response is retried", async () => {
   };
   recorder.record(note("Pulled", "image is there"));
   await clock.advance(30_000);
-  await recorder.flush();
+  await recorder.whenWritten();
   assert.equal(api.all("events").length, 1);
 });
 
@@ -143,7 +143,7 @@ Deno.test("events: a burst about 4,000 objects is stored completely, each object
       recorder.record({ ...note(reason, ""), about: pod });
     }
   }
-  await recorder.flush();
+  await recorder.whenWritten();
   const stored = api.all("events")
     .sort((a, b) => Number(a.metadata.resourceVersion) - Number(b.metadata.resourceVersion));
   const byPod = Map.groupBy(stored, ({ involvedObject }) => involvedObject.name);
@@ -161,10 +161,9 @@ Deno.test("events: the queue is limited in bytes, and accepts events again when 
       about: { ...about, metadata: { ...about.metadata, name } },
     });
   for (let index = 0; index < 40; index++) record(`web-${index}`);
-  assert.equal(recorder.dropped, 8);
-  await recorder.flush();
+  await recorder.whenWritten();
   record("later");
-  await recorder.flush();
+  await recorder.whenWritten();
   assert.equal(api.all("events").length, 33);
 });
 
@@ -179,7 +178,7 @@ Deno.test("events: an action that began earlier sorts before its effects, and ha
     isTimed: true,
     begunMillis,
   });
-  await recorder.flush();
+  await recorder.whenWritten();
   const [started, scheduled] = ["Started", "Scheduled"]
     .map((reason) => api.all("events").find((it) => it.reason === reason)!);
   assert(scheduled.metadata.name! < started.metadata.name!);
@@ -193,7 +192,7 @@ Deno.test("events: one that was dropped counts, with its time, when an equal one
   recorder.record(note("Late", "x"));
   await clock.advance(300_000);
   recorder.record(note("Late", "x"));
-  await recorder.flush();
+  await recorder.whenWritten();
   const { count, firstTimestamp } = api.all("events").find(({ reason }) => reason === "Late")!;
   assert.deepEqual([count, firstTimestamp], [2, "2026-01-01T00:00:00Z"]);
 });
@@ -205,7 +204,7 @@ Deno.test("events: objects, their parts, hosts and types are counted separately"
   for (const change of [...changes, { about: successor }]) {
     recorder.record({ ...note("A", "x"), ...change });
   }
-  await recorder.flush();
+  await recorder.whenWritten();
   assert.deepEqual(api.all("events").map(({ count }) => count).sort(), [1, 1, 1, 1, 2]);
 });
 
@@ -219,7 +218,7 @@ Deno.test("events: only recent objects are remembered", async () => {
     record(`web-${index}`);
   }
   for (const name of ["old", "busy"]) record(name);
-  await recorder.flush();
+  await recorder.whenWritten();
   const countsOf = (name: string) =>
     api.all("events").filter((it) => it.involvedObject.name === name).map(({ count }) => count);
   assert.deepEqual([countsOf("old"), countsOf("busy")], [[1, 1], [4]]);

@@ -7,6 +7,7 @@ import type { KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
 import { ApiError, internalError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
+import { messageOf } from "../machine/log.ts";
 import type { EventRecorder } from "./events.ts";
 import type { Action, Announcement, Call, Controller, Guard, Write } from "./controller.ts";
 import { countValues, VALUES_PER_CHAR } from "../api/value_count.ts";
@@ -99,7 +100,7 @@ async function performCall({ request }: Call, { call, client }: PerformOptions):
     return await call(request, client);
   } catch (error) {
     if (error instanceof ApiError) throw error;
-    throw internalError(error instanceof Error ? error.message : String(error));
+    throw internalError(messageOf(error));
   }
 }
 

@@ -139,11 +139,6 @@ export class WorkQueue {
     this.#failures.delete(key);
   }
 
-  /** Failures since `forget`. */
-  failures(key: string): number {
-    return this.#failures.get(key) ?? 0;
-  }
-
   /**
    * Starts the work on the oldest key.
    * @returns undefined if none is pending.

@@ -70,7 +70,9 @@ Deno.test("work queue: retry delays double from 5 ms to the maximum, until forge
   }
   assert.deepEqual(waits, [5, 10, 20, 30, 30]);
   queue.forget("a");
-  assert.equal(queue.failures("a"), 0);
+  queue.addRateLimited("a");
+  await clock.advance(5);
+  assert.equal(queue.length, 1);
 });
 
 Deno.test("work queue: no key is processed twice at the same time, and none is lost", async () => {

@@ -10,11 +10,8 @@ export const FLAG_FIN = 1;
 export const SYN_STREAM = 1;
 export const SYN_REPLY = 2;
 export const RST_STREAM = 3;
-export const SETTINGS = 4;
 export const PING = 6;
 export const GOAWAY = 7;
-export const HEADERS = 8;
-export const WINDOW_UPDATE = 9;
 
 export const RST_PROTOCOL_ERROR = 1;
 export const RST_INVALID_STREAM = 2;

@@ -43,7 +43,7 @@ const secretOf = (sizes: readonly number[]) =>
     if (!/^[A-Za-z0-9+/]*={0,2}$/.test(text) || text.length % 4 !== 0) {
       return refuse("secrets must be base64 encoded");
     }
-    const bytes = Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
+    const bytes = Uint8Array.fromBase64(text);
     if (sizes.includes(bytes.length)) return bytes;
     const expected = sizes.join(" or ");
     return refuse(

@@ -17,20 +17,15 @@ const VERSION = "meta.k8s.io/v1";
 export function encodeContinue(point: ContinuePoint): string {
   const { isExact, revision: rv, start } = point;
   const json = JSON.stringify({ v: VERSION, rv, start, exact: isExact || undefined });
-  const bytes = new TextEncoder().encode(json);
-  let binary = "";
-  for (const byte of bytes) binary += String.fromCharCode(byte);
-  return btoa(binary).replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "");
+  return new TextEncoder().encode(json).toBase64({ alphabet: "base64url", omitPadding: true });
 }
 
 /** @returns the position, or the problem with the token */
 export function decodeContinue(token: string): ContinuePoint | string {
   let parsed: { v?: unknown; rv?: unknown; start?: unknown; exact?: unknown };
   try {
-    const binary = atob(token.replaceAll("-", "+").replaceAll("_", "/"));
-    parsed = JSON.parse(
-      new TextDecoder().decode(Uint8Array.from(binary, (c) => c.charCodeAt(0))),
-    );
+    const bytes = Uint8Array.fromBase64(token.replaceAll("-", "+").replaceAll("_", "/"));
+    parsed = JSON.parse(new TextDecoder().decode(bytes));
   } catch {
     return "continue key is not valid: illegal base64 data or JSON";
   }

@@ -55,9 +55,9 @@ function select(image: string, all: readonly Entry[]): Login[] {
 function entriesOf({ data = {}, metadata }: KubeObject): Entry[] {
   try {
     const modern = data[".dockerconfigjson"];
-    const text = atob(modern ?? data[".dockercfg"] ?? btoa("{}"));
+    const bytes = Uint8Array.fromBase64(modern ?? data[".dockercfg"] ?? btoa("{}"));
     type Registries = Record<string, Record<string, string>>;
-    const parsed = JSON.parse(new TextDecoder().decode(bytesOf(text)));
+    const parsed = JSON.parse(new TextDecoder().decode(bytes));
     const registries: [string, Record<string, string>][] = Object.entries(
       (modern === undefined ? parsed : inLowerCase<Registries>(parsed).auths) ?? {},
     );
@@ -78,14 +78,10 @@ function inLowerCase<T>(fields: Readonly<Record<string, T>>): Record<string, T> 
   return Object.fromEntries(entries);
 }
 
-function bytesOf(binary: string): Uint8Array {
-  return Uint8Array.from(binary, (char) => char.charCodeAt(0));
-}
-
 /** `auth` is `username:password` in base64, and wins. */
 function loginOf({ auth, username = "", password = "" }: Record<string, string>): ImageCredentials {
   if (!auth) return { username, password };
-  const text = new TextDecoder().decode(bytesOf(atob(auth)));
+  const text = new TextDecoder().decode(Uint8Array.fromBase64(auth));
   const colon = text.indexOf(":");
   if (colon < 0) throw new Error("auth has no colon");
   return { username: text.slice(0, colon), password: text.slice(colon + 1) };

@@ -1,5 +1,6 @@
 /** One check of a container, as a probe describes it. */
 import type { KubeObject } from "../../api/meta.ts";
+import { messageOf } from "../../machine/log.ts";
 import { GrpcCode, GrpcError } from "../../runtime/grpc/connection.ts";
 import { expandAll } from "../environment.ts";
 import type { ContainerRuntime } from "../runtime_port.ts";
@@ -65,7 +66,7 @@ function commandOf(probe: Spec, { container }: CheckTarget): readonly string[] {
 }
 
 function failed(error: unknown): CheckResult {
-  return { kind: "failed", reason: error instanceof Error ? error.message : String(error) };
+  return { kind: "failed", reason: messageOf(error) };
 }
 
 function resultOf(work: Promise<void>): Promise<CheckResult> {

@@ -1,6 +1,6 @@
 /** One run of a local program: its root directory, its process and its log. */
 import { Buffer } from "node:buffer";
-import { closeSync } from "node:fs";
+import { closeSync, existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { runProgram } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -48,7 +48,7 @@ export class SandboxedProcess {
   /** Creates the root directory. Errors: throws as `planSandbox`, or for a link in a volume. */
   constructor(input: ProcessInput) {
     this.#input = input;
-    const systemPaths = SYSTEM_PATHS.filter(exists);
+    const systemPaths = SYSTEM_PATHS.filter(existsSync);
     const mountinfo = Deno.readTextFileSync("/proc/self/mountinfo");
     const systemMounts = systemPaths.flatMap((path) => {
       const real = Deno.realPathSync(path);
@@ -143,15 +143,6 @@ function makeMountPoints(root: string, { mounts, workingDir }: SandboxPlan): voi
   }
   for (const path of ["/proc", "/tmp", workingDir]) {
     if (!outerOf(path, mounts.length)) Deno.mkdirSync(join(root, path), { recursive: true });
-  }
-}
-
-function exists(path: string): boolean {
-  try {
-    Deno.statSync(path);
-    return true;
-  } catch {
-    return false;
   }
 }
 

@@ -3,6 +3,7 @@
  * Source: doPodResizeAction of pkg/kubelet/kuberuntime/kuberuntime_manager.go (v1.36).
  */
 import { unitsOf } from "../../api/quantity.ts";
+import { messageOf } from "../../machine/log.ts";
 import type { PerformContext, PodWork } from "../perform_context.ts";
 import type { PodAction } from "../plan_pod.ts";
 import { noteFailure } from "../pod_state.ts";
@@ -31,7 +32,7 @@ export async function resizePod(
     memory.sized = memory.allocation;
     memory.resizeFailure = null;
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     const failure = { reason: "Error", message, atMillis: nowMillis() };
     memory.resizeFailure = noteFailure(memory.resizeFailure, failure);
   }

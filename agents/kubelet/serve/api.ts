@@ -8,6 +8,7 @@ import type { Duplex } from "node:stream";
 import { ApiError } from "../../api/status.ts";
 import { queryFlag } from "../../api/text/query_flag.ts";
 import { routerOf } from "../../api/text/router.ts";
+import { messageOf } from "../../machine/log.ts";
 import { negotiateMetrics } from "../../runtime/metrics_protobuf.ts";
 import { drained } from "../../spdy/drained.ts";
 import { socketLink } from "../../spdy/links.ts";
@@ -236,11 +237,11 @@ function refuse(response: ServerResponse, error: unknown): void {
   if (response.headersSent) return void response.destroy();
   response.statusCode = codeOf(error);
   response.setHeader("content-type", "text/plain; charset=utf-8");
-  response.end(error instanceof Error ? error.message : String(error));
+  response.end(messageOf(error));
 }
 
 function refuseSocket(socket: Duplex, error: unknown): void {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   const { length } = new TextEncoder().encode(text);
   socket.end(
     `HTTP/1.1 ${codeOf(error)} Refused\r\ncontent-type: text/plain; charset=utf-8\r\n` +

@@ -4,6 +4,7 @@
  */
 import { basename, join } from "node:path";
 import { findHierarchy, type Hierarchy } from "../cgroups/hierarchy.ts";
+import { readSmallFile } from "../small_file.ts";
 import { GROUP_FILES, type GroupCounts, planGroupCounts } from "./plan_group_counts.ts";
 import { parseTraffic, type Traffic } from "./plan_traffic.ts";
 
@@ -38,7 +39,7 @@ export class ContainerGroups {
     this.#found ??= this.#hierarchy().catch(() => null);
     const blkio = (await this.#found)?.counters.blkio ?? "";
     // Recent kernels with version 1 count no disks, which the root group shows for all.
-    this.#countsDisks = readText(`${blkio}/blkio.throttle.io_service_bytes`) !== "Total 0\n";
+    this.#countsDisks = readSmallFile(`${blkio}/blkio.throttle.io_service_bytes`) !== "Total 0\n";
   }
 
   /**
@@ -54,7 +55,7 @@ export class ContainerGroups {
     const files = GROUP_FILES[hierarchy.version].map(({ controller, name }) => {
       const isCounted = controller !== "blkio" || this.#countsDisks;
       const directory = isCounted ? hierarchy.counters[controller] : "";
-      return [name, directory === "" ? "" : readText(`${directory}${path}/${name}`)];
+      return [name, directory === "" ? "" : readSmallFile(`${directory}${path}/${name}`)];
     });
     const counts = planGroupCounts(Object.fromEntries(files), hierarchy.version);
     if (counts === null) return null;
@@ -67,8 +68,8 @@ export class ContainerGroups {
     const hierarchy = await this.#found;
     if (!hierarchy) return [];
     for (const file of PROCESS_FILES) {
-      const [pid] = readText(`${hierarchy.counters.memory}${path}/${file}`).split("\n");
-      if (pid !== "") return parseTraffic(readText(`/proc/${pid}/net/dev`));
+      const [pid] = readSmallFile(`${hierarchy.counters.memory}${path}/${file}`).split("\n");
+      if (pid !== "") return parseTraffic(readSmallFile(`/proc/${pid}/net/dev`));
     }
     return [];
   }
@@ -109,13 +110,4 @@ function findGroup(
     }
   }
   return null;
-}
-
-/** @returns "" if the file is missing: the container has ended, or the kernel lacks it */
-function readText(path: string): string {
-  try {
-    return Deno.readTextFileSync(path);
-  } catch {
-    return "";
-  }
 }

@@ -1,6 +1,5 @@
 /** The keys of a ConfigMap or Secret as files. */
 import type { KubeObject } from "../../api/meta.ts";
-import { decodeBase64 } from "../environment.ts";
 import type { Source, VolumeContext } from "./contract.ts";
 import type { VolumeFile } from "./write_files.ts";
 
@@ -34,10 +33,13 @@ function bytesOf(kind: "configMap" | "secret", object: KubeObject): Map<string, 
   const encoder = new TextEncoder();
   const files = new Map<string, Uint8Array>();
   for (const [key, value] of Object.entries(object.data ?? {})) {
-    files.set(key, kind === "secret" ? decodeBase64(String(value)) : encoder.encode(String(value)));
+    files.set(
+      key,
+      kind === "secret" ? Uint8Array.fromBase64(String(value)) : encoder.encode(String(value)),
+    );
   }
   for (const [key, value] of Object.entries(object.binaryData ?? {})) {
-    files.set(key, decodeBase64(String(value)));
+    files.set(key, Uint8Array.fromBase64(String(value)));
   }
   return files;
 }

@@ -1,6 +1,7 @@
 /** Sets up, refreshes and tears down all volumes of a pod. */
 import { join } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
+import { messageOf } from "../../machine/log.ts";
 import { markWithoutRecord } from "../csi/volume_records.ts";
 import { pluginOf } from "../metrics/plan_volume_metrics.ts";
 import { settleAll, tryEach } from "../try_each.ts";
@@ -136,7 +137,6 @@ async function about<T>({ name }: Source, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new VolumeError(`MountVolume.SetUp failed for volume "${name}" : ${reason}`);
+    throw new VolumeError(`MountVolume.SetUp failed for volume "${name}" : ${messageOf(error)}`);
   }
 }

@@ -13,6 +13,7 @@ import {
 } from "../../../store/base/grpc/client.ts";
 import { GrpcCode } from "../../../store/base/grpc/status.ts";
 import { sleep, systemClock } from "../../machine/clock.ts";
+import { messageOf } from "../../machine/log.ts";
 
 export { GrpcCode };
 
@@ -95,7 +96,7 @@ export class GrpcConnection {
         try {
           events.onMessage(message);
         } catch (error) {
-          failure ??= error instanceof Error ? error.message : String(error);
+          failure ??= messageOf(error);
           call.cancel();
         }
       },

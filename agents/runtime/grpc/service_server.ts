@@ -4,6 +4,7 @@ import { GrpcServer, type Method, type StreamingCall } from "../../../store/base
 import { GrpcCode } from "../../../store/base/grpc/status.ts";
 import { Http2Server } from "../../../store/base/http2/server.ts";
 import { sleep, systemClock } from "../../machine/clock.ts";
+import { messageOf } from "../../machine/log.ts";
 import { type Service, serviceCodec } from "./service.ts";
 
 const MAX_MESSAGE_BYTES = 4 * 1024 * 1024;
@@ -89,8 +90,4 @@ function streaming<Request>(
 
 async function inodeOf(path: string): Promise<number | null> {
   return (await Deno.lstat(path).catch(() => null))?.ino ?? null;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -200,8 +200,7 @@ function notesOf(response: Json): Notes {
 function decodePatchText(patch: unknown): string | null {
   if (!patch) return "";
   try {
-    const bytes = Uint8Array.from(atob(String(patch)), (letter) => letter.charCodeAt(0));
-    return new TextDecoder().decode(bytes);
+    return new TextDecoder().decode(Uint8Array.fromBase64(String(patch)));
   } catch {
     return null;
   }

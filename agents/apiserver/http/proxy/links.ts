@@ -2,6 +2,7 @@
  * Rewrites links of a proxied server, in redirects and in pages, so that they use the proxy.
  * Source: apimachinery's util/proxy/transport.go (v1.36).
  */
+import { Buffer } from "node:buffer";
 
 /** The origin of a page, and its external address. */
 export interface ProxiedPlace {
@@ -52,15 +53,15 @@ export class PageLinks {
   }
 
   push(bytes: Uint8Array): Uint8Array {
-    const text = this.#rest + charactersOf(bytes);
+    const text = this.#rest + Buffer.from(bytes).toString("latin1");
     const [out, at] = this.#rewrite(text);
     const isTooLong = text.length - at > LONGEST_TAG;
     this.#rest = isTooLong ? "" : text.slice(at);
-    return bytesOf(isTooLong ? out + text.slice(at) : out);
+    return Buffer.from(isTooLong ? out + text.slice(at) : out, "latin1");
   }
 
   end(): Uint8Array {
-    return bytesOf(this.#rest);
+    return Buffer.from(this.#rest, "latin1");
   }
 
   /** @returns the finished text, and the start of the unfinished rest */
@@ -113,16 +114,4 @@ export class PageLinks {
       return through === link ? whole : `${attribute}${equals}${quote}${through}${quote}`;
     });
   }
-}
-
-function charactersOf(bytes: Uint8Array): string {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += 8192) {
-    text += String.fromCharCode(...bytes.subarray(at, at + 8192));
-  }
-  return text;
-}
-
-function bytesOf(text: string): Uint8Array {
-  return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
