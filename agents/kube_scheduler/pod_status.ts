@@ -57,35 +57,33 @@ const GROUP_REASONS = {
   error: "SchedulerError",
 } as const;
 
-/**
- * A group that was scheduled once stays so, even if pods are added later.
- * @returns the body of a strategic merge patch of the group's status, null if nothing changes.
- */
+/** The body of a strategic merge patch of a group's status; null = nothing changes. */
+type GroupPatch = { readonly metadata: { readonly uid?: string }; readonly status: object } | null;
+
+/** A group that was scheduled once stays so, even if pods are added later. */
 export function planGroupPatch(
   group: PodGroup,
   { result, message }: GroupVerdict,
   nowMillis: number,
-): { readonly metadata: { readonly uid?: string }; readonly status: object } | null {
-  const type = SCHEDULED;
+): GroupPatch {
   const isScheduled = result === "scheduled";
-  if (!isScheduled && isConditionTrue(group.status?.conditions, type)) return null;
+  if (!isScheduled && isConditionTrue(group.status?.conditions, SCHEDULED)) return null;
   const status = isScheduled ? "True" : "False";
-  const condition = updated(
-    group,
-    { type, status, reason: GROUP_REASONS[result], message },
-    nowMillis,
-  );
-  if (condition === null) return null;
-  return { metadata: { uid: group.metadata.uid }, status: { conditions: [condition] } };
+  const reason = GROUP_REASONS[result];
+  return patchOf(group, { type: SCHEDULED, status, reason, message }, nowMillis);
 }
 
-/** @returns as `planGroupPatch`, for a group whose pods are preempted; null unless they all are */
+/** For a group whose pods are preempted. It changes only if they all are. */
 export function planGroupDisruption(
   group: PodGroup,
   wanted: WantedCondition,
   nowMillis: number,
-): ReturnType<typeof planGroupPatch> {
-  const condition = group.spec?.disruptionMode?.all ? updated(group, wanted, nowMillis) : null;
-  if (condition === null) return null;
-  return { metadata: { uid: group.metadata.uid }, status: { conditions: [condition] } };
+): GroupPatch {
+  return group.spec?.disruptionMode?.all ? patchOf(group, wanted, nowMillis) : null;
+}
+
+function patchOf(group: PodGroup, wanted: Condition, nowMillis: number): GroupPatch {
+  const condition = updated(group, wanted, nowMillis);
+  return condition &&
+    { metadata: { uid: group.metadata.uid }, status: { conditions: [condition] } };
 }

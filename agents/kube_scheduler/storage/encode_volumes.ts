@@ -7,9 +7,14 @@
 import { claimNameOf } from "../../api/kinds/pod/claims.ts";
 import { NO_VOLUMES } from "../../../scheduler/mod.ts";
 import type { ClaimSupply, NodeTerm, VolumeNeeds } from "../../../scheduler/mod.ts";
-import type { Pod, Volume } from "../../api/types.ts";
+import type {
+  PersistentVolume,
+  PersistentVolumeClaim,
+  Pod,
+  StorageClass,
+  Volume,
+} from "../../api/types.ts";
 import { namedDisks } from "./named_disks.ts";
-import type { Claim, PersistentVolume, StorageClass, VolumeLookup } from "./storage_objects.ts";
 import {
   bytesOf,
   type FreePools,
@@ -22,14 +27,13 @@ import {
   termsOfPools,
   volumesFor,
 } from "./storage_offers.ts";
-
-export type * from "./storage_objects.ts";
+import type { VolumeLookup } from "./volume_lookup.ts";
 
 /** The requirements that follow from a pod's claims. */
 export interface ResolvedVolumes {
   readonly needs: VolumeNeeds;
   /** Claims that are bound after the pod has been scheduled (WaitForFirstConsumer). */
-  readonly waiting: readonly Claim[];
+  readonly waiting: readonly PersistentVolumeClaim[];
   /** Objects that the result depends on, existing or not: `claimKey`s, and names of volumes. */
   readonly sources: readonly string[];
   /** True if the result depends on any volume, class, driver or capacity. */
@@ -61,7 +65,7 @@ export function claimKeys(pod: Pod): string[] {
   });
 }
 
-export function isBound(claim: Claim): boolean {
+export function isBound(claim: PersistentVolumeClaim): boolean {
   return !!claim.spec?.volumeName && claim.status?.phase === "Bound";
 }
 
@@ -106,7 +110,7 @@ type Draft = { -readonly [Part in keyof VolumeNeeds]: VolumeNeeds[Part] };
 interface Resolving {
   readonly lookup: VolumeLookup;
   readonly draft: Draft;
-  waiting: readonly Claim[];
+  waiting: readonly PersistentVolumeClaim[];
   sources: readonly string[];
   isOpen: boolean;
   /** Of the waiting claims; absent = there is none. */
@@ -125,7 +129,7 @@ function attach({ draft, lookup }: Resolving, driver: string, handle: string): v
 /** Adds the sizes that the score of VolumeBinding compares. */
 function addSupply(
   resolving: Resolving,
-  claim: Claim,
+  claim: PersistentVolumeClaim,
   { free, pools, provisions }: {
     readonly free: FreeVolumes;
     readonly pools: FreePools | null;
@@ -146,7 +150,7 @@ function addSupply(
  * Adds the requirements of a bound claim.
  * @returns the reason why it can't be used, "" if it can.
  */
-function addBound(resolving: Resolving, claim: Claim): string {
+function addBound(resolving: Resolving, claim: PersistentVolumeClaim): string {
   const { draft, lookup } = resolving;
   const name = claim.spec!.volumeName!;
   resolving.sources = [...resolving.sources, name];
@@ -171,7 +175,7 @@ function nodeTerm(name: string): NodeTerm {
  * Adds the candidates for a claim that is bound after scheduling.
  * @returns the reason why it can't be used, "" if it can.
  */
-function addWaiting(resolving: Resolving, claim: Claim): string {
+function addWaiting(resolving: Resolving, claim: PersistentVolumeClaim): string {
   const { draft, lookup } = resolving;
   resolving.isOpen = true;
   const storageClass = lookup.storageClass(claim.spec?.storageClassName ?? "");
@@ -236,7 +240,7 @@ function missing(name: string, volume: Volume, { areClaimsUnread }: VolumeLookup
     : `persistentvolumeclaim "${name}" ${areClaimsUnread ? "could not be read" : "not found"}`;
 }
 
-function addClaim(resolving: Resolving, claim: Claim): string {
+function addClaim(resolving: Resolving, claim: PersistentVolumeClaim): string {
   const { draft } = resolving;
   const { name = "", namespace = "", deletionTimestamp } = claim.metadata;
   if (claim.status?.phase === "Lost") {

@@ -7,13 +7,14 @@ import { EMPTY_NODE, EMPTY_POD, EMPTY_SPEC, Scheduler } from "../../../scheduler
 import { parseSchedulerConfig } from "../config.ts";
 import { resolveVolumes } from "./encode_volumes.ts";
 import type {
-  Claim,
+  CSIStorageCapacity,
   PersistentVolume,
-  StorageCapacity,
+  PersistentVolumeClaim,
+  Pod,
   StorageClass,
-  VolumeLookup,
-} from "./encode_volumes.ts";
-import type { Pod, Volume } from "../../api/types.ts";
+  Volume,
+} from "../../api/types.ts";
+import type { VolumeLookup } from "./volume_lookup.ts";
 
 function podWith(...volumes: Volume[]): Pod {
   const metadata = { namespace: "ns", name: "p", uid: "u" };
@@ -22,10 +23,13 @@ function podWith(...volumes: Volume[]): Pod {
 
 const DATA: Volume = { name: "v", persistentVolumeClaim: { claimName: "data" } };
 
-function claim(spec: Claim["spec"], phase = "Pending"): Claim {
+function claim(
+  spec: PersistentVolumeClaim["spec"],
+  phase: "Pending" | "Bound" | "Lost" = "Pending",
+): PersistentVolumeClaim {
   const metadata = { namespace: "ns", name: "data", uid: "c" };
   const resources = { requests: { storage: "5Gi" } };
-  const modes = ["ReadWriteOnce"];
+  const modes = ["ReadWriteOnce" as const];
   return {
     metadata,
     spec: { storageClassName: "local", accessModes: modes, resources, ...spec },
@@ -49,10 +53,10 @@ function volume(name: string, storage: string, zone: string): PersistentVolume {
 }
 
 interface World {
-  readonly claim?: Claim;
+  readonly claim?: PersistentVolumeClaim;
   readonly volumes?: readonly PersistentVolume[];
   readonly storageClass?: Partial<StorageClass>;
-  readonly capacities?: readonly StorageCapacity[];
+  readonly capacities?: readonly CSIStorageCapacity[];
 }
 
 function lookup({ claim, volumes = [], storageClass, capacities }: World): VolumeLookup {
@@ -60,7 +64,8 @@ function lookup({ claim, volumes = [], storageClass, capacities }: World): Volum
     claim: () => claim,
     volume: (name) => volumes.find(({ metadata }) => metadata.name === name),
     volumes: () => volumes,
-    storageClass: () => storageClass && { metadata: { name: "local" }, ...storageClass },
+    storageClass: () =>
+      storageClass && { metadata: { name: "local" }, ...storageClass } as StorageClass,
     driver: () => ({ metadata: {}, spec: { storageCapacity: capacities !== undefined } }),
     capacities: () => capacities ?? [],
   };
@@ -158,13 +163,13 @@ Deno.test("a new volume is provisioned only where its driver has capacity", () =
     volumeBindingMode: "WaitForFirstConsumer",
     provisioner: "csi.example.com",
   } as const;
-  const room = (zone: string, more: object): StorageCapacity => ({
+  const room = (zone: string, more: object): CSIStorageCapacity => ({
     metadata: {},
     storageClassName: "local",
     nodeTopology: { matchLabels: { zone } },
     ...more,
   });
-  const needsWith = (capacities?: readonly StorageCapacity[]) => {
+  const needsWith = (capacities?: readonly CSIStorageCapacity[]) => {
     const world = { claim: claim({}), storageClass, capacities };
     const { waitingTerms, roomTerms } = resolveVolumes(podWith(DATA), lookup(world)).needs;
     return [waitingTerms[0], roomTerms[0]];

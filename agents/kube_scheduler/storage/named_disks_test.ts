@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { NO_SURROUNDINGS, Scheduler } from "../../../scheduler/mod.ts";
 import { encodeNode, encodePod, encodeSpec } from "../encode.ts";
 import { resolveVolumes } from "./encode_volumes.ts";
-import type { VolumeLookup } from "./encode_volumes.ts";
 import type { Pod, Volume } from "../../api/types.ts";
+import type { VolumeLookup } from "./volume_lookup.ts";
 
 const NOTHING: VolumeLookup = {
   claim: () => undefined,

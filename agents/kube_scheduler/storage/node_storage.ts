@@ -9,29 +9,11 @@ import { csiNodes, persistentVolumes, volumeAttachments } from "../../api/resour
 import type { InformerSet } from "../../client/informer_set.ts";
 import type { Lister } from "../../client/lister.ts";
 import type { DriverVolume } from "../../../scheduler/mod.ts";
-import type { PersistentVolume } from "./encode_volumes.ts";
 import type { NodeStorageRow } from "../encode.ts";
-
-/** CSI drivers of a node, with their attach limits. */
-export interface CsiNode extends KubeObject {
-  readonly spec?: {
-    readonly drivers?: readonly {
-      readonly name: string;
-      readonly allocatable?: { readonly count?: number };
-    }[];
-  };
-}
-
-export interface VolumeAttachment extends KubeObject {
-  readonly spec?: {
-    readonly attacher?: string;
-    readonly nodeName?: string;
-    readonly source?: { readonly persistentVolumeName?: string };
-  };
-}
+import type { CSINode, PersistentVolume, VolumeAttachment } from "../../api/types.ts";
 
 /** @returns attach limit per driver; drivers without a limit are absent. */
-function attachLimitsOf(csiNode: CsiNode | undefined): Record<string, number> {
+function attachLimitsOf(csiNode: CSINode | undefined): Record<string, number> {
   const limits: Record<string, number> = {};
   for (const { name, allocatable } of csiNode?.spec?.drivers ?? []) {
     if (allocatable?.count !== undefined) limits[name] = allocatable.count;
@@ -40,7 +22,7 @@ function attachLimitsOf(csiNode: CsiNode | undefined): Record<string, number> {
 }
 
 /** @returns the drivers of a node and their limits */
-export function driversOf(csiNode: CsiNode | undefined): Omit<NodeStorageRow, "attached"> {
+export function driversOf(csiNode: CSINode | undefined): Omit<NodeStorageRow, "attached"> {
   const csiDrivers = csiNode?.spec?.drivers?.map(({ name }) => name);
   return { attachLimits: attachLimitsOf(csiNode), ...(csiDrivers && { csiDrivers }) };
 }
@@ -66,12 +48,12 @@ const BY_NODE = "node";
 const BY_VOLUME = "volume";
 
 export class NodeStorage {
-  readonly #csiNodes: Lister<CsiNode>;
+  readonly #csiNodes: Lister<CSINode>;
   readonly #attachments: Lister<VolumeAttachment>;
   readonly #volumes: Lister<PersistentVolume>;
 
   constructor(informers: InformerSet) {
-    this.#csiNodes = informers.of<CsiNode>(csiNodes).lister;
+    this.#csiNodes = informers.of<CSINode>(csiNodes).lister;
     this.#volumes = informers.of<PersistentVolume>(persistentVolumes).lister;
     const attachments = informers.of<VolumeAttachment>(volumeAttachments);
     attachments.addIndex(BY_NODE, ({ spec }) => [spec?.nodeName ?? ""]);
@@ -93,7 +75,7 @@ export class NodeStorage {
   sources(): readonly (readonly [Resource, (object: KubeObject) => string[]])[] {
     return [
       [csiNodes, ({ metadata }) => [metadata.name ?? ""]],
-      [volumeAttachments, ({ spec }: VolumeAttachment) => [spec?.nodeName ?? ""]],
+      [volumeAttachments, ({ spec }) => [spec?.nodeName ?? ""]],
       [persistentVolumes, ({ metadata }) => {
         const users = this.#attachments.byIndex(BY_VOLUME, metadata.name ?? "");
         return users.map(({ spec }) => spec?.nodeName ?? "");

@@ -7,18 +7,18 @@ import { equalJson } from "../../api/json_values.ts";
 import { compareQuantities } from "../../api/quantity.ts";
 import type { Change } from "../../client/informer.ts";
 import type { StorageEvent } from "../../../scheduler/mod.ts";
-import type {
-  Claim,
-  CsiDriver,
-  PersistentVolume,
-  StorageCapacity,
-  StorageClass,
-} from "./encode_volumes.ts";
 import { zonesOf } from "./encode_volumes.ts";
+import type {
+  CSIDriver,
+  CSIStorageCapacity,
+  PersistentVolume,
+  PersistentVolumeClaim,
+  StorageClass,
+} from "../../api/types.ts";
 
 /** @param users uids of the pending pods with the claim */
 export function claimEvent(
-  { type }: Change<Claim>,
+  { type }: Change<PersistentVolumeClaim>,
   users: ReadonlySet<string>,
 ): StorageEvent | null {
   if (type === "delete" || users.size === 0) return null;
@@ -42,14 +42,14 @@ export function classEvent({ type, object, old }: Change<StorageClass>): Storage
 }
 
 /** @returns 1 if pods start to need the driver on their node, -1 if they stop, otherwise 0 */
-export function changeOfRequirement({ type, object, old }: Change<CsiDriver>): number {
-  const isRequired = (driver?: CsiDriver) =>
+export function changeOfRequirement({ type, object, old }: Change<CSIDriver>): number {
+  const isRequired = (driver?: CSIDriver) =>
     Number(driver?.spec?.preventPodSchedulingIfMissing === true);
   return type === "delete" ? -isRequired(object) : isRequired(object) - isRequired(old);
 }
 
 /** A driver that stops reporting its capacity, or being required, makes more nodes feasible. */
-export function driverEvent(change: Change<CsiDriver>): StorageEvent | null {
+export function driverEvent(change: Change<CSIDriver>): StorageEvent | null {
   const { type, object, old } = change;
   const stopsCounting = old?.spec?.storageCapacity === true &&
     object.spec?.storageCapacity !== true;
@@ -57,11 +57,15 @@ export function driverEvent(change: Change<CsiDriver>): StorageEvent | null {
   return helps ? { resource: "csiDriver", change: "update" } : null;
 }
 
-function largestVolume({ maximumVolumeSize, capacity }: StorageCapacity): string | undefined {
+function largestVolume(
+  { maximumVolumeSize, capacity }: CSIStorageCapacity,
+): string | number | undefined {
   return maximumVolumeSize ?? capacity;
 }
 
-export function capacityEvent({ type, object, old }: Change<StorageCapacity>): StorageEvent | null {
+export function capacityEvent(
+  { type, object, old }: Change<CSIStorageCapacity>,
+): StorageEvent | null {
   if (type === "add") return { resource: "csiStorageCapacity", change: "add" };
   if (type === "delete") return null;
   const [before, after] = [largestVolume(old), largestVolume(object)];

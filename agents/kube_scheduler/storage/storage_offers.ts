@@ -7,7 +7,12 @@ import { couldServe } from "../../api/kinds/storage/volume_matching.ts";
 import { milliOf } from "../../api/quantity.ts";
 import type { ClaimSupply, NodeTerm } from "../../../scheduler/mod.ts";
 import { encodeNodeTerm, encodeSelector } from "../encode.ts";
-import type { Claim, PersistentVolume, StorageCapacity, VolumeLookup } from "./storage_objects.ts";
+import type { VolumeLookup } from "./volume_lookup.ts";
+import type {
+  CSIStorageCapacity,
+  PersistentVolume,
+  PersistentVolumeClaim,
+} from "../../api/types.ts";
 
 /** Kinds of claims, and sizes of each, whose lists are kept. */
 const MAX_KEPT = 64;
@@ -36,12 +41,12 @@ interface Offer<Item, Terms> {
   readonly limit: number;
 }
 
-export function bytesOf(quantity = "0"): number {
+export function bytesOf(quantity: string | number = "0"): number {
   return Math.ceil(milliOf(quantity) / 1000);
 }
 
-export function sizeOf({ spec }: Claim): string {
-  return spec?.resources?.requests?.storage ?? "0";
+export function sizeOf({ spec }: PersistentVolumeClaim): string {
+  return String(spec?.resources?.requests?.storage ?? "0");
 }
 
 /** @returns nodes that can access the volume: any of the terms; none = all nodes. */
@@ -115,7 +120,7 @@ function volumeOffer(item: PersistentVolume): Offer<PersistentVolume, readonly N
   return { item, terms: termsOf(item), bytes: bytesOf(size), limit: milliOf(size) };
 }
 
-function poolOffer({ nodeTopology, capacity, maximumVolumeSize = capacity }: StorageCapacity) {
+function poolOffer({ nodeTopology, capacity, maximumVolumeSize = capacity }: CSIStorageCapacity) {
   if (nodeTopology === undefined || maximumVolumeSize === undefined) return null;
   const [selector, bytes] = [encodeSelector(nodeTopology) ?? [], bytesOf(capacity)];
   const terms = selector.length === 0 ? EVERYWHERE : { expressions: selector, fields: [] };
@@ -158,7 +163,7 @@ class Kept {
   >();
   readonly pools = new Map<
     string,
-    Offers<StorageCapacity, FreePools["items"][number], NodeTerm>
+    Offers<CSIStorageCapacity, FreePools["items"][number], NodeTerm>
   >();
 }
 
@@ -174,7 +179,7 @@ export function isReserved(volume: PersistentVolume | undefined): boolean {
 }
 
 /** @returns the volumes that could be bound to a claim; one with a claimRef to it is the only one */
-export function volumesFor(claim: Claim, lookup: VolumeLookup): FreeVolumes {
+export function volumesFor(claim: PersistentVolumeClaim, lookup: VolumeLookup): FreeVolumes {
   const { claimed, volumes } = keptFor(lookup);
   const all = lookup.volumes();
   const own = claimed.of(all, claim.metadata.name ?? "").filter((one) => couldServe(one, claim));
@@ -189,8 +194,12 @@ export function volumesFor(claim: Claim, lookup: VolumeLookup): FreeVolumes {
   return kept(volumes, kind, () => new Offers(offerOf)).of(all, sizeOf(claim));
 }
 
-export function poolsFor(claim: Claim, className: string, lookup: VolumeLookup): FreePools {
-  const offerOf = (one: StorageCapacity) =>
+export function poolsFor(
+  claim: PersistentVolumeClaim,
+  className: string,
+  lookup: VolumeLookup,
+): FreePools {
+  const offerOf = (one: CSIStorageCapacity) =>
     one.storageClassName === className ? poolOffer(one) : null;
   return kept(keptFor(lookup).pools, className, () => new Offers(offerOf))
     .of(lookup.capacities(), sizeOf(claim));

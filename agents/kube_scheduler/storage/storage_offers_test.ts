@@ -6,12 +6,17 @@ import { Dice } from "../../../tests/support/scheduler/generate.ts";
 import { couldServe } from "../../api/kinds/storage/volume_matching.ts";
 import { compareQuantities } from "../../api/quantity.ts";
 import { resolveVolumes } from "./encode_volumes.ts";
-import type { Claim, PersistentVolume, StorageCapacity, VolumeLookup } from "./encode_volumes.ts";
 import { poolsFor, sizeOf, volumesFor } from "./storage_offers.ts";
+import type { VolumeLookup } from "./volume_lookup.ts";
+import type {
+  CSIStorageCapacity,
+  PersistentVolume,
+  PersistentVolumeClaim,
+} from "../../api/types.ts";
 
 const SIZES = ["1G", "1Gi", "1024Mi", "2Gi", "1500m", "1600m"];
 
-function lookupOf(volumes: PersistentVolume[], capacities: StorageCapacity[]): VolumeLookup {
+function lookupOf(volumes: PersistentVolume[], capacities: CSIStorageCapacity[]): VolumeLookup {
   return {
     claim: (namespace, name) => ({
       metadata: { namespace, name },
@@ -19,18 +24,25 @@ function lookupOf(volumes: PersistentVolume[], capacities: StorageCapacity[]): V
     }),
     volume: () => undefined,
     volumes: () => [...volumes],
-    storageClass: (name) => ({ metadata: { name }, volumeBindingMode: "WaitForFirstConsumer" }),
+    storageClass: (name) => ({
+      metadata: { name },
+      provisioner: "kubernetes.io/no-provisioner",
+      volumeBindingMode: "WaitForFirstConsumer",
+    }),
     driver: () => undefined,
     capacities: () => [...capacities],
   };
 }
 
 function commonOf(dice: Dice) {
-  const accessModes = dice.pick([["ReadWriteOnce"], ["ReadWriteOnce", "ReadWriteMany"]]);
+  const accessModes = dice.pick<("ReadWriteOnce" | "ReadWriteMany")[]>([["ReadWriteOnce"], [
+    "ReadWriteOnce",
+    "ReadWriteMany",
+  ]]);
   return { storageClassName: dice.pick(["a", "a", "b"]), accessModes };
 }
 
-function claimOf(dice: Dice): Claim {
+function claimOf(dice: Dice): PersistentVolumeClaim {
   const selector = dice.chance(20) ? { matchLabels: { disk: "ssd" } } : undefined;
   const spec = {
     ...commonOf(dice),
@@ -48,7 +60,7 @@ function volumeOf(dice: Dice, name: string): PersistentVolume {
   };
 }
 
-function capacityOf(dice: Dice, name: string): StorageCapacity {
+function capacityOf(dice: Dice, name: string): CSIStorageCapacity {
   return {
     metadata: { name },
     storageClassName: dice.pick(["a", "b"]),
@@ -61,7 +73,7 @@ function capacityOf(dice: Dice, name: string): StorageCapacity {
 Deno.test("volumes and pools follow additions, changes and deletions", () => {
   for (let seed = 1; seed <= scaled(300); seed++) {
     const dice = new Dice(seed);
-    const [volumes, capacities]: [PersistentVolume[], StorageCapacity[]] = [[], []];
+    const [volumes, capacities]: [PersistentVolume[], CSIStorageCapacity[]] = [[], []];
     const lookup = lookupOf(volumes, capacities);
     for (let step = 0; step < 100; step++) {
       volumes.splice(dice.roll(9), dice.roll(2), ...dice.some(1, () => volumeOf(dice, `v${step}`)));

@@ -17,17 +17,17 @@ import { matchesNodeTerm } from "../../../scheduler/mod.ts";
 import type { NodeRow } from "../../../scheduler/mod.ts";
 import { BindingFault } from "../binding/binding_batches.ts";
 import { isBound, resolveVolumes, SELECTED_NODE } from "./encode_volumes.ts";
-import type {
-  Claim,
-  CsiDriver,
-  PersistentVolume,
-  ResolvedVolumes,
-  StorageCapacity,
-  StorageClass,
-  VolumeLookup,
-} from "./encode_volumes.ts";
+import type { ResolvedVolumes } from "./encode_volumes.ts";
 import { volumesFor } from "./storage_offers.ts";
-import type { Pod } from "../../api/types.ts";
+import type {
+  CSIDriver,
+  CSIStorageCapacity,
+  PersistentVolume,
+  PersistentVolumeClaim,
+  Pod,
+  StorageClass,
+} from "../../api/types.ts";
+import type { VolumeLookup } from "./volume_lookup.ts";
 
 const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
 const MERGE = "application/merge-patch+json";
@@ -39,11 +39,11 @@ export class VolumeBinder {
   readonly #requested = new Map<string, Map<string, string>>();
 
   constructor(client: Client, informers: InformerSet) {
-    const claims = informers.of<Claim>(persistentVolumeClaims).lister;
+    const claims = informers.of<PersistentVolumeClaim>(persistentVolumeClaims).lister;
     const volumes = informers.of<PersistentVolume>(persistentVolumes).lister;
     const classes = informers.of<StorageClass>(storageClasses).lister;
-    const drivers = informers.of<CsiDriver>(csiDrivers).lister;
-    const capacities = informers.of<StorageCapacity>(csiStorageCapacities).lister;
+    const drivers = informers.of<CSIDriver>(csiDrivers).lister;
+    const capacities = informers.of<CSIStorageCapacity>(csiStorageCapacities).lister;
     this.#client = client;
     this.#lookup = {
       claim: (namespace, name) => claims.get({ namespace, name }),
@@ -107,7 +107,11 @@ export class VolumeBinder {
   }
 
   /** @returns the volume with a claimRef to the claim, or the smallest suitable one on the node. */
-  #choose(claim: Claim, node: NodeRow, taken: ReadonlySet<string>): PersistentVolume | undefined {
+  #choose(
+    claim: PersistentVolumeClaim,
+    node: NodeRow,
+    taken: ReadonlySet<string>,
+  ): PersistentVolume | undefined {
     const { items: volumes, terms } = volumesFor(claim, this.#lookup);
     const fitting = volumes.filter(({ metadata }, at) =>
       (terms[at].length === 0 || terms[at].some((term) => matchesNodeTerm(term, node))) &&
@@ -117,14 +121,17 @@ export class VolumeBinder {
     return fitting.sort((a, b) => compareQuantities(size(a), size(b)))[0];
   }
 
-  async #selectNode(claim: Claim, nodeName: string): Promise<Claim> {
+  async #selectNode(
+    claim: PersistentVolumeClaim,
+    nodeName: string,
+  ): Promise<PersistentVolumeClaim> {
     const { namespace, name } = claim.metadata;
     const body = { metadata: { annotations: { [SELECTED_NODE]: nodeName } } };
     const target = { namespace, name: name! };
     return await this.#client.patch(persistentVolumeClaims, target, { type: MERGE, body });
   }
 
-  async #reserveVolume(volume: PersistentVolume, claim: Claim): Promise<void> {
+  async #reserveVolume(volume: PersistentVolume, claim: PersistentVolumeClaim): Promise<void> {
     // The volume controller completes the binding of every reserved volume.
     if (volume.spec?.claimRef !== undefined) return;
     const { namespace, name, uid } = claim.metadata;

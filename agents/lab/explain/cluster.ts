@@ -52,27 +52,28 @@ import {
   isFinished,
 } from "../../kube_scheduler/encode.ts";
 import { resolveVolumes } from "../../kube_scheduler/storage/encode_volumes.ts";
-import type {
-  Claim,
-  CsiDriver,
-  PersistentVolume,
-  StorageCapacity,
-  StorageClass,
-  VolumeLookup,
-} from "../../kube_scheduler/storage/encode_volumes.ts";
 import { listAt } from "../sources/list_all.ts";
 import type { ContextParts, GroupParts, PodState } from "./pod_context.ts";
 import { volumeClaimsOf } from "./pod_volumes.ts";
-import type { Node, Pod, PodDisruptionBudget, PodGroup, Selecting } from "../../api/types.ts";
+import type {
+  CSIDriver,
+  CSINode,
+  CSIStorageCapacity,
+  Node,
+  PersistentVolume,
+  PersistentVolumeClaim,
+  Pod,
+  PodDisruptionBudget,
+  PodGroup,
+  Selecting,
+  StorageClass,
+  VolumeAttachment,
+} from "../../api/types.ts";
 import { CONTROLLERS, defaultSelector } from "../../kube_scheduler/spread_selector.ts";
 import type { Selectors } from "../../kube_scheduler/spread_selector.ts";
-import {
-  attachedBy,
-  type CsiNode,
-  driversOf,
-  type VolumeAttachment,
-} from "../../kube_scheduler/storage/node_storage.ts";
+import { attachedBy, driversOf } from "../../kube_scheduler/storage/node_storage.ts";
 import type { NodeStorageRow } from "../../kube_scheduler/encode.ts";
+import type { VolumeLookup } from "../../kube_scheduler/storage/volume_lookup.ts";
 
 export interface ExplainTarget {
   readonly namespace: string;
@@ -128,11 +129,11 @@ async function readSelectors(read: Read): Promise<Selectors> {
 async function readVolumes(read: Read): Promise<VolumeLookup> {
   const byKey = <T extends KubeObject>(items: readonly T[]) =>
     new Map(items.map((item) => [keyOf(item), item]));
-  const claims = byKey(await read<Claim>(persistentVolumeClaims));
+  const claims = byKey(await read<PersistentVolumeClaim>(persistentVolumeClaims));
   const volumes = byKey(await read<PersistentVolume>(persistentVolumes));
   const classes = byKey(await read<StorageClass>(storageClasses));
-  const drivers = byKey(await read<CsiDriver>(csiDrivers));
-  const capacities = await read<StorageCapacity>(csiStorageCapacities);
+  const drivers = byKey(await read<CSIDriver>(csiDrivers));
+  const capacities = await read<CSIStorageCapacity>(csiStorageCapacities);
   return {
     claim: (namespace, name) => claims.get(`${namespace}/${name}`),
     volume: (name) => volumes.get(`/${name}`),
@@ -148,7 +149,7 @@ async function readNodeStorage(
   read: Read,
   { volume }: VolumeLookup,
 ): Promise<(nodeName: string) => NodeStorageRow> {
-  const found = await read<CsiNode>(csiNodes);
+  const found = await read<CSINode>(csiNodes);
   const byName = new Map(found.map((it) => [it.metadata.name, it]));
   const attachments = await read<VolumeAttachment>(volumeAttachments);
   const byNode = Map.groupBy(attachments, ({ spec }) => spec?.nodeName ?? "");

@@ -1,8 +1,8 @@
 /** The state of a pod's claims and their volumes. */
 import { claimKeys, isBound } from "../../kube_scheduler/storage/encode_volumes.ts";
-import type { Claim, VolumeLookup } from "../../kube_scheduler/storage/encode_volumes.ts";
-import type { Pod } from "../../api/types.ts";
+import type { PersistentVolumeClaim, Pod } from "../../api/types.ts";
 import { SELECTED_NODE } from "../../kube_scheduler/storage/encode_volumes.ts";
+import type { VolumeLookup } from "../../kube_scheduler/storage/volume_lookup.ts";
 
 export interface VolumeClaimAccount {
   /** "namespace/name" */
@@ -13,7 +13,7 @@ export interface VolumeClaimAccount {
   readonly state: string;
 }
 
-function stateOf(claim: Claim, lookup: VolumeLookup): string {
+function stateOf(claim: PersistentVolumeClaim, lookup: VolumeLookup): string {
   const { metadata, spec, status } = claim;
   if (metadata.deletionTimestamp !== undefined) return "is being deleted";
   if (status?.phase === "Lost") return `has lost its volume ${spec?.volumeName ?? ""}`;

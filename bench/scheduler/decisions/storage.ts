@@ -1,14 +1,10 @@
 /** Pods with claims, which are encoded from API objects as in a cluster. */
-import type { Pod } from "../../../agents/api/types.ts";
+import type { CSIStorageCapacity, PersistentVolume, Pod } from "../../../agents/api/types.ts";
 import { resolveVolumes } from "../../../agents/kube_scheduler/storage/encode_volumes.ts";
-import type {
-  PersistentVolume,
-  StorageCapacity,
-  VolumeLookup,
-} from "../../../agents/kube_scheduler/storage/encode_volumes.ts";
 import { NO_VOLUMES } from "../../../scheduler/mod.ts";
 import { HOST, termOf, ZONE } from "./charts.ts";
 import type { ChartCluster } from "./cluster.ts";
+import type { VolumeLookup } from "../../../agents/kube_scheduler/storage/volume_lookup.ts";
 
 const CLASS = "local";
 
@@ -68,7 +64,7 @@ export function localVolumes(cluster: ChartCluster): () => void {
 
 /** Each node has a CSIStorageCapacity, which shrinks with each pod there. */
 export function nodeCapacity(cluster: ChartCluster): () => void {
-  const capacities = cluster.nodes.map(({ name }, index): StorageCapacity => ({
+  const capacities = cluster.nodes.map(({ name }, index): CSIStorageCapacity => ({
     metadata: { name },
     storageClassName: CLASS,
     nodeTopology: { matchLabels: { [HOST]: name } },
@@ -76,7 +72,7 @@ export function nodeCapacity(cluster: ChartCluster): () => void {
   }));
   cluster.onBind = (_pod, nodeName) => {
     const at = cluster.scheduler.table.rowOf(nodeName);
-    const capacity = `${parseInt(capacities[at].capacity!) - 10}G`;
+    const capacity = `${parseInt(`${capacities[at].capacity}`) - 10}G`;
     capacities[at] = { ...capacities[at], capacity };
   };
   return claiming(cluster, "disk", { volumes: () => [], capacities: () => [...capacities] });
