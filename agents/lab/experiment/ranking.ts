@@ -1,6 +1,6 @@
 /** PURE. Checks whether the ranking of policies on the first workload holds on the others. */
 import { differ } from "../simulation/analysis/compare.ts";
-import { type Figure, validRuns } from "../simulation/analysis/figures.ts";
+import { type Figure, ignoredPods, validRuns } from "../simulation/analysis/figures.ts";
 import type { Table } from "../simulation/report/tables.ts";
 import type { RunResult } from "../simulation/run.ts";
 import { ALPHA, holm } from "../simulation/analysis/significance.ts";
@@ -8,7 +8,10 @@ import { meanOf } from "../simulation/statistics.ts";
 
 export interface Ranking {
   readonly workload: string;
-  /** One per policy; 1 = the best, null = it failed. Policies with equal means share a rank. */
+  /**
+   * One per policy; 1 = the best; null = it failed, or left more pods without a node than
+   * another one. Policies with equal means share a rank.
+   */
   readonly ranks: readonly (number | null)[];
   /** Kendall's tau-b with the first workload: 1 = the same order; null = all policies are equal. */
   readonly tau: number | null;
@@ -19,14 +22,17 @@ export interface Ranking {
 /** @returns one for each workload that has the metric */
 export function rankingsOf(
   workloads: ReadonlyMap<string, readonly RunResult[]>,
-  { of, better }: Figure,
+  figure: Figure,
 ): Ranking[] {
+  const { of, better } = figure;
   const all = [...workloads].filter(([, runs]) => runs.every((run) => of(run) !== undefined))
     .map(([workload, runs]) => {
       const byPolicy = Map.groupBy(runs, ({ policy }) => policy);
       const sign = better === "higher" ? 1 : -1;
-      const scores = [...byPolicy.values()].map((runs) =>
-        validRuns(runs).map((run) => sign * of(run)!)
+      const valid = [...byPolicy.values()].map(validRuns);
+      const ignored = valid.map((runs) => runs.length > 0 ? ignoredPods(figure, runs) : Infinity);
+      const scores = valid.map((runs, at) =>
+        ignored[at] > Math.min(...ignored) ? [] : runs.map((run) => sign * of(run)!)
       );
       const means = scores.map((it) => it.length === 0 ? -Infinity : meanOf(it));
       const ranks = means.map((mean) =>
@@ -76,6 +82,9 @@ export function rankingTable(
   const holding = others.filter(({ reversals }) => reversals.length === 0).length;
   return {
     caption: `Ranks of the policies, and Kendall's tau with the ranking on ${first.workload}. ` +
+      (rankings.some(({ ranks }) => ranks.includes(null))
+        ? "A dash: the policy failed, or left more pods without a node than another one. "
+        : "") +
       (seeds < 2
         ? "With one seed, reversals can't be tested."
         : `That ranking holds on ${holding} of ${others.length} other workloads: no pair is significantly reversed ` +

@@ -2,7 +2,7 @@
  * Compares policies with the first one. Runs of one seed have the same workload, so they are
  * compared in pairs, which cancels the variation between seeds.
  */
-import { type Figure, figuresOf, problemOf } from "./figures.ts";
+import { type Figure, figuresOf, ignoredPods, problemOf } from "./figures.ts";
 import type { RunResult } from "../run.ts";
 import { ALPHA, holm, pValueOf } from "./significance.ts";
 import { deviationOf, type Estimate, estimate, meanOf } from "../statistics.ts";
@@ -21,6 +21,8 @@ export interface Difference {
   readonly adjustedPValue: number;
   /** Set if all seeds repeat one pair of values on one workload: that is a single observation. */
   readonly isUntested?: true;
+  /** Set if it favours the policy that left more pods without a node; it is not tested then. */
+  readonly isIncomplete?: true;
   /** "same" unless the corrected p-value is significant. */
   readonly verdict: "better" | "worse" | "same";
 }
@@ -63,8 +65,8 @@ export function compareAll(
     .flatMap(({ figure, differences }) =>
       differences.flatMap((it) => it ? [[figure, it] as const] : [])
     )
-    .filter(([, { estimate, isUntested }]) =>
-      !isUntested && (estimate.low !== 0 || estimate.high !== 0)
+    .filter(([, { estimate, isUntested, isIncomplete }]) =>
+      !isUntested && !isIncomplete && (estimate.low !== 0 || estimate.high !== 0)
     );
   holm(tests.map(([, { pValue }]) => pValue)).forEach((adjustedPValue, at) => {
     const [{ better }, difference] = tests[at];
@@ -90,10 +92,17 @@ function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Compari
       const [first, ...others] = byPolicy.map(([, runs], at) =>
         problems[at] === "" ? runs.map((run) => figure.of(run)!) : null
       );
+      const ignored = byPolicy.map(([, runs]) => ignoredPods(figure, runs));
       return {
         figure,
         estimates: [first, ...others].map((values) => values && estimate(values)),
-        differences: others.map((values) => first && values && differ(first, values, !isSampled)),
+        differences: others.map((values, at) => {
+          if (first === null || values === null) return null;
+          const difference = differ(first, values, !isSampled);
+          const gain = difference.estimate.mean * (figure.better === "higher" ? 1 : -1);
+          const more = ignored[at + 1] - ignored[0];
+          return gain * more > 0 ? { ...difference, isIncomplete: true } : difference;
+        }),
         bound: boundOf(figure, runs),
       };
     }),

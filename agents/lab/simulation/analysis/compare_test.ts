@@ -1,5 +1,6 @@
 /** Tests of comparisons between policies: none for equal ones, and small differences are found. */
 import assert from "node:assert/strict";
+import { rankingsOf } from "../../experiment/ranking.ts";
 import { compare } from "./compare.ts";
 import { FIGURES, problemOf } from "./figures.ts";
 import { formatTable } from "../report/format_table.ts";
@@ -61,6 +62,30 @@ Deno.test("comparing a policy with itself finds no difference; a small real diff
   const twin = compare([...runsOf("a", 1, 0), ...runsOf("b", 1, 0)]);
   assert.equal(comparisonLines(twin)[1].at(-2), "not significant");
   assert(twin.figures.every(({ differences }) => differences[0]!.verdict === "same"));
+});
+
+Deno.test("a policy that leaves pods without a node wins no verdict or rank by waiting times", () => {
+  const waiting = FIGURES.find(({ name }) => name === "waiting_mean_seconds")!;
+  const fair = runsOf("fair", 1, 0);
+  const fastWith = (more: Partial<RunResult>) =>
+    runsOf("fast", 2, 5).map((run) => ({
+      ...run,
+      waitingSeconds: spreadOf([run.seed / 99]),
+      ...more,
+    }));
+  const markOf = (runs: RunResult[]) =>
+    /^waiting.* mean.* (\S+)$/m.exec(formatTable(compare(runs)))![1];
+  const ranksOf = (runs: RunResult[]) => rankingsOf(new Map([["w", runs]]), waiting)[0].ranks;
+  assert.equal(markOf([...fair, ...fastWith({})]), "better");
+  assert.deepEqual(ranksOf([...fair, ...fastWith({})]), [2, 1]);
+  for (const left of [{ unschedulable: 1 }, { rejected: 1 }]) {
+    const runs = [...fair, ...fastWith(left)];
+    assert.deepEqual([markOf(runs), markOf(runs.toReversed())], ["n.c.", "n.c."]);
+    assert.deepEqual(ranksOf(runs), [1, null]);
+    assert.equal(allocated(compare(runs)).verdict, "better");
+    assert.match(formatHtml({ runs, command: "" }), /n\.c\. = not comparable/);
+    assert(comparisonLines(compare(runs)).some((line) => line.at(-2) === "not comparable"));
+  }
 });
 
 Deno.test("ranges follow Student's t-distribution", () => {

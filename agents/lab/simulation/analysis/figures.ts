@@ -15,6 +15,8 @@ export interface Figure {
   readonly better: "higher" | "lower";
   /** True if only workloads with spot pods or gangs have it, so that tables can omit its row. */
   readonly isOptional?: true;
+  /** True if a policy can't improve it by leaving pods without a node. */
+  readonly countsAllPods?: true;
   /** The best value if a run has no `bounds` for it; null = unknown. Default: 0, or 100 % if higher is better. */
   readonly bound?: number | null;
   /** Absent if the metric doesn't apply to a run, such as GPUs without GPU nodes. */
@@ -39,6 +41,7 @@ function ofGangs(of: (jobs: JobResult) => number): Figure["of"] {
 export const FIGURES: readonly Figure[] = [
   {
     name: "gpu_allocated_percent",
+    countsAllPods: true,
     title: "GPU allocated",
     definition: "Requested GPU capacity of the pods on nodes, divided by the capacity of all " +
       "GPUs. Mean over time; with a demand, mean over the arrivals in its last whole " +
@@ -67,6 +70,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "cpu_allocated_percent",
+    countsAllPods: true,
     title: "CPU allocated",
     definition: "CPU requests of the pods on nodes, divided by the allocatable CPUs of all nodes." +
       " Mean over time; with a demand, the final value.",
@@ -76,6 +80,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "memory_allocated_percent",
+    countsAllPods: true,
     title: "memory allocated",
     definition: "The same as CPU allocated, for memory.",
     unit: "%",
@@ -84,6 +89,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "unschedulable_pods",
+    countsAllPods: true,
     title: "unschedulable pods",
     definition: "Pods that are pending when the run ends, including those that a quota holds " +
       "back.",
@@ -289,6 +295,7 @@ export const FIGURES: readonly Figure[] = [
 
 const REJECTED: Figure = {
   name: "rejected_pods",
+  countsAllPods: true,
   title: "rejected pods",
   definition: "Pods that the policy rejected. They count in no completion time.",
   unit: "",
@@ -308,6 +315,8 @@ export function figuresOf(runs: readonly RunResult[]): Figure[] {
       definition: "Defined by the model of the workload.",
       unit: "",
       better,
+      // A model sees the jobs that never started, and sets their price.
+      countsAllPods: true,
       bound: null,
       of: ({ metrics }) => metrics?.[name]?.value,
     })),
@@ -329,6 +338,16 @@ export function problemOf(run: RunResult): string {
     } %: the policy placed pods on nodes without room for them`;
   }
   return "";
+}
+
+/**
+ * @param runs of one policy
+ * @returns the pods that never got a node, if the metric ignores them. With a demand, pods exceed
+ *   the capacity on purpose, and none counts.
+ */
+export function ignoredPods({ countsAllPods }: Figure, runs: readonly RunResult[]): number {
+  if (countsAllPods || runs.every((run) => run.isUntimed && run.isSampled)) return 0;
+  return runs.reduce((sum, { unschedulable, rejected = 0 }) => sum + unschedulable + rejected, 0);
 }
 
 /** @returns the runs of the policies that failed in none of them */

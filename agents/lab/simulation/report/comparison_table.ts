@@ -1,7 +1,7 @@
 /** PURE. Comparisons of policies as tables for papers. */
 import type { ComparedFigure, Comparison } from "../analysis/compare.ts";
 import { formatBound, formatEstimate, isTelling, markOf, nameOf } from "./format_table.ts";
-import { hasUntested, NO_BASELINE, NOT_TESTED, SAME_WORKLOAD } from "./format_table.ts";
+import { NO_BASELINE, SAME_WORKLOAD, withoutVerdicts } from "./format_table.ts";
 import type { Table } from "./tables.ts";
 
 /** One row per metric. */
@@ -52,6 +52,6 @@ export function legendOf(comparisons: readonly Comparison[]): string {
     ...seeds < 2 || comparisons.every(({ isSampled }) => isSampled)
       ? []
       : [`Without a demand, ${SAME_WORKLOAD}.`],
-    ...comparisons.some(hasUntested) ? [`${NOT_TESTED}.`] : [],
+    ...seeds < 2 ? [] : withoutVerdicts(comparisons).map((text) => `${text}.`),
   ].join(" ");
 }

@@ -1,7 +1,7 @@
 /** An experiment as one self-contained page: table, charts, and how to repeat it. */
 import { compare, type Difference } from "../analysis/compare.ts";
 import { formatBound, formatEstimate, isTelling, SAME_WORKLOAD } from "./format_table.ts";
-import { hasUntested, markOf, NOT_TESTED } from "./format_table.ts";
+import { markOf, withoutVerdicts } from "./format_table.ts";
 import { formatMoves } from "../analysis/moved.ts";
 import { drawCharts } from "./charts.ts";
 import { escapeXml } from "./line_chart.ts";
@@ -21,7 +21,7 @@ const MARKS = { better: "▲", worse: "▼", same: "=" } as const;
 
 function formatMark(difference: Difference | null): string {
   if (difference === null) return "";
-  if (difference.isUntested) return ` ${markOf(difference)}`;
+  if (difference.isUntested || difference.isIncomplete) return ` ${markOf(difference)}`;
   const { effect, verdict } = difference;
   const size = effect === null || verdict === "same" ? "" : ` ${Math.abs(effect).toFixed(1)}`;
   return ` <span class="${verdict}">${MARKS[verdict]}${size}</span>`;
@@ -48,7 +48,7 @@ export function formatHtml(
       isSampled ? "" : ` Note: ${SAME_WORKLOAD}.`
     }</p>`
     : "";
-  const notes = [...hasUntested({ figures }) ? [NOT_TESTED] : [], ...assumptions].map((text) =>
+  const notes = [...seeds > 1 ? withoutVerdicts([{ figures }]) : [], ...assumptions].map((text) =>
     `<p>Note: ${escapeXml(text)}.</p>`
   );
   const failures = policies.flatMap((name, at) =>

@@ -49,7 +49,7 @@ export function formatTable(comparison: Comparison, isFull = false): string {
     policies[0]
   }; n.s. = no significant difference over ${seeds} seeds (95 %, with Holm's correction)`;
   const note = comparison.isSampled ? "" : `\n${SAME_WORKLOAD}`;
-  const untested = hasUntested(comparison) ? `\n${NOT_TESTED}` : "";
+  const untested = withoutVerdicts([comparison]).map((text) => `\n${text}`).join("");
   return `${table}\n\n${marks}${hasEffects ? EFFECT : ""}${note}${untested}`;
 }
 
@@ -62,11 +62,19 @@ export const SAME_WORKLOAD =
   "all seeds run the same workload and only decide between equal nodes: " +
   "ranges do not show how results vary with the workload";
 
-export const NOT_TESTED = "n.t. = not tested: every seed gave the same values, which count as " +
+const NOT_TESTED = "n.t. = not tested: every seed gave the same values, which count as " +
   "one run; a policy's function setup receives the seed for its random choices";
 
-export function hasUntested({ figures }: Pick<Comparison, "figures">): boolean {
-  return figures.some(({ differences }) => differences.some((it) => it?.isUntested));
+const NOT_COMPARABLE = "n.c. = not comparable: the policy with the better value left more pods " +
+  "without a node, or rejected them, and the metric ignores those";
+
+/** @returns the legends of the marks for differences without a verdict */
+export function withoutVerdicts(comparisons: readonly Pick<Comparison, "figures">[]): string[] {
+  const all = comparisons.flatMap(({ figures }) => figures.flatMap((it) => it.differences));
+  return [
+    ...all.some((it) => it?.isUntested && !it.isIncomplete) ? [NOT_TESTED] : [],
+    ...all.some((it) => it?.isIncomplete) ? [NOT_COMPARABLE] : [],
+  ];
 }
 
 export const NO_BASELINE = "The first policy failed, so no differences are tested.";
@@ -80,8 +88,8 @@ function formatEffect(difference: Difference): string {
   return markOf(difference) + (effect === null ? "" : ` ${Math.abs(effect).toFixed(1)}`);
 }
 
-export function markOf({ verdict, isUntested }: Difference): string {
-  return isUntested ? "n.t." : MARKS[verdict];
+export function markOf({ verdict, isIncomplete, isUntested }: Difference): string {
+  return isIncomplete ? "n.c." : isUntested ? "n.t." : MARKS[verdict];
 }
 
 /** Aligns the first column to the left, the others to the right. */
