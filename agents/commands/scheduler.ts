@@ -1,5 +1,5 @@
 /** `balsa scheduler`: the scheduler as a process of its own. */
-import { file } from "../../store/base/flags/flag_types.ts";
+import { boolean, file } from "../../store/base/flags/flag_types.ts";
 import { defineCommand } from "./command.ts";
 import { unpaired } from "../flags/unpaired.ts";
 import {
@@ -26,6 +26,11 @@ export const command = defineCommand({
         "scheduler configuration (KubeSchedulerConfiguration file)",
       ],
       ...POLICY_FLAG,
+      "exit-on-policy-error": [
+        boolean,
+        "false",
+        "exit with 1 at the first error of --policy, instead of scheduling without it",
+      ],
     },
     "Leader election": ELECTION_FLAGS,
     "Health and metrics": SERVING_FLAGS,
@@ -33,6 +38,9 @@ export const command = defineCommand({
   check: (flags) => [
     // A configuration file, if any, provides the settings that the flags omit.
     ...(flags.schedulerConfig === null ? electionProblems(flags) : []),
+    ...(flags.exitOnPolicyError && flags.policy === null
+      ? ["--exit-on-policy-error needs --policy"]
+      : []),
     ...unpaired({
       "--tls-cert-file": flags.tlsCertFile,
       "--tls-private-key-file": flags.tlsPrivateKeyFile,
@@ -40,11 +48,12 @@ export const command = defineCommand({
   ],
   async run(flags) {
     const { bringUpScheduler } = await import("../up/processes/scheduler_process.ts");
-    const { kubeconfig, schedulerConfig, policy } = flags;
+    const { kubeconfig, schedulerConfig, policy, exitOnPolicyError } = flags;
     const config = {
       kubeconfig,
       schedulerConfig,
       policy,
+      exitOnPolicyError,
       election: electionOf(flags),
       serving: sectionOf(SERVING_FLAGS, flags),
     };

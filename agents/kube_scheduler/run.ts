@@ -72,6 +72,8 @@ export interface KubeSchedulerOptions {
   readonly extenders?: readonly ExtenderConfig[];
   /** The path of a policy or a built-in name; or a running one, which the scheduler stops. */
   readonly policy?: string | ClusterPolicy | null;
+  /** Called with each error of a policy that is given by its path or name. */
+  readonly onPolicyError?: (problem: string) => void;
   readonly log?: SchedulerLog;
   /** True = it records no Events and no metrics. */
   readonly isSilent?: boolean;
@@ -434,8 +436,11 @@ class Runner implements RunningKubeScheduler {
 export async function runKubeScheduler(
   options: KubeSchedulerOptions,
 ): Promise<RunningKubeScheduler> {
-  const { client, clock, document, policy: given = null, log = () => {} } = options;
-  const policy = typeof given === "string" ? await startPolicy({ path: given, clock, log }) : given;
+  const { client, clock, document, policy: given = null, onPolicyError: onError, log = () => {} } =
+    options;
+  const policy = typeof given === "string"
+    ? await startPolicy({ path: given, clock, log, onError })
+    : given;
   if (policy?.queue && options.extenders?.length) {
     policy.stop();
     throw new StartupError(`--policy ${policy.name}: ${WITH_EXTENDERS}`);

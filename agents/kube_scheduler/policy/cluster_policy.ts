@@ -40,10 +40,17 @@ export const BUILT_IN_POLICIES: readonly string[] = [...BASELINES, ...PLACEMENTS
 const WEIGHT = 1_000_000;
 
 /** @returns undefined if there is none of this name */
-export function builtInPolicy(name: string, log: SchedulerLog): ClusterPolicy | undefined {
+export function builtInPolicy(
+  name: string,
+  log: SchedulerLog,
+  onError?: (problem: string) => void,
+): ClusterPolicy | undefined {
   if (!BUILT_IN_POLICIES.includes(name)) return undefined;
   const queue = BASELINES.find((it) => it.name === name)?.create() ?? null;
-  const policy = fixedPolicy(name, queue, (error) => log(QUEUE_FAILED, { policy: name, error }));
+  const policy = fixedPolicy(name, queue, (error) => {
+    onError?.(error);
+    log(QUEUE_FAILED, { policy: name, error });
+  });
   if (queue !== null || name === "default") return policy;
   const place = (profile: ProfileConfig) => withPlacement(profile, { placement: name });
   policy.configure = (config) => ({ ...config, profiles: (config.profiles ?? [{}]).map(place) });

@@ -32,6 +32,8 @@ export interface PolicyOptions {
   readonly path: string;
   readonly clock: Clock;
   readonly log: SchedulerLog;
+  /** Called with each error of the running policy, before it is logged. */
+  readonly onError?: (problem: string) => void;
   /** Time limit for each call. Default: `NODES_MILLIS` and `QUEUE_MILLIS`. */
   readonly deadlineMillis?: number;
 }
@@ -145,6 +147,7 @@ export class FollowedPolicy implements ClusterPolicy {
   #disable(message: string, problem: string): void {
     if (this.#loaded === null) return;
     this.#loaded.process.stop();
+    this.#options.onError?.(problem);
     this.#loaded = this.queue = null;
     this.problem = problem;
     this.#options.log(message, { policy: this.#options.path, error: problem });
@@ -162,7 +165,8 @@ export class FollowedPolicy implements ClusterPolicy {
     }
     if (problem === this.#lastProblem) return;
     this.#lastProblem = problem;
-    const { path, log } = this.#options;
+    const { path, log, onError } = this.#options;
+    onError?.(problem);
     log("scheduling policy failed; its result was ignored", { policy: path, error: problem });
   }
 
@@ -210,7 +214,8 @@ export class FollowedPolicy implements ClusterPolicy {
 
 /** Errors: rejects with the reason why the file is not a policy. */
 export async function startPolicy(options: PolicyOptions): Promise<ClusterPolicy> {
-  return builtInPolicy(options.path, options.log) ?? await FollowedPolicy.start(options);
+  return builtInPolicy(options.path, options.log, options.onError) ??
+    await FollowedPolicy.start(options);
 }
 
 /**

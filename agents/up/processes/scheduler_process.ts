@@ -29,6 +29,7 @@ export interface SchedulerProcessConfig {
   readonly schedulerConfig: string | null;
   /** Path of a custom policy; null = none. */
   readonly policy: string | null;
+  readonly exitOnPolicyError: boolean;
   /** Settings of flags; the file can add others. */
   readonly election: Partial<LeaderElectionConfig>;
   readonly serving: ServingFlags;
@@ -71,9 +72,16 @@ export async function bringUpScheduler(
         document: loaded.document,
         extenders: loaded.extenders,
         policy: config.policy,
+        onPolicyError: config.exitOnPolicyError ? exitWith : undefined,
         log: (message, fields) => log("warn", message, fields),
       }),
   }, say);
+}
+
+/** Immediately: during an orderly stop, pods would still be bound without the policy. */
+function exitWith(problem: string): never {
+  console.error(`the scheduling policy failed: ${problem}`);
+  Deno.exit(1);
 }
 
 /**

@@ -3,7 +3,10 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { SeededRandom } from "../../../agents/lab/simulation/random.ts";
+import { EventEncoder } from "../../../agents/lab/simulation/recording/format.ts";
+import { toEvents } from "../../../agents/lab/simulation/recording/from_workload.ts";
 import { scaled } from "../../scale.ts";
+import { ownWorkload } from "../../support/own_tables.ts";
 import { balsa } from "../../system/cluster.ts";
 import { withDirectory } from "../../system/store/member_process.ts";
 import { systemTest } from "../../system/tools.ts";
@@ -93,6 +96,95 @@ systemTest(
       rows.push("next,1000,20,70,,0,,,low");
       const metrics = await assertAsSimulated(directory, trace(directory, 1, rows), "default");
       assert.deepEqual([metrics.preemptions, metrics.makespan_seconds], [2, 1160]);
+    }),
+);
+
+systemTest(
+  "benchmark: a pod of a lost node starts over without a preemption, as simulated",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const workload = await ownWorkload(["sn", "a", "b"], [
+        "name,creation_time,deletion_time",
+        "long,0,100",
+        "short,1,21",
+      ]);
+      const nodeChanges = [{ atMillis: 50_000, name: "a", node: null }];
+      const encoder = new EventEncoder();
+      const records = Array.from(
+        toEvents({ ...workload, nodeChanges }),
+        (it) => encoder.encode(it),
+      );
+      const path = join(directory, "recording");
+      Deno.writeFileSync(path, await new Blob(records).bytes());
+      const metrics = await assertAsSimulated(directory, ["--recording", path], "fifo");
+      assert.deepEqual([metrics.preemptions, metrics.makespan_seconds], [0, 150]);
+    }),
+);
+
+systemTest(
+  "benchmark: --load and --quotas change a trace as simulated",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const rows = ["a,2000,0,100,,,red", "b,2000,1000,1110,,,red", "c,1000,2000,2120,,,blue"];
+      const flags = [...trace(directory, 1, rows), "--load", "4", "--estimates", "1..4"];
+      flags.push("--quotas", write(directory, "quotas.csv", "tenant,cpus\nred,2\n"));
+      const metrics = await assertAsSimulated(directory, flags, "fifo");
+      assert(metrics.latency_mean_s > 10, "b waits for the quota");
+    }),
+);
+
+systemTest(
+  "benchmark: nodes with invalid names keep their order, and an unbound pod adds no time",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const flags = trace(directory, 0, ["a,4000,0,100", "b,4000,1,21", "huge,9000,2,12"]);
+      const names = ["node_1", "node-2", "Node3"];
+      write(
+        directory,
+        "n.csv",
+        `sn,cpu_milli,memory_mib,gpu,model\n${names.map((it) => `${it},4000,16384,0,\n`).join("")}`,
+      );
+      const [pods, metrics] = ["pods.csv", "metrics.csv"].map((name) => join(directory, name));
+      await balsa("simulate", ...flags, "--policy", "fifo", "--pods-csv", pods, "--csv", metrics);
+      const { out, runs: [run] } = await benchmark(
+        directory,
+        ...flags,
+        "--time",
+        "virtual",
+        "--scheduler",
+        "fifo",
+      );
+      const nodesIn = (path: string) => readRows(path).flatMap(({ node }) => node || []);
+      assert.deepEqual(nodesIn(join(out, "tables/pods.csv")), nodesIn(pods));
+      assert.deepEqual(
+        [run.metrics.cpu_allocated_percent, readRows(metrics)[0].cpu_allocated_percent].map((it) =>
+          Math.round(Number(it))
+        ),
+        [40, 40],
+      );
+    }),
+);
+
+systemTest(
+  "benchmark: a policy that throws, and a scheduler that deletes pending pods, fail their runs",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const schedulers = [
+        write(directory, "throws.ts", 'export default { schedule() { throw new Error("bug"); } };'),
+        faulty(directory, "drops", "drop=1"),
+      ];
+      const { code, runs: [throws, drops] } = await benchmark(
+        directory,
+        ...trace(directory, 1, ["a,1000,0,10"]),
+        ...["--time", "virtual", "--scheduler", schedulers.join()],
+      );
+      assert.match(throws.failure!, /the scheduling policy failed: .*bug/);
+      assert.match(drops.failure!, /deleted pod a or its gang 100 times/);
+      assert.equal(code, 1);
     }),
 );
 

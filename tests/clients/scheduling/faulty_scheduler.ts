@@ -2,6 +2,7 @@
  * A first-fit scheduler that knows no gangs and sends one binding at a time. Arguments add faults:
  * `millis=N` takes that long for each pod, `blind=1` ignores the nodes' capacity, `small=N` leaves
  * pods with more CPUs pending, and `block=N` fills one node after the other with that many pods.
+ * `drop=1` deletes all pods but the first instead of binding them.
  * With `groups=N` it behaves like Volcano: each pod owns a Group, which is updated N ms after the
  * binding, and reserves room until it is deleted.
  */
@@ -16,7 +17,7 @@ import { sleep, systemClock } from "../../../agents/machine/clock.ts";
 const GROUPS = placeholderOf(
   { group: "example.com", version: "v1", kind: "Group", plural: "groups", scope: "Namespaced" },
 );
-const { millis = 0, blind = 0, groups = 0, small = Infinity, block = Infinity } = Object
+const { millis = 0, blind = 0, drop = 0, groups = 0, small = Infinity, block = Infinity } = Object
   .fromEntries(
     Deno.args.map((it) => it.split("=")).map(([name, value]) => [name, Number(value)]),
   );
@@ -65,6 +66,10 @@ for await (const batch of await client.watch(pods)) {
     if (nodeName === undefined) continue;
     places.set(uid, nodeName);
     const { namespace = "", name = "" } = pod.metadata;
+    if (drop === 1 && places.size > 1) {
+      await client.delete(pods, { namespace, name });
+      continue;
+    }
     if (groups > 0) await createGroup(pod);
     const bound = client.bindMany([{ namespace, name, uid, nodeName }]);
     await Promise.all([bound, millis > 0 && sleep(systemClock, millis)]);

@@ -125,6 +125,24 @@ export class Meters {
           "creates pods of its own, set gang.placeholderAnnotation in its profile",
       );
     }
+    const { placement, violations } = audit({
+      events: this.#withEnds(events),
+      deviceResources: usesDevices(plan.workload.testCase)
+        ? await deviceResourcesOf(client)
+        : undefined,
+      namespaces: new Map(items.map(({ metadata }) => [metadata.name!, metadata.labels ?? {}])),
+      fromMicros,
+      toMicros: plan.time === "virtual" ? this.#lastEventMicros() : lastMicros,
+      isTimed: plan.time === "virtual" || plan.workload.testCase.operations
+        .some((it) => it.opcode === "replay" && lengthMillisOf(it.trace) > 0),
+      isPlaceholder: driven.isIgnored,
+      // A synchronous store hides concurrent requests, but no virtual time passes between them.
+      reorderMicros: plan.time === "virtual"
+        ? 0
+        : requests?.hasConcurrentBindings === false
+        ? null
+        : REORDER_MICROS,
+    });
     return {
       wallMicros,
       pods,
@@ -132,26 +150,20 @@ export class Meters {
       ...plan.time === "virtual" && { jobs: replayed?.jobs },
       requests: requests?.read(wallMicros) ?? null,
       usage: this.#readUsage(),
-      ...audit({
-        events: this.#withEnds(events),
-        deviceResources: usesDevices(plan.workload.testCase)
-          ? await deviceResourcesOf(client)
-          : undefined,
-        namespaces: new Map(items.map(({ metadata }) => [metadata.name!, metadata.labels ?? {}])),
-        fromMicros,
-        toMicros: plan.time === "virtual" ? this.#spans.at(-1)!.toMicros : lastMicros,
-        isTimed: plan.time === "virtual" || plan.workload.testCase.operations
-          .some((it) => it.opcode === "replay" && lengthMillisOf(it.trace) > 0),
-        isPlaceholder: driven.isIgnored,
-        // A synchronous store hides concurrent requests, but no virtual time passes between them.
-        reorderMicros: plan.time === "virtual"
-          ? 0
-          : requests?.hasConcurrentBindings === false
-          ? null
-          : REORDER_MICROS,
-      }),
+      placement: { ...placement, preemptions: replayed?.preemptions ?? placement.preemptions },
+      violations,
       notes: this.#notes,
     };
+  }
+
+  /** As in a simulation, means don't include the wait for pods that were never bound. */
+  #lastEventMicros(): number {
+    const { history: { events }, plan: { workload: { testCase } } } = this.#deps;
+    const { fromMicros, toMicros } = this.#spans.at(-1)!;
+    const arrivals = testCase.operations
+      .map((it) => it.opcode === "replay" ? fromMicros + 1000 * lengthMillisOf(it.trace) : 0);
+    const last = events.findLast(({ atMicros }) => atMicros <= toMicros);
+    return Math.max(last?.atMicros ?? 0, ...arrivals);
   }
 
   /** A pod that a steady state deletes was not preempted. */

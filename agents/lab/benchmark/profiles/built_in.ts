@@ -46,7 +46,7 @@ export const BALSA: ProfileDraft = {
 export function policyProfile(name: string, path: string, isQueue: boolean): ProfileDraft {
   const flag = `--policy=${path.replaceAll("${", () => "$${")}`;
   const withPolicy = (program: ProfileDraft["programs"][number]) => (
-    { ...program, args: [...program.args!, flag] }
+    { ...program, args: [...program.args!, flag, "--exit-on-policy-error"] }
   );
   const virtual = balsaInVirtualTime();
   // The host of a queue policy takes a gang for complete one second after its last pod.

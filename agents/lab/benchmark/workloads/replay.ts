@@ -9,6 +9,7 @@ import type { Client } from "../../../client/client.ts";
 import type { Change } from "../../../client/informer.ts";
 import type { InformerSet } from "../../../client/informer_set.ts";
 import type { Cancel, Clock } from "../../../machine/clock.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
 import { Admission } from "../../simulation/engine/admission.ts";
 import { Dependencies } from "../../simulation/engine/dependencies.ts";
 import type { NodeChange, Workload as Trace } from "../../simulation/workload.ts";
@@ -16,7 +17,7 @@ import type { Addressing } from "../profiles/addressing.ts";
 import { ignore, inParallel, type ObjectWriter } from "./object_writer.ts";
 import type { Progress } from "./progress.ts";
 import { type ReplayResult, ReplayTimes } from "./replay_times.ts";
-import { namespaceOf, nodeTemplateOf, objectName, TracePods } from "./trace_objects.ts";
+import { namespaceOf, nodeNamesOf, nodeTemplateOf, TracePods } from "./trace_objects.ts";
 import type { Replay, Template } from "./workload.ts";
 
 export interface ReplayDeps {
@@ -37,6 +38,8 @@ export interface ReplayDeps {
 interface Attempt {
   readonly members: Member[];
   unbound: number;
+  /** Attempts directly before this one that were stopped before all their pods were bound. */
+  readonly falseStarts: number;
 }
 
 interface Member {
@@ -49,6 +52,8 @@ interface Member {
 }
 
 const MERGE = "application/merge-patch+json";
+/** Without a limit, a scheduler that deletes pending pods would never let virtual time advance. */
+const MAX_FALSE_STARTS = 100;
 
 export function namespacesOf({ pods }: Trace): string[] {
   return [...new Set(pods.map(namespaceOf))];
@@ -60,10 +65,11 @@ export function lengthMillisOf({ pods }: Trace): number {
 }
 
 export function createTraceNodes(trace: Trace, writer: ObjectWriter, clock: Clock): Promise<void> {
-  return inParallel(
-    trace.nodes.length,
-    (i) => writer.create(nodeTemplateOf(trace.nodes[i], clock.nowMillis())),
-  );
+  const names = nodeNamesOf(trace);
+  return inParallel(trace.nodes.length, (i) => {
+    const node = trace.nodes[i];
+    return writer.create(nodeTemplateOf(node, names.get(node.name)!, clock.nowMillis()));
+  });
 }
 
 export class TraceReplay {
@@ -73,6 +79,7 @@ export class TraceReplay {
   readonly #dependencies: Dependencies | null;
   readonly #templates: TracePods;
   readonly #times: ReplayTimes;
+  readonly #nodeNames: ReadonlyMap<string, string>;
   /** Pods that are pending or running, by name. */
   readonly #members = new Map<string, Member>();
   /** Timers of the running pods that end. */
@@ -100,7 +107,8 @@ export class TraceReplay {
     this.#dependencies = Dependencies.of(replay.trace.pods);
     this.#templates = new TracePods(replay);
     const { clock, nowMicros = () => 1000 * clock.nowMillis() } = deps;
-    this.#times = new ReplayTimes(replay, nowMicros);
+    this.#nodeNames = nodeNamesOf(replay.trace);
+    this.#times = new ReplayTimes(replay, this.#nodeNames, nowMicros);
     this.#created = new Uint32Array(replay.trace.pods.length);
   }
 
@@ -172,12 +180,12 @@ export class TraceReplay {
   }
 
   /** The objects of gangs are created first, so that no pod overtakes an earlier one. */
-  async #submit(jobs: readonly (readonly number[])[]): Promise<void> {
+  async #submit(jobs: readonly (readonly number[])[], falseStarts = 0): Promise<void> {
     const { addressing, writer } = this.#deps;
     const created: { member: Member; template: () => Template }[] = [];
     for (const job of jobs) {
       const gang = this.#templates.gangOf(job);
-      const attempt: Attempt = { members: [], unbound: job.length };
+      const attempt: Attempt = { members: [], unbound: job.length, falseStarts };
       const namespace = namespaceOf(this.#replay.trace.pods[job[0]]);
       if (gang !== undefined && !this.#gangs.has(gang.name)) {
         this.#gangs.add(gang.name);
@@ -209,7 +217,7 @@ export class TraceReplay {
       const member = this.#members.get(metadata.name!);
       if (member === undefined || member.place.namespace !== metadata.namespace) continue;
       if (type === "delete" || metadata.deletionTimestamp || status?.phase === "Failed") {
-        this.#background(this.#startOver(member.attempt));
+        this.#background(this.#startOver(member.attempt, true));
       } else if (spec.nodeName && member.node === "") {
         member.node = spec.nodeName;
         if (--member.attempt.unbound === 0) member.attempt.members.forEach((it) => this.#start(it));
@@ -242,9 +250,16 @@ export class TraceReplay {
   }
 
   /** Replaces the pods of a job that have not ended, as its controller would. */
-  async #startOver({ members, unbound }: Attempt): Promise<void> {
+  async #startOver({ members, unbound, falseStarts }: Attempt, isEviction: boolean): Promise<void> {
     const left = members.filter((member) => this.#forget(member));
     if (left.length === 0) return;
+    if (isEviction) this.#times.preemptions += left.filter(({ node }) => node !== "").length;
+    if (unbound > 0 && falseStarts >= MAX_FALSE_STARTS) {
+      const { name } = this.#replay.trace.pods[left[0].at];
+      throw new StartupError(
+        `the scheduler deleted pod ${name} or its gang ${falseStarts} times before it started`,
+      );
+    }
     if (unbound === 0) {
       this.#started -= left.length;
       for (const { at } of left) this.#times.stop(at);
@@ -254,7 +269,7 @@ export class TraceReplay {
       (i) =>
         this.#deps.client.delete(pods, left[i].place, { gracePeriodSeconds: 0 }).catch(ignore(404)),
     );
-    await this.#submit([left.map(({ at }) => at)]);
+    await this.#submit([left.map(({ at }) => at)], unbound > 0 ? falseStarts + 1 : 0);
   }
 
   /** @returns false if the pod had ended or was stopped before */
@@ -266,14 +281,14 @@ export class TraceReplay {
 
   async #changeNode(change: NodeChange): Promise<void> {
     const { client, clock, writer } = this.#deps;
-    const name = objectName(change.name);
+    const name = this.#nodeNames.get(change.name)!;
     if (change.node === null) {
       await writer.delete({ apiVersion: "v1", kind: "Node", metadata: { name } });
       const lost = [...this.#members.values()].filter(({ node }) => node === name);
-      for (const { attempt } of lost) await this.#startOver(attempt);
+      for (const { attempt } of lost) await this.#startOver(attempt, false);
       return;
     }
-    const node = nodeTemplateOf(change.node, clock.nowMillis());
+    const node = nodeTemplateOf(change.node, name, clock.nowMillis());
     try {
       await writer.create(node);
     } catch (error) {

@@ -8,6 +8,8 @@ import type { Replay } from "./workload.ts";
 export interface ReplayResult {
   /** Those that are running or have ended; times count from the first arrival. */
   readonly pods: readonly PodTimes[];
+  /** Bound pods that were deleted, except for the loss of a node. */
+  readonly preemptions: number;
   /** Values of `JOB_FIGURES` by name, in the time of the trace. */
   readonly jobs: Readonly<Record<string, number>>;
 }
@@ -23,14 +25,18 @@ export const JOB_FIGURES = FIGURES.filter(({ name }) => NAMES.has(name));
 
 /** Pods are identified by their index in the trace. */
 export class ReplayTimes {
+  preemptions = 0;
   readonly #replay: Replay;
+  /** Names in the trace, by those of the Node objects. */
+  readonly #traced: ReadonlyMap<string, string>;
   readonly #nowMicros: () => number;
   readonly #recorder: Recorder;
   /** Of the pods that are running or have ended. */
   readonly #nodes = new Map<number, string>();
   #originMicros = 0;
 
-  constructor(replay: Replay, nowMicros: () => number) {
+  constructor(replay: Replay, nodeNames: ReadonlyMap<string, string>, nowMicros: () => number) {
+    this.#traced = new Map(Array.from(nodeNames, ([traced, name]) => [name, traced]));
     this.#replay = replay;
     this.#nowMicros = nowMicros;
     this.#recorder = new Recorder({ ...replay.trace, isUntimed: false });
@@ -46,7 +52,7 @@ export class ReplayTimes {
   }
 
   start(at: number, node: string): void {
-    this.#nodes.set(at, node);
+    this.#nodes.set(at, this.#traced.get(node) ?? node);
     this.#recorder.start(at, this.#traceMillis(), node);
   }
 
@@ -72,6 +78,7 @@ export class ReplayTimes {
         ...{ createdMicros: since(arrivalMillis[at]), boundMicros: since(startMillis[at]) },
         ...!Number.isNaN(endMillis[at]) && { endedMicros: since(endMillis[at]) },
       })).sort((a, b) => a.boundMicros - b.boundMicros),
+      preemptions: this.preemptions,
       jobs: Object.fromEntries(JOB_FIGURES.flatMap(({ name, of }) => {
         const value = of(run);
         return value === undefined ? [] : [[name, value]];

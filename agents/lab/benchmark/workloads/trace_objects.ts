@@ -7,6 +7,7 @@ import {
   type Labels,
   type NodeRow,
   type PodSpecRow,
+  sortByName,
 } from "../../../../scheduler/mod.ts";
 import { ESTIMATE } from "../../../kube_scheduler/policy/job_attributes.ts";
 import { nodeObject } from "../../cluster/node_objects.ts";
@@ -31,6 +32,21 @@ export function objectName(name: string): string {
   return `${readable}x${high.toString(36)}-${low.toString(36)}`;
 }
 
+/**
+ * Policies break ties by the names of nodes. So if one is invalid, all get a number that keeps
+ * their order.
+ * @returns the names of the Node objects, by the names in the trace
+ */
+export function nodeNamesOf({ nodes, nodeChanges = [] }: Trace): ReadonlyMap<string, string> {
+  const names = [...new Set([...nodes, ...nodeChanges].map(({ name }) => name))];
+  if (names.every((name) => objectName(name) === name)) {
+    return new Map(names.map((name) => [name, name]));
+  }
+  const digits = String(names.length).length;
+  const numbered = (at: number) => `node-${String(at).padStart(digits, "0")}`;
+  return new Map(sortByName(names, (name) => name).map((name, at) => [name, numbered(at)]));
+}
+
 function labelValue(text: string): string {
   return /^[a-z0-9]([\w.-]{0,61}[a-z0-9])?$/i.test(text) ? text : objectName(text);
 }
@@ -42,8 +58,11 @@ function validLabels(labels: Labels): Labels {
   );
 }
 
-export function nodeTemplateOf({ gpus, ...row }: NodeRow, nowMillis: number): Template {
-  const name = objectName(row.name);
+export function nodeTemplateOf(
+  { gpus, ...row }: NodeRow,
+  name: string,
+  nowMillis: number,
+): Template {
   const scalars = [...row.allocatable.scalars, ...gpus ? [{ name: GPU, amount: gpus.count }] : []];
   const labels = validLabels({ ...row.labels, ...gpus?.model ? { [MODEL]: gpus.model } : {} });
   const allocatable = { ...row.allocatable, scalars };
@@ -109,7 +128,8 @@ function podTemplateOf(row: PodSpecRow): Template {
 }
 
 /** The ways in which the objects differ from the trace. */
-export function assumptionsOf({ pods }: Trace): string[] {
+export function assumptionsOf(trace: Trace): string[] {
+  const { pods, quotas } = trace;
   const counted = (text: string, count: number) => count === 0 ? [] : [`${count} pods ${text}`];
   const having = (test: (spec: PodSpecRow) => boolean) =>
     pods.filter(({ spec }) => test(spec)).length;
@@ -129,5 +149,15 @@ export function assumptionsOf({ pods }: Trace): string[] {
       "are of elastic jobs, which run only with all their pods",
       pods.filter(({ minPods }) => minPods !== undefined).length,
     ),
+    ...[...nodeNamesOf(trace)].some(([name, own]) => name !== own)
+      ? ["names of nodes are not valid in Kubernetes, so the scheduler sees numbers in their order"]
+      : [],
+    ...quotas !== undefined || pods.some(({ after }) => after?.length)
+      ? [
+        "a job that waits for a dependency or a quota is created after the end that releases it, " +
+        "so a scheduler can give that room to another job first; balsa simulate shows a policy " +
+        "both at once",
+      ]
+      : [],
   ];
 }
