@@ -12,7 +12,7 @@ export function parseConfigText(
   text: string,
   { isOptional = false, keepsText = false }: {
     readonly isOptional?: boolean;
-    readonly keepsText?: boolean;
+    readonly keepsText?: boolean | RegExp;
   } = {},
 ): unknown {
   const { value, duplicates: [duplicate] } = parseYaml(text, { keepsText });

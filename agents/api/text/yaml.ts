@@ -39,12 +39,13 @@ const MAX_REPEATED = 400_000;
 
 /**
  * Parses a text with one document.
- * @param options.keepsText true if scalars without a tag, such as `on` and `1.10`, stay strings
+ * @param options.keepsText true if scalars without a tag, such as `on` and `1.10`, stay strings,
+ *   or a pattern of those that do, also as keys
  * Errors: throws SyntaxError, whose message contains the line but no values.
  */
 export function parseYaml(
   text: string,
-  { keepsText = false }: { readonly keepsText?: boolean } = {},
+  { keepsText = false }: { readonly keepsText?: boolean | RegExp } = {},
 ): ParsedYaml {
   if (bracketDepth(text) > MAX_DEPTH) throw new SyntaxError("yaml: exceeded max depth");
   const lines = new LineCounter();
@@ -127,7 +128,12 @@ class Reader {
   readonly #duplicates: string[] = [];
   #repeated = 0;
 
-  constructor(root: unknown, lines: LineCounter, text: string, readonly keepsText: boolean) {
+  constructor(
+    root: unknown,
+    lines: LineCounter,
+    text: string,
+    readonly keepsText: boolean | RegExp,
+  ) {
     this.#root = root;
     this.#lines = lines;
     this.#openEnd = text.endsWith("\n") ? -1 : text.length;
@@ -206,6 +212,7 @@ class Reader {
     if (isAlias(key)) return this.#follow(key, (target) => this.#nameOf(target, map));
     if (!isScalar(key)) return this.#fail("a list or a map can't be a key", key ?? map);
     const text = key.value as string;
+    if (this.keepsText instanceof RegExp && this.keepsText.test(text)) return text;
     const name = isPlain(key)
       ? resolvePlainKey(text)
       : String(this.#scalarOf(key as Scalar<string>));
@@ -220,7 +227,8 @@ class Reader {
     const text = hasOpenEnd ? node.value.replace(/\n$/, "") : node.value;
     if (tag === undefined && !isPlain(node)) return text;
     const value = tag === undefined ? resolvePlain(text) : taggedValue(tag, text);
-    if (this.keepsText && tag === undefined && value !== null) return text;
+    const isKept = this.keepsText instanceof RegExp ? this.keepsText.test(text) : this.keepsText;
+    if (isKept && tag === undefined && value !== null) return text;
     if (value === undefined) {
       return this.#fail(`the value is not of type ${tag!.replace(LONG_TAG, "!!")}`, node);
     }

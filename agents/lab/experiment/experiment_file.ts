@@ -18,6 +18,9 @@ import { changeWorkload, MAX_LOAD } from "../simulation/workloads/workload_chang
 import { FRAGMENTATION_PAPER, fragmentationExperiment } from "./fragmentation_paper.ts";
 import { describeSkipped } from "../simulation/describe_skipped.ts";
 
+/** Booleans in the YAML of Kubernetes, but likely names and values of parameters. */
+const WORDS = /^(y|n|yes|no|on|off)$/i;
+
 const text = z.string().min(1);
 const paths = z.union([text.transform((path) => [path]), z.array(text).min(1)]);
 
@@ -63,7 +66,7 @@ const WORKLOAD = z.strictObject({
   checkpointCost: textOf(parseMillis).optional(),
   restartCost: textOf(parseMillis).optional(),
   migrationCost: textOf(parseMillis).optional(),
-  heldOut: z.boolean().optional(),
+  heldOut: z.union([z.boolean(), z.stringbool()]).optional(),
 }).refine((it) => {
   const sources = [it.trace, it.pods, it.manifests].filter(Boolean);
   return sources.length === 1 && (!it.pods || it.nodes);
@@ -140,9 +143,10 @@ export async function readExperiment(name: string, data: string | null): Promise
       `${name} needs its data: set --data to a clone of hkust-adsl/kubernetes-scheduler-simulator`,
     );
   }
-  const value = isBuiltIn
-    ? fragmentationExperiment()
-    : await named(name, async () => parseConfigText(await readTextFile(name)));
+  const value = isBuiltIn ? fragmentationExperiment() : await named(
+    name,
+    async () => parseConfigText(await readTextFile(name), { keepsText: WORDS }),
+  );
   return mapPaths(
     checkExperiment(name, value),
     (path) => resolve(data ?? dirname(name), path),

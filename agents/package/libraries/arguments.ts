@@ -60,12 +60,16 @@ export function object(required: Members = {}, optionals: Members = {}): Check {
   };
 }
 
-/** The types of an example; its nulls and the items of its arrays stand for anything. */
-export function like(example: unknown): Check {
+/**
+ * The types of an example; its nulls and the items of its empty arrays stand for anything.
+ * @param overrides checks of members of an object, instead of their examples
+ */
+export function like(example: unknown, overrides: Members = {}): Check {
   if (example === null) return () => {};
-  if (Array.isArray(example)) return array;
+  if (Array.isArray(example)) return example.length === 0 ? array : listOf(like(example[0]));
   if (typeof example === "object") {
-    return object(Object.fromEntries(Object.entries(example).map(([key, it]) => [key, like(it)])));
+    const members = Object.entries(example).map(([key, it]) => [key, like(it)]);
+    return object({ ...Object.fromEntries(members), ...overrides });
   }
   return typeof example === "number" ? number : typeof example === "string" ? string : boolean;
 }

@@ -63,6 +63,15 @@ Deno.test("the scheduler rejects incomplete rows, and scores a spec by its reque
     [() => scheduler.setNode(EMPTY_NODE, wrong(undefined)), "setNode: nowMs"],
     [() => scheduler.templates.intern(wrong({ requests: {} })), "intern: spec.namespace"],
     [() => scheduler.setPending(wrong({ ...EMPTY_POD, uid: 1 }), "", 0), "setPending: pod.uid"],
+    [() => new Scheduler({ profiles: [{ ties: wrong(5) }] }), "Scheduler: config.profiles[0].ties"],
+    [
+      () => scheduler.setNode({ ...EMPTY_NODE, taints: wrong(["x"]) }, 0),
+      "setNode: node.taints[0]",
+    ],
+    [
+      () => scheduler.templates.intern({ ...EMPTY_SPEC, nodeSelector: wrong("x=y") }),
+      "intern: spec.nodeSelector",
+    ],
     [() => scheduler.plan(0, NaN), "plan: limit must be a number, but is NaN"],
   ]);
   const spec = { ...EMPTY_SPEC, requests: { ...EMPTY_SPEC.requests, cpuMilli: 10_000 } };

@@ -1,13 +1,35 @@
 /** The scheduler as a library, with checked arguments: `@balsa/balsa/scheduler`. */
 import "./newer_builtins.ts";
 import * as core from "../../../scheduler/mod.ts";
-import { checkArguments, like, listOf, nullable, number, object, optional } from "./arguments.ts";
-import { string, withChecks } from "./arguments.ts";
+import {
+  boolean,
+  checkArguments,
+  like,
+  listOf,
+  nullable,
+  number,
+  object,
+  optional,
+} from "./arguments.ts";
+import { oneOf, string, withChecks } from "./arguments.ts";
 
 export * from "../../../scheduler/mod.ts";
 
 const { DEFAULT_CPU_MILLI, DEFAULT_MEMORY_BYTES } = core;
-const SPEC = like(core.EMPTY_SPEC);
+const TAINT = { key: "", value: "", effect: "" };
+const SPEC = like({ ...core.EMPTY_SPEC, tolerations: [{ ...TAINT, operator: "" }] }, {
+  nodeSelector: nullable(object()),
+  requiredNodeTerms: nullable(listOf(object())),
+});
+const NODE = like({ ...core.EMPTY_NODE, taints: [TAINT] });
+const PROFILE = object({}, {
+  schedulerName: string,
+  filters: listOf(string),
+  scores: listOf(object({ name: string, weight: number })),
+  preemption: boolean,
+  args: object(),
+  ties: oneOf("random", "first"),
+});
 const POD = like({ ...core.EMPTY_POD, uid: "", name: "", template: { id: 0, spec: {} } });
 
 /**
@@ -35,13 +57,13 @@ export class TemplateTable extends core.TemplateTable {
 export class Scheduler extends core.Scheduler {
   /** Errors: throws TypeError, and on a profile that `buildProfile` rejects. */
   constructor(config?: core.SchedulerConfig) {
-    const CONFIG = optional(object({}, { seed: number, profiles: listOf(object()) }));
+    const CONFIG = optional(object({}, { seed: number, profiles: listOf(PROFILE) }));
     checkArguments("Scheduler", { config: CONFIG }, [config]);
     super(config);
     const intern = this.templates.intern.bind(this.templates);
     this.templates.intern = (spec) => intern(completed(spec));
     withChecks<core.Scheduler>(this, {
-      setNode: { node: like(core.EMPTY_NODE), nowMs: number },
+      setNode: { node: NODE, nowMs: number },
       removeNode: { name: string, nowMs: number },
       setNamespace: { name: string, labels: nullable(object()) },
       setBudget: { key: string, budget: nullable(object()) },

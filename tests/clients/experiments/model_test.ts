@@ -182,3 +182,10 @@ Deno.test("an episode applies the model, whose messages stay out of the response
   const responses = output.trim().split("\n").map((line) => JSON.parse(line));
   assert.equal(responses.at(-1).metrics.makespan_seconds, 500 + 400 / 8);
 });
+
+systemTest("a misspelled member of a model in Python is an error", ["python"], async () => {
+  const model = ownFile("model.py", 'metrics = {"x": lambda run: 1}\nmaximise = ["x"]\n');
+  const { code, stderr } = await balsa("simulate", ...WORKLOAD, "--model", model);
+  assert.match(stderr, /defines maximise; did you mean maximize/);
+  assert.equal(code, 1);
+});

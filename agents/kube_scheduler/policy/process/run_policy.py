@@ -1,5 +1,6 @@
 """The process of a policy or a model in Python: loads its module, then serves requests one at a time."""
 import ast
+import difflib
 import faulthandler
 import os
 import select
@@ -194,6 +195,11 @@ class Runner:
     def load_model(self, message):
         members, _ = self.execute(message["path"], message["text"], "model", ("speed",))
         self.functions = {it: members[it] for it in MODEL_MEMBERS if it in members}
+        others = {it.lower(): it for it in members if it not in MODEL_MEMBERS and it[0] != "_"}
+        for name in MODEL_MEMBERS:
+            close = [] if name in members else difflib.get_close_matches(name, others, 1, 0.85)
+            if close:
+                raise InvalidPolicy("it defines %s; did you mean %s?" % (others[close[0]], name))
         return self.described(self.functions)
 
     def described(self, value):

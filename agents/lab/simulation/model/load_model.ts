@@ -49,7 +49,11 @@ export async function loadModel({ path }: Pick<ModelSource, "path">): Promise<Lo
 async function importModule(path: string): Promise<{ members: unknown; calls: ModelCalls }> {
   if (!/\.(ts|js|mjs)$/i.test(path)) throw new Error("it is not a file of TypeScript or Python");
   const url = pathToFileURL(resolve(path)).href;
-  const { default: model } = await importAfresh<{ readonly default: WorkloadModel }>(url);
+  const { default: model, ...named } = await importAfresh<{ readonly default: WorkloadModel }>(url);
+  const stray = MEMBERS.find((name) => name in named && !(name in Object(model)));
+  if (stray !== undefined) {
+    throw new Error(`it exports ${stray} by name; add it to the default export`);
+  }
   const located = <T>(call: () => T): T => {
     try {
       return call();

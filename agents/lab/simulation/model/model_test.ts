@@ -130,6 +130,11 @@ Deno.test("a mistake in a model is reported with its file", async () => {
       ["bootMillis: '1m'", /boot time must be a number/],
     ] as const
   ) await assert.rejects(findModel(moduleOf(members)), message);
+  const named = ownFile(
+    "named.js",
+    "export const speed = () => 2; export default { metrics: {} };",
+  );
+  await assert.rejects(findModel(named), /exports speed by name/);
   const workload = await ownWorkload(["sn", "a"], [TIMES, "p,0,1"]);
   for (
     const [members, message] of [

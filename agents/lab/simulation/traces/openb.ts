@@ -57,7 +57,13 @@ export const openb: TraceFormat = {
     });
     await eachCheckedRow(input, OPENB_PODS, (row, labels) => {
       const pod = podOf(row, labels);
-      builder.addPod(pod);
+      if (pod.durationMillis !== null && pod.durationMillis < 0) {
+        builder.notes.add("pods that are deleted before they start have a duration of 0");
+      }
+      builder.addPod({
+        ...pod,
+        durationMillis: pod.durationMillis && Math.max(0, pod.durationMillis),
+      });
       if (pod.priority !== undefined) builder.preempt();
     });
   },
@@ -122,6 +128,6 @@ function podOf(row: Row, jobLabels: Labels | undefined): TracedPod {
     priority: row.optionalWhole("priority") ?? undefined,
     isSpot: isSpot(row.text("spot")),
     arrivalMillis: arrivalSeconds * 1000,
-    durationMillis: endSeconds === null ? null : Math.max(0, endSeconds - startSeconds) * 1000,
+    durationMillis: endSeconds === null ? null : (endSeconds - startSeconds) * 1000,
   };
 }

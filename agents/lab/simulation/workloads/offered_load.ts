@@ -202,7 +202,9 @@ export function emptyClusterWarning(
   runs: readonly RunResult[],
   remedy: string,
 ): string {
-  const hasQueue = runs.some((it) => it.jobs === undefined || it.waitingSeconds.p99 > 0);
+  const hasQueue = runs.some((it) =>
+    it.jobs === undefined || it.unschedulable > 0 || it.waitingSeconds.p99 > 0
+  );
   const [highest] = hasQueue ? [] : loadsOf(workload, copies);
   if (highest === undefined || total(highest) >= LOW_LOAD) return "";
   return `the cluster is almost empty: the load is ${format(total(highest))} ` +
