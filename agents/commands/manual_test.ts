@@ -1,4 +1,7 @@
-/** Tests of the manual, which lists every flag of every command; `UPDATE=1` rewrites its lists. */
+/**
+ * Tests of the help: README.md lists every command and alias, `--help` describes every flag, and
+ * a golden file pins the flags' values and defaults. `UPDATE=1` rewrites both files.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import {
@@ -9,99 +12,58 @@ import {
   usageOf,
 } from "../../store/base/flags/flag_table.ts";
 import { SERVER_SECTIONS } from "../../store/server_flags.ts";
+import { formatHelp } from "./command.ts";
 import { ALIASES, COMMANDS } from "./list.ts";
 
-const PATH = join(import.meta.dirname!, "README.md");
-const LISTS = /(?<=<!-- flags -->\n)[\s\S]*(?=<!-- \/flags -->)/;
+const PAGE = join(import.meta.dirname!, "README.md");
+const GOLDEN = join(import.meta.dirname!, "../../tests/golden/flags.txt");
+const LISTS = /(?<=<!-- commands -->\n)[\s\S]*(?=<!-- \/commands -->)/;
 
-interface Page {
-  readonly title: string;
-  readonly summary: string;
-  readonly groups: readonly Group[];
-}
+const flagsIn = (sections: FlagSections): Flag[] => Object.values(sections).flatMap(flagsOf);
 
-interface Group {
-  readonly heading: string;
-  readonly flags: readonly Flag[];
-}
+const commands = await Promise.all(
+  Object.entries(COMMANDS).map(async ([name, { summary, load }]) => {
+    const { command } = await load();
+    return { name, summary, command, flags: flagsIn(command.sections) };
+  }),
+);
 
-/** A single flag is repeated, because a link would be as long. */
-const MIN_SHARED_FLAGS = 2;
-
-async function formatManual(): Promise<string> {
-  const pages: Page[] = [];
-  for (const [name, { summary, load }] of Object.entries(COMMANDS)) {
-    const { operands, sections } = (await load()).command;
-    const title = ["balsa", name, ...operands].join(" ");
-    pages.push({ title, summary, groups: groupsOf(sections) });
-  }
-  const summary =
-    "Start one member of the store, with etcd's flags; each is also a variable, ETCD\\_…";
-  pages.push({ title: "deno task store", summary, groups: groupsOf(SERVER_SECTIONS) });
-  const texts = pages.map((page, at) => formatPage(page, pages.slice(0, at)));
-  return `${texts.join("")}${formatAliases(pages)}\n`;
-}
-
-function groupsOf(sections: FlagSections): Group[] {
-  return Object.entries(sections).map(([heading, table]) => ({ heading, flags: flagsOf(table) }));
-}
-
-/** A group refers to the earlier group that has most of its flags, and lists the differences. */
-function formatPage({ title, summary, groups }: Page, earlier: readonly Page[]): string {
-  const candidates = earlier.flatMap((page) => page.groups.map((group) => ({ page, ...group })));
-  const lists = groups.map(({ heading, flags }) => {
-    const lines = flags.map(lineOf);
-    const [best] = candidates.map((other) => {
-      const shared = other.flags.map(lineOf).filter((line) => lines.includes(line));
-      const absent = other.flags.map(nameOf).filter((name) => !flags.map(nameOf).includes(name));
-      return { ...other, shared, absent, gain: shared.length - 2 * absent.length };
-    }).sort((a, b) => b.gain - a.gain);
-    if (best === undefined || best.gain < MIN_SHARED_FLAGS) {
-      return `\n${heading}:\n\n${lines.join("")}`;
-    }
-    const anchor = best.page.title.toLowerCase().replace(/[^\w -]/g, "").replaceAll(" ", "-");
-    const except = best.absent.length > 0 ? `, without ${best.absent.join(", ")}` : "";
-    const same = `${heading}: as "${best.heading}" of [${best.page.title}](#${anchor})${except}`;
-    const own = lines.filter((line) => !best.shared.includes(line));
-    return own.length === 0 ? `\n${same}.\n` : `\n${same}, but with:\n\n${own.join("")}`;
-  });
-  return `\n## ${title}\n\n${summary}.\n${lists.join("")}`;
-}
-
-function nameOf({ names }: Flag): string {
-  return `\`--${names[0]}\``;
-}
-
-function lineOf(flag: Flag): string {
-  const meaning = meaningOf(flag).replace(/[*_<]/g, "\\$&").replaceAll("\n", "\n  - ");
-  return `- \`${usageOf(flag)}\`: ${meaning}\n`;
-}
-
-function formatAliases(pages: readonly Page[]): string {
-  const flags = pages.flatMap(({ groups }) => groups).flatMap(({ flags }) => flags);
-  const lines = [
+function formatLists(): string {
+  const listed = commands.map(({ name, summary, command }) =>
+    `- \`${[name, ...command.operands].join(" ")}\`: ${summary}\n`
+  );
+  const aliases = [
     ...Object.entries(ALIASES).map(([name, { summary }]) =>
       `- \`balsa ${name}\`: \`balsa ${summary}\`\n`
     ),
-    ...flags.flatMap((flag) =>
-      flag.names.slice(1).filter((name) => name.length > 1)
-        .map((name) => `- \`--${name}\`: ${nameOf(flag)}${onlyIn(pages, flag, name)}\n`)
+    ...commands.flatMap(({ flags }) => flags).flatMap(({ names: [name, ...others] }) =>
+      others.filter((alias) => alias.length > 1)
+        .map((alias) => `- \`--${alias}\`: \`--${name}\`${onlyIn(name, alias)}\n`)
     ).sort(),
   ];
   const about = "Commands that have the name on the right also accept the one on the left.";
-  return `\n## Aliases\n\n${about}\n\n${[...new Set(lines)].join("")}`;
+  return `\n${listed.join("")}\n## Aliases\n\n${about}\n\n${[...new Set(aliases)].join("")}\n`;
 }
 
 /** @returns the commands that have an alias, unless all commands with its flag do */
-function onlyIn(pages: readonly Page[], { names: [name] }: Flag, alias: string): string {
-  const having = (wanted: readonly string[]) =>
-    pages.filter(({ groups }) =>
-      groups.some(({ flags }) =>
-        flags.some(({ names }) => names[0] === name && wanted.every((one) => names.includes(one)))
-      )
-    ).map(({ title }) => `\`${title}\``);
-  const some = having([alias]);
-  return some.length === having([]).length ? "" : `, only in ${some.join(", ")}`;
+function onlyIn(name: string, alias: string): string {
+  const having = (wanted: string) =>
+    commands.filter(({ flags }) =>
+      flags.some(({ names }) => names[0] === name && names.includes(wanted))
+    ).map((command) => `\`${command.name}\``);
+  const some = having(alias);
+  return some.length === having(name).length ? "" : `, only in ${some.join(", ")}`;
+}
+
+/** One line for each flag with its value and default, and the commands that have it. */
+function formatGolden(): string {
+  const uses = [...commands, { name: "store", flags: flagsIn(SERVER_SECTIONS) }]
+    .flatMap(({ name, flags }) =>
+      flags.map((flag) => ({ name, usage: `${usageOf(flag)} [${flag.fallback}]` }))
+    );
+  return [...Map.groupBy(uses, ({ usage }) => usage)]
+    .map(([usage, same]) => `${usage}: ${same.map(({ name }) => name).join(", ")}\n`)
+    .sort().join("");
 }
 
 /** Removes the line breaks that the formatter adds. */
@@ -109,20 +71,34 @@ function squeeze(text: string): string {
   return text.replace(/\s+/g, " ");
 }
 
-Deno.test("the manual's lists match the flags", async () => {
-  const manual = await Deno.readTextFile(PATH);
-  const lists = await formatManual();
-  const made = manual.replace(LISTS, () => lists);
-  if (Deno.env.get("UPDATE") === "1") {
-    await Deno.writeTextFile(PATH, made);
-    const { success } = await new Deno.Command(Deno.execPath(), { args: ["fmt", "-q", PATH] })
-      .output();
-    assert(success);
-  } else {
-    assert.equal(
-      squeeze(manual),
-      squeeze(made),
-      "run: UPDATE=1 deno test -A agents/commands/manual_test.ts",
+const isUpdate = Deno.env.get("UPDATE") === "1";
+const ADVICE = "run: UPDATE=1 deno test -A agents/commands/manual_test.ts";
+
+Deno.test("the manual lists every command and alias", async () => {
+  const page = await Deno.readTextFile(PAGE);
+  assert.match(page, LISTS);
+  const made = page.replace(LISTS, formatLists);
+  if (!isUpdate) return assert.equal(squeeze(page), squeeze(made), ADVICE);
+  await Deno.writeTextFile(PAGE, made);
+  const formatter = new Deno.Command(Deno.execPath(), { args: ["fmt", "-q", PAGE] });
+  assert((await formatter.output()).success);
+});
+
+Deno.test("the flags, their values and their defaults match the golden file", async () => {
+  if (isUpdate) await Deno.writeTextFile(GOLDEN, formatGolden());
+  const [pinned, made] = [await Deno.readTextFile(GOLDEN), formatGolden()];
+  const lacking = (text: string, other: string) =>
+    text.split("\n").filter((line) => !other.split("\n").includes(line));
+  const changes = { removed: lacking(pinned, made), added: lacking(made, pinned) };
+  assert.equal(made, pinned, `${JSON.stringify(changes, null, 2)}\n${ADVICE}`);
+});
+
+Deno.test("--help of each command has every flag, with its meaning and its default", () => {
+  for (const { name, command, flags } of commands) {
+    const help = squeeze(formatHelp(name, command));
+    const missing = flags.filter((flag) =>
+      flag.meaning === "" || !help.includes(squeeze(`${usageOf(flag)} ${meaningOf(flag)}`))
     );
+    assert.deepEqual(missing.map(usageOf), [], name);
   }
 });

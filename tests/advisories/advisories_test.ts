@@ -1,19 +1,19 @@
-/** Checks the tables of advisories in this directory: the form of each row, and its tests. */
+/** Checks the lists of advisories in this directory: the form of each entry, and its test. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { projectRoot } from "../source_tree.ts";
 
-const HEADER = "advisory|protected behaviour|test";
-const WITHOUT_TEST = /^(does not apply|as upstream): \S/;
-/** One test of a cell. Several are separated by `;` or `,`, and can share the file's name. */
-const REFERENCE = /^(?:`([^`]+_test\.ts)`: )?"(.+?)"(?:[;,] (?=[`"])|$)/;
+/** Introduces the entries whose tests are in this file. */
+const FILE = /^`([^`]+_test\.ts)`:$/;
+/** Introduces entries that have a reason instead of a test. */
+const WITHOUT_TEST = /^## (Open as upstream|Not applicable)$/;
+const ENTRY = /^- (.+?): (\S.*)$/;
+/** A note can follow the name. */
+const TEST_NAME = /^"(.+)"(?:\. .+)?$/;
 
 /** The text of a file, by its path in the project or its name in this directory, or undefined if it does not exist. */
 type ReadFile = (path: string) => string | undefined;
-
-const cellsOf = (line: string): string[] =>
-  line.split(/(?<!\\)\|/).slice(1, -1).map((cell) => cell.trim().replaceAll("\\|", "|"));
 
 /** True if the source has a test or step with exactly this name. */
 function hasTest(source: string, name: string): boolean {
@@ -24,36 +24,28 @@ function hasTest(source: string, name: string): boolean {
   );
 }
 
-function problemsOfTests(cell: string, read: ReadFile): string[] {
-  if (WITHOUT_TEST.test(cell)) return [];
-  const problems: string[] = [];
-  let file: string | undefined;
-  for (let rest = cell; rest !== "";) {
-    const match = REFERENCE.exec(rest);
-    file = match?.[1] ?? file;
-    if (match === null || file === undefined) {
-      return ['expected `FILE_test.ts`: "NAME", "does not apply: …" or "as upstream: …"'];
-    }
-    const source = read(file);
-    if (source === undefined) problems.push(`${file} does not exist`);
-    else if (!hasTest(source, match[2])) problems.push(`${file} has no test "${match[2]}"`);
-    rest = rest.slice(match[0].length);
-  }
-  return problems;
+/** @param introduction the line before the entry's list */
+function problemOfEntry(line: string, introduction: string, read: ReadFile): string | null {
+  const text = ENTRY.exec(line)?.[2];
+  if (text === undefined) return "expected ADVISORY: TEXT";
+  if (WITHOUT_TEST.test(introduction)) return null;
+  const [file, name] = [FILE.exec(introduction)?.[1], TEST_NAME.exec(text)?.[1]];
+  if (file === undefined || name === undefined) return 'expected "NAME", below `FILE_test.ts`:';
+  const source = read(file);
+  if (source === undefined) return `${file} does not exist`;
+  return hasTest(source, name) ? null : `${file} has no such test`;
 }
 
 function problemsOfPage(text: string, read: ReadFile): string[] {
-  const rows = text.split("\n").filter((line) => line.startsWith("|")).map(cellsOf)
-    .filter((cells) => !cells.every((cell) => /^:?-+:?$/.test(cell)));
-  if (!text.startsWith("# ")) return ["the page has no title"];
-  if (rows[0]?.join("|") !== HEADER) return [`the table's header is not ${HEADER}`];
-  const seen = new Set<string>();
-  return rows.filter((cells) => cells.join("|") !== HEADER).flatMap((cells) => {
-    const [advisory, , test] = cells;
-    if (cells.length !== 3 || cells.includes("")) return [`${advisory}: expected three cells`];
-    if (seen.has(advisory)) return [`${advisory}: listed twice`];
-    seen.add(advisory);
-    return problemsOfTests(test, read).map((problem) => `${advisory}: ${problem}`);
+  const lines = text.replaceAll("\n  ", " ").split("\n").filter((line) => line !== "");
+  const isEntry = (line: string) => line.startsWith("- ");
+  if (!lines.some(isEntry)) return ["the page has no entries"];
+  return lines.flatMap((line, at) => {
+    if (!isEntry(line)) return [];
+    const introduction = lines.slice(0, at).findLast((other) => !isEntry(other)) ?? "";
+    const isRepeated = lines.indexOf(line) < at;
+    const problem = isRepeated ? "listed twice" : problemOfEntry(line, introduction, read);
+    return problem === null ? [] : [`${line}: ${problem}`];
   });
 }
 
@@ -68,34 +60,22 @@ Deno.test("every advisory names a test that exists, or the reason why it has non
   assert.deepEqual(problems, []);
 });
 
-Deno.test("the check of advisories finds missing tests and malformed rows", () => {
+Deno.test("the check of advisories finds missing tests and malformed entries", () => {
   const source = 'Deno.test("one", () => {});\nawait t.step(\n  "two, too", f);\n// "three"';
-  const check = (...rows: string[]) =>
-    problemsOfPage(
-      ["# T", "| advisory | protected behaviour | test |", "| - | - | - |", ...rows].join("\n"),
-      (path) => path === "a_test.ts" ? source : undefined,
-    );
-  assert.deepEqual(
-    check(
-      '| A | b | `a_test.ts`: "one" |',
-      '| B | b | `a_test.ts`: "one", "two, too"; `a_test.ts`: "one" |',
-      "| C | b | does not apply: Windows |",
-      "| D | b | as upstream: no fix |",
-    ),
-    [],
-  );
+  const check = (page: string) =>
+    problemsOfPage(page, (path) => path === "a_test.ts" ? source : undefined);
+  const right = '`a_test.ts`:\n\n- A: "one". A note.\n- B, C: "two,\n  too"\n\n' +
+    "## Open as upstream\n\n- D: no fix\n\n## Not applicable\n\n- E: Windows";
+  assert.deepEqual(check(right), []);
   const wrong = [
-    '| A | b | `a_test.ts`: "on" |',
-    '| A | b | `a_test.ts`: "three" |',
-    '| A | b | `a_test.ts`: "one", "four" |',
-    '| A | b | `b_test.ts`: "one" |',
-    '| A | b | "one" |',
-    "| A | b | does not apply |",
-    "| A | | does not apply: Windows |",
-    "| A | does not apply: Windows |",
+    '`a_test.ts`:\n- A: "on"',
+    '`a_test.ts`:\n- A: "three"',
+    "`a_test.ts`:\n- A: Windows",
+    '`a_test.ts`:\n- A: "one"\n- A: "one"',
+    '`b_test.ts`:\n- A: "one"',
+    '## Others\n- A: "one"',
+    "## Not applicable\n- A",
+    "# No entries",
   ];
-  for (const row of wrong) assert.equal(check(row).length, 1, row);
-  assert.deepEqual(check("| A | b | as upstream: c |", "| A | b | as upstream: c |"), [
-    "A: listed twice",
-  ]);
+  for (const page of wrong) assert.equal(check(page).length, 1, page);
 });
