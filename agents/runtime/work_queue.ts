@@ -64,16 +64,6 @@ export class WorkQueue {
     this.#onReady = callback;
   }
 
-  /** Number of pending keys. */
-  get length(): number {
-    return this.#waiting.size;
-  }
-
-  /** True if no key is pending, in progress, or due later. */
-  get idle(): boolean {
-    return this.#waiting.size === 0 && this.#inWork.size === 0 && this.#delayed.size === 0;
-  }
-
   /** Queues a key, unless it is already pending. */
   add(key: string): void {
     if (this.#closed) return;

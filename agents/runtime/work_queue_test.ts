@@ -17,7 +17,7 @@ Deno.test("work queue: a key is pending only once, and queued again if it is add
   assert.equal(queue.take(), "a");
   queue.done("a");
   queue.done("b");
-  assert.ok(queue.idle);
+  assert.equal(queue.take(), undefined);
 });
 
 Deno.test("work queue: of two delays the shorter one applies", async () => {
@@ -32,7 +32,7 @@ Deno.test("work queue: of two delays the shorter one applies", async () => {
   assert.equal(queue.take(), "a");
   queue.done("a");
   await clock.advance(1000);
-  assert.ok(queue.idle);
+  assert.equal(queue.take(), undefined);
 });
 
 Deno.test("work queue: keys that are delayed together share a timer, and can be taken one by one", async () => {
@@ -61,18 +61,18 @@ Deno.test("work queue: retry delays double from 5 ms to the maximum, until forge
   for (let failure = 0; failure < 5; failure++) {
     queue.addRateLimited("a");
     let waited = 0;
-    while (queue.length === 0) {
+    while (queue.take() === undefined) {
       await clock.advance(1);
       waited++;
     }
-    queue.done(queue.take()!);
+    queue.done("a");
     waits.push(waited);
   }
   assert.deepEqual(waits, [5, 10, 20, 30, 30]);
   queue.forget("a");
   queue.addRateLimited("a");
   await clock.advance(5);
-  assert.equal(queue.length, 1);
+  assert.equal(queue.take(), "a");
 });
 
 Deno.test("work queue: no key is processed twice at the same time, and none is lost", async () => {
@@ -103,7 +103,7 @@ Deno.test("work queue: no key is processed twice at the same time, and none is l
           queue.add(key);
           if (key === "a") await Promise.resolve();
         }
-        while (!queue.idle) await Promise.resolve();
+        await settle();
         for (const [key, added] of lastAdded) assert.ok(lastStarted.get(key)! > added);
         await stop();
       },
@@ -122,7 +122,7 @@ Deno.test("work queue: a key added many times in a row is processed once", async
   queue.add("a");
   await settle();
   assert.deepEqual(done, ["a", "b", "a"]);
-  assert.equal(queue.idle, true);
+  assert.equal(queue.take(), undefined);
   await stop();
 });
 

@@ -89,7 +89,7 @@ export function listenPlain(address: Address, options: ListenOptions): OpenPort 
         const socket = socketOfConn(await listener.accept());
         const { address } = socket.peer;
         const client = bareAddress(address.slice(0, address.lastIndexOf(":")));
-        connections.sniff(socket, { address: client, isTls: false, port, serverName: "" });
+        connections.sniff(socket, { address: client, isTls: false, port });
       } catch (error) {
         if (error instanceof Deno.errors.BadResource) return;
         // Out of descriptors, most likely: leave time for some to be given back.
@@ -262,9 +262,8 @@ class Connections {
     // Its handshake can end after the port was closed.
     if (this.#isClosing) return void socket.destroy();
     socket.on("error", () => socket.destroy());
-    const serverName = (socket.servername || "").toLowerCase();
     const address = bareAddress(socket.remoteAddress ?? "");
-    const place = { address, isTls: true, port, serverName, verifiedBy };
+    const place = { address, isTls: true, port, verifiedBy };
     const wrapped = socketOfTls(socket);
     if (socket.alpnProtocol === "h2") return this.takeHttp2(wrapped, place).start();
     const user = this.takeHttp1(wrapped, place);

@@ -73,7 +73,6 @@ export class ResourceCache {
   /** The stored bytes of Events; null for other resources. */
   readonly #packed: PackedBytes | null;
   #lastChange: number;
-  #history = 0;
   /** False while the index lacks loaded objects: they are decoded when it is first read. */
   #isIndexComplete = true;
   #indexedCount = 0;
@@ -94,11 +93,6 @@ export class ResourceCache {
   /** Revision of the newest change; the state has been the same ever since. */
   get lastChangeRevision(): number {
     return this.#lastChange;
-  }
-
-  /** Increases when the store is replaced, after which revisions can be used again. */
-  get history(): number {
-    return this.#history;
   }
 
   get watcherCount(): number {
@@ -331,7 +325,6 @@ export class ResourceCache {
 
   /** Starts another history; no watch can resume from before it. */
   beginHistory(revision: number): void {
-    this.#history++;
     // A component that compares the number of the last change must detect the new state.
     this.#lastChange = revision === this.#lastChange ? revision - 0.5 : revision;
     this.#ring.reset(revision);

@@ -62,10 +62,6 @@ export class Budget {
     return this.#isShort() ? this.#wholeBytes / SHORT_DIVISOR : this.#wholeBytes;
   }
 
-  get usedBytes(): number {
-    return this.#usedBytes;
-  }
-
   /** @param isPreferred true if the higher limit applies */
   allows(user: string, bytes: number, isPreferred: boolean): boolean {
     const held = this.#held.get(user) ?? 0;
@@ -114,10 +110,6 @@ export class Holding {
   constructor(budget: Budget, user: Pick<UserInfo, "name">) {
     this.#budget = budget;
     this.#user = user.name;
-  }
-
-  get bytes(): number {
-    return this.#bytes;
   }
 
   /**

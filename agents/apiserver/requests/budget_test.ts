@@ -21,10 +21,10 @@ function open() {
 }
 
 Deno.test("budget: each user gets half of the rest, and everything is returned", () => {
-  const { budget, fill, holdings } = open();
+  const { fill, holdings } = open();
   assert.deepEqual(["a", "b", "c"].map((name) => fill(name, MIB)), [50, 25, 12]);
   for (const holding of [...holdings, ...holdings]) holding.release();
-  assert.equal(budget.usedBytes, 0);
+  assert.equal(fill("a", MIB), 50);
 });
 
 Deno.test("budget: small requests work when large ones are rejected, also with many users", () => {

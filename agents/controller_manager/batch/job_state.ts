@@ -28,8 +28,6 @@ import { evaluateFailure } from "./pod_failure_policy.ts";
 
 /** State of an Indexed job in addition to its counts. */
 export interface IndexState {
-  /** Succeeded by the status alone. */
-  readonly counted: IndexSet;
   /** With those whose pods succeeded since. */
   readonly succeeded: IndexSet;
   /** Given up; undefined without backoffLimitPerIndex. */
@@ -118,13 +116,13 @@ function indexStateOf(job: Job, pods: readonly Pod[]): IndexState {
     indexSetOf(some.flatMap((pod) => completionIndex(pod, job) ?? []));
   const tracked = pods.filter(isTracked);
   const succeeded = union(counted, indexesOf(tracked.filter(hasSucceeded)));
-  if (backoffLimitPerIndex === undefined) return { counted, succeeded, replaceable: new Map() };
+  if (backoffLimitPerIndex === undefined) return { succeeded, replaceable: new Map() };
   const failed = union(
     parseIndexes(job.status?.failedIndexes, completions),
     indexesOf(tracked.filter((pod) => isLastFailure(job, pod, backoffLimitPerIndex))),
   );
   const settled = union(succeeded, failed, indexesOf(pods.filter(isActive)));
-  return { counted, succeeded, failed, replaceable: replaceableOf(job, tracked, settled) };
+  return { succeeded, failed, replaceable: replaceableOf(job, tracked, settled) };
 }
 
 /** True if its index has failed permanently with this pod. */

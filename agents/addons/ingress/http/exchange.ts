@@ -30,8 +30,6 @@ export interface ClientPlace {
   readonly isTls: boolean;
   /** Of this side. */
   readonly port: number;
-  /** Server name in the client's TLS handshake (SNI); "" = none. */
-  readonly serverName: string;
   /** The `id` of the ClientCheck that the client's certificate has passed. */
   readonly verifiedBy?: string;
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { parseBlock } from "../../../api/ip.ts";
 import { answeredFields, clientBehind, forwardedFields } from "./fields.ts";
 
-const place = { address: "10.0.0.1", isTls: false, port: 80, serverName: "" };
+const place = { address: "10.0.0.1", isTls: false, port: 80 };
 const headOf = (fields: readonly string[]) => ({
   ...{ method: "GET", target: "/", authority: "shop.example", upgrade: "" },
   ...{ fields, bodyBytes: 0 },

@@ -72,7 +72,7 @@ Deno.test("requests are parsed equally, however they are split", async () => {
     fc.asyncProperty(requests, cuts, async (given, places) => {
       const one = socket();
       const seen: string[] = [];
-      const client = { address: "192.0.2.1", isTls: false, port: 80, serverName: "" };
+      const client = { address: "192.0.2.1", isTls: false, port: 80 };
       const connection = new Http1Client(one, {
         client,
         onRequest: (request) => respondWith(request, seen),

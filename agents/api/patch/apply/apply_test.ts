@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import type { FieldsV1 } from "../../field_documents.ts";
 import { equalJson } from "../../json_values.ts";
 import type { KubeObject, ManagedFieldsEntry } from "../../meta.ts";
 import { checkDecoded } from "../../schema/strict.ts";
@@ -11,7 +12,6 @@ import { applyConfig, type ApplyOutcome, LAST_APPLIED, trackUpdate } from "./app
 import {
   difference,
   equalSets,
-  type FieldsV1,
   formatFields,
   formatPaths,
   parseFields,

@@ -10,8 +10,6 @@ import { parseExactJson } from "../../large_integers.ts";
 import { TextCache } from "../../text/text_cache.ts";
 import { withGoEscapes } from "./element_text.ts";
 
-export type { FieldsV1 };
-
 /** One node. The root represents the object and owns nothing itself. */
 export interface FieldSet {
   /** The field itself is in the set. */
