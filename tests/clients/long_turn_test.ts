@@ -26,10 +26,8 @@ const SET = JSON.stringify({
 
 /** The section's log line, its flags for `balsa up`, and the arguments of its kubectl. */
 function readSteps() {
-  const text = readPages().get("agents/docs/clusters/monitoring.md")!.replaceAll(
-    /\bdb\b/g,
-    "endless",
-  );
+  const page = readPages().get("agents/docs/clusters/troubleshooting.md")!;
+  const text = page.replaceAll(/\bdb\b/g, "endless");
   const [, message, fields] = /^ {4}warn {2}(.*) millis=\d+ (.*)$/m.exec(text)!;
   return {
     line: new RegExp(`${message} millis=\\d+ ${fields}$`, "m"),
