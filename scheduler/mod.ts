@@ -5,6 +5,7 @@
 
 export { account } from "./explain/account.ts";
 export type { Account, FilterAccount, NodeAccount, ScoreAccount } from "./explain/account.ts";
+export { WAITS_FOR_QUORUM } from "./groups/place_group.ts";
 export { countOtherNodes } from "./explain/other_nodes.ts";
 export { rejectionsAt } from "./explain/rejections.ts";
 export type { Relaxation } from "./explain/relax.ts";

@@ -53,9 +53,20 @@ export interface Status {
   code?: number;
 }
 
+/** The quota that has rejected an object. A Status has it only in its message. */
+export interface QuotaCause {
+  readonly name: string;
+  /** False if the object lacks a request or limit that the quota counts. */
+  readonly isExceeded: boolean;
+  readonly detail: string;
+}
+
 /** An expected failure that is returned to the client. */
 export class ApiError extends Error {
   override readonly name = "ApiError";
+  /** Known only to callers in the server's process. */
+  declare quota?: QuotaCause;
+
   /** @param status sent to the client; its message becomes the error's. */
   constructor(readonly status: Status) {
     super(status.message ?? status.reason ?? "unknown failure");

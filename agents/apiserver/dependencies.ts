@@ -32,8 +32,8 @@ export interface AdmissionManifests {
 
 /** The API server below HTTP. */
 export interface Dependencies extends RuleContext, CallDependencies {
-  /** True = an eviction sets no DisruptionTarget on a pod that it removes in the same instant. */
-  readonly omitsUnreadMarks?: boolean;
+  /** Longest wait for a service account; absent = as in Kubernetes. */
+  readonly waitMillis?: number | undefined;
   readonly log: Log;
   /** Receives the limits that the server reaches. */
   readonly limits: Limits;

@@ -103,11 +103,8 @@ export interface ApiServerPorts {
   readonly capacity?: Capacity;
   /** Serves the routes of forks and advice to administrators; absent = they are not served. */
   readonly forks?: Handler;
-  /**
-   * True for a trial of the laboratory: only components of this process watch it, and earlier
-   * values of objects are written to its store again.
-   */
-  readonly isTrial?: boolean;
+  /** Longest wait of a request for a revision or a service account; absent = as in Kubernetes. */
+  readonly waitMillis?: number;
   /** Wraps the handler of the listener's requests once, e.g. to measure them. */
   readonly intercept?: (handle: Handler) => Handler;
 }
@@ -123,6 +120,8 @@ export interface ApiServer {
   renewPki(): Promise<void>;
   /** @returns a code that signs the administrator in to the web UI, once */
   createSignInCode(): string;
+  /** Discards the measurements of CPU and memory, which are not in the store. */
+  forgetUsage(): void;
   /** Serves HTTPS on the configured address. @returns the bound port */
   listen(): Promise<number>;
   /** Ends watches and the listener; the store stays open. */
@@ -159,7 +158,7 @@ export async function createApiServer(
   const own = { encrypted, issuers, kubelets, serviceAccountKey: pki.serviceAccountKey, signIn };
   const records = await openRecords(config, ports);
   const deps = await openDependencies(config, { ...ports, ...own, manifests, records, version });
-  const stopBookmarks = startBookmarks(deps, ports);
+  const stopBookmarks = ports.clock.every(BOOKMARK_MILLIS, () => sendBookmarks(deps));
   const { aggregation, stopChecks } = await begin(deps, pki, serviceCidrs);
   const stopReloading = manifests.follow();
   let listener: Listener | null = null;
@@ -188,6 +187,7 @@ export async function createApiServer(
       return pki;
     },
     createSignInCode: () => signIn.createCode(ADMINISTRATOR),
+    forgetUsage: () => deps.usage.forget(),
     renewPki: async () => await renewal?.look(),
     async listen() {
       const listening = await listen(listenerOptions(config, ports, { ...pki, pipeline }));
@@ -409,7 +409,7 @@ async function openDependencies(
     watcherCapacity: config.watchQueue,
     consistentReads: config.consistentReads,
     indexes: indexFunctions(),
-    expectsEarlierValues: ports.isTrial === true,
+    waitMillis: ports.waitMillis,
   });
   await watchCache.start();
   if (config.buildsIndexesAtStart) { for (const cache of watchCache.caches) cache.completeIndex(); }
@@ -444,7 +444,7 @@ async function openDependencies(
     calls: new CallPipeline(ports.records, authorizer, clock),
     tokens,
     authenticator,
-    omitsUnreadMarks: ports.isTrial === true,
+    waitMillis: ports.waitMillis,
     storesProtobuf: () => ports.version.storesProtobuf(),
     isStale: (key) => encrypted?.isStale(key) ?? false,
     usage: new UsageCollector({ measure: measureOf(ports.kubelets, watchCache), clock }),
@@ -470,11 +470,6 @@ function indexFunctions(): Record<string, (object: KubeObject) => string> {
     }
   }
   return functions;
-}
-
-/** @returns a function that stops them */
-function startBookmarks(deps: Dependencies, { clock, isTrial }: ApiServerPorts): () => void {
-  return isTrial ? () => {} : clock.every(BOOKMARK_MILLIS, () => sendBookmarks(deps));
 }
 
 function sendBookmarks(deps: Pick<Dependencies, "served" | "watchCache">): void {

@@ -125,8 +125,6 @@ export interface ControllerManagerOptions {
   readonly config?: ControllerManagerConfig;
   /** Informers that other components of the process share; the manager starts and stops them. */
   readonly informers?: InformerSet;
-  /** False = the queues are not measured. Default true. */
-  readonly hasMetrics?: boolean;
   /** Called with failed actions and failed watches. */
   readonly onFailure?: (where: string, failure: Failure | ApiError) => void;
 }
@@ -236,7 +234,7 @@ export function runControllerManager(options: ControllerManagerOptions): Control
   const queueMetrics = new QueueMetrics(clock);
   const loopOf = (controller: Controller) =>
     new ControlLoop({
-      ...options.hasMetrics !== false && { queueMetrics },
+      queueMetrics,
       client: clientOf(controller.name),
       clock,
       informers,

@@ -41,24 +41,21 @@ export interface Consequences {
 type StatusChange = ReturnType<typeof planReport>;
 
 const STRATEGIC = "application/strategic-merge-patch+json";
-const NO_RECORDER = { record(): void {} };
 
 export class PodReporter {
   readonly #client: Client;
   readonly #clock: Clock;
-  readonly #isSilent: boolean;
   readonly #pods: Lister<Pod>;
   readonly #groups: Lister<PodGroup>;
   readonly #recorders = new Map<string, EventRecorder>();
 
   /** @param seen the last known versions of pods and groups */
   constructor(
-    options: { readonly client: Client; readonly clock: Clock; readonly isSilent?: boolean },
+    options: { readonly client: Client; readonly clock: Clock },
     seen: { readonly pods: Lister<Pod>; readonly groups: Lister<PodGroup> },
   ) {
     this.#client = options.client;
     this.#clock = options.clock;
-    this.#isSilent = options.isSilent === true;
     this.#pods = seen.pods;
     this.#groups = seen.groups;
   }
@@ -247,8 +244,7 @@ export class PodReporter {
       : planReport(object, wanted, nominatedNode, this.#clock.nowMillis());
   }
 
-  #recorder(component: string): Pick<EventRecorder, "record"> {
-    if (this.#isSilent) return NO_RECORDER;
+  #recorder(component: string): EventRecorder {
     let recorder = this.#recorders.get(component);
     if (recorder === undefined) {
       const [client, clock] = [this.#client, this.#clock];

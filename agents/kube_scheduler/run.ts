@@ -30,11 +30,7 @@ import type { SchedulerDocument } from "./config/effective.ts";
 import { publishConfiguration } from "./config/published.ts";
 import type { Pod, PodGroup } from "../api/types.ts";
 import { podResourceLines } from "./metrics/pod_resources.ts";
-import {
-  type AttemptResult,
-  SchedulerMetrics,
-  UnusedMetrics,
-} from "./metrics/scheduler_metrics.ts";
+import { type AttemptResult, SchedulerMetrics } from "./metrics/scheduler_metrics.ts";
 import type { ClusterPolicy } from "./policy/cluster_policy.ts";
 import { startPolicy } from "./policy/follow_policy.ts";
 import { QueueRunner, WITH_EXTENDERS } from "./policy/run_queue.ts";
@@ -75,8 +71,6 @@ export interface KubeSchedulerOptions {
   /** Called with each error of a policy that is given by its path or name. */
   readonly onPolicyError?: (problem: string) => void;
   readonly log?: SchedulerLog;
-  /** True = it records no Events and no metrics. */
-  readonly isSilent?: boolean;
   readonly onAttempt?: AttemptObserver;
 }
 
@@ -124,7 +118,7 @@ class Runner implements RunningKubeScheduler {
 
   constructor(options: KubeSchedulerOptions, policy: ClusterPolicy | null) {
     this.#policy = policy;
-    this.#metrics = options.isSilent ? new UnusedMetrics() : new SchedulerMetrics();
+    this.#metrics = new SchedulerMetrics();
     this.#client = options.client;
     this.#clock = options.clock;
     this.#log = options.log ?? (() => {});

@@ -245,8 +245,8 @@ export class ControlLoop {
         const { error, during } = outcome;
         // A conflict only means that the plan was based on outdated state.
         if (error.reason !== "Conflict") {
-          const reason = error.reason ?? "Unknown";
-          const failure: Failure = { during, reason, message: error.message };
+          const { reason = "Unknown", message, quota } = error;
+          const failure: Failure = { during, reason, message, ...quota && { quota } };
           this.#failures.set(key, failure);
           this.#options.onFailure?.(this.#options.controller.name, key, failure);
         }

@@ -6,6 +6,7 @@
 import type { DeleteOptions, PatchType } from "../api/call.ts";
 import type { KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
+import type { QuotaCause } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import type { SelectorField } from "../client/label_indexes.ts";
 import type { IndexFunction, Selection } from "../client/lister.ts";
@@ -40,6 +41,7 @@ export interface Failure {
   readonly during: Action["kind"] | "plan";
   readonly reason: string;
   readonly message: string;
+  readonly quota?: QuotaCause;
 }
 
 export interface PlanInput {

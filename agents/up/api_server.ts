@@ -154,6 +154,7 @@ function stoppingFirst(api: ApiServer, stop: () => void): ApiServer {
     },
     renewPki: () => api.renewPki(),
     createSignInCode: () => api.createSignInCode(),
+    forgetUsage: () => api.forgetUsage(),
     listen: () => api.listen(),
     async close() {
       stop();

@@ -1,19 +1,13 @@
 /**
  * Claim: a fork of 1,000 nodes and 10,000 pods is complete within seconds, a fork of it costs
- * 50 ms and 10 MB, forks stay identical; 1,000 removals take a second and agree with
+ * 50 ms and 10 MB, forks stay identical; estimated removals agree with
  * kube-scheduler; ranges of start times hold 90 % of the real ones.
  */
 import { Buffer } from "node:buffer";
 import { cpuUsage } from "node:process";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import {
-  evaluateRemovals,
-  type NodeTrials,
-  prepareTrials,
-} from "../../agents/lab/advise/estimate_nodes.ts";
-import { estimateNodes } from "../../agents/lab/advise/nodes.ts";
-import { EXAMPLE_PRICES } from "../../agents/lab/advise/prices.ts";
+import { RemovalEstimate } from "../../agents/lab/advise/removal_estimate.ts";
 import { originOf, readOrigin } from "../../agents/lab/fork/read_origin.ts";
 import { Fork } from "../../agents/lab/fork/fork.ts";
 import { ForkHost } from "../../agents/lab/fork/host.ts";
@@ -34,14 +28,13 @@ import { type DataItem, printTable, summarize, writeResult } from "../harness/re
 const ROWS = [
   { id: "forks", name: "forks of a fork: time and memory" },
   { id: "day", name: "a virtual day in two equal forks, and their differences" },
-  { id: "removals", name: "the estimate: the removal of every node, and the cheapest set" },
   { id: "advice", name: "advise fit, nodes and resilience, performed in a fork" },
   {
     id: "live",
     name: "balsa fork of a real kube-apiserver, until kubectl has nodes, and all pods",
   },
   { id: "fit", name: "the command advise fit, directly after balsa fork of a real kube-apiserver" },
-  { id: "verdicts", name: "removals compared with a real kube-scheduler" },
+  { id: "verdicts", name: "estimated removals, compared with a real kube-scheduler" },
   { id: "starts", name: "ranges of start times on the openb trace; needs --data" },
 ];
 const LIVE_TIMES = {
@@ -51,17 +44,6 @@ const LIVE_TIMES = {
   FirstAnswerTime: "balsa fork, and kubectl get nodes",
   AllPodsTime: "balsa fork, kubectl get nodes, and kubectl get pods",
 };
-const FIT_TIMES = [
-  ["IdleFitTime", "advise fit of 20 pods, 5 s after the fork was created"],
-  ["FirstFitTime", "advise fit of 20 pods, directly after the fork was created"],
-  ["FitTime", "advise fit of 20 pods, directly after another question"],
-];
-const FIT_COMMAND_TIMES = [
-  ["FirstFitCommandTime", "the command advise fit, directly after balsa fork of a live cluster"],
-  ["FitCommandTime", "the command advise fit, directly after that one"],
-];
-/** Time in which a user enters the next command. */
-const TYPING_MILLIS = 5_000;
 const ROUNDS = 5;
 const FIT_PROCESSES = 3;
 /** Of a removal whose verdict differs. */
@@ -154,38 +136,15 @@ function differences(first: Image, second: Image): number {
   }).length;
 }
 
-async function measureRemovals(origin: Origin): Promise<void> {
-  const clusters: NodeTrials[] = [];
-  await measure("TrialsTime", "decoding the cluster for the scheduler", ROUNDS, async () => {
-    clusters.push(await prepareTrials(origin, origin.image));
-  });
-  await measure(
-    "RemovalsTime",
-    "the removal of every node",
-    ROUNDS,
-    () => evaluateRemovals(clusters.pop()!, EXAMPLE_PRICES),
-  );
-  await measure(
-    "AdviceTime",
-    "both, and the cheapest set with its steps",
-    1,
-    () => estimateNodes(origin, origin.image),
-  );
-}
-
 async function measureAdvice(image: Image, directory: string): Promise<void> {
   const time = await adviceTimer(withoutEvents(image), directory);
-  const fits: Timing[][] = [];
-  while (fits.length < FIT_PROCESSES) {
-    fits.push([...await time("fit", [TYPING_MILLIS]), ...await time("fit", [0, 0])]);
-  }
-  FIT_TIMES.forEach(([metric, name], at) => reportTimes(metric, name, fits.map((it) => it[at])));
-  reportTimes("DrainsTime", "advise nodes: all drains and the steps", await time("nodes", [0]));
-  reportTimes(
-    "ResilienceTime",
-    "advise resilience: failures and the upgrade of all nodes",
-    await time("resilience", [0]),
-  );
+  const fits: Timing[] = [];
+  while (fits.length < FIT_PROCESSES) fits.push(await time("fit"));
+  reportTimes("FitTime", "advise fit of 20 pods", fits);
+  reportTimes("DrainsTime", "advise nodes: all drains and the steps", [await time("nodes")]);
+  reportTimes("ResilienceTime", "advise resilience: failures and the upgrade of all nodes", [
+    await time("resilience"),
+  ]);
 }
 
 async function measureLive({ kubeconfigs }: BareKubernetes, directory: string): Promise<void> {
@@ -231,36 +190,33 @@ async function measureFitCommand({ kubeconfigs }: BareKubernetes, directory: str
   const balsa = (...args: string[]) =>
     balsaBy({ ...SOURCES, env: { XDG_STATE_HOME: directory } }, [], args);
   const file = `${directory}/manifest.json`;
-  const times: number[][] = FIT_COMMAND_TIMES.map(() => []);
+  const millis: number[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     try {
       await balsa("fork", "--kubeconfig", kubeconfigs.admin, "--name", "bench");
-      for (const [at, millis] of times.entries()) {
-        const manifest = deployment("new", 20 + round, podSpec(0.5 + at));
-        await Deno.writeTextFile(file, JSON.stringify(manifest));
-        const started = performance.now();
-        const { stdout, stderr } = await balsa("advise", "fit", "--from", "bench", "-f", file);
-        millis.push(performance.now() - started);
-        if (!stdout.startsWith("Deployment new: ")) throw new Error(stderr);
-      }
+      const manifest = deployment("new", 20 + round, podSpec(0.5));
+      await Deno.writeTextFile(file, JSON.stringify(manifest));
+      const started = performance.now();
+      const { stdout, stderr } = await balsa("advise", "fit", "--from", "bench", "-f", file);
+      millis.push(performance.now() - started);
+      if (!stdout.startsWith("Deployment new: ")) throw new Error(stderr);
     } finally {
       await balsa("fork", "discard", "--all");
     }
   }
-  FIT_COMMAND_TIMES.forEach(([metric, name], at) => {
-    const { Perc50, Max } = summarize(times[at]);
-    report(metric, name, "ms", { Average: Perc50, Max });
-  });
+  const { Perc50, Max } = summarize(millis);
+  const name = "the command advise fit, directly after balsa fork of a live cluster";
+  report("FitCommandTime", name, "ms", { Average: Perc50, Max });
 }
 
 async function compareVerdicts(real: BareKubernetes, samples: number): Promise<void> {
   const origin = await readOrigin({ kind: "cluster", kubeconfig: real.kubeconfigs.admin });
-  const cluster = await prepareTrials(origin, origin.image);
-  const all = evaluateRemovals(cluster, EXAMPLE_PRICES);
+  const estimate = await RemovalEstimate.of(origin, origin.image);
+  const all = estimate.nodes.map((node) => ({ node, isRemovable: estimate.isRemovable(node) }));
   const sample = new SeededRandom(1).shuffled(all).slice(0, samples);
   const theirs = await realRemovals(real.client, sample.map(({ node }) => node));
   const fits = (placements: Placements) => Object.values(placements).every(Boolean);
-  const others = sample.map(({ node }, at) => countOtherDecisions(cluster, node, theirs[at]));
+  const others = sample.map(({ node }, at) => countOtherDecisions(estimate, node, theirs[at]));
   const differing = [...sample.entries()].filter(([at, it]) => it.isRemovable !== fits(theirs[at]));
   // kube-scheduler chooses randomly among equal nodes. The repetitions don't change the result.
   for (const [at, { node, isRemovable }] of differing) {
@@ -271,10 +227,15 @@ async function compareVerdicts(real: BareKubernetes, samples: number): Promise<v
         "decisions differ by more than the choice among equal nodes",
     );
   }
-  report("Agreement", `verdicts of ${sample.length} removals that agree with kube-scheduler`, "%", {
-    Average: 100 - 100 * differing.length / sample.length,
-    Removable: 100 * theirs.filter(fits).length / sample.length,
-  });
+  report(
+    "Agreement",
+    `estimates of ${sample.length} removals that agree with kube-scheduler`,
+    "%",
+    {
+      Average: 100 - 100 * differing.length / sample.length,
+      Removable: 100 * theirs.filter(fits).length / sample.length,
+    },
+  );
   const decisions = theirs.flatMap(Object.keys).length;
   report("Decisions", "its decisions that Balsa makes too, apart from ties", "%", {
     Average: 100 - 100 * others.reduce((a, b) => a + b) / decisions,
@@ -321,12 +282,11 @@ if (import.meta.main) {
   if (has("advice")) {
     await measureAdvice(await largeImage(options.nodes, options.pods, true), directory);
   }
-  if (["forks", "day", "removals", "live", "fit", "verdicts"].some(has)) {
+  if (["forks", "day", "live", "fit", "verdicts"].some(has)) {
     const image = await largeImage(options.nodes, options.pods);
     const origin = { ...originOf([node("any", 1)], "bench"), image };
     if (has("forks")) await measureForks(origin, directory);
     if (has("day")) await compareDays(origin, directory);
-    if (has("removals")) await measureRemovals(origin);
     if (has("fit")) {
       const real = await startBareKubernetes({});
       try {

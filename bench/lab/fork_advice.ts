@@ -8,8 +8,6 @@ import { Fork } from "../../agents/lab/fork/fork.ts";
 import type { Image } from "../../agents/lab/fork/image.ts";
 import { originOf } from "../../agents/lab/fork/read_origin.ts";
 import { advise, type Topic } from "../../agents/lab/fork/routes.ts";
-import { SpareTrial } from "../../agents/lab/fork/spare_trial.ts";
-import { sleep, systemClock } from "../../agents/machine/clock.ts";
 import { startCommand } from "../../agents/machine/start_command.ts";
 import { deployment, node, podSpec } from "../../tests/fork_objects.ts";
 
@@ -19,12 +17,12 @@ export interface Timing {
   readonly cpuMillis: number;
 }
 
-/** @returns a function that asks one process once after each of the pauses, in milliseconds */
+/** @returns a function that asks a new process */
 export async function adviceTimer(image: Image, directory: string) {
   await Deno.writeFile(`${directory}/image`, serialize(image));
   const flags = startCommand([]).command.filter((word) => word.startsWith("--v8-flags="));
-  return async (topic: Topic, pauses: readonly number[]): Promise<Timing[]> => {
-    const args = ["run", "-A", ...flags, import.meta.filename!, directory, topic, `${pauses}`];
+  return async (topic: Topic): Promise<Timing> => {
+    const args = ["run", "-A", ...flags, import.meta.filename!, directory, topic];
     const child = new Deno.Command(Deno.execPath(), { args, stderr: "inherit" });
     const { success, stdout } = await child.output();
     if (!success) throw new Error(`advise ${topic} has failed`);
@@ -33,23 +31,16 @@ export async function adviceTimer(image: Image, directory: string) {
 }
 
 if (import.meta.main) {
-  const [directory, topic, pauses] = Deno.args;
+  const [directory, topic] = Deno.args;
   const image: Image = deserialize(await Deno.readFile(`${directory}/image`));
   const fork = new Fork({ ...originOf([node("any", 1)], "bench"), image }, image, directory);
   await fork.open();
   const manifests = JSON.stringify(deployment("new", 20, podSpec(1)));
   const question = topic === "fit" ? { manifests, namespace: "default" } : {};
-  const timings: Timing[] = [];
-  const spare = new SpareTrial(systemClock);
-  spare.prepare(fork);
-  for (const pause of pauses.split(",")) {
-    await sleep(systemClock, Number(pause));
-    const [started, usage] = [performance.now(), cpuUsage()];
-    await spare.during(() => advise(fork, topic as Topic, question, { spare }));
-    const { user, system } = cpuUsage(usage);
-    timings.push({ millis: performance.now() - started, cpuMillis: (user + system) / 1000 });
-  }
-  await spare.discard(fork);
+  const [started, usage] = [performance.now(), cpuUsage()];
+  await advise(fork, topic as Topic, question);
+  const { user, system } = cpuUsage(usage);
+  const timing: Timing = { millis: performance.now() - started, cpuMillis: (user + system) / 1000 };
   await fork.close();
-  console.log(JSON.stringify(timings));
+  console.log(JSON.stringify(timing));
 }

@@ -5,7 +5,7 @@ import { nodes, pods } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { Informer } from "../../agents/client/informer.ts";
 import { sleep, systemClock } from "../../agents/machine/clock.ts";
-import type { NodeTrials } from "../../agents/lab/advise/estimate_nodes.ts";
+import type { RemovalEstimate } from "../../agents/lab/advise/removal_estimate.ts";
 import { nameOf } from "../../agents/lab/fork/image.ts";
 import { decide, Scratch } from "../../scheduler/decide/decide.ts";
 import { EMPTY_POD } from "../../scheduler/mod.ts";
@@ -43,12 +43,16 @@ export async function realRemovals(client: Client, names: readonly string[]) {
  * Repeats kube-scheduler's placements in Balsa's scheduler, which is left as it was.
  * @returns the number of pods that did not get a node with Balsa's best score, although one fits
  */
-export function countOtherDecisions(cluster: NodeTrials, name: string, placements: Placements) {
-  const { scheduler: { table, profiles, nominations }, replacementOf } = cluster.snapshot;
+export function countOtherDecisions(
+  estimate: RemovalEstimate,
+  name: string,
+  placements: Placements,
+) {
+  const { scheduler: { table, profiles, nominations }, replacementOf } = estimate.snapshot;
   const [node, scratch] = [table.nodes[table.rowOf(name)]!, new Scratch()];
   const input = { table, profile: profiles.get("default-scheduler")!, nominations, seed: 1 };
   table.removeNode(name);
-  const others = cluster.trials.podsOn(name).filter((original) => {
+  const others = estimate.podsOn(name).filter((original) => {
     const uid = nameOf(original);
     const pod = { ...EMPTY_POD, uid, name: uid, template: replacementOf(original) };
     const { decision } = decide({ ...input, pod, inFull: true }, scratch);

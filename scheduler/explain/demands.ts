@@ -13,6 +13,8 @@ export interface Demand {
   readonly without: PodSpecRow;
   /** Set where less of it might do. */
   readonly amount?: AmountKey;
+  /** As in `Change`. */
+  readonly subject?: string;
 }
 
 const CORDON: Taint = {
@@ -76,13 +78,18 @@ function affinityDemands(spec: PodSpecRow): Demand[] {
   ];
 }
 
+function formatTaint({ key, value, effect }: Taint): string {
+  return `${key}${value === "" ? "" : `=${value}`}:${effect}`;
+}
+
 function taintDemands(spec: PodSpecRow, taints: readonly Taint[]): Demand[] {
   const { tolerations } = spec;
   return [CORDON, ...taints].filter((taint) =>
     taint.effect !== "PreferNoSchedule" && !toleratesTaint(tolerations, taint)
   ).map(({ key, value, effect }) => ({
     plugin: key === CORDON.key ? "NodeUnschedulable" : "TaintToleration",
-    text: `untolerated taint ${key}${value === "" ? "" : `=${value}`}:${effect}`,
+    text: `untolerated taint ${formatTaint({ key, value, effect })}`,
+    subject: formatTaint({ key, value, effect }),
     without: {
       ...spec,
       tolerations: [...tolerations, { key, operator: "Equal", value, effect }],
@@ -105,6 +112,7 @@ function amountDemands(spec: PodSpecRow): Demand[] {
     text: `requests ${amountName(key)} ${formatAmount(key, amount)}`,
     without: { ...spec, requests: withoutAmount(requests, key) },
     amount: key,
+    subject: amountName(key),
   }));
 }
 

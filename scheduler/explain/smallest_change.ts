@@ -4,7 +4,7 @@
  */
 
 import type { DecideInput } from "../decide/decide.ts";
-import { type AmountKey, amountsOf, formatAmount, offeredAt } from "../rows/amounts.ts";
+import { type AmountKey, amountName, amountsOf, formatAmount, offeredAt } from "../rows/amounts.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { Resources } from "../rows/pod_row.ts";
 import { type Demand, demandsOf } from "./demands.ts";
@@ -16,6 +16,10 @@ export interface Change {
   readonly demand: string;
   /** The amount left on the node; "" if it is all or nothing. */
   readonly free: string;
+  /** The name of the requested resource, or the untolerated taint. */
+  readonly subject?: string;
+  /** The pod's request of that resource. */
+  readonly requested?: string;
 }
 
 /**
@@ -39,11 +43,18 @@ export function smallestChange(input: DecideInput, row: number): readonly Change
     const fewer = left.filter((it) => it !== demand);
     return fits(fewer) ? fewer : left;
   }, all);
-  return needed.map(({ plugin, text, amount }) => ({
+  return needed.map(({ plugin, text, amount, subject }) => ({
     plugin,
     demand: text,
     free: amount === undefined ? "" : freeText(table, amount, row),
+    ...subject && { subject },
+    ...amount && { requested: requestedText(spec.requests, amount) },
   }));
+}
+
+function requestedText(requests: Resources, key: AmountKey): string {
+  const { amount } = amountsOf(requests).find((it) => amountName(it.key) === amountName(key))!;
+  return formatAmount(key, amount);
 }
 
 function freeText(table: NodeTable, key: AmountKey, row: number): string {

@@ -13,7 +13,8 @@ import type { QueuedPod } from "../queue/queued_pod.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 
 export const GROUP_UNSCHEDULABLE = "pod group is unschedulable";
-const WAITS_FOR_QUORUM =
+/** The message of a pod that fits, while its group does not. */
+export const WAITS_FOR_QUORUM =
   `${GROUP_UNSCHEDULABLE}, waiting for minCount pods from a gang to be scheduled`;
 export const WAITS_FOR_PREEMPTION =
   `${GROUP_UNSCHEDULABLE}, pod group is waiting for preemption to complete`;

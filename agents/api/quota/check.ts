@@ -3,6 +3,7 @@
  * Source: apiserver's admission/plugin/resourcequota/controller.go (v1.36).
  */
 import type { KubeObject } from "../meta.ts";
+import type { QuotaCause } from "../status.ts";
 import {
   addAll,
   beyond,
@@ -28,7 +29,7 @@ export type LimitedCollection = Pick<LimitedQuestion, "limits" | "group" | "reso
 export type QuotaOutcome =
   /** New usage by the quota's name; empty if the change does not increase it. */
   | { readonly kind: "fits"; readonly used: ReadonlyMap<string, QuotaAmounts> }
-  | { readonly kind: "refused"; readonly reason: string };
+  | { readonly kind: "refused"; readonly reason: string; readonly quota?: QuotaCause };
 
 const NOTHING: QuotaOutcome = { kind: "fits", used: new Map() };
 
@@ -57,8 +58,8 @@ export function checkQuotas(
   const { object } = change;
   const concerned = quotas.filter(({ quota }) => quotaMatches(quota, measure, object));
   for (const { quota } of concerned) {
-    const reason = unready(quota, measure, object);
-    if (reason !== null) return { kind: "refused", reason };
+    const refusal = unready(quota, measure, object);
+    if (refusal !== null) return refusal;
   }
   if (concerned.length === 0 && limited === undefined) return NOTHING;
   const usage = measure.usage(object, nowMillis, around);
@@ -90,9 +91,12 @@ export function checkQuotas(
     const above = namesAbove(only(total, Object.keys(requested)), hard);
     if (above.length > 0 && change.subresource !== "status") {
       const shown = (amounts: QuotaAmounts) => formatAmounts(only(amounts, above));
-      const reason = `exceeded quota: ${quota.metadata.name}, requested: ${shown(requested)}, ` +
-        `used: ${shown(used)}, limited: ${shown(hard)}`;
-      return { kind: "refused", reason };
+      const detail = `requested: ${shown(requested)}, used: ${shown(used)}, limited: ${
+        shown(hard)
+      }`;
+      const name = quota.metadata.name!;
+      const reason = `exceeded quota: ${name}, ${detail}`;
+      return { kind: "refused", reason, quota: { name, isExceeded: true, detail } };
     }
     next.set(quota.metadata.name!, total);
   }
@@ -125,14 +129,18 @@ function addsAnything(
 }
 
 /** Why a quota rejects an object regardless of its amounts. */
-function unready(quota: KubeObject, measure: Measure, object: KubeObject): string | null {
-  const { name } = quota.metadata;
+function unready(quota: KubeObject, measure: Measure, object: KubeObject): QuotaOutcome | null {
+  const { name = "" } = quota.metadata;
   const names = Object.keys(quota.status.hard).filter(measure.counts);
   const missing = measure.missing?.(object, names) ?? null;
-  if (missing !== null) return `failed quota: ${name}: ${missing}`;
+  if (missing !== null) {
+    const reason = `failed quota: ${name}: ${missing}`;
+    return { kind: "refused", reason, quota: { name, isExceeded: false, detail: missing } };
+  }
   const known = quota.status.used ?? {};
   if (names.every((one) => one in known)) return null;
-  return `status unknown for quota: ${name}, resources: ${names.sort().join(",")}`;
+  const reason = `status unknown for quota: ${name}, resources: ${names.sort().join(",")}`;
+  return { kind: "refused", reason };
 }
 
 /** An update is charged for the increase if the quota had counted the object before. */

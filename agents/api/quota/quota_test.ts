@@ -152,12 +152,16 @@ Deno.test("quota: rejects requests beyond the quota with upstream's message", ()
       "exceeded quota: q, requested: count/pods=1, used: count/pods=0, limited: count/pods=0",
     ],
   ];
+  const causes: (boolean | undefined)[] = [];
   for (const [one, resources, expected] of cases) {
     const change = { operation: "CREATE", subresource: "", object: pod(resources), old: null };
     const running = [{ quota: one, used: one.status.used }];
     const outcome = checkQuotas(running, measure, { change, nowMillis: NOW, around: ALONE });
-    assert.deepEqual(outcome, { kind: "refused", reason: expected });
+    assert(outcome.kind === "refused");
+    assert.equal(outcome.reason, expected);
+    causes.push(outcome.quota?.isExceeded);
   }
+  assert.deepEqual(causes, [true, false, undefined, true]);
 });
 
 Deno.test("quota: an update is charged for the increase, and unrelated quotas don't change", () => {

@@ -78,7 +78,7 @@ function limitSecrets(request: AdmissionRequest, account: KubeObject): void {
  */
 function withAccount(
   request: AdmissionRequest,
-  deps: Pick<Dependencies, "clock" | "watchCache">,
+  deps: Pick<Dependencies, "clock" | "waitMillis" | "watchCache">,
   use: (request: AdmissionRequest, account: KubeObject) => void,
 ): void | Promise<void> {
   const name: string = request.object!.spec.serviceAccountName;
@@ -97,7 +97,7 @@ function accountOf(
 
 async function waitForAccount(
   request: AdmissionRequest,
-  deps: Pick<Dependencies, "clock" | "watchCache">,
+  deps: Pick<Dependencies, "clock" | "waitMillis" | "watchCache">,
   name: string,
 ): Promise<KubeObject> {
   const keyPrefix = keyOf({ resource: serviceAccounts, namespace: request.namespace, name });
@@ -106,7 +106,10 @@ async function waitForAccount(
     wantsBookmarks: false,
   });
   if (outcome.kind === "started") {
-    const stopTimer = deps.clock.after(WAIT_MILLIS, () => outcome.watcher.close());
+    const stopTimer = deps.clock.after(
+      deps.waitMillis ?? WAIT_MILLIS,
+      () => outcome.watcher.close(),
+    );
     await outcome.watcher.next();
     stopTimer();
     outcome.watcher.close();

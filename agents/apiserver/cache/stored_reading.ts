@@ -70,11 +70,6 @@ export function shareReading(value: Uint8Array): void {
   if (!sharedReads.has(value)) sharedReads.set(value, null);
 }
 
-/** Decodes bytes in advance, if their readers share the result. */
-export function decodeShared(key: string, value: Uint8Array, revision: number): void {
-  if (sharedReads.has(value)) readStored(key, value, revision);
-}
-
 /**
  * @param before an earlier version, whose unchanged fields are not decoded again
  * @returns null for bytes that are not an object of this kind

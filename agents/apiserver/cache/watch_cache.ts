@@ -44,8 +44,8 @@ export interface WatchCacheOptions {
    * request a linearizable revision from the store before each consistent read.
    */
   readonly consistentReads: "applied" | "quorum";
-  /** True if other writers put the identical bytes of loaded objects; those are decoded once. */
-  readonly expectsEarlierValues?: boolean;
+  /** Longest wait of a read for the caches. Default: upstream's. */
+  readonly waitMillis?: number | undefined;
   /** Index function by key prefix. */
   readonly indexes: Readonly<Record<string, (object: KubeObject) => string>>;
 }
@@ -77,8 +77,6 @@ export class WatchCache {
   /** Writes of this process that the store has not reported yet. */
   readonly writes = new OwnWrites();
   readonly metrics = new CacheMetrics();
-  /** The first version of each key; only with `expectsEarlierValues`. */
-  readonly #loaded = new Map<string, StoredObject>();
   #handle: WatchHandle | null = null;
   #revision = 0;
   /** The caches show a history that the store no longer has. */
@@ -158,7 +156,6 @@ export class WatchCache {
       const prefix = prefixOfKey(key);
       if (prefix === null) continue;
       this.cache(prefix).load(key, kv.value, kv.modRevision);
-      if (this.#options.expectsEarlierValues) this.#loaded.set(key, this.cache(prefix).get(key)!);
     }
     this.#watchFrom(revision + 1);
     while (!await this.waitFor(now)) {
@@ -212,7 +209,7 @@ export class WatchCache {
     if (this.#hasReached(revision)) return Promise.resolve(true);
     return new Promise((resolve) => {
       const before = this.#revision;
-      const stopTimer = this.#options.clock.after(WAIT_MILLIS, () => {
+      const stopTimer = this.#options.clock.after(this.#options.waitMillis ?? WAIT_MILLIS, () => {
         this.#waiters = this.#waiters.filter((waiter) => waiter.resolve !== resolve);
         resolve(false);
         // A client's revision can be one that the store never had.
@@ -361,9 +358,7 @@ export class WatchCache {
     if (prefix === null) return 0;
     const cache = this.cache(prefix);
     if (type !== "put") return cache.delete(key, modRevision);
-    const loaded = this.#loaded.get(key);
-    if (loaded?.value === value && !loaded.isUnreadable) cache.put(loaded.at(modRevision));
-    else cache.put(new StoredObject(key, cache.pack(value), modRevision));
+    cache.put(new StoredObject(key, cache.pack(value), modRevision));
     return 0;
   }
 

@@ -46,12 +46,17 @@ export interface UsageCollectorParts {
 
 export class UsageCollector {
   readonly #parts: UsageCollectorParts;
-  readonly #checks = new Map<string, Looks>();
+  #checks = new Map<string, Looks>();
   /** Running requests by node; concurrent callers share them. */
   readonly #underWay = new Map<string, Promise<void>>();
 
   constructor(parts: UsageCollectorParts) {
     this.#parts = parts;
+  }
+
+  /** Discards all readings, as a restart would; requests that wait for a second one get none. */
+  forget(): void {
+    this.#checks = new Map();
   }
 
   /** Nodes whose kubelet does not respond are absent. */
@@ -69,7 +74,9 @@ export class UsageCollector {
       return looks !== undefined && looks.before === undefined;
     };
     if (nodeNames.some(isSingle)) {
+      const checks = this.#checks;
       await new Promise<void>((resolve) => void clock.after(FIRST_WINDOW_MILLIS, resolve));
+      if (checks !== this.#checks) return new Map();
       await this.#checkAll(nodeNames.filter(isSingle));
     }
     const found = new Map<string, NodeUsage>();

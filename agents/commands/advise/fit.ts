@@ -20,7 +20,7 @@ export const command = defineCommand({
         "manifests: a file, a directory, or - for standard input; repeatable",
         "files",
       ],
-      "estimate": [boolean, "false", "only consult the scheduler: faster, but can be wrong"],
+      "estimate": [boolean, "false", "deprecated, and has no effect: a fork gives every verdict"],
       ...NAMESPACE_FLAG,
       ...outputFlag("json"),
     },
@@ -28,7 +28,6 @@ export const command = defineCommand({
   check: (flags) => [
     ...checkSource(flags),
     ...flags.files.length > 0 ? [] : ["-f names no file"],
-    ...flags.estimate && flags.from !== null ? ["set either --estimate or --from, not both"] : [],
   ],
   run: fitCommand,
 });

@@ -40,15 +40,10 @@ export const command = defineCommand({
         "keep room for autoscalers (at their maxima), rollouts, or the loss of a node or zone",
         "reserves",
       ],
-      "estimate": [boolean, "false", "only consult the scheduler: faster, but can be wrong"],
+      "estimate": [boolean, "false", "deprecated, and has no effect: a fork gives every verdict"],
       ...OUTPUT_FLAG,
     },
   },
-  check: (flags) => [
-    ...checkSource(flags),
-    ...flags.estimate && flags.reserves.length > 0
-      ? ["set either --estimate or --reserve, not both"]
-      : [],
-  ],
+  check: checkSource,
   run: nodesCommand,
 });

@@ -229,6 +229,9 @@ Deno.test("pod garbage: pods of deleted nodes are deleted after the quarantine",
   assert.deepEqual(doomed(plan(0)), ["unbound"]);
   assert.deepEqual(doomed(plan(39)), ["unbound"]);
   assert.deepEqual(doomed(plan(40)), ["unbound", "orphan"]);
+  assert.equal(plan(40).at(-1)!.kind, "requeue");
+  const view = memoryView(row, [[nodes, [node("True")]], [pods, [pod()]]]);
+  assert.deepEqual(row.plan("all", { view, nowMillis: START + 60_000 }), [], "then it is idle");
 });
 
 const doomed = (actions: readonly Action[]) =>
@@ -253,6 +256,11 @@ Deno.test("pod garbage: terminating pods on a node that is out of service are de
   assert.deepEqual(plan(node("Unknown", { spec: { taints } })), ["going"]);
   assert.deepEqual(plan(node("Unknown")), []);
   assert.deepEqual(plan(node("True", { spec: { taints } })), []);
+  const keysAfterUpdate = (on: KubeObject) =>
+    row.watches.filter(({ resource, ignoreUpdate }) => resource === nodes && !ignoreUpdate)
+      .flatMap(({ keysOf }) => keysOf!(on, memoryView(row, [[nodes, [on]]])));
+  assert.deepEqual(keysAfterUpdate(node("Unknown", { spec: { taints } })), ["all"]);
+  assert.deepEqual(keysAfterUpdate(node("Unknown")), []);
 });
 
 Deno.test("pod garbage: of too many terminated pods, evicted ones are deleted first, then the oldest", () => {

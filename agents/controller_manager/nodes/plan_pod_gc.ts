@@ -4,6 +4,7 @@
  * Source: pkg/controller/podgc (v1.36): every 20 s, 40 s of quarantine, 12,500 ended pods.
  */
 import { isConditionTrue } from "../../api/conditions.ts";
+import type { KubeObject } from "../../api/meta.ts";
 import { nodes, pods } from "../../api/resources.ts";
 import type { Action, Controller, PlanInput, View, Write } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
@@ -23,51 +24,69 @@ const KEY = "all";
  */
 const OUT_OF_SERVICE = "node.kubernetes.io/out-of-service";
 
+const ENDED = { index: "ending", value: "ended" };
+const TERMINATING = { index: ENDED.index, value: "terminating" };
+
 /**
- * The row of run.ts.
+ * The row of run.ts. A round reads the ended and the terminating pods, and those of missing nodes.
  * @param endedLimit ended pods that may stay; 0 = all.
  */
 export function podGarbageCollector(endedLimit = ENDED_LIMIT): Controller {
   const missing = new Map<string, number>();
-  let isStarted = false;
   return {
     name: "pod-garbage-collector-controller",
     workers: 1,
     watches: [
-      // The first node or pod starts the rounds. Later nodes only start or end a quarantine.
+      // A deleted or new node starts or ends a quarantine.
       {
         resource: nodes,
-        keysOf({ metadata: { name = "" } }, view) {
-          const isAbandoned = view.get(nodes, { name }) === undefined &&
-            view.byIndex(pods, { index: BY_NODE, value: name }).length > 0;
-          const isNeeded = !isStarted || isAbandoned || missing.has(name);
-          isStarted = true;
-          return isNeeded ? [KEY] : [];
-        },
+        keysOf: ({ metadata: { name = "" } }, view) =>
+          isAbandoned(name, view) || missing.has(name) ? [KEY] : [],
+        partsOf: ({ metadata: { name = "" } }, view) =>
+          isAbandoned(name, view) ? [[KEY, name]] : [],
         ignoreUpdate: () => true,
       },
+      { resource: nodes, keysOf: (node) => isOutOfService(node as Node) ? [KEY] : [] },
       {
         resource: pods,
         keysOf: () => [KEY],
         settleMillis: POLL_MILLIS,
-        indexes: { [BY_NODE]: nodeIndex },
+        partsOf: ({ spec }, view) =>
+          spec?.nodeName && view.get(nodes, { name: spec.nodeName }) === undefined
+            ? [[KEY, spec.nodeName]]
+            : [],
+        indexes: { [BY_NODE]: nodeIndex, [ENDED.index]: endingIndex },
       },
     ],
     plan: (_key, input) => planPodGc(input, missing, endedLimit),
   };
 }
 
+function endingIndex(pod: KubeObject): string[] {
+  const values = isTerminal(pod as Pod) ? [ENDED.value] : [];
+  return pod.metadata.deletionTimestamp === undefined ? values : [TERMINATING.value];
+}
+
+function podsOn(node: string, view: View): readonly Pod[] {
+  return view.byIndex<Pod>(pods, { index: BY_NODE, value: node });
+}
+
+/** True if a node does not exist, but has pods. */
+function isAbandoned(name: string, view: View): boolean {
+  return view.get(nodes, { name }) === undefined && podsOn(name, view).length > 0;
+}
+
 /** @param missing when each vanished node was first missed, by name; the plan alone writes it. */
-export function planPodGc(
+function planPodGc(
   input: PlanInput,
   missing: Map<string, number>,
-  endedLimit = ENDED_LIMIT,
+  endedLimit: number,
 ): Action[] {
-  const all = input.view.list<Pod>(pods);
-  const orphans = new Set(orphaned(all, input, missing));
+  const { view } = input;
+  const orphans = new Set(orphaned(input, missing));
   const doomed = new Set<Pod>([
-    ...(endedLimit > 0 ? oldestEnded(all, endedLimit) : []),
-    ...all.filter((pod) => isStuck(pod, input.view)),
+    ...(endedLimit > 0 ? oldestEnded(view.byIndex<Pod>(pods, ENDED), endedLimit) : []),
+    ...view.byIndex<Pod>(pods, TERMINATING).filter((pod) => isStuck(pod, view)),
     ...orphans,
   ]);
   const marks: Write[] = [];
@@ -91,29 +110,30 @@ export function planPodGc(
   const batches = [marks, deletes]
     .filter((writes) => writes.length > 0)
     .map((writes): Action => ({ kind: "batch", writes, slowStart: false }));
-  return [...batches, { kind: "requeue", afterMillis: POLL_MILLIS }];
+  // Apart from the end of a quarantine, only a change can make a pod collectable.
+  return missing.size > 0 ? [...batches, { kind: "requeue", afterMillis: POLL_MILLIS }] : batches;
 }
 
 /** On its way out, with no kubelet that would see it off. */
-function isStuck({ metadata, spec }: Pod, view: View): boolean {
-  if (metadata.deletionTimestamp === undefined) return false;
+function isStuck({ spec }: Pod, view: View): boolean {
   if (!spec.nodeName) return true;
   const node = view.get<Node>(nodes, { name: spec.nodeName });
-  return node !== undefined && !isConditionTrue(node.status?.conditions, "Ready") &&
-    (node.spec?.taints?.some(({ key }) => key === OUT_OF_SERVICE) ?? false);
+  return node !== undefined && isOutOfService(node);
+}
+
+function isOutOfService({ spec, status }: Node): boolean {
+  return !isConditionTrue(status?.conditions, "Ready") &&
+    (spec?.taints?.some(({ key }) => key === OUT_OF_SERVICE) ?? false);
 }
 
 /** Evicted pods are deleted first: their replacements are more informative. */
-function oldestEnded(all: readonly Pod[], limit: number): Pod[] {
-  const ended = all.filter((pod) =>
-    isTerminal(pod) && pod.metadata.deletionTimestamp === undefined
-  );
+function oldestEnded(ended: readonly Pod[], limit: number): Pod[] {
   if (ended.length <= limit) return [];
   const isEvicted = ({ status }: Pod) => status?.phase === "Failed" && status.reason === "Evicted";
   // The server writes all times alike, so they need no parsing.
   const order = (left = "", right = "") => left < right ? -1 : left > right ? 1 : 0;
   return ended
-    .sort((left, right) =>
+    .toSorted((left, right) =>
       Number(isEvicted(right)) - Number(isEvicted(left)) ||
       order(left.metadata.creationTimestamp, right.metadata.creationTimestamp) ||
       order(left.metadata.name, right.metadata.name)
@@ -122,26 +142,15 @@ function oldestEnded(all: readonly Pod[], limit: number): Pod[] {
 }
 
 /** Pods of nodes that have been missing for as long as the quarantine lasts. */
-function orphaned(
-  all: readonly Pod[],
-  input: PlanInput,
-  missing: Map<string, number>,
-): Pod[] {
-  const { nowMillis, view } = input;
-  const named = new Set(all.map((pod) => pod.spec.nodeName ?? ""));
-  for (const name of missing.keys()) if (!named.has(name)) missing.delete(name);
-  const lost = new Set<string>();
-  for (const name of named) {
-    if (name === "") continue;
-    if (view.get(nodes, { name }) !== undefined) {
-      missing.delete(name);
-      continue;
-    }
-    const since = missing.get(name) ?? nowMillis;
-    missing.set(name, since);
-    if (nowMillis - since >= QUARANTINE_MILLIS) lost.add(name);
-  }
-  return lost.size === 0 ? [] : all.filter((pod) => lost.has(pod.spec.nodeName ?? ""));
+function orphaned({ changed, nowMillis, view }: PlanInput, missing: Map<string, number>): Pod[] {
+  const named = changed ?? view.list<Pod>(pods).flatMap(nodeIndex);
+  return [...new Set([...missing.keys(), ...named])].flatMap((name) => {
+    if (!isAbandoned(name, view)) missing.delete(name);
+    else if (!missing.has(name)) missing.set(name, nowMillis);
+    return nowMillis - (missing.get(name) ?? nowMillis) >= QUARANTINE_MILLIS
+      ? podsOn(name, view)
+      : [];
+  });
 }
 
 function failedStatus(pod: Pod, nowMillis: number, isOrphan: boolean): Pod["status"] {

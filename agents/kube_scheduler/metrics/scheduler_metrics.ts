@@ -229,20 +229,6 @@ export class SchedulerMetrics {
   }
 }
 
-/** Omits the measurements of each pod and event, for a scheduler whose metrics are never read. */
-export class UnusedMetrics extends SchedulerMetrics {
-  constructor() {
-    super(() => 0);
-  }
-
-  override attempted(): void {}
-  override bound(): void {}
-  override planned(): void {}
-  override handled(): void {}
-  override passed(): void {}
-  override sample(): void {}
-}
-
 /** @returns metrics of the scheduler's current state. */
 function stateLines({ queue, table, assumedCount }: Scheduler): string[] {
   const arrivals = arrivalSamples(queue.arrivals, "");

@@ -17,8 +17,8 @@ import type {
   Rollout,
   WorkloadChange,
 } from "../fork/reports.ts";
-import { type Applied, applyObject } from "./apply_object.ts";
-import { caveatsOfFailure, newPodCaveats, untriedOf } from "./caveats.ts";
+import { type Applied, applyObject, type Rejected } from "./apply_object.ts";
+import { newPodCaveats, uncopiedOf, untriedOf } from "./caveats.ts";
 import { Observations } from "./observations.ts";
 import { progressOf } from "./rollouts.ts";
 
@@ -43,9 +43,11 @@ export async function adviseApply(
     if (objects.length === 0) throw badRequest("the manifests contain no objects");
     const settings = { namespace, stallMillis: STALL_MILLIS };
     const { before, results, rollouts, seen } = await rollOut(fork, objects, settings);
-    const rejected = [...results.values()].flatMap((it): Finding[] =>
-      "message" in it ? [it] : it.refusal ? [{ object: it.object, message: it.refusal }] : []
-    );
+    const rejected = [...results.values()].flatMap((it): Finding[] => {
+      const message = "message" in it ? it.message : it.refusal;
+      return message === "" ? [] : [{ object: it.object, message }];
+    });
+    const stuck = rollouts.filter(({ state }) => state !== "complete").map(({ object }) => object);
     const after = await fork.image();
     const caveatsOf = newPodCaveats(fork.origin, after);
     const diff = diffImages(before, after);
@@ -55,11 +57,13 @@ export async function adviseApply(
           const entry = "key" in it ? after.entries.get(it.key) : undefined;
           if (entry === undefined) return [];
           const object = decodeEntry(entry);
-          return [...caveatsOf(object, `the pods of ${it.object}`), ...untriedOf(object, after)];
+          return [
+            ...caveatsOf(object, `the pods of ${it.object}`),
+            ...untriedOf(object, after),
+            ...stuck.includes(it.object) ? uncopiedOf(object, fork) : [],
+          ];
         }),
-        ...[...results.values()].flatMap((it) => "notes" in it ? it.notes : []),
-        ...[...rejected.map((it) => it.message), ...rollouts.map((it) => it.detail)]
-          .flatMap((message) => caveatsOfFailure(message, fork.origin)),
+        ...[...results.values()].flatMap(({ notes }) => notes),
         ...caveatsOfWaiting(rollouts, seen, diff.pods),
         ...diff.pods.some(({ change }) => change === "pending") ? seen.earlierPods : [],
       ]),
@@ -126,8 +130,8 @@ export async function rollOut(
 ) {
   // Changes that would happen without the manifests are not their result.
   const waiting = new Set<string>();
-  const unfollow = fork.followRejections((workload, reason) => {
-    if (reason.includes("exceeded quota")) waiting.add(workload);
+  const unfollow = fork.followRejections(({ workload, quota }) => {
+    if (quota?.isExceeded) waiting.add(workload);
   });
   await fork.advance(STEP_MILLIS);
   unfollow();
@@ -135,7 +139,7 @@ export async function rollOut(
   const seen = new Observations(fork, [...waiting].sort());
   await fork.listen((changes) => changes.forEach((change) => seen.observe(change)));
   fork.followRejections(seen.observeRejection);
-  const results = new Map<KubeObject, Applied | Finding>();
+  const results = new Map<KubeObject, Applied | Rejected>();
   const isFirst = ({ kind = "" }: KubeObject) => Number(FIRST.includes(kind));
   for (const object of objects.toSorted((a, b) => isFirst(b) - isFirst(a))) {
     results.set(object, await applyObject(fork, object, namespace));

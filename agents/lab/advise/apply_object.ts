@@ -6,7 +6,12 @@ import { LAST_APPLIED } from "../../api/patch/apply/apply.ts";
 import { withGoEscapes } from "../../api/patch/apply/element_text.ts";
 import { isObject } from "../../api/patch/merge_patch.ts";
 import type { Resource } from "../../api/resource.ts";
-import { customResourceDefinitions, podGroups, secrets } from "../../api/resources.ts";
+import {
+  customResourceDefinitions,
+  podGroups,
+  secrets,
+  serviceAccounts,
+} from "../../api/resources.ts";
 import { mustTypeInfo } from "../../api/schema/fields.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
@@ -16,6 +21,7 @@ import { customResourceOf } from "../fork/import_objects.ts";
 import type { Finding } from "../fork/reports.ts";
 import { isAtMost } from "../fork/server_version.ts";
 import { resourceOf } from "../simulation/controllers/timeline.ts";
+import { uncopiedNote } from "./caveats.ts";
 import { mergeThreeWay } from "./three_way_merge.ts";
 
 export interface Applied {
@@ -27,6 +33,8 @@ export interface Applied {
   /** Why only `kubectl apply --server-side` accepts it; "" = any does. */
   readonly refusal: string;
 }
+
+export type Rejected = Finding & Pick<Applied, "notes">;
 
 const QUERY = "fieldManager=kubectl&fieldValidation=Strict";
 const CREATE = { method: "POST", type: "application/json", query: QUERY };
@@ -50,7 +58,7 @@ export async function applyObject(
   fork: Fork,
   given: KubeObject,
   fallback: string,
-): Promise<Applied | Finding> {
+): Promise<Applied | Rejected> {
   const { apiVersion = "", kind, metadata } = given;
   // Charts render missing values as null or "".
   const [name, generateName] = [metadata?.name ?? "", metadata?.generateName ?? ""];
@@ -58,7 +66,11 @@ export async function applyObject(
   const namespace = resource?.namespaced ? String(metadata?.namespace || fallback) : "";
   const object = `${kind} ${nameOf({ metadata: { namespace, name: name || generateName } })}`;
   if (resource === undefined) {
-    return { object, message: `the cluster has no kind ${kind} in version "${apiVersion}"` };
+    return {
+      object,
+      message: `the cluster has no kind ${kind} in version "${apiVersion}"`,
+      notes: [],
+    };
   }
   const parts = [
     ...[resource.group === "" ? "api" : "apis", ...apiVersion.split("/")],
@@ -76,7 +88,10 @@ export async function applyObject(
   const { status, answer, isOnServer } = exists
     ? await change(fork, resource, `${path}/${encodeURIComponent(name)}`, plain, sent)
     : await send(fork, CREATE, path, sent);
-  if (status >= 300) return { object, message: answer.message };
+  if (status >= 300) {
+    const account = { namespace, name: kind === "Pod" ? given.spec?.serviceAccountName : "" };
+    return { object, message: answer.message, notes: uncopiedNote(fork, serviceAccounts, account) };
+  }
   const key = storageKey(storagePrefix(resource), namespace, answer.metadata.name);
   const notes = [
     isOnServer && `${object} was last applied with --server-side, which is assumed again`,

@@ -7,15 +7,12 @@ import type { KubeObject } from "../../api/meta.ts";
 import { fromLabelSelector, matchesLabels } from "../../api/selector.ts";
 import { formatTime, parseDuration, parseMillis } from "../../api/time.ts";
 import type { Pod, PodDisruptionBudget } from "../../api/types.ts";
-import {
-  evaluateEviction,
-  isPastBudgets,
-} from "../../apiserver/verbs/special/evaluate_eviction.ts";
 import { isFinished } from "../../kube_scheduler/encode.ts";
 import { controllerOf, resourceOfOwner } from "../fork/copy/copied_objects.ts";
 import { nameOf } from "../fork/image.ts";
 import type { Blocker } from "../fork/reports.ts";
 
+export const CORDON = { key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" } as const;
 const DO_NOT_DISRUPT = "karpenter.sh/do-not-disrupt";
 const SAFE_TO_EVICT = "cluster-autoscaler.kubernetes.io/safe-to-evict";
 /** Annotations with the one value that does not protect; an unknown value does. */
@@ -81,7 +78,7 @@ export function isDispensable(pod: KubeObject): boolean {
 export function protectionsOf(
   node: KubeObject,
   pods: readonly Pod[],
-  { nowMillis, keep = [] }: { readonly nowMillis: number; readonly keep?: readonly string[] },
+  { nowMillis, keep }: { readonly nowMillis: number; readonly keep: readonly string[] },
 ): Blocker[] {
   const blockers = annotationBlockers(node, ON_NODES, nowMillis);
   if (keep.includes(nameOf(node))) {
@@ -96,33 +93,6 @@ export function protectionsOf(
     if (isEvictedByDrain(pod) && controllerOf(pod) === undefined && !isDispensable(pod)) {
       const message = "no controller would replace it";
       blockers.push({ kind: "noController", pod: nameOf(pod), message });
-    }
-  }
-  return blockers;
-}
-
-/**
- * The estimate's obstacles to the first evictions of a drain.
- * @param pinning UIDs of the controllers whose template has a nodeName
- */
-export function blockersOf(
-  pods: readonly Pod[],
-  budgetsOf: ReturnType<typeof budgetFinder>,
-  pinning: ReadonlySet<string>,
-): Blocker[] {
-  const blockers: Blocker[] = [];
-  for (const pod of pods.filter(isEvictedByDrain)) {
-    const name = nameOf(pod);
-    const owner = controllerOf(pod);
-    if (owner !== undefined && pinning.has(owner.uid)) {
-      const message = `the template of ${owner.kind} ${owner.name} sets nodeName`;
-      blockers.push({ kind: "pinned", pod: name, message });
-    }
-    const verdict = evaluateEviction(pod, isPastBudgets(pod) ? [] : budgetsOf(pod), 0);
-    if (verdict.kind === "refused") {
-      const { message, status } = verdict.error;
-      const cause = status.details?.causes?.[0]?.message ?? message;
-      blockers.push({ kind: "budget", pod: name, message: cause });
     }
   }
   return blockers;

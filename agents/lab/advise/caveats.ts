@@ -1,15 +1,17 @@
 /** PURE. The assumptions on which one verdict rests, because a fork can't know the facts. */
 import { isConditionTrue } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import type { Resource } from "../../api/resource.ts";
 import * as rows from "../../api/resources.ts";
 import { matchesLabelSelector } from "../../api/selector.ts";
 import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
 import { resourceName } from "../../client/informer_set.ts";
 import { requiredBy } from "../fork/copy/implied_references.ts";
-import { findObject } from "../fork/find_object.ts";
+import type { Fork } from "../fork/fork.ts";
 import { counted, listed } from "../fork/format_report.ts";
 import {
   decodeEntry,
+  findObject,
   type Image,
   mentions,
   nameOf,
@@ -24,7 +26,6 @@ const RESTRICTING = [
   ...[rows.resourceQuotas, rows.limitRanges, rows.namespaces, rows.runtimeClasses],
   ...[rows.persistentVolumeClaims, rows.persistentVolumes, rows.storageClasses, rows.csiNodes],
 ].map(resourceName);
-const REFERRED = [rows.serviceAccounts, rows.configMaps, rows.storageClasses];
 
 /** The resources that can prevent a drain or a replacement, and could not be read. */
 export function unreadOf({ unread }: Origin): string[] {
@@ -37,18 +38,53 @@ export function withoutBudgets({ lacking }: Origin): string[] {
     : [];
 }
 
-/** @param message the reason why a pod was not created or started */
-export function caveatsOfFailure(message: string | undefined, { lacking }: Origin): string[] {
-  const [, kind, name] = /(\w+) "([^"]*)" not found/.exec(message ?? "") ?? [];
-  const resource = REFERRED.find((it) => it.kind.toLowerCase() === kind);
-  if (resource === undefined || !lacking.has(resourceName(resource))) return [];
-  return [`the ${resource.plural} of the cluster were not copied, so ${name} might exist there`];
+type Copy = Pick<Fork, "origin" | "entries">;
+
+/** A note if an object is not in a fork, but its resource was not copied. */
+export function uncopiedNote(
+  { origin, entries }: Copy,
+  resource: Resource,
+  place: { readonly namespace?: string; readonly name?: string },
+): string[] {
+  const isUnknown = place.name && origin.lacking.has(resourceName(resource)) &&
+    !findObject(entries, resource, place);
+  return isUnknown
+    ? [`the ${resource.plural} of the cluster were not copied, so ${place.name} might exist there`]
+    : [];
 }
 
-export function otherScheduler({ spec }: KubeObject, { omissions }: Origin): string[] {
-  const { schedulerName: name = "default-scheduler" } = spec;
-  const isUnknown = name !== "default-scheduler" &&
-    omissions.some(({ what }) => what.startsWith("other schedulers"));
+/** For a stored pod or workload that fails: the objects that it needs, and that were not copied. */
+export function uncopiedOf(workload: KubeObject, copy: Copy): string[] {
+  const spec = podOf(workload)?.spec;
+  if (spec?.containers === undefined) return [];
+  const { namespace } = workload.metadata;
+  const claims = (spec.volumes ?? []).map(({ ephemeral, persistentVolumeClaim }: KubeObject) =>
+    ephemeral?.volumeClaimTemplate ??
+      findObject(copy.entries, rows.persistentVolumeClaims, {
+        namespace,
+        name: persistentVolumeClaim?.claimName,
+      })
+  );
+  const unbound: KubeObject[] = [...claims, ...workload.spec.volumeClaimTemplates ?? []]
+    .filter((claim) => claim?.spec && !claim.spec.volumeName);
+  const noteOf = (resource: Resource, name?: string) =>
+    uncopiedNote(copy, resource, { namespace, name });
+  const notes = [
+    ...noteOf(rows.serviceAccounts, spec.serviceAccountName),
+    ...requiredBy(spec, "configMap").flatMap(({ name }) => noteOf(rows.configMaps, name)),
+    ...unbound.flatMap((claim) => noteOf(rows.storageClasses, claim.spec.storageClassName)),
+  ];
+  return [...new Set(notes)];
+}
+
+/** A pod, or the template of a workload. */
+function podOf(workload: KubeObject): KubeObject | undefined {
+  return workload.kind === "Pod" ? workload : workload.spec?.template;
+}
+
+export function otherScheduler({ spec }: KubeObject, { otherSchedulers }: Origin): string[] {
+  const { schedulerName: name } = spec;
+  const isUnknown = name !== "default-scheduler" && otherSchedulers.includes(name);
   return isUnknown ? [`the default scheduler has taken the place of ${name}`] : [];
 }
 
@@ -61,7 +97,7 @@ export function newPodCaveats(origin: Origin, image: Image) {
   const unread = RESTRICTING.filter((name) => origin.unread.has(name));
   const unknownSecrets = secretFinder(origin, image);
   return (workload: KubeObject, pods: string = "the pods"): string[] => {
-    const pod = workload.kind === "Pod" ? workload : workload.spec?.template;
+    const pod = podOf(workload);
     if (pod?.spec?.containers === undefined) return [];
     const namespace = findObject(image.entries, rows.namespaces, {
       name: workload.metadata.namespace,

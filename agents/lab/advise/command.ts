@@ -27,15 +27,14 @@ export async function nodesCommand(
   flags: Flags & {
     prices: string | null;
     keep: readonly string[];
-    estimate: boolean;
     headroomPercent: number;
     reserves: readonly Reserve[];
   },
 ): Promise<0> {
   const prices = flags.prices === null ? null : await readTextFile(flags.prices);
   if (prices?.trim() === "") throw new StartupError(`--prices ${flags.prices}: the file is empty`);
-  const { keep, estimate, headroomPercent, reserves } = flags;
-  const question = { prices, keep, estimate, headroomPercent, reserves };
+  const { keep, headroomPercent, reserves } = flags;
+  const question = { prices, keep, headroomPercent, reserves };
   await ask<NodesAdvice>(flags, "nodes", () => question);
   return 0;
 }
@@ -64,12 +63,14 @@ export async function applyCommand(flags: Flags & ManifestFlags): Promise<0 | 1>
 
 /** @returns 0 = everything fits, 1 = something does not */
 export async function fitCommand(
-  flags: SourceFlags & ManifestFlags & { output: "text" | "json"; estimate: boolean },
+  flags: SourceFlags & ManifestFlags & { output: "text" | "json" },
 ): Promise<0 | 1> {
   const manifests = await readManifests(flags);
-  const fits = flags.estimate
-    ? await (await import("./fit/estimate_fit.ts")).estimateFit(manifests, flags)
-    : (await send<{ fits: Fit[] }>(flags, "fit", (namespace) => ({ manifests, namespace }))).fits;
+  const { fits } = await send<{ fits: Fit[] }>(
+    flags,
+    "fit",
+    (namespace) => ({ manifests, namespace }),
+  );
   console.log(flags.output === "json" ? JSON.stringify(fits, null, 2) : formatFits(fits));
   return fits.every(({ placements, wanted }) => placements.length === wanted) ? 0 : 1;
 }

@@ -3,8 +3,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { matchingNodes, type NodeTraits, traitsOf, untoleratedTaint } from "../../api/placement.ts";
 import * as rows from "../../api/resources.ts";
 import type { PodSpec } from "../../api/types.ts";
-import { findObject } from "../fork/find_object.ts";
-import { type Image, nameOf, objectsOf } from "../fork/image.ts";
+import { findObject, type Image, nameOf, objectsOf } from "../fork/image.ts";
 
 interface Need {
   readonly note: string;

@@ -14,11 +14,7 @@ import {
   type Section,
 } from "../fork/reports.ts";
 import { unreadOf, withoutBudgets } from "./caveats.ts";
-import { HOURS_PER_MONTH } from "./prices.ts";
-
-const ESTIMATE =
-  "This is an estimate: the scheduler has placed copies of the running pods, and no " +
-  "drain was performed. Repeat without --estimate before you follow the steps.";
+import { monthlyPriceOf } from "./prices.ts";
 
 const EVENTS: Readonly<Record<Reserve, string>> = {
   ...{ autoscalers: "autoscalers' maxima", rollouts: "the surge of rollouts" },
@@ -47,7 +43,6 @@ export function reportNodes(
     "removals. Repeat with permission to list them before you follow the steps.";
   const forSome = examples < removals.length ? ` for ${counted(examples, "node")}` : "";
   const summary = [
-    ...advice.isEstimate ? [ESTIMATE] : [],
     ...unread.length > 0 ? [warning] : [],
     `${removable.length} of ${counted(removals.length, "node")} can be removed one at a time, ` +
     `${steps.length} together.`,
@@ -83,7 +78,7 @@ export function reportNodes(
       ["node", "per month", "its pods would run on"],
       removable.toSorted((a, b) => b.caveats.length - a.caveats.length).map((it) => [
         it.node,
-        money(it.pricePerHour * HOURS_PER_MONTH),
+        money(monthlyPriceOf([it])),
         [formatMoves(it.moves), ...it.caveats].join("; "),
       ]),
       removable.filter(({ caveats }) => caveats.length > 0).length,

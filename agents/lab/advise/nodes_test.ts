@@ -10,11 +10,12 @@ import {
   withFork,
 } from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import type { Resource } from "../../api/resource.ts";
 import * as rows from "../../api/resources.ts";
+import { Fork } from "../fork/fork.ts";
 import { objectsOf } from "../fork/image.ts";
 import { toOrigin } from "../fork/import_objects.ts";
-import { adviseNodes, estimateNodes } from "./nodes.ts";
+import { advise } from "../fork/routes.ts";
+import { adviseNodes } from "./nodes.ts";
 import { parsePrices, priceOf } from "./prices.ts";
 
 /** One pod that starts on a node but could run elsewhere. */
@@ -167,26 +168,16 @@ Deno.test("the summary begins with the budgets and volumes that could not be rea
   const volumes = [{ name: "v", persistentVolumeClaim: { claimName: "c" } }];
   const spec = podSpec(1, { nodeName: "a", volumes });
   const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "p" }, spec };
-  return withFork([node("a", 4), node("b", 4), pod], async ({ start }) => {
-    const originWithout = (...denied: Resource[]) =>
-      toOrigin({
-        ...{ source: "test", nowMillis: start.nowMillis, denied },
-        objects: new Map([rows.nodes, rows.pods].map((it) => [it, objectsOf(start, it)])),
-      });
-    const withClaims = originWithout(rows.persistentVolumes);
-    const [{ blockers }] = (await estimateNodes(withClaims, withClaims.image)).removals;
-    assert.match(blockers.at(-1)!.message, /claim "c" not found/);
-    const origin = originWithout(
-      rows.configMaps,
-      rows.persistentVolumeClaims,
-      rows.disruptionBudgets,
-    );
-    const { removals, report } = await estimateNodes(origin, origin.image);
+  return withFork([node("a", 4), node("b", 4), pod], async ({ start, pkiDirectory }) => {
+    const denied = [rows.configMaps, rows.persistentVolumeClaims, rows.disruptionBudgets];
+    const origin = toOrigin({
+      ...{ source: "test", nowMillis: start.nowMillis, denied },
+      objects: new Map([rows.nodes, rows.pods].map((it) => [it, objectsOf(start, it)])),
+    });
+    const { report } = await adviseNodes(new Fork(origin, origin.image, pkiDirectory));
     const names = "poddisruptionbudgets.policy, persistentvolumeclaims";
-    assert(report.summary[1].startsWith(`Incomplete: ${names} could not`), report.summary[1]);
-    assert.match(report.summary[0], /^This is an estimate/);
+    assert(report.summary[0].startsWith(`Incomplete: ${names} could not`), report.summary[0]);
     assert(report.omissions.at(-1)!.what.includes(`(here: ${names}, configmaps)`));
-    assert.match(removals[0].blockers.at(-1)!.message, /claim "c" could not be read/);
   });
 });
 
@@ -227,3 +218,9 @@ Deno.test("labels and the control plane's static pods keep nodes, and equal reas
     await assert.rejects(adviseNodes(fork, { keep: ["pool=none"] }), /has no node pool=none/);
   });
 });
+
+Deno.test("a question for an estimate gets the verdicts of the fork", () =>
+  withFork([node("a", 4), node("b", 4), startingOn("a")], async (fork) => {
+    await fork.advance(10_000);
+    assert.deepEqual(await advise(fork, "nodes", { estimate: true }), await adviseNodes(fork));
+  }));

@@ -11,26 +11,30 @@ import type { StoredChange } from "../cluster/fork_store.ts";
 import { listed } from "../fork/format_report.ts";
 import { decodeEntry, type Image, mentions, nameOf } from "../fork/image.ts";
 import { missingStorageOf } from "../fork/pod_starts.ts";
-import { namesRival, type RejectionListener } from "../fork/rejected_pods.ts";
+import type { Rejection, RejectionListener } from "../fork/rejected_pods.ts";
 import { serviceOf } from "./resilience/serving_pods.ts";
 
 const [BUDGETS, QUOTAS, PODS] = [disruptionBudgets, resourceQuotas, pods]
   .map(storagePrefix);
 
-/** True for the scheduler's message about a claim without a volume. */
-export function isUnbound(message = ""): boolean {
-  return message.includes("unbound immediate PersistentVolumeClaims");
+export class CreationFailures {
+  /** The last rejection of a pod of each workload, by `Kind namespace/name`. */
+  readonly rejections = new Map<string, Rejection>();
+
+  readonly observe: RejectionListener = (rejection) => {
+    for (const name of namesOf(rejection)) this.rejections.set(name, rejection);
+  };
+
+  /** The name of the quota that has no room for the replacement of a pod. */
+  exceededQuotaOf(pod: KubeObject): string | undefined {
+    const { quota } = this.rejections.get(serviceOf(pod)) ?? {};
+    return quota?.isExceeded ? quota.name : undefined;
+  }
 }
 
-export class CreationFailures {
-  /** Reasons why controllers could not create pods, by `Kind namespace/name`. */
-  readonly messages = new Map<string, string>();
-
-  readonly observe: RejectionListener = (workload, reason) => {
-    this.messages.set(workload, reason);
-    // The ReplicaSets of a Deployment have its name and a hash.
-    this.messages.set(workload.replace(/^ReplicaSet (.*)-\w+$/, "Deployment $1"), reason);
-  };
+/** The ReplicaSets of a Deployment have its name and a hash. */
+function namesOf({ workload }: Rejection): string[] {
+  return [workload, workload.replace(/^ReplicaSet (.*)-\w+$/, "Deployment $1")];
 }
 
 /** Each map has messages by the object's name. */
@@ -46,9 +50,8 @@ export class Observations {
   readonly #earlier = new Set<string>();
   /** Keys of the pods that were created since the start. */
   readonly #created = new Set<string>();
-  readonly #creations = new CreationFailures();
   /** Reasons why pods were not created or not started, by the workload's `Kind namespace/name`. */
-  readonly failures = this.#creations.messages;
+  readonly failures = new Map<string, string>();
   readonly #fewestHealthy = new Map<string, number>();
   readonly #fork: Pick<Image, "entries">;
   readonly #waiting: readonly string[];
@@ -68,17 +71,15 @@ export class Observations {
     else if (key.startsWith(QUOTAS)) this.#quota(decodeEntry(after), old());
   }
 
-  readonly observeRejection: RejectionListener = (workload, reason) => {
+  readonly observeRejection: RejectionListener = (rejection) => {
+    const { workload, message, quota, rival } = rejection;
     const [, namespace] = workload.split(/[ /]/);
-    const [, quota, detail] = /(?:exceeded|failed) quota: ([^,:]+)[,:] (.*)/.exec(reason) ?? [];
     const isNew = quota !== undefined && !this.#waiting.includes(workload);
-    if (isNew) this.quotas.set(`${namespace}/${quota}`, `rejects pods: ${detail}`);
-    const rival = isNew && reason.includes("exceeded quota") && !namesRival(reason) &&
+    if (isNew) this.quotas.set(`${namespace}/${quota.name}`, `rejects pods: ${quota.detail}`);
+    const earlier = isNew && quota.isExceeded && rival === "" &&
       this.#waiting.find((it) => it.includes(` ${namespace}/`));
-    this.#creations.observe(
-      workload,
-      rival ? `${reason}; ${rival} has waited for quota before` : reason,
-    );
+    const failure = earlier ? `${message}; ${earlier} has waited for quota before` : message;
+    for (const name of namesOf(rejection)) this.failures.set(name, failure);
   };
 
   /** A note for a pod that has found no node. */
@@ -93,14 +94,12 @@ export class Observations {
       this.#earlier.add(nameOf(pod));
     }
     const { conditions, phase, reason, message } = pod.status ?? {};
-    const failure = reason !== undefined && phase !== "Running"
-      ? `${reason}: ${message}`
-      : isUnbound(findCondition(conditions, "PodScheduled")?.message)
-      ? missingStorageOf(pod, this.#fork.entries)
-      : undefined;
-    if (failure !== undefined) this.failures.set(serviceOf(pod), failure);
-    if (findCondition(conditions, "PodScheduled")?.status === "False") {
+    if (reason !== undefined && phase !== "Running") {
+      this.failures.set(serviceOf(pod), `${reason}: ${message}`);
+    } else if (findCondition(conditions, "PodScheduled")?.status === "False") {
       this.unscheduled.add(serviceOf(pod));
+      const missing = missingStorageOf(pod, this.#fork.entries);
+      if (missing !== undefined) this.failures.set(serviceOf(pod), missing);
     }
     const target = findCondition(conditions, "DisruptionTarget");
     if (target?.status !== "True") return;

@@ -25,7 +25,7 @@ export type Prices = z.infer<typeof table>;
 /** In USD; of the order of list prices at large clouds. */
 const EXAMPLE_RESOURCES = { cpu: 0.03, memory: 0.004, "nvidia.com/gpu": 1 };
 export const EXAMPLE_PRICES: Prices = table.parse({});
-export const HOURS_PER_MONTH = 730;
+const HOURS_PER_MONTH = 730;
 
 const INSTANCE_TYPE = "node.kubernetes.io/instance-type";
 const IN_BYTES = /^(memory|ephemeral-storage|hugepages-.*)$/;
@@ -59,8 +59,17 @@ export function priceOf({ metadata, status }: KubeObject, prices: Prices): numbe
   const amounts = new Map<string, string>(
     Object.entries({ ...status?.allocatable, ...status?.capacity }),
   );
-  return Object.entries(prices.resources ?? EXAMPLE_RESOURCES).reduce((sum, [resource, price]) => {
-    const units = milliOf(amounts.get(resource)) / 1000;
-    return sum + price * (IN_BYTES.test(resource) ? units / 2 ** 30 : units);
-  }, 0);
+  const total = Object.entries(prices.resources ?? EXAMPLE_RESOURCES).reduce(
+    (sum, [resource, price]) => {
+      const units = milliOf(amounts.get(resource)) / 1000;
+      return sum + price * (IN_BYTES.test(resource) ? units / 2 ** 30 : units);
+    },
+    0,
+  );
+  return Number(total.toFixed(6));
+}
+
+export function monthlyPriceOf(nodes: readonly { readonly pricePerHour: number }[]): number {
+  const perHour = nodes.reduce((sum, { pricePerHour }) => sum + pricePerHour, 0);
+  return Number((HOURS_PER_MONTH * perHour).toFixed(2));
 }

@@ -1,4 +1,5 @@
 /** `balsa advise start`: when a pod, or the first pod of a Job, will get a node. */
+import type { KubeObject } from "../../api/meta.ts";
 import { jobs, podGroups, pods, priorityClasses } from "../../api/resources.ts";
 import { badRequest, notFound } from "../../api/status.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";
@@ -14,7 +15,6 @@ import type { Section, StartAdvice } from "../fork/reports.ts";
 import { podsOf } from "../simulation/traces/manifests.ts";
 import { controllerOf } from "../fork/copy/copied_objects.ts";
 import { isActive } from "./blockers.ts";
-import { createdPod } from "./created_pod.ts";
 import { Futures, HORIZON_MILLIS } from "./futures.ts";
 import { boundMillisOf, History, uniform } from "./history.ts";
 
@@ -84,6 +84,15 @@ async function findPods(snapshot: ClusterSnapshot, target: StartTarget, nowMilli
   const why = job.spec?.suspend ? "is suspended" : "has no pod (check its events and the quotas)";
   const notes = [`The Job ${why}; this is the result for a pod that is created now.`];
   return { kind: "Job", wanted: [imagined], notes };
+}
+
+/** Adds the defaults that a template lacks, such as requests for limits, and the priority. */
+function createdPod(given: Pod, classes: readonly KubeObject[]): Pod {
+  const pod = structuredClone(given);
+  pods.rules.setDefaults?.(pod);
+  const { priorityClassName: wanted } = pod.spec;
+  const found = classes.find((it) => wanted ? it.metadata.name === wanted : it.globalDefault);
+  return { ...pod, spec: { ...pod.spec, priority: pod.spec.priority ?? found?.value ?? 0 } };
 }
 
 function started(pod: Pod, nowMillis: number): Estimate {

@@ -24,7 +24,7 @@ export interface VirtualApiDeps {
   /** Admission plugins in addition to those that run in every virtual cluster. */
   readonly admission?: readonly string[];
   /** As in the API server's ports. */
-  readonly isTrial?: boolean;
+  readonly waitMillis?: number;
 }
 
 /** Webhooks exist only in the real cluster, and a simulation has no service accounts. */
@@ -32,12 +32,9 @@ const DISABLED_ADMISSION = [
   ...["MutatingAdmissionWebhook", "ValidatingAdmissionWebhook", "ServiceAccount"],
 ];
 
-/** Changes that a trial retains; its watches resume only directly after their lists. */
-const TRIAL_HISTORY = 1024;
-
 export async function startApiServer(
   image: Image,
-  { clock, random, pkiDirectory, resourceMetrics, admission = [], isTrial }: VirtualApiDeps,
+  { clock, random, pkiDirectory, resourceMetrics, admission = [], waitMillis }: VirtualApiDeps,
 ): Promise<VirtualApi> {
   const store = new ForkStore(image, () => clock.nowMillis());
   const none = () => Promise.reject(new Error("this node has no kubelet"));
@@ -51,7 +48,6 @@ export async function startApiServer(
     pkiDirectory,
     // Entries of images are searched as text.
     storageMediaType: "application/json" as const,
-    ...isTrial && { watchHistory: TRIAL_HISTORY },
     enabledAdmission: admission,
     disabledAdmission: DISABLED_ADMISSION.filter((name) => !admission.includes(name)),
   };
@@ -60,7 +56,7 @@ export async function startApiServer(
     clock,
     random,
     kubelets,
-    isTrial,
+    waitMillis,
     log: () => {},
   });
   return { server, store };

@@ -28,8 +28,6 @@ export interface ComponentSettings extends Pick<SimulatedNodesOptions, "view" | 
   readonly podIndexes?: InformerOptions["indexes"];
   /** True = one copy of each resource serves all components. */
   readonly sharesInformers?: boolean;
-  /** True = the scheduler records nothing. */
-  readonly isSilent?: boolean;
 }
 
 export interface Components {
@@ -67,7 +65,6 @@ export function startComponents(
   const shared = settings.sharesInformers && { informers };
   const manager = runControllerManager({
     ...shared,
-    hasMetrics: false,
     client: clientOf("kube-controller-manager"),
     // Admission policies distinguish the controllers, as they do in the cluster.
     clientOf: (controller) => createInProcessClient({ port, user: controllerUser(controller) }),
@@ -80,7 +77,6 @@ export function startComponents(
   });
   const scheduling = runKubeScheduler({
     ...shared,
-    isSilent: settings.isSilent,
     client: clientOf("kube-scheduler"),
     clock,
     config,

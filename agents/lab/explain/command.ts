@@ -18,7 +18,7 @@ import { systemClock } from "../../machine/clock.ts";
 import { findCluster } from "../sources/source.ts";
 import type { ExplainTarget } from "./cluster.ts";
 import type { ExplainedPolicy, Explanation } from "./explanation.ts";
-import { findExplanation, runningConfig } from "./find_explanation.ts";
+import { findExplanation, type RunningConfig, runningConfig } from "./find_explanation.ts";
 import { formatHtml } from "./format_html.ts";
 import { formatTable } from "./format_table.ts";
 
@@ -39,7 +39,7 @@ export async function explainPod(
   client: Client,
   target: ExplainTarget,
   format: ExplainFormat,
-  config: SchedulerConfig = {},
+  config: Partial<RunningConfig> = {},
   policy?: ExplainedPolicy,
 ): Promise<ExplainResult> {
   const found = await findExplanation(client, target, config);
@@ -91,7 +91,9 @@ export async function runExplain(
     const named = { namespace, name, at: flags.at ?? "" };
     const target = flags.kind === undefined ? named : await findPodOf(client, flags.kind, named);
     if ("message" in target) return { kind: "problem", message: target.message };
-    const config = schedulerConfig === undefined ? await runningConfig(client) : given.config;
+    const config = schedulerConfig === undefined
+      ? await runningConfig(client)
+      : { config: given.config, omissions: [] };
     const format = flags.output as ExplainFormat;
     const running = await publishedPolicy(client);
     const included = flags.policy ?? BUILT_IN_POLICIES.find((it) => it === running);
@@ -141,7 +143,7 @@ async function explainWithPolicy(
   client: Client,
   target: ExplainTarget,
   format: ExplainFormat,
-  config: SchedulerConfig,
+  { config, omissions }: RunningConfig,
   path: string,
 ): Promise<ExplainResult> {
   const { startPolicy } = await import(
@@ -155,10 +157,11 @@ async function explainWithPolicy(
     deadlineMillis: POLICY_DEADLINE_MILLIS,
   }).catch((error: Error) => void problems.push(error.message));
   try {
-    const result = policy && await explainPod(client, target, format, configOf(policy, config), {
-      ...{ name: policy.name, isIncluded: true },
-      ...{ hasQueue: policy.queue !== null, isBuiltIn: BUILT_IN_POLICIES.includes(path) },
-    });
+    const result = policy &&
+      await explainPod(client, target, format, { config: configOf(policy, config), omissions }, {
+        ...{ name: policy.name, isIncluded: true },
+        ...{ hasQueue: policy.queue !== null, isBuiltIn: BUILT_IN_POLICIES.includes(path) },
+      });
     if (result && problems.length === 0) return result;
     return { kind: "problem", message: `--policy ${path}: ${problems[0]}` };
   } finally {

@@ -38,7 +38,7 @@ async function tell(
   const parsed = parseSchedulerConfig(config);
   assert(parsed.kind === "ok");
   const target = { namespace: "default", name, at: "" };
-  const result = await explainPod(clientOf(objects), target, format, parsed.config);
+  const result = await explainPod(clientOf(objects), target, format, parsed);
   return result.kind === "text" ? result.text : result.message;
 }
 

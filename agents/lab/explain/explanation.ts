@@ -3,6 +3,7 @@
  * format.
  */
 import type { Account, NodeAccount, ScoreAccount } from "../../../scheduler/mod.ts";
+import type { Omission } from "../fork/reports.ts";
 import { contextLines, groupLines, type PodContext } from "./pod_context.ts";
 
 export interface Explanation {
@@ -18,6 +19,8 @@ export interface Explanation {
   readonly context: PodContext;
   /** The scheduler's `--policy`; absent = it has none. */
   readonly policy?: ExplainedPolicy;
+  /** The parts of the scheduler's configuration that were not applied; absent = none. */
+  readonly omissions?: readonly Omission[];
 }
 
 export interface ExplainedPolicy {
@@ -47,11 +50,12 @@ const MISMATCH =
  * @returns sentences with the result and its main reasons.
  */
 export function summaryOf(
-  { account, nodeName, context, policy }: Explanation,
+  { account, nodeName, context, policy, omissions = [] }: Explanation,
   mismatch = MISMATCH,
 ): string[] {
   const isPartial = policy?.isIncluded === false || policy?.hasQueue === true;
   return [
+    ...omissions.map(({ what, effect }) => `Left out: ${what}; ${effect}.`),
     ...placeLines(account, nodeName, mismatch).slice(0, isPartial ? 1 : undefined),
     ...policy === undefined ? [] : [policyLine(policy)],
     ...context.heldBy.map((reason) => `Scheduling is blocked: ${reason}.`),

@@ -5,6 +5,7 @@ import { account } from "../../../scheduler/mod.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { parseSchedulerConfig } from "../../kube_scheduler/config.ts";
 import { publishedConfiguration } from "../../kube_scheduler/config/published.ts";
+import type { Omission } from "../fork/reports.ts";
 import { type ExplainTarget, type ListingClient, readCluster } from "./cluster.ts";
 import { type Explanation, inFavourOf } from "./explanation.ts";
 import { podContext } from "./pod_context.ts";
@@ -16,7 +17,7 @@ export type FoundExplanation =
 export async function findExplanation(
   client: ListingClient,
   target: ExplainTarget,
-  config: SchedulerConfig = {},
+  { config = {}, omissions = [] }: Partial<RunningConfig> = {},
 ): Promise<FoundExplanation> {
   try {
     const cluster = await readCluster(client, target, config);
@@ -44,6 +45,7 @@ export async function findExplanation(
       nodeName,
       account: inFavourOf(account({ table, profile, pod, nominations, seed: 1 }), nodeName),
       context: podContext(cluster),
+      ...omissions.length > 0 && { omissions },
     };
     return { kind: "explanation", explanation };
   } catch (error) {
@@ -54,22 +56,24 @@ export async function findExplanation(
   }
 }
 
-/**
- * The configuration of the cluster's scheduler. If it has unknown settings of a newer version, the
- * defaults apply, with a warning.
- */
-export async function runningConfig(client: Pick<Client, "get">): Promise<SchedulerConfig> {
+export interface RunningConfig {
+  readonly config: SchedulerConfig;
+  /** The parts that `config` lacks; every result has to name them. */
+  readonly omissions: readonly Omission[];
+}
+
+/** The configuration of the cluster's scheduler; the defaults if a newer version has written it. */
+export async function runningConfig(client: Pick<Client, "get">): Promise<RunningConfig> {
   const text = await publishedConfiguration(client);
   const parsed = parseSchedulerConfig(text, { allowsExtenders: true });
   if (parsed.kind === "error") {
-    console.error(
-      "warning: the result assumes the default scheduler configuration, because the cluster's " +
-        `can't be parsed: ${parsed.problems.join("; ")}`,
-    );
-    return {};
+    const what = `the scheduler's configuration, which can't be parsed (${
+      parsed.problems.join("; ")
+    })`;
+    return { config: {}, omissions: [{ what, effect: "the default configuration applies" }] };
   }
-  for (const { urlPrefix } of parsed.extenders) {
-    console.error(`warning: the result ignores the scheduler's extender ${urlPrefix}`);
-  }
-  return parsed.config;
+  const omissions = parsed.extenders.map(({ urlPrefix }) => (
+    { what: `the scheduler's extender ${urlPrefix}`, effect: "it filters and scores no node" }
+  ));
+  return { config: parsed.config, omissions };
 }

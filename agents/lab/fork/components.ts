@@ -1,14 +1,12 @@
 /** The settings with which the components of a fork continue its origin. */
 import type { ApiPort } from "../../api/call.ts";
-import { ApiError, forbidden } from "../../api/status.ts";
+import { ApiError, forbidden, serviceUnavailable } from "../../api/status.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { resourceName } from "../../client/informer_set.ts";
 import { sequentialStatefulSetController as sequential } from "../../controller_manager/apps/stateful_set/plan_stateful_set.ts";
 import { serviceAccountController } from "../../controller_manager/core/plan_service_account.ts";
-import { planPodGc, podGarbageCollector } from "../../controller_manager/nodes/plan_pod_gc.ts";
 import { startPolicyBlocking } from "../../kube_scheduler/policy/follow_policy.ts";
 import type { ManualClock } from "../../machine/manual_clock.ts";
-import type { Controller } from "../../runtime/controller.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import type { VirtualApi } from "../cluster/api_server.ts";
 import { type Components, portWith, startComponents } from "../cluster/components.ts";
@@ -25,9 +23,9 @@ import { RejectedPods, type RejectionListener } from "./rejected_pods.ts";
 const WITHOUT = [
   ...["ipallocator-repair-controller", "service-cidr-controller", "cluster-dns-controller"],
   ...["serviceaccount-token-controller", "legacy-serviceaccount-token-cleaner-controller"],
-  ...["bootstrap-signer-controller", "attachdetach-controller", "pod-garbage-collector-controller"],
+  ...["bootstrap-signer-controller", "attachdetach-controller"],
 ];
-/** Interval of the periodic checks of all nodes and pods. */
+/** Interval of the periodic checks of all nodes. */
 const POLL_MILLIS = 10 * 60_000;
 /** Time after which a trial tries a pod again although no event can have helped it. */
 const PATIENCE_MILLIS = 3_600_000;
@@ -59,15 +57,15 @@ export function continueOrigin(
   // Without the volumes, the binder would mark all claims as lost.
   const binder = origin.unread.has("persistentvolumes") ? ["persistentvolume-controller"] : [];
   const quiet = () => quietPort(server.port, store.image(), (it) => components.pods.lister.get(it));
-  const port = forComponents(isTrial ? quiet() : server.port, origin);
+  const stopped = new AbortController();
+  const port = forComponents(isTrial ? quiet() : server.port, origin, stopped.signal);
   const rejected = new RejectedPods(onRejection, isLatestFirst);
   const components: Components = startComponents(port, clock, {
     scheduler: schedulerOf(origin.scheduler, isTrial),
     policy: startPolicyOf(origin, onProblem),
     controllers: {
       disabled: [...WITHOUT, ...binder],
-      // No verdict of a trial waits for the collector, which reads all pods for each deleted node.
-      others: [simulatedProvisioner, ...isTrial ? [] : [quietPodCollector()], defaultAccounts],
+      others: [simulatedProvisioner, defaultAccounts],
       nodeLifecycle: {
         pollMillis: POLL_MILLIS,
         ...isTrial && { lostPollMillis: POLL_MILLIS },
@@ -82,14 +80,17 @@ export function continueOrigin(
     },
     adoptsNodes: true,
     sharesInformers: true,
-    isSilent: isTrial,
     podIndexes: { [BY_WORKLOAD]: (pod) => [workloadOf(pod)] },
     view: (pod) => simulatedPod(pod, origin),
     usage: constantLoad(origin, (name) => components.pods.lister.byIndex(BY_WORKLOAD, name)),
   });
   const removalOfNew = () => isTrial ? 0 : clock.nowMillis() + STOP_MILLIS;
   components.nodes.follow(new PodStarts(store, origin.image, components.pods, removalOfNew));
-  return components;
+  const stop = () => {
+    stopped.abort(serviceUnavailable("the component has stopped"));
+    return components.stop();
+  };
+  return { ...components, stop };
 }
 
 function schedulerOf(config: SchedulerConfig, isTrial: boolean): SchedulerConfig {
@@ -111,23 +112,14 @@ function startPolicyOf({ policy }: Origin, onProblem: (problem: string) => void)
   }
 }
 
-/** The collector of pods reads all of them every 20 s, even if nothing has changed. */
-function quietPodCollector(): Controller {
-  const missing = new Map<string, number>();
-  return {
-    ...podGarbageCollector(),
-    name: "pod-garbage-collector",
-    plan: (_key, input) =>
-      planPodGc(input, missing).map((action) =>
-        action.kind === "requeue" && missing.size === 0
-          ? { ...action, afterMillis: POLL_MILLIS }
-          : action
-      ),
-  };
-}
-
-function forComponents(port: ApiPort, { unread, missingOwners }: Origin): ApiPort {
+/** @param stopped ends the work that was running, which a fork of this fork does not have */
+function forComponents(
+  port: ApiPort,
+  { unread, missingOwners }: Origin,
+  stopped: AbortSignal,
+): ApiPort {
   return portWith(port, (call) => {
+    if (stopped.aborted) return Promise.reject(stopped.reason);
     if (call.verb !== "get") return port.call(call);
     const isMissing = missingOwners.has(idOf(call.resource, call.namespace, call.name));
     if (!isMissing && !unread.has(resourceName(call.resource))) return port.call(call);

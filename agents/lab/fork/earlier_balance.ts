@@ -4,7 +4,6 @@
  * clusters that decides whether the last pod fits.
  */
 import { DEFAULT_PLUGINS, type Plugin, type ProfileConfig } from "../../../scheduler/mod.ts";
-import type { Origin } from "./image.ts";
 import { isAtMost } from "./server_version.ts";
 
 const REPLACED = "NodeResourcesBalancedAllocation";
@@ -39,23 +38,4 @@ export function defaultProfileOf(gitVersion: string): ProfileConfig {
   const scores = DEFAULT_PLUGINS.filter(({ weight }) => weight > 0)
     .map(({ name, weight }) => ({ name: name === REPLACED ? earlierBalance.name : name, weight }));
   return { scores, plugins: [earlierBalance] };
-}
-
-/** The origin as data for another thread; null = its profiles have other plugins of their own. */
-export function withoutPlugins(origin: Origin): Origin | null {
-  const all = origin.scheduler.profiles?.flatMap(({ plugins = [] }) => plugins) ?? [];
-  if (all.some((it) => it !== earlierBalance)) return null;
-  return withProfiles(origin, (it) => it.plugins?.length ? { ...it, plugins: [] } : it);
-}
-
-/** The reverse of `withoutPlugins`. */
-export function withPlugins(origin: Origin): Origin {
-  const isEarlier = ({ scores }: ProfileConfig) =>
-    scores?.some(({ name }) => name === earlierBalance.name);
-  return withProfiles(origin, (it) => isEarlier(it) ? { ...it, plugins: [earlierBalance] } : it);
-}
-
-function withProfiles(origin: Origin, change: (profile: ProfileConfig) => ProfileConfig): Origin {
-  const profiles = origin.scheduler.profiles?.map(change);
-  return profiles ? { ...origin, scheduler: { ...origin.scheduler, profiles } } : origin;
 }

@@ -4,14 +4,13 @@
  * and everything follows from the image and the changes.
  */
 import { createCipheriv, createHash } from "node:crypto";
-import type { KubeObject, UserInfo } from "../../api/meta.ts";
-import type { Resource } from "../../api/resource.ts";
+import type { UserInfo } from "../../api/meta.ts";
 import { events } from "../../api/resources.ts";
 import { forbidden, serviceUnavailable } from "../../api/status.ts";
 import { type Random, randomFrom } from "../../apiserver/mod.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.ts";
-import { createInProcessClient } from "../../client/in_process.ts";
+import { systemClock, within } from "../../machine/clock.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { startApiServer, type VirtualApi } from "../cluster/api_server.ts";
 import type { Source } from "../sources/source.ts";
@@ -29,8 +28,6 @@ export const FORK_USER: UserInfo = {
 const QUIET_MILLIS = 1_000;
 /** Maximum virtual time that passes after a write. */
 const REACTION_MILLIS = 30_000;
-/** Real time after which a request is taken to wait for a virtual timer. */
-const STALL_MILLIS = 500;
 /** Time for the controllers of manifests. */
 const START_MILLIS = 5_000;
 /** Lifetime of Events, and the interval at which they expire. */
@@ -133,12 +130,6 @@ export class Fork {
     await this.#running();
   }
 
-  /** The current objects, which it shares with its components; needs only the API server. */
-  async list<T extends KubeObject>(resource: Resource): Promise<readonly T[]> {
-    const { port } = (await this.#running()).server;
-    return (await createInProcessClient({ port, user: FORK_USER }).list<T>(resource)).items;
-  }
-
   /** @returns a function that removes the listener */
   async listen(listener: (changes: readonly StoredChange[]) => void): Promise<() => void> {
     return (await this.#running()).store.listen(listener);
@@ -208,13 +199,13 @@ export class Fork {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#turn;
-    if (this.#components !== null) await this.#drive(this.#components.stop());
+    await this.#stopComponents();
     await (await this.#starting?.catch(() => null))?.server.close();
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#turn.then(() => {
-      if (this.#isClosed) throw serviceUnavailable("the fork was discarded");
+      this.#requireOpen();
       this.signal?.throwIfAborted();
       return work();
     });
@@ -234,12 +225,13 @@ export class Fork {
     this.#mustRestart = false;
     // Loaded with the first change, so that a new fork is ready sooner.
     const { continueOrigin } = await import("./components.ts");
-    if (this.#components !== null) await this.#drive(this.#components.stop());
+    await this.#stopComponents();
+    server.forgetUsage();
     this.#clock.source = seeded(`${store.revision} ${this.nowMillis}`);
     const onProblem = (problem: string) => void (this.policyProblem ||= problem);
     this.#components = continueOrigin({ server, store }, this.#clock, this.origin, {
       onProblem,
-      onRejection: (workload, reason) => this.#onRejection.forEach((it) => it(workload, reason)),
+      onRejection: (rejection) => this.#onRejection.forEach((it) => it(rejection)),
       isLatestFirst: () => this.isLatestFirst,
       purpose: this.#purpose,
     });
@@ -247,17 +239,28 @@ export class Fork {
     await this.#clock.advance(0);
   }
 
-  /** Waits for work that can need timers; virtual time passes only if it stalls otherwise. */
+  /** Does not wait for their running requests, which can need virtual time. */
+  async #stopComponents(): Promise<void> {
+    if (this.#components === null) return;
+    void this.#components.stop();
+    await this.#clock.advance(0);
+  }
+
+  /** Waits for work, and fires the timers without a delay. No virtual time passes, however long. */
   async #drive<T>(work: Promise<T>): Promise<T> {
     let isDone = false;
     const done = work.then(() => {}, () => {}).then(() => void (isDone = true));
     await this.#clock.advance(0);
-    for (let waited = 0; !isDone; waited++) {
-      await Promise.race([done, new Promise((resolve) => setTimeout(resolve, 1))]);
-      if (waited > STALL_MILLIS && !isDone) await this.#clock.tick();
+    while (!isDone) {
+      this.#requireOpen();
+      await within(systemClock, done, 1);
       await this.#clock.advance(0);
     }
     return await work;
+  }
+
+  #requireOpen(): void {
+    if (this.#isClosed) throw serviceUnavailable("the fork was discarded");
   }
 
   async #react(store: ForkStore): Promise<void> {
@@ -286,7 +289,8 @@ export class Fork {
         suffix: (length) => clock.source.suffix(length),
       },
       pkiDirectory: this.pkiDirectory,
-      isTrial: this.#purpose !== "general",
+      // Time stands still during a request.
+      waitMillis: 0,
       admission: ["ServiceAccount", ...this.origin.admission],
       resourceMetrics: (name) => this.#components?.nodes.resourceMetrics(name),
     });

@@ -2,18 +2,16 @@
 import { StartupError } from "../../machine/startup_error.ts";
 import type { Origin } from "./image.ts";
 
-const OMITTED = "the scheduler's policy";
-
 /** @param name as the cluster's scheduler has published it; undefined = it has none */
 export async function withRunningPolicy(origin: Origin, name?: string): Promise<Origin> {
   if (name === undefined) return origin;
   const { BUILT_IN_POLICIES } = await import("../../kube_scheduler/policy/cluster_policy.ts");
   if (BUILT_IN_POLICIES.includes(name)) return { ...origin, policy: name };
-  const omission = {
-    what: `${OMITTED} (here: ${JSON.stringify(name)})`,
+  const omittedPolicy = {
+    what: `the scheduler's policy (here: ${JSON.stringify(name)})`,
     effect: "pods are scheduled without it, unless balsa fork --policy names its file",
   };
-  return { ...origin, omissions: [...origin.omissions, omission] };
+  return { ...origin, omittedPolicy, omissions: [...origin.omissions, omittedPolicy] };
 }
 
 /**
@@ -26,6 +24,6 @@ export async function withGivenPolicy(origin: Origin, path: string | null): Prom
   const policy = await checkPolicy(path).catch(({ message }) => {
     throw new StartupError(`--policy ${path}: ${message}`);
   });
-  const omissions = origin.omissions.filter(({ what }) => !what.startsWith(OMITTED));
+  const omissions = origin.omissions.filter((it) => it !== origin.omittedPolicy);
   return { ...origin, policy, omissions };
 }

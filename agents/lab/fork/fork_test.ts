@@ -14,9 +14,11 @@ import {
   workload,
 } from "../../../tests/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { events, jobs, persistentVolumes } from "../../api/resources.ts";
+import { autoscalers, events, jobs, persistentVolumes, pods } from "../../api/resources.ts";
+import { createInProcessClient } from "../../client/in_process.ts";
+import { sleep, systemClock } from "../../machine/clock.ts";
 import { diffImages, reportDiff } from "./diff.ts";
-import type { Fork } from "./fork.ts";
+import { type Fork, FORK_USER } from "./fork.ts";
 import { formatResult } from "./format_report.ts";
 import { objectsOf } from "./image.ts";
 
@@ -322,3 +324,35 @@ Deno.test("the work of an idle hour does not grow with the number of pods", asyn
   assert(writes[0] > 300 && writes[0] < 900 && writes[1] < 1.1 * writes[0], `${writes} writes`);
   assert(ticks[0] < 1_500 && ticks[1] < 1.1 * ticks[0], `${ticks} timers`);
 });
+
+Deno.test("no virtual time passes while a change waits, for a slow machine or for an object", () =>
+  withFork(NODES, async (fork) => {
+    const { nowMillis } = fork;
+    await fork.act(async () => {
+      for (let turn = 0; turn < 700; turn++) await sleep(systemClock, 1);
+    });
+    assert.equal(fork.nowMillis, nowMillis);
+    const spec = podSpec(1, { serviceAccountName: "absent" });
+    await fork.act(async ({ server: { port } }) => {
+      const client = createInProcessClient({ port, user: FORK_USER });
+      const pod = { metadata: { namespace: "default", name: "p" }, spec };
+      await assert.rejects(client.create(pods, pod), /serviceaccount "absent" not found/);
+    });
+    assert.equal(fork.nowMillis, nowMillis);
+  }));
+
+Deno.test("a fork can be forked while an autoscaler waits for its first measurement", () =>
+  withFork([...NODES, deployment("web", 2, podSpec(1))], async (fork, keep) => {
+    await fork.advance(60_000);
+    await fork.act(({ server: { port } }) => {
+      const { spec } = autoscaler("web", "1", 2);
+      const metadata = { namespace: "default", name: "web" };
+      return createInProcessClient({ port, user: FORK_USER }).create(autoscalers, {
+        metadata,
+        spec,
+      });
+    });
+    const child = keep(await fork.fork());
+    for (const one of [fork, child]) await one.advance(60_000);
+    assert.deepEqual(await contentOf(fork), await contentOf(child));
+  }));

@@ -24,7 +24,6 @@ import { type Image, keysOf } from "./image.ts";
 import { OpenQuestions } from "./open_questions.ts";
 import type { ForkInfo } from "./reports.ts";
 import type { Forks } from "./routes.ts";
-import { SpareTrial } from "./spare_trial.ts";
 
 interface Hosted {
   readonly fork: Fork;
@@ -42,7 +41,6 @@ export class ForkHost implements Forks {
   /** Called when the last fork was discarded. */
   onEmpty: () => void = () => {};
   readonly questions = new OpenQuestions();
-  readonly spare = new SpareTrial(systemClock);
   readonly #directory: string;
   readonly #tls: { readonly ca: string; readonly server: PemPair };
   readonly #hosted = new Map<string, Hosted>();
@@ -130,8 +128,7 @@ export class ForkHost implements Forks {
     this.questions.cancelAllOf(fork);
     await Deno.remove(files.kubeconfigPath(this.#directory, name)).catch(() => {});
     // Not awaited: the listener waits for the response to this request.
-    const forks = Promise.all([fork.close(), this.spare.discard(fork)]);
-    const closed = forks.then(() => listener.close()).then(() => {
+    const closed = fork.close().then(() => listener.close()).then(() => {
       this.#closing.delete(closed);
       if (this.#hosted.size === 0) this.onEmpty();
     });
@@ -169,16 +166,13 @@ export class ForkHost implements Forks {
         const found = await authenticator.authenticate(null, proof, head.path);
         return found.kind === "user" ? found.user : null;
       },
-      handle: (request) =>
-        this.spare.during(async () => {
-          if (isPage(request)) return await servePage(request, this.#signIn);
-          if (!request.path.startsWith(files.ROUTES)) {
-            return await fork.handle(request).catch(failed);
-          }
-          // Loaded on demand: kubectl needs neither the advice nor the scheduler.
-          const { handleRoute } = await import("./routes.ts");
-          return await handleRoute(request, this, subject).catch(failed);
-        }),
+      handle: async (request) => {
+        if (isPage(request)) return await servePage(request, this.#signIn);
+        if (!request.path.startsWith(files.ROUTES)) return await fork.handle(request).catch(failed);
+        // Loaded on demand: kubectl needs neither the advice nor the scheduler.
+        const { handleRoute } = await import("./routes.ts");
+        return await handleRoute(request, this, subject).catch(failed);
+      },
       isForwarded: () => false,
     });
     return withSessions({ signIn: this.#signIn, clock: systemClock }, steps);

@@ -5,8 +5,8 @@
 import { Buffer } from "node:buffer";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { events, pods } from "../../api/resources.ts";
-import { storagePrefix } from "../../apiserver/registry.ts";
+import { events } from "../../api/resources.ts";
+import { storageKey, storagePrefix } from "../../apiserver/registry.ts";
 import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { parseExactJson } from "../../api/large_integers.ts";
 import type { Pod } from "../../api/types.ts";
@@ -40,6 +40,10 @@ export interface Origin extends CopyFacts {
   readonly scheduler: SchedulerConfig;
   /** The scheduler's policy: a built-in name, or a file that a flag has named; absent = none. */
   readonly policy?: string | PolicyFile;
+  /** The entry of `omissions` for a policy of the original that forks don't run. */
+  readonly omittedPolicy?: Omission;
+  /** Names of the schedulers whose configuration is unknown; they have the default profile. */
+  readonly otherSchedulers: readonly string[];
   /** Resources whose objects were not read, such as `secrets` or `deployments.apps`. */
   readonly unread: ReadonlySet<string>;
   /** Pods that no longer exist, from a recording. */
@@ -69,6 +73,16 @@ export function objectsOf<T extends KubeObject>({ entries }: Image, resource: Re
   return keysOf(entries, resource).sort().map((key) => decodeEntry<T>(entries.get(key)!));
 }
 
+export function findObject(
+  entries: Image["entries"],
+  resource: Resource,
+  { namespace = "", name = "" }: { readonly namespace?: string; readonly name?: string },
+): KubeObject | undefined {
+  const key = storageKey(storagePrefix(resource), resource.namespaced ? namespace : "", name);
+  const entry = entries.get(key);
+  return entry && decodeEntry(entry);
+}
+
 export function keysOf(entries: Image["entries"], resource: Resource): string[] {
   const prefix = storagePrefix(resource);
   const keys: string[] = [];
@@ -83,12 +97,9 @@ export function withoutEvents(image: Image): Image {
   return { ...image, entries };
 }
 
-/**
- * Lists like a cluster; each resource is decoded once.
- * @param knownPods the image's pods, if they are decoded already
- */
-export function listingOf(image: Image, knownPods?: readonly Pod[]): ListingClient {
-  const decoded = new Map<Resource, readonly KubeObject[]>(knownPods && [[pods, knownPods]]);
+/** Lists like a cluster; each resource is decoded once. */
+export function listingOf(image: Image): ListingClient {
+  const decoded = new Map<Resource, readonly KubeObject[]>();
   return {
     list: <T extends KubeObject>(resource: Resource) => {
       if (!decoded.has(resource)) decoded.set(resource, objectsOf(image, resource));

@@ -16,6 +16,7 @@ import { leaseObject } from "../cluster/node_lease.ts";
 import { completeCopy, type CopySource } from "./copy/complete_copy.ts";
 import type { Entry, Origin } from "./image.ts";
 import { omissionsOf } from "./omissions.ts";
+import type { Omission } from "./reports.ts";
 
 /**
  * Secrets are never read. Endpoints and API services would let a fork connect to the real pods; the
@@ -39,9 +40,9 @@ export interface ReadCluster extends CopySource {
   readonly source: string;
   readonly nowMillis: number;
   readonly scheduler?: SchedulerConfig;
+  /** Those of the scheduler's configuration. */
+  readonly omissions?: readonly Omission[];
   readonly pastPods?: readonly Pod[];
-  /** Results of `encodeCopied` that exist already. */
-  readonly encoded?: ReadonlyMap<KubeObject, Uint8Array>;
 }
 
 /** The resource of a CustomResourceDefinition, in its storage version if that is served. */
@@ -66,7 +67,7 @@ export function toOrigin(read: ReadCluster): Origin {
       const { namespace = "default", name = "", uid } = item.metadata;
       const key = storageKey(prefix, resource.namespaced ? namespace : "", name);
       const object = uid ? item : asCreated(resource, item, { key, nowMillis, classes });
-      values.set(key, read.encoded?.get(object) ?? encodeCopied(resource, object));
+      values.set(key, encodeCopied(resource, object));
     }
   }
   // Revisions start again: those of some providers exceed 53 bits.
@@ -88,10 +89,15 @@ export function toOrigin(read: ReadCluster): Origin {
       ...config,
       profiles: [...profiles, ...others.map((schedulerName) => ({ schedulerName }))],
     },
+    otherSchedulers: others,
     unread: new Set([...LEFT_OUT, ...denied].map(resourceName)),
     pastPods,
     ...facts,
-    omissions: omissionsOf(objects, { denied, schedulers: others, gaps }),
+    omissions: omissionsOf(objects, {
+      denied,
+      schedulers: others,
+      gaps: [...gaps, ...read.omissions ?? []],
+    }),
   };
 }
 
@@ -151,7 +157,7 @@ function asCreated(
 }
 
 /** The value of a copied object in the store. */
-export function encodeCopied(resource: Resource, object: KubeObject): Uint8Array {
+function encodeCopied(resource: Resource, object: KubeObject): Uint8Array {
   const { kind: _kind, apiVersion: _apiVersion, metadata: given, ...rest } = object;
   const metadata = { ...given, resourceVersion: undefined };
   if (UNMANAGED.includes(resource)) metadata.managedFields = undefined;

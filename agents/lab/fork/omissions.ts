@@ -40,10 +40,12 @@ export function omissionsOf(
       "lost data goes unnoticed",
   }, {
     what: `third-party controllers${here(groups)}`,
+    isGeneral: groups.length === 0,
     effect: "no operator reacts, and no node autoscaler adds a node: pods can stay pending that " +
       "would get one",
   }, {
     what: `webhooks${here(hooks)}`,
+    isGeneral: hooks.length === 0,
     effect: "nothing is rejected or injected by them: new pods lack sidecars and their requests",
   }, {
     what: "Secrets, Events, endpoints and aggregated APIs",
@@ -59,7 +61,7 @@ export function omissionsOf(
     effect: "their pods are placed by the rules of the default scheduler",
   };
   return [
-    ...always.map((it) => ({ ...it, isGeneral: !it.what.includes("(here: ") })),
+    ...always.map((it) => ({ ...it, isGeneral: it.isGeneral ?? true })),
     ...gaps,
     ...denied.length > 0 ? [unread] : [],
     ...schedulers.length > 0 ? [unknown] : [],

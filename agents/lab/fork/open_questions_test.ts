@@ -15,7 +15,7 @@ for (const [topic, body] of BODIES) {
       await fork.advance(10_000);
       const questions = new OpenQuestions();
       const ask = (id: string) =>
-        questions.ask({ fork, id }, (signal) => advise(fork, topic, body, { signal }));
+        questions.ask({ fork, id }, (signal) => advise(fork, topic, body, signal));
       const expected = await ask("first");
       const { advance, close } = Fork.prototype;
       const running = new Set<Fork>();

@@ -7,17 +7,15 @@ import { parseMillis } from "../../api/time.ts";
 import { openTransport } from "../../client/transport/https.ts";
 import type { TransportOptions } from "../../client/transport/transport.ts";
 import { publishedPolicy } from "../../kube_scheduler/config/published.ts";
-import { systemClock } from "../../machine/clock.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { runningConfig } from "../explain/find_explanation.ts";
 import { resourceOf } from "../simulation/controllers/timeline.ts";
 import { readRecording } from "../sources/files.ts";
 import { listAll } from "../sources/list_all.ts";
-import { type OpenCluster, readCluster, requireNodes } from "../sources/read_cluster.ts";
+import { type OpenCluster, readCluster } from "../sources/read_cluster.ts";
 import type { Source } from "../sources/source.ts";
-import { prune } from "./copy/unknown_fields.ts";
+import { prune, pruneListed } from "./copy/unknown_fields.ts";
 import { defaultProfileOf } from "./earlier_balance.ts";
-import { EarlyValues } from "./early_values.ts";
 import { withRunningPolicy } from "./fork_policy.ts";
 import { nameOf, type Origin } from "./image.ts";
 import { COPIED, customResourceOf, toOrigin } from "./import_objects.ts";
@@ -44,9 +42,7 @@ async function liveOrigin(
 ): Promise<Origin> {
   const nowMillis = Date.now();
   const needed: readonly Resource[] = [rows.pods, rows.nodes];
-  using early = new EarlyValues(systemClock);
   const listing = listAll(client, [...needed, rows.customResourceDefinitions, ...COPIED], {
-    onPage: (resource, items) => early.add(resource, items),
     // A custom resource also fails if its conversion webhook does.
     isOptional: (it, { code }) => !needed.includes(it) && (code === 403 || !!it.isPlaceholder),
     definedBy: (resource, items) =>
@@ -57,14 +53,13 @@ async function liveOrigin(
     if (!(error instanceof ApiError) || error.code !== 403) throw error;
     throw new StartupError(error.message, "a fork needs permission to list nodes and all pods");
   });
-  const [listed, config, policy, version] = await Promise.all([
+  const [listed, { config, omissions }, policy, version] = await Promise.all([
     listing,
     runningConfig(client),
     publishedPolicy(client),
     versionOf(options),
   ]);
-  const unknownFields = new Set([...early.unknownFields].sort());
-  const read = { ...listed, version, unknownFields, encoded: early.values };
+  const read = { ...listed, version, omissions, unknownFields: pruneListed(listed.objects) };
   const scheduler = { ...config, profiles: config.profiles ?? [defaultProfileOf(version)] };
   return await withRunningPolicy(toOrigin({ source, nowMillis, scheduler, ...read }), policy);
 }
@@ -111,7 +106,10 @@ export function originOf(all: readonly KubeObject[], source: string): Origin {
     for (const time of timesOf(given)) if (time > latest) latest = time;
   }
   const objects = new Map([...lists].map(([resource, list]) => [resource, [...list.values()]]));
-  requireNodes(source, objects.get(rows.nodes) ?? []);
+  if (!objects.has(rows.nodes)) {
+    const hint = "save a cluster with kubectl get nodes,all,pdb,pvc,pv,storageclasses -A -o json";
+    throw new StartupError(`${source}: there is no Node`, hint);
+  }
   const nowMillis = parseMillis(latest) || DEFAULT_MILLIS;
   return toOrigin({ source, objects, nowMillis, isSaved: true, unknownFields, unknownKinds });
 }

@@ -6,6 +6,7 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { compareQuantities } from "../../api/quantity.ts";
 import { pods, resourceQuotas } from "../../api/resources.ts";
+import type { QuotaCause } from "../../api/status.ts";
 import type { Action, Controller, PlanInput, Watch } from "../../runtime/controller.ts";
 import { controllerOf } from "./copy/copied_objects.ts";
 
@@ -24,19 +25,20 @@ interface Waiter {
   readonly key: string;
   /** Number of pods that it tries to create. */
   missing: number;
-  /** Names the workload that has created a pod ahead of it; "" = none has. */
-  note: string;
+  /** As in `Rejection`. */
+  rival: string;
 }
 
-/** @param workload such as `ReplicaSet shop/web-5d4f` */
-export type RejectionListener = (workload: string, reason: string) => void;
-
-const COMPETES = "competes for the quota, and can be first";
-
-/** True for the reason of a rejection after another workload has taken the quota. */
-export function namesRival(reason: string): boolean {
-  return reason.endsWith(COMPETES);
+export interface Rejection {
+  /** Such as `ReplicaSet shop/web-5d4f`. */
+  readonly workload: string;
+  readonly message: string;
+  readonly quota?: QuotaCause;
+  /** The workload that has taken freed quota ahead of this one; "" = none has. */
+  readonly rival: string;
 }
+
+export type RejectionListener = (rejection: Rejection) => void;
 
 export class RejectedPods {
   /** The workloads that wait for quota, by namespace, longest wait first. */
@@ -86,10 +88,12 @@ export class RejectedPods {
 
   #observe(kind: string, key: string, { failure }: PlanInput, actions: readonly Action[]): void {
     const retried = failure ? actions.flatMap(writesOf).filter(isPodCreation).length : 0;
-    this.#update(kind, key, failure?.message.includes("exceeded quota") ? retried : 0);
+    this.#update(kind, key, failure?.quota?.isExceeded ? retried : 0);
     if (retried === 0) return;
-    const note = this.#in(namespaceOf(key))[this.#rankOf(kind, key)]?.note ?? "";
-    this.#onRejection(`${kind} ${key}`, failure!.message + note);
+    const rival = this.#in(namespaceOf(key))[this.#rankOf(kind, key)]?.rival ?? "";
+    const { message, quota } = failure!;
+    const note = rival && `; ${rival} competes for the quota, and can be first`;
+    this.#onRejection({ workload: `${kind} ${key}`, message: message + note, quota, rival });
   }
 
   /** A workload that has lost another pod goes to the end of the queue. */
@@ -98,7 +102,7 @@ export class RejectedPods {
     const known: Waiter | undefined = this.#in(namespace)[this.#rankOf(kind, key)];
     if (missing > 0 && missing <= (known?.missing ?? 0)) return void (known.missing = missing);
     const waiters = this.#in(namespace).filter((it) => it !== known);
-    if (missing > 0) waiters.push({ kind, key, missing, note: "" });
+    if (missing > 0) waiters.push({ kind, key, missing, rival: "" });
     if (waiters.length > 0) this.#waiters.set(namespace, waiters);
     else this.#waiters.delete(namespace);
   }
@@ -108,9 +112,7 @@ export class RejectedPods {
     const { kind = "", name } = controllerOf(pod) ?? {};
     const rank = this.#rankOf(kind, `${namespace}/${name}`);
     if (rank < 0) return;
-    for (const waiter of this.#in(namespace).slice(rank + 1)) {
-      waiter.note = `; ${kind} ${name} ${COMPETES}`;
-    }
+    for (const waiter of this.#in(namespace).slice(rank + 1)) waiter.rival = `${kind} ${name}`;
   }
 
   #in(namespace: string): Waiter[] {

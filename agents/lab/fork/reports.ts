@@ -146,8 +146,8 @@ export interface ReserveAdvice {
 }
 
 export interface NodesAdvice {
-  /** True = only the scheduler was consulted; false = the drains were performed in a fork. */
-  readonly isEstimate: boolean;
+  /** For clients of earlier releases. */
+  readonly isEstimate: false;
   readonly removals: readonly Removal[];
   /** Nodes that can be removed together, in order; all are cordoned first. */
   readonly steps: readonly RemovalStep[];

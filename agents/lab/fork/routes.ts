@@ -13,7 +13,8 @@ import {
   jsonResponse,
 } from "../../apiserver/requests/message.ts";
 import { adviseApply } from "../advise/apply.ts";
-import { adviseNodes, estimateNodes } from "../advise/nodes.ts";
+import { performFit } from "../advise/fit/fit.ts";
+import { adviseNodes } from "../advise/nodes.ts";
 import { parsePrices } from "../advise/prices.ts";
 import { adviseResilience } from "../advise/resilience/resilience.ts";
 import { adviseStart } from "../advise/start.ts";
@@ -24,13 +25,11 @@ import { ROUTES } from "./fork_files.ts";
 import { type Image, withoutEvents } from "./image.ts";
 import type { OpenQuestions } from "./open_questions.ts";
 import { type ForkInfo, RESERVES } from "./reports.ts";
-import type { SpareTrial } from "./spare_trial.ts";
 
 /** The forks of a process. Errors: all throw or reject with ApiError. */
 export interface Forks {
   readonly names: readonly string[];
   readonly questions: OpenQuestions;
-  readonly spare: SpareTrial;
   /** @param name null = any free one */
   add(fork: Fork, name: string | null, parent: string | null): Promise<ForkInfo>;
   info(name: string): ForkInfo;
@@ -55,6 +54,7 @@ const QUESTIONS = {
     keep: z.array(z.string()).default([]),
     headroomPercent: z.number().min(0).max(99).default(0),
     reserves: z.array(z.enum(RESERVES)).default([]),
+    /** Of earlier releases; it has no effect. */
     estimate: z.boolean().default(false),
   }),
   start: z.strictObject({
@@ -87,15 +87,14 @@ const route = routerOf<Call, unknown>({
   "POST /forks/:name/link": ({ forks }, { name }) => ({ url: forks.link(name) }),
   "DELETE /forks/:name": ({ forks }, { name }) => forks.discard(name),
   "POST /advise/:topic{nodes|start|apply|fit|resilience}": async (
-    { forks: { questions, spare }, subject, query, body },
+    { forks: { questions }, subject, query, body },
     { topic },
   ) => {
     const fork = subject.name === null ? await subject.read() : subject.fork;
     const id = new URLSearchParams(query).get("id");
-    const kept = subject.name !== null && { spare };
     return await questions.ask(
       { fork, id },
-      (signal) => advise(fork, topic as Topic, jsonOf(body), { ...kept, signal }),
+      (signal) => advise(fork, topic as Topic, jsonOf(body), signal),
     );
   },
   "DELETE /questions/:id": ({ forks }, { id }) => forks.questions.cancel(id),
@@ -151,20 +150,19 @@ export async function advise(
   fork: Fork,
   topic: Topic,
   body: unknown,
-  { spare, signal }: { readonly spare?: SpareTrial; readonly signal?: AbortSignal } = {},
+  signal?: AbortSignal,
 ): Promise<object> {
-  const image = await fork.image();
-  const cancellable = (trial: Fork) => Object.assign(trial, { signal });
+  const image = withoutEvents(await fork.image());
+  const copy = Object.assign(fork.from(image), { signal });
   switch (topic) {
     case "nodes": {
-      const { prices: text, estimate, ...reserve } = checked(QUESTIONS.nodes, body);
+      const { prices: text, ...question } = checked(QUESTIONS.nodes, body);
       const prices = text ? syntaxChecked("the price table", () => parsePrices(text)) : undefined;
-      if (estimate) return await estimateNodes(fork.origin, image, { prices, ...reserve });
-      return await adviseNodes(cancellable(fork.from(image)), { prices, ...reserve });
+      return await adviseNodes(copy, { prices, ...question });
     }
     case "resilience":
       checked(QUESTIONS.resilience, body);
-      return await adviseResilience(cancellable(fork.from(image)));
+      return await adviseResilience(copy);
     case "start":
       return await adviseStart(fork.origin, image, checked(QUESTIONS.start, body));
     case "apply":
@@ -172,12 +170,8 @@ export async function advise(
       const { manifests, namespace } = checked(QUESTIONS[topic], body);
       const found = syntaxChecked("", () => [...objectsIn("manifests", manifests)]);
       const objects = found.map(({ object }) => object);
-      // It needs the components, which a new fork loads with its first change.
-      const { performFit } = await import("../advise/fit/perform_fit.ts");
-      spare?.plan(fork);
-      const trial = cancellable(await spare?.take(fork, image) ?? fork.from(withoutEvents(image)));
-      if (topic === "apply") return await adviseApply(trial, objects, namespace);
-      return { fits: await performFit(trial, objects, namespace) };
+      if (topic === "apply") return await adviseApply(copy, objects, namespace);
+      return { fits: await performFit(copy, objects, namespace) };
     }
   }
 }

@@ -24,25 +24,16 @@ export async function serveFork(
 ): Promise<ServedForks | null> {
   const { source } = await findSource(flags);
   if (source.kind === "fork") return null;
-  // The process waits for the pages of a live cluster anyway.
-  if (source.kind === "connection") loadAdvice();
   const origin = await withGivenPolicy(await readOrigin(source), flags.policy ?? null);
   const host = await ForkHost.open(forksDirectory());
   try {
     const fork = await firstFork(source, origin, host.pkiDirectory);
     await fork.open();
     const info = await host.add(fork, name, null);
-    host.spare.prepare(fork);
-    loadAdvice();
     const emptied = new Promise<void>((resolve) => host.onEmpty = resolve);
     return { ...describeFork(info, host.link(info.name)), emptied, close: () => host.close() };
   } catch (error) {
     await host.close();
     throw error;
   }
-}
-
-/** Loads the code of the first question in the background; that question reports a failure. */
-function loadAdvice(): void {
-  Promise.all([import("./routes.ts"), import("../advise/fit/perform_fit.ts")]).catch(() => {});
 }

@@ -15,8 +15,6 @@ export interface ListRules {
   readonly isOptional?: (resource: Resource, error: ApiError) => boolean;
   /** Further resources to list, such as those of CustomResourceDefinitions. */
   readonly definedBy?: (resource: Resource, items: readonly KubeObject[]) => readonly Resource[];
-  /** Called with each page as it arrives. */
-  readonly onPage?: (resource: Resource, items: readonly KubeObject[]) => void;
 }
 
 export const PAGE_SIZE = 1_000;
@@ -31,23 +29,16 @@ const CONCURRENCY = 8;
 export async function listAll(
   client: Lister,
   resources: readonly Resource[],
-  { isOptional, definedBy, onPage }: ListRules = {},
+  { isOptional, definedBy }: ListRules = {},
 ): Promise<{ objects: Map<Resource, readonly KubeObject[]>; denied: Resource[] }> {
   const revision = (await client.list(nodes, { limit: 1 })).metadata.resourceVersion ?? "";
   const lists = new Map<Resource, readonly KubeObject[]>(resources.map((it) => [it, []]));
   const denied = new Set<Resource>();
   const waiting = [...lists.keys()];
-  const pages: Lister = {
-    async list<T extends KubeObject>(resource: Resource, options?: ListOptions) {
-      const page = await client.list<T>(resource, options);
-      onPage?.(resource, page.items ?? []);
-      return page;
-    },
-  };
   const work = async () => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       const resource = next;
-      const items = await listAtOrAfter(pages, resource, revision).catch((error) => {
+      const items = await listAtOrAfter(client, resource, revision).catch((error) => {
         if (!(error instanceof ApiError) || !isOptional?.(resource, error)) throw error;
         denied.add(resource);
         return [];

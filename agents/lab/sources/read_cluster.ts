@@ -7,7 +7,6 @@ import type { Resource } from "../../api/resource.ts";
 import { objectsIn } from "../../api/text/manifest_objects.ts";
 import type { Client } from "../../client/client.ts";
 import { createHttpsClient } from "../../client/https.ts";
-import { StartupError } from "../../machine/startup_error.ts";
 import type { SkippedRow } from "../simulation/workload.ts";
 import { inCurrentVersion } from "./earlier_versions.ts";
 import { named, readManifestFiles } from "./files.ts";
@@ -57,13 +56,6 @@ export async function readCluster<T>(
   } finally {
     client.close();
   }
-}
-
-/** Errors: throws StartupError if the objects of a saved cluster have no Node. */
-export function requireNodes(name: string, objects: readonly KubeObject[]): void {
-  if (objects.some(({ kind }) => kind === "Node")) return;
-  const hint = "save a cluster with kubectl get nodes,all,pdb,pvc,pv,storageclasses -A -o json";
-  throw new StartupError(`${name}: there is no Node`, hint);
 }
 
 function listingOf(saved: readonly KubeObject[], revision: number) {

@@ -2,9 +2,8 @@
 import assert from "node:assert/strict";
 import { snapshotOf } from "../../../tests/fakes/etcd_snapshot.ts";
 import { encodeObject } from "../../api/schema/protobuf_encode.ts";
-import { savedCluster } from "../advise/fit/clusters.ts";
-import { readCluster } from "./read_cluster.ts";
-import { fitManifests } from "../advise/fit/estimate_fit.ts";
+import { adviseOnce } from "../advise/advise_once.ts";
+import type { Fit } from "../advise/fit/fit.ts";
 import { loadWorkload } from "../simulation/load_workload.ts";
 
 const json = (object: object) => new TextEncoder().encode(JSON.stringify(object));
@@ -60,9 +59,9 @@ Deno.test("the newest version of each object is used, in protobuf or JSON", asyn
 Deno.test("pods are fitted into the cluster of a snapshot", async () => {
   const file = await Deno.makeTempFile();
   await Deno.writeFile(file, snapshotOf([["/registry/minions/a", json(node("a", "4"))]]));
-  const cluster = await readCluster({ kind: "snapshot", file }, savedCluster);
-  const text = JSON.stringify(pod("x", "5"));
-  const [{ obstacles }] = await fitManifests(cluster, [{ name: "x", text }], "default");
+  const question = { manifests: JSON.stringify(pod("x", "5")) };
+  const answer = await adviseOnce({ kind: "snapshot", file }, "fit", question);
+  const [{ obstacles }] = (answer as { fits: Fit[] }).fits;
   await Deno.remove(file);
   assert.deepEqual(obstacles, [{ nodes: ["a"], changes: ["request cpu 4 instead of 5"] }]);
 });

@@ -3,7 +3,7 @@ import type { KubeObject } from "../../../agents/api/meta.ts";
 import type { Resource } from "../../../agents/api/resource.ts";
 import { nodes } from "../../../agents/api/resources.ts";
 import { adviseApply } from "../../../agents/lab/advise/apply.ts";
-import { performFit } from "../../../agents/lab/advise/fit/perform_fit.ts";
+import { performFit } from "../../../agents/lab/advise/fit/fit.ts";
 import { adviseNodes } from "../../../agents/lab/advise/nodes.ts";
 import { pruneListed } from "../../../agents/lab/fork/copy/unknown_fields.ts";
 import { defaultProfileOf } from "../../../agents/lab/fork/earlier_balance.ts";
@@ -110,8 +110,7 @@ export async function answerOf(scenario: Scenario, pki: string): Promise<Answer 
   const objects = new Map([...scenario.objects].map(([key, it]) => [key, structuredClone(it)]));
   const names = objects.get(nodes)!.map(nameOf).sort();
   if (names.length === 0) return null;
-  const unknownFields = new Set<string>();
-  for (const [resource, items] of objects) pruneListed(resource, items, unknownFields);
+  const unknownFields = pruneListed(objects);
   const origin = toOrigin({
     ...{ source: namespace, version, nowMillis, objects, unknownFields },
     scheduler: { profiles: [defaultProfileOf(version)] },

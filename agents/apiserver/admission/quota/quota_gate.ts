@@ -140,7 +140,7 @@ export class QuotaGate {
         : { limited: { limits: this.#limits, group, resource: plural } };
       const outcome = checkQuotas(running, measure, { change, nowMillis, around, ...limited });
       if (outcome.kind === "refused") {
-        reject(rejection(request, outcome.reason));
+        reject(Object.assign(rejection(request, outcome.reason), { quota: outcome.quota }));
       } else if (request.dryRun || outcome.used.size === 0) resolve();
       else {
         for (const [name, used] of outcome.used) charged.set(name, used);

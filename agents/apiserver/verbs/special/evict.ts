@@ -78,7 +78,7 @@ async function evict(
     // A pending pod can have become ready in the meantime, and then its budget applies.
     const waits = stored.object.status?.phase === "Pending";
     try {
-      return await markAndDelete(deps, target, stored, waits ? pinned(deletion, stored) : deletion);
+      return await markAndDelete(deps, target, waits ? pinned(deletion, stored) : deletion);
     } catch (error) {
       const isRace = error instanceof ApiError && error.reason === "Conflict" && !isPinned;
       if (!isRace || attempt === MAX_ATTEMPTS) throw error;
@@ -98,9 +98,9 @@ async function evictWithBudget(
   { stored, deletion, isDryRun }: Eviction,
 ): Promise<void> {
   const spending = await spendBudget(deps, stored.object as Pod, isDryRun);
-  if (!spending.isPinned) return await markAndDelete(deps, target, stored, deletion);
+  if (!spending.isPinned) return await markAndDelete(deps, target, deletion);
   try {
-    await markAndDelete(deps, target, stored, pinned(deletion, stored));
+    await markAndDelete(deps, target, pinned(deletion, stored));
   } catch (error) {
     const isRace = error instanceof ApiError && error.reason === "Conflict";
     const isOurs = deletion.preconditions?.resourceVersion === undefined;
@@ -146,11 +146,9 @@ async function spendBudget(
 async function markAndDelete(
   deps: WriteDependencies,
   target: CallTarget,
-  { object: { metadata } }: StoredObject,
   deletion: DeleteOptions,
 ): Promise<void> {
-  const isInstant = deletion.gracePeriodSeconds === 0 && !metadata.finalizers?.length;
-  if (deletion.dryRun !== undefined || (deps.omitsUnreadMarks && isInstant)) {
+  if (deletion.dryRun !== undefined) {
     return void await deleteObject(deps, target, deletion, { isAdmitted: true });
   }
   const { uid, resourceVersion } = deletion.preconditions ?? {};

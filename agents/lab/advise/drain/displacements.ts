@@ -2,6 +2,7 @@
 import { findCondition } from "../../../api/conditions.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Change } from "../../../client/informer.ts";
+import { controllerOf } from "../../fork/copy/copied_objects.ts";
 import { workloadOf } from "../../fork/fork_pods.ts";
 
 export interface Displacement {
@@ -72,7 +73,7 @@ function rankOf({ spec, status }: KubeObject): number {
 function slotOf(pod: KubeObject): string {
   const workload = workloadOf(pod);
   const { name, annotations } = pod.metadata;
-  if (workload.includes("/StatefulSet/")) return `${workload} ${name}`;
+  if (controllerOf(pod)?.kind === "StatefulSet") return `${workload} ${name}`;
   return workload && `${workload} ${annotations?.[COMPLETION_INDEX] ?? ""}`;
 }
 

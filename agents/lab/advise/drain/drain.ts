@@ -10,7 +10,6 @@ import type { Client } from "../../../client/client.ts";
 import type { Change } from "../../../client/informer.ts";
 import { isFinished } from "../../../kube_scheduler/encode.ts";
 import { nameOf } from "../../fork/image.ts";
-import { namesRival } from "../../fork/rejected_pods.ts";
 import type { Blocker, Move } from "../../fork/reports.ts";
 import { isDispensable, isEvictedByDrain } from "../blockers.ts";
 import { CreationFailures } from "../observations.ts";
@@ -27,8 +26,7 @@ export interface Drained {
   readonly caveats: readonly string[];
   /** The pods whose replacements found no node until the drain was over. */
   readonly waited: readonly string[];
-  /** True if one workload has taken quota for which another one waited. */
-  readonly hasRace: boolean;
+  readonly failures: CreationFailures;
 }
 
 const FIRST_STEP_MILLIS = 100;
@@ -116,7 +114,7 @@ export async function drain(
   return {
     pods: evicted,
     waited,
-    hasRace: [...failures.messages.values()].some(namesRival),
+    failures,
     moves: byPod(
       all.filter(isMoved)
         .map(({ pod, replacement }) => ({ pod: nameOf(pod), to: replacement!.spec.nodeName })),
@@ -168,13 +166,8 @@ async function evictAll(
   displaced: Displacements,
 ): Promise<void> {
   for (const pod of remaining.keys()) {
-    const { namespace, name, finalizers, deletionTimestamp } = pod.metadata;
-    // A simulated node removes such a pod in the same instant, with one more write.
-    const isInstant = !finalizers?.length && deletionTimestamp === undefined;
-    const eviction = {
-      ...{ apiVersion: "policy/v1", kind: "Eviction", metadata: { namespace, name } },
-      ...isInstant && { deleteOptions: { gracePeriodSeconds: 0 } },
-    };
+    const { namespace, name } = pod.metadata;
+    const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: { namespace, name } };
     try {
       await client.create(pods, eviction, { subresource: "eviction" });
       displaced.evicted(pod);

@@ -16,7 +16,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import * as rows from "../../../api/resources.ts";
 import type { Fork } from "../../fork/fork.ts";
 import type { Removal } from "../../fork/reports.ts";
-import { performFit } from "../fit/perform_fit.ts";
+import { performFit } from "../fit/fit.ts";
 import { adviseNodes } from "../nodes.ts";
 import { drain } from "./drain.ts";
 import { Rehearsal } from "./rehearsal.ts";
@@ -112,10 +112,9 @@ Deno.test("a pending pod takes the room that a preemption leaves during a drain"
         objectOf("v1", "Pod", name, { spec: podSpec(cpu, inZ2) }),
       );
     }
-    const rehearsal = await Rehearsal.open(fork);
+    await using rehearsal = await Rehearsal.open(fork);
     await drain(rehearsal, "a");
     const names = rehearsal.podsOn("b").map(({ metadata }) => metadata.name!.split("-")[0]);
-    await rehearsal.close();
     assert.deepEqual(names, ["urgent", "waiting"]);
   });
 });
@@ -343,13 +342,12 @@ Deno.test("drains after a rewind have the verdicts of drains in new forks", () =
   ], async (fork) => {
     await fork.advance(30_000);
     const verdictsOf = async (nodes: readonly string[]) => {
-      const rehearsal = await Rehearsal.open(fork);
+      await using rehearsal = await Rehearsal.open(fork);
       const found: string[] = [];
       for (const name of nodes) {
-        const { moves, blockers, caveats } = (await drainAlone(rehearsal, [name])).get(name)!;
+        const { moves, blockers, caveats } = await drainAlone(rehearsal, rehearsal.mark(), name);
         found.push(JSON.stringify([moves.map(({ pod }) => pod), blockers, caveats]));
       }
-      await rehearsal.close();
       assert.equal(rehearsal.restarts, 0);
       return found;
     };

@@ -7,6 +7,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import { matchesLabelSelector } from "../../../api/selector.ts";
 import type { Pod } from "../../../api/types.ts";
 import type { Scheduler } from "../../../../scheduler/mod.ts";
+import { CORDON } from "../blockers.ts";
 
 export interface NextDrain {
   readonly node: KubeObject;
@@ -15,7 +16,6 @@ export interface NextDrain {
   readonly returns: boolean;
 }
 
-export const CORDON = { key: "node.kubernetes.io/unschedulable", effect: "NoSchedule" } as const;
 /** Filters that keep rejecting a node until a pod leaves it, or the pod's spreading changes. */
 const LASTING = new Set([
   ...["NodeResourcesFit", "NodePorts", "NodeAffinity", "TaintToleration", "NodeUnschedulable"],

@@ -7,11 +7,10 @@ import { controllerOf, isImplied, resourceOfOwner } from "../../fork/copy/copied
 import { filterMessage, listed } from "../../fork/format_report.ts";
 import { nameOf } from "../../fork/image.ts";
 import type { Blocker } from "../../fork/reports.ts";
-import { isDispensable } from "../blockers.ts";
-import { caveatsOfFailure, otherScheduler } from "../caveats.ts";
+import { CORDON, isDispensable } from "../blockers.ts";
+import { otherScheduler, uncopiedOf } from "../caveats.ts";
 import type { CreationFailures } from "../observations.ts";
-import type { Displacement } from "./displacements.ts";
-import { CORDON } from "./hopeless_pods.ts";
+import { type Displacement, isReplaced } from "./displacements.ts";
 import type { Rehearsal } from "./rehearsal.ts";
 
 export interface DrainContext {
@@ -27,8 +26,9 @@ function ownerOf(pod: KubeObject, { rehearsal, failures }: DrainContext) {
   const object = resource && rehearsal.find(resource, { namespace, name: reference!.name });
   const conditions = object?.status?.conditions;
   const ending = ["Failed", "FailureTarget"].find((type) => isConditionTrue(conditions, type));
-  const failure = failures.messages.get(`${reference?.kind} ${namespace}/${reference?.name}`) ??
-    findCondition(conditions, "ReplicaFailure")?.message;
+  const failure =
+    failures.rejections.get(`${reference?.kind} ${namespace}/${reference?.name}`)?.message ??
+      findCondition(conditions, "ReplicaFailure")?.message;
   const name = reference && `${reference.kind} ${reference.name}`;
   return { name, resource, object, failure, ending: ending && findCondition(conditions, ending) };
 }
@@ -77,14 +77,14 @@ export function caveatsOfDrain(
   ended: readonly KubeObject[],
   context: DrainContext,
 ): string[] {
-  const { origin } = context.rehearsal.fork;
+  const { fork } = context.rehearsal;
   const all = displaced.flatMap((it) => {
     const { pod, replacement, isPreempted } = it;
-    const { name: owner, object, failure } = ownerOf(pod, context);
+    const { name: owner, object } = ownerOf(pod, context);
     if (replacement === undefined) {
       const isUnchecked = isDispensable(pod) && owner !== undefined;
       const own = isUnchecked ? [`no room is kept for a replacement by ${owner}`] : [];
-      return [...own, ...caveatsOfFailure(failure, origin)];
+      return [...own, ...object ? uncopiedOf(object, fork) : []];
     }
     const name = nameOf(pod);
     const lacking = additionsOf(pod, replacement);
@@ -100,8 +100,8 @@ export function caveatsOfDrain(
       pod.status?.phase === "Running" && findCondition(pod.status.conditions, "Ready")?.status ===
         "False" &&
       `${name} is not ready, but its replacement is taken to be`,
-      ...otherScheduler(replacement, origin),
-      ...caveatsOfFailure(replacement.status?.message, origin),
+      ...otherScheduler(replacement, fork.origin),
+      ...isReplaced(it) ? [] : uncopiedOf(replacement, fork),
     ].filter((text) => typeof text === "string");
   });
   const estimated = `${listed(ended.map(nameOf))} ended in the meantime, at an estimated time`;

@@ -14,10 +14,9 @@ import { countOtherNodes, type Scheduler } from "../../../../scheduler/mod.ts";
 import type { StoredChange } from "../../cluster/fork_store.ts";
 import { BY_NODE } from "../../cluster/simulated_nodes.ts";
 import { BY_WORKLOAD } from "../../fork/components.ts";
-import { findObject } from "../../fork/find_object.ts";
 import { type Fork, FORK_USER, type ForkParts } from "../../fork/fork.ts";
-import { decodeEntry, type Entry, type Image, nameOf, withoutEvents } from "../../fork/image.ts";
-import { sizeOf } from "../removals.ts";
+import { decodeEntry, type Entry, findObject, type Image, nameOf } from "../../fork/image.ts";
+import { sizeOf } from "../removal_estimate.ts";
 import { holdHopeless, releaseHopeless } from "./hopeless_pods.ts";
 
 const PODS = storagePrefix(rows.pods);
@@ -38,7 +37,7 @@ export interface Mark {
 
 type Parts = ForkParts & { readonly scheduler: Scheduler };
 
-export class Rehearsal {
+export class Rehearsal implements AsyncDisposable {
   #fork: Fork;
   #parts: Parts;
   readonly #marks: Mark[] = [];
@@ -53,23 +52,14 @@ export class Rehearsal {
 
   /** @param original stays as it is */
   static async open(original: Fork): Promise<Rehearsal> {
-    const fork = await Rehearsal.forkOf(original);
+    const fork = original.from(await original.image(), "rehearsal");
     try {
-      return await Rehearsal.start(fork);
+      await fork.advance(START_MILLIS);
+      return new Rehearsal(fork, await partsOf(fork));
     } catch (error) {
       await fork.close();
       throw error;
     }
-  }
-
-  /** The fork for `start`; until then it can be read. */
-  static async forkOf(original: Fork): Promise<Fork> {
-    return original.from(withoutEvents(await original.image()), "rehearsal");
-  }
-
-  static async start(fork: Fork): Promise<Rehearsal> {
-    await fork.advance(START_MILLIS);
-    return new Rehearsal(fork, await partsOf(fork));
   }
 
   get fork(): Fork {
@@ -182,7 +172,7 @@ export class Rehearsal {
     this.#parts = await partsOf(this.#fork);
   }
 
-  close(): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
     return this.#fork.close();
   }
 

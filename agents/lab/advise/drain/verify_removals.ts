@@ -22,7 +22,8 @@ async function drainInBothOrders(
   then: "delete" | "rewind",
 ): Promise<Drained> {
   const drained = await drain(rehearsal, node, then);
-  const { blockers, waited, moves, hasRace } = drained;
+  const { blockers, waited, moves, failures } = drained;
+  const hasRace = failures.rejections.values().some(({ rival }) => rival !== "");
   if (blockers.length > 0 || !(hasRace || (waited.length > 0 && moves.length > 1))) return drained;
   await rehearsal.rewind(start);
   const again = await drain(rehearsal, node, then, "hardest");
@@ -33,16 +34,15 @@ async function drainInBothOrders(
   return { ...again, blockers: explained };
 }
 
-/** Drains each node while all others stay; leaves the rehearsal as it was. */
-export async function drainAlone(rehearsal: Rehearsal, nodes: readonly string[]) {
-  const verdicts = new Map<string, Verdict>();
-  const start = rehearsal.mark();
-  for (const node of nodes) {
-    const { moves, blockers, caveats } = await drainInBothOrders(rehearsal, start, node, "rewind");
-    verdicts.set(node, { moves, blockers, caveats });
-    await rehearsal.rewind(start);
-  }
-  return verdicts;
+/** Drains a node while all others stay, and returns to `start`, the present state. */
+export async function drainAlone(
+  rehearsal: Rehearsal,
+  start: Mark,
+  node: string,
+): Promise<Verdict> {
+  const { moves, blockers, caveats } = await drainInBothOrders(rehearsal, start, node, "rewind");
+  await rehearsal.rewind(start);
+  return { moves, blockers, caveats };
 }
 
 /**

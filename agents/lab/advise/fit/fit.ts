@@ -1,33 +1,27 @@
-/**
- * Checks whether pods would fit into a cluster, and if not, finds the smallest change that would
- * let one fit, for each kind of node.
- */
-import { isStateTaint } from "../../../api/placement.ts";
-import {
-  account,
-  type Change,
-  type NodeAccount,
-  type PodRow,
-  type Profile,
-  roomiest,
-  type Scheduler,
-  smallestChange,
-} from "../../../../scheduler/mod.ts";
-
-/** Pods to fit, such as those of a Deployment. */
-export interface WantedPods {
-  /** Such as `Deployment web`. */
-  readonly name: string;
-  readonly schedulerName: string;
-  readonly pods: readonly PodRow[];
-}
-
-/** Equal nodes, with the smallest changes that would make the pod fit. */
-export interface Obstacle {
-  readonly nodes: readonly string[];
-  /** Changes to the pod or node; if none would help, the reasons why the nodes were filtered out. */
-  readonly changes: readonly string[];
-}
+/** The verdicts of `balsa advise fit`: applies manifests to a temporary fork, and counts the pods. */
+import { findCondition } from "../../../api/conditions.ts";
+import type { KubeObject } from "../../../api/meta.ts";
+import * as rows from "../../../api/resources.ts";
+import { ApiError, badRequest } from "../../../api/status.ts";
+import type { Pod } from "../../../api/types.ts";
+import { createInProcessClient } from "../../../client/in_process.ts";
+import { REVISION_LABEL } from "../../../controller_manager/apps/controller_revisions.ts";
+import { targetNode } from "../../../controller_manager/apps/daemon_set/placement.ts";
+import { equalTemplates } from "../../../controller_manager/apps/template_hash.ts";
+import { type Scheduler, WAITS_FOR_QUORUM } from "../../../../scheduler/mod.ts";
+import { BY_WORKLOAD } from "../../fork/components.ts";
+import { controllerOf, TEMPLATED } from "../../fork/copy/copied_objects.ts";
+import { type Fork, FORK_USER, type ForkParts } from "../../fork/fork.ts";
+import { workloadOf } from "../../fork/fork_pods.ts";
+import { filterMessage, listed } from "../../fork/format_report.ts";
+import { decodeEntry, findObject, type Image } from "../../fork/image.ts";
+import { missingStorageOf } from "../../fork/pod_starts.ts";
+import { resourceOf } from "../../simulation/controllers/timeline.ts";
+import { follow, rollOut } from "../apply.ts";
+import type { Applied } from "../apply_object.ts";
+import { newPodCaveats, uncopiedOf } from "../caveats.ts";
+import { heldPodsOf } from "../rollouts.ts";
+import { type Obstacle, obstaclesOf } from "./obstacles.ts";
 
 export interface Fit {
   readonly name: string;
@@ -41,71 +35,236 @@ export interface Fit {
   readonly caveats: readonly string[];
 }
 
-const ESTIMATE = "this is an estimate from the pod template, without admission, other kinds of " +
-  "objects, or preemption";
+/** Time without progress that ends the wait: above the scheduler's longest backoff. */
+const STALL_MILLIS = 12_000;
+const WORKLOADS = [rows.pods, ...TEMPLATED].map(({ kind }) => kind);
+const REPLACED = "its update strategy holds pods back; this is the result after all are replaced";
 
-/** The estimate: places the pods one after the other; placed pods use resources of the next ones. */
-export function fit(scheduler: Scheduler, wanted: readonly WantedPods[]): Fit[] {
-  const caveats = [ESTIMATE];
-  return wanted.map(({ name, schedulerName, pods }) => {
-    const profile = scheduler.profiles.get(schedulerName);
-    if (profile === undefined) {
-      const message = `there is no scheduler named ${JSON.stringify(schedulerName)}`;
-      return { name, wanted: pods.length, placements: [], message, obstacles: [], caveats };
-    }
-    const placements: string[] = [];
-    let message = "";
-    let refused: PodRow | null = null;
-    for (const pod of pods) scheduler.setPending(pod, schedulerName, 0);
-    for (const action of scheduler.plan(0, Infinity)) {
-      if (action.kind === "bind") placements.push(action.nodeName);
-      else if (refused === null) [refused, message] = [action.entry.pod, action.message];
-    }
-    if (placements.length < pods.length && refused === null) {
-      message = scheduler.queue.find(pods[0].uid)?.entry.gate ?? "";
-    }
-    for (const { uid } of pods) {
-      if (scheduler.table.pod(uid) === undefined) scheduler.removePod(uid, 0);
-    }
-    const obstacles = refused === null ? [] : obstaclesOf(scheduler, profile, refused);
-    return { name, wanted: pods.length, placements, message, obstacles, caveats };
-  });
-}
+type GroupedFit = Fit & { readonly group: string };
 
-/** Groups nodes with the same resources and the same reasons. */
-export function obstaclesOf(scheduler: Scheduler, profile: Profile, pod: PodRow): Obstacle[] {
-  const { table, nominations } = scheduler;
-  const input = { table, profile, pod, nominations, seed: 1 };
-  const groups = Map.groupBy(account(input).nodes, ({ nodeName, filters }) => {
-    const { allocatable, taints, unschedulable, gpus } = table.nodes[table.rowOf(nodeName)]!;
-    const reasons = filters.flatMap(({ reasons }) => reasons);
-    return JSON.stringify([allocatable, taints, unschedulable, gpus, reasons]);
-  });
-  return [...groups.values()].map((group) => {
-    const rows = group.map(({ nodeName }) => table.rowOf(nodeName));
-    const row = roomiest(table, pod.template.spec.requests, rows);
-    const changes = smallestChange(input, row)?.map(formatChange) ?? objectionsOf(group[0]);
-    return { nodes: group.map(({ nodeName }) => nodeName), changes };
-  }).sort((a, b) => b.nodes.length - a.nodes.length);
-}
-
-function formatChange({ plugin, demand, free }: Change): string {
-  if (plugin === "NodeUnschedulable") return "uncordon the node";
-  const [, resource, asked] = /^requests (\S+) (\S+)$/.exec(demand) ?? [];
-  if (resource !== undefined) {
-    return /^0\D*$/.test(free)
-      ? `request no ${resource}: none is free`
-      : `request ${resource} ${free} instead of ${asked}`;
+/**
+ * @param fork is closed afterwards
+ * @param namespace of objects without one
+ * Errors: rejects with ApiError if no object creates pods.
+ */
+export async function performFit(
+  fork: Fork,
+  given: readonly KubeObject[],
+  namespace: string,
+): Promise<Fit[]> {
+  try {
+    const objects = given.map((it) =>
+      it.kind === rows.cronJobs.kind ? jobOf(it) : asNew(it, fork, namespace)
+    );
+    if (!objects.some(isWorkload)) throw badRequest("no Pod, and no controller that creates pods");
+    const assumed = assumedNamespaces(fork, objects, namespace);
+    const all = [...assumed, ...objects];
+    const { results, seen } = await rollOut(fork, all, { namespace, stallMillis: STALL_MILLIS });
+    const parts = await fork.act((it) => Promise.resolve(it));
+    const scheduler = await parts.components.ready;
+    const caveatsOf = newPodCaveats(fork.origin, await fork.image());
+    const others = all.filter((it) => !isWorkload(it)).map((it) => ({ it, ...results.get(it)! }));
+    const shared = [
+      ...others.flatMap((it) => "message" in it ? `${it.object} is rejected: ${it.message}` : []),
+      ...others.filter((other) => "key" in other && resourceOf(other.it) === undefined)
+        .map(({ object }) => `no operator runs in a fork, so ${object} has no pods`),
+      ...assumed.map(({ metadata }) => `the namespace ${metadata.name} is taken to exist`),
+      ...seen.evicted.size > 0 ? [`the pods preempt ${listed([...seen.evicted.keys()])}`] : [],
+    ];
+    const liveOf = (object: KubeObject) => {
+      const result = results.get(object)!;
+      const entry = "key" in result ? fork.entries.get(result.key) : undefined;
+      return entry && decodeEntry(entry);
+    };
+    const verdictOf = (at: number, own: string[] = []): GroupedFit => {
+      const object = objects[at];
+      const [result, live] = [results.get(object)!, liveOf(object)];
+      const workload = live ?? object;
+      const found = live === undefined
+        ? { wanted: 1, placements: [], message: "", obstacles: [] }
+        : fitOf(workload, parts, scheduler);
+      const isComplete = found.placements.length === found.wanted;
+      const failure = "message" in result ? result.message : seen.failures.get(result.object);
+      const message = isComplete ? "" : found.message || failure || withoutPods(workload);
+      const uncopied = live === undefined ? result.notes : uncopiedOf(live, fork);
+      if (live !== undefined) own.push(...caveatsOf(live));
+      if (found.message !== "") own.push(...seen.earlierPods);
+      if (object.kind === "Pod" && object !== given[at]) {
+        own.push("it exists, so this is a second one");
+      }
+      const { metadata, kind } = given[at];
+      const name = `${kind} ${metadata?.name ?? metadata?.generateName ?? "without a name"}`;
+      return {
+        ...{ name, ...found, message, group: groupOf(workload) },
+        caveats: [...own, ...isComplete ? [] : uncopied, ...shared],
+      };
+    };
+    const places = [...objects.keys()].filter((at) => isWorkload(objects[at]));
+    const fits = new Map(places.map((at) => [at, verdictOf(at)]));
+    // After the other verdicts, which must not count on the room of the pods that stay.
+    for (const at of places) {
+      const live = liveOf(objects[at]);
+      if (live === undefined || heldPodsOf(live) === 0) continue;
+      await replaceHeldPods(fork, live);
+      const times = { startMillis: fork.nowMillis, stallMillis: STALL_MILLIS };
+      await fork.advance(STALL_MILLIS);
+      await follow(fork, [results.get(objects[at]) as Applied], seen, times);
+      fits.set(at, verdictOf(at, [REPLACED]));
+    }
+    return joinGroups([...fits.values()]);
+  } finally {
+    await fork.close();
   }
-  const [, taint] = /^untolerated taint (.*)$/.exec(demand) ?? [];
-  if (taint === undefined) return `drop ${demand}`;
-  return isStateTaint(taint) ? `resolve the cause of taint ${taint}` : `tolerate taint ${taint}`;
 }
 
-function objectionsOf({ filters }: NodeAccount): string[] {
-  return filters.flatMap(({ reasons, detail }) =>
-    reasons.length === 0
-      ? []
-      : [detail === "" ? reasons.join(", ") : `${reasons.join(", ")} (${detail})`]
-  );
+function withoutPods({ spec }: KubeObject): string {
+  if (spec?.suspend) return "it is suspended, so it has no pods; repeat with suspend: false";
+  if (spec?.paused) return "it is paused, so it has no new pods; repeat with paused: false";
+  return "its pods were not created";
+}
+
+function isWorkload({ kind = "", apiVersion }: KubeObject): boolean {
+  // Operators use the same kinds in their own groups.
+  return WORKLOADS.includes(kind) && !String(apiVersion).split("/")[0].includes(".");
+}
+
+/** The spec of a Pod can't be replaced, so one with a name in use gets another name. */
+function asNew(object: KubeObject, { entries }: Fork, fallback: string): KubeObject {
+  const { name, labels, annotations } = object.metadata ?? {};
+  const namespace = object.metadata?.namespace || fallback;
+  if (object.kind !== "Pod" || !findObject(entries, rows.pods, { namespace, name })) return object;
+  return { ...object, metadata: { generateName: `${name}-`, namespace, labels, annotations } };
+}
+
+/** Removes a partition, and deletes the pods with an earlier template. */
+function replaceHeldPods(fork: Fork, workload: KubeObject): Promise<void> {
+  const { kind, metadata: { namespace, name }, spec } = workload;
+  return fork.act(async ({ server: { port }, components, store }) => {
+    const client = createInProcessClient({ port, user: FORK_USER });
+    if (spec.updateStrategy.rollingUpdate?.partition > 0) {
+      const body = { spec: { updateStrategy: { rollingUpdate: { partition: 0 } } } };
+      const patch = { type: "application/merge-patch+json", body } as const;
+      await client.patch(rows.statefulSets, { namespace, name: name! }, patch);
+    }
+    const isCurrent = currentPodsOf(workload, store.entries);
+    const pods = components.pods.lister.byIndex(BY_WORKLOAD, `${namespace}/${kind}/${name}`);
+    for (const { metadata } of pods.filter((pod) => !isCurrent(pod))) {
+      await client.delete(rows.pods, { namespace, name: metadata.name! }).catch((error) => {
+        // Without the partition, the controller can be first.
+        if (!(error instanceof ApiError) || error.code !== 404) throw error;
+      });
+    }
+  });
+}
+
+/** As `kubectl create job --from`. */
+function jobOf({ metadata, spec }: KubeObject): KubeObject {
+  const { name, namespace } = metadata ?? {};
+  const job = { apiVersion: "batch/v1", kind: "Job", spec: spec?.jobTemplate?.spec };
+  return { ...job, metadata: { generateName: `${name}-`, namespace } };
+}
+
+/** The namespaces that the objects need, if the copy has only those of its own objects. */
+function assumedNamespaces(fork: Fork, objects: readonly KubeObject[], fallback: string) {
+  if (!fork.origin.lacking.has(rows.namespaces.plural)) return [];
+  const names = new Set(objects.filter(isWorkload).map((it) => it.metadata?.namespace || fallback));
+  for (const { kind, metadata } of objects) if (kind === "Namespace") names.delete(metadata?.name!);
+  return [...names].filter((name) => !findObject(fork.entries, rows.namespaces, { name }))
+    .map((name): KubeObject => ({ apiVersion: "v1", kind: "Namespace", metadata: { name } }));
+}
+
+function fitOf(workload: KubeObject, { components, store }: ForkParts, scheduler: Scheduler) {
+  const { kind, metadata: { namespace, name } } = workload;
+  const { lister } = components.pods;
+  const own = kind === "Pod"
+    ? [workload]
+    : kind === "ReplicaSet"
+    ? lister.list().filter((pod) => controllerOf(pod)?.uid === workload.metadata.uid)
+    : lister.byIndex(BY_WORKLOAD, `${namespace}/${kind}/${name}`);
+  const isCurrent = currentPodsOf(workload, store.entries);
+  const pods = own.filter((pod) => !pod.metadata.deletionTimestamp && isCurrent(pod));
+  const wanted = wantedOf(workload);
+  const hasStarted = ({ status }: KubeObject) => ["Running", "Succeeded"].includes(status?.phase);
+  const placements: string[] = pods.filter(hasStarted).map(({ spec }) => spec.nodeName);
+  const unstarted = placements.length < wanted ? pods.filter((pod) => !hasStarted(pod)) : [];
+  const reasonOf = (pod: KubeObject) => whyNotStarted(pod, scheduler, store.entries);
+  // The pods of a gang that fit only report that they wait for the others.
+  const waiting: KubeObject | undefined =
+    unstarted.find((pod) => reasonOf(pod) !== WAITS_FOR_QUORUM) ??
+      unstarted[0];
+  const entry = waiting && scheduler.queue.find(waiting.metadata.uid!)?.entry;
+  const obstacles = entry && !entry.gate
+    ? obstaclesOf(scheduler, entry, waiting.spec.overhead)
+    : [];
+  return {
+    wanted,
+    placements: placements.slice(0, wanted).sort(),
+    message: waiting === undefined ? "" : entry?.gate || reasonOf(waiting),
+    // The controller of a DaemonSet binds each pod to its node; a manifest can't change that.
+    obstacles: obstacles.filter(({ nodes }) =>
+      kind !== "DaemonSet" || nodes.includes(targetNode(waiting as Pod)!)
+    ),
+  };
+}
+
+function wantedOf({ kind, spec, status }: KubeObject): number {
+  if (kind === "DaemonSet") return status?.desiredNumberScheduled ?? 0;
+  if (kind === "Job") return Math.min(spec.parallelism, spec.completions ?? Infinity);
+  return spec.replicas ?? 1;
+}
+
+/** @returns a function that is true for the pods that a rollout does not replace */
+function currentPodsOf(workload: KubeObject, entries: Image["entries"]) {
+  const { kind, metadata: { namespace, generation }, spec, status } = workload;
+  const sets = new Map<string, boolean>();
+  return (pod: KubeObject): boolean => {
+    const { labels = {} } = pod.metadata;
+    if (kind === "StatefulSet") return labels[REVISION_LABEL] === status?.updateRevision;
+    if (kind === "DaemonSet") {
+      const name = `${workload.metadata.name}-${labels[REVISION_LABEL]}`;
+      const revision = findObject(entries, rows.controllerRevisions, { namespace, name });
+      const { $patch: _, ...template } = revision?.data?.spec?.template ?? {};
+      return equalTemplates(template, spec.template) ||
+        labels["pod-template-generation"] === String(generation);
+    }
+    if (kind !== "Deployment" || workloadOf(pod) === "") return true;
+    const { name } = controllerOf(pod)!;
+    if (!sets.has(name)) {
+      const set = findObject(entries, rows.replicaSets, { namespace, name });
+      sets.set(name, set !== undefined && equalTemplates(set.spec.template, spec.template));
+    }
+    return sets.get(name)!;
+  };
+}
+
+function whyNotStarted(
+  pod: KubeObject,
+  { profiles }: Scheduler,
+  entries: Image["entries"],
+): string {
+  const { spec, status } = pod;
+  if (spec.nodeName) return status?.message ?? `there is no ready node ${spec.nodeName}`;
+  if (!profiles.has(spec.schedulerName)) {
+    return `there is no scheduler named ${JSON.stringify(spec.schedulerName)}`;
+  }
+  return missingStorageOf(pod, entries) ??
+    filterMessage(findCondition(status?.conditions, "PodScheduled")?.message);
+}
+
+function groupOf({ metadata, spec }: KubeObject): string {
+  const name = (spec?.template?.spec ?? spec)?.schedulingGroup?.podGroupName;
+  return name === undefined ? "" : `${metadata?.namespace}/${name}`;
+}
+
+/** Pods of a group start together, so they have one result. */
+function joinGroups(fits: readonly GroupedFit[]): Fit[] {
+  return [...Map.groupBy(fits, (it) => it.group || it).values()].map((members) => {
+    const { group, ...first } = members.find(({ message }) => message !== "") ?? members[0];
+    return members.length === 1 ? first : {
+      ...first,
+      name: `PodGroup ${group}`,
+      wanted: members.reduce((sum, { wanted }) => sum + wanted, 0),
+      placements: members.flatMap(({ placements }) => placements),
+    };
+  });
 }

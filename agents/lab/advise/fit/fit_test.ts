@@ -1,181 +1,182 @@
-/**
- * Tests of `balsa advise fit --estimate` with saved clusters: whether pods fit, and what each kind of node requires.
- */
+/** Tests of `balsa advise fit` for everything between a template and its running pod. */
 import assert from "node:assert/strict";
-import { EMPTY_SPEC } from "../../../../scheduler/mod.ts";
-import { encodeNode } from "../../../kube_scheduler/encode.ts";
-import { StartupError } from "../../../machine/startup_error.ts";
-import type { RecordedEvent } from "../../simulation/recording/format.ts";
-import { readCluster } from "../../sources/read_cluster.ts";
-import { atItsEnd, savedCluster } from "./clusters.ts";
-import { fitCommand } from "../command.ts";
-import { fitManifests } from "./estimate_fit.ts";
+import {
+  cronJob,
+  deployment,
+  node,
+  objectOf,
+  podSpec,
+  withFork,
+  workload,
+} from "../../../../tests/fork_objects.ts";
+import type { KubeObject } from "../../../api/meta.ts";
 import { formatFits } from "./format_fits.ts";
+import { performFit } from "./fit.ts";
 
-const node = (name: string, cpu: string, labels = {}, spec = {}) => ({
-  apiVersion: "v1",
-  kind: "Node",
-  metadata: { name, labels },
-  spec,
-  status: { allocatable: { cpu, memory: "8Gi", pods: "110", "nvidia.com/mig-1g.5gb": "2" } },
-});
-
-const containers = (cpu: string, more = {}) => [
-  { name: "c", image: "i", resources: { requests: { cpu, ...more }, limits: more } },
+const ZONE = "topology.kubernetes.io/zone";
+const NODES = [
+  node("a", 4, { labels: { [ZONE]: "z1" } }),
+  node("b", 2, { labels: { [ZONE]: "z2" } }),
 ];
 
-const TAINT = { key: "gpu", value: "true", effect: "NoSchedule" };
-const CLUSTER = JSON.stringify({
-  apiVersion: "v1",
-  kind: "List",
-  items: [
-    node("fast", "4", { disk: "fast" }),
-    node("slow", "4"),
-    node("gpu", "64", {}, { taints: [TAINT] }),
-    {
-      apiVersion: "v1",
-      kind: "Pod",
-      metadata: { name: "there", namespace: "default", uid: "there" },
-      spec: { nodeName: "fast", containers: containers("3") },
-      status: { phase: "Running" },
-    },
-  ],
-});
-
-const job = (name: string, count: number, spec: object) => ({
-  apiVersion: "batch/v1",
-  kind: "Job",
-  metadata: { name },
-  spec: {
-    parallelism: count,
-    completions: count,
-    template: { spec: { restartPolicy: "Never", ...spec } },
-  },
-});
-
-async function ask(...objects: object[]): Promise<string[]> {
-  const path = await Deno.makeTempFile();
-  try {
-    await Deno.writeTextFile(path, CLUSTER);
-    const cluster = await readCluster({ kind: "manifests", files: [path] }, savedCluster);
-    const text = objects.map((object) => JSON.stringify(object)).join("\n---\n");
-    const fits = await fitManifests(cluster, [{ name: "app.yaml", text }], "default");
-    return formatFits(fits).split("\n").filter((line) =>
-      !/nodes are available|note: this is an estimate/.test(line)
-    );
-  } finally {
-    await Deno.remove(path);
-  }
-}
-
-Deno.test("the smallest change that makes a pod fit is listed for each kind of node", async () => {
-  const spec = { nodeSelector: { disk: "fast" }, containers: containers("1500m") };
-  assert.deepEqual(await ask(job("web", 1, spec)), [
-    "Job web: does not fit",
-    "  fast: request cpu 1 instead of 1.5",
-    "  slow: drop nodeSelector disk=fast",
-    "  gpu: tolerate taint gpu=true:NoSchedule; drop nodeSelector disk=fast",
-  ]);
-  const slices = { "nvidia.com/mig-1g.5gb": 1 };
-  assert.deepEqual(await ask(job("mig", 5, { containers: containers("1m", slices) })), [
-    "Job mig: 4 of 5 fit",
-    "  fast, slow: request no nvidia.com/mig-1g.5gb: none is free",
-    "  gpu: tolerate taint gpu=true:NoSchedule",
-  ]);
-});
-
-Deno.test("the estimate applies the defaults of pods, and takes empty fields to be absent", async () => {
-  const limited = [{
-    name: "c",
-    image: "i",
-    resources: { limits: { cpu: "3" } },
-    livenessProbe: null,
-  }];
-  const web = job("web", 2, { containers: limited, volumes: null, initContainers: null });
-  Object.assign(web.spec.template, { metadata: { annotations: null } });
-  assert.equal((await ask(web))[0], "Job web: 1 of 2 fit");
-  await assert.rejects(
-    ask(job("web", 1, { containers: limited, volumes: 1 })),
-    /Job web: .*volumes/,
-  );
-});
-
-Deno.test("for a Job, its parallel pods have to fit", async () => {
-  const wide = job("wide", 9, { containers: containers("1") });
-  const narrow = { ...wide, spec: { ...wide.spec, parallelism: 2 } };
-  assert.deepEqual(await ask(narrow), ["Job wide: fits (slow × 2)"]);
-  assert.equal((await ask(wide))[0], "Job wide: 5 of 9 fit");
-});
-
-Deno.test("a gang fits completely or not at all", async () => {
-  const group = (minCount: number) => ({
-    apiVersion: "scheduling.k8s.io/v1alpha2",
-    kind: "PodGroup",
-    metadata: { name: "train" },
+const web = (replicas: number, container: object, more = {}) =>
+  deployment("web", replicas, { containers: [{ name: "c", image: "i", ...container }], ...more });
+const disk = (more = {}) =>
+  objectOf("storage.k8s.io/v1", "StorageClass", "disk", {
+    ...{ provisioner: "disk.example.com", volumeBindingMode: "WaitForFirstConsumer", ...more },
+  });
+const CLAIM = {
+  ...{ storageClassName: "disk", accessModes: ["ReadWriteOnce"] },
+  resources: { requests: { storage: "1Gi" } },
+};
+const database = (spec: object) =>
+  workload("StatefulSet", "db", 1, podSpec(1), {
+    volumeClaimTemplates: [{ metadata: { name: "d" }, spec }],
+  });
+const secret = (name: string, optional = false) => (
+  { name, secret: { secretName: name, optional } }
+);
+const DEVICES = "resource.k8s.io/v1";
+const gang = (minCount: number) =>
+  objectOf("scheduling.k8s.io/v1beta1", "PodGroup", "g", {
     spec: { schedulingPolicy: { gang: { minCount } } },
   });
-  const spec = { schedulingGroup: { podGroupName: "train" }, containers: containers("2") };
-  assert.deepEqual(await ask(group(2), job("a", 1, spec), job("b", 1, spec)), [
-    "PodGroup default/train: fits (slow × 2)",
-  ]);
-  const [head] = await ask(group(3), job("a", 2, spec), job("b", 1, spec));
-  assert.equal(head, "PodGroup default/train: 0 of 3 fit");
-  const [, reason] = await ask(job("a", 1, spec));
-  assert.match(reason, /waiting for pods's pod group "train"/);
-});
+const member = (name: string) =>
+  workload("Job", name, 2, podSpec(2, { schedulingGroup: { podGroupName: "g" } }));
+const high = objectOf("scheduling.k8s.io/v1", "PriorityClass", "high", { value: 9 });
 
-Deno.test("a recording is used with its final state", async () => {
-  const nodes = [node("gone", "64"), node("left", "4")].map((it) => encodeNode(it));
-  const spec = { ...EMPTY_SPEC, requests: { ...EMPTY_SPEC.requests, cpuMilli: 3000 } };
-  const at = { atMillis: 0 };
-  const events: RecordedEvent[] = [
-    ...nodes.map((node) => ({ kind: "node" as const, ...at, node })),
-    { kind: "spec", id: 0, spec },
-    ...["ended", "stays"].flatMap((uid): RecordedEvent[] => [
-      { kind: "pod", ...at, uid, name: uid, spec: 0 },
-      { kind: "bound", ...at, uid, node: "left" },
-    ]),
-    { kind: "end", ...at, uid: "ended" },
-    { kind: "nodeGone", ...at, name: "gone" },
-  ];
-  const check = (_: unknown, object: object) => Promise.resolve(object as never);
-  const text = JSON.stringify(job("x", 2, { containers: containers("1") }));
-  const cluster = { snapshot: atItsEnd(events), check };
-  const [fit] = await fitManifests(cluster, [{ name: "x", text }], "default");
-  assert.deepEqual([fit.placements, fit.obstacles], [["left"], [
-    { nodes: ["left"], changes: ["request no cpu: none is free"] },
-  ]]);
-});
+type Case = [name: string, cluster: KubeObject[], manifests: KubeObject[], expected: RegExp];
 
-Deno.test("a file without nodes is rejected", async () => {
-  const path = await Deno.makeTempFile();
-  await Deno.writeTextFile(path, "kind: Pod\napiVersion: v1\nmetadata: {name: x}");
-  const asked = readCluster({ kind: "manifests", files: [path] }, savedCluster);
-  await assert.rejects(asked, /there is no Node/);
-  await Deno.remove(path);
-});
+// deno-fmt-ignore
+const CASES: Case[] = [
+  ["requests follow from limits", [], [web(6, { resources: { limits: { cpu: "3" } } })],
+    /^Deployment web: 1 of 6 fit\n.*\n.*request cpu [12] instead of 3/],
+  ["a device is requested by its limit", [], [web(4, { resources: { limits: { "nvidia.com/gpu": 1 } } })],
+    /^Deployment web: 0 of 4 fit\n.*Insufficient nvidia.com\/gpu/],
+  ["a port of the host's network is a host port", [], [web(4, { ports: [{ containerPort: 80 }] }, { hostNetwork: true })],
+    /^Deployment web: 2 of 4 fit\n.*free ports/],
+  ["a LimitRange sets requests",
+    [objectOf("v1", "LimitRange", "l", { spec: { limits: [{ type: "Container", defaultRequest: { cpu: "2" } }] } })],
+    [web(5, {})], /^Deployment web: 3 of 5 fit/],
+  ["a RuntimeClass adds overhead and a selector",
+    [objectOf("node.k8s.io/v1", "RuntimeClass", "vm", { handler: "vm", overhead: { podFixed: { cpu: "1" } }, scheduling: { nodeSelector: { [ZONE]: "z1" } } })],
+    [deployment("web", 6, podSpec(1, { runtimeClassName: "vm" }))], /^Deployment web: 2 of 6 fit/],
+  ["a quota limits pods", [objectOf("v1", "ResourceQuota", "q", { spec: { hard: { pods: "1" } } })], [web(3, {})],
+    /^Deployment web: 1 of 3 fit\n.*exceeded quota/],
+  ["a rollout continues each time that quota is freed",
+    [objectOf("v1", "ResourceQuota", "q", { spec: { hard: { pods: "2" } } }), deployment("web", 2, podSpec(1), { minReadySeconds: 45, strategy: { rollingUpdate: { maxUnavailable: 1 } } })],
+    [deployment("web", 2, podSpec(1, {}, "app:2"), { minReadySeconds: 45, strategy: { rollingUpdate: { maxUnavailable: 1 } } })], /^Deployment web: fits/],
+  ["a waiting workload takes the quota that a rollout frees",
+    [objectOf("v1", "ResourceQuota", "q", { spec: { hard: { pods: "1" } } }), deployment("web", 1, podSpec(1), { strategy: { type: "Recreate" } }), deployment("z", 1, podSpec(1))],
+    [deployment("web", 1, podSpec(1, {}, "app:2"), { strategy: { type: "Recreate" } })], /does not fit\n.*; ReplicaSet z-\w+ competes for the quota/],
+  ["claim templates have the topology of their class",
+    [disk({ allowedTopologies: [{ matchLabelExpressions: [{ key: ZONE, values: ["z2"] }] }] })],
+    [workload("StatefulSet", "db", 4, podSpec(1), { volumeClaimTemplates: [{ metadata: { name: "d" }, spec: CLAIM }] })],
+    /^StatefulSet db: 2 of 4 fit/],
+  ["a DaemonSet uses room", [], [workload("DaemonSet", "agent", 0, podSpec(1)), deployment("web", 6, podSpec(1))],
+    /^DaemonSet agent: fits \(a, b\)\nDeployment web: 4 of 6 fit/],
+  ["nodeName selects the node, which admits what fits", [], [deployment("web", 3, podSpec(1, { nodeName: "b" }))],
+    /^Deployment web: 2 of 3 fit\n.*enough resource: cpu/],
+  ["room that is nominated for another pod is taken",
+    [high,
+      objectOf("v1", "Pod", "victim", { metadata: { uid: "v", namespace: "default", deletionTimestamp: "2026-01-05T01:00:00Z", deletionGracePeriodSeconds: 3600 }, spec: podSpec(2, { nodeName: "a" }), status: { phase: "Running" } }),
+      objectOf("v1", "Pod", "next", { spec: podSpec(4, { priorityClassName: "high" }), status: { nominatedNodeName: "a" } })],
+    [deployment("web", 2, podSpec(1, { nodeSelector: { [ZONE]: "z1" } }))], /^Deployment web: 0 of 2 fit/],
+  ["a claim of the same file is created", [disk()],
+    [web(1, {}, { volumes: [{ name: "d", persistentVolumeClaim: { claimName: "d" } }] }), objectOf("v1", "PersistentVolumeClaim", "d", { spec: CLAIM })],
+    /^Deployment web: fits \(\w\)$/],
+  ["ephemeral volumes are created", [disk()],
+    [web(2, {}, { volumes: [{ name: "d", ephemeral: { volumeClaimTemplate: { spec: CLAIM } } }] })], /^Deployment web: fits/],
+  ["claims of devices are created",
+    [objectOf(DEVICES, "DeviceClass", "gpu", { spec: {} }),
+      objectOf(DEVICES, "ResourceSlice", "b", { spec: { driver: "example.com", nodeName: "b", devices: [{ name: "x" }, { name: "y" }], pool: { name: "b", generation: 1, resourceSliceCount: 1 } } })],
+    [objectOf(DEVICES, "ResourceClaimTemplate", "t", { spec: { spec: { devices: { requests: [{ name: "r", exactly: { deviceClassName: "gpu" } }] } } } }),
+      web(2, {}, { resourceClaims: [{ name: "r", resourceClaimTemplateName: "t" }] })], /^Deployment web: fits \(b × 2\)$/],
+  ["a Namespace of the same file is created", [],
+    [{ ...web(1, {}), metadata: { name: "web", namespace: "shop" } }, objectOf("v1", "Namespace", "shop")], /^Deployment web: fits \(\w\)$/],
+  ["a namespace is assumed if the copy has none", [], [{ ...web(1, {}), metadata: { name: "web", namespace: "shop" } }],
+    /fits \(\w\)\n {2}note: the namespace shop is taken to exist$/],
+  ["an existing Deployment keeps its pods", [deployment("web", 3, podSpec(1.3))], [deployment("web", 4, podSpec(1.3))],
+    /^Deployment web: fits \(a × 3, b\)$/],
+  ["pods of an earlier template don't count", [deployment("web", 1, podSpec(1))], [deployment("web", 1, podSpec(5))],
+    /^Deployment web: does not fit/],
+  ["a Pod that exists is fitted a second time", [objectOf("v1", "Pod", "p", { spec: podSpec(4) })], [objectOf("v1", "Pod", "p", { spec: podSpec(2) })],
+    /^Pod p: fits \(b\)\n {2}note: it exists, so this is a second one$/],
+  ["empty fields are absent", [], [web(1, { livenessProbe: null }, { volumes: null, initContainers: null })], /^Deployment web: fits/],
+  ["an empty namespace is the default one", [], [{ ...web(1, {}), metadata: { name: "web", namespace: "" } }], /^Deployment web: fits \(\w\)$/],
+  ["empty metadata is rejected", [], [{ ...web(1, {}), metadata: null! }], /^Deployment without a name: does not fit\n.*name or generateName is required/],
+  ["an invalid workload has the server's message", [], [web(-1, {})], /does not fit\n.*spec.replicas: Invalid value/],
+  ["a gang fits completely or not at all", [], [gang(4), member("x"), member("y")], /^PodGroup default\/g: 0 of 4 fit/],
+  ["a CronJob has the pods of one run", [], [cronJob("nightly", "0 3 * * *")], /^CronJob nightly: fits/],
+  ["a suspended Job is named as one", [], [workload("Job", "j", 1, podSpec(1), { suspend: true })], /it is suspended/],
+  ["a suggested request names the overhead in it",
+    [objectOf("node.k8s.io/v1", "RuntimeClass", "kata", { handler: "kata", overhead: { podFixed: { cpu: "2" } } })],
+    [deployment("web", 1, podSpec(2.5, { runtimeClassName: "kata" }))], /instead of 4.5, both including .* overhead of cpu 2/],
+  ["an overhead that fits nowhere is named",
+    [objectOf("node.k8s.io/v1", "RuntimeClass", "kata", { handler: "kata", overhead: { podFixed: { cpu: "6" } } })],
+    [deployment("web", 1, podSpec(1, { runtimeClassName: "kata" }))], /drop the RuntimeClass's overhead of cpu 6: only \d is free/],
+  ["a missing ConfigMap is named", [], [web(1, { envFrom: [{ configMapRef: { name: "settings" } }] })],
+    /does not fit\n {2}configmap "settings" not found\n.*not copied, so settings might exist/],
+  ["a key that the file's Secret lacks is named", [],
+    [objectOf("v1", "Secret", "s", { stringData: { a: "b" } }), web(1, { env: ["a", "z"].map((key) => ({ name: key, valueFrom: { secretKeyRef: { name: "s", key } } })) })],
+    /does not fit\n {2}couldn't find key z in Secret default\/s/],
+  ["a missing StorageClass is named", [], [database(CLAIM)],
+    /does not fit\n {2}no volume matches the claim d-db-0: storageclass "disk" not found\n.*not copied, so disk might exist/],
+  ["a missing default StorageClass is named", [disk()], [database({ ...CLAIM, storageClassName: undefined })],
+    /does not fit\n.*d-db-0, and there is no default StorageClass$/],
+  ["Secrets are named unless the file or a ready pod has them",
+    [objectOf("v1", "Pod", "old", { spec: podSpec(1, { nodeName: "a", volumes: [secret("used")] }), status: { phase: "Running", conditions: [{ type: "Ready", status: "True" }] } })],
+    [objectOf("v1", "Secret", "given"),
+      web(1, { env: [{ name: "K", valueFrom: { secretKeyRef: { name: "key", key: "k" } } }] }, { volumes: [secret("used"), secret("given"), secret("spare", true), secret("tls")] })],
+    /fits \(\w\)\n {2}note: Secrets are not read, and the pods start only with tls, key$/],
+  ["neither a cordon nor a node's state is to be tolerated",
+    [{ ...node("c", 8), spec: { unschedulable: true } },
+      { ...node("d", 8), spec: { taints: [{ key: "node.cloudprovider.kubernetes.io/uninitialized", effect: "NoSchedule" }] } }],
+    [deployment("web", 1, podSpec(6))], /d: resolve the cause of taint node.cloudprovider\S+\n {2}c: uncordon the node$/],
+  ["an unknown scheduler is named", [], [web(1, {}, { schedulerName: "other" })], /no scheduler named "other"/],
+  ["preemption is named", [high, deployment("low", 3, podSpec(2))], [deployment("web", 1, podSpec(2, { priorityClassName: "high" }))],
+    /^Deployment web: fits \(\w\)\n {2}note: the pods preempt default\/low-/],
+  ["webhooks and rejected objects are named",
+    [objectOf("admissionregistration.k8s.io/v1", "MutatingWebhookConfiguration", "m", { webhooks: [{ name: "inject.example.com", sideEffects: "None", admissionReviewVersions: ["v1"], clientConfig: { service: { namespace: "a", name: "a" } }, rules: [{ apiGroups: [""], apiVersions: ["v1"], operations: ["CREATE"], resources: ["pods"] }] }] })],
+    [web(1, {}), objectOf("example.com/v1", "Widget", "w")], /note: webhooks .*: inject.example.com\n {2}note: Widget w is rejected/],
+];
 
-Deno.test("a YAML error in the pods or the cluster is reported with its file and line", async () => {
-  const directory = await Deno.makeTempDir();
-  const [good, bad] = [`${directory}/good.json`, `${directory}/bad.yaml`];
-  try {
-    await Deno.writeTextFile(good, CLUSTER);
-    await Deno.writeTextFile(bad, "apiVersion: v1\nkind: Pod\nmetadata:\n\tname: x\n");
-    const unset = {
-      snapshot: null,
-      recording: null,
-      kubeconfig: null,
-      namespace: null,
-      from: null,
-      estimate: false,
-    };
-    for (const [file, cluster] of [[bad, good], [good, bad]]) {
-      await assert.rejects(
-        fitCommand({ ...unset, files: [file], manifests: [cluster], output: "text" }),
-        (error) => error instanceof StartupError && /bad.yaml: yaml: line 4/.test(error.message),
-      );
-    }
-  } finally {
-    await Deno.remove(directory, { recursive: true });
+for (const [name, cluster, manifests, expected] of CASES) {
+  Deno.test(`fit: ${name}`, () =>
+    withFork([...NODES, ...cluster], async (fork) => {
+      assert.match(formatFits(await performFit(fork, manifests, "default")), expected);
+    }));
+}
+
+Deno.test("a template is tried even if the update strategy holds all pods back", async () => {
+  for (
+    const [kind, updateStrategy] of [
+      ["StatefulSet", { type: "OnDelete" }],
+      ["StatefulSet", { rollingUpdate: { partition: 2 } }],
+      ["DaemonSet", { type: "OnDelete" }],
+    ] as const
+  ) {
+    const withCpu = (cpu: number) => workload(kind, "db", 2, podSpec(cpu), { updateStrategy });
+    await withFork([...NODES, withCpu(1)], async (fork) => {
+      await fork.advance(30_000);
+      for (const [cpu, placed] of [[9, 0], [2, 2]]) {
+        const [fit] = await performFit(await fork.fork(), [withCpu(cpu)], "default");
+        assert.deepEqual([fit.wanted, fit.placements.length], [2, placed], `${kind} ${cpu}`);
+        assert.match(fit.caveats[0], /^its update strategy holds pods back/);
+      }
+    });
   }
+});
+
+Deno.test("pods that are held back keep their room in the verdicts of other workloads", async () => {
+  const big = (replicas: number, cpu: number) =>
+    workload("StatefulSet", "big", replicas, podSpec(cpu), {
+      updateStrategy: { type: "OnDelete" },
+    });
+  await withFork([NODES[0], big(1, 3.5)], async (fork) => {
+    await fork.advance(30_000);
+    const objects = [big(2, 1), deployment("new", 1, podSpec(2))];
+    const fits = await performFit(await fork.fork(), objects, "default");
+    assert.deepEqual(fits.map(({ placements }) => placements.length), [2, 0]);
+  });
 });

@@ -1,7 +1,8 @@
 /** Answers of `balsa advise fit` for the terminal. */
 import { escapeControls } from "../../../machine/log.ts";
 import { listed } from "../../fork/format_report.ts";
-import type { Fit, Obstacle } from "./fit.ts";
+import type { Fit } from "./fit.ts";
+import type { Obstacle } from "./obstacles.ts";
 
 /** Maximum number of listed names; the rest are counted. */
 const MAX_NAMES = 3;

@@ -16,6 +16,10 @@ export interface Recovery {
   readonly seconds: number | null;
   /** The reason why it does not recover; "" = it does. */
   readonly obstacle: string;
+  /** True if the obstacle does not depend on other nodes. */
+  readonly isLasting?: boolean;
+  /** The name of the quota that has no room for its replacement. */
+  readonly quota?: string;
 }
 
 /** By the workload's name. */
@@ -74,7 +78,7 @@ async function failNodes(
   return new Map([...services].map(([name, [pod]]) => [
     name,
     recoveries.get(name) ??
-      { seconds: null, obstacle: obstacleOf(pod, replacements.get(name), failures) },
+      { seconds: null, ...obstacleOf(pod, replacements.get(name), failures) },
   ]));
 }
 
@@ -105,8 +109,8 @@ export async function failEach(
     const together = await rehearseFailures(rehearsal, batch.map(([, it]) => it));
     for (const [at, failure] of batch) {
       const own = new Map([...together].filter(([name]) => failure.services.has(name)));
-      const isDoubtful = [...failure.services].some(([name, [pod]]) =>
-        own.get(name)!.seconds === null && own.get(name)!.obstacle !== lastingObstacleOf(pod)
+      const isDoubtful = [...failure.services].some(([name]) =>
+        own.get(name)!.seconds === null && !own.get(name)!.isLasting
       );
       all[at] = isDoubtful && batch.length > 1 ? await rehearseFailures(rehearsal, [failure]) : own;
     }
@@ -142,14 +146,16 @@ function obstacleOf(
   pod: KubeObject,
   replacement: KubeObject | undefined,
   failures: CreationFailures,
-): string {
+): Omit<Recovery, "seconds"> {
   if (replacement !== undefined) {
     const { conditions, message } = replacement.status ?? {};
     const reason = message ?? filterMessage(findCondition(conditions, "PodScheduled")?.message);
-    return `its replacement does not become ready${reason ? `: ${reason}` : ""}`;
+    return { obstacle: `its replacement does not become ready${reason ? `: ${reason}` : ""}` };
   }
-  return lastingObstacleOf(pod) ?? failures.messages.get(serviceOf(pod)) ??
-    "no replacement is created";
+  const lasting = lastingObstacleOf(pod);
+  if (lasting !== undefined) return { obstacle: lasting, isLasting: true };
+  const obstacle = failures.rejections.get(serviceOf(pod))?.message ?? "no replacement is created";
+  return { obstacle, quota: failures.exceededQuotaOf(pod) };
 }
 
 /** A reason for a missing replacement that does not depend on other nodes. */

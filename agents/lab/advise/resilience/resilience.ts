@@ -12,8 +12,7 @@ import { nameOf, objectsOf, type Origin } from "../../fork/image.ts";
 import type { Report } from "../../fork/reports.ts";
 import { unreadOf, withoutBudgets } from "../caveats.ts";
 import { Rehearsal } from "../drain/rehearsal.ts";
-import { LARGE_NODES, openSecondThread } from "../second_thread.ts";
-import { failEach, type Failure, type Recoveries } from "./fail_nodes.ts";
+import { failEach, type Failure, failZones, type Recoveries } from "./fail_nodes.ts";
 import { firstFixesOf } from "./fixes.ts";
 import { isServing, serviceOf } from "./serving_pods.ts";
 import { upgradeNodes } from "./upgrade_nodes.ts";
@@ -37,6 +36,9 @@ export interface ResilienceAdvice {
   readonly outages: readonly Outage[];
   readonly report: Report;
 }
+
+/** With the name of the quota that has no room for a replacement. */
+type FoundOutage = Outage & { readonly quota?: string };
 
 type Services = ReadonlyMap<string, readonly KubeObject[]>;
 
@@ -62,33 +64,24 @@ export async function adviseResilience(fork: Fork): Promise<ResilienceAdvice> {
   zones.delete("");
   const ofNodes = exposedTo(services, Map.groupBy(nodes, nameOf));
   const ofZones = zones.size > 1 ? exposedTo(services, zones) : [];
-  const isLarge = nodes.length >= LARGE_NODES && ofZones.length > 0;
-  await using thread = await openSecondThread(fork, isLarge);
-  const zonalResult = thread.start("failZones", ofZones);
-  const outages: Outage[] = [];
-  const rehearsal = await Rehearsal.open(fork);
-  try {
-    const alone = await failEach(rehearsal, ofNodes, Math.ceil(nodes.length * BATCH_SHARE));
-    const upgrade = await upgradeOutages(rehearsal, nodes, services);
-    const zonal = await zonalResult();
-    outages.push(
-      ...ofNodes.flatMap((it, at) => failureOutages("node", it, alone[at])),
-      ...ofZones.flatMap((it, at) => failureOutages("zone", it, zonal[at])),
-      ...upgrade,
-    );
-  } finally {
-    await rehearsal.close();
-  }
+  const zonal = await failZones(fork, ofZones);
+  await using rehearsal = await Rehearsal.open(fork);
+  const alone = await failEach(rehearsal, ofNodes, Math.ceil(nodes.length * BATCH_SHARE));
+  const found = [
+    ...ofNodes.flatMap((it, at) => failureOutages("node", it, alone[at])),
+    ...ofZones.flatMap((it, at) => failureOutages("zone", it, zonal[at])),
+    ...await upgradeOutages(rehearsal, nodes, services),
+  ];
   const firstFixes = firstFixesOf(image, nodes);
-  for (const [at, { workload, event, cause, fix }] of outages.entries()) {
+  const outages = found.map(({ quota, ...outage }) => {
+    const { workload, event, fix } = outage;
     const [pod] = services.get(workload) ?? [];
     const key = event === "zone" ? KEYS.zone : KEYS.node;
     const first = pod === undefined ? [] : firstFixes(pod, key, event === "stuckUpgrade");
-    const [, quota] = /exceeded quota: ([^,]+)/.exec(cause) ?? [];
     if (quota !== undefined) first.push(`raise the quota ${quota}`);
     const all = first.length > 0 ? `${first.join("; ")}; then ${fix}` : fix;
-    outages[at] = { ...outages[at], fix: `${all} (not verified)` };
-  }
+    return { ...outage, fix: `${all} (not verified)` };
+  });
   const lengthOf = ({ seconds }: Outage) => seconds ?? Number.MAX_SAFE_INTEGER;
   outages.sort((a, b) => lengthOf(b) - lengthOf(a));
   const counts = { services: services.size, nodes: nodes.length, zones: zones.size };
@@ -122,13 +115,13 @@ function failureOutages(
   event: keyof typeof KEYS,
   { place, services }: Exposure,
   recoveries: Recoveries,
-): Outage[] {
-  return [...recoveries].map(([workload, { seconds, obstacle }]) => {
+): FoundOutage[] {
+  return [...recoveries].map(([workload, { seconds, obstacle, quota }]) => {
     const { length } = services.get(workload)!;
     const all = length === 1 ? "it has one ready pod" : `all ${length} ready pods are there`;
     const cause = [all, obstacle].filter(Boolean).join("; ");
     const fix = `${length === 1 ? "run 2 replicas, and " : ""}spread its pods by ${KEYS[event]}`;
-    return { workload, event, places: [place], seconds, cause, fix };
+    return { workload, event, places: [place], seconds, cause, fix, quota };
   });
 }
 
@@ -136,12 +129,12 @@ async function upgradeOutages(
   rehearsal: Rehearsal,
   nodes: readonly KubeObject[],
   services: Services,
-): Promise<Outage[]> {
+): Promise<FoundOutage[]> {
   const { down, waiting, obstacles } = await upgradeNodes(rehearsal, nodes, services);
   const stuck = Map.groupBy(obstacles.filter(({ isStuck }) => isStuck), (it) => it.workload);
   const isSingle = (workload: string) => services.get(workload)?.length === 1;
   return [
-    ...[...stuck].map(([workload, found]): Outage => {
+    ...[...stuck].map(([workload, found]): FoundOutage => {
       const places = [...new Set(found.map(({ node }) => node))];
       // The budget has allowed an eviction, and waits for the replacement.
       const lost = obstacles.find((it) =>
@@ -154,18 +147,20 @@ async function upgradeOutages(
       return {
         ...{ workload, event: "stuckUpgrade", seconds: null, places, fix: lost ? room : fix },
         cause: lost ? `an evicted pod is not replaced: ${lost.message}` : found[0].message,
+        quota: lost?.quota,
       };
     }),
-    ...[...down].map(([workload, places]): Outage => {
-      const lost = obstacles.find((it) => it.workload === workload && !it.isStuck)?.message ??
+    ...[...down].map(([workload, places]): FoundOutage => {
+      const { message, quota } = obstacles.find((it) => it.workload === workload && !it.isStuck) ??
+        {};
+      const lost = message ??
         (waiting.has(workload) ? "its replacement waits until the node returns" : undefined);
       const all = isSingle(workload) ? "it has one ready pod" : "its pods are evicted together";
+      const replicas = isSingle(workload) ? "run 2 replicas, and " : "";
       return {
-        ...{ workload, event: "upgrade", places, seconds: lost === undefined ? 0 : null },
+        ...{ workload, event: "upgrade", places, seconds: lost === undefined ? 0 : null, quota },
         cause: lost === undefined ? all : `${all}; ${lost}`,
-        fix: `${
-          isSingle(workload) ? "run 2 replicas, and " : ""
-        }add a budget with maxUnavailable: 1`,
+        fix: `${replicas}add a budget with maxUnavailable: 1`,
       };
     }),
   ];

@@ -16,6 +16,8 @@ export interface Upgraded {
     readonly node: string;
     readonly isStuck: boolean;
     readonly message: string;
+    /** The name of the quota that has no room for a replacement. */
+    readonly quota?: string;
   }[];
 }
 
@@ -47,12 +49,13 @@ export async function upgradeNodes(
   const isCordoned = ({ spec }: KubeObject) => spec?.unschedulable === true;
   for (const object of nodes.toSorted((a, b) => Number(isCordoned(b)) - Number(isCordoned(a)))) {
     const node = current = nameOf(object);
-    const { pods, blockers, waited } = await drain(rehearsal, node, "uncordon");
+    const { pods, blockers, waited, failures } = await drain(rehearsal, node, "uncordon");
     for (const pod of pods) if (waited.includes(nameOf(pod))) waiting.add(serviceOf(pod));
     for (const { kind, pod: name, message } of blockers) {
       const pod = pods.find((it) => nameOf(it) === name);
       const workload = pod === undefined ? `Pod ${name}` : serviceOf(pod);
-      obstacles.push({ workload, node, isStuck: kind === "budget", message });
+      const quota = pod && kind === "notReplaced" ? failures.exceededQuotaOf(pod) : undefined;
+      obstacles.push({ workload, node, isStuck: kind === "budget", message, quota });
     }
     // After a drain that does not end, the upgrade is tried with the remaining nodes.
     await cordon(rehearsal, [node], isCordoned(object));

@@ -9,7 +9,6 @@ import { type CopiedObjects, isImplied } from "./copied_objects.ts";
 import { missingOwnersOf, withImpliedReplicaSets, withImpliedRevisions } from "./implied_owners.ts";
 import { lackingResources, withImpliedReferences } from "./implied_references.ts";
 import { inferAdmission, PROJECT_SELECTOR, withProjectSelectors } from "./infer_admission.ts";
-import { withTerminatingCounts } from "./terminating_counts.ts";
 
 /** The last Kubernetes in which the feature gate MaxUnavailableStatefulSet is off by default. */
 const LAST_SEQUENTIAL_MINOR = 36;
@@ -58,8 +57,7 @@ export function completeCopy(
     isSequential: isSequential(source),
     version: source.version ?? "",
   };
-  const objects = withTerminatingCounts(withImpliedReferences(owned));
-  return { objects, facts, gaps: gapsOf(source, owned, facts) };
+  return { objects: withImpliedReferences(owned), facts, gaps: gapsOf(source, owned, facts) };
 }
 
 /** A server that supports the field sets it together with the partition. */

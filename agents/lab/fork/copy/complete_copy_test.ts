@@ -160,25 +160,6 @@ Deno.test("new pods get the node selector and tolerations of their namespace, al
   assert.match(await placementsWith(tolerations), /tainted/);
 });
 
-Deno.test("a fork of Kubernetes 1.34 writes the status only of workloads with terminating pods", async () => {
-  const all = await saved();
-  for (const { status } of all) delete status?.terminatingReplicas;
-  const workloads = /^\/registry\/(deployments|replicasets)\//;
-  await withFork(all, async (fork) => {
-    const written: string[] = [];
-    await fork.listen((changes) => written.push(...changes.map(({ key }) => key)));
-    await fork.advance(5_000);
-    assert.deepEqual(written.filter((key) => workloads.test(key)), []);
-  });
-
-  const pod = all.find(({ metadata }) => metadata.ownerReferences?.[0].kind === "ReplicaSet")!;
-  pod.metadata.deletionTimestamp = "2026-01-05T00:10:00Z";
-  const { image } = originOf(all, "dump");
-  for (const resource of [rows.deployments, rows.replicaSets]) {
-    assert.equal(objectsOf(image, resource)[0].status.terminatingReplicas, undefined);
-  }
-});
-
 Deno.test("a fork of a cluster without maxUnavailable updates one pod of a StatefulSet at a time", async () => {
   const all = await saved();
   const { spec } = all.find(({ kind }) => kind === "StatefulSet")!;

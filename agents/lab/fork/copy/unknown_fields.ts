@@ -6,7 +6,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { controllerRevisions, pods, podTemplates } from "../../../api/resources.ts";
 import { checkAs } from "../../../api/schema/strict.ts";
-import { TEMPLATED } from "./copied_objects.ts";
+import { type CopiedObjects, TEMPLATED } from "./copied_objects.ts";
 
 /** Decoding all pods of a large cluster would delay its fork; they have their templates' fields. */
 const POD_SAMPLE = 100;
@@ -33,13 +33,15 @@ export function prune(resource: Resource, object: KubeObject, unknown: Set<strin
   return null;
 }
 
-/** Prunes the objects of a live cluster that have templates, and a sample of pods. */
-export function pruneListed(
-  resource: Resource,
-  objects: readonly KubeObject[],
-  unknown: Set<string>,
-): void {
-  const hasTemplates = TEMPLATED.includes(resource) || resource === controllerRevisions;
-  const count = hasTemplates ? Infinity : resource === pods ? POD_SAMPLE : 0;
-  for (const object of objects.slice(0, count)) prune(resource, object, unknown);
+/**
+ * Prunes the objects of a live cluster that have templates, and a sample of pods.
+ * @returns the removed fields
+ */
+export function pruneListed(objects: CopiedObjects): Set<string> {
+  const unknown = new Set<string>();
+  for (const pod of objects.get(pods)?.slice(0, POD_SAMPLE) ?? []) prune(pods, pod, unknown);
+  for (const resource of [...TEMPLATED, controllerRevisions]) {
+    for (const object of objects.get(resource) ?? []) prune(resource, object, unknown);
+  }
+  return new Set([...unknown].sort());
 }

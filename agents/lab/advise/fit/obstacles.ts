@@ -1,0 +1,77 @@
+/** PURE. The smallest change that would let a pod fit, for each kind of node. */
+import { isStateTaint } from "../../../api/placement.ts";
+import { compareQuantities } from "../../../api/quantity.ts";
+import {
+  account,
+  type Change,
+  type NodeAccount,
+  type PodRow,
+  type Profile,
+  roomiest,
+  type Scheduler,
+  smallestChange,
+} from "../../../../scheduler/mod.ts";
+
+/** Equal nodes, with the smallest changes that would make the pod fit. */
+export interface Obstacle {
+  readonly nodes: readonly string[];
+  /** Changes to the pod or node; if none would help, the reasons why the nodes were filtered out. */
+  readonly changes: readonly string[];
+}
+
+/**
+ * Groups nodes with the same resources and the same reasons.
+ * @param overhead that of the pod's RuntimeClass, by resource
+ */
+export function obstaclesOf(
+  scheduler: Scheduler,
+  { profile, pod }: { readonly profile: Profile; readonly pod: PodRow },
+  overhead: Readonly<Record<string, string>> = {},
+): Obstacle[] {
+  const { table, nominations } = scheduler;
+  const input = { table, profile, pod, nominations, seed: 1 };
+  const groups = Map.groupBy(account(input).nodes, ({ nodeName, filters }) => {
+    const { allocatable, taints, unschedulable, gpus } = table.nodes[table.rowOf(nodeName)]!;
+    const reasons = filters.flatMap(({ reasons }) => reasons);
+    return JSON.stringify([allocatable, taints, unschedulable, gpus, reasons]);
+  });
+  return [...groups.values()].map((group) => {
+    const rows = group.map(({ nodeName }) => table.rowOf(nodeName));
+    const row = roomiest(table, pod.template.spec.requests, rows);
+    const changes = smallestChange(input, row)?.map((it) => formatChange(it, overhead)) ??
+      objectionsOf(group[0]);
+    return { nodes: group.map(({ nodeName }) => nodeName), changes };
+  }).sort((a, b) => b.nodes.length - a.nodes.length);
+}
+
+function formatChange(change: Change, overhead: Readonly<Record<string, string>>): string {
+  const { plugin, demand, subject = "" } = change;
+  switch (plugin) {
+    case "NodeUnschedulable":
+      return "uncordon the node";
+    case "TaintToleration":
+      return `${isStateTaint(subject) ? "resolve the cause of" : "tolerate"} taint ${subject}`;
+    case "NodeResourcesFit":
+      return formatRequest(change, overhead[subject]);
+    default:
+      return `drop ${demand}`;
+  }
+}
+
+function formatRequest({ subject, requested, free }: Change, overhead?: string): string {
+  if (compareQuantities(free, 0) === 0) return `request no ${subject}: none is free`;
+  const smaller = `request ${subject} ${free} instead of ${requested}`;
+  if (overhead === undefined) return smaller;
+  const named = `the RuntimeClass's overhead of ${subject} ${overhead}`;
+  return compareQuantities(free, overhead) < 0
+    ? `drop ${named}: only ${free} is free`
+    : `${smaller}, both including ${named}`;
+}
+
+function objectionsOf({ filters }: NodeAccount): string[] {
+  return filters.flatMap(({ reasons, detail }) =>
+    reasons.length === 0
+      ? []
+      : [detail === "" ? reasons.join(", ") : `${reasons.join(", ")} (${detail})`]
+  );
+}
