@@ -17,6 +17,7 @@ const END_OF_BLOCK = "--- end of block ---";
 /** Each guide with the names of the programs that it requires. */
 const GUIDES: Record<string, Record<string, Tool>> = {
   "clusters/run_a_cluster": { kubectl: "kubectl-1.36" },
+  "clusters/forks": { kubectl: "kubectl-1.36" },
   "testing/compare_schedulers": { kubectl: "kubectl-1.36", "kube-scheduler": "kube-scheduler" },
   "research/do_research": {},
 };
@@ -39,6 +40,7 @@ async function runGuide(name: string, directory: string): Promise<void> {
         PATH: `${bin}:${dirname(Deno.execPath())}:${Deno.env.get("PATH")}`,
         TMPDIR: directory,
         KUBECACHEDIR: join(directory, "kubectl"),
+        XDG_STATE_HOME: directory,
         NO_COLOR: "1",
       },
     },

@@ -7,8 +7,7 @@ export const command = defineCommand({
   description:
     "Lets another program schedule step by step, for reinforcement learning: reads actions from the\n" +
     "standard input and prints observations, one line of JSON each. The program uses the interface of\n" +
-    "policies (agents/docs/research/python.md), or only chooses nodes\n" +
-    "(agents/docs/research/experiments.md).\n" +
+    "policies, or only chooses nodes (agents/docs/research/learning.md).\n" +
     "Example: python3 agent.py balsa experiment env --nodes nodes.csv --pods pods.csv --demand 130",
   sections: {
     "Workloads": EXPERIMENT_FLAGS,

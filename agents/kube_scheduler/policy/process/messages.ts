@@ -1,7 +1,7 @@
 /**
  * PURE. The messages between the scheduler and a policy in another process, one line of JSON each.
  * The scheduler sends a request. Until the policy sends its result, it can make calls, during which
- * the scheduler can send further requests. `agents/docs/research/python.md` lists the calls.
+ * the scheduler can send further requests. `agents/docs/research/learning.md` lists the calls.
  */
 import type { PolicyParameters } from "../../../../scheduler/mod.ts";
 

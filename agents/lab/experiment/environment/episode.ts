@@ -1,5 +1,5 @@
 /**
- * One run in which an agent chooses the nodes; `agents/docs/research/experiments.md` has the
+ * One run in which an agent chooses the nodes; `agents/docs/research/learning.md` has the
  * messages.
  */
 import { buildProfile, GPU_FILTERS, type Plugin } from "../../../../scheduler/mod.ts";

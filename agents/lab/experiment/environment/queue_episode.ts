@@ -1,5 +1,5 @@
 /**
- * One run in which an agent is the `schedule` of a policy; `agents/docs/research/python.md` has the
+ * One run in which an agent is the `schedule` of a policy; `agents/docs/research/learning.md` has the
  * messages.
  */
 import type { Cluster, QueuePolicy } from "../../../../scheduler/mod.ts";

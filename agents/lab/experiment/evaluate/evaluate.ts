@@ -31,7 +31,7 @@ export interface Failure extends Problem {
   readonly seed?: number;
 }
 
-/** `agents/docs/research/experiments.md` describes the fields. */
+/** `agents/docs/research/learning.md` describes the fields. */
 export interface Evaluation {
   readonly schemaVersion: 1;
   readonly policy: string;
