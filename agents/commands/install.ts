@@ -26,7 +26,7 @@ export const command = defineCommand({
       console.log(`note: the service runs ${Deno.execPath()}, which npm deletes with its cache;`);
       console.log(
         "  to avoid that, install Deno or the package, and run this again " +
-          "(agents/docs/clusters/operating.md)",
+          "(agents/docs/clusters/installation.md)",
       );
     }
     const joining = role === "agent" ? " (server and token-file at least)" : "";
