@@ -29,6 +29,7 @@ export {
 export { resetCluster } from "./member/reset.ts";
 export {
   checkDigest,
+  DigestError,
   type Restored,
   type RestoreOptions,
   restoreSnapshot,

@@ -48,10 +48,12 @@ export interface Configuration {
 
 type Environment = Readonly<Record<string, string>>;
 
+/** @param hasFile false = only the drop-in files of the configuration file are read */
 export async function readConfiguration(
   sections: FlagSections,
   args: readonly string[],
   environment: Environment,
+  hasFile = true,
 ): Promise<Configuration> {
   const flags = Object.values(sections).flatMap(flagsOf);
   const values = new Map<string, ConfiguredValue>();
@@ -61,7 +63,7 @@ export async function readConfiguration(
     problems.push(`--config ${file}.d: ${fileProblem(error)}`);
     return [];
   });
-  for (const source of file ? [file, ...others] : []) {
+  for (const source of file && hasFile ? [file, ...others] : others) {
     for (const entry of await readFile(source, flags, problems)) values.set(...entry);
   }
   for (const flag of flags) {

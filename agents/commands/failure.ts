@@ -1,5 +1,6 @@
 /** Prints why a command failed in one line, if the user can fix the cause. */
 import { StartupError } from "../machine/startup_error.ts";
+import { isSystemError } from "../machine/system_error.ts";
 
 /** @returns null for bugs of Balsa, which are printed with their stack */
 export function describeFailure(error: unknown): string | null {
@@ -14,15 +15,14 @@ export function describeFailure(error: unknown): string | null {
     // The text after the path is the runtime's advice about its own flags.
     return `permission denied: ${/"([^"]+)"/.exec(error.message)?.[1] ?? error.message}`;
   }
-  const trouble = DISK_TROUBLES.find(({ sign }) => sign.test(error.message));
+  const trouble = DISK_TROUBLES.find(({ code }) => isSystemError(error, code));
   if (trouble === undefined) return null;
   const path = /'([^']+)'/.exec(error.message)?.[1];
   return `${path === undefined ? "" : `${path}: `}${trouble.text}`;
 }
 
-/** Error texts of the system in Deno and in Deno's Node.js API. */
 const DISK_TROUBLES = [
-  { sign: /os error 28\)|ENOSPC/, text: "the disk is full; free some space there" },
-  { sign: /os error 30\)|EROFS/, text: "the file system is read-only; mount it for writing" },
-  { sign: /os error 122\)|EDQUOT/, text: "the disk quota is used up; free some space there" },
+  { code: "ENOSPC", text: "the disk is full; free some space there" },
+  { code: "EROFS", text: "the file system is read-only; mount it for writing" },
+  { code: "EDQUOT", text: "the disk quota is used up; free some space there" },
 ] as const;

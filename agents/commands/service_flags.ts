@@ -18,14 +18,13 @@ export async function readServiceFlags(): Promise<ServiceFlags> {
 
 async function read<const Sections extends FlagSections>(role: Role, sections: Sections) {
   const path = configPath(role);
-  // The services don't get the variables of this process.
-  const { problems, values } = await readConfiguration(sections, ["--config", path], {});
   // Drop-in files can exist before the main file.
-  const isAbsent = (problem: string) =>
-    problem.startsWith(`--config ${path}:`) && !existsSync(path);
+  const hasFile = existsSync(path);
+  // The services don't get the variables of this process.
+  const { problems, values } = await readConfiguration(sections, ["--config", path], {}, hasFile);
   const parsed = parseFlags(sections, [], { environment: (name) => values.get(name)?.texts });
   const all = [
-    ...problems.filter((one) => !isAbsent(one)),
+    ...problems,
     ...parsed.kind === "problems" ? parsed.problems.map((one) => `${path}: ${one}`) : [],
   ];
   if (parsed.kind !== "values" || all.length > 0) throw new StartupError(all.join("; "));

@@ -106,7 +106,10 @@ function refuseIncomplete(disk: Disk, directory: string, { file }: Source): void
   if (problem !== null) throw new Error(`${directory} can't be restored: ${problem}`);
 }
 
-/** Errors: throws unless the file ends with the digest of its pages, as a snapshot does. */
+/** A file does not end with the digest of its pages. */
+export class DigestError extends Error {}
+
+/** Errors: throws DigestError unless the file ends with the digest of its pages, as a snapshot does. */
 export function checkDigest(disk: Disk, path: string): void {
   const file = disk.open(path, { create: false, readOnly: true });
   try {
@@ -121,7 +124,7 @@ function readDigest(source: DiskFile, { isChecked }: { readonly isChecked: boole
   const size = source.size();
   const hasDigest = size % ALIGNMENT_BYTES === DIGEST_BYTES;
   if (isChecked && !hasDigest) {
-    throw new Error(
+    throw new DigestError(
       `${source.path} carries no digest; pass --skip-hash-check if it is a copied database`,
     );
   }
@@ -132,7 +135,7 @@ function readDigest(source: DiskFile, { isChecked }: { readonly isChecked: boole
   }
   const found = digest.digest();
   if (isChecked && found.compare(readAt(source, bytes, DIGEST_BYTES)) !== 0) {
-    throw new Error(`${source.path} is damaged: its SHA-256 digest is another`);
+    throw new DigestError(`${source.path} is damaged: its SHA-256 digest is another`);
   }
   return found.toString("hex");
 }

@@ -20,6 +20,8 @@ import {
 export interface Expression {
   readonly source: string;
   readonly compiled: Compiled;
+  /** True if it was rejected only for the type of its result. */
+  readonly hasWrongType?: boolean;
 }
 
 /** The remaining cost for the expressions of one policy, or of one list of conditions. */
@@ -73,14 +75,15 @@ export function compileExpression(
   return {
     source,
     compiled: { kind: "refused", problems: [{ at: 0, message, text: message }] },
+    hasWrongType: true,
   };
 }
 
 /** The compile error of an expression; null if it is valid. */
-export function compileProblem({ compiled }: Expression): string | null {
+export function compileProblem({ compiled, hasWrongType }: Expression): string | null {
   if (compiled.kind === "compiled") return null;
   const text = compiled.problems.map((problem) => problem.text).join("\n");
-  return text.startsWith("must evaluate") ? text : `compilation failed: ${text}`;
+  return hasWrongType ? text : `compilation failed: ${text}`;
 }
 
 /** Errors: throws OutOfBudget. */

@@ -145,10 +145,16 @@ const REASONS: Readonly<Record<number, StatusReason>> = {
   504: "Timeout",
 };
 
-/** Error for a response without a Status, as from proxies and load balancers. */
+/** A response without a Status, as from proxies, load balancers and health checks. */
+export class UnreadableResponse extends ApiError {
+  constructor(status: Status, readonly responseCode: number) {
+    super(status);
+  }
+}
+
 function unreadable(code: number, text: string): ApiError {
   const excerpt = text.slice(0, 200).trim();
-  return new ApiError({
+  return new UnreadableResponse({
     kind: "Status",
     apiVersion: "v1",
     metadata: {},
@@ -156,7 +162,7 @@ function unreadable(code: number, text: string): ApiError {
     message: `the server responded with code ${code}${excerpt === "" ? "" : `: ${excerpt}`}`,
     reason: REASONS[code] ?? "InternalError",
     code: code < 400 ? 500 : code,
-  });
+  }, code);
 }
 
 /**

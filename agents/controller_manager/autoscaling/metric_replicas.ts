@@ -226,7 +226,12 @@ function itemsOf(response: MetricsResponse, api: string, context: string): reado
     throw new MetricError(`${context}: ${reason}`);
   }
   if (response.value.length > 0) return response.value;
-  throw new MetricError(`${context}: no metrics returned from ${api} metrics API`);
+  throw new MetricError(`${context}: ${withoutMetrics(api)}`);
+}
+
+/** The end of the message, also in an Event, if an API has no metrics for the pods yet. */
+export function withoutMetrics(api: string): string {
+  return `no metrics returned from ${api} metrics API`;
 }
 
 function currentOf({ averageMilli, utilization }: Measured, isBinary = false): MetricValueStatus {

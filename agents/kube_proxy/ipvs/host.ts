@@ -58,6 +58,7 @@ export function ipvsHost(prefix: readonly string[] = []): IpvsHost {
         if (!success && family === 6) continue;
         if (!success) throw new Error(`ip can't add the route to ${INTERFACE}: ${stderr}`);
         const added = await run(...ip, "rule", "add", ...RULE.split(" "));
+        // iproute2 has one exit code for all errors of the kernel.
         if (!added.success && !added.stderr.includes("File exists")) {
           throw new Error(`ip can't add the rule for ${INTERFACE}: ${added.stderr}`);
         }

@@ -18,6 +18,7 @@ export async function stopWithCacheRepair(
   try {
     await stop();
   } catch (error) {
+    // containerd passes libcni's error on only as text.
     if (!(error instanceof Error && error.message.includes("cached result"))) throw error;
     // The runtime's error explains more than a failure to read its directory.
     if (!await removeDamaged(sandboxId, directory).catch(() => false)) throw error;

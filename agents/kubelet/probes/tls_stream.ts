@@ -21,6 +21,7 @@ export async function openTls(address: Address, signal: AbortSignal): Promise<By
   } catch (error) {
     const { code, message } = error as Error & { readonly code?: string };
     if (code === "ECONNREFUSED") throw dialError(address, "connect: connection refused");
+    // Deno passes the errors of rustls on only as text.
     if (/InvalidContentType/.test(message)) throw new NoTlsError();
     if (signal.aborted || !/HandshakeFailure/.test(message)) throw error;
   }

@@ -3,8 +3,9 @@
  * directory must be empty; a failed restore leaves nothing that could be started.
  */
 import { dirname, join, relative } from "node:path";
-import { denoPorts, restoreSnapshot } from "../../../store/mod.ts";
+import { denoPorts, DigestError, restoreSnapshot } from "../../../store/mod.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { isSystemError } from "../../machine/system_error.ts";
 import { readArchive } from "./archive.ts";
 import { isBucketUrl } from "./s3/bucket_name.ts";
 
@@ -70,11 +71,11 @@ export async function restoreStaged(
     return restored;
   } catch (error) {
     if (error instanceof StartupError || !(error instanceof Error)) throw error;
-    const isFull = /ENOSPC|os error 28|no space/i.test(error.message);
+    const isFull = isSystemError(error, "ENOSPC");
     throw new StartupError(
       `can't restore into ${dataDir}: ${isFull ? "the disk is full" : error.message}`,
       `nothing was changed; ${
-        /digest/.test(error.message) ? "use another snapshot" : "choose another --data-dir"
+        error instanceof DigestError ? "use another snapshot" : "choose another --data-dir"
       }`,
     );
   } finally {

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { denoDeps, readSnapshot } from "../../../store/client.ts";
 import { nullIfMissing } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { isSystemError } from "../../machine/system_error.ts";
 import { BALSA_VERSION } from "../../machine/version.ts";
 import { type ArchivedFiles, writeArchive } from "./archive.ts";
 import type { SnapshotPlace } from "./contract.ts";
@@ -76,7 +77,7 @@ async function readKept(dataDir: string): Promise<ArchivedFiles> {
 
 function writeProblem(error: unknown, snapshotDir: string): unknown {
   if (!(error instanceof Error) || error instanceof StartupError) return error;
-  const isFull = /ENOSPC|os error 28|no space/i.test(error.message);
+  const isFull = isSystemError(error, "ENOSPC");
   return new StartupError(
     `can't write a snapshot into ${snapshotDir}: ${isFull ? "the disk is full" : error.message}`,
     "free some space there, or choose another directory with --snapshot-dir",

@@ -9,6 +9,7 @@ import type { Client, ObjectName } from "../../client/client.ts";
 import { openTransport } from "../../client/transport/https.ts";
 import type { TransportOptions } from "../../client/transport/transport.ts";
 import { messageOf } from "../../machine/log.ts";
+import { UnreadableResponse } from "../../client/transport/response.ts";
 import type { Report, ServiceName } from "./orders.ts";
 
 export const ORDER = "balsa.dev/upgrade-order";
@@ -57,7 +58,7 @@ export async function readinessProblem(options: TransportOptions): Promise<strin
     return null;
   } catch (error) {
     // The response is `ok`, which the transport can't parse.
-    if (messageOf(error).endsWith("code 200: ok")) return null;
+    if (error instanceof UnreadableResponse && error.responseCode === 200) return null;
     return `it is not ready: ${messageOf(error)}`;
   } finally {
     transport.close();

@@ -7,6 +7,7 @@ import { messageOf } from "../../machine/log.ts";
 import { PLATFORM } from "../../machine/platform.ts";
 import { mustRun } from "../../machine/program.ts";
 import { unitPath } from "../install/install.ts";
+import { isSystemError } from "../../machine/system_error.ts";
 import { connectionOf, type Installed, type LocalService } from "./local_service.ts";
 import type { Download } from "./orders.ts";
 import {
@@ -57,7 +58,7 @@ export async function prepareRelease(
     return { release: releaseName(manifest), root, unit };
   } catch (error) {
     // tar prints a line for each file.
-    if (!messageOf(error).includes("No space left on device")) throw error;
+    if (!isSystemError(error, "ENOSPC")) throw error;
     const mebibytes = Math.ceil(SPACE_FACTOR * archive.bytes / 2 ** 20);
     throw new Error(`${RELEASES} is full; the release needs about ${mebibytes} MiB there`);
   } finally {

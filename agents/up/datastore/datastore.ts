@@ -11,6 +11,7 @@ import { sleep, systemClock } from "../../machine/clock.ts";
 import type { Log } from "../../machine/log.ts";
 import { readMemoryLimit } from "../../machine/memory_limit.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { isSystemError } from "../../machine/system_error.ts";
 import { planBudgets } from "../../apiserver/capacity/plan_budgets.ts";
 import { quotaShortage } from "../../apiserver/capacity/plan_shortage.ts";
 import { COMPACT_AFTER_MILLIS, type Datastore, openRemoteDatastore } from "./remote_datastore.ts";
@@ -246,11 +247,11 @@ function storeProblem(error: unknown, { dataDir }: DatastoreConfig): unknown {
   const message = error.message.includes(dataDir) ? error.message : `${dataDir}: ${error.message}`;
   // The store's own errors contain the advice.
   if (error instanceof MemberError) return new StartupError(message);
-  if (/os error 28\)|ENOSPC/.test(message)) {
+  if (isSystemError(error, "ENOSPC")) {
     const advice = "free some space there, or choose another --data-dir";
     return new StartupError(`${dataDir}: the disk is full`, advice);
   }
-  if (/os error 24\)|EMFILE|Too many open files/.test(message)) {
+  if (isSystemError(error, "EMFILE")) {
     return new StartupError(
       message,
       "raise the limit, as with ulimit -n 4096 or systemd's LimitNOFILE",

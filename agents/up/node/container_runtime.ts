@@ -125,6 +125,7 @@ export async function connectRuntime(path: string, root: string): Promise<FoundR
   } catch (error) {
     runtime.close();
     const { message } = error as Error;
+    // The text of grpc-go for a service that is not registered.
     if (message.includes("unknown service runtime.v1.")) {
       throw new StartupError(
         `the container runtime at unix://${path} does not serve the CRI`,

@@ -238,6 +238,7 @@ class Run {
         return;
       case "error":
         fail(
+          // As apiextensions-apiserver's pkg/apiserver/schema/cel/validation.go (v1.36).
           result.message.startsWith("no such overload")
             ? `'${result.message}': call arguments did not match a supported operator, function ` +
               `or macro signature for rule: ${shown}`

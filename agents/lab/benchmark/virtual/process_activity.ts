@@ -6,6 +6,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { withDescendants } from "../../../machine/process_usage.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
+import { isSystemError } from "../../../machine/system_error.ts";
 
 interface Thread {
   readonly stat: Deno.FsFile;
@@ -92,8 +93,9 @@ function unlessEnded<T>(use: () => T): T | null {
   try {
     return use();
   } catch (error) {
-    const { code, message } = error as Error & { code?: string };
-    if (code === "ENOENT" || code === "ESRCH" || message.includes("os error 3)")) return null;
+    if ((error as { code?: string }).code === "ENOENT" || isSystemError(error, "ESRCH")) {
+      return null;
+    }
     throw error;
   }
 }

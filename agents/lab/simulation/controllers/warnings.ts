@@ -5,12 +5,13 @@
 import type { ApiPort } from "../../../api/call.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { ApiError } from "../../../api/status.ts";
+import { withoutMetrics } from "../../../controller_manager/autoscaling/metric_replicas.ts";
 import { portWith } from "../../cluster/components.ts";
 
 /** The metrics already contain unschedulable pods and failed nodes. */
 const COUNTED = /^(FailedScheduling|Preempted|NodeNotReady|TaintManagerEviction|BackOff)$/;
 /** Event of an autoscaler before its first pods have metrics. */
-const TOO_EARLY = /no metrics returned from resource metrics API/;
+const TOO_EARLY = withoutMetrics("resource");
 const MAX_WARNINGS = 20;
 
 export class Warnings {
@@ -52,7 +53,7 @@ export class Warnings {
   }
 
   #take({ type, reason, message, involvedObject }: KubeObject): void {
-    if (type !== "Warning" || COUNTED.test(reason) || TOO_EARLY.test(message)) return;
+    if (type !== "Warning" || COUNTED.test(reason) || message?.includes(TOO_EARLY)) return;
     const { kind, namespace, name } = involvedObject ?? {};
     this.add(`${kind} ${namespace}/${name}`, reason, message);
   }

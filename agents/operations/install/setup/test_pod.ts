@@ -10,7 +10,14 @@ import { readKubeconfig } from "../../../up/processes/component.ts";
 import { IMAGES } from "./plan_setup.ts";
 
 const NAMESPACE = "kube-system";
-const NOT_READY = "the node is not ready";
+const NOT_READY = "NodeNotReady";
+
+/** Why the test pod does not run yet. */
+interface Delay {
+  /** `NOT_READY`, the reason in the pod's status, or "". */
+  readonly reason: string;
+  readonly text: string;
+}
 const POLL_MILLIS = 1_000;
 /** A pod that takes longer probably has a problem. */
 const ADVICE_MILLIS = 30_000;
@@ -46,18 +53,19 @@ export async function runTestPod(test: TestPod, print: (line: string) => void): 
   try {
     await Deno.writeTextFile(file, JSON.stringify(pod));
     for (let printed = "";; await sleep(systemClock, POLL_MILLIS)) {
-      const reason = await client.get<KubeObject>(nodes, { name: nodeName }).then(async (node) =>
+      const delay = await client.get<KubeObject>(nodes, { name: nodeName }).then(async (node) =>
         nodeProblem(node) ?? podProblem(await client.get<KubeObject>(pods, target))
       ).catch((error) => {
         if (!(error instanceof ApiError)) throw error;
         // A node may read only the pods that exist on it.
-        return error.code === 403 || error.code === 404 ? "the pod is not created" : error.message;
+        const isAbsent = error.code === 403 || error.code === 404;
+        return { reason: "", text: isAbsent ? "the pod is not created" : error.message };
       });
-      if (reason === null) return await test.whileRunning();
-      if (reason !== printed) print(`  ${printed = reason}`);
-      const advice = adviceFor(reason, image);
+      if (delay === null) return await test.whileRunning();
+      if (delay.text !== printed) print(`  ${printed = delay.text}`);
+      const advice = adviceFor(delay.reason, image);
       if (performance.now() >= deadline) {
-        const problem = `no pod has run after ${timeoutSeconds} s: ${reason}`;
+        const problem = `no pod has run after ${timeoutSeconds} s: ${delay.text}`;
         throw new StartupError(problem, `${advice}. The services keep running`);
       }
       if (performance.now() < adviceAt) continue;
@@ -70,10 +78,10 @@ export async function runTestPod(test: TestPod, print: (line: string) => void): 
   }
 }
 
-/** PURE. @param reason why the pod does not run yet */
+/** PURE. @param reason as in `Delay` */
 export function adviceFor(reason: string, image: string): string {
   const logs = "journalctl --unit balsa-agent --unit crio --unit containerd";
-  if (reason.startsWith(NOT_READY)) return `run balsa check; ${logs} has the details`;
+  if (reason === NOT_READY) return `run balsa check; ${logs} has the details`;
   const cause = `${logs} and the Events of ${NAMESPACE} have the cause`;
   const needs = `the image ${image}, from its registry or from a .tar file in ${IMAGES}`;
   if (/ErrImage|ImagePull/.test(reason)) return `the container runtime needs ${needs}; ${cause}`;
@@ -83,14 +91,15 @@ export function adviceFor(reason: string, image: string): string {
     : cause;
 }
 
-function nodeProblem({ status }: KubeObject): string | null {
+function nodeProblem({ status }: KubeObject): Delay | null {
   const ready = status?.conditions?.find(({ type }: { type: string }) => type === "Ready");
-  return ready?.status === "True" ? null : `${NOT_READY}: ${ready?.message ?? "no status"}`;
+  const text = `the node is not ready: ${ready?.message ?? "no status"}`;
+  return ready?.status === "True" ? null : { reason: NOT_READY, text };
 }
 
-function podProblem({ status }: KubeObject): string | null {
+function podProblem({ status }: KubeObject): Delay | null {
   const state = status?.containerStatuses?.[0]?.state;
   if (state?.running !== undefined) return null;
   const { reason = "Pending", message = "" } = state?.waiting ?? state?.terminated ?? status ?? {};
-  return `the pod is not running: ${reason} ${message}`.trim();
+  return { reason, text: `the pod is not running: ${reason} ${message}`.trim() };
 }

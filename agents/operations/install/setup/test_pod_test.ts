@@ -4,12 +4,12 @@ import { adviceFor } from "./test_pod.ts";
 
 Deno.test("the advice names the image only if it can be the cause", () => {
   const advice = (reason: string) => adviceFor(reason, "pause:1");
-  const notReady = advice("the node is not ready: no CNI configuration file in /etc/cni/net.d/");
+  const notReady = advice("NodeNotReady");
   assert.match(notReady, /^run balsa check; (?!.*pause:1)/);
-  assert.match(advice("the pod is not running: CreateContainerError"), /^journalctl (?!.*pause:1)/);
+  assert.match(advice("CreateContainerError"), /^journalctl (?!.*pause:1)/);
   assert.match(
-    advice("the pod is not running: ImagePullBackOff"),
+    advice("ImagePullBackOff"),
     /runtime needs the image pause:1/,
   );
-  assert.match(advice("the pod is not running: ContainerCreating"), /a network and the image/);
+  assert.match(advice("ContainerCreating"), /a network and the image/);
 });

@@ -1,5 +1,11 @@
 /** Decrypts and decodes an etcd snapshot as a server would, without a write. */
-import { checkDigest, denoDeps, type KeyValue, readLatestValues } from "../../../../store/mod.ts";
+import {
+  checkDigest,
+  denoDeps,
+  DigestError,
+  type KeyValue,
+  readLatestValues,
+} from "../../../../store/mod.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { readStored } from "../../../apiserver/cache/stored_reading.ts";
 import type { EncryptionRule } from "../../../apiserver/encryption/config.ts";
@@ -75,7 +81,7 @@ function readValues(path: string): ReturnType<typeof readLatestValues>["values"]
     return values;
   } catch (error) {
     throw new StartupError(
-      /digest/.test(`${error}`)
+      error instanceof DigestError
         ? `${path} is damaged, or a copy of etcd's database: it does not end with its digest`
         : `${path}: ${fileProblem(error as Error)}`,
       "--kubeadm-dir needs a file of etcdctl snapshot save",

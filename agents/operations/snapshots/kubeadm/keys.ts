@@ -1,6 +1,7 @@
 /** Reads the CAs, the key of tokens and the encryption configuration of a kubeadm cluster. */
 import { createPublicKey } from "node:crypto";
 import { parseCertificate } from "../../../../store/base/tls/pem.ts";
+import { parseConfigText } from "../../../api/text/config_text.ts";
 import { readCertificate } from "../../../apiserver/auth/certificates.ts";
 import { keyBlocks, readTokenKey } from "../../../apiserver/auth/token_keys.ts";
 import { type EncryptionRule, parseEncryption } from "../../../apiserver/encryption/config.ts";
@@ -93,14 +94,22 @@ async function readAs<T>(
   });
 }
 
+/** True also for a provider that Balsa rejects, such as one of KMS v1. */
+function namesKms(text: string): boolean {
+  try {
+    const { resources } = parseConfigText(text) as { resources: { providers: object[] }[] };
+    return resources.some(({ providers }) => providers.some((it) => "kms" in it));
+  } catch {
+    // `parseEncryption` reports what is malformed.
+    return false;
+  }
+}
+
 /** Errors: rejects with StartupError, also for KMS: a snapshot doesn't contain its keys. */
 export async function readEncryption(path: string): Promise<Encryption> {
   const text = await readAs(path, "text", (text) => text);
   const read = parseEncryption(text);
-  const hasKms = read.kind === "malformed"
-    ? read.problems.some((problem) => /\bkms\b/i.test(problem) && !problem.includes("expected"))
-    : read.rules.some(({ providers }) => providers.some(({ kind }) => kind === "kms"));
-  if (hasKms) {
+  if (namesKms(text)) {
     throw new StartupError(
       `${path} has a KMS provider, whose values a restore can't read`,
       "put a secretbox provider first, restart kube-apiserver, rewrite the encrypted resources " +
