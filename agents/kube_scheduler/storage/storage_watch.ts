@@ -7,7 +7,7 @@ import type { Resource } from "../../api/resource.ts";
 import type { Change } from "../../client/informer.ts";
 import type { StorageEvent } from "../../../scheduler/mod.ts";
 import { claimKey, type ResolvedVolumes } from "./encode_volumes.ts";
-import type { Pod } from "../../api/types.ts";
+import type { CSIDriver, PersistentVolumeClaim, Pod } from "../../api/types.ts";
 import {
   capacityEvent,
   changeOfRequirement,
@@ -58,7 +58,9 @@ export class StorageWatch {
     const claim: Observe = (change) => {
       const { namespace = "", name = "" } = change.object.metadata;
       const users = this.#change(claimKey(namespace, name));
-      if (users !== undefined) this.#notify(claimEvent(change, new Set(users)));
+      if (users !== undefined) {
+        this.#notify(claimEvent(change as Change<PersistentVolumeClaim>, new Set(users)));
+      }
     };
     const ofVolume = forOpen(volumeEvent);
     const volume: Observe = (change) => {
@@ -68,7 +70,7 @@ export class StorageWatch {
     const ofDriver = forOpen(driverEvent);
     const driver: Observe = (change) => {
       // Bound claims also depend on this.
-      if (changeOfRequirement(change) !== 0) {
+      if (changeOfRequirement(change as Change<CSIDriver>) !== 0) {
         for (const source of this.#users.keys()) this.#changed.add(source);
       }
       ofDriver(change);
