@@ -1,8 +1,8 @@
 /**
- * A data directory that the first release (commit 9669e59) wrote opens whole: log and snapshots,
+ * A data directory that the first release (0.1.0) wrote opens whole: log and snapshots,
  * the keys of etcd's clients, and the objects of the API server.
  *
- * testdata/store_9669e59 was made with that commit's `deno task store --snapshot-count 8`, an API
+ * testdata/store_9669e59 was made with that release's `deno task store --snapshot-count 8`, an API
  * server on it, kubectl and etcdctl; its files are gzipped. It holds two snapshots and later writes.
  */
 import assert from "node:assert/strict";

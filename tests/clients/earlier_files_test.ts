@@ -1,31 +1,33 @@
 /**
  * Tests that the files which earlier releases wrote for their users are still read.
  *
- * Each testdata/files_COMMIT.tar.gz was made with that commit: `simulate --resume`, `trace sample`
+ * Each testdata/files_COMMIT.tar.gz was made with that release: `simulate --resume`, `trace sample`
  * and `experiment` on its `data/`; `install server`; `record` and `snapshot save` on a cluster with
- * two hollow nodes, a Deployment, an encrypted Secret and, for 2f0afb1a, a PodGroup. The pack lacks
- * its copy of Balsa's sources, and the paths in the unit are replaced. 9669e59 wrote only data
- * directories (`../released_data_test.ts`).
+ * two hollow nodes, a Deployment, an encrypted Secret and, from 0.3.0 on, a PodGroup. That of 0.4.0
+ * also has the cluster's history. The pack lacks its copy of Balsa's sources, and the paths in the
+ * unit are replaced. 0.1.0 wrote only data directories (`../released_data_test.ts`).
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import { podGroups, secrets } from "../../agents/api/resources.ts";
+import { BEFORE, changesOf, decodeFile, parseName } from "../../agents/apiserver/history/format.ts";
 import { freePort } from "../free_port.ts";
 import { projectRoot } from "../source_tree.ts";
 import { balsa, clientOf, HOLLOW, run, startCluster } from "../system/cluster.ts";
 import { balsaOk } from "../system/experiments/small_experiment.ts";
+import { COMMITS } from "../system/releases.ts";
 import { withDirectory } from "../system/store/member_process.ts";
 import { checkStop, systemTest } from "../system/tools.ts";
 
 /** The path of a file of the release. */
 type At = (name: string) => string;
 
-async function simulationsResume(at: At, isOldest: boolean): Promise<void> {
+async function simulationsResume(at: At, release: string): Promise<void> {
   const workload = ["--nodes", at("data/nodes.csv"), "--pods", at("data/pods.csv")];
   for (const [name, ...flags] of [["timed.jsonl"], ["demand.jsonl", "--demand", "110"]]) {
-    // No release had the metrics of jobs, which need times.
-    const isRepeated = isOldest || flags.length === 0;
+    // 0.3.0 lacks the metrics of jobs, which need times.
+    const isRepeated = release === "0.2.0" || (release === "0.3.0" && flags.length === 0);
     const simulate = ["simulate", ...workload, ...flags, "--policy", "default,best-fit"];
     const { code, stdout, stderr } = await balsa(...simulate, "--resume", at(name));
     assert.equal(code, 0, stderr);
@@ -38,8 +40,8 @@ async function simulationsResume(at: At, isOldest: boolean): Promise<void> {
   }
 }
 
-async function recordingsReplay(at: At): Promise<void> {
-  for (const [name, pods] of [["recording.cbor", 7], ["sample.cbor", 30]] as const) {
+async function recordingsReplay(at: At, recorded: number): Promise<void> {
+  for (const [name, pods] of [["recording.cbor", recorded], ["sample.cbor", 30]] as const) {
     await balsaOk("replay", at(name), "--policy", "default", "--json", at("replay.json"));
     const { runs } = JSON.parse(await Deno.readTextFile(at("replay.json")));
     assert.deepEqual([runs[0].pods, runs[0].unschedulable], [pods, 0]);
@@ -77,22 +79,37 @@ async function experimentsAreRead(at: At): Promise<void> {
   assert.match(stdout + stderr, /4 of 4 runs were repeated|: the result differs/);
 }
 
-for (const release of ["381aeae3", "2f0afb1a"]) {
+/** The ConfigMap `past` was created and deleted. */
+function historyIsRead(at: At): void {
+  const [{ name }] = Deno.readDirSync(at("history"));
+  assert.notEqual(parseName(name), null);
+  const { index, values } = decodeFile(Deno.readFileSync(at(`history/${name}`)));
+  const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
+  const [created, { length, start }] = [...changesOf(index)]
+    .filter(({ key }) => text(key) === "/registry/configmaps/default/past");
+  assert.equal(created.before, BEFORE.absent);
+  assert.deepEqual(JSON.parse(text(values().subarray(start, start + length))).data, { k: "first" });
+}
+
+for (const release of ["0.2.0", "0.3.0", "0.4.0"] as const) {
   systemTest(
     `the files of ${release} are still read`,
     [],
     (test) =>
       withDirectory(async (directory) => {
-        const archive = join(projectRoot(), `tests/testdata/files_${release}.tar.gz`);
+        const archive = join(projectRoot(), `tests/testdata/files_${COMMITS[release]}.tar.gz`);
         assert.equal((await run("tar", ["-xzf", archive, "-C", directory])).code, 0);
         const at: At = (name) => join(directory, name);
-        await test.step("results to resume", () => simulationsResume(at, release === "381aeae3"));
-        await test.step("a recording and a trace", () => recordingsReplay(at));
+        await test.step("results to resume", () => simulationsResume(at, release));
+        await test.step("a recording and a trace", () =>
+          recordingsReplay(at, release === "0.4.0" ? 11 : 7));
         await test.step("a snapshot", () =>
-          snapshotRestores(at, release === "381aeae3" ? [] : [{ all: {} }]));
+          snapshotRestores(at, release === "0.2.0" ? [] : [{ all: {} }]));
         await test.step("a unit and its configuration", () => installationIsKnown(at));
-        if (release === "381aeae3") return;
+        if (release === "0.2.0") return;
         await test.step("parts and a pack of an experiment", () => experimentsAreRead(at));
+        if (release === "0.3.0") return;
+        await test.step("the history", () => historyIsRead(at));
       }),
   );
 }

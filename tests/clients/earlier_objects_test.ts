@@ -69,13 +69,13 @@ const contentOf = ({ apiVersion, metadata: { uid }, spec, status }: KubeObject) 
 });
 
 systemTest(
-  "PodGroups and Workloads of 381aeae3 are served as v1alpha2 and as v1beta1",
+  "PodGroups and Workloads of 0.2.0 are served as v1alpha2 and as v1beta1",
   [],
   () =>
     withDirectory(async (directory) => {
       const dataDir = join(directory, "data");
       const [workload, group] = await withRelease(
-        await startWayOf("381aeae3", directory),
+        await startWayOf("0.2.0", directory),
         dataDir,
         storeObjects,
       );
@@ -144,7 +144,7 @@ async function runGang(client: Client): Promise<void> {
 }
 
 systemTest(
-  "381aeae3 runs the PodGroups and Workloads that this release has stored, after the way back",
+  "0.2.0 runs the PodGroups and Workloads that this release has stored, after the way back",
   [],
   () =>
     withDirectory(async (directory) => {
@@ -170,7 +170,7 @@ systemTest(
           await read(client, rows.podGroups, rows.workloads),
         ];
       });
-      await withRelease(await startWayOf("381aeae3", directory), dataDir, async (client) => {
+      await withRelease(await startWayOf("0.2.0", directory), dataDir, async (client) => {
         assert.deepEqual(await read(client, rows.podGroupsV1alpha2, rows.workloadsV1alpha2), older);
         await runGang(client);
       });

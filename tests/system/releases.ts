@@ -11,11 +11,20 @@ import { run } from "../../agents/package/files.ts";
 import { projectRoot } from "../source_tree.ts";
 import type { StartWay } from "./cluster.ts";
 
-export type Release = "9669e59" | "381aeae3";
+/** They name the files in testdata/, and the sources of the releases that have no program there. */
+export const COMMITS = {
+  "0.1.0": "9669e59",
+  "0.2.0": "381aeae3",
+  "0.3.0": "2f0afb1a",
+  "0.4.0": "87b5f51a",
+} as const;
+
+export type Release = "0.1.0" | "0.2.0";
 
 /** Unpacks a whole release. @returns how its `balsa` commands start */
 export async function startWayOf(release: Release, directory: string): Promise<StartWay> {
-  const packed = await Deno.readFile(join(projectRoot(), `tests/testdata/balsa_${release}.js.br`));
+  const path = join(projectRoot(), `tests/testdata/balsa_${COMMITS[release]}.js.br`);
+  const packed = await Deno.readFile(path);
   const program = join(directory, `balsa_${release}.js`);
   await Deno.writeFile(program, brotliDecompressSync(Buffer.from(packed)));
   return { command: [Deno.execPath(), "run", "-A", "--no-config", "--unstable-net", program] };
@@ -24,7 +33,7 @@ export async function startWayOf(release: Release, directory: string): Promise<S
 /** Unpacks the store of a release. @returns the path of its program */
 export async function storeProgramOf(release: Release, directory: string): Promise<string> {
   const path = join(directory, `store_${release}.js`);
-  const packed = join(projectRoot(), `tests/testdata/store_server_${release}.js.gz`);
+  const packed = join(projectRoot(), `tests/testdata/store_server_${COMMITS[release]}.js.gz`);
   const { readable } = await Deno.open(packed);
   await Deno.writeFile(path, readable.pipeThrough(new DecompressionStream("gzip")));
   return path;

@@ -1,8 +1,8 @@
 /**
- * The data directory of the first release's `balsa up` (commit 9669e59) opens whole: under today's,
+ * The data directory of the first release's `balsa up` (0.1.0) opens whole: under today's,
  * and under `balsa server` after it.
  *
- * testdata/up_9669e59.tar.gz was made with that commit's `balsa up --cri none --hollow-nodes 2` and
+ * testdata/up_9669e59.tar.gz was made with that release's `balsa up --cri none --hollow-nodes 2` and
  * kubectl; `robot.token` is a token of a service account until 2036.
  */
 import assert from "node:assert/strict";

@@ -83,13 +83,13 @@ async function checkWatched(watching: Watching, names: readonly string[]): Promi
 }
 
 systemTest(
-  "three servers of 381aeae3 are upgraded one by one, each while it is the leader",
+  "three servers of 0.2.0 are upgraded one by one, each while it is the leader",
   ["etcdctl-3.5"],
   () =>
     withDirectory(async (directory) => {
       const group = await ServerGroup.create();
       try {
-        group.way = await startWayOf("381aeae3", directory);
+        group.way = await startWayOf("0.2.0", directory);
         const one = await group.start("one");
         const servers = [one, await group.join("two", one), await group.join("three", one)];
         group.way = BALSA;
@@ -129,17 +129,17 @@ async function letLead(group: ServerGroup, next: TestServer): Promise<void> {
 }
 
 systemTest(
-  "three servers of 9669e59 are upgraded, the store's leader last",
+  "three servers of 0.1.0 are upgraded, the store's leader last",
   ["etcdctl-3.5"],
   () =>
     withDirectory(async (directory) => {
-      const program = await storeProgramOf("9669e59", directory);
+      const program = await storeProgramOf("0.1.0", directory);
       const group = await Group.start({ directory, program });
       const servers = group.members.map((_, index) =>
         new SeparateServer(group, { index, port: freePort(), directory })
       );
       try {
-        const way = await startWayOf("9669e59", directory);
+        const way = await startWayOf("0.1.0", directory);
         // The first one makes the keys.
         for (const server of servers) await server.start(way);
         const cluster = {

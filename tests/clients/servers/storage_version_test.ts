@@ -1,5 +1,5 @@
 /**
- * Tests of the storage version with three servers of 87b5f51a, as agents/docs/clusters/upgrades.md
+ * Tests of the storage version with three servers of 0.4.0, as agents/docs/clusters/upgrades.md
  * describes it. Clients write all the time, and a server is killed at each step.
  */
 import assert from "node:assert/strict";
@@ -13,6 +13,7 @@ import { BALSA, balsa, type StartWay } from "../../system/cluster.ts";
 import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
 import { assertHolds, Writer } from "../../system/servers/writer.ts";
 import { connect, withDirectory } from "../../system/store/member_process.ts";
+import { COMMITS } from "../../system/releases.ts";
 import { systemTest } from "../../system/tools.ts";
 import { TIMEOUT, untilPasses } from "../../until.ts";
 
@@ -124,12 +125,12 @@ const SET_AT_START =
   /^\/registry\/(namespaces|(cluster)?role(binding)?s|priority\w+|flowschemas|servicecidrs|apireg.*)\//;
 
 systemTest(
-  "three servers of 87b5f51a are upgraded, taken back, upgraded, confirmed and downgraded",
+  "three servers of 0.4.0 are upgraded, taken back, upgraded, confirmed and downgraded",
   [],
   (test) =>
     withDirectory(async (directory) => {
       const group = await ServerGroup.create();
-      const earlier = group.way = await unpackCommit("87b5f51a", directory);
+      const earlier = group.way = await unpackCommit(COMMITS["0.4.0"], directory);
       const step = async (name: string, work: () => Promise<void>) =>
         assert(await test.step(name, work));
       let cluster: Cluster | undefined;
@@ -151,7 +152,7 @@ async function runSteps(
   earlier: StartWay,
   step: (name: string, work: () => Promise<void>) => Promise<void>,
 ): Promise<void> {
-  await step("the version stays 1 while a server runs 87b5f51a, or is stopped", async () => {
+  await step("the version stays 1 while a server runs 0.4.0, or is stopped", async () => {
     for (const index of [0, 1]) await cluster.restart(index, BALSA);
     await cluster.assertStays();
     await cluster.restart(2, BALSA);
@@ -166,7 +167,7 @@ async function runSteps(
   });
   await step("the version stays 1 while balsa upgrade --undo is possible", async () => {
     const state = join(cluster.servers[0].dataDir, "upgrade.json");
-    await Deno.writeTextFile(state, JSON.stringify({ previous: { release: "87b5f51a" } }));
+    await Deno.writeTextFile(state, JSON.stringify({ previous: { release: "0.4.0" } }));
     assert.match((await cluster.command("storage-version", "2")).stderr, /is not confirmed/);
     await Deno.remove(state);
   });
@@ -183,7 +184,7 @@ async function runSteps(
     assert.match((await cluster.command("status")).stdout, /^storage +version 2$/m);
     assert.equal(await cluster.id(), id);
   });
-  await step("87b5f51a exits on version 2", () => assertRejected(cluster, earlier));
+  await step("0.4.0 exits on version 2", () => assertRejected(cluster, earlier));
   await step("the way back rewrites all objects, also after an interruption", async () => {
     await cluster.interrupt("1", /rewrite all objects/, 1);
     await cluster.complete("storage-version", "1");

@@ -15,7 +15,7 @@ import { connect, MemberProcess, pause, withDirectory } from "../../system/store
 import { isSoak } from "../../scale.ts";
 
 /** `servers/rolling_upgrade_alone_test.ts` upgrades members of both releases too. */
-const RELEASES: readonly Release[] = isSoak ? ["9669e59", "381aeae3"] : ["381aeae3"];
+const RELEASES: readonly Release[] = isSoak ? ["0.1.0", "0.2.0"] : ["0.2.0"];
 const LONGEST_MILLIS = 2_000;
 const TIMEOUT_MILLIS = 10_000;
 const PAUSE_MILLIS = 5;

@@ -42,7 +42,7 @@ systemTest(
   ["etcdctl-3.5"],
   () =>
     withDirectory(async (directory) => {
-      const earlier = await storeProgramOf("381aeae3", directory);
+      const earlier = await storeProgramOf("0.2.0", directory);
       const group = await Group.start({ directory, program: earlier });
       const replace = async (i: number, program: string | undefined, ...more: string[]) => {
         await group.members[i].kill();

@@ -90,7 +90,7 @@ systemTest(
     cleanup.defer(() => runtime.stop());
     const options = { dataDir, port: freePort(), flags: ["--cri", `unix://${runtime.socketPath}`] };
     const up = ["up", "--data-dir", dataDir, "--port", `${options.port}`, ...NO_NETWORK];
-    const earlier = await startWayOf("381aeae3", dataDir);
+    const earlier = await startWayOf("0.2.0", dataDir);
     let cluster = await startBalsa([...up, ...options.flags], [], earlier);
     cleanup.defer(() => cluster.kill());
     const access = { dataDir, kubeconfig: join(dataDir, "kubeconfig") };
