@@ -11,6 +11,7 @@ import { ingressProblems } from "../../up/addons/plan_ingress.ts";
 import type { CheckResult } from "../../machine/check_result.ts";
 import { describeVersion } from "../storage_version/plan_change.ts";
 import type { Report } from "../upgrade/orders.ts";
+import { formatBuild } from "../upgrade/release.ts";
 
 export interface ObservedServer {
   readonly name: string;
@@ -48,7 +49,7 @@ export interface ClusterFacts {
   /** Deployments, StatefulSets, DaemonSets and Jobs, each with its `kind`; absent = none. */
   readonly workloads?: readonly KubeObject[];
   /** Of the servers and agents that run from a release archive; absent = none. */
-  readonly releases?: readonly Pick<Report, "previous" | "release">[];
+  readonly releases?: readonly Pick<Report, "previous" | "release" | "version">[];
   /** Absent = the store does not respond. */
   readonly storage?: VersionRecord;
   /** Results of `balsa check` on this machine. */
@@ -108,6 +109,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
   const states = pods.map(stateOf);
   const counts: Record<string, number> = {};
   for (const state of states) counts[state] = (counts[state] ?? 0) + 1;
+  const unconfirmed = facts.releases?.find(({ previous }) => previous !== null);
   return {
     dataDir: facts.dataDir,
     servers: { total: servers.length, answering: servers.filter((one) => one.answers).length },
@@ -115,7 +117,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
     pods: counts,
     certificates: checks.find(({ subject }) => subject === "certificates")?.detail ?? "unknown",
     lastSnapshot: lastSnapshotMillis === null ? null : formatTime(lastSnapshotMillis),
-    unconfirmedRelease: facts.releases?.find(({ previous }) => previous !== null)?.release ?? null,
+    unconfirmedRelease: unconfirmed ? formatBuild(unconfirmed) : null,
     storage: facts.storage ?? null,
     problems: [
       ...quorum === null

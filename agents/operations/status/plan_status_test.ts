@@ -75,11 +75,11 @@ Deno.test("an upgrade is named until it is confirmed, and is not a problem", () 
   const confirmed = { release: "old", previous: null };
   const status = planStatus({
     ...GOOD,
-    releases: [confirmed, { release: "new", previous: "old" }],
+    releases: [confirmed, { release: "new", version: "1.0.0", previous: "old" }],
   });
-  assert.equal(status.unconfirmedRelease, "new");
+  assert.equal(status.unconfirmedRelease, "1.0.0+new");
   assert.deepEqual(formatStatus(status).slice(-3), [
-    "upgrade       to new is not confirmed: balsa upgrade --confirm keeps it, --undo returns",
+    "upgrade       to 1.0.0+new is not confirmed: balsa upgrade --confirm keeps it, --undo returns",
     "",
     "all is well",
   ]);

@@ -115,7 +115,9 @@ class Follower {
     const { challenge, outcome, previous } = await readUpgradeState(this.service);
     const report: Report = {
       release: this.#release,
+      version: this.running.manifest.version,
       previous: previous?.of === this.#release ? previous.release : null,
+      previousVersion: previous?.version,
       platform: this.running.manifest.platform,
       server: (await connectionOf(this.service)).server,
       instance: this.#instance,
@@ -174,7 +176,8 @@ class Follower {
     const isUndo = previous?.of === this.#release && previous.release === action.release;
     const to = isUndo ? previous : prepared;
     if (to?.release !== action.release) throw new Error(`${action.release} is not prepared`);
-    const from = { release: this.#release, root: running.root, unit };
+    const { version } = running.manifest;
+    const from = { release: this.#release, version, root: running.root, unit };
     const { timeoutSeconds } = action;
     const step: Step = { service, challenge, from, to, isUndo, timeoutSeconds };
     await changeState(service, { step });

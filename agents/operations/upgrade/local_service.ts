@@ -5,6 +5,7 @@ import { readState, writeDurably } from "../../kubelet/durable_file.ts";
 import { readKubeconfig } from "../../up/processes/component.ts";
 import { KnownServers, SERVERS_FILE } from "../../up/server/known_servers.ts";
 import type { Outcome, ServiceName } from "./orders.ts";
+import type { Build } from "./release.ts";
 
 const FILE = "upgrade.json";
 const REQUEST_MILLIS = 5_000;
@@ -15,8 +16,7 @@ export interface LocalService extends ServiceName {
 }
 
 /** A release on this machine. */
-export interface Installed {
-  readonly release: string;
+export interface Installed extends Build {
   readonly root: string;
   /** The text of the service's unit. */
   readonly unit: string;

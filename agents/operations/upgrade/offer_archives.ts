@@ -4,17 +4,19 @@ import { runProgram } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import {
+  type Build,
+  formatBuild,
   hashFile,
   MANIFEST,
   parseManifest,
   releaseName,
   type Unpacked,
   unpackedOf,
+  versionOf,
 } from "./release.ts";
 
-export interface Archive {
+export interface Archive extends Build {
   readonly path: string;
-  readonly release: string;
   readonly platform: string;
   readonly sha256: string;
   readonly bytes: number;
@@ -28,7 +30,7 @@ export async function readArchives(paths: readonly string[]): Promise<readonly A
   const archives = await Promise.all(paths.map(readArchive));
   if (new Set(archives.map(({ release }) => release)).size === 1) return archives;
   throw new StartupError(
-    `the archives have different releases: ${archives.map(({ release }) => release).join(", ")}`,
+    `the archives have different releases: ${archives.map(formatBuild).join(", ")}`,
     "name the archives of one release",
   );
 }
@@ -59,6 +61,7 @@ async function readArchive(path: string): Promise<Archive> {
   }
   const facts = {
     release: releaseName(manifest),
+    version: versionOf(manifest),
     platform: manifest.platform,
     unpacked: unpackedOf(manifest),
   };

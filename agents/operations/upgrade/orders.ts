@@ -6,7 +6,7 @@ import { Buffer } from "node:buffer";
 import { createPrivateKey, type KeyObject, sign, verify, X509Certificate } from "node:crypto";
 import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import type { Role } from "../install/install.ts";
-import type { Unpacked } from "./release.ts";
+import type { Build, Unpacked } from "./release.ts";
 
 /** A server or an agent. One machine can run both. */
 export interface ServiceName {
@@ -47,10 +47,10 @@ export interface Outcome {
 }
 
 /** The state that a service publishes. */
-export interface Report {
-  readonly release: string;
+export interface Report extends Build {
   /** The release to which an undo returns; null = the running one is confirmed. */
   readonly previous: string | null;
+  readonly previousVersion?: string;
   readonly platform: string;
   /** The server in its kubeconfig. */
   readonly server: string;

@@ -2,6 +2,7 @@
 import { formatColumns } from "../../../store/base/columns.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { Report, ServiceName } from "./orders.ts";
+import { type Build, formatBuild } from "./release.ts";
 
 export interface Service extends ServiceName {
   /** Null = it does not receive orders. */
@@ -16,6 +17,11 @@ const MAX_NAMED = 10;
 
 export function titleOf({ name, role }: ServiceName): string {
   return `${role === "agent" ? "node" : role} ${name}`;
+}
+
+/** @returns the release to which an undo returns */
+export function previousOf({ previous, previousVersion }: Report): Build | null {
+  return previous === null ? null : { release: previous, version: previousVersion };
 }
 
 /** Servers come first, because a node must not be newer than a server. */
@@ -37,7 +43,7 @@ export function planUpgrade(
   const hasNoArchive = ({ report }: Reporting) => !platforms.includes(report.platform);
   reject(
     due.filter(({ report }) => report.previous !== null),
-    ({ report }) => `the upgrade to ${report.release} is not confirmed`,
+    ({ report }) => `the upgrade to ${formatBuild(report)} is not confirmed`,
     "run balsa upgrade --confirm or balsa upgrade --undo first",
   );
   reject(
@@ -60,7 +66,7 @@ export function planConfirmation(services: readonly Service[]): readonly Reporti
   if (due.length === 0) return [];
   reject(
     requireHealthy(services).filter(({ report }) => report.release !== due[0].report.release),
-    ({ report }) => `it runs ${report.release}, not ${due[0].report.release}`,
+    ({ report }) => `it runs ${formatBuild(report)}, not ${formatBuild(due[0].report)}`,
     "finish the upgrade with balsa upgrade ARCHIVE, or run balsa upgrade --undo",
   );
   return due;
@@ -119,7 +125,9 @@ export function formatServices(services: readonly Service[]): string {
     const isWorking = report?.outcome?.phase === "working";
     const state = problem ??
       (isWorking ? "a step is running" : report?.previous ? "not confirmed" : "ok");
-    return [titleOf(service), report?.release ?? "unknown", report?.previous ?? "-", state];
+    const previous = report && previousOf(report);
+    const running = report ? formatBuild(report) : "unknown";
+    return [titleOf(service), running, previous ? formatBuild(previous) : "-", state];
   });
   const lines = formatColumns([["SERVICE", "RELEASE", "PREVIOUS", "STATE"], ...rows]);
   const failures = reporting(services).filter(({ report }) => report.outcome?.phase === "failed")

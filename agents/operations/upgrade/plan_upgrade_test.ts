@@ -9,9 +9,10 @@ import {
   planUpgrade,
   type Service,
 } from "./plan_upgrade.ts";
+import { isEarlier } from "./release.ts";
 
 const AMD = ["linux/amd64"];
-const UPGRADED = { release: "new", previous: "old" };
+const UPGRADED = { release: "new", version: "1.0.0", previous: "old" };
 
 function service(name: string, change: Partial<Report> = {}): Service & { report: Report } {
   const report = {
@@ -30,7 +31,10 @@ Deno.test("servers are upgraded first and undone last, and a repeated upgrade co
   const half = [service("s1", UPGRADED), service("s2"), service("n1")];
   assert.equal(names(planUpgrade(half, "new", AMD)), "s2 n1");
   assert.equal(names(planUndo(half)), "s1");
-  assert.throws(() => planConfirmation(half), /server s2, node n1: it runs old, not new/);
+  assert.throws(
+    () => planConfirmation(half),
+    /server s2, node n1: it runs 0.4.0\+old, not 1.0.0\+new/,
+  );
 });
 
 Deno.test("an upgrade needs healthy services, their archives, and a confirmed release", () => {
@@ -38,7 +42,7 @@ Deno.test("an upgrade needs healthy services, their archives, and a confirmed re
     [{ ...service("n1"), report: null }, /node n1: it has not reported a release/],
     [{ ...service("s2"), problem: "it is not ready" }, /server s2: it is not ready/],
     [service("n1", { platform: "linux/arm64" }), /node n1: no archive is for linux\/arm64/],
-    [service("n1", UPGRADED), /node n1: the upgrade to new is not confirmed/],
+    [service("n1", UPGRADED), /node n1: the upgrade to 1.0.0\+new is not confirmed/],
   ];
   for (const [one, message] of cases) {
     assert.throws(() => planUpgrade([service("s1"), one], "newer", AMD), message);
@@ -61,9 +65,9 @@ Deno.test("the table is followed by the reasons of failed steps", () => {
   assert.deepEqual(
     formatServices([service("n1", { outcome }), service("s1", UPGRADED)]).split("\n"),
     [
-      "SERVICE    RELEASE  PREVIOUS  STATE",
-      "server s1  new      old       not confirmed",
-      "node n1    old      -         ok",
+      "SERVICE    RELEASE    PREVIOUS   STATE",
+      "server s1  1.0.0+new  0.4.0+old  not confirmed",
+      "node n1    0.4.0+old  -          ok",
       "",
       "node n1: its last step failed: new can't start",
     ],
@@ -75,4 +79,12 @@ Deno.test("the health check notices an upgraded service that has restarted", () 
   assert.equal(clusterProblem([service("s1"), service("n1", { instance: "2" })], upgraded), null);
   assert.match(clusterProblem([service("s1", { instance: "2" })], upgraded)!, /s1: it restarted/);
   assert.equal(clusterProblem([{ ...service("n1"), problem: "down" }], upgraded), "node n1: down");
+});
+
+Deno.test("versions are ordered by their numbers, and a report without one is of 0.4.0", () => {
+  const builds = ["0.3.0", undefined, "1.0.0", "1.2.0", "1.10.0"]
+    .map((version) => ({ release: "same", version }));
+  for (const [i, one] of builds.entries()) {
+    for (const [j, other] of builds.entries()) assert.equal(isEarlier(one, other), i < j);
+  }
 });

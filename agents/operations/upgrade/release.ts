@@ -53,7 +53,36 @@ export function directoryName(
   return `balsa-${version}-${commit.replace(/(?<=^.{8})\w+/, "")}-${platform.replace("/", "-")}`;
 }
 
-/** PURE. `COMMIT.DIGEST`: builds of one commit differ if the checkout was modified. */
+/** The first release with archives. Its manifest says 0.1.0, and its reports have no version. */
+const FIRST_VERSION = "0.4.0";
+
+/** PURE. */
+export function versionOf({ version }: Manifest): string {
+  return version === "0.1.0" ? FIRST_VERSION : version;
+}
+
+export interface Build {
+  /** The result of `releaseName`. */
+  readonly release: string;
+  /** Absent if 0.4.0 wrote it. */
+  readonly version?: string;
+}
+
+/** PURE. `VERSION+COMMIT.DIGEST`, for users. */
+export function formatBuild({ release, version = FIRST_VERSION }: Build): string {
+  return `${version}+${release}`;
+}
+
+/** PURE. */
+export function isEarlier(one: Build, other: Build): boolean {
+  const [first, second] = [one, other].map(({ version = FIRST_VERSION }) => version);
+  return first.localeCompare(second, "en", { numeric: true }) < 0;
+}
+
+/**
+ * PURE. `COMMIT.DIGEST`: builds of one commit differ if the checkout was modified. Orders name a
+ * release in this way, so all releases must calculate the same.
+ */
 export function releaseName({ commit, files }: Manifest): string {
   const common = Object.entries(files).filter(([path]) => path !== DENO).sort();
   const digest = createHash("sha256").update(JSON.stringify(common)).digest("hex");

@@ -21,6 +21,7 @@ import {
   trialPath,
 } from "./local_service.ts";
 import { isReady, mailboxOf, readinessProblem, reportOf } from "./mailbox.ts";
+import { formatBuild } from "./release.ts";
 
 /** A new release must stay healthy for this long. */
 const SETTLE_MILLIS = 5_000;
@@ -35,7 +36,7 @@ const TIMED_OUT = 124;
 export async function runStep(step: Step, print: (line: string) => void): Promise<void> {
   const { challenge, from, isUndo, service, to } = step;
   try {
-    print(`starting ${unitOf(step)} with the release ${to.release}`);
+    print(`starting ${unitOf(step)} with the release ${formatBuild(to)}`);
     await tryRelease(step);
     if (!isUndo) await changeState(service, { previous: { ...from, of: to.release } });
     await keep(step, to, print);
@@ -44,7 +45,7 @@ export async function runStep(step: Step, print: (line: string) => void): Promis
     if (!isUndo) await watchForCrashes(step);
   } catch (error) {
     const message = `${messageOf(error)}${await lastLines(step)}`;
-    print(`returning to the release ${from.release}: ${message}`);
+    print(`returning to the release ${formatBuild(from)}: ${message}`);
     // The service must also return if the disk is full.
     const report = (error: unknown) => print(messageOf(error));
     await keep(step, from, print).catch(report);
@@ -66,6 +67,7 @@ function unitOf({ service }: Step): string {
 /** Errors: rejects unless the service is healthy. */
 async function tryRelease(step: Step): Promise<void> {
   const { isUndo, timeoutSeconds, to } = step;
+  const name = formatBuild(to);
   const lines = to.unit.split("\n").filter((line) => /^(Environment|ExecStart)=/.test(line));
   await Deno.mkdir(dirname(trialPath(step)), { recursive: true });
   await Deno.writeTextFile(trialPath(step), ["[Service]", "ExecStart=", ...lines, ""].join("\n"));
@@ -74,15 +76,15 @@ async function tryRelease(step: Step): Promise<void> {
   const restart = ["systemctl", "restart", unitOf(step)];
   const { code } = await runProgram(["timeout", `${timeoutSeconds}`, ...restart]);
   const late = `was not ready after ${timeoutSeconds} s (--timeout)`;
-  if (code !== 0) throw new Error(`${to.release} ${code === TIMED_OUT ? late : "can't start"}`);
+  if (code !== 0) throw new Error(`${name} ${code === TIMED_OUT ? late : "can't start"}`);
   const pid = await unitProperty(unitOf(step), "MainPID");
   for (let since: number | null = null;; await sleep(systemClock, POLL_MILLIS)) {
     const problem = await healthProblem(step).catch(messageOf);
     if (pid === "0" || await unitProperty(unitOf(step), "MainPID") !== pid) {
-      throw new Error(`${to.release} exited after its start`);
+      throw new Error(`${name} exited after its start`);
     }
     const now = performance.now();
-    if (problem !== null && now > deadline) throw new Error(`${to.release} ${late}: ${problem}`);
+    if (problem !== null && now > deadline) throw new Error(`${name} ${late}: ${problem}`);
     since = problem === null ? since ?? now : null;
     if (since !== null && (isUndo || now - since >= SETTLE_MILLIS)) return;
   }
@@ -127,7 +129,7 @@ async function watchForCrashes(step: Step): Promise<void> {
     // A restart on request resets the number.
     earlier = Math.min(earlier, restarts);
     const crashes = restarts - earlier;
-    if (crashes >= MAX_CRASHES) throw new Error(`${step.to.release} exited ${crashes} times`);
+    if (crashes >= MAX_CRASHES) throw new Error(`${formatBuild(step.to)} exited ${crashes} times`);
   }
 }
 

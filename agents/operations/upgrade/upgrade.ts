@@ -20,9 +20,11 @@ import {
   planConfirmation,
   planUndo,
   planUpgrade,
+  previousOf,
   type Reporting,
   titleOf,
 } from "./plan_upgrade.ts";
+import { type Build, formatBuild, isEarlier } from "./release.ts";
 
 /** The Lease of a command that was killed expires after 15 s. */
 const LOCK_MILLIS = 25_000;
@@ -78,13 +80,18 @@ class Upgrade {
 
   async upgrade(archives: readonly Archive[]): Promise<void> {
     const { print, request } = this;
-    const { release } = archives[0];
+    const [build] = archives;
+    const release = formatBuild(build);
     for (const { isListed, path, sha256 } of archives) {
       const check = isListed ? "as in SHA256SUMS" : "not compared: no SHA256SUMS lists it";
       print(`${path}: release ${release}, SHA-256 ${sha256} (${check})`);
     }
-    const due = planUpgrade(await this.#begin(), release, archives.map((one) => one.platform));
+    const platforms = archives.map(({ platform }) => platform);
+    const due = planUpgrade(await this.#begin(), build.release, platforms);
     if (due.length === 0) return print(`the cluster already runs ${release}${this.#exceptions}`);
+    if (due.some(({ report }) => isEarlier(build, report))) {
+      print(`warning: ${release} is a downgrade; it can need steps of agents/docs/clusters/upgrades.md`);
+    }
     await this.#prepare(due, archives).catch((error) => {
       throw new StartupError(messageOf(error), "no service was restarted");
     });
@@ -93,7 +100,7 @@ class Upgrade {
       const upgraded = new Map<string, Report>();
       await this.#check(upgraded);
       for (const service of due) {
-        upgraded.set(titleOf(service), await this.#switch(service, release));
+        upgraded.set(titleOf(service), await this.#switch(service, build));
         await this.#check(upgraded);
       }
     } catch (error) {
@@ -112,7 +119,7 @@ class Upgrade {
     for (const service of due) {
       // A server that returns by itself must be back before the next one stops.
       await this.#waitForServers();
-      await this.#switch(service, service.report.previous!).catch((error) => {
+      await this.#switch(service, previousOf(service.report)!).catch((error) => {
         this.print(`failed: ${messageOf(error)}`);
         failed.push(titleOf(service));
       });
@@ -132,7 +139,7 @@ class Upgrade {
     }
     const { print, request: { dataDir, timeout } } = this;
     if (due.length > 0) {
-      print(`confirmed ${due[0].report.release}${this.#exceptions}`);
+      print(`confirmed ${formatBuild(due[0].report)}${this.#exceptions}`);
       print("on the upgraded machines, the earlier releases in /opt can be deleted");
     }
     // Only now: no server can return to a release that reads less.
@@ -181,9 +188,10 @@ class Upgrade {
     });
   }
 
-  async #switch(service: Reporting, release: string): Promise<Report> {
+  async #switch(service: Reporting, build: Build): Promise<Report> {
     await this.#hold();
-    this.print(`${titleOf(service)}: restarting with ${release}`);
+    this.print(`${titleOf(service)}: restarting with ${formatBuild(build)}`);
+    const { release } = build;
     const action = { kind: "switch", release, timeoutSeconds: this.request.timeout } as const;
     const report = await this.cluster.order(service, action, this.stepMillis);
     this.print(`${titleOf(service)}: healthy`);

@@ -8,12 +8,11 @@ import { hasMagic } from "../../../agents/api/schema/protobuf.ts";
 import { readRegistry } from "../../../agents/apiserver/cache/read_registry.ts";
 import { decodeKey } from "../../../agents/apiserver/registry.ts";
 import { identifyCluster } from "../../../agents/operations/snapshots/identify_cluster.ts";
-import { unpackCommit } from "../../system/releases.ts";
 import { BALSA, balsa, type StartWay } from "../../system/cluster.ts";
 import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
 import { assertHolds, Writer } from "../../system/servers/writer.ts";
 import { connect, withDirectory } from "../../system/store/member_process.ts";
-import { COMMITS } from "../../system/releases.ts";
+import { COMMITS, unpackCommit } from "../../system/releases.ts";
 import { systemTest } from "../../system/tools.ts";
 import { TIMEOUT, untilPasses } from "../../until.ts";
 

@@ -1,18 +1,23 @@
-/** The release archive of this checkout, and other releases that are made from it. */
+/** The release archives of this checkout and of 0.4.0, and other releases that are made from them. */
 import { basename, join } from "node:path";
+import { ARCHITECTURE } from "../../../agents/machine/platform.ts";
 import { run } from "../../../agents/package/files.ts";
 import { describeRelease } from "../../../agents/package/manifest.ts";
 import {
   directoryName,
+  formatBuild,
   type Manifest,
   releaseName,
 } from "../../../agents/operations/upgrade/release.ts";
+import { projectRoot } from "../../source_tree.ts";
+import { COMMITS } from "../../system/releases.ts";
 import { releaseArchive } from "../release_archive.ts";
 
 const MAIN = "dist/command/agents.main.js";
 
 export interface TestArchive {
   readonly path: string;
+  /** As `balsa upgrade` prints it. */
   readonly release: string;
 }
 
@@ -24,7 +29,7 @@ export class Archives {
     await Deno.mkdir(directory);
     await run(["tar", "-xf", path], directory);
     const tree = join(directory, basename(path, ".tar.gz"));
-    return new Archives({ path, release: releaseName(readManifest(tree)) }, tree);
+    return new Archives({ path, release: titleOf(readManifest(tree)) }, tree);
   }
 
   /**
@@ -46,8 +51,27 @@ export class Archives {
     const path = join(tree, "..", `${directoryName(manifest)}.tar.gz`);
     await run(["tar", "-I", "gzip -1", "-cf", path, basename(tree)], join(tree, ".."));
     await Deno.writeTextFile(join(tree, MAIN), main);
-    return { path, release: releaseName(manifest) };
+    return { path, release: titleOf(manifest) };
   }
+}
+
+/** Builds the archive of 0.4.0 with that release's own code. @returns its path */
+export async function buildEarlierArchive(directory: string): Promise<string> {
+  const clone = join(directory, "earlier");
+  await run(["git", "clone", "--quiet", "--shared", "--no-checkout", ".", clone], projectRoot());
+  await run(["git", "checkout", "--quiet", COMMITS["0.4.0"]], clone);
+  const build = `const { buildArchives } = await import("./agents/package/archive.ts");
+    console.log(...await buildArchives("..", ["${ARCHITECTURE}"]));`;
+  return (await run([Deno.execPath(), "eval", build], clone)).trim();
+}
+
+function titleOf(manifest: Manifest): string {
+  return formatBuild({ release: releaseName(manifest), version: manifest.version });
+}
+
+/** @returns the part of a release's name that is also in the name of its directory */
+export function commitOf(release: string): string {
+  return /\+(\w+)\./.exec(release)![1];
 }
 
 function readManifest(tree: string): Manifest {

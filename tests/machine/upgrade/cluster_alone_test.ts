@@ -3,12 +3,10 @@
  * systemd. A client writes all the time, and pods send requests to a Service and resolve its name.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
-import { unpackCommit } from "../../system/releases.ts";
-import { projectRoot } from "../../source_tree.ts";
+import { basename, join } from "node:path";
 import type { BalancedWrite } from "../../system/servers/balanced_writer.ts";
 import { systemTest } from "../../system/tools.ts";
-import { Archives } from "./archives.ts";
+import { Archives, buildEarlierArchive, commitOf } from "./archives.ts";
 import { InstalledCluster, NEEDS } from "./installed_cluster.ts";
 import { OFFLINE_DENO } from "../../system/offline_deno.ts";
 
@@ -18,12 +16,6 @@ const NODES = ["n1", "n2"];
 const HANGING_AGENT = `if (Deno.args[0] === "agent" && Deno.readTextFileSync("/run/hangs") !== "") {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
 }`;
-
-/** The guide's commands for one service. */
-function guideSteps(): string {
-  const guide = Deno.readTextFileSync(join(projectRoot(), "agents/docs/clusters/upgrades.md"));
-  return /```sh\n([^`]*balsa uninstall[^`]*)```/.exec(guide)![1];
-}
 
 /** @returns stops the writer, and returns its writes */
 function startWriter(cluster: InstalledCluster): () => Promise<readonly BalancedWrite[]> {
@@ -54,7 +46,7 @@ async function follow(
 }
 
 systemTest(
-  "a cluster of 2f0afb1a is upgraded and returns, without a failed request or lookup",
+  "a cluster of 0.4.0 is upgraded, and then again and back, without a failed request or lookup",
   NEEDS,
   (t) =>
     InstalledCluster.with([...SERVERS, ...NODES], async (cluster) => {
@@ -69,23 +61,30 @@ systemTest(
         own: archives.own,
         next: await archives.variant("aaaaaaaa", HANGING_AGENT),
       }));
-      const earlier = (await unpackCommit("2f0afb1a", directory)).command.join(" ");
-      for (const name of SERVERS) await cluster.install(name, "server", earlier);
-      await Promise.all(NODES.map((name) => cluster.install(name, "agent", earlier)));
+      const earlier = await buildEarlierArchive(directory);
+      for (const name of [...SERVERS, ...NODES]) {
+        await cluster.on(name).ok(`tar -C /opt -xf ${earlier}
+          ln -sf /opt/${basename(earlier, ".tar.gz")}/bin/balsa /usr/local/bin/balsa`);
+      }
+      for (const name of SERVERS) await cluster.install(name, "server", "balsa");
+      await Promise.all(NODES.map((name) => cluster.install(name, "agent", "balsa")));
       await cluster.startTraffic(NODES.length);
       const { next, own } = await built;
       const stopWriter = startWriter(cluster);
       let writes;
       try {
-        await step("the guide's commands install an archive on machines of 2f0afb1a", () =>
-          // Its agents have no DNS standby.
+        await step("balsa upgrade of 0.4.0 installs this release, which confirms it", () =>
           cluster.withoutFailures(async () => {
-            for (const name of [...SERVERS, ...NODES]) {
-              const role = SERVERS.includes(name) ? "server" : "agent";
-              await cluster.on(name).ok(`archive=${own.path} role=${role}\n${guideSteps()}`);
-            }
-            await cluster.assertRuns(own.release, "ok");
-          }, ["request"]));
+            assert.equal(await follow(upgrade(own.path, "s1"), () => {}), 0);
+            await cluster.assertRuns(own.release, "not confirmed");
+            assert.match(
+              await cluster.first.ok(cluster.command("")),
+              / 0\.4\.0\+\S+ +not confirmed/,
+            );
+            assert.equal(await follow(upgrade("--confirm", "s1"), () => {}), 0);
+            const show = `balsa storage-version --data-dir ${cluster.dataDir("s2")}`;
+            assert.match(await cluster.on("s2").ok(show), /version 2\b/);
+          }));
         let millis = NaN;
         await cluster.on("n1").ok("echo yes > /run/hangs");
         await step("a release whose agent hangs is undone on all machines", () =>
@@ -108,7 +107,7 @@ systemTest(
               /^failed: node n1: .* not ready after 30 s/m,
             );
             // A machine that restarts during the step loses /run, and starts this.
-            assert.match(await unit, RegExp(`ExecStart=\\S+${own.release.split(".")[0]}`));
+            assert.match(await unit, RegExp(`ExecStart=\\S+${commitOf(own.release)}`));
             await cluster.assertRuns(own.release, "ok");
           }));
         for (const name of NODES) {
@@ -131,9 +130,17 @@ systemTest(
                     child.kill("SIGKILL"), 1_000);
                 }
               });
-              assert.equal(await follow(upgrade(next.path, "s3"), (line) => lines.push(line)), 0);
+              assert.equal(
+                await follow(upgrade(next.path, "s3"), (line) =>
+                  lines.push(line)),
+                0,
+              );
               assert.deepEqual(
-                [...new Set(lines.flatMap((line) => /(\w+): restarting/.exec(line)?.[1] ?? []))],
+                [
+                  ...new Set(lines.flatMap((line) =>
+                    /(\w+): restarting/.exec(line)?.[1] ?? []
+                  )),
+                ],
                 [...SERVERS, ...NODES],
               );
               await cluster.first.ok(`ls ${cluster.dataDir("s1")}/snapshots/upgrade-*.balsa`);

@@ -11,6 +11,7 @@ import {
 } from "../../system/containerd.ts";
 import { Machines } from "../../system/servers/machines.ts";
 import { requireTool } from "../../system/tools.ts";
+import { commitOf } from "./archives.ts";
 import { SystemdMachine } from "./systemd_machine.ts";
 
 export const NEEDS = [
@@ -114,7 +115,7 @@ export class InstalledCluster {
       echo '${JSON.stringify(settings)}' > /etc/balsa/${role}.yaml
       ${balsa} install ${role}
       systemctl enable --now balsa-${role}`);
-    // A unit of 2f0afb1a is active before the server is ready.
+    // A unit of 0.3.0 is active before the server is ready.
     await untilPasses(() => assert.match(this.on(name).log(), /^ready in/m), 200, 180_000);
   }
 
@@ -183,7 +184,7 @@ export class InstalledCluster {
       const paths = await this.on(name).ok(`
         readlink /proc/$(systemctl show --value -p MainPID ${unit})/exe /usr/local/bin/balsa
         grep ^ExecStart= /etc/systemd/system/${unit}.service; ls /run/systemd/system`);
-      const commit = release.split(".")[0];
+      const commit = commitOf(release);
       assert.deepEqual(
         paths.split("\n").map((one) => one.includes(commit)),
         [true, true, true],

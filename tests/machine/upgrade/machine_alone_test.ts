@@ -1,13 +1,23 @@
 /** Tests of `balsa upgrade`, and of DNS without the agent, on a machine that is the whole cluster. */
 import assert from "node:assert/strict";
-import { basename, join } from "node:path";
+import { join } from "node:path";
+import { projectRoot } from "../../source_tree.ts";
 import { until, untilPasses } from "../../until.ts";
+import { COMMITS, unpackCommit } from "../../system/releases.ts";
 import { systemTest } from "../../system/tools.ts";
 import { Archives } from "./archives.ts";
 import { InstalledCluster, NEEDS } from "./installed_cluster.ts";
 
+const ROLES = ["server", "agent"] as const;
+
+/** The guide's commands for one service. */
+function guideSteps(): string {
+  const guide = Deno.readTextFileSync(join(projectRoot(), "agents/docs/clusters/upgrades.md"));
+  return /```sh\n([^`]*balsa uninstall[^`]*)```/.exec(guide)![1];
+}
+
 systemTest(
-  "one machine is upgraded, and keeps its DNS without the agent",
+  "one machine of 0.3.0 is upgraded, and keeps its DNS without the agent",
   NEEDS,
   (t) =>
     InstalledCluster.with(["one"], async (cluster) => {
@@ -25,11 +35,18 @@ systemTest(
       const faulty =
         "if (Deno.readTextFileSync('/run/failing').trim() === Deno.args[0]) Deno.exit(3);";
       const next = await archives.variant("aaaaaaaa", faulty);
-      await machine.ok(`tar -C /opt -xf ${own.path}
-        ln -sf /opt/${basename(own.path, ".tar.gz")}/bin/balsa /usr/local/bin/balsa`);
-      for (const role of ["server", "agent"] as const) await cluster.install("one", role, "balsa");
+      const earlier = await unpackCommit(COMMITS["0.3.0"], cluster.machines.directory);
+      for (const role of ROLES) await cluster.install("one", role, earlier.command.join(" "));
       await cluster.startTraffic(1);
 
+      await step("the guide's commands install an archive", () =>
+        // An agent of 0.3.0 has no DNS standby.
+        cluster.withoutFailures(async () => {
+          for (const role of ROLES) {
+            await machine.ok(`archive=${own.path} role=${role}\n${guideSteps()}`);
+          }
+          await untilPasses(() => cluster.assertRuns(own.release, "ok"), 500);
+        }, ["request"]));
       await step("pods resolve names while the agent is stopped, and while it can't start", () =>
         cluster.withoutFailures(async () => {
           await machine.ok(`systemctl stop balsa-agent
@@ -76,7 +93,10 @@ systemTest(
           "echo agent > /run/failing; systemctl kill --signal=KILL --kill-who=main balsa-agent",
         );
         await untilPasses(async () => {
-          assert.match(await machine.ok(cluster.command("")), RegExp(`node one +${own.release}`));
+          assert.match(
+            await machine.ok(cluster.command("")),
+            RegExp(`node one +${RegExp.escape(own.release)}`),
+          );
         }, 1_000);
         await fails("--confirm", /node one: it runs /);
       });
