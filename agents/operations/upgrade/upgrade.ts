@@ -90,7 +90,7 @@ class Upgrade {
     const due = planUpgrade(await this.#begin(), build.release, platforms);
     if (due.length === 0) return print(`the cluster already runs ${release}${this.#exceptions}`);
     if (due.some(({ report }) => isEarlier(build, report))) {
-      print(`warning: ${release} is a downgrade; it can need steps of agents/docs/clusters/upgrades.md`);
+      print(`warning: ${release} is a downgrade; see agents/docs/clusters/upgrades.md`);
     }
     await this.#prepare(due, archives).catch((error) => {
       throw new StartupError(messageOf(error), "no service was restarted");
