@@ -60,9 +60,10 @@ export async function buildEarlierArchive(directory: string): Promise<string> {
   const clone = join(directory, "earlier");
   await run(["git", "clone", "--quiet", "--shared", "--no-checkout", ".", clone], projectRoot());
   await run(["git", "checkout", "--quiet", COMMITS["0.4.0"]], clone);
-  const build = `const { buildArchives } = await import("./agents/package/archive.ts");
+  const build = `const { buildArchives } = await import(Deno.args[0]);
     console.log(...await buildArchives("..", ["${ARCHITECTURE}"]));`;
-  return (await run([Deno.execPath(), "eval", build], clone)).trim();
+  const module = join(clone, "agents/package/archive.ts");
+  return (await run([Deno.execPath(), "eval", build, module], clone)).trim();
 }
 
 function titleOf(manifest: Manifest): string {
