@@ -42,9 +42,8 @@ systemTest(
       await step("the guide's commands install an archive", () =>
         // An agent of 0.3.0 has no DNS standby.
         cluster.withoutFailures(async () => {
-          for (const role of ROLES) {
-            await machine.ok(`archive=${own.path} role=${role}\n${guideSteps()}`);
-          }
+          await machine.ok(`archive=${own.path} role=server\n${guideSteps()}`);
+          await machine.ok(["role=agent", ...guideSteps().split("\n").slice(2)].join("\n"));
           await untilPasses(() => cluster.assertRuns(own.release, "ok"), 500);
         }, ["request"]));
       await step("pods resolve names while the agent is stopped, and while it can't start", () =>
