@@ -46,13 +46,7 @@ export async function readKeys(directory: string, pod: StaticPod): Promise<Clust
         "kubeadm certs renew apiserver",
     );
   }
-  const otherTokenKeys: string[] = [];
-  for (const path of pod.flags.get("service-account-key-file")?.map(pod.hostPathOf) ?? []) {
-    const keys = await readAs(pathInCopy(directory, path), "public key", (text) => {
-      return keyBlocks(text).map(publicKeyOf);
-    });
-    if (keys.some((key) => key !== publicKeyOf(tokenKey))) otherTokenKeys.push(path);
-  }
+  const otherTokenKeys = await findOtherTokenKeys(directory, pod, tokenPath, publicKeyOf(tokenKey));
   const files = new Map([
     ["ca.crt", ca.certificate],
     ["ca.key", ca.key],
@@ -61,6 +55,28 @@ export async function readKeys(directory: string, pod: StaticPod): Promise<Clust
     ["sa.key", tokenKey],
   ]);
   return { files, serverNames: serving.names, otherTokenKeys };
+}
+
+/** Errors: rejects unless a file has `publicKey`: the cluster can't have run with its signing key. */
+async function findOtherTokenKeys(
+  directory: string,
+  pod: StaticPod,
+  signingPath: string,
+  publicKey: string,
+): Promise<readonly string[]> {
+  const paths = pod.flags.get("service-account-key-file")?.map(pod.hostPathOf) ?? [];
+  const copies = paths.map((path) => pathInCopy(directory, path));
+  const keys = await Promise.all(
+    copies.map((path) => readAs(path, "public key", (text) => keyBlocks(text).map(publicKeyOf))),
+  );
+  if (paths.length > 0 && !keys.flat().includes(publicKey)) {
+    throw new StartupError(
+      `${signingPath} is not the private key of ${copies.join(" or ")}, which verifies the ` +
+        "cluster's service account tokens",
+      "copy these files from the same control plane node",
+    );
+  }
+  return paths.filter((_, index) => keys[index].some((key) => key !== publicKey));
 }
 
 async function readAuthority(path: string): Promise<Record<"certificate" | "key", string>> {

@@ -221,9 +221,23 @@ Deno.test("KMS, a wrong key, an unreadable object and another etcd are rejected"
   await source.assertRejected(/needs a file of etcdctl snapshot save/);
 });
 
+Deno.test("a manifest under another name is rejected, until it is renamed", async () => {
+  await using source = await Source.create();
+  const at = (name: string) => join(source.directory, "manifests", name);
+  source.write("manifests/notes.json", "{");
+  await Deno.copyFile(at("kube-apiserver.yaml"), at("kube-apiserver.json"));
+  await source.assertRejected(/kube-apiserver\.json defines kube-apiserver.*reads both files/);
+  await Deno.remove(at("kube-apiserver.yaml"));
+  await source.assertRejected(/kube-apiserver\.json defines .* kube-apiserver\.yaml; rename it/);
+  await Deno.rename(at("kube-apiserver.json"), at("kube-apiserver.yaml"));
+  await source.examine();
+});
+
 Deno.test("keys that don't fit together, and missing files, are rejected", async () => {
   await using source = await Source.create();
   const other = await source.makeKeys("other");
+  source.write("pki/sa.key", other.serviceAccountKey);
+  await source.assertRejected(/sa\.key is not the private key of \S+sa\.pub, .*; copy these files/);
   source.write("pki/apiserver.crt", other.server.certificate);
   await source.assertRejected(/apiserver\.crt is not signed by \S+ca\.crt/);
   source.write("pki/ca.key", other.ca.key);

@@ -2,7 +2,7 @@
  * Reads the flags of a kubeadm control plane from its static pods. The ConfigMap `kubeadm-config`
  * lacks the edits of these files, by which most clusters enable encryption or audit.
  */
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import type { Container, PodSpec } from "../../../api/schema/generated/core_v1.ts";
 import { parseConfigText } from "../../../api/text/config_text.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
@@ -29,6 +29,7 @@ export interface ControlPlane {
 export async function readControlPlane(directory: string): Promise<ControlPlane> {
   const read = async (name: string) => {
     const path = join(directory, "manifests", `${name}.yaml`);
+    await rejectOtherFiles(path, name);
     const text = await readTextFile(path).catch(({ message }: Error) => {
       throw new StartupError(
         `--kubeadm-dir: ${message}`,
@@ -44,6 +45,28 @@ export async function readControlPlane(directory: string): Promise<ControlPlane>
     controllerManager: await read("kube-controller-manager"),
     scheduler: await read("kube-scheduler"),
   };
+}
+
+/**
+ * A kubelet runs all files of the directory, so the guide's commands, which name kubeadm's files,
+ * would leave the pod of another file running.
+ */
+async function rejectOtherFiles(usual: string, name: string): Promise<void> {
+  const entries = await Array.fromAsync(Deno.readDir(dirname(usual))).catch(() => []);
+  const files = entries.map((entry) => entry.name).filter((file) => !file.startsWith(".")).sort();
+  for (const file of files.filter((one) => one !== basename(usual))) {
+    const path = join(dirname(usual), file);
+    const pod = await readTextFile(path).then((text) => parseStaticPod(name, text))
+      .catch(() => null);
+    if (pod === null) continue;
+    const where = "in the copy and on the control plane nodes";
+    throw new StartupError(
+      `${path} defines ${name}, which must be only in ${basename(usual)}`,
+      files.includes(basename(usual))
+        ? `the kubelet reads both files: keep the one in use under that name, ${where}`
+        : `rename it, ${where}; its content can stay JSON`,
+    );
+  }
 }
 
 /** @returns the place of a node's file: in the copy, if that contains its directory */
