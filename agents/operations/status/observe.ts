@@ -115,7 +115,8 @@ export function observeStatus(
           ...times,
           limits: await observeLimits(dataDir, urls),
           storage: await storage(),
-          checks: [...planCheck(await readFacts(dataDir, null)), ...await paths()],
+          checks: planCheck(await readFacts(dataDir, null)),
+          paths: await paths(),
           lastSnapshotMillis: await lastSnapshot(),
           sinceMillis: mtime?.getTime() ?? 0,
           nowMillis: Date.now(),
@@ -127,7 +128,7 @@ export function observeStatus(
   });
 }
 
-/** The broken paths of the pods on this machine, if its node belongs to this cluster. */
+/** The paths of the pods on this machine, if its node belongs to this cluster. */
 async function observePaths(dataDir: string): Promise<readonly CheckResult[]> {
   const record = await findNodeRecord(dataDir);
   if (record === null) return [];
@@ -137,7 +138,7 @@ async function observePaths(dataDir: string): Promise<readonly CheckResult[]> {
     ),
   );
   const isMember = pemBlocks(ofNode ?? "", "certificate").some((one) => own?.includes(one));
-  return isMember ? (await checkPaths(record)).filter(({ state }) => state === "problem") : [];
+  return isMember ? await checkPaths(record) : [];
 }
 
 /** A store that does not respond is reported as a problem of its servers. */

@@ -54,6 +54,8 @@ export interface ClusterFacts {
   readonly storage?: VersionRecord;
   /** Results of `balsa check` on this machine. */
   readonly checks: readonly CheckResult[];
+  /** The network paths of this machine's pods; absent or empty = it has no readable node. */
+  readonly paths?: readonly CheckResult[];
   /** Null = no snapshot was found. */
   readonly lastSnapshotMillis: number | null;
   readonly nowMillis: number;
@@ -65,6 +67,8 @@ export interface ClusterStatus {
   readonly nodes: { readonly total: number; readonly ready: number };
   /** Number of pods by kubectl's column STATUS: Running, Pending, CrashLoopBackOff, … */
   readonly pods: Readonly<Record<string, number>>;
+  /** The nodes from which the paths of pods were checked; null = no node runs containers. */
+  readonly podNetwork: string | null;
   readonly certificates: string;
   /** ISO 8601; null = none. */
   readonly lastSnapshot: string | null;
@@ -115,6 +119,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
     servers: { total: servers.length, answering: servers.filter((one) => one.answers).length },
     nodes: { total: nodes.length, ready: nodes.filter(isReady).length },
     pods: counts,
+    podNetwork: describePaths(facts),
     certificates: checks.find(({ subject }) => subject === "certificates")?.detail ?? "unknown",
     lastSnapshot: lastSnapshotMillis === null ? null : formatTime(lastSnapshotMillis),
     unconfirmedRelease: unconfirmed ? formatBuild(unconfirmed) : null,
@@ -137,6 +142,19 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
   };
 }
 
+/** Nodes don't report their paths, so those of other machines are unknown. */
+function describePaths({ nodes, paths = [] }: ClusterFacts): string | null {
+  const count = nodes.filter((node) => !isSimulated(node)).length;
+  if (count === 0) return null;
+  const advice = "run balsa check as root on each node";
+  if (paths.length === 0) return `not checked: ${advice}`;
+  const isTried = paths.some(({ state }) => state === "ok" || state === "problem");
+  if (!isTried) return `${paths[0].detail}; ${advice}`;
+  if (count === 1) return "checked from this machine";
+  const others = count === 2 ? "1 other node" : `${count - 1} other nodes`;
+  return `checked from this machine only; run balsa check on ${others}`;
+}
+
 function problemsOfWorkloads({ nodes, pods, workloads = [] }: ClusterFacts): readonly Problem[] {
   const counted = pods.map((pod) => ({ pod, count: 1 }));
   return workloadProblems({ pods: counted, workloads, nodes: nodes.map(traitsOf) })
@@ -146,9 +164,9 @@ function problemsOfWorkloads({ nodes, pods, workloads = [] }: ClusterFacts): rea
 /** Subjects of `balsa check` that matter only for containers. */
 const OF_CONTAINERS: readonly string[] = ["kernel", "cgroups"];
 
-function machineProblems({ checks, nodes }: ClusterFacts): readonly Problem[] {
+function machineProblems({ checks, nodes, paths = [] }: ClusterFacts): readonly Problem[] {
   const isHollow = nodes.length > 0 && nodes.every(isSimulated);
-  return checks
+  return [...checks, ...paths.filter(({ state }) => state === "problem")]
     .filter(({ state, subject }) =>
       (state === "warning" || state === "problem") && !(isHollow && OF_CONTAINERS.includes(subject))
     )
@@ -241,6 +259,7 @@ export function formatStatus(status: ClusterStatus): readonly string[] {
     ],
     ["nodes", nodes.total === 0 ? "none" : `${nodes.ready} of ${nodes.total} ready`],
     ["pods", states.join(", ") || "none"],
+    ...status.podNetwork === null ? [] : [["pod network", status.podNetwork]],
     ["certificates", certificates],
     ["snapshot", lastSnapshot === null ? "none" : `last at ${lastSnapshot}`],
     ["storage", describeStorage(status)],

@@ -32,6 +32,7 @@ const GOOD: ClusterFacts = {
   clocksAhead: [{ url: "https://10.0.0.1:6443", aheadMillis: 0 }],
   pods: [pod("web", { phase: "Running" }), pod("new", waiting("ContainerCreating"))],
   checks: [{ state: "ok", subject: "certificates", detail: "the first expires in 300 days" }],
+  paths: [{ state: "ok", subject: "pod DNS", detail: "pods reach the DNS server" }],
   lastSnapshotMillis: NOW - 3_600_000,
   storage: { version: 2 },
   sinceMillis: NOW - 40 * 86_400_000,
@@ -49,6 +50,7 @@ Deno.test("a healthy cluster fits on a screen", () => {
     "servers       1 of 1 respond",
     "nodes         1 of 1 ready",
     "pods          1 Running, 1 Pending",
+    "pod network   checked from this machine",
     "certificates  the first expires in 300 days",
     "snapshot      last at 2026-06-09T23:00:00Z",
     "storage       version 2",
@@ -209,11 +211,27 @@ Deno.test("simulated nodes need no cgroups, and get advice of their own", () => 
   assert.equal(mixed.problems[1].what, "this machine's cgroups");
 });
 
+Deno.test("the nodes whose paths were not checked are counted, and are not a problem", () => {
+  const lineOf = (facts: Partial<ClusterFacts>) => {
+    const lines = formatStatus(planStatus({ ...GOOD, ...facts }));
+    assert.equal(lines.at(-1), "all is well");
+    return lines.find((line) => line.startsWith("pod network"))?.slice(14);
+  };
+  assert.equal(
+    lineOf({ nodes: ["one", "two", "three"].map((name) => node(name)) }),
+    "checked from this machine only; run balsa check on 2 other nodes",
+  );
+  assert.equal(lineOf({ paths: [] }), "not checked: run balsa check as root on each node");
+  const failed = { state: "warning", subject: "pod network", detail: "not checked: why" } as const;
+  assert.match(lineOf({ paths: [failed] })!, /^not checked: why; run balsa check/);
+  assert.equal(lineOf({ nodes: [] }), undefined);
+});
+
 Deno.test("a skipped check is not a problem, but a broken path and a closed Ingress port are", () => {
   const problems = (facts: Partial<ClusterFacts>) =>
     planStatus({ ...GOOD, ...facts }).problems.map(({ what }) => what);
   assert.deepEqual(problems({ checks: [{ state: "skipped", subject: "clock", detail: "" }] }), []);
-  assert.deepEqual(problems({ checks: [{ state: "problem", subject: "pod DNS", detail: "" }] }), [
+  assert.deepEqual(problems({ paths: [{ state: "problem", subject: "pod DNS", detail: "" }] }), [
     "this machine's pod DNS",
   ]);
   const metadata = {
