@@ -3,7 +3,7 @@
  * `up`, and an existing class is not changed.
  */
 import { parseBlock } from "../../api/ip.ts";
-import { ingressClasses, nodes } from "../../api/resources.ts";
+import { events, ingressClasses, nodes } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { IngressClass } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
@@ -11,10 +11,11 @@ import type { IngressSettings } from "../../flags/ingress_flags.ts";
 import { CLASS_NAME, CONTROLLER, DEFAULT_CLASS } from "../../addons/ingress/plan/plan_table.ts";
 import { type IngressOptions, runIngress, type RunningIngress } from "../../addons/ingress/run.ts";
 import { within } from "../../machine/clock.ts";
+import { EventRecorder } from "../../runtime/events.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
 import type { NodeContext } from "../processes/component.ts";
 import { servingPair } from "../files/serving_pair.ts";
-import { INGRESS_PROBLEM } from "./plan_ingress.ts";
+import { INGRESS_PROBLEM, PORT_ADVICE } from "./plan_ingress.ts";
 import { isTaken } from "../listen_address.ts";
 
 const RETRY_MILLIS = 5_000;
@@ -34,18 +35,20 @@ interface IngressContext extends NodeContext {
 }
 
 /**
- * Problems are printed, and are an annotation of the Node: pods run without ingresses, too. The proxy
- * restarts when a port that was in use is free.
+ * Problems are printed, and are an annotation and Events of the Node: pods run without ingresses,
+ * too. The proxy restarts when a port that was in use is free.
  */
 export async function startIngress(
   settings: IngressSettings,
   context: IngressContext,
 ): Promise<Pick<RunningIngress, "report" | "stop">> {
-  const { addMetrics, client, clock, log, print } = context;
+  const { addMetrics, client, clock, log, nodeName: host, print } = context;
   await provideIngressClass(client, print);
   let ingress = await openIngress(settings, context);
   addMetrics(() => ingress.metrics());
   let described: RunningIngress | null = null;
+  const component = "ingress-controller";
+  const recorder = new EventRecorder({ client, clock, resource: events, component, host });
   const loop = new SyncLoop({
     clock,
     async sync() {
@@ -56,7 +59,7 @@ export async function startIngress(
         await ingress.stop();
         ingress = await openIngress(settings, context);
       }
-      if (described !== ingress) await describeNode(ingress, context);
+      if (described !== ingress) await describeNode(ingress, context, recorder);
       described = ingress;
     },
     warn: (reason) => log("warn", "ingress: failed to update the proxy or its Node", { reason }),
@@ -68,6 +71,7 @@ export async function startIngress(
     report: () => ingress.report(),
     async stop() {
       await within(clock, loop.stop(), LONGEST_STOP_MILLIS);
+      recorder.stop();
       await ingress.stop();
     },
   };
@@ -94,13 +98,19 @@ async function openIngress(
 async function describeNode(
   { httpPort, httpsPort, problems }: RunningIngress,
   { client, labels = [], nodeName: name }: IngressContext,
+  recorder: EventRecorder,
 ): Promise<void> {
   const value = httpPort !== null || httpsPort !== null ? "true" : null;
   const metadata = {
     labels: Object.fromEntries(labels.map((label) => [label, value])),
     annotations: { [INGRESS_PROBLEM]: problems.map(({ message }) => message).join(", ") || null },
   };
-  await client.patch(nodes, { name }, { type: "application/merge-patch+json", body: { metadata } });
+  const patch = { type: "application/merge-patch+json", body: { metadata } } as const;
+  const about = { ...await client.patch(nodes, { name }, patch), apiVersion: "v1", kind: "Node" };
+  for (const problem of problems) {
+    const message = `Ingresses are not served because ${problem.message}: ${PORT_ADVICE}`;
+    recorder.record({ about, type: "Warning", reason: "IngressPortUnavailable", message });
+  }
 }
 
 export async function proxyOptions(

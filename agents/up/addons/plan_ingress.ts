@@ -5,13 +5,16 @@ import type { KubeObject } from "../../api/meta.ts";
 /** Of a Node: why its ingress proxy does not serve a port. */
 export const INGRESS_PROBLEM = "balsa.dev/ingress-problem";
 
+export const PORT_ADVICE =
+  "stop the program that ss -ltnp shows there, and the node opens the port; or set " +
+  "--ingress-http-port and --ingress-https-port";
+
 export function ingressProblems(nodes: readonly KubeObject[]): readonly Problem[] {
   return nodes.flatMap(({ metadata: { annotations, name } }) => {
     const problem = annotations?.[INGRESS_PROBLEM];
     return problem === undefined ? [] : [{
       what: `node ${name} does not serve all ports of Ingresses: ${problem}`,
-      advice: "stop the program that ss -ltnp shows there, and the node opens the port; or set " +
-        "--ingress-http-port and --ingress-https-port",
+      advice: PORT_ADVICE,
     }];
   });
 }

@@ -150,6 +150,8 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   },
   async "a port of Ingresses that is in use is reported, and served once it is free"(site) {
     await site.shows("status --once", /^(?![^]*'s clock)[^]*! node one does not serve .*port 80/);
+    const event = /Warning +IngressPortUnavailable .*port 80 is in use: stop the program/;
+    await untilPasses(async () => assert.match(await site.kubectl("describe node one"), event));
     await site.one.ok(`systemctl stop other
       cat > /var/lib/balsa/manifests/app.yaml <<'END'\n${APPLICATION}\nEND`);
     await site.serves(80, "pod");
@@ -187,6 +189,7 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   async "status shows the paths that a table of nftables breaks, and its remedy works"(site) {
     await site.one.ok(`nft '${OWN_RULES}'`);
     const output = await site.shows("status --once", /pod DNS\n.* chain inet own in drops/);
+    assert.match(output, /^pod network +checked from this machine only; .* 1 other node/m);
     await site.follow(output, /chain inet own/);
     await site.follow(await site.shows("check", TUNNEL_BLOCKED), /^problem|open ports/);
     await site.works();
