@@ -160,6 +160,7 @@ export const TOOLS = {
   "conntrack": system("node", "conntrack", "/usr/sbin/conntrack"),
   "wg": system("node", "wireguard-tools", "/usr/bin/wg"),
   "wireguard-go": system("node", "wireguard-go", "/usr/bin/wireguard-go"),
+  "zstd": system("node", "zstd", "/usr/bin/zstd"),
   "skopeo": system("node", "skopeo", "/usr/bin/skopeo"),
   "conmon": system("node", "conmon", "/usr/bin/conmon"),
   "crun": system("node", "crun", "/usr/bin/crun"),

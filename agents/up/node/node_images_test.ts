@@ -32,6 +32,7 @@ configs:
   ]);
   const rejected = {
     "mirrors: {a: {endpoint: [], rewrite: {x: y}}}": /mirrors\.a: .*rewrite/,
+    'mirrors: {"*": {endpoint: []}}': /mirrors\.\*: /,
     'mirrors: {"../a": {endpoint: []}}': /mirrors\.\.\.\/a: /,
     'mirrors: {a: {endpoint: ["https://u:secret@b"]}}': /^(?!.*secret).*without credentials/,
     "configs: {a: {tls: {ca_file: absent}}}": /absent/,

@@ -13,7 +13,7 @@ import { ADDRESS, inside, kubectlOn, withMachines } from "../../system/two_machi
 import { OFFLINE_DENO } from "../../system/offline_deno.ts";
 import { ARCHIVED, writeArchives } from "./images/archives.ts";
 
-const NEEDS = ["root", "kubectl-1.36", "nft", "conntrack", ...RUNTIME_NEEDS] as const;
+const NEEDS = ["root", "kubectl-1.36", "nft", "conntrack", "zstd", ...RUNTIME_NEEDS] as const;
 const [MIRROR, PRIVATE] = ["127.0.0.1:5000", "127.0.0.1:5001"];
 /** The output of a container, by its image. */
 const IMAGES = {
@@ -38,6 +38,7 @@ providers:
 echo '{"apiVersion": "${API_VERSION}", "kind": "CredentialProviderResponse",
   "cacheKeyType": "Image", "auth": {"${PRIVATE}": {"username": "user", "password": "word"}}}'`,
   "images/broken.tar": "not an archive",
+  "images/cut.tar.zst": "not compressed",
 };
 
 async function startRegistry(directory: string, image: TestImage) {
@@ -100,6 +101,7 @@ systemTest(
       ], inside("node"));
       running.push(agent);
       await agent.shows(/failed to import images.*broken\.tar.*not a complete tar file/);
+      await agent.shows(/failed to import images.*cut\.tar\.zst.*zstd: /);
 
       const kubectl = kubectlOn("node", at("server/kubeconfig"));
       const images = Object.entries(IMAGES);

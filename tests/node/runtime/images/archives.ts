@@ -11,6 +11,7 @@ export const ARCHIVED = {
   "ctr.tar": ["docker.io/library/first:1", "docker.io/library/second:1"],
   "podman.tar": ["registry.example/third:1"],
   "docker:24.tar": ["fourth:1", "registry.example/fifth:1"],
+  "k3s.tar.zst": ["registry.example/sixth:1"],
 } as const;
 
 interface Entry {
@@ -35,7 +36,7 @@ export async function writeArchives(directory: string, target: string): Promise<
     }
     Deno.writeTextFileSync(join(layout, "index.json"), JSON.stringify(index));
     if (file.startsWith("docker")) convertToDocker(layout, index.manifests);
-    await run("tar", ["-C", layout, "-cf", join(target, file), "."]);
+    await run("tar", ["-C", layout, "--auto-compress", "-cf", join(target, file), "."]);
   }
 }
 

@@ -68,7 +68,7 @@ systemTest(
 
 systemTest(
   "all images of archives are copied to CRI-O's storage, if its policy accepts them",
-  ["root", "skopeo", "busybox"],
+  ["root", "skopeo", "busybox", "zstd"],
   async () => {
     await using cleanup = new AsyncDisposableStack();
     const { directory, socket } = await startCrio(cleanup);
