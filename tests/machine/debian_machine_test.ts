@@ -6,17 +6,13 @@ import assert from "node:assert/strict";
 import * as checks from "./guest/checks.ts";
 import { prepareGuest } from "./guest/images.ts";
 import { API_PORT, checkServices, type GuestCluster, installCluster } from "./guest/install.ts";
-import { Guest } from "./guest/machine.ts";
+import type { Guest } from "./guest/machine.ts";
 import { checkTeardown, readState } from "./guest/removal.ts";
 import { checkBoot, checkUpgrade } from "./guest/restarts.ts";
 import { CONTAINERD, CRIO, type GuestRuntime } from "./guest/runtimes.ts";
+import { GUEST_NEEDS, withGuest } from "./guest/with_guest.ts";
 import { NODE_PORT } from "./guest/workload.ts";
 import { systemTest, toolPath } from "../system/tools.ts";
-
-const NEEDS = [
-  ...["root", "qemu", "qemu-img", "mmdebstrap", "mke2fs", "ssh", "ssh-keygen"],
-  ...["npm", "busybox", "curl", "kubectl-1.36"],
-] as const;
 
 /** In this order, on one machine. */
 const STEPS: Readonly<Record<string, (cluster: GuestCluster) => Promise<void>>> = {
@@ -72,27 +68,12 @@ async function runSteps(t: Deno.TestContext, guest: Guest, runtime: GuestRuntime
   await step("balsa teardown leaves the machine as it was", () => checkTeardown(cluster, before));
 }
 
-async function testMachine(t: Deno.TestContext, runtime: GuestRuntime): Promise<void> {
-  const directory = await Deno.makeTempDir({ prefix: "balsa-guest-" });
-  try {
-    await using guest = await Guest.create(directory, runtime, [
-      API_PORT,
-      checks.INGRESS_PORT,
-      NODE_PORT,
-    ]);
-    console.log(`runtime: ${runtime.name}; QEMU: ${guest.processor.join(" ")}`);
-    try {
-      await runSteps(t, guest, runtime);
-    } catch (error) {
-      console.log(await guest.describe());
-      throw error;
-    }
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
-}
-
 for (const runtime of toolPath("crio") === null ? [CONTAINERD] : [CONTAINERD, CRIO]) {
   const name = `the release archive runs a web application on Debian 13 with ${runtime.name}`;
-  systemTest(name, NEEDS, (t) => testMachine(t, runtime));
+  const ports = [API_PORT, checks.INGRESS_PORT, NODE_PORT];
+  systemTest(
+    name,
+    GUEST_NEEDS,
+    (t) => withGuest({ ports, runtime }, (guest) => runSteps(t, guest, runtime)),
+  );
 }

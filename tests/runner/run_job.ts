@@ -56,10 +56,12 @@ function moduleOf(files: readonly string[]): string {
 }
 
 /** @returns a command prefix that separates a job from the machine and from other jobs */
-async function isolationOf({ tier }: Job): Promise<readonly string[]> {
+async function isolationOf({ files, tier }: Job): Promise<readonly string[]> {
   if (tier === "unit") return [];
   // These download packages, and an emulated machine needs a whole processor.
-  if (tier === "machine") return await ownDirectories();
+  if (tier === "machine" || files[0].startsWith("tests/soak/machine/")) {
+    return await ownDirectories();
+  }
   return [...LOW_PRIORITY, ...await ownNetwork(), ...await ownDirectories()];
 }
 

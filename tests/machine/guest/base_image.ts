@@ -12,6 +12,11 @@ import { debianMirror } from "../../tools/install.ts";
 export const NODE_NAME = "node1";
 /** The address that QEMU's user network expects. */
 export const NODE_ADDRESS = "10.0.2.15";
+/** Ports are also forwarded to this address, which a test can give to the guest instead. */
+export const OTHER_ADDRESS = "10.0.2.77";
+/** The guest's gateway, and the source of this machine's connections. */
+export const GATEWAY = "10.0.2.2";
+export const NETWORK_FILE = "/etc/systemd/network/10-wired.network";
 export const REGISTRY_PORT = 5000;
 /** The second disk is mounted here. */
 export const PAYLOAD = "/opt";
@@ -31,8 +36,8 @@ const FILES: Readonly<Record<string, string>> = {
   "etc/hostname": NODE_NAME,
   "etc/hosts": `127.0.0.1 localhost\n127.0.1.1 ${NODE_NAME}\n::1 localhost`,
   "etc/fstab": `/dev/vda / ext4 errors=remount-ro 0 1\n/dev/vdb ${PAYLOAD} ext4 defaults 0 2`,
-  "etc/systemd/network/10-wired.network":
-    `[Match]\nDriver=virtio_net\n[Network]\nAddress=${NODE_ADDRESS}/24\nGateway=10.0.2.2\n` +
+  [NETWORK_FILE.slice(1)]:
+    `[Match]\nDriver=virtio_net\n[Network]\nAddress=${NODE_ADDRESS}/24\nGateway=${GATEWAY}\n` +
     "DNS=10.0.2.3\nIPv6AcceptRA=no\nLinkLocalAddressing=no",
   // An emulated processor on a busy host exceeds the usual limits.
   "etc/systemd/system.conf.d/slow.conf":
@@ -82,9 +87,17 @@ export interface BaseImage {
   readonly initrd: string;
 }
 
+/** Further packages, and a script that runs in the new root after their installation. */
+export interface Additions {
+  readonly packages: readonly string[];
+  readonly script: string;
+}
+
 /** Builds the image, unless the cache has it. Errors: rejects with the output of mmdebstrap. */
-export async function ensureBaseImage(): Promise<BaseImage> {
-  const recipe = JSON.stringify([SUITE, PACKAGES, FILES, BEFORE, KEEP_PACKAGES, AFTER]);
+export async function ensureBaseImage(additions?: Additions): Promise<BaseImage> {
+  const packages = [...PACKAGES, ...additions?.packages ?? []];
+  const script = AFTER + (additions === undefined ? "" : `\n${additions.script}`);
+  const recipe = JSON.stringify([SUITE, packages, FILES, BEFORE, KEEP_PACKAGES, script]);
   const digest = createHash("sha256").update(recipe).digest("hex").slice(0, 16);
   const cache = join(Deno.env.get("XDG_CACHE_HOME") || join(homedir(), ".cache"), "balsa-tests");
   const directory = join(cache, `debian-${digest}`);
@@ -95,7 +108,7 @@ export async function ensureBaseImage(): Promise<BaseImage> {
   if (await Deno.stat(directory).then(() => false, () => true)) {
     const unfinished = join(cache, "unfinished");
     await run("rm", ["-rf", "--one-file-system", unfinished]);
-    await build(unfinished);
+    await build(unfinished, { packages, script });
     await Deno.rename(unfinished, directory);
   }
   return imageIn(directory);
@@ -106,15 +119,15 @@ function imageIn(directory: string): BaseImage {
   return { disk, kernel, initrd };
 }
 
-async function build(directory: string): Promise<void> {
+async function build(directory: string, { packages, script }: Additions): Promise<void> {
   const root = join(directory, "root");
   await Deno.mkdir(directory);
-  await installPackages(root);
+  await installPackages(root, packages);
   for (const [path, text] of Object.entries(FILES)) {
     await Deno.mkdir(dirname(join(root, path)), { recursive: true });
     await Deno.writeTextFile(join(root, path), `${text}\n`);
   }
-  await run("unshare", ["--mount", "--mount-proc", `--root=${root}`, "/bin/sh", "-c", AFTER]);
+  await run("unshare", ["--mount", "--mount-proc", `--root=${root}`, "/bin/sh", "-c", script]);
   const { disk, kernel, initrd } = imageIn(directory);
   await Deno.copyFile(join(root, "vmlinuz"), kernel);
   await Deno.copyFile(join(root, "initrd.img"), initrd);
@@ -123,7 +136,7 @@ async function build(directory: string): Promise<void> {
   await run("sync", [disk, kernel, initrd]);
 }
 
-async function installPackages(root: string): Promise<void> {
+async function installPackages(root: string, packages: readonly string[]): Promise<void> {
   // mmdebstrap does not read this machine's configuration, which the mirror may need.
   const inherited = ["http", "https", "Check-Valid-Until", "Check-Date"];
   const settings = await run("apt-config", [
@@ -137,7 +150,7 @@ async function installPackages(root: string): Promise<void> {
     ...options.map((line) => `--aptopt=${line}`),
     ...["doc", "man", "locale"].map((name) => `--dpkgopt=path-exclude=/usr/share/${name}/*/*`),
     "--dpkgopt=force-unsafe-io",
-    `--include=${PACKAGES.join(",")}`,
+    `--include=${packages.join(",")}`,
     `--setup-hook=${BEFORE}`,
     `--customize-hook=${KEEP_PACKAGES}`,
     ...[SUITE, root, `deb ${debianMirror()} ${SUITE} main`],

@@ -32,6 +32,11 @@ export async function installCluster(guest: Guest): Promise<GuestCluster> {
   const printed = await guest.shell(`${USE_CACHE}\ncd ${DOWNLOADS}\n${await readGuide()}`);
   for (const line of guest.runtime.setupLines) assert.match(printed, line);
   assert.match(printed, /^ready: the node node1 has run a pod$/m);
+  return await copyKubeconfig(guest, printed);
+}
+
+/** @param printed the output of `balsa setup` */
+export async function copyKubeconfig(guest: Guest, printed: string): Promise<GuestCluster> {
   const config = await guest.shell(`cat ${/KUBECONFIG=(\S+)/.exec(printed)?.[1]}`);
   const kubeconfig = join(guest.directory, "kubeconfig");
   const server = `https://127.0.0.1:${guest.port(API_PORT)}`;

@@ -9,7 +9,13 @@ import { type CommandResult, run } from "../../system/cluster.ts";
 import { endProcess, run as must } from "../../system/runtime/directory.ts";
 import { requireTool } from "../../system/tools.ts";
 import { processorFlags } from "../accelerator.ts";
-import { type BaseImage, ensureBaseImage, NODE_ADDRESS } from "./base_image.ts";
+import {
+  type Additions,
+  type BaseImage,
+  ensureBaseImage,
+  NODE_ADDRESS,
+  OTHER_ADDRESS,
+} from "./base_image.ts";
 import { makePayload } from "./payload.ts";
 import type { GuestRuntime } from "./runtimes.ts";
 
@@ -38,9 +44,13 @@ export class Guest implements AsyncDisposable {
   readonly runtime: GuestRuntime;
   /** Flags of QEMU. */
   readonly processor: readonly string[];
+  /** The guest's address to which this machine connects. */
+  address: typeof NODE_ADDRESS | typeof OTHER_ADDRESS = NODE_ADDRESS;
+  /** Further arguments of the kernel for the next boot; the guest has no boot loader. */
+  kernelArguments = "";
   readonly #base: BaseImage;
-  /** Ports of this machine's loopback address, by the guest's port. */
-  readonly #ports: ReadonlyMap<number, number>;
+  /** Ports of this machine's loopback address, by the guest's `ADDRESS:PORT`. */
+  readonly #ports: ReadonlyMap<string, number>;
   #qemu: Deno.ChildProcess | null = null;
   #hasExited = true;
 
@@ -49,7 +59,11 @@ export class Guest implements AsyncDisposable {
     this.processor = processor;
     this.directory = directory;
     this.#base = base;
-    this.#ports = new Map([22, ...ports].map((port) => [port, freePort()]));
+    this.#ports = new Map(
+      [NODE_ADDRESS, OTHER_ADDRESS].flatMap((address) =>
+        [22, ...ports].map((port) => [`${address}:${port}`, freePort()] as const)
+      ),
+    );
   }
 
   /**
@@ -60,10 +74,11 @@ export class Guest implements AsyncDisposable {
     directory: string,
     runtime: GuestRuntime,
     ports: readonly number[],
+    additions?: Additions,
   ): Promise<Guest> {
     const key = join(directory, "key");
     await must(requireTool("ssh-keygen"), ["-q", "-t", "ed25519", "-N", "", "-f", key]);
-    const base = await ensureBaseImage();
+    const base = await ensureBaseImage(additions);
     await makePayload(join(directory, "payload"), `${key}.pub`, runtime.programs());
     const overlay = ["create", "-f", "qcow2", "-F", "raw", "-b", base.disk];
     await must(requireTool("qemu-img"), [...overlay, join(directory, "disk")]);
@@ -77,13 +92,13 @@ export class Guest implements AsyncDisposable {
 
   /** @returns the port of 127.0.0.1 that is forwarded to this port of the guest */
   port(inGuest: number): number {
-    return this.#ports.get(inGuest)!;
+    return this.#ports.get(`${this.address}:${inGuest}`)!;
   }
 
   /** Resolves when root can log in. */
   async powerOn(): Promise<void> {
     const forwards = [...this.#ports].map(([inGuest, here]) =>
-      `hostfwd=tcp:127.0.0.1:${here}-${NODE_ADDRESS}:${inGuest}`
+      `hostfwd=tcp:127.0.0.1:${here}-${inGuest}`
     );
     // `unsafe` spares this machine the flushes. The guest still has to write its results.
     const drive = (name: string, format: string) =>
@@ -99,7 +114,7 @@ export class Guest implements AsyncDisposable {
         ...["-drive", drive("disk", "qcow2"), "-drive", drive("payload", "raw")],
         ...["-nic", ["user,model=virtio-net-pci,restrict=on,ipv6=off", ...forwards].join(",")],
         ...["-kernel", this.#base.kernel, "-initrd", this.#base.initrd],
-        ...["-append", KERNEL_ARGUMENTS],
+        ...["-append", `${KERNEL_ARGUMENTS} ${this.kernelArguments}`],
       ],
       stdin: "null",
     }).spawn();
