@@ -130,7 +130,7 @@ async function startPod(
     mounts: [],
     command: spec.command,
     args: [],
-    security: { ids: null, seccompRoot: "", image: { id: "", uid: 0, username: "" } },
+    security: { ids: null, seccompRoot: "", image: { id: spec.image, uid: 0, username: "" } },
     devices: [],
     machineBytes: 0,
   });
