@@ -141,9 +141,16 @@ export { sortByName } from "./policy/node_order.ts";
 export { GPU_FILTERS, PLACEMENTS, profileOf, withGpuShare } from "./policy/placements.ts";
 export type { Placement, PlacementInput } from "./policy/placements.ts";
 export { describeError, PolicyError } from "./policy/policy_error.ts";
-export { doneAt, finishOf, NO_PROGRESS, started, stopped, withSpeed } from "./policy/progress.ts";
+export {
+  doneAt,
+  finishOf,
+  NO_PROGRESS,
+  started,
+  stopped,
+  withSpeed,
+} from "./policy/jobs/progress.ts";
 export { capacityOf, requestsOf, requestsOfAll } from "./policy/amounts.ts";
-export type { Progress } from "./policy/progress.ts";
+export type { Progress } from "./policy/jobs/progress.ts";
 export { isQueuePolicy, toPolicy } from "./policy/to_policy.ts";
 export { findFeasibleNode } from "./explain/feasible_node.ts";
 export { gpuDemandIn, gpuOfferIn, NVIDIA_GPU } from "./gpus/whole_gpus.ts";

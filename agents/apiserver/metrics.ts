@@ -1,5 +1,5 @@
 /** The server's own metrics in Prometheus' text format, computed when they are read. */
-import { formatLabels, formatMetric, type Sample } from "../runtime/metrics_text.ts";
+import { formatLabels, formatMetric, type Sample } from "../runtime/metrics/metrics_text.ts";
 import { processLines } from "../runtime/serving/process_metrics.ts";
 import type { ResourceCache } from "./cache/resource_cache.ts";
 import { groupResourceOfKey } from "./registry.ts";

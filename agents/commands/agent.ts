@@ -3,7 +3,7 @@ import { upgradeOrders } from "../operations/background.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
 import { servingProblems } from "../flags/kubelet_flags.ts";
-import { nodeSettingsOf } from "../flags/node_flags.ts";
+import { nodeSettingsOf } from "../flags/node_settings.ts";
 import { AGENT_SECTIONS } from "../flags/server_flags.ts";
 import { shutdownProblems } from "../flags/shutdown_flags.ts";
 import { keepRunning } from "./keep_running.ts";

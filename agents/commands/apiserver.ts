@@ -14,7 +14,7 @@ import {
   KEY_FLAGS,
   KUBELET_CLIENT_FLAGS,
   TEST_FLAGS,
-} from "../flags/apiserver_flags.ts";
+} from "../flags/apiserver_command_flags.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
 

@@ -1,5 +1,5 @@
 /** `balsa envtest`: Balsa in place of the binaries that controller-runtime's envtest starts. */
-import { OWN_CONTROLLER_FLAGS } from "../flags/apiserver_flags.ts";
+import { OWN_CONTROLLER_FLAGS } from "../flags/apiserver_command_flags.ts";
 import { defineCommand } from "./command.ts";
 
 export const command = defineCommand({

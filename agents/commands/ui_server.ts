@@ -1,9 +1,9 @@
 /** Assembles the server of `balsa ui`: for a cluster, or for a recording. */
 import { basename } from "node:path";
 import { StartupError } from "../machine/startup_error.ts";
-import type { ForkGateway } from "../lab/fork/gateway.ts";
+import type { ForkGateway } from "../lab/fork/serving/gateway.ts";
 import type { ConnectionSource, Source } from "../lab/sources/source.ts";
-import { FORKS } from "../addons/ui/app/forks.ts";
+import { FORKS } from "../addons/ui/app/data/forks.ts";
 import type { LocalFeatures } from "../addons/ui/app/local_features.ts";
 import { PortForwards } from "../addons/ui/local/port_forwards.ts";
 import { RecordedCluster } from "../addons/ui/local/recorded_cluster.ts";
@@ -48,7 +48,7 @@ export function serveCluster(
 /** Loads the code of forks with the first request for them. */
 function forksOf(source: Source): Backend {
   let gateway: Promise<ForkGateway> | null = null;
-  const open = async () => (await import("../lab/fork/gateway.ts")).openForkGateway(source);
+  const open = async () => (await import("../lab/fork/serving/gateway.ts")).openForkGateway(source);
   return {
     prefix: `${FORKS}/`,
     handle: async (request) => await (await (gateway ??= open())).handle(request),

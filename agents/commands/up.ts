@@ -14,7 +14,7 @@ import {
 import { CLOUD_FLAGS, cloudProblems } from "../flags/cloud_flags.ts";
 import { HOLLOW_FLAGS, hollowOf, hollowProblems } from "../flags/hollow_flags.ts";
 import { LOCAL_PROGRAM_FLAGS, localProgramProblems } from "../flags/local_program_flags.ts";
-import { nodeSettingsOf } from "../flags/node_flags.ts";
+import { nodeSettingsOf } from "../flags/node_settings.ts";
 import { namedFilesOf } from "../flags/named_files.ts";
 import { SCHEDULE_FLAGS } from "../flags/snapshot_flags.ts";
 import { CLUSTER_FLAGS } from "../flags/up_flags.ts";

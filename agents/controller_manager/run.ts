@@ -77,7 +77,7 @@ import { volumeExpansionController } from "./storage/plan_volume_expansion.ts";
 import { followAddedResources } from "./added_resources.ts";
 import { ControlLoop } from "../runtime/control_loop.ts";
 import type { Controller, Failure } from "../runtime/controller.ts";
-import { QueueMetrics } from "../runtime/queue_metrics.ts";
+import { QueueMetrics } from "../runtime/metrics/queue_metrics.ts";
 
 export interface ControllerManagerConfig {
   /** PEM of the authority behind the API server's certificate; absent: none is published. */

@@ -12,7 +12,7 @@ import {
   securityProblems,
   settingsOf,
 } from "./api_server_flags.ts";
-import { KUBELET_CLIENT_FLAGS } from "./apiserver_flags.ts";
+import { KUBELET_CLIENT_FLAGS } from "./apiserver_command_flags.ts";
 import { CLOUD_FLAGS, NODE_CLOUD_FLAGS } from "./cloud_flags.ts";
 import { ELECTION_FLAGS, electionOf, electionProblems } from "./component_flags.ts";
 import { HOLLOW_FLAGS, hollowOf, hollowProblems } from "./hollow_flags.ts";
@@ -25,7 +25,7 @@ import {
   SIGNING_FLAGS,
   signingProblems,
 } from "./controller_manager_flags.ts";
-import { RESERVABLE } from "../kubelet/reserved.ts";
+import { RESERVABLE } from "../kubelet/node/reserved.ts";
 import { amounts, nodeAddresses } from "./types.ts";
 import { CLUSTER_FLAGS } from "./up_flags.ts";
 

@@ -13,24 +13,16 @@ import {
   required,
   single,
 } from "../../store/base/flags/flag_types.ts";
-import { RESERVABLE } from "../kubelet/reserved.ts";
-import { patternProblem } from "../kubelet/sysctls.ts";
+import { RESERVABLE } from "../kubelet/node/reserved.ts";
+import { patternProblem } from "../kubelet/admission/sysctls.ts";
 import { ID_UNIT, MAX_IDS } from "../kubelet/user_namespaces/id_ranges.ts";
 import { NODE_CLOUD_FLAGS } from "./cloud_flags.ts";
 import { IMAGE_FLAGS } from "./image_flags.ts";
 import { OOM_FLAGS } from "./oom_flags.ts";
 import { SHUTDOWN_FLAGS } from "./shutdown_flags.ts";
 import { unpaired } from "./unpaired.ts";
-import {
-  address,
-  amounts,
-  label,
-  NETWORK_FLAGS,
-  nodeAddresses,
-  nodeName,
-  socket,
-  taint,
-} from "./types.ts";
+import { address, amounts, label, nodeAddresses, nodeName, socket, taint } from "./types.ts";
+import { NETWORK_FLAGS } from "./network_flags.ts";
 
 const sysctl = single<string>("NAME", (value) => {
   const problem = patternProblem(value);

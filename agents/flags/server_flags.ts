@@ -14,7 +14,7 @@ import {
   text,
 } from "../../store/base/flags/flag_types.ts";
 import { API_SERVER_SECTIONS } from "./api_server_flags.ts";
-import { DATASTORE_FLAGS } from "./apiserver_flags.ts";
+import { DATASTORE_FLAGS } from "./apiserver_command_flags.ts";
 import { AGENT_INGRESS_FLAGS } from "./ingress_flags.ts";
 import { KUBELET_FLAGS } from "./kubelet_flags.ts";
 import { OOM_FLAGS } from "./oom_flags.ts";

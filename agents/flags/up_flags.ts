@@ -15,7 +15,8 @@ import { CONTROLLER_FLAGS } from "./controller_manager_flags.ts";
 import { dnsChoice } from "./dns_flags.ts";
 import { UP_INGRESS_FLAGS } from "./ingress_flags.ts";
 import { OOM_FLAGS } from "./oom_flags.ts";
-import { addressRanges, endpoints, NETWORK_FLAGS, seconds, socket } from "./types.ts";
+import { addressRanges, endpoints, seconds, socket } from "./types.ts";
+import { NETWORK_FLAGS } from "./network_flags.ts";
 
 /** Container runtime for this machine's pods. */
 export type RuntimeChoice =

@@ -2,8 +2,8 @@
  * The proxy's metrics, under the names that dashboards query.
  * Source: pkg/proxy/metrics (v1.36).
  */
-import { formatMetric } from "../runtime/metrics_text.ts";
-import { Counter, exponential, Histogram } from "../runtime/series.ts";
+import { formatMetric } from "../runtime/metrics/metrics_text.ts";
+import { Counter, exponential, Histogram } from "../runtime/metrics/series.ts";
 
 const PREFIX = "kubeproxy_";
 /** Both families change in one transaction. */

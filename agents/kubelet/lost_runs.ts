@@ -4,7 +4,7 @@
  * Source: pkg/kubelet/kubelet_pods.go (convertToAPIContainerStatuses, v1.36).
  */
 import type { KubeObject } from "../api/meta.ts";
-import { type ContainerStatus, statusesOf } from "./container_status.ts";
+import { type ContainerStatus, statusesOf } from "./status/container_status.ts";
 import { type Observed, type PodMemory, runsOf } from "./pod_state.ts";
 import type { Container } from "./runtime_port.ts";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { pod } from "../../tests/fakes/pod_fixtures.ts";
 import { PodMachine } from "../../tests/fakes/pod_machine.ts";
 import type { KubeObject } from "../api/meta.ts";
-import { statusesOf } from "./container_status.ts";
+import { statusesOf } from "./status/container_status.ts";
 
 const named = (name: string, more: object = {}) => ({ name, image: "b", ...more });
 const two = [named("a"), named("b")];

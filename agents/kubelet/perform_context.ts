@@ -1,14 +1,14 @@
 /** Dependencies of the functions that carry out a pod's plan. */
 import type { KubeObject } from "../api/meta.ts";
 import type { EventRecorder } from "../runtime/events.ts";
-import type { EnvironmentContext } from "./environment.ts";
+import type { EnvironmentContext } from "./container_config/environment.ts";
 import type { MemoryControl } from "./cgroups/memory_control.ts";
 import type { PodCgroups } from "./cgroups/pod_cgroups.ts";
 import type { DeviceClaims } from "./devices/device_claims.ts";
 import type { DevicePlugins } from "./devices/device_plugins.ts";
 import type { PullRecords } from "./images/pull_records.ts";
 import type { Observed, PodMemory } from "./pod_state.ts";
-import type { DnsDefaults } from "./dns_config.ts";
+import type { DnsDefaults } from "./container_config/dns_config.ts";
 import type { ContainerRuntime, ImageCredentials } from "./runtime_port.ts";
 import type { IdRange } from "./user_namespaces/id_ranges.ts";
 import type { StartSlots } from "./start_slots.ts";

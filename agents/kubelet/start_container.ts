@@ -3,9 +3,9 @@
  */
 import { dirname, join } from "node:path";
 import type { KubeObject } from "../api/meta.ts";
-import { readVolumeFile } from "./env_file.ts";
-import { expandAll, expandSubPath, resolveEnvironment } from "./environment.ts";
-import { hostsMount } from "./etc_hosts.ts";
+import { readVolumeFile } from "./container_config/env_file.ts";
+import { expandAll, expandSubPath, resolveEnvironment } from "./container_config/environment.ts";
+import { hostsMount } from "./container_config/etc_hosts.ts";
 import { recordFallback, runHook } from "./hooks.ts";
 import { ensureImage } from "./images/pull.ts";
 import { linkLog } from "./logs/log_links.ts";
@@ -25,19 +25,19 @@ import {
   type ContainerInput,
   containerLogPath,
   podLogDirectory,
-} from "./runtime_config.ts";
+} from "./container_config/runtime_config.ts";
 import {
   type ContainerConfig,
   type ImageFacts,
   offers,
   type SandboxConfig,
 } from "./runtime_port.ts";
-import { sandboxConfigOf } from "./sandbox_config.ts";
+import { sandboxConfigOf } from "./container_config/sandbox_config.ts";
 import { StartError } from "./start_error.ts";
 import { stopContainer } from "./stop_container.ts";
 import { blockDevicesOf } from "./volumes/block_devices.ts";
-import { messageMount } from "./termination_messages.ts";
-import { thermalPaths } from "./thermal_paths.ts";
+import { messageMount } from "./status/termination_messages.ts";
+import { thermalPaths } from "./container_config/thermal_paths.ts";
 import { mountedImages, withImageIds } from "./volumes/image.ts";
 import { ownVolumes, readOnlyVolumes } from "./volumes/kinds.ts";
 import { mountsOf } from "./volumes/mounts.ts";

@@ -10,7 +10,7 @@ import { EventRecorder } from "./events.ts";
 import type { Change } from "../client/informer.ts";
 import { type InformerSet, resourceName } from "../client/informer_set.ts";
 import { type Lister, objectKey } from "../client/lister.ts";
-import type { QueueMetrics } from "./queue_metrics.ts";
+import type { QueueMetrics } from "./metrics/queue_metrics.ts";
 import { runWorkers, WorkQueue } from "./work_queue.ts";
 import type { Action, Controller, Failure, View, Watch } from "./controller.ts";
 import { Expectations } from "./expectations.ts";

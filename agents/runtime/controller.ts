@@ -1,6 +1,6 @@
 /**
  * The definition of a controller: the objects that it watches, and a plan that converts a key to
- * actions. A plan is pure and synchronous, and has no client; `run.ts` observes and performs. If it
+ * actions. A plan is pure and synchronous, and has no client; `control_loop.ts` runs it. If it
  * has to check the API server first, it returns a guard.
  */
 import type { DeleteOptions, PatchType } from "../api/call.ts";

@@ -4,7 +4,7 @@
  */
 import type { Problem } from "../api/diagnose.ts";
 import type { Log } from "../machine/log.ts";
-import { formatLabels, formatMetric } from "./metrics_text.ts";
+import { formatLabels, formatMetric } from "./metrics/metrics_text.ts";
 
 /** A limit is shown for this long after its last `hit`, and logged at most once in this time. */
 const SHOWN_MILLIS = 60_000;

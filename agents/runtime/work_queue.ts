@@ -5,7 +5,7 @@
  */
 import type { Cancel, Clock } from "../machine/clock.ts";
 import { stderrLog } from "../machine/log.ts";
-import type { QueueObserver } from "./queue_metrics.ts";
+import type { QueueObserver } from "./metrics/queue_metrics.ts";
 import { runAs } from "../machine/turns/current_work.ts";
 
 /** Random numbers are only needed for jitter. */

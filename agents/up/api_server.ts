@@ -15,7 +15,7 @@ import {
   type SecurityConfig,
   SETTING_FLAGS,
 } from "../flags/api_server_flags.ts";
-import type { KubeletClientFlags } from "../flags/apiserver_flags.ts";
+import type { KubeletClientFlags } from "../flags/apiserver_command_flags.ts";
 import { flagsOf } from "../../store/base/flags/flag_table.ts";
 import { readVariable, WORKERS_VARIABLE } from "../../store/base/threads/cores.ts";
 import { systemClock } from "../machine/clock.ts";

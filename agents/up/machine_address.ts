@@ -4,7 +4,7 @@ import { addressesOf } from "../api/kinds/core/node_addresses.ts";
 import { nodes } from "../api/resources.ts";
 import type { Node } from "../api/types.ts";
 import type { Client } from "../client/client.ts";
-import { machineAddress, type NetworkInterface } from "../kubelet/node.ts";
+import { machineAddress, type NetworkInterface } from "../kubelet/node/node.ts";
 import type { Clock } from "../machine/clock.ts";
 import type { Log } from "../machine/log.ts";
 import { serviceUnit } from "../machine/service_manager.ts";

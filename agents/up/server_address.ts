@@ -3,7 +3,7 @@
  * interfaces.
  */
 import { isUnspecified } from "../api/ip.ts";
-import { machineAddress, type NetworkInterface } from "../kubelet/node.ts";
+import { machineAddress, type NetworkInterface } from "../kubelet/node/node.ts";
 
 export interface ServerAddress {
   /** The address in kubeconfigs and in the endpoints of the Service `kubernetes`. */

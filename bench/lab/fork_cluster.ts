@@ -12,7 +12,7 @@ import {
   podSpec,
   withFork,
   workload,
-} from "../../tests/fork_objects.ts";
+} from "../../tests/support/fork_objects.ts";
 
 const ZONE = "topology.kubernetes.io/zone";
 const HOST = "kubernetes.io/hostname";

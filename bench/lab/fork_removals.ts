@@ -5,11 +5,11 @@ import { nodes, pods } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { Informer } from "../../agents/client/informer.ts";
 import { sleep, systemClock } from "../../agents/machine/clock.ts";
-import type { RemovalEstimate } from "../../agents/lab/advise/removal_estimate.ts";
+import type { RemovalEstimate } from "../../agents/lab/advise/nodes/removal_estimate.ts";
 import { nameOf } from "../../agents/lab/fork/image.ts";
 import { decide, Scratch } from "../../scheduler/decide/decide.ts";
 import { EMPTY_POD } from "../../scheduler/mod.ts";
-import { podSpec } from "../../tests/fork_objects.ts";
+import { podSpec } from "../../tests/support/fork_objects.ts";
 
 const LABEL = "replacement";
 const TOO_LARGE = "Insufficient cpu";

@@ -4,9 +4,9 @@
  */
 import { join } from "node:path";
 import { readCsv } from "../../agents/api/text/csv.ts";
-import { adviseStart } from "../../agents/lab/advise/start.ts";
-import { toOrigin } from "../../agents/lab/fork/import_objects.ts";
-import { fromRecording } from "../../agents/lab/fork/recorded_objects.ts";
+import { adviseStart } from "../../agents/lab/advise/start/start.ts";
+import { toOrigin } from "../../agents/lab/fork/origin/import_objects.ts";
+import { fromRecording } from "../../agents/lab/fork/origin/recorded_objects.ts";
 import { loadWorkload } from "../../agents/lab/simulation/load_workload.ts";
 import { SeededRandom } from "../../agents/lab/simulation/random.ts";
 import type { RecordedEvent } from "../../agents/lab/simulation/recording/format.ts";

@@ -12,7 +12,7 @@ import { loadWorkload } from "../../agents/lab/simulation/load_workload.ts";
 import { POLICIES } from "../../agents/lab/simulation/policies/policies.ts";
 import { run, type RunResult } from "../../agents/lab/simulation/run.ts";
 import { deviationOf, meanOf } from "../../agents/lab/simulation/statistics.ts";
-import { PUBLISHED_POLICIES } from "../../agents/lab/experiment/fragmentation_paper.ts";
+import { PUBLISHED_POLICIES } from "../../agents/lab/experiment/fragmentation/fragmentation_paper.ts";
 import { readCsv } from "../../agents/api/text/csv.ts";
 import { EMPTY_NODE, EMPTY_SPEC } from "../../scheduler/mod.ts";
 import { file, integer, list, name } from "../../store/base/flags/flag_types.ts";

@@ -8,7 +8,10 @@ import type { KubeObject } from "../../agents/api/meta.ts";
 import { pods as podResource } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { connectCri } from "../../agents/kubelet/cri/cri_client.ts";
-import { containerConfig, sandboxConfig } from "../../agents/kubelet/runtime_config.ts";
+import {
+  containerConfig,
+  sandboxConfig,
+} from "../../agents/kubelet/container_config/runtime_config.ts";
 import type { ContainerRuntime } from "../../agents/kubelet/runtime_port.ts";
 import { StartSlots } from "../../agents/kubelet/start_slots.ts";
 import { systemClock } from "../../agents/machine/clock.ts";

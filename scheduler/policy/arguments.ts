@@ -1,9 +1,9 @@
 /** Validates the arguments of a policy's calls. All functions throw `PolicyError`. */
 import type { NodeTable } from "../rows/node_table.ts";
-import type { JobRecord } from "./job.ts";
-import { NO_REST } from "./job_class.ts";
+import type { JobRecord } from "./jobs/job.ts";
+import { NO_REST } from "./jobs/job_class.ts";
 import { PolicyError, show } from "./policy_error.ts";
-import type { Target } from "./allocator.ts";
+import type { Target } from "./allocation/allocator.ts";
 
 export function fail(call: string, job: JobRecord | null, reason: string): never {
   throw new PolicyError(`${call}${job === null ? "" : ` of job ${job.input.name}`}: ${reason}`);

@@ -10,8 +10,8 @@ import { FEASIBLE, UNRESOLVABLE, verdictOrdinal } from "../plugins/plugin.ts";
 import type { Profile } from "../plugins/profile.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow, PodSpecRow } from "../rows/pod_row.ts";
-import { ClassMember, isBefore, JobClass } from "./job_class.ts";
-import { groupByTemplate, keyOf } from "./parts.ts";
+import { ClassMember, isBefore, JobClass } from "./jobs/job_class.ts";
+import { groupByTemplate, keyOf } from "./jobs/parts.ts";
 
 /** @returns the plugins that rejected the pods; null = they have started */
 export type Attempt = (pods: readonly PodRow[]) => ReadonlySet<string> | null;

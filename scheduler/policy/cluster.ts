@@ -2,8 +2,8 @@
 import { policyNode } from "../plugins/custom_policy.ts";
 import { addTo, capacityOf, emptySum, requestsOf } from "./amounts.ts";
 import { fail, isNumber, toPodCount, toRank, toRow, toTargets, toText } from "./arguments.ts";
-import { type JobRecord, recordOf } from "./job.ts";
-import { type Jobs, UNKNOWN_MILLIS } from "./jobs.ts";
+import { type JobRecord, recordOf } from "./jobs/job.ts";
+import { type Jobs, UNKNOWN_MILLIS } from "./jobs/jobs.ts";
 import type { NodePower } from "./node_power.ts";
 import { show } from "./policy_error.ts";
 import type { Amounts, Change, Cluster, GpuIndexes, Job, Node } from "./queue_policy.ts";

@@ -7,13 +7,13 @@ import { Budgets } from "./budgets.ts";
 import { PolicyCluster, type Session } from "./cluster.ts";
 import { DEFAULT_COSTS, type Driver, type DriverOptions } from "./host.ts";
 import type { Effect, JobInput, SimulationHost, StepResult } from "./host.ts";
-import { JobRecord, NONE, recordOf } from "./job.ts";
-import { Jobs } from "./jobs.ts";
+import { JobRecord, NONE, recordOf } from "./jobs/job.ts";
+import { Jobs } from "./jobs/jobs.ts";
 import { NodePower } from "./node_power.ts";
 import { describeError, show } from "./policy_error.ts";
-import { finishOf } from "./progress.ts";
+import { finishOf } from "./jobs/progress.ts";
 import type { Change, Job, QueuePolicy } from "./queue_policy.ts";
-import { Allocator } from "./allocator.ts";
+import { Allocator } from "./allocation/allocator.ts";
 
 const TIMER: Change = { kind: "timer" };
 

@@ -1,7 +1,7 @@
 /** The nodes that a policy has switched off. They stay in the table, and allow no pods. */
 import type { SimulationHost } from "./host.ts";
 import type { Power } from "./queue_policy.ts";
-import type { Allocator } from "./allocator.ts";
+import type { Allocator } from "./allocation/allocator.ts";
 
 export class NodePower {
   readonly #allocator: Allocator;

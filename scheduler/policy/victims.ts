@@ -1,6 +1,6 @@
 /** Selects the running jobs that have to leave for a pending job to fit. */
-import type { JobRecord } from "./job.ts";
-import type { Allocator } from "./allocator.ts";
+import type { JobRecord } from "./jobs/job.ts";
+import type { Allocator } from "./allocation/allocator.ts";
 
 /**
  * See `Cluster.victims`.

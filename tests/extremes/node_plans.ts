@@ -12,8 +12,11 @@ import { InformerSet } from "../../agents/client/informer_set.ts";
 import { NftablesDataPlane } from "../../agents/kube_proxy/nftables/nft.ts";
 import { RuleWriter } from "../../agents/kube_proxy/nftables/rule_writer.ts";
 import { runKubeProxy } from "../../agents/kube_proxy/run.ts";
-import { dnsOf } from "../../agents/kubelet/dns_config.ts";
-import { expandAll, resolveEnvironment } from "../../agents/kubelet/environment.ts";
+import { dnsOf } from "../../agents/kubelet/container_config/dns_config.ts";
+import {
+  expandAll,
+  resolveEnvironment,
+} from "../../agents/kubelet/container_config/environment.ts";
 import { planPod } from "../../agents/kubelet/plan_pod.ts";
 import { newPodMemory } from "../../agents/kubelet/pod_state.ts";
 import { NO_RUNTIME_STATE } from "../../agents/kubelet/runtime_view.ts";

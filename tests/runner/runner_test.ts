@@ -184,7 +184,7 @@ Deno.test("a change affects the tests that import, start or read its files", () 
   assert.equal(distanceOf(slices, own), 1);
   assert.equal(distanceOf(slices, "tests/architecture_test.ts"), 0);
   assert.equal(distanceOf(slices, "scheduler/model_test.ts"), undefined);
-  assert(distanceOf(slices, "tests/clients/rbac_test.ts")! > 2);
+  assert(distanceOf(slices, "tests/clients/security/rbac_test.ts")! > 2);
   assert.equal(distanceOf("agents/addons/dns/resolver.ts", "tests/clients/dns_test.ts"), 2);
   const goldens = "tests/clients/kubectl/goldens_test.ts";
   assert.equal(distanceOf("tests/golden/kubectl/get.txt", goldens), 2);

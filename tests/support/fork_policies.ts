@@ -1,5 +1,5 @@
 /** Forks with a scheduling policy, and their pods. */
-import { podsIn, podSpec, send, withFork } from "../fork_objects.ts";
+import { podsIn, podSpec, send, withFork } from "./fork_objects.ts";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import type { Fork } from "../../agents/lab/fork/fork.ts";
 import type { Origin } from "../../agents/lab/fork/image.ts";

@@ -288,8 +288,8 @@ export const OTHERS: Readonly<Record<string, string>> = {
   "agents/addons/ingress/http/backends.ts":
     "unverified as ingress-nginx: backends without a policy",
   "agents/kubelet/cri/crio_config.ts": "no TLS: HTTP on the Unix socket of CRI-O",
-  "agents/addons/ui/app/forward_page.tsx": "runs in the browser",
-  "agents/addons/ui/app/session.ts": "runs in the browser",
+  "agents/addons/ui/app/pages/forward_page.tsx": "runs in the browser",
+  "agents/addons/ui/app/data/session.ts": "runs in the browser",
   "agents/addons/ui/scheduling/api_reader.ts": "runs in the browser",
   "agents/addons/ui/terminal/main.ts": "runs in the browser",
 };

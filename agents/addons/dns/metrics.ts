@@ -2,8 +2,8 @@
  * The DNS server's metrics, under the names that dashboards of CoreDNS query.
  * Source: CoreDNS's plugins metrics, cache, forward and health.
  */
-import { formatLabels, formatMetric } from "../../runtime/metrics_text.ts";
-import { exponential, Histogram } from "../../runtime/series.ts";
+import { formatLabels, formatMetric } from "../../runtime/metrics/metrics_text.ts";
+import { exponential, Histogram } from "../../runtime/metrics/series.ts";
 import { RCODE, TYPE } from "./wire/message.ts";
 import type { Forwarder } from "./forward/forwarder.ts";
 

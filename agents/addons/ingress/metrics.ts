@@ -2,8 +2,8 @@
  * The proxy's metrics, under the names that dashboards of ingress-nginx query.
  * Source: ingress-nginx 1.14, internal/ingress/metric/collectors/socket.go.
  */
-import { formatLabels, formatMetric } from "../../runtime/metrics_text.ts";
-import { Counter, Histogram } from "../../runtime/series.ts";
+import { formatLabels, formatMetric } from "../../runtime/metrics/metrics_text.ts";
+import { Counter, Histogram } from "../../runtime/metrics/series.ts";
 
 /** Seconds; Prometheus's usual ones. */
 const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];

@@ -33,7 +33,7 @@ import {
   storageClasses,
   volumeAttachments,
 } from "../../api/resources.ts";
-import { formatLabels, formatMetric, type Sample } from "../../runtime/metrics_text.ts";
+import { formatLabels, formatMetric, type Sample } from "../../runtime/metrics/metrics_text.ts";
 import * as cluster from "./cluster.ts";
 import { type Kind, kindOf } from "./families.ts";
 import { POD_FAMILIES } from "./pods.ts";

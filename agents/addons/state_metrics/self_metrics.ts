@@ -5,8 +5,8 @@
  */
 import type { Resource } from "../../api/resource.ts";
 import type { Client } from "../../client/client.ts";
-import { formatLabels, formatMetric } from "../../runtime/metrics_text.ts";
-import { Counter } from "../../runtime/series.ts";
+import { formatLabels, formatMetric } from "../../runtime/metrics/metrics_text.ts";
+import { Counter } from "../../runtime/metrics/series.ts";
 
 export class SelfMetrics {
   readonly #lists = new Counter("kube_state_metrics_list_total", "Lists by resource and result.");

@@ -4,7 +4,7 @@
  */
 import { isConditionTrue } from "../../api/conditions.ts";
 import type { APIService } from "../../api/kinds/extensions/api_service.ts";
-import { formatLabels, formatMetric } from "../../runtime/metrics_text.ts";
+import { formatLabels, formatMetric } from "../../runtime/metrics/metrics_text.ts";
 
 /** @param services all of the cluster, those of this server included */
 export function availabilityMetrics(services: readonly APIService[]): string[] {

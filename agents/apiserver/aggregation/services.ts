@@ -18,8 +18,8 @@ import {
 import type { Dependencies } from "../dependencies.ts";
 import { cachedObject, cacheOf, prefixOf } from "../cache/lookup.ts";
 import { RemoteDocuments } from "./documents.ts";
-import { formatLabels } from "../../runtime/metrics_text.ts";
-import { Counter } from "../../runtime/series.ts";
+import { formatLabels } from "../../runtime/metrics/metrics_text.ts";
+import { Counter } from "../../runtime/metrics/series.ts";
 import { availabilityMetrics } from "./plan_availability_metrics.ts";
 import type { Reference } from "./plan_available.ts";
 import { bodyHeaders } from "../outgoing/bodies.ts";

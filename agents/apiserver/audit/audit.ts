@@ -8,7 +8,7 @@ import { requestInfoOf } from "../requests/request_info.ts";
 import type { AuditSink } from "./delivery.ts";
 import { type AuditPolicy, type Level, LEVELS, planLevel } from "../requests/plan_level.ts";
 import { AuditTrail, type ObjectReference } from "../requests/trail.ts";
-import { formatLabels, formatMetric, type Sample } from "../../runtime/metrics_text.ts";
+import { formatLabels, formatMetric, type Sample } from "../../runtime/metrics/metrics_text.ts";
 
 /** The part of a request that exists before its body is read. */
 export interface RequestHead {

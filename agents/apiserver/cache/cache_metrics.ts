@@ -2,8 +2,8 @@
  * Metrics of lists, of the caches' start and of the delivery of watch events, by resource.
  * Source: apiserver's pkg/storage/{,cacher/,etcd3/}metrics (v1.37).
  */
-import { formatLabels } from "../../runtime/metrics_text.ts";
-import { Counter, Histogram } from "../../runtime/series.ts";
+import { formatLabels } from "../../runtime/metrics/metrics_text.ts";
+import { Counter, Histogram } from "../../runtime/metrics/series.ts";
 import { groupResourceOfKey } from "../registry.ts";
 
 export interface ListCounts {

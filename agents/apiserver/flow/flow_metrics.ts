@@ -8,7 +8,7 @@ import {
   formatMetric,
   formatSample,
   type Metric,
-} from "../../runtime/metrics_text.ts";
+} from "../../runtime/metrics/metrics_text.ts";
 import type { LevelState, SchemaCounts } from "./level_state.ts";
 
 type PerLevel = readonly [name: string, help: string, value: (level: LevelState) => number];

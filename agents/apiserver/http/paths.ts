@@ -8,7 +8,7 @@ import { formatCheck, formatHealth, type HealthChecks } from "../../api/text/hea
 import { HealthMetrics } from "../../api/text/health_metrics.ts";
 import { PLATFORM } from "../../machine/platform.ts";
 import { KUBERNETES_VERSION } from "../../machine/version.ts";
-import { negotiateMetrics } from "../../runtime/metrics_protobuf.ts";
+import { negotiateMetrics } from "../../runtime/metrics/metrics_protobuf.ts";
 import type { Aggregation } from "../aggregation/services.ts";
 import type { Dependencies } from "../dependencies.ts";
 import { Discovery } from "./documents/discovery.ts";

@@ -5,8 +5,8 @@
  */
 import type { ApiCall } from "../../api/call.ts";
 import type { Resource } from "../../api/resource.ts";
-import { formatLabels } from "../../runtime/metrics_text.ts";
-import { Counter, Histogram } from "../../runtime/series.ts";
+import { formatLabels } from "../../runtime/metrics/metrics_text.ts";
+import { Counter, Histogram } from "../../runtime/metrics/series.ts";
 import type { Destination } from "./destination.ts";
 import { METHODS as CALL_METHODS, type WatchCall } from "../requests/call_request.ts";
 import type { ApiRequest } from "../requests/message.ts";

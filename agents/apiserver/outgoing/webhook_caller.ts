@@ -6,7 +6,7 @@
 import { LOCAL_POD_IP, LOOPBACK } from "../../api/kinds/pod/local_programs.ts";
 import { endpointSlices, services } from "../../api/resources.ts";
 import type { WebhookClientConfig } from "../../api/schema/generated/admissionregistration_v1.ts";
-import { Histogram } from "../../runtime/series.ts";
+import { Histogram } from "../../runtime/metrics/series.ts";
 import { cleanPath, type Credentials, messageOf, Poster, refusalOf } from "./post.ts";
 import { BODY_LIMIT_BYTES } from "../body_limit.ts";
 import { cachedObject, cacheOf, prefixOf } from "../cache/lookup.ts";

@@ -3,8 +3,8 @@
  * Source: apiserver's pkg/storage/etcd3/metrics (v1.36).
  */
 import type { Resource } from "../../api/resource.ts";
-import { formatLabels } from "../../runtime/metrics_text.ts";
-import { Histogram } from "../../runtime/series.ts";
+import { formatLabels } from "../../runtime/metrics/metrics_text.ts";
+import { Histogram } from "../../runtime/metrics/series.ts";
 
 type Operation = "create" | "update" | "delete";
 

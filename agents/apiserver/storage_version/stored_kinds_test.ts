@@ -1,4 +1,4 @@
-/** Tests of the stored form of every kind. `tests/clients/kubernetes_storage_test.ts` has the peer. */
+/** Tests of the stored form of every kind. `tests/clients/compatibility/kubernetes_storage_test.ts` has the peer. */
 import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { apiTest, storeObject, withApi } from "../../../tests/fakes/api_server.ts";

@@ -3,7 +3,7 @@
  * ignored, so parsing can't fail.
  * Source: names of pkg/kubelet/metrics/collectors (v1.36).
  */
-import { parseLabels, parseSample } from "../../runtime/metrics_text.ts";
+import { parseLabels, parseSample } from "../../runtime/metrics/metrics_text.ts";
 
 /** The resource usage of a node or container up to a time. */
 export interface Reading {

@@ -4,8 +4,8 @@
  */
 import type { KubeObject } from "../../api/meta.ts";
 import type { ResourceClaim } from "../../api/schema/generated/resource_v1.ts";
-import { formatMetric } from "../../runtime/metrics_text.ts";
-import { Counter } from "../../runtime/series.ts";
+import { formatMetric } from "../../runtime/metrics/metrics_text.ts";
+import { Counter } from "../../runtime/metrics/series.ts";
 
 const PREFIX = "dynamic_resource_allocation_";
 

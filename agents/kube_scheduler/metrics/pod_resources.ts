@@ -5,7 +5,7 @@
  */
 import { podTotalWithOverhead } from "../../api/kinds/pod/totals.ts";
 import { milliOf } from "../../api/quantity.ts";
-import { formatLabels, formatMetric } from "../../runtime/metrics_text.ts";
+import { formatLabels, formatMetric } from "../../runtime/metrics/metrics_text.ts";
 import type { Pod } from "../../api/schema/generated/core_v1.ts";
 
 const GAUGES = [

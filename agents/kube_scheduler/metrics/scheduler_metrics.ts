@@ -13,7 +13,7 @@ import type {
   Stopwatch,
 } from "../../../scheduler/mod.ts";
 import type { RejectAction } from "../binding/binding_batches.ts";
-import type { Sample } from "../../runtime/metrics_text.ts";
+import type { Sample } from "../../runtime/metrics/metrics_text.ts";
 import { Counter, counterLines, exponential, gaugeLines, Histogram } from "./series.ts";
 
 export type AttemptResult = "scheduled" | "unschedulable" | "error";

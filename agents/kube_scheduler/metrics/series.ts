@@ -1,6 +1,6 @@
 /** Counters, histograms and gauges under the scheduler's prefix. */
-import { formatMetric, type Sample } from "../../runtime/metrics_text.ts";
-import * as series from "../../runtime/series.ts";
+import { formatMetric, type Sample } from "../../runtime/metrics/metrics_text.ts";
+import * as series from "../../runtime/metrics/series.ts";
 
 const PREFIX = "scheduler_";
 

@@ -1,6 +1,6 @@
 /** Tests of queue policies with the real API server and controllers, in the virtual time of forks. */
 import assert from "node:assert/strict";
-import { deployment, node, podsIn, podSpec, send } from "../../../tests/fork_objects.ts";
+import { deployment, node, podsIn, podSpec, send } from "../../../tests/support/fork_objects.ts";
 import { estimateMillisOf } from "./job_attributes.ts";
 import {
   createPod,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
 import { MessageCodec } from "../../runtime/grpc/codec.ts";
 import { MESSAGES } from "../cri/messages.ts";
-import { linuxResources } from "../runtime_config.ts";
+import { linuxResources } from "../container_config/runtime_config.ts";
 import { parseHierarchy } from "./hierarchy.ts";
 import { hasSwapController, type MemoryControl } from "./memory_control.ts";
 

@@ -10,7 +10,7 @@ import { csiDrivers, secrets, volumeAttachments } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { type Clock, sleep } from "../../machine/clock.ts";
-import { textData } from "../environment.ts";
+import { textData } from "../container_config/environment.ts";
 import { tryEach } from "../try_each.ts";
 import { giveToPod } from "../volumes/ownership.ts";
 import { namesIn, removeTree } from "../volumes/remove_tree.ts";

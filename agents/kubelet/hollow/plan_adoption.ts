@@ -4,7 +4,7 @@
  */
 import type { KubeObject } from "../../api/meta.ts";
 import { parseMillis } from "../../api/time.ts";
-import { DECLARED_FEATURES } from "../declared_features.ts";
+import { DECLARED_FEATURES } from "../node/declared_features.ts";
 import { nodeConditions } from "./node_conditions.ts";
 import { nodeAddress, nodeInfo } from "./plan_hollow.ts";
 

@@ -8,7 +8,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { formatMicroTime } from "../../api/time.ts";
 import { nodeConditions } from "./node_conditions.ts";
 import { KUBERNETES_VERSION } from "../../machine/version.ts";
-import { DECLARED_FEATURES } from "../declared_features.ts";
+import { DECLARED_FEATURES } from "../node/declared_features.ts";
 
 /** Properties of the nodes of one group. */
 export interface HollowShape {

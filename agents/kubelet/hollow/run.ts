@@ -24,7 +24,7 @@ import {
   validateHollowConfig,
 } from "./plan_hollow.ts";
 import { planPod } from "./plan_hollow_pod.ts";
-import { extendedAllocatable } from "../extended_resources.ts";
+import { extendedAllocatable } from "../node/extended_resources.ts";
 import type { KubeletBehind } from "../serve/node_server.ts";
 import { serveHollow } from "./hollow_server.ts";
 import type { StageEvent } from "./stages/stage.ts";

@@ -3,7 +3,7 @@
  * Source: pkg/kubelet/volumemanager/metrics, pkg/kubelet/metrics/collectors/volume_stats.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";
-import { formatLabels, formatMetric } from "../../runtime/metrics_text.ts";
+import { formatLabels, formatMetric } from "../../runtime/metrics/metrics_text.ts";
 
 /** Usage of the file system of a claim's volume. */
 export interface ClaimUse {

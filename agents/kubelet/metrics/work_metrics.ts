@@ -4,8 +4,8 @@
  * Source: pkg/kubelet/metrics/metrics.go, pkg/volume/util/metrics.go (v1.36).
  */
 import type { Clock } from "../../machine/clock.ts";
-import { formatLabels } from "../../runtime/metrics_text.ts";
-import { Counter, exponential, Histogram } from "../../runtime/series.ts";
+import { formatLabels } from "../../runtime/metrics/metrics_text.ts";
+import { Counter, exponential, Histogram } from "../../runtime/metrics/series.ts";
 
 /** Seconds. */
 const USUAL = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];

@@ -5,12 +5,12 @@
 import { statfs } from "node:fs/promises";
 import { join } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
-import { hostsPath } from "../etc_hosts.ts";
+import { hostsPath } from "../container_config/etc_hosts.ts";
 import { bytesToFree, ImageCollector } from "../images/collect.ts";
 import type { PodEnding } from "../pod_state.ts";
-import { podLogDirectory } from "../runtime_config.ts";
+import { podLogDirectory } from "../container_config/runtime_config.ts";
 import type { Container, ContainerRuntime, RuntimeUsage } from "../runtime_port.ts";
-import { messagePath } from "../termination_messages.ts";
+import { messagePath } from "../status/termination_messages.ts";
 import { podDirectory } from "../volumes/pod_volumes.ts";
 import { diskUse } from "./disk_use.ts";
 import { type DiskUse, excessOf, hasDiskLimit } from "./local_storage.ts";

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { fakeRuntime, type Faults } from "../../../tests/fakes/container_runtime.ts";
 import { container, NOW, pod } from "../../../tests/fakes/pod_fixtures.ts";
 import { mustRun } from "../../machine/program.ts";
-import { podLogDirectory } from "../runtime_config.ts";
+import { podLogDirectory } from "../container_config/runtime_config.ts";
 import { removeTree } from "../volumes/remove_tree.ts";
 import { PressureWatch, type WatchedPod } from "./pressure_watch.ts";
 

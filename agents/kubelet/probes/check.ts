@@ -2,7 +2,7 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { messageOf } from "../../machine/log.ts";
 import { GrpcCode, GrpcError } from "../../runtime/grpc/connection.ts";
-import { expandAll } from "../environment.ts";
+import { expandAll } from "../container_config/environment.ts";
 import type { ContainerRuntime } from "../runtime_port.ts";
 import { openTcp } from "./byte_stream.ts";
 import { checkGrpcHealth } from "./grpc_health.ts";

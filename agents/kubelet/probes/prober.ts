@@ -4,7 +4,7 @@
  * Source: pkg/kubelet/prober/worker.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";
-import { formatMetric } from "../../runtime/metrics_text.ts";
+import { formatMetric } from "../../runtime/metrics/metrics_text.ts";
 import type { PodMemory, ProbeState } from "../pod_state.ts";
 import type { Container, ContainerRuntime } from "../runtime_port.ts";
 import { check, type CheckResult } from "./check.ts";

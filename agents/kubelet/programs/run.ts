@@ -10,7 +10,7 @@ import { fileProblem } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { KUBELET_VERSION } from "../../machine/version.ts";
 import type { KubeletConfig } from "../config.ts";
-import { readMachine } from "../node.ts";
+import { readMachine } from "../node/node.ts";
 import { runKubelet, type RunningKubelet } from "../run.ts";
 import { ProgramRuntime, type ProgramRuntimeOptions } from "./program_runtime.ts";
 import { checkSandbox } from "./sandboxed_process.ts";

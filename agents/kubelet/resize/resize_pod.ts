@@ -7,7 +7,7 @@ import { messageOf } from "../../machine/log.ts";
 import type { PerformContext, PodWork } from "../perform_context.ts";
 import type { PodAction } from "../plan_pod.ts";
 import { noteFailure } from "../pod_state.ts";
-import { linuxResources } from "../runtime_config.ts";
+import { linuxResources } from "../container_config/runtime_config.ts";
 import { withAllocation } from "./plan_resize.ts";
 
 type ResizeAction = Extract<PodAction, { kind: "resizePod" }>;

@@ -9,7 +9,7 @@ import { ApiError } from "../../api/status.ts";
 import { queryFlag } from "../../api/text/query_flag.ts";
 import { routerOf } from "../../api/text/router.ts";
 import { messageOf } from "../../machine/log.ts";
-import { negotiateMetrics } from "../../runtime/metrics_protobuf.ts";
+import { negotiateMetrics } from "../../runtime/metrics/metrics_protobuf.ts";
 import { drained } from "../../spdy/drained.ts";
 import { socketLink } from "../../spdy/links.ts";
 import { EXEC_SPDY_PROTOCOL, openSpdyExec } from "../../spdy/serve_exec.ts";

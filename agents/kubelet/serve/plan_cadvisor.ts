@@ -10,7 +10,7 @@ import {
   formatMetric,
   type Metric,
   type Sample,
-} from "../../runtime/metrics_text.ts";
+} from "../../runtime/metrics/metrics_text.ts";
 import type { CountedContainer, PodNetwork } from "../usage/count_containers.ts";
 import type { DeviceCounts, GroupCounts } from "../usage/plan_group_counts.ts";
 import type { Traffic } from "../usage/plan_traffic.ts";

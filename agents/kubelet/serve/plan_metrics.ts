@@ -3,7 +3,7 @@
  * Source: pkg/kubelet/metrics/metrics.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";
-import { formatLabels, formatMetric } from "../../runtime/metrics_text.ts";
+import { formatLabels, formatMetric } from "../../runtime/metrics/metrics_text.ts";
 import type { ContainerState } from "./node_server.ts";
 
 /** On the copy of a static pod that the API server has. */

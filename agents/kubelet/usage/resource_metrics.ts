@@ -4,7 +4,7 @@
  * containers'.
  * Source: pkg/kubelet/metrics/collectors/resource_metrics.go (v1.36).
  */
-import { formatLabels, formatMetric, type Metric } from "../../runtime/metrics_text.ts";
+import { formatLabels, formatMetric, type Metric } from "../../runtime/metrics/metrics_text.ts";
 
 /** One measurement of CPU and memory. */
 export interface Usage {

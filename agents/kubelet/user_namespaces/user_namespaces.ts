@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
 import { writeDurably } from "../durable_file.ts";
-import { MAX_PODS } from "../node.ts";
+import { MAX_PODS } from "../node/node.ts";
 import { type ContainerRuntime, offers } from "../runtime_port.ts";
 import { tryEach } from "../try_each.ts";
 import { makePodDirectory } from "../volumes/pod_volumes.ts";

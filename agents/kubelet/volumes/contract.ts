@@ -5,7 +5,7 @@
 import type { KubeObject } from "../../api/meta.ts";
 import type { PodCredentials } from "../credentials/pod_credentials.ts";
 import type { CsiVolumes } from "../csi/csi_volumes.ts";
-import type { EnvironmentContext, Lookup } from "../environment.ts";
+import type { EnvironmentContext, Lookup } from "../container_config/environment.ts";
 import type { ClaimedVolumes } from "./claimed_volumes.ts";
 
 /** A volume's source as the pod gives it; the API server has checked it. */

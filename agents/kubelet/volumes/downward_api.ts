@@ -1,6 +1,6 @@
 /** Fields of the pod itself. */
 import type { KubeObject } from "../../api/meta.ts";
-import { fieldValue, resourceValue } from "../environment.ts";
+import { fieldValue, resourceValue } from "../container_config/environment.ts";
 import type { Source, VolumeContext } from "./contract.ts";
 import { fileVolume } from "./file_volume.ts";
 import { DEFAULT_MODE } from "./object_files.ts";

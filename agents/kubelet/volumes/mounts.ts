@@ -1,6 +1,6 @@
 /** The mounts of one container. */
 import { join } from "node:path";
-import { propagationOf } from "../runtime_config.ts";
+import { propagationOf } from "../container_config/runtime_config.ts";
 import type { ContainerConfig } from "../runtime_port.ts";
 import type { MountedImage, Source } from "./contract.ts";
 import { mountPart, namesOfPart } from "./sub_path.ts";

@@ -1,7 +1,7 @@
 /** Answers one question about a cluster, without a listener or a kubeconfig. */
-import { advise, type Topic } from "../fork/routes.ts";
+import { advise, type Topic } from "../fork/serving/routes.ts";
 import { firstFork } from "../fork/fork.ts";
-import { readOrigin } from "../fork/read_origin.ts";
+import { readOrigin } from "../fork/origin/read_origin.ts";
 import type { Source } from "../sources/source.ts";
 
 /** Errors: rejects with StartupError, TextFileError, ApiError. */

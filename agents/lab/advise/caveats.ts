@@ -19,7 +19,7 @@ import {
   type Origin,
 } from "../fork/image.ts";
 import { DECISIVE } from "../fork/omissions.ts";
-import { heldPodsOf } from "./rollouts.ts";
+import { heldPodsOf } from "./apply/rollouts.ts";
 
 /** Resources that can prevent a pod's creation or placement. */
 const RESTRICTING = [

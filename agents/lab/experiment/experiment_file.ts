@@ -15,7 +15,10 @@ import type { Sampling } from "../simulation/workloads/resample.ts";
 import { parseSeeds } from "../simulation/seeds.ts";
 import { parsePeriod } from "../simulation/traces/period.ts";
 import { changeWorkload, MAX_LOAD } from "../simulation/workloads/workload_changes.ts";
-import { FRAGMENTATION_PAPER, fragmentationExperiment } from "./fragmentation_paper.ts";
+import {
+  FRAGMENTATION_PAPER,
+  fragmentationExperiment,
+} from "./fragmentation/fragmentation_paper.ts";
 import { describeSkipped } from "../simulation/describe_skipped.ts";
 
 /** Booleans in the YAML of Kubernetes, but likely names and values of parameters. */

@@ -31,7 +31,7 @@ import {
   deviationSummary,
   deviationTable,
   paperFigures,
-} from "./paper_report.ts";
+} from "./fragmentation/paper_report.ts";
 import { type ExperimentResults, formatLines, type Manifest, RUNS_FILE } from "./parts.ts";
 import { formatReversals, rankingsOf, rankingTable } from "./ranking.ts";
 

@@ -9,7 +9,7 @@ import { writeReport } from "./commands.ts";
 import { copyProgram, PACK, writeDigests } from "./pack_files.ts";
 import { containerfileOf, readmeOf } from "./pack_texts.ts";
 import { indexesOf, mergeParts } from "./parts.ts";
-import { PUBLISHED_METRICS } from "./published.ts";
+import { PUBLISHED_METRICS } from "./fragmentation/published.ts";
 import { loadExperiment, runExperiment } from "./run_experiment.ts";
 import { type Experiment, mapPaths, readExperiment, sourceOf } from "./experiment_file.ts";
 import { filesBelow } from "../sources/files_below.ts";

@@ -7,7 +7,7 @@ import { StartupError } from "../../machine/startup_error.ts";
 import type { Provenance } from "../simulation/report/provenance.ts";
 import type { RunResult } from "../simulation/run.ts";
 import { readLines } from "../simulation/traces/trace_lines.ts";
-import type { Published } from "./published.ts";
+import type { Published } from "./fragmentation/published.ts";
 import { filesBelow } from "../sources/files_below.ts";
 
 export interface Manifest extends Provenance {

@@ -11,7 +11,7 @@ import {
   type WorkloadFacts,
 } from "../simulation/report/provenance.ts";
 import type { Manifest, StoredRun } from "./parts.ts";
-import { readPublished } from "./published.ts";
+import { readPublished } from "./fragmentation/published.ts";
 import { directionOf, type Experiment, loadEntry, sourceOf } from "./experiment_file.ts";
 
 export interface LoadedExperiment {

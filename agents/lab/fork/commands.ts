@@ -8,7 +8,7 @@ import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
 import { forkNames, forksDirectory, keysPath, kubeconfigPath } from "./fork_files.ts";
 import { formatColumns } from "../../../store/base/columns.ts";
 import { formatResult, type ReportFormat } from "./format_report.ts";
-import { chooseFork, openFork, type RemoteFork } from "./remote.ts";
+import { chooseFork, openFork, type RemoteFork } from "./serving/remote.ts";
 import type { ForkDiff, ForkInfo } from "./reports.ts";
 
 /** Time for a fork to describe itself. */

@@ -11,7 +11,7 @@ import { parseMillis } from "../../api/time.ts";
 import type { Pod } from "../../api/types.ts";
 import { DURATION } from "../../kubelet/hollow/annotations.ts";
 import type { RuledUsage } from "../../kubelet/hollow/plan_usage.ts";
-import { canEnd, declaredMillis, History } from "../advise/history.ts";
+import { canEnd, declaredMillis, History } from "./history.ts";
 import { objectsOf, type Origin } from "./image.ts";
 
 /** Duration of a pod that can end, in a cluster where none has ended. */

@@ -12,7 +12,7 @@ import {
   send,
   withFork,
   workload,
-} from "../../../tests/fork_objects.ts";
+} from "../../../tests/support/fork_objects.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { autoscalers, events, jobs, persistentVolumes, pods } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";

@@ -1,6 +1,13 @@
 /** Tests of the controllers in a trial. */
 import assert from "node:assert/strict";
-import { node, podsIn, podSpec, send, withFork, workload } from "../../../tests/fork_objects.ts";
+import {
+  node,
+  podsIn,
+  podSpec,
+  send,
+  withFork,
+  workload,
+} from "../../../tests/support/fork_objects.ts";
 
 Deno.test("a trial deletes the pod of a DaemonSet that waits for a deleted node", () =>
   withFork(

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { node, objectOf, podSpec, workload } from "../../../tests/fork_objects.ts";
+import { node, objectOf, podSpec, workload } from "../../../tests/support/fork_objects.ts";
 import * as rows from "../../api/resources.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { findExplanation } from "../explain/find_explanation.ts";
 import { objectsOf } from "../fork/image.ts";
-import { readOrigin } from "../fork/read_origin.ts";
+import { readOrigin } from "../fork/origin/read_origin.ts";
 import { Recorder } from "../simulation/recording/recorder.ts";
 import { readCluster } from "./read_cluster.ts";
 import type { ClusterSource } from "./source.ts";

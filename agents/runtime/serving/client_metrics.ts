@@ -5,8 +5,8 @@
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { createHttpsClient, type HttpsClientOptions } from "../../client/https.ts";
-import { formatLabels } from "../metrics_text.ts";
-import { Counter, Histogram } from "../series.ts";
+import { formatLabels } from "../metrics/metrics_text.ts";
+import { Counter, Histogram } from "../metrics/series.ts";
 
 /** Seconds. */
 const BUCKETS = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2, 4, 8, 15, 30, 60];

@@ -20,7 +20,7 @@ import {
 } from "../../api/text/health.ts";
 import { HealthMetrics } from "../../api/text/health_metrics.ts";
 import { routerOf } from "../../api/text/router.ts";
-import { negotiateMetrics, TEXT_TYPE } from "../metrics_protobuf.ts";
+import { negotiateMetrics, TEXT_TYPE } from "../metrics/metrics_protobuf.ts";
 import { type Access, ANONYMOUS, userOfToken } from "./delegated_access.ts";
 import {
   isUnverified,

@@ -6,7 +6,7 @@ import { cpuUsage } from "node:process";
 import { BALSA_VERSION, KUBERNETES_VERSION } from "../../machine/version.ts";
 import { PLATFORM } from "../../machine/platform.ts";
 import { droppedLines } from "../../machine/log.ts";
-import { formatLabels, formatMetric } from "../metrics_text.ts";
+import { formatLabels, formatMetric } from "../metrics/metrics_text.ts";
 import { clientLines } from "./client_metrics.ts";
 import { longTurnCounts } from "../../machine/turns/long_turns.ts";
 

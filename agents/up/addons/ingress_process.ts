@@ -3,7 +3,7 @@ import { ingresses } from "../../api/resources.ts";
 import { fetchHandlerOf } from "../../api/text/router.ts";
 import type { IngressFlags } from "../../flags/ingress_flags.ts";
 import { runIngress, type RunningIngress } from "../../addons/ingress/run.ts";
-import { machineAddress } from "../../kubelet/node.ts";
+import { machineAddress } from "../../kubelet/node/node.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { metricsResponse } from "../processes/metrics_response.ts";
 import { processMetrics } from "../../runtime/serving/process_metrics.ts";

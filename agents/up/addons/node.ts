@@ -1,5 +1,5 @@
 /** The add-ons of a machine that runs pods, one row each, in the order they start. */
-import { machineAddress, newNode } from "../../kubelet/node.ts";
+import { machineAddress, newNode } from "../../kubelet/node/node.ts";
 import { contextOf, type NodeComponent, type StartingNode } from "../node/starting_node.ts";
 import { startAgentIngress } from "./agent_ingress.ts";
 import { startClusterDns } from "./cluster_dns.ts";

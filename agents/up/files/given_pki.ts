@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { parseCertificate, selectPem } from "../../../store/base/tls/pem.ts";
 import type { GivenPki } from "../../apiserver/auth/ca.ts";
 import { readTokenKey } from "../../apiserver/auth/token_keys.ts";
-import type { GivenPkiFlags } from "../../flags/apiserver_flags.ts";
+import type { GivenPkiFlags } from "../../flags/apiserver_command_flags.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readNamed, refused } from "../../machine/named_file.ts";
 import { readPair } from "./serving_pair.ts";

@@ -1,6 +1,6 @@
 /** Opens the files by which an API server and kubelets authenticate each other. */
 import { DEFAULT_KUBELET_CLIENT, type KubeletClientConfig } from "../../apiserver/mod.ts";
-import type { KubeletClientFlags } from "../../flags/apiserver_flags.ts";
+import type { KubeletClientFlags } from "../../flags/apiserver_command_flags.ts";
 import { readNamed } from "../../machine/named_file.ts";
 
 /** Errors: rejects with StartupError, which contains the flag and the file. */

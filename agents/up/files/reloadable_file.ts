@@ -3,7 +3,7 @@ import type { Reloadable } from "../../apiserver/reloadable.ts";
 import { readFollowed } from "../../machine/followed_file.ts";
 import type { TextFileError } from "../../machine/text_file.ts";
 import { type Log, logOnce } from "../../machine/log.ts";
-import { formatLabels, formatMetric } from "../../runtime/metrics_text.ts";
+import { formatLabels, formatMetric } from "../../runtime/metrics/metrics_text.ts";
 import { readNamed } from "../../machine/named_file.ts";
 
 export interface ReloadDeps {

@@ -3,7 +3,7 @@ import { parseAddress } from "../../api/ip.ts";
 import { configMaps } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
-import type { NodeSettings } from "../../flags/node_flags.ts";
+import type { NodeSettings } from "../../flags/node_settings.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 
 export const ADDONS_MAP = { namespace: "kube-system", name: "balsa-existing-addons" } as const;

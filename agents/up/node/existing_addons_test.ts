@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { parseFlags } from "../../../store/base/flags/flag_table.ts";
-import { nodeSettingsOf } from "../../flags/node_flags.ts";
+import { nodeSettingsOf } from "../../flags/node_settings.ts";
 import { AGENT_SECTIONS } from "../../flags/server_flags.ts";
 import { planNodeAddons } from "./existing_addons.ts";
 

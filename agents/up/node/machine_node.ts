@@ -1,7 +1,7 @@
 /** This machine as a node of `balsa up`, whose kubelet runs in the API server's process. */
 import type { CloudFlags } from "../../flags/cloud_flags.ts";
-import type { NodeSettings } from "../../flags/node_flags.ts";
-import { readMachine } from "../../kubelet/node.ts";
+import type { NodeSettings } from "../../flags/node_settings.ts";
+import { readMachine } from "../../kubelet/node/node.ts";
 import type { RunningKubelet } from "../../kubelet/run.ts";
 import { KUBELET_VERSION } from "../../machine/version.ts";
 import type { FoundRuntime } from "../../kubelet/runtime_port.ts";

@@ -2,7 +2,7 @@
  * The components of a machine that runs pods, in the order they start, for `balsa up`, `agent` and
  * `kubelet`; `components.ts` has those of the control plane.
  */
-import type { NodeSettings } from "../../flags/node_flags.ts";
+import type { NodeSettings } from "../../flags/node_settings.ts";
 import { missingControllers } from "../../kubelet/cgroups/hierarchy.ts";
 import { runKubelet } from "../../kubelet/run.ts";
 import { setOwnOomScoreAdj } from "../../machine/oom_score_adj.ts";

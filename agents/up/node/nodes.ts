@@ -26,7 +26,7 @@ import { readNamed, refused } from "../../machine/named_file.ts";
 import { type HollowNodes, runHollowNodes } from "../../kubelet/hollow/run.ts";
 import type { RunningKubelet } from "../../kubelet/run.ts";
 import { serveInProcess } from "../../kubelet/serve/in_process.ts";
-import type { KubeletServer } from "../../kubelet/server.ts";
+import type { KubeletServer } from "../../kubelet/serve/server.ts";
 import type { Log } from "../../machine/log.ts";
 import { findRuntime, recordedSocket } from "./container_runtime.ts";
 import type { MachineConfig, MachineContext } from "./machine_node.ts";

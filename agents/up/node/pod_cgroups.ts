@@ -4,8 +4,8 @@ import { hasSwapController, type MemoryControl } from "../../kubelet/cgroups/mem
 import { NO_CGROUPS, openPodCgroups, type PodCgroups } from "../../kubelet/cgroups/pod_cgroups.ts";
 import type { CgroupDriver } from "../../kubelet/cgroups/plan_cgroups.ts";
 import { cpuShares } from "../../kubelet/cpu_units.ts";
-import type { MachineFacts } from "../../kubelet/node.ts";
-import { NOTHING_RESERVED } from "../../kubelet/reserved.ts";
+import type { MachineFacts } from "../../kubelet/node/node.ts";
+import { NOTHING_RESERVED } from "../../kubelet/node/reserved.ts";
 import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import type { Log } from "../../machine/log.ts";
 

@@ -1,5 +1,5 @@
 /** Runs the service proxy of this machine's node, and announces load balancer addresses. */
-import type { ServiceProxyChoice } from "../../flags/types.ts";
+import type { ServiceProxyChoice } from "../../flags/network_flags.ts";
 import { endpointSlices } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
 import type { HttpPort } from "../../kube_proxy/health_ports.ts";

@@ -1,6 +1,6 @@
 /** The context in which the components and add-ons of a node start. */
 import type { Client } from "../../client/client.ts";
-import type { NodeSettings } from "../../flags/node_flags.ts";
+import type { NodeSettings } from "../../flags/node_settings.ts";
 import type { KubeletConfig } from "../../kubelet/config.ts";
 import type { RunningKubelet } from "../../kubelet/run.ts";
 import type { NodeContext } from "../processes/component.ts";

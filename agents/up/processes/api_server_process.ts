@@ -3,7 +3,11 @@
  * can run.
  */
 import { pemBlocks } from "../../../store/base/tls/pem.ts";
-import type { DatastoreFlags, GivenPkiFlags, TestFlags } from "../../flags/apiserver_flags.ts";
+import type {
+  DatastoreFlags,
+  GivenPkiFlags,
+  TestFlags,
+} from "../../flags/apiserver_command_flags.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { prepareApiServer, type ServingConfig } from "../api_server.ts";
 import { readDatastoreTls } from "../datastore/datastore_tls.ts";

@@ -5,10 +5,10 @@ import { ApiError } from "../../api/status.ts";
 import type { PemPair } from "../../apiserver/auth/certificates.ts";
 import type { HttpsClientOptions } from "../../client/https.ts";
 import type { KubeletFlags } from "../../flags/kubelet_flags.ts";
-import type { NodeSettings } from "../../flags/node_flags.ts";
+import type { NodeSettings } from "../../flags/node_settings.ts";
 import { periodsOf } from "../../flags/shutdown_flags.ts";
-import { type MachineFacts, readMachine } from "../../kubelet/node.ts";
-import { reservationProblem, sumReserved } from "../../kubelet/reserved.ts";
+import { type MachineFacts, readMachine } from "../../kubelet/node/node.ts";
+import { reservationProblem, sumReserved } from "../../kubelet/node/reserved.ts";
 import {
   type KubeletAccess,
   type KubeletListener,

@@ -1,5 +1,5 @@
 /** `/metrics` of the components that serve plain HTTP ports. */
-import { negotiateMetrics } from "../../runtime/metrics_protobuf.ts";
+import { negotiateMetrics } from "../../runtime/metrics/metrics_protobuf.ts";
 import { plainMetricsResponse } from "../../runtime/serving/component_server.ts";
 
 /** Responds with text, or with native histograms if the scraper prefers protobuf. */

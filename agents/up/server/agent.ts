@@ -11,7 +11,7 @@ import { writeSecret } from "../../apiserver/auth/ca.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { createHttpsClient, type HttpsClientOptions } from "../../client/https.ts";
 import type { KubeletFlags } from "../../flags/kubelet_flags.ts";
-import type { NodeSettings } from "../../flags/node_flags.ts";
+import type { NodeSettings } from "../../flags/node_settings.ts";
 import { TextFileError } from "../../machine/text_file.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";

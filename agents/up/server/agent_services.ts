@@ -7,7 +7,7 @@ import { namespaces, pods, services } from "../../api/resources.ts";
 import { networkPolicies } from "../../api/rows/networking.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
-import type { NodeSettings } from "../../flags/node_flags.ts";
+import type { NodeSettings } from "../../flags/node_settings.ts";
 import { findNft } from "../../machine/nft.ts";
 import type { ComponentContext } from "../processes/component.ts";
 import { leaveExistingAddons } from "../node/existing_addons.ts";

@@ -3,7 +3,7 @@ import { formatHostPort } from "../../api/ip.ts";
 import { nodes } from "../../api/resources.ts";
 import { writeSecret } from "../../apiserver/auth/ca.ts";
 import { createHttpsClient } from "../../client/https.ts";
-import { machineAddress } from "../../kubelet/node.ts";
+import { machineAddress } from "../../kubelet/node/node.ts";
 import { readKubeconfig } from "../processes/component.ts";
 
 const TIMEOUT_MILLIS = 10_000;

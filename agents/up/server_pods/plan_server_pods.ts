@@ -14,7 +14,7 @@ import { MIRROR_ANNOTATION } from "../../api/kinds/pod/subresources.ts";
 import type { Condition, KubeObject } from "../../api/meta.ts";
 import { formatTime } from "../../api/time.ts";
 import type { Node } from "../../api/types.ts";
-import { isSubset } from "../../kubelet/is_subset.ts";
+import { isSubset } from "../../kubelet/status/is_subset.ts";
 import { mirrorOf } from "../../kubelet/static_pods/plan_static_pods.ts";
 
 export const SERVER_COMPONENTS = [

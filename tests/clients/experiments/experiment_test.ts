@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { fragmentationExperiment } from "../../../agents/lab/experiment/fragmentation_paper.ts";
+import { fragmentationExperiment } from "../../../agents/lab/experiment/fragmentation/fragmentation_paper.ts";
 import { checkExperiment } from "../../../agents/lab/experiment/experiment_file.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { BALSA, balsa, run } from "../../system/cluster.ts";

@@ -1,6 +1,6 @@
 /** Tests of queue policies in Python with the real API server and controllers, in forks. */
 import assert from "node:assert/strict";
-import { budget, deployment, node, podSpec, send } from "../../fork_objects.ts";
+import { budget, deployment, node, podSpec, send } from "../../support/fork_objects.ts";
 import { events, pods } from "../../../agents/api/resources.ts";
 import { objectsOf } from "../../../agents/lab/fork/image.ts";
 import {

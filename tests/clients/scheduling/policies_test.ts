@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import { nodes, pods } from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
-import { podSpec } from "../../fork_objects.ts";
+import { podSpec } from "../../support/fork_objects.ts";
 import { until, untilPasses } from "../../until.ts";
 import { BALSA, balsa, balsaBy, clientOf, HOLLOW, run, startBalsa } from "../../system/cluster.ts";
 import { SHORT_GO_RUN, type TestCluster, withCluster } from "../../system/cluster.ts";

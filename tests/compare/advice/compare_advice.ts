@@ -2,14 +2,14 @@
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import type { Resource } from "../../../agents/api/resource.ts";
 import { nodes } from "../../../agents/api/resources.ts";
-import { adviseApply } from "../../../agents/lab/advise/apply.ts";
+import { adviseApply } from "../../../agents/lab/advise/apply/apply.ts";
 import { performFit } from "../../../agents/lab/advise/fit/fit.ts";
-import { adviseNodes } from "../../../agents/lab/advise/nodes.ts";
+import { adviseNodes } from "../../../agents/lab/advise/nodes/nodes.ts";
 import { pruneListed } from "../../../agents/lab/fork/copy/unknown_fields.ts";
 import { defaultProfileOf } from "../../../agents/lab/fork/earlier_balance.ts";
 import { Fork } from "../../../agents/lab/fork/fork.ts";
 import { nameOf } from "../../../agents/lab/fork/image.ts";
-import { toOrigin } from "../../../agents/lab/fork/import_objects.ts";
+import { toOrigin } from "../../../agents/lab/fork/origin/import_objects.ts";
 import { versionOf } from "../../system/peer_kubernetes.ts";
 import { programOf } from "../../system/bare_kubernetes.ts";
 import { RealCluster } from "./real_actions.ts";

@@ -11,7 +11,7 @@ import { type Change, Informer } from "../../../agents/client/informer.ts";
 import { resourceOf } from "../../../agents/lab/simulation/controllers/timeline.ts";
 import { inCurrentVersion } from "../../../agents/lab/sources/earlier_versions.ts";
 import { sleep, systemClock } from "../../../agents/machine/clock.ts";
-import { deployment, podSpec } from "../../fork_objects.ts";
+import { deployment, podSpec } from "../../support/fork_objects.ts";
 import { type BareKubernetes, startBareKubernetes } from "../../system/bare_kubernetes.ts";
 import { until } from "../../until.ts";
 import { CLUSTER, SHARED, ZONE } from "./scenarios.ts";

@@ -1,7 +1,7 @@
 /** PURE. Seeded random clusters, and questions about them. */
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import { SeededRandom } from "../../../agents/lab/simulation/random.ts";
-import { budget, node, objectOf, workload } from "../../fork_objects.ts";
+import { budget, node, objectOf, workload } from "../../support/fork_objects.ts";
 
 export type Question =
   | { readonly kind: "fit" | "apply"; readonly objects: readonly KubeObject[] }

@@ -1,9 +1,9 @@
 /** Changes that the UI offers for objects, each as the requests that kubectl sends. */
-import type { ApiResource } from "./discovery.ts";
+import type { ApiResource } from "./data/discovery.ts";
 import { drain } from "./drain.ts";
-import { listPath, MANAGER, objectPath, type Target } from "./paths.ts";
+import { listPath, MANAGER, objectPath, type Target } from "./data/paths.ts";
 import { rollBack } from "./roll_back.ts";
-import type { Session } from "./session.ts";
+import type { Session } from "./data/session.ts";
 
 export interface Action {
   readonly label: string;

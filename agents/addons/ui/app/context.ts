@@ -9,11 +9,11 @@ import {
   useRef,
   useState,
 } from "preact/hooks";
-import type { ApiResource } from "./discovery.ts";
-import { type Forks, timeOfFork } from "./forks.ts";
-import { type ListSource, LiveList } from "./live_list.ts";
+import type { ApiResource } from "./data/discovery.ts";
+import { type Forks, timeOfFork } from "./data/forks.ts";
+import { type ListSource, LiveList } from "./data/live_list.ts";
 import type { LocalFeatures } from "./local_features.ts";
-import type { Session } from "./session.ts";
+import type { Session } from "./data/session.ts";
 
 /** Not an element that was clicked with the mouse earlier. */
 const PRESSED = ["a", "button", "summary"].map((name) => `${name}:focus-visible`).join();

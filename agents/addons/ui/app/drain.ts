@@ -1,8 +1,8 @@
 /** Evicts the pods of a node, as `kubectl drain --ignore-daemonsets` does. */
 import type { Pod } from "../../../api/schema/generated/core_v1.ts";
-import { objectPath, PODS } from "./paths.ts";
+import { objectPath, PODS } from "./data/paths.ts";
 import { daemonSetOf, type DrainedPod, type DrainState, lossIds, planDrain } from "./plan_drain.ts";
-import { RequestProblem, type Session } from "./session.ts";
+import { RequestProblem, type Session } from "./data/session.ts";
 
 const RETRY_MILLIS = 5_000;
 const LONGEST_MILLIS = 10 * 60_000;

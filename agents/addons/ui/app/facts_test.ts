@@ -1,9 +1,9 @@
 /** Tests of the facts of objects, and of the rows that are read for problems. */
 import assert from "node:assert/strict";
 import type { KubeObject } from "../../../api/meta.ts";
-import { titleOf } from "./discovery.ts";
+import { titleOf } from "./data/discovery.ts";
 import { factsOf, toneOfCondition } from "./facts.ts";
-import { decodeValue } from "./object_data.tsx";
+import { decodeValue } from "./components/object_data.tsx";
 import { type Cell, RowView } from "./rows.ts";
 import { type Followed, suspectsOf } from "./suspects.ts";
 

@@ -1,9 +1,9 @@
 /** The revisions of notable changes, for the slider of History: those of Events. */
 import type { KubeObject } from "../../../api/meta.ts";
 import { filterMessage } from "../../../api/workload_problems.ts";
-import { exactly } from "./live_list.ts";
-import { listPath, PODS } from "./paths.ts";
-import type { Session } from "./session.ts";
+import { exactly } from "./data/live_list.ts";
+import { listPath, PODS } from "./data/paths.ts";
+import type { Session } from "./data/session.ts";
 
 const SELECTORS = [
   "involvedObject.kind=Deployment",

@@ -1,9 +1,9 @@
 /** The requests of each node's pods, as columns of the list of nodes. */
 import { useEffect, useState } from "preact/hooks";
 import { useLiveList, usePaced, useShell } from "./context.ts";
-import { findResource } from "./discovery.ts";
-import { type Column, exactly, type LiveList, MAX_SIZED } from "./live_list.ts";
-import { listPath, PODS } from "./paths.ts";
+import { findResource } from "./data/discovery.ts";
+import { type Column, exactly, type LiveList, MAX_SIZED } from "./data/live_list.ts";
+import { listPath, PODS } from "./data/paths.ts";
 import { requestCells } from "./usage_cells.ts";
 
 const COLUMNS: readonly Column[] = [

@@ -1,11 +1,11 @@
 /** Finds the owners of an object and the objects that it owns, by their owner references. */
 import type { KubeObject } from "../../../api/meta.ts";
-import { type ApiResource, findResource } from "./discovery.ts";
-import { type Column, exactly } from "./live_list.ts";
-import { TABLE } from "./media_types.ts";
-import { listPath } from "./paths.ts";
+import { type ApiResource, findResource } from "./data/discovery.ts";
+import { type Column, exactly } from "./data/live_list.ts";
+import { TABLE } from "./data/media_types.ts";
+import { listPath } from "./data/paths.ts";
 import { selectorText } from "./selectors.ts";
-import type { Session } from "./session.ts";
+import type { Session } from "./data/session.ts";
 
 /** Resources whose objects a controller owns, by the controller's kind. */
 const OWNED: Readonly<Record<string, readonly string[]>> = {

@@ -1,6 +1,6 @@
 /** Returns a workload to an earlier revision, as `kubectl rollout undo` does. */
-import { listPath, MANAGER, objectPath, type Target } from "./paths.ts";
-import type { Session } from "./session.ts";
+import { listPath, MANAGER, objectPath, type Target } from "./data/paths.ts";
+import type { Session } from "./data/session.ts";
 
 const REVISION = "deployment.kubernetes.io/revision";
 const HASH = "pod-template-hash";

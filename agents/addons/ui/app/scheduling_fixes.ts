@@ -1,7 +1,7 @@
 /** Actions that remove a constraint of a pending pod from the pod or from its workload. */
 import { isStateTaint } from "../../../api/placement.ts";
 import type { Action } from "./actions.ts";
-import { MANAGER, objectPath } from "./paths.ts";
+import { MANAGER, objectPath } from "./data/paths.ts";
 
 interface PodSpec {
   readonly tolerations?: readonly object[];

@@ -1,7 +1,7 @@
 /** PURE. Selects the rows whose objects have to be read to find problems, by kubectl's columns. */
-import type { ApiResource } from "./discovery.ts";
+import type { ApiResource } from "./data/discovery.ts";
 import { toneOf } from "./formats.ts";
-import type { LiveList } from "./live_list.ts";
+import type { LiveList } from "./data/live_list.ts";
 import type { Row } from "./rows.ts";
 
 export interface Followed {

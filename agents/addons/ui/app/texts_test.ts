@@ -1,7 +1,7 @@
 /** Tests of the UI's pure parts: links, times, logs, permissions and resources. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { findResource, resourcesOf } from "./discovery.ts";
+import { findResource, resourcesOf } from "./data/discovery.ts";
 import {
   formatAge,
   plainText,
@@ -11,7 +11,7 @@ import {
   withoutStatus,
   yamlMessage,
 } from "./formats.ts";
-import { allows, rulesOf } from "./permissions.ts";
+import { allows, rulesOf } from "./data/permissions.ts";
 import { linkTo, parseRoute } from "./route.ts";
 import { scaled } from "../../../../tests/scale.ts";
 

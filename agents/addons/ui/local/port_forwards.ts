@@ -12,7 +12,7 @@ import {
   jsonResponse,
 } from "../../../apiserver/requests/message.ts";
 import { type Forward, type ForwardTarget, LOCAL } from "../app/local_features.ts";
-import { dataMessage, forwardPath, PORT_PROTOCOL, PortReader } from "../app/port_channel.ts";
+import { dataMessage, forwardPath, PORT_PROTOCOL, PortReader } from "../app/data/port_channel.ts";
 import { ADDRESS, type Backend } from "./serve.ts";
 
 const MAX_FORWARDS = 100;

@@ -17,7 +17,7 @@ import {
   jsonResponse,
 } from "../../../apiserver/requests/message.ts";
 import { tableOf } from "../../../apiserver/requests/table.ts";
-import { TABLE } from "../app/media_types.ts";
+import { TABLE } from "../app/data/media_types.ts";
 import type { Backend } from "./serve.ts";
 
 export interface Moment {

@@ -28,7 +28,7 @@ import {
   type Transport,
   type TransportOptions,
 } from "../../../client/transport/transport.ts";
-import { TABLE } from "../app/media_types.ts";
+import { TABLE } from "../app/data/media_types.ts";
 import type { Backend } from "./serve.ts";
 
 const UNAUTHORIZED = 401;

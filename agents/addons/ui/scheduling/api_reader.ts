@@ -3,8 +3,8 @@ import { ApiError } from "../../../api/status.ts";
 import type { KubeList, KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import type { Client } from "../../../client/client.ts";
-import { withoutIndent } from "../app/media_types.ts";
-import { segment } from "../app/paths.ts";
+import { withoutIndent } from "../app/data/media_types.ts";
+import { segment } from "../app/data/paths.ts";
 
 export class ApiReader implements Pick<Client, "get" | "list"> {
   readonly #token: string | null;

@@ -1,6 +1,6 @@
 /** Tests of the comparison of two arrangements. */
 import assert from "node:assert/strict";
-import { node, podSpec } from "../../../../tests/fork_objects.ts";
+import { node, podSpec } from "../../../../tests/support/fork_objects.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import type { ListingClient } from "../../../lab/explain/cluster.ts";

@@ -5,8 +5,8 @@
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 import "@xterm/xterm/css/xterm.css";
-import { objectPath, PODS } from "../app/paths.ts";
-import { Session } from "../app/session.ts";
+import { objectPath, PODS } from "../app/data/paths.ts";
+import { Session } from "../app/data/session.ts";
 import "./page.css";
 import { inputMessage, protocolsOf, readMessage, sizeMessage } from "./channels.ts";
 

@@ -3,7 +3,7 @@
  * Source: apiserver's webhook dispatchers (v1.36).
  */
 import { ApiError, badRequest, internalError, type StatusReason } from "../../../api/status.ts";
-import { formatLabels } from "../../../runtime/metrics_text.ts";
+import { formatLabels } from "../../../runtime/metrics/metrics_text.ts";
 import type { Log } from "../../interfaces.ts";
 import type { WebhookDependencies } from "../../dependencies.ts";
 import { annotate, warn } from "../admission.ts";

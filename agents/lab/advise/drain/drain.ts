@@ -12,7 +12,7 @@ import { isFinished } from "../../../kube_scheduler/encode.ts";
 import { nameOf } from "../../fork/image.ts";
 import type { Blocker, Move } from "../../fork/reports.ts";
 import { isDispensable, isEvictedByDrain } from "../blockers.ts";
-import { CreationFailures } from "../observations.ts";
+import { CreationFailures } from "../apply/observations.ts";
 import { type Displacement, Displacements, isReplaced, isUnschedulable } from "./displacements.ts";
 import { blockersOfRollouts, podsBehindNode } from "./held_rollouts.ts";
 import { blockerOf, canTakeLong, caveatsOfDrain } from "./outcomes.ts";

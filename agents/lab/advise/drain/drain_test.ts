@@ -11,13 +11,13 @@ import {
   send,
   withFork,
   workload,
-} from "../../../../tests/fork_objects.ts";
+} from "../../../../tests/support/fork_objects.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import * as rows from "../../../api/resources.ts";
 import type { Fork } from "../../fork/fork.ts";
 import type { Removal } from "../../fork/reports.ts";
 import { performFit } from "../fit/fit.ts";
-import { adviseNodes } from "../nodes.ts";
+import { adviseNodes } from "../nodes/nodes.ts";
 import { drain } from "./drain.ts";
 import { Rehearsal } from "./rehearsal.ts";
 import { drainAlone } from "./verify_removals.ts";

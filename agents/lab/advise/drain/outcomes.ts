@@ -9,7 +9,7 @@ import { nameOf } from "../../fork/image.ts";
 import type { Blocker } from "../../fork/reports.ts";
 import { CORDON, isDispensable } from "../blockers.ts";
 import { otherScheduler, uncopiedOf } from "../caveats.ts";
-import type { CreationFailures } from "../observations.ts";
+import type { CreationFailures } from "../apply/observations.ts";
 import { type Displacement, isReplaced } from "./displacements.ts";
 import type { Rehearsal } from "./rehearsal.ts";
 

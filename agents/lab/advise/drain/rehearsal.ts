@@ -16,7 +16,7 @@ import { BY_NODE } from "../../cluster/simulated_nodes.ts";
 import { BY_WORKLOAD } from "../../fork/components.ts";
 import { type Fork, FORK_USER, type ForkParts } from "../../fork/fork.ts";
 import { decodeEntry, type Entry, findObject, type Image, nameOf } from "../../fork/image.ts";
-import { sizeOf } from "../removal_estimate.ts";
+import { sizeOf } from "../nodes/removal_estimate.ts";
 import { holdHopeless, releaseHopeless } from "./hopeless_pods.ts";
 
 const PODS = storagePrefix(rows.pods);

@@ -1,9 +1,15 @@
 /** Tests of the reserves of `balsa advise nodes`. */
 import assert from "node:assert/strict";
-import { deployment, node, objectOf, podSpec, withFork } from "../../../../tests/fork_objects.ts";
+import {
+  deployment,
+  node,
+  objectOf,
+  podSpec,
+  withFork,
+} from "../../../../tests/support/fork_objects.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { NodesAdvice, Reserve } from "../../fork/reports.ts";
-import { adviseNodes } from "../nodes.ts";
+import { adviseNodes } from "../nodes/nodes.ts";
 
 const ZONE = "topology.kubernetes.io/zone";
 /** Each has room for two pods of `web`. */

@@ -17,10 +17,10 @@ import { filterMessage, listed } from "../../fork/format_report.ts";
 import { decodeEntry, findObject, type Image } from "../../fork/image.ts";
 import { missingStorageOf } from "../../fork/pod_starts.ts";
 import { resourceOf } from "../../simulation/controllers/timeline.ts";
-import { follow, rollOut } from "../apply.ts";
-import type { Applied } from "../apply_object.ts";
+import { follow, rollOut } from "../apply/apply.ts";
+import type { Applied } from "../apply/apply_object.ts";
 import { newPodCaveats, uncopiedOf } from "../caveats.ts";
-import { heldPodsOf } from "../rollouts.ts";
+import { heldPodsOf } from "../apply/rollouts.ts";
 import { type Obstacle, obstaclesOf } from "./obstacles.ts";
 
 export interface Fit {

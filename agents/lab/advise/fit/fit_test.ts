@@ -8,7 +8,7 @@ import {
   podSpec,
   withFork,
   workload,
-} from "../../../../tests/fork_objects.ts";
+} from "../../../../tests/support/fork_objects.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { formatFits } from "./format_fits.ts";
 import { performFit } from "./fit.ts";

@@ -8,7 +8,7 @@ import { controllerOf, resourceOfOwner } from "../../fork/copy/copied_objects.ts
 import type { Fork } from "../../fork/fork.ts";
 import { filterMessage } from "../../fork/format_report.ts";
 import type { Rehearsal } from "../drain/rehearsal.ts";
-import { CreationFailures } from "../observations.ts";
+import { CreationFailures } from "../apply/observations.ts";
 import { isServing, serviceOf } from "./serving_pods.ts";
 
 export interface Recovery {

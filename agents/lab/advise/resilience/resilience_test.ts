@@ -9,7 +9,7 @@ import {
   send,
   withFork,
   workload,
-} from "../../../../tests/fork_objects.ts";
+} from "../../../../tests/support/fork_objects.ts";
 import { adviseResilience } from "./resilience.ts";
 
 const [ZONE, HOST] = ["topology.kubernetes.io/zone", "kubernetes.io/hostname"];

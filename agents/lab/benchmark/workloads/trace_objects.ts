@@ -11,7 +11,7 @@ import {
 } from "../../../../scheduler/mod.ts";
 import { ESTIMATE } from "../../../kube_scheduler/policy/job_attributes.ts";
 import { nodeObject } from "../../cluster/node_objects.ts";
-import { podSpecOf } from "../../fork/recorded_spec.ts";
+import { podSpecOf } from "../../fork/origin/recorded_spec.ts";
 import type { SimulatedPod, Workload as Trace } from "../../simulation/workload.ts";
 import type { Gang } from "../profiles/addressing.ts";
 import type { Replay, Template } from "./workload.ts";

@@ -10,14 +10,14 @@ import {
   send,
   withFork,
   workload,
-} from "../../../../tests/fork_objects.ts";
+} from "../../../../tests/support/fork_objects.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import * as rows from "../../../api/resources.ts";
-import { adviseApply } from "../../advise/apply.ts";
-import { adviseNodes } from "../../advise/nodes.ts";
+import { adviseApply } from "../../advise/apply/apply.ts";
+import { adviseNodes } from "../../advise/nodes/nodes.ts";
 import { diffImages } from "../diff.ts";
 import { objectsOf } from "../image.ts";
-import { originOf } from "../read_origin.ts";
+import { originOf } from "../origin/read_origin.ts";
 import { completeCopy } from "./complete_copy.ts";
 
 const WORKLOADS = [rows.deployments, rows.statefulSets, rows.daemonSets, rows.jobs];

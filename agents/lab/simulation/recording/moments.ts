@@ -6,7 +6,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import { formatTime } from "../../../api/time.ts";
 import type { PodSpecRow } from "../../../../scheduler/mod.ts";
 import { nodeObject } from "../../cluster/node_objects.ts";
-import { gpuRequestAnnotations, podSpecOf } from "../../fork/recorded_spec.ts";
+import { gpuRequestAnnotations, podSpecOf } from "../../fork/origin/recorded_spec.ts";
 import type { RecordedEvent } from "./format.ts";
 
 type Change = Exclude<RecordedEvent, { kind: "spec" }>;

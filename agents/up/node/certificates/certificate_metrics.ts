@@ -3,7 +3,7 @@
  * Source: cmd/kubelet/app/server.go, pkg/kubelet/certificate/kubelet.go (v1.36).
  */
 import { readCertificate } from "../../../apiserver/auth/certificates.ts";
-import { formatMetric, type Metric } from "../../../runtime/metrics_text.ts";
+import { formatMetric, type Metric } from "../../../runtime/metrics/metrics_text.ts";
 
 export type CertificatePurpose = "client" | "serving";
 

@@ -2,7 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { useShell } from "../context.ts";
 import type { Amounts } from "../rows.ts";
-import { LEAST_PAUSE_MILLIS, whileVisible } from "../while_visible.ts";
+import { LEAST_PAUSE_MILLIS, whileVisible } from "../data/while_visible.ts";
 import { historyOf, record } from "./kept_history.ts";
 import { type Chart, CHARTS, type History, type Point, type Subject } from "./measures.ts";
 import { findPrometheus, type Prometheus, readPrometheus, Sampler } from "./sources.ts";

@@ -1,5 +1,5 @@
 /** PURE. Usage from the documents of kubelets and GPU exporters, and rates between two readings. */
-import { parseLabels, parseSample } from "../../../../runtime/metrics_text.ts";
+import { parseLabels, parseSample } from "../../../../runtime/metrics/metrics_text.ts";
 import {
   ALL_MEASURES,
   isCounter,

@@ -3,8 +3,8 @@
  * GPU exporters and Prometheus. A source that is missing or forbidden is left out.
  */
 import type { KubeObject } from "../../../../api/meta.ts";
-import { segment } from "../paths.ts";
-import { RequestProblem, type Session } from "../session.ts";
+import { segment } from "../data/paths.ts";
+import { RequestProblem, type Session } from "../data/session.ts";
 import { usagesOf } from "../usage_cells.ts";
 import { ALL_MEASURES, type History, queryOf, type Subject, type Values } from "./measures.ts";
 import { type Reading, readMetrics, readSummary, valuesOf } from "./readings.ts";

@@ -1,0 +1,237 @@
+/** Buttons and keys for the actions on the selected objects. */
+import { useEffect, useRef, useState } from "preact/hooks";
+import { type Action, ACTIONS } from "../actions.ts";
+import { AutoscalerNote } from "./autoscaler_note.tsx";
+import { type Shell, useKeys, useShell } from "../context.ts";
+import { type ApiResource, idOf } from "../data/discovery.ts";
+import { DrainQuestion } from "./drain_question.tsx";
+import { describeProblem } from "../data/live_list.ts";
+import { objectPath, PODS } from "../data/paths.ts";
+import { allows, NODES, type ResourceRule, rulesIn } from "../data/permissions.ts";
+import { RollBackQuestion } from "./roll_back_question.tsx";
+import { linkTo, type Page } from "../route.ts";
+import { selectorText } from "../selectors.ts";
+
+const RETRY_MILLIS = 5_000;
+const MAX_NAMED = 10;
+
+export interface Chosen {
+  readonly namespace: string;
+  readonly name: string;
+  /** True for a cordoned node and a suspended CronJob. */
+  readonly isPaused: boolean;
+}
+
+export interface ActionBarProps {
+  readonly resource: ApiResource;
+  readonly rows: readonly Chosen[];
+  /** False if the rows are only under the cursor. */
+  readonly isSelected?: boolean;
+  /** The one action to offer, without its key; a text is the label of a usual one. */
+  readonly only?: Action | string;
+}
+
+export function ActionBar({ resource, rows, isSelected, only }: ActionBarProps) {
+  const shell = useShell();
+  const { announce, at, session } = shell;
+  const [asked, setAsked] = useState<Asked | null>(null);
+  const rules = useRules(rows[0]?.namespace ?? "");
+  const offered = typeof only === "object"
+    ? [only]
+    : ACTIONS.filter(({ label }) => label === (only ?? label));
+  // An earlier state can't be changed.
+  const usable = rows.length === 0 || at !== ""
+    ? []
+    : offered.filter(({ applies, needs = resource, pauses, subresource, verb }) =>
+      applies(resource) &&
+      rows.some(({ isPaused }) => isPaused !== pauses) &&
+      rows.every(({ name }) => allows(rules, { verb, resource: needs, subresource, name }))
+    );
+  const start = (action: Action) => {
+    if (action.confirm === undefined && action.question === undefined && !action.isDrain) {
+      void run({ action, rows }, "");
+    } else setAsked({ action, rows });
+  };
+  const run = async ({ action, rows }: Asked, value: string) => {
+    setAsked(null);
+    const results = await Promise.allSettled(
+      rows.map((row) => action.run(session, { resource, ...place(row) }, value, announce)),
+    );
+    const failed = results.find((result) => result.status === "rejected");
+    const done = `${action.label}: ${nameOf(resource, rows)}`;
+    announce(failed === undefined ? done : `${done}: ${describeProblem(failed.reason)}`);
+  };
+  const pages = rows.length === 0 || only ? [] : linksOf(shell, { resource, rows }, rules);
+  useKeys(
+    only ? {} : {
+      ...Object.fromEntries(usable.map((action) => [action.key, () => start(action)])),
+      ...Object.fromEntries(pages.flatMap(({ keys, open }) => keys.map((key) => [key, open]))),
+    },
+  );
+  return (
+    <div class="actions" role="toolbar" aria-label="Actions">
+      {isSelected && <span>{rows.length} selected</span>}
+      {pages.map(({ keys: [key], label, open }) => (
+        <button key={key} type="button" onClick={open}>
+          {label} <kbd>{key}</kbd>
+        </button>
+      ))}
+      {usable.map((action) => (
+        <button
+          key={action.label}
+          type="button"
+          onClick={() => start(action)}
+        >
+          {action.label} {!only && <kbd>{action.key}</kbd>}
+        </button>
+      ))}
+      {asked && (
+        <Question
+          {...asked}
+          resource={resource}
+          object={nameOf(resource, asked.rows)}
+          onAnswer={(value) => run(asked, value)}
+          onCancel={() => setAsked(null)}
+        />
+      )}
+    </div>
+  );
+}
+
+/** The objects that the prompt is about: the list can change before the user confirms. */
+interface Asked {
+  readonly action: Action;
+  readonly rows: readonly Chosen[];
+}
+
+interface Link {
+  readonly label: string;
+  /** The first one is shown. */
+  readonly keys: readonly string[];
+  readonly open: () => void;
+}
+
+/** Kinds whose `spec.selector` selects pods. */
+const SELECTING = /^(services|(deployments|(stateful|daemon|replica)sets)\.apps|jobs\.batch)$/;
+
+/** The pages about the chosen pods, or the pods of a workload, that the user can open. */
+function linksOf(
+  { announce, at, forks, local, session }: Shell,
+  { resource, rows }: Pick<ActionBarProps, "resource" | "rows">,
+  rules: readonly ResourceRule[],
+): Link[] {
+  const [{ name, namespace }] = rows;
+  const isPod = idOf(resource) === "pods";
+  const can = (verb: string, subresource: string) =>
+    at === "" && allows(rules, { verb, resource: PODS, subresource, name: isPod ? name : "" });
+  const go = (page: Page) => () => location.hash = linkTo(page, [namespace, name]);
+  const logsOfRows = () => {
+    const pods = rows.map((row) => `${row.namespace}/${row.name}`).join();
+    location.hash = rows.length === 1
+      ? linkTo("logs", [namespace, name])
+      : linkTo("logs", [], { pods });
+  };
+  const logsOfSelected = () =>
+    session.json(objectPath(resource, namespace, name)).then(({ spec }) => {
+      const selector = selectorText(spec.selector);
+      if (selector === "") announce(`${name} selects no pods`);
+      else location.hash = linkTo("logs", [namespace], { selector });
+    }, (error) => announce(describeProblem(error)));
+  const shell = () => open(`terminal.html#${new URLSearchParams({ namespace, pod: name })}`);
+  // Forks continue from the present, or from the end of a recording.
+  const isLatest = at === String(local.recording?.newest ?? "");
+  const hasStart = forks !== null && isLatest && (isPod || idOf(resource) === "jobs.batch");
+  const start = () => location.hash = linkTo("advise", ["start", resource.kind, namespace, name]);
+  const all: readonly (readonly [isOffered: boolean, ...link: [string, string[], () => void]])[] = [
+    [isPod && can("get", "log"), "Logs", ["l"], logsOfRows],
+    [SELECTING.test(idOf(resource)) && can("get", "log"), "Logs", ["l"], logsOfSelected],
+    [isPod && can("create", "exec"), "Terminal", ["s", "t"], shell],
+    [isPod && can("create", "portforward"), "Forward port", ["F"], go("forward")],
+    [isPod && allows(rules, { verb: "list", resource: NODES }), "Explain", ["e"], go("explain")],
+    [hasStart, "Start time", ["w"], start],
+  ];
+  return all.flatMap(([isOffered, label, keys, open]) => isOffered ? [{ label, keys, open }] : []);
+}
+
+const place = ({ name, namespace }: Chosen) => ({ name, namespace });
+
+function nameOf({ kind, plural }: ApiResource, rows: readonly Chosen[]): string {
+  const names = rows.slice(0, MAX_NAMED)
+    .map(({ name, namespace }) => namespace === "" ? name : `${namespace}/${name}`).join(", ");
+  if (rows.length === 1) return `${kind} ${names}`;
+  return `${rows.length} ${plural} (${names}${rows.length > MAX_NAMED ? ", …" : ""})`;
+}
+
+/** The user's permissions in a namespace, or cluster-wide for ""; none until they are known. */
+export function useRules(namespace: string): readonly ResourceRule[] {
+  const { session } = useShell();
+  const [rules, setRules] = useState<readonly ResourceRule[]>([]);
+  useEffect(() => {
+    let isCurrent = true;
+    const read = () =>
+      rulesIn(session, namespace).then((found) => isCurrent && setRules(found), () => {
+        if (isCurrent) setTimeout(read, RETRY_MILLIS);
+      });
+    void read();
+    return () => void (isCurrent = false);
+  }, [namespace]);
+  return rules;
+}
+
+interface QuestionProps extends Asked {
+  readonly resource: ApiResource;
+  readonly object: string;
+  readonly onAnswer: (value: string) => void;
+  readonly onCancel: () => void;
+}
+
+function Question(props: QuestionProps) {
+  const { action, resource, rows } = props;
+  if (action.label === "Roll back" && rows.length === 1) {
+    return <RollBackQuestion {...props} target={{ resource, ...place(rows[0]) }} />;
+  }
+  if (!action.isDrain) return <ShortQuestion {...props} />;
+  return <DrainQuestion {...props} nodes={rows.map(({ name }) => name)} />;
+}
+
+function ShortQuestion({ action, object, onAnswer, onCancel, resource, rows }: QuestionProps) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [value, setValue] = useState("");
+  useEffect(() => dialog.current?.showModal(), []);
+  return (
+    <dialog ref={dialog} onCancel={onCancel} aria-label={action.label}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          onAnswer(value);
+        }}
+      >
+        {action.question === undefined
+          ? <p>{action.confirm!.replace("{}", () => object)}</p>
+          : (
+            <label>
+              {action.question} of {object}
+              <input
+                autofocus
+                required
+                value={value}
+                onInput={(event) => setValue(event.currentTarget.value)}
+              />
+            </label>
+          )}
+        {action.subresource === "scale" &&
+          rows.slice(0, MAX_NAMED).map((row) => (
+            <AutoscalerNote
+              key={`${row.namespace}/${row.name}`}
+              resource={resource}
+              {...place(row)}
+            />
+          ))}
+        <div class="buttons">
+          <button type="button" onClick={onCancel}>Cancel</button>
+          <button type="submit" class="main">{action.label}</button>
+        </div>
+      </form>
+    </dialog>
+  );
+}

@@ -1,0 +1,25 @@
+/** Warns before a change of replicas that a HorizontalPodAutoscaler would undo. */
+import { useEffect, useState } from "preact/hooks";
+import type { KubeObject } from "../../../../api/meta.ts";
+import { useShell } from "../context.ts";
+import { findResource } from "../data/discovery.ts";
+import { listPath, type Target } from "../data/paths.ts";
+
+/** Shows nothing to a user who may not list autoscalers. */
+export function AutoscalerNote({ name, namespace, resource: { kind } }: Target) {
+  const { resources, session } = useShell();
+  const [all, setAll] = useState<readonly KubeObject[]>([]);
+  useEffect(() => {
+    const autoscalers = findResource(resources, "horizontalpodautoscalers.autoscaling");
+    if (autoscalers === undefined) return;
+    session.json(listPath(autoscalers, namespace)).then(({ items }) => setAll(items), () => {});
+  }, []);
+  const own = all.find(({ spec: { scaleTargetRef: it } }) => it.kind === kind && it.name === name);
+  return own && (
+    <p class="waiting">
+      HorizontalPodAutoscaler {own.metadata.name} keeps {name} between {own.spec.minReplicas} and
+      {" "}
+      {own.spec.maxReplicas} replicas, and will change any number but 0 again.
+    </p>
+  );
+}

@@ -1,0 +1,205 @@
+/**
+ * The problems of nodes and workloads with their remedies, by the rules of `balsa status`. Only the
+ * objects whose rows show a problem are read, and of equal pods only one.
+ */
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { isReady, nodeProblem } from "../../../../api/diagnose.ts";
+import type { KubeObject } from "../../../../api/meta.ts";
+import type { NodeTraits } from "../../../../api/placement.ts";
+import {
+  type Remedy,
+  type WorkloadName,
+  type WorkloadProblem,
+  workloadProblems,
+} from "../../../../api/workload_problems.ts";
+import { ActionBar, useRules } from "./action_bar.tsx";
+import { DELETE_POD, RESUME_ROLLOUT } from "../actions.ts";
+import { useNow, usePaced, useShell } from "../context.ts";
+import { type ApiResource, findResource } from "../data/discovery.ts";
+import { formatAge } from "../formats.ts";
+import { describeProblem, exactly, type LiveList } from "../data/live_list.ts";
+import { listPath } from "../data/paths.ts";
+import { allows, NODES } from "../data/permissions.ts";
+import { linkTo } from "../route.ts";
+import { type Followed, type Suspect, suspectsOf } from "../suspects.ts";
+
+/** Of each kind; more are only counted. */
+const MAX_READ: Readonly<Record<string, number>> = { Node: 8, Pod: 30 };
+const MAX_WORKLOADS = 15;
+
+interface Read {
+  readonly suspect: Suspect;
+  /** Absent if it was deleted meanwhile, or can't be read. */
+  readonly object?: KubeObject;
+  readonly error?: string;
+}
+
+export interface Check {
+  readonly nodes: readonly KubeObject[];
+  readonly workloads: readonly WorkloadProblem[];
+  /** Objects that were not read, and why. */
+  readonly unchecked: readonly (readonly [text: string, resource: ApiResource])[];
+  /** True if the rules have run for the current rows. */
+  readonly isDone: boolean;
+}
+
+/**
+ * @param followed lists of nodes, of pods with their workloads, and of workloads
+ * @param labelled all nodes; null = unknown
+ */
+export function useProblems(followed: readonly Followed[], labelled: LiveList | null): Check {
+  const { at, session } = useShell();
+  const versions = followed.map(({ list }) => `${list.version} ${list.view.size}`).join();
+  const all = useMemo(() => suspectsOf(followed), [versions, at, followed[0]?.list]);
+  const kinds = [...Map.groupBy(all, ({ resource }) => resource)].map(([resource, some]) => {
+    const most = MAX_READ[resource.kind] ?? MAX_WORKLOADS;
+    return { resource, read: some.slice(0, most), rest: some.slice(most) };
+  });
+  const suspects = kinds.flatMap(({ read }) => read);
+  const idOf = ({ row }: Suspect) => `${row.uid} ${row.version} ${at}`;
+  const key = suspects.map((one) => `${idOf(one)} ${one.count}`).join();
+  const [found, setFound] = useState({ key: "", reads: [] as readonly Read[] });
+  const known = useRef(new Map<string, KubeObject | undefined>());
+  useEffect(() => {
+    let isCurrent = true;
+    const read = async (suspect: Suspect): Promise<Read> => {
+      const { resource, row: { name, namespace } } = suspect;
+      if (known.current.get(idOf(suspect))) {
+        return { suspect, object: known.current.get(idOf(suspect)) };
+      }
+      const query = new URLSearchParams({ fieldSelector: `metadata.name=${name}`, ...exactly(at) });
+      return await session.json(`${listPath(resource, namespace)}?${query}`).then(
+        ({ items: [item] }) => ({ suspect, object: item && { ...item, kind: resource.kind } }),
+        (error) => ({
+          suspect,
+          error: `${resource.kind} ${name} can't be checked: ${describeProblem(error)}`,
+        }),
+      );
+    };
+    void Promise.all(suspects.map(read)).then((reads) => {
+      if (!isCurrent) return;
+      known.current = new Map(reads.map(({ object, suspect }) => [idOf(suspect), object]));
+      setFound({ key, reads });
+    });
+    return () => void (isCurrent = false);
+  }, [usePaced(key), key === "", found.key === key]);
+  const more = kinds.filter(({ rest }) => rest.length > 0).map(({ resource, rest }) => {
+    const count = rest.reduce((sum, one) => sum + one.count, 0);
+    return [`${count} more ${resource.plural} may have a problem`, resource] as const;
+  });
+  const errors = found.reads.flatMap(({ error, suspect }) =>
+    error ? [[error, suspect.resource] as const] : []
+  );
+  return {
+    ...judge(found.reads, labelled),
+    unchecked: [...errors, ...more],
+    isDone: found.key === key,
+  };
+}
+
+function judge(reads: readonly Read[], labelled: LiveList | null) {
+  const found = reads.flatMap(({ object, suspect: { count } }) =>
+    object ? [{ object, count }] : []
+  );
+  const ofKind = (kind: string) => found.filter(({ object }) => object.kind === kind);
+  const isLabelled = labelled?.isComplete && found.length > 0;
+  return {
+    nodes: ofKind("Node").map(({ object }) => object).filter((node) => !isReady(node)),
+    workloads: workloadProblems({
+      pods: ofKind("Pod").map(({ count, object }) => ({ count, pod: object })),
+      workloads: found.map(({ object }) => object).filter(({ kind }) =>
+        kind !== "Pod" && kind !== "Node"
+      ),
+      nodes: isLabelled ? traitsIn(labelled) : [],
+    }),
+  };
+}
+
+/** Of a list without sizes, only names and labels are known. */
+export const traitsIn = (nodes: LiveList): NodeTraits[] =>
+  Array.from(nodes.view.all(), ({ labels, name, traits }) => traits ?? { name, labels });
+
+export const countOf = ({ nodes, unchecked, workloads }: Check) =>
+  nodes.length + workloads.length + unchecked.length;
+
+export function Problems({ check }: { readonly check: Check }) {
+  const { at, namespace } = useShell();
+  const nowMillis = useNow();
+  if (countOf(check) === 0) return null;
+  return (
+    <ul class="problems" aria-label="Problems">
+      {check.nodes.map((node) => {
+        const { advice, sinceMillis = NaN, what } = nodeProblem(node);
+        return (
+          <li key={what} data-down>
+            <div>
+              <a href={linkTo("object", ["nodes", "", node.metadata.name!])}>{what}</a>{" "}
+              <time>{formatAge(sinceMillis, nowMillis)}</time>
+              <p>{advice}</p>
+            </div>
+          </li>
+        );
+      })}
+      {check.workloads.map((problem) => (
+        <OfWorkload
+          key={problem.what.split(":")[0]}
+          {...problem}
+        />
+      ))}
+      {check.unchecked.map(([text, { plural }]) => (
+        <li key={text}>
+          <a href={linkTo("list", [plural], { at, namespace })}>{text}</a>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function OfWorkload(
+  { causes, facts, isDown, remedies, sinceMillis = NaN, workload }: WorkloadProblem,
+) {
+  const { kind, name, namespace } = workload;
+  return (
+    <li data-down={isDown || undefined}>
+      <div>
+        <small>{kind}</small>{" "}
+        <a href={linkTo("object", [kind.toLowerCase(), namespace, name])}>{namespace}/{name}</a>
+        {": "}
+        <span class={isDown ? "bad" : "waiting"}>{facts.join(", ")}</span>{" "}
+        <time>{formatAge(sinceMillis, useNow())}</time>
+        {causes.map((cause) => <p key={cause}>{cause}</p>)}
+      </div>
+      {remedies.map((remedy) => <RemedyButton key={remedy.kind} {...{ remedy, workload }} />)}
+    </li>
+  );
+}
+
+function RemedyButton(
+  { remedy, workload }: { readonly remedy: Remedy; readonly workload: WorkloadName },
+) {
+  const { at, namespace: chosen, resources } = useShell();
+  const rules = useRules(chosen);
+  const { kind, name, namespace } = workload;
+  const link = (text: string, href: string) => <a class="button" href={href}>{text}</a>;
+  if (!("pod" in remedy)) {
+    if (remedy.kind === "events") return null;
+    const rows = [{ name, namespace, isPaused: false }];
+    return (
+      <ActionBar
+        resource={findResource(resources, kind)!}
+        rows={rows}
+        only={remedy.kind === "resume" ? RESUME_ROLLOUT : "Roll back"}
+      />
+    );
+  }
+  if (remedy.kind === "delete") {
+    const rows = [{ name: remedy.pod, namespace, isPaused: false }];
+    return <ActionBar resource={findResource(resources, "pods")!} rows={rows} only={DELETE_POD} />;
+  }
+  if (remedy.kind === "explain" && allows(rules, { verb: "list", resource: NODES })) {
+    return link("Explain", linkTo("explain", [namespace, remedy.pod]));
+  }
+  return remedy.kind === "logs" && at === ""
+    ? link("Logs", linkTo("logs", [namespace, remedy.pod]))
+    : link("Open pod", linkTo("object", ["pods", namespace, remedy.pod]));
+}

@@ -1,0 +1,169 @@
+/** Shows an earlier state of the cluster: a slider over the revisions of the store or a recording. */
+import { useEffect, useState } from "preact/hooks";
+import { useShell } from "../context.ts";
+import { type Mark, readMarks } from "../history_marks.ts";
+import {
+  isRetained,
+  LEASES,
+  type Range,
+  retained,
+  revisionAt,
+  timeOf,
+} from "../data/history_range.ts";
+import { describeProblem } from "../data/live_list.ts";
+import { listPath, PODS } from "../data/paths.ts";
+import { linkTo, type Route } from "../route.ts";
+import type { Session } from "../data/session.ts";
+
+const RECENT_MILLIS = 30 * 60_000;
+
+export function TimeControl({ route }: { readonly route: Route }) {
+  const { announce, at, atMillis, local: { recording }, namespace, session } = useShell();
+  const probes = [LEASES, listPath(PODS, namespace)];
+  const [range, setRange] = useState<Range | null>(recording ?? null);
+  useEffect(() => {
+    if (at !== "" && range === null) retained(session, probes).then(setRange, () => {});
+  }, [at]);
+  const show = (revision: string, millis = 0) => {
+    const { at: _at, time: _time, ...query } = route.query;
+    const place = { at: revision, ...millis ? { time: `${millis}` } : {} };
+    location.replace(
+      linkTo(route.page, route.parts, revision === "" ? query : { ...query, ...place }),
+    );
+  };
+  const open = async () => {
+    try {
+      const found = await retained(session, probes);
+      setRange(found);
+      show(String(found.newest));
+    } catch (error) {
+      announce(describeProblem(error));
+    }
+  };
+  /** The store discards revisions while the slider is open. */
+  const move = async (revision: string, millis?: number) => {
+    if (!range?.probe || await isRetained(session, range.probe, Number(revision))) {
+      return show(revision, millis);
+    }
+    const found = await retained(session, probes);
+    setRange(found);
+    show(String(found.oldest));
+    announce(`The store has discarded revision ${revision}; this is the oldest one now.`);
+  };
+  const go = (revision: string, millis?: number) =>
+    move(revision, millis).catch((error) => announce(describeProblem(error)));
+  if (at === "") {
+    return <button type="button" class="history" onClick={open}>History</button>;
+  }
+  return (
+    <div class="history" role="group" aria-label="History">
+      <input
+        type="range"
+        aria-label="Revision"
+        list="marks"
+        min={range?.oldest ?? at}
+        max={range?.newest ?? at}
+        value={at}
+        onChange={({ currentTarget }) => go(currentTarget.value)}
+      />
+      {range?.probe && <Marks {...{ go, range }} />}
+      {range && atMillis !== null && <TimeChoice {...{ go, range }} millis={atMillis} />}
+      <output>
+        {recording && `${recording.file}, `}revision {at}
+        {atMillis !== null &&
+          `, ${recording || route.query.time ? "" : "about "}${timeText(atMillis)}`}
+      </output>
+      {!recording && <button type="button" onClick={() => show("")}>Now</button>}
+    </div>
+  );
+}
+
+interface ChoiceProps {
+  readonly go: (revision: string, millis?: number) => void;
+  readonly range: Range;
+}
+
+/** Revisions are not evenly spread over a day, so the slider alone does not find a time. */
+function TimeChoice({ go, millis, range }: ChoiceProps & { readonly millis: number }) {
+  const { announce, session } = useShell();
+  const local = new Date(millis - new Date(millis).getTimezoneOffset() * 60_000);
+  const shown = local.toISOString().slice(0, "2026-01-01T00:00".length);
+  const choose = async (form: HTMLFormElement) => {
+    const wanted = Date.parse(String(new FormData(form).get("time")));
+    const revision = await revisionAt(session, range, wanted);
+    if (revision === range.oldest) announce("This is the oldest revision of the history.");
+    go(`${revision}`);
+  };
+  return (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        choose(event.currentTarget).catch((error) => announce(describeProblem(error)));
+      }}
+    >
+      <input
+        key={shown}
+        type="datetime-local"
+        name="time"
+        aria-label="Time"
+        required
+        defaultValue={shown}
+      />{" "}
+      <button type="submit">Go to time</button>
+    </form>
+  );
+}
+
+/** The ticks of the slider, and the same changes by name. */
+function Marks({ go, range }: ChoiceProps) {
+  const { at, atMillis, namespace, session } = useShell();
+  // Events expire after an hour, but an earlier revision has those of its own last hour.
+  const earlier = atMillis !== null && atMillis < Date.now() - RECENT_MILLIS ? at : "";
+  const [marks, setMarks] = useState<readonly Mark[]>([]);
+  useEffect(() => {
+    let isCurrent = true;
+    void readMarks(session, namespace, { ...range, earlier }).then((found) =>
+      isCurrent && setMarks(found)
+    );
+    return () => void (isCurrent = false);
+  }, [range, namespace, earlier]);
+  if (marks.length === 0) return null;
+  return (
+    <>
+      <datalist id="marks">
+        {marks.map(({ revision }) => <option key={revision} value={revision} />)}
+      </datalist>
+      <select
+        aria-label="Change"
+        value={marks.some(({ revision }) => `${revision}` === at) ? at : ""}
+        onChange={({ currentTarget: { value } }) =>
+          go(value, marks.find(({ revision }) => `${revision}` === value)?.atMillis)}
+      >
+        <option value="" disabled>go to a change</option>
+        {marks.map(({ atMillis, revision, text }) => (
+          <option key={revision} value={revision}>
+            {atMillis ? timeText(atMillis) : ""} {text}
+          </option>
+        ))}
+      </select>
+    </>
+  );
+}
+
+/** The time of a revision; null for the present, or if it is not known. */
+export function useTimeOf(session: Session, at: string): number | null {
+  const [millis, setMillis] = useState<number | null>(null);
+  useEffect(() => {
+    let isCurrent = true;
+    if (at === "") return;
+    void timeOf(session, at).catch(() => null).then((found) => isCurrent && setMillis(found));
+    return () => void (isCurrent = false);
+  }, [at]);
+  return at === "" ? null : millis;
+}
+
+function timeText(millis: number): string {
+  const time = new Date(millis);
+  const isToday = time.toDateString() === new Date().toDateString();
+  return isToday ? time.toLocaleTimeString() : time.toLocaleString();
+}

@@ -1,0 +1,174 @@
+/**
+ * Requests to the API server with the user's credentials: a bearer token, or the browser's client
+ * certificate. The token is sent only to that server, and is discarded when the browser closes.
+ */
+import { yamlMessage } from "../formats.ts";
+import { withoutIndent } from "./media_types.ts";
+
+const TOKEN_KEY = "balsa-token";
+/** The tokens of sessions, which the server can end; other tokens are not the UI's. */
+const SESSION_PREFIX = "balsa-session-";
+const CHANNEL = "balsa-session";
+/** How long a new tab waits for the token of another tab. */
+const HANDOVER_MILLIS = 150;
+
+/** The server's error response, with its own message. */
+export class RequestProblem extends Error {
+  override name = "RequestProblem";
+
+  constructor(
+    readonly code: number,
+    readonly reason: string,
+    message: string,
+    readonly causes: readonly { readonly reason?: string; readonly message?: string }[] = [],
+  ) {
+    super(message);
+  }
+}
+
+export interface RequestOptions {
+  readonly method?: string;
+  readonly accept?: string;
+  /** An object is sent as JSON, text with `contentType`. */
+  readonly body?: unknown;
+  readonly contentType?: string;
+  readonly signal?: AbortSignal;
+}
+
+export class Session {
+  /** Called when the server no longer accepts the token. */
+  onSignedOut: () => void = () => {};
+  /** Called when the user has signed out, in this or another tab. */
+  onLeft: () => void = () => {};
+  /** Called when another tab has signed in after the session of this one has expired. */
+  onSignedIn: () => void = () => {};
+  #hasExpired = false;
+  #token = sessionStorage.getItem(TOKEN_KEY);
+  readonly #tabs = new BroadcastChannel(CHANNEL);
+
+  constructor() {
+    this.#tabs.onmessage = ({ data }) => {
+      if (data === "request" && this.#token !== null) {
+        this.#tabs.postMessage({ token: this.#token });
+      } else if (data.left) {
+        if (data.left === this.#token) this.#leave();
+      } else if (data.token && this.#hasExpired) {
+        this.use(data.token);
+        this.onSignedIn();
+      }
+    };
+  }
+
+  get token(): string | null {
+    return this.#token;
+  }
+
+  use(token: string | null): void {
+    this.#token = token;
+    this.#hasExpired = false;
+    if (token === null) sessionStorage.removeItem(TOKEN_KEY);
+    else sessionStorage.setItem(TOKEN_KEY, token);
+  }
+
+  /**
+   * Signs out all tabs with this token, and ends the session on the server.
+   * @returns why the credentials are still valid; null if they are not
+   */
+  async signOut(): Promise<string | null> {
+    const token = this.#token;
+    // First, so that other tabs don't report the end of their watches as an expiry.
+    if (token !== null) this.#tabs.postMessage({ left: token });
+    this.#leave();
+    if (token === null) return "The browser's client certificate signs in again at the next visit.";
+    if (!token.startsWith(SESSION_PREFIX)) {
+      return "This browser no longer has your token. The token stays valid until it expires.";
+    }
+    const headers = { authorization: `Bearer ${token}` };
+    try {
+      // With `keepalive`, the request is completed although the user closes the tab.
+      const options = { method: "DELETE", headers, keepalive: true, redirect: "error" } as const;
+      const response = await fetch("/ui/sign-in", options);
+      if (response.ok || response.status === 401) return null;
+      throw await problemOf(response);
+    } catch (error) {
+      return "This browser no longer has your token, but the token can stay valid for up to 12 " +
+        `hours: ${(error as Error).message}`;
+    }
+  }
+
+  #leave(): void {
+    this.use(null);
+    this.onLeft();
+  }
+
+  /** Takes the token of another tab of this browser, if there is one. */
+  async join(): Promise<void> {
+    if (this.#token !== null) return;
+    const other = new BroadcastChannel(CHANNEL);
+    const found = await new Promise<string | null>((resolve) => {
+      other.onmessage = ({ data }) => data.token && resolve(data.token);
+      other.postMessage("request");
+      setTimeout(() => resolve(null), HANDOVER_MILLIS);
+    });
+    other.close();
+    if (found !== null) this.use(found);
+  }
+
+  /** @returns the name of the user; null if the server does not know who it is */
+  async userName(): Promise<string | null> {
+    const review = { apiVersion: "authentication.k8s.io/v1", kind: "SelfSubjectReview" };
+    const path = "/apis/authentication.k8s.io/v1/selfsubjectreviews";
+    try {
+      const { status } = await this.json(path, { method: "POST", body: review });
+      const name: string = status.userInfo.username;
+      if (name === "system:anonymous") return null;
+      if (this.#token !== null) this.#tabs.postMessage({ token: this.#token });
+      return name;
+    } catch (error) {
+      if (error instanceof RequestProblem && [401, 403].includes(error.code)) return null;
+      throw error;
+    }
+  }
+
+  /** Errors: rejects with RequestProblem, or TypeError if the server can't be reached. */
+  async request(path: string, options: RequestOptions = {}): Promise<Response> {
+    const { accept, body, contentType = "application/json", method = "GET", signal } = options;
+    const headers = new Headers();
+    if (accept !== undefined) headers.set("accept", accept);
+    const token = this.#token;
+    if (token !== null) headers.set("authorization", `Bearer ${token}`);
+    if (body !== undefined) headers.set("content-type", contentType);
+    const text = typeof body === "string" ? body : JSON.stringify(body);
+    const response = await fetch(path, { method, headers, body: text, signal, redirect: "error" });
+    if (response.ok) return response;
+    if (response.status === 401 && token !== null && token === this.#token) {
+      this.use(null);
+      this.#hasExpired = true;
+      this.onSignedOut();
+    }
+    throw await problemOf(response);
+  }
+
+  // deno-lint-ignore no-explicit-any
+  async json(path: string, options: RequestOptions = {}): Promise<any> {
+    const wanted = { accept: "application/json", ...options };
+    return await (await this.request(withoutIndent(path), wanted)).json();
+  }
+
+  async text(path: string, options: RequestOptions = {}): Promise<string> {
+    return await (await this.request(path, options)).text();
+  }
+}
+
+async function problemOf(response: Response): Promise<RequestProblem> {
+  const text = await response.text();
+  try {
+    const { details, message, reason } = JSON.parse(text);
+    if (message) return new RequestProblem(response.status, reason ?? "", message, details?.causes);
+  } catch {
+    // A Status as YAML, or the text of a proxy between browser and server.
+  }
+  const message = yamlMessage(text) ?? text;
+  const unknown = `the server responded ${response.status}`;
+  return new RequestProblem(response.status, "", message || unknown);
+}

@@ -1,0 +1,135 @@
+/** The cluster's problems with their remedies, as in `balsa status`, and its counts. */
+import { useEffect, useMemo } from "preact/hooks";
+import { useLiveList, useNow, useShell } from "../context.ts";
+import { findResource } from "../data/discovery.ts";
+import { formatAge, toneOf } from "../formats.ts";
+import type { LiveList } from "../data/live_list.ts";
+import { Part } from "../components/part.tsx";
+import { countOf, Problems, useProblems } from "../components/problems.tsx";
+import {
+  isWorkload,
+  RecentChanges,
+  useDeployed,
+  Workloads,
+} from "../components/recent_changes.tsx";
+import { Requests } from "../components/requests.tsx";
+import { linkTo } from "../route.ts";
+import { statesOf } from "../suspects.ts";
+import { filterMessage } from "../../../../api/workload_problems.ts";
+
+const MAX_WARNINGS = 10;
+
+export function OverviewPage() {
+  const { at, namespace, resources, user } = useShell();
+  const [podResource, nodeResource, eventResource] = ["pods", "nodes", "events"]
+    .map((name) => findResource(resources, name)!);
+  const pods = useLiveList(podResource, namespace, { isSized: true, withWorkloads: true })!;
+  const nodes = useLiveList(nodeResource, "", { isSized: true })!;
+  const warnings = useLiveList(eventResource, namespace, { fieldSelector: "type=Warning" });
+  const deployed = useDeployed();
+  const workloads = deployed.filter(isWorkload);
+  const own = [{ resource: podResource, list: pods }, { resource: nodeResource, list: nodes }];
+  const check = useProblems([...own, ...workloads], nodes);
+  useEffect(() => {
+    // A service account often has permissions only in its own namespace.
+    const [, own] = /^system:serviceaccount:([^:]+):/.exec(user) ?? [];
+    if (own && pods.needsNamespace) {
+      location.replace(linkTo("overview", [], { at, namespace: own }));
+    }
+  }, [pods.needsNamespace]);
+  // Many users may not list nodes.
+  const hasNodes = nodes.columns.length > 0 || nodes.problem === null;
+  const isLoaded = [pods, nodes, ...workloads.map(({ list }) => list)]
+    .every(({ isComplete, problem }) => isComplete || problem !== null);
+  const lost = pods.problem ?? (hasNodes ? nodes.problem : null);
+  const isClear = isLoaded && !lost && check.isDone && countOf(check) === 0;
+  const allocatable = nodes.isSized && nodes.isComplete
+    ? nodes.view.shown.map(({ size }) => size)
+    : [];
+  return (
+    <section class="overview">
+      <h1>Overview</h1>
+      {lost && <p class="problem" role="status">{lost}</p>}
+      <div class="counts">
+        <Part name="The counts">
+          <Counts title="Nodes" id="nodes" list={nodes} />
+          <Counts title="Pods" id="pods" list={pods} />
+          <Workloads deployed={deployed} />
+          <Requests {...{ allocatable, pods }} />
+        </Part>
+      </div>
+      {(!lost || countOf(check) > 0) && <h2>Problems</h2>}
+      {!lost && !isClear && countOf(check) === 0 && <p role="status">Checking…</p>}
+      {isClear && <p class="good">No {hasNodes && "node or "}pod needs attention.</p>}
+      <Part name="The problems">
+        <Problems check={check} />
+      </Part>
+      <Part name="The changes">
+        <RecentChanges deployed={deployed} />
+      </Part>
+      <Part name="The warnings">
+        <Warnings list={warnings} />
+      </Part>
+    </section>
+  );
+}
+
+interface CountsProps {
+  readonly title: string;
+  readonly id: string;
+  readonly list: LiveList;
+}
+
+function Counts({ id, list, title }: CountsProps) {
+  const states = useMemo(() => statesOf(list), [list.view.shown, list.version]);
+  const { at, namespace } = useShell();
+  if (list.columns.length === 0) return null;
+  return (
+    <article>
+      <h2>
+        <a href={linkTo("list", [id], { at, namespace })}>{title}</a>{" "}
+        <b>{list.view.size}{list.isComplete ? "" : " …"}</b>
+      </h2>
+      <ul>
+        {states.map(([status, rows]) => (
+          <li key={status}>
+            <a href={linkTo("list", [id], { at, namespace, filter: status })}>
+              <b>{rows.length}</b> <span class={toneOf("Status", status)}>{status}</span>
+            </a>
+          </li>
+        ))}
+      </ul>
+    </article>
+  );
+}
+
+/** Equal warnings about several objects share a row. */
+function Warnings({ list }: { readonly list: LiveList | null }) {
+  const nowMillis = useNow();
+  if (list === null || list.view.size === 0) return null;
+  const column = (wanted: string) => list.columns.findIndex(({ name }) => name === wanted);
+  const [seen, reason, object, message] = ["Last Seen", "Reason", "Object", "Message"].map(column);
+  const newest = [...list.view.all()].sort((a, b) => Number(b.cells[seen]) - Number(a.cells[seen]))
+    .map(({ cells }) => cells);
+  const textOf = (cells: readonly unknown[]) => filterMessage(String(cells[message]));
+  const groups = [...Map.groupBy(newest, (cells) => `${cells[reason]} ${textOf(cells)}`)];
+  return (
+    <section>
+      <h2>Recent warnings</h2>
+      <table>
+        <tbody>
+          {groups.slice(0, MAX_WARNINGS).map(([key, [cells, ...others]]) => (
+            <tr key={key}>
+              <td class="age">{formatAge(Number(cells[seen]), nowMillis)}</td>
+              <td>{cells[reason]}</td>
+              <td>
+                {cells[object]} {others.length > 0 && <small>and {others.length} more</small>}
+              </td>
+              <td>{textOf(cells)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}

@@ -1,0 +1,38 @@
+/** Settings of a machine that runs pods, by component; from the flags of `balsa up` and `balsa agent`. */
+import type { TableValues } from "../../store/base/flags/flag_table.ts";
+import type { DnsChoice } from "./dns_flags.ts";
+import type { IngressSettings, UP_INGRESS_FLAGS } from "./ingress_flags.ts";
+import { sectionOf } from "./section_values.ts";
+import { NETWORK_FLAGS, type ServiceProxyChoice } from "./network_flags.ts";
+import type { CLUSTER_FLAGS } from "./up_flags.ts";
+
+type NetworkFlags = TableValues<typeof NETWORK_FLAGS>;
+
+export interface NodeSettings {
+  /** Null = the kubelet has the addresses of its DNS servers. */
+  readonly dns: DnsChoice | null;
+  /** `kubeconfig`: file of an account that can read the cluster's pods. */
+  readonly networkPolicy: "auto" | "none" | { readonly kubeconfig: string };
+  readonly network: Omit<NetworkFlags, "serviceProxy">;
+  readonly serviceProxy: ServiceProxyChoice;
+  /** Null = this machine serves no Ingresses. */
+  readonly ingress: IngressSettings | null;
+  readonly oomScoreAdj: number;
+}
+
+export function nodeSettingsOf(
+  flags:
+    & NetworkFlags
+    & TableValues<typeof UP_INGRESS_FLAGS>
+    & Pick<TableValues<typeof CLUSTER_FLAGS>, "clusterDns" | "networkPolicy" | "oomScoreAdj">,
+): NodeSettings {
+  const { clusterDns: dns, networkPolicy, oomScoreAdj } = flags;
+  const { serviceProxy, ...network } = sectionOf(NETWORK_FLAGS, flags);
+  const ingress = flags.ingress === "none" ? null : {
+    httpPort: flags.ingressHttpPort,
+    httpsPort: flags.ingressHttpsPort,
+    idleTimeout: flags.ingressIdleTimeout,
+    trustedProxies: flags.ingressTrustedProxies,
+  };
+  return { dns, networkPolicy, network, serviceProxy, ingress, oomScoreAdj };
+}

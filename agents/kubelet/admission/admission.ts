@@ -1,0 +1,75 @@
+/** Kubelet admission: collects the state of the node, and runs the checks of `admit_*.ts`. */
+import { programProblems } from "../../api/kinds/pod/local_programs.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { refusalOf, withoutEffect } from "./admit_pod.ts";
+import { refusalByRoom } from "./admit_room.ts";
+import type { CompleteConfig } from "../config.ts";
+import { takesDevicesByName } from "../devices/plan_claims.ts";
+import { allocatedPod, type KnownPod } from "../known_pod.ts";
+import type { PodApi } from "../pod_api.ts";
+import { isTerminal, type Observed, type PodEnding } from "../pod_state.ts";
+import type { PodSyncParts } from "../pod_sync_parts.ts";
+import { refusalUnderPressure } from "../pressure/plan_pressure.ts";
+import { readSecurityModules } from "../security_modules.ts";
+import { mountsImages } from "../volumes/image.ts";
+
+interface AdmissionDeps {
+  readonly config: CompleteConfig;
+  readonly parts: PodSyncParts;
+  readonly api: PodApi;
+  /** All pods of this node. */
+  readonly pods: () => readonly KnownPod[];
+}
+
+const WITHOUT_EFFECT_ON_PROGRAMS = "A local program runs instead of the image, on the network of " +
+  "the machine: resource limits, seccomp profiles, groups and NetworkPolicies have no effect";
+
+/** Rejects a pod that this node can't run; one that is already running is kept. */
+export async function admit(
+  { memory, pod }: KnownPod,
+  observed: Observed,
+  { api, config, parts, pods }: AdmissionDeps,
+): Promise<void> {
+  if (observed.sandboxes.length === 0 && !isTerminal(pod.status?.phase)) {
+    const machine = {
+      ...await readSecurityModules(),
+      runtime: await config.runtime.features(),
+      allowedSysctls: config.allowedSysctls ?? [],
+      mountsImages: mountsImages(config.identity.runtime),
+      takesDevicesByName: takesDevicesByName(config.identity.runtime),
+    };
+    const refusal = parts.shutdownRefusal() ?? refusalByPrograms(pod, config) ??
+      refusalOf(pod, machine) ??
+      refusalUnderPressure(pod, parts.pressure()) ??
+      await api.refusalByPlacement(pod, parts.node()) ??
+      refusalByRoom(pod, admittedOthers(pod, pods()), parts.node().status?.allocatable ?? {});
+    // It may have been evicted meanwhile.
+    memory.eviction ??= refusal;
+    const runsProgram = config.programs !== undefined && refusal === null;
+    const message = runsProgram ? WITHOUT_EFFECT_ON_PROGRAMS : withoutEffect(pod, machine);
+    if (message !== null) {
+      parts.events.record({
+        about: pod,
+        type: "Warning",
+        reason: "FieldWithoutEffect",
+        message,
+      });
+    }
+  }
+  memory.isAdmitted = true;
+}
+
+function refusalByPrograms(pod: KubeObject, { programs }: CompleteConfig): PodEnding | null {
+  const problems = programs === undefined ? [] : programProblems(pod, programs);
+  if (problems.length === 0) return null;
+  return { reason: "LocalProgramForbidden", message: `Pod was rejected: ${problems.join("; ")}` };
+}
+
+/** The other pods that this kubelet or an earlier one has admitted. */
+function admittedOthers(pod: KubeObject, all: readonly KnownPod[]): KubeObject[] {
+  const isAdmitted = ({ memory, pod: other }: KnownPod) =>
+    other.metadata.uid !== pod.metadata.uid && memory.eviction === null &&
+    !isTerminal(other.status?.phase) &&
+    (memory.isAdmitted || other.status?.startTime !== undefined);
+  return all.filter(isAdmitted).map(allocatedPod);
+}

@@ -1,0 +1,64 @@
+/**
+ * PURE. Checks that a pod's resources and host ports fit on this node: a pod created with
+ * `spec.nodeName` bypasses the scheduler.
+ * Source: pkg/kubelet/lifecycle/predicate.go (v1.36).
+ */
+import { EVERY_ADDRESS, type HostPort, hostPorts } from "../../api/kinds/pod/host_ports.ts";
+import { MIRROR_ANNOTATION } from "../../api/kinds/pod/subresources.ts";
+import { podTotalWithOverhead } from "../../api/kinds/pod/totals.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { milliOf, unitsOf } from "../../api/quantity.ts";
+import type { PodEnding } from "../pod_state.ts";
+import { CRITICAL_PRIORITY } from "../pressure/plan_pressure.ts";
+import type { Amounts } from "../resize/plan_resize.ts";
+
+/**
+ * @param others pods that were admitted before it
+ * @param allocatable of this node; resources that it does not name are not checked
+ * @returns why the pod can't run here now; null = it can
+ */
+export function refusalByRoom(
+  pod: KubeObject,
+  others: readonly KubeObject[],
+  allocatable: Amounts,
+): PodEnding | null {
+  // Upstream makes room for it.
+  const isCritical = (pod.spec.priority ?? 0) >= CRITICAL_PRIORITY ||
+    pod.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
+  const short = isCritical ? null : shortage(pod, others, allocatable);
+  if (short !== null) return short;
+  const taken = others.flatMap((other) => hostPorts(other.spec));
+  const isTaken = hostPorts(pod.spec).some((port) => taken.some((other) => collide(port, other)));
+  if (!isTaken) return null;
+  const message = "Predicate NodePorts failed: node(s) didn't have free ports for the requested " +
+    "pod ports";
+  return { reason: "NodePorts", message: `Pod was rejected: ${message}` };
+}
+
+function shortage(
+  pod: KubeObject,
+  others: readonly KubeObject[],
+  allocatable: Amounts,
+): PodEnding | null {
+  const needsOf = ({ spec }: KubeObject): Amounts => ({
+    ...podTotalWithOverhead(spec, "requests"),
+    pods: "1",
+  });
+  const used = others.map(needsOf);
+  for (const [name, amount] of Object.entries(needsOf(pod))) {
+    if (allocatable[name] === undefined) continue;
+    const read = name === "cpu" ? milliOf : unitsOf;
+    const taken = used.reduce((sum, one) => sum + read(one[name]), 0);
+    const [requested, capacity] = [read(amount), read(allocatable[name])];
+    if (requested === 0 || requested + taken <= capacity) continue;
+    const message = `Pod was rejected: Node didn't have enough resource: ${name}, ` +
+      `requested: ${requested}, used: ${taken}, capacity: ${capacity}`;
+    return { reason: `OutOf${name}`, message };
+  }
+  return null;
+}
+
+function collide(one: HostPort, other: HostPort): boolean {
+  return one.port === other.port && one.protocol === other.protocol &&
+    (one.ip === other.ip || [one.ip, other.ip].includes(EVERY_ADDRESS));
+}

@@ -1,0 +1,37 @@
+/** Tests of the admission of pods by the free resources of the node. */
+import assert from "node:assert/strict";
+import { pod } from "../../../tests/fakes/pod_fixtures.ts";
+import { refusalByRoom } from "./admit_room.ts";
+
+const ALLOCATABLE = { cpu: "2", memory: "1Gi", pods: "2", "example.com/gpu": "1" };
+
+const wants = (requests: object) => ({ containers: [{ name: "c", resources: { requests } }] });
+const listens = (port: object) => ({ containers: [{ name: "c", ports: [port] }] });
+
+const CASES: [string, object, object[], string | undefined][] = [
+  ["exactly the free amount", wants({ cpu: "500m" }), [wants({ cpu: "1500m" })], undefined],
+  ["more than the free amount", wants({ cpu: "501m" }), [wants({ cpu: "1500m" })], "OutOfcpu"],
+  ["too much memory", wants({ memory: "2Gi" }), [], "OutOfmemory"],
+  ["an allocated device", wants({ "example.com/gpu": 1 }), [
+    wants({ "example.com/gpu": 1 }),
+  ], "OutOfexample.com/gpu"],
+  ["a cluster-wide resource", wants({ "example.com/license": 9 }), [], undefined],
+  ["one pod too many", {}, [{}, {}], "OutOfpods"],
+  ["a critical pod", { ...wants({ cpu: "9" }), priority: 2_000_001_000 }, [], undefined],
+  ["a host port in use", listens({ hostPort: 80 }), [
+    listens({ hostPort: 80, hostIP: "127.0.0.1" }),
+  ], "NodePorts"],
+  ["a port on another address", listens({ hostPort: 80, hostIP: "127.0.0.2" }), [
+    listens({ hostPort: 80, hostIP: "127.0.0.1" }),
+  ], undefined],
+  ["a port of another protocol", listens({ hostPort: 80, protocol: "UDP" }), [
+    listens({ hostPort: 80 }),
+  ], undefined],
+];
+
+for (const [name, wanted, others, reason] of CASES) {
+  Deno.test(`node resources, ${name}: a pod is ${reason === undefined ? "admitted" : "rejected"}`, () => {
+    const refusal = refusalByRoom(pod(wanted), others.map((one) => pod(one)), ALLOCATABLE);
+    assert.equal(refusal?.reason, reason);
+  });
+}

@@ -1,0 +1,30 @@
+/**
+ * PURE. The OOM score of a container: when memory runs out, the kernel first kills those that
+ * exceed their requests the most.
+ * Source: pkg/kubelet/qos/policy.go (v1.36).
+ */
+import type { KubeObject } from "../../api/meta.ts";
+import { unitsOf } from "../../api/quantity.ts";
+
+type Spec = KubeObject["spec"];
+
+const LAST = -997;
+const FIRST = 1000;
+const NODE_CRITICAL_PRIORITY = 2_000_001_000;
+
+export function oomScoreAdj(pod: KubeObject, container: Spec, machineBytes: number): number {
+  const { priority = 0, initContainers = [], containers = [] } = pod.spec;
+  if (priority >= NODE_CRITICAL_PRIORITY || pod.status?.qosClass === "Guaranteed") return LAST;
+  if (pod.status?.qosClass === "BestEffort" || machineBytes === 0) return FIRST;
+  const isSidecar = initContainers.some((one: Spec) =>
+    one.name === container.name && one.restartPolicy === "Always"
+  );
+  // Sidecars outlive the containers that they serve.
+  const least = isSidecar ? Math.min(...containers.map(requestBytes)) : 0;
+  const share = Math.max(requestBytes(container), least) / machineBytes;
+  return Math.min(FIRST - 1, Math.max(FIRST + LAST, FIRST - Math.floor(1000 * share)));
+}
+
+function requestBytes({ resources }: Spec): number {
+  return unitsOf(resources?.requests?.memory ?? resources?.limits?.memory);
+}

@@ -1,0 +1,66 @@
+/** Registers this machine as a node, and keeps its Node object and its Lease up to date. */
+import type { KubeObject } from "../../api/meta.ts";
+import type { CompleteConfig } from "../config.ts";
+import { newNode, registerNode, renewLease, type ReportContext, reportNode } from "./node.ts";
+import type { RuntimeCondition, RuntimeVersion } from "../runtime_port.ts";
+
+/** Longest interval between status updates of an unchanged node. */
+const QUIET_MILLIS = 300_000;
+
+export class NodeStatus {
+  readonly #config: CompleteConfig;
+  readonly #observe: () => Omit<ReportContext, "nowMillis" | "quietMillis" | "runtime">;
+  #object: KubeObject = { metadata: {} };
+  #runtime: RuntimeVersion;
+  /** The logged message of each condition of the runtime, by type. */
+  readonly #logged = new Map<string, string>();
+
+  /** @param observe returns the state of the machine for the status */
+  constructor(
+    config: CompleteConfig,
+    observe: () => Omit<ReportContext, "nowMillis" | "quietMillis" | "runtime">,
+  ) {
+    this.#config = config;
+    this.#observe = observe;
+    this.#runtime = config.identity.runtime;
+  }
+
+  /** The Node object as it was last reported. */
+  get object(): KubeObject {
+    return this.#object;
+  }
+
+  async register(): Promise<void> {
+    const { client, facts, identity, volumesDirectory } = this.#config;
+    await registerNode(client, newNode({ ...identity, volumesDirectory }, facts));
+    await this.report(0);
+    await this.renewLease();
+  }
+
+  async report(quietMillis = QUIET_MILLIS): Promise<void> {
+    const { client, clock, facts, runtime } = this.#config;
+    // The runtime can be upgraded while the kubelet runs.
+    this.#runtime = await runtime.version().catch(() => this.#runtime);
+    const identity = { ...this.#config.identity, runtime: this.#runtime };
+    const nowMillis = clock.nowMillis();
+    const context = {
+      ...this.#observe(),
+      nowMillis,
+      quietMillis,
+      runtime,
+      onRuntimeWarning: this.#logOnce,
+    };
+    this.#object = await reportNode(client, identity, facts, context);
+  }
+
+  readonly #logOnce = ({ message, type }: RuntimeCondition): void => {
+    if (this.#logged.get(type) === message) return;
+    this.#logged.set(type, message);
+    this.#config.log("warn", `the container runtime reports ${type}=false: ${message}`);
+  };
+
+  renewLease(): Promise<void> {
+    const { client, clock } = this.#config;
+    return renewLease(client, this.#object, clock.nowMillis());
+  }
+}

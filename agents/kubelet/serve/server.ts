@@ -1,0 +1,200 @@
+/**
+ * Serves the API server's requests to a kubelet: logs, exec, attach, port-forward, resource usage.
+ * The API server has authorized the request; errors are worded for its client.
+ */
+import { join } from "node:path";
+import type { KubeObject } from "../../api/meta.ts";
+import { badRequest } from "../../api/status.ts";
+import { queryFlag } from "../../api/text/query_flag.ts";
+import { openPort, runSession } from "../../spdy/client_sessions.ts";
+import type { ByteDuplex, ExecOutcome, ExecStreams } from "../../spdy/streams.ts";
+import { openLog, parseLogOptions } from "../logs/read_log.ts";
+import { type Observed, runsOf } from "../pod_state.ts";
+import { containerLogPath, podLogDirectory } from "../container_config/runtime_config.ts";
+import type { Container, ContainerRuntime } from "../runtime_port.ts";
+import { readMachineState } from "./machine_state.ts";
+import type {
+  ContainerState,
+  DetailedUsage,
+  NodeDescription,
+  NodeServer,
+  NodeUsage,
+  PodRequest,
+} from "./node_server.ts";
+import { ContainerGroups } from "../usage/container_groups.ts";
+import { countContainers } from "../usage/count_containers.ts";
+import { formatResourceMetrics, type Usage } from "../usage/resource_metrics.ts";
+
+export interface KubeletServerOptions {
+  readonly runtime: ContainerRuntime;
+  readonly logRoot: string;
+  /** Directory on the disk that pods write to. */
+  readonly root: string;
+  /** True if `/logs/` is not served. */
+  readonly hidesMachineLogs?: boolean;
+  readonly nowMillis: () => number;
+  /** The runtime's state of one pod as of the last look. */
+  readonly observe: (pod: KubeObject) => Observed;
+  /** Every container of the machine's pods as of the last look, by id. */
+  readonly containers: () => ReadonlyMap<string, PodContainer>;
+  /** The current usage of the machine itself. */
+  readonly machineUsage: (nowMillis: number) => Promise<Usage>;
+  /** This node as the API server has it. */
+  readonly node: () => KubeObject;
+  /** Control group of a pod; "" = the runtime chose one. */
+  readonly cgroupOf: (pod: KubeObject) => string;
+  /** Lines of `/metrics/probes`. */
+  readonly probeMetrics: () => readonly string[];
+  /** Lines of `/metrics` about the kubelet's own work. */
+  readonly workMetrics: () => Promise<() => readonly string[]>;
+}
+
+/** The content of `/logs/`, on every machine. */
+const LOG_DIRECTORY = "/var/log";
+
+/** A container of one of this machine's pods. */
+export interface PodContainer {
+  readonly pod: KubeObject;
+  readonly container: Container;
+}
+
+export class KubeletServer implements NodeServer {
+  readonly #options: KubeletServerOptions;
+  readonly #startedAtMillis: number;
+  readonly #groups = new ContainerGroups();
+
+  constructor(options: KubeletServerOptions) {
+    this.#options = options;
+    this.#startedAtMillis = options.nowMillis();
+  }
+
+  async describe(): Promise<NodeDescription> {
+    const { hidesMachineLogs, node, root } = this.#options;
+    return {
+      node: node(),
+      startedAtMillis: this.#startedAtMillis,
+      logDirectory: hidesMachineLogs ? null : LOG_DIRECTORY,
+      // A machine that can't be read reports less.
+      machine: await readMachineState(root).catch(() => null),
+    };
+  }
+
+  probeMetrics(): readonly string[] {
+    return this.#options.probeMetrics();
+  }
+
+  workMetrics(): Promise<() => readonly string[]> {
+    return this.#options.workMetrics();
+  }
+
+  containerStates(): readonly ContainerState[] {
+    return Array.from(this.#options.containers().values(), ({ container: { state }, pod }) => {
+      const { name = "", namespace = "" } = pod.metadata;
+      return { namespace, pod: name, state };
+    });
+  }
+
+  /** The log of one run of a container: the latest, or the one before with `previous`. */
+  async logs(request: PodRequest, signal: AbortSignal): Promise<ReadableStream<Uint8Array>> {
+    const { logRoot, nowMillis, observe } = this.#options;
+    const name = containerName(request);
+    const previous = queryFlag(request.query, "previous");
+    const run = runsOf(observe(request.pod), name)[previous ? 1 : 0];
+    if (run === undefined) {
+      throw badRequest(
+        previous
+          ? `previous terminated container "${name}" in pod "${request.pod.metadata.name}" not found`
+          : `container "${name}" in pod "${request.pod.metadata.name}" is waiting to start: ` +
+            waitingReason(request.pod, name),
+      );
+    }
+    const hasEnded = () =>
+      observe(request.pod).containers.find((one) => one.id === run.id)?.state !== "running";
+    const options = parseLogOptions(request.query, nowMillis(), hasEnded);
+    const path = join(logRoot, podLogDirectory(request.pod), containerLogPath(name, run.attempt));
+    return await openLog(path, options, signal);
+  }
+
+  /** Resource usage of the machine and its pods, as in `/metrics/resource`. */
+  async resourceMetrics(): Promise<string> {
+    const { node, containers } = await this.usage();
+    return formatResourceMetrics(node, containers);
+  }
+
+  async usage(): Promise<NodeUsage> {
+    const { containers, machineUsage, nowMillis, runtime } = this.#options;
+    const [node, usages] = await Promise.all([
+      machineUsage(nowMillis()),
+      runtime.listUsage().catch(() => null),
+    ]);
+    const known = containers();
+    const named = usages?.flatMap(({ containerId, ...usage }) => {
+      const found = known.get(containerId);
+      if (found?.container.state !== "running") return [];
+      const { name = "", namespace = "" } = found.pod.metadata;
+      const { name: container, startedAtMillis } = found.container;
+      return [{ ...usage, namespace, pod: name, container, startedAtMillis }];
+    });
+    return { node, containers: named ?? null };
+  }
+
+  async detailedUsage(): Promise<DetailedUsage> {
+    const { cgroupOf, containers, machineUsage, nowMillis, runtime } = this.#options;
+    const running = [...containers().values()]
+      .filter(({ container }) => container.state === "running");
+    const deps = { groups: this.#groups, nowMillis, parentOf: cgroupOf, runtime };
+    const [node, counts] = await Promise.all([
+      machineUsage(nowMillis()),
+      countContainers(running, deps),
+    ]);
+    return { node, ...counts };
+  }
+
+  async exec(request: PodRequest, streams: ExecStreams): Promise<ExecOutcome> {
+    const url = await this.#options.runtime.execUrl({
+      containerId: this.#running(request).id,
+      command: request.query.getAll("command"),
+      ...wanted(request.query),
+    });
+    return await runSession(url, streams);
+  }
+
+  async attach(request: PodRequest, streams: ExecStreams): Promise<ExecOutcome> {
+    const containerId = this.#running(request).id;
+    const url = await this.#options.runtime.attachUrl({ containerId, ...wanted(request.query) });
+    return await runSession(url, streams);
+  }
+
+  /** Opens a connection to one port of the pod. */
+  async portForward(request: PodRequest, port: number): Promise<ByteDuplex> {
+    const sandbox = this.#options.observe(request.pod).sandboxes.find((one) => one.ready);
+    if (sandbox === undefined) {
+      throw new Error(`pod "${request.pod.metadata.name}" has no running sandbox`);
+    }
+    return await openPort(await this.#options.runtime.portForwardUrl(sandbox.id, port), port);
+  }
+
+  #running(request: PodRequest): Container {
+    const name = containerName(request);
+    const [latest] = runsOf(this.#options.observe(request.pod), name);
+    if (latest?.state !== "running") throw new Error(`container not found ("${name}")`);
+    return latest;
+  }
+}
+
+function wanted(query: URLSearchParams) {
+  const flag = (name: string) => queryFlag(query, name);
+  const tty = flag("tty");
+  return { tty, stdin: flag("stdin"), stdout: flag("stdout"), stderr: flag("stderr") && !tty };
+}
+
+function containerName({ container, pod }: PodRequest): string {
+  if (container !== "") return container;
+  const annotated = pod.metadata.annotations?.["kubectl.kubernetes.io/default-container"];
+  return annotated ?? pod.spec.containers[0].name;
+}
+
+function waitingReason(pod: KubeObject, name: string): string {
+  const statuses: KubeObject["status"][] = pod.status?.containerStatuses ?? [];
+  return statuses.find((one) => one.name === name)?.state?.waiting?.reason ?? "ContainerCreating";
+}

@@ -1,0 +1,200 @@
+/** PURE. The status that the kubelet reports of one container. */
+import type { KubeObject } from "../../api/meta.ts";
+import { formatDuration, formatTime } from "../../api/time.ts";
+import {
+  backOffKey,
+  isTerminal,
+  type Observed,
+  type PodMemory,
+  restartAtMillis,
+  retryAtMillis,
+  runsOf,
+  type SpecContainer,
+} from "../pod_state.ts";
+import { actualSize } from "../resize/allocate.ts";
+import type { Requirements } from "../resize/plan_resize.ts";
+import { shouldRestart } from "../restarts.ts";
+import type { Container } from "../runtime_port.ts";
+
+type JsonObject = Record<string, unknown>;
+
+export interface ContainerStatus {
+  readonly name: string;
+  readonly state: Readonly<Record<"waiting" | "running" | "terminated", JsonObject | undefined>>;
+  readonly lastState: JsonObject;
+  readonly ready: boolean;
+  readonly restartCount: number;
+  readonly image: string;
+  readonly imageID: string;
+  readonly containerID?: string;
+  readonly started: boolean;
+  readonly allocatedResources?: Requirements["requests"];
+  readonly resources?: Requirements;
+}
+
+/** Facts of the machine that a status shows, and the time. */
+export interface StatusContext {
+  readonly nowMillis: number;
+  /** Its main one first. */
+  readonly hostIPs: readonly string[];
+  /** Scheme of container ids: the runtime's name. */
+  readonly runtimeName: string;
+}
+
+export interface StatusInput {
+  readonly observed: Observed;
+  readonly memory: PodMemory;
+  readonly context: StatusContext;
+}
+
+export function containerStatus(
+  pod: KubeObject,
+  spec: SpecContainer,
+  { observed, memory, context }: StatusInput,
+): ContainerStatus {
+  const [latest, previous] = runsOf(observed, spec.name);
+  const known = statusBefore(pod, spec.name);
+  // It never started, or its pod is being removed.
+  if (latest === undefined && known?.state?.terminated) return known;
+  const base = {
+    name: spec.name,
+    image: latest?.image || spec.spec.image,
+    imageID: latest?.imageId ?? "",
+    restartCount: Math.max(latest?.attempt ?? 0, known?.restartCount ?? 0),
+    ...(latest === undefined ? {} : { containerID: `${context.runtimeName}://${latest.id}` }),
+    ...sizeOf(spec.name, latest, memory),
+  };
+  const last = previous === undefined ? {} : { terminated: terminated(previous, context) };
+  if (latest?.state === "running") {
+    const probe = memory.probes.get(latest.id);
+    const startedAt = formatTime(latest.startedAtMillis);
+    return {
+      ...base,
+      state: stateOf("running", { startedAt }),
+      lastState: last,
+      ready: probe?.ready ?? spec.spec.readinessProbe === undefined,
+      started: probe?.started ?? spec.spec.startupProbe === undefined,
+    };
+  }
+  const waiting = waitingReason(pod, spec, { latest, memory, nowMillis: context.nowMillis });
+  if (latest?.state === "exited" && waiting === null) {
+    const isDone = spec.role === "init" && latest.exitCode === 0;
+    return {
+      ...base,
+      state: stateOf("terminated", terminated(latest, context)),
+      lastState: last,
+      ready: isDone,
+      started: false,
+    };
+  }
+  return {
+    ...base,
+    state: stateOf("waiting", waiting ?? { reason: firstReason(pod) }),
+    lastState: latest?.state === "exited" ? { terminated: terminated(latest, context) } : last,
+    ready: false,
+    started: false,
+  };
+}
+
+/** Allocated and actual resources. */
+function sizeOf(
+  name: string,
+  latest: Container | undefined,
+  memory: PodMemory,
+): Pick<ContainerStatus, "allocatedResources" | "resources"> {
+  const given = memory.allocation?.containers[name];
+  if (given === undefined) return {};
+  const resources = latest?.state === "running" ? actualSize(memory, latest) : given;
+  const hasSize = resources?.requests !== undefined || resources?.limits !== undefined;
+  return {
+    ...(given.requests === undefined ? {} : { allocatedResources: given.requests }),
+    ...(hasSize ? { resources } : {}),
+  };
+}
+
+/** Why a container that does not run will run later; null when it won't. */
+function waitingReason(
+  pod: KubeObject,
+  spec: SpecContainer,
+  { latest, memory, nowMillis }: {
+    readonly latest: Container | undefined;
+    readonly memory: PodMemory;
+    readonly nowMillis: number;
+  },
+): JsonObject | null {
+  const hasEnded = latest?.state === "exited";
+  const isPodEnding = isTerminal(pod.status?.phase) || pod.metadata.deletionTimestamp !== undefined;
+  if (hasEnded && (isPodEnding || !shouldRestart(pod, spec, latest.exitCode))) return null;
+  const dueAt = hasEnded ? restartAtMillis(memory, spec, latest.finishedAtMillis) : 0;
+  if (hasEnded && dueAt > nowMillis) {
+    const delay = formatDuration((dueAt - latest.finishedAtMillis) * 1_000_000);
+    const { name, namespace, uid } = pod.metadata;
+    return {
+      reason: "CrashLoopBackOff",
+      message: `back-off ${delay} restarting failed container=${spec.name} ` +
+        `pod=${name}_${namespace}(${uid})`,
+    };
+  }
+  const failure = memory.failures.get(backOffKey(spec));
+  if (failure === undefined) return null;
+  const isBackingOff = failure.reason === "ErrImagePull" && failure.count > 1 &&
+    retryAtMillis(failure) > nowMillis;
+  return isBackingOff
+    ? {
+      reason: "ImagePullBackOff",
+      message: `Back-off pulling image "${spec.spec.image}": ${failure.message}`,
+    }
+    : { reason: failure.reason, message: failure.message };
+}
+
+/** The statuses of all containers in the API. */
+export function statusesOf(pod: KubeObject): readonly ContainerStatus[] {
+  const { containerStatuses = [], initContainerStatuses = [], ephemeralContainerStatuses = [] } =
+    pod.status ?? {};
+  return [...containerStatuses, ...initContainerStatuses, ...ephemeralContainerStatuses];
+}
+
+function statusBefore(pod: KubeObject, name: string): ContainerStatus | undefined {
+  return statusesOf(pod).find((one) => one.name === name);
+}
+
+function firstReason(pod: KubeObject): string {
+  return (pod.spec.initContainers ?? []).length > 0 ? "PodInitializing" : "ContainerCreating";
+}
+
+function stateOf(
+  kind: "waiting" | "running" | "terminated",
+  value: JsonObject,
+): ContainerStatus["state"] {
+  return { [kind]: value } as unknown as ContainerStatus["state"];
+}
+
+function terminated(container: Container, context: StatusContext): JsonObject {
+  const { exitCode, message } = container;
+  return {
+    exitCode,
+    reason: container.reason || (exitCode === 0 ? "Completed" : "Error"),
+    ...(message === "" ? {} : { message }),
+    startedAt: formatTime(container.startedAtMillis),
+    finishedAt: formatTime(container.finishedAtMillis),
+    containerID: `${context.runtimeName}://${container.id}`,
+  };
+}
+
+/** Containers whose back-off began after this status, for Events. */
+export function newBackOffs(pod: KubeObject, status: JsonObject) {
+  const { initContainerStatuses = [], containerStatuses = [] } = status as Record<
+    string,
+    ContainerStatus[]
+  >;
+  return [...initContainerStatuses, ...containerStatuses].flatMap(({ image, name, state }) => {
+    const reason = state.waiting?.reason;
+    const isBackOff = reason === "CrashLoopBackOff" || reason === "ImagePullBackOff";
+    if (!isBackOff || statusBefore(pod, name)?.state?.waiting?.reason === reason) return [];
+    const { name: podName, namespace, uid } = pod.metadata;
+    const message = reason === "CrashLoopBackOff"
+      ? `Back-off restarting failed container ${name} in pod ${podName}_${namespace}(${uid})`
+      : `Back-off pulling image "${image}"`;
+    return [{ container: name, reason: "BackOff", message }];
+  });
+}

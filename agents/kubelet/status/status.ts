@@ -1,0 +1,184 @@
+/**
+ * PURE. The status that the kubelet reports of a pod. Conditions keep their transition times while
+ * their status stays.
+ * Source: pkg/kubelet/kubelet_pods.go (generateAPIPodStatus, v1.36).
+ */
+import { datedCondition, isConditionTrue } from "../../api/conditions.ts";
+import type { Condition, KubeObject } from "../../api/meta.ts";
+import { formatTime } from "../../api/time.ts";
+import { type ContainerStatus, containerStatus, type StatusContext } from "./container_status.ts";
+import { finalStatuses } from "./final_statuses.ts";
+import { hasMainRun, incompleteContainers, phaseOf } from "./phase.ts";
+import {
+  containersOf,
+  currentSandbox,
+  ephemeralContainersOf,
+  isTerminal,
+  type Observed,
+  type PodEnding,
+  type PodMemory,
+} from "../pod_state.ts";
+import { isResizing } from "../resize/allocate.ts";
+import { resizeConditions } from "../resize/resize_status.ts";
+import { endingOf } from "../restarts.ts";
+
+type JsonObject = Record<string, unknown>;
+
+export function podStatus(
+  pod: KubeObject,
+  observed: Observed,
+  memory: PodMemory,
+  context: StatusContext,
+): JsonObject {
+  const sandbox = currentSandbox(observed);
+  const specs = containersOf(pod);
+  const statuses = new Map(
+    specs.map((spec) => [spec.name, containerStatus(pod, spec, { observed, memory, context })]),
+  );
+  const ephemeral = ephemeralContainersOf(pod).map((spec) =>
+    containerStatus(pod, spec, { observed, memory, context })
+  );
+  const ending = endingOf(pod, observed, {
+    eviction: memory.eviction,
+    nowMillis: context.nowMillis,
+  });
+  const { phase, ...outcome } = outcomeOf(pod, observed, statuses, ending);
+  const shown = isTerminal(phase)
+    ? finalStatuses(pod, phase, { observed, memory, context })
+    : statuses;
+  const pick = (roles: readonly string[]) =>
+    specs.filter((spec) => roles.includes(spec.role)).map((spec) => shown.get(spec.name)!);
+  const inits = pick(["init", "sidecar"]);
+  const mains = pick(["main"]);
+  // Tables show `reason` only if no container has one.
+  const isRejected = isTerminal(phase) && observed.sandboxes.length === 0 &&
+    observed.containers.length === 0 && pod.status?.containerStatuses === undefined;
+  const { hostIPs } = context;
+  const ips = pod.spec.hostNetwork ? hostIPs : sandbox?.ips ?? [];
+  return {
+    ...observedGeneration(pod),
+    phase,
+    ...outcome,
+    hostIP: hostIPs[0],
+    hostIPs: hostIPs.map((ip) => ({ ip })),
+    ...(ips.length > 0 ? { podIP: ips[0], podIPs: ips.map((ip) => ({ ip })) } : {}),
+    startTime: pod.status?.startTime ?? formatTime(context.nowMillis),
+    ...(inits.length > 0 && !isRejected ? { initContainerStatuses: inits } : {}),
+    ...(isRejected ? {} : { containerStatuses: mains }),
+    ...(ephemeral.length > 0 ? { ephemeralContainerStatuses: ephemeral } : {}),
+    conditions: conditionsOf(pod, [...mains, ...pick(["sidecar"])], {
+      phase,
+      incomplete: hasMainRun(pod, statuses) ? [] : incompleteContainers(pod, statuses),
+      sandboxReady: sandbox?.ready === true,
+      hasSandbox: observed.sandboxes.length > 0,
+      disruption: ending?.isDisruption === true ? ending.message : null,
+      nowMillis: context.nowMillis,
+    }).concat(
+      isTerminal(phase) ? [] : resizeConditions(pod, memory, {
+        isInProgress: isResizing(memory, observed),
+        nowMillis: context.nowMillis,
+      }),
+    ),
+    ...podSize(memory),
+  };
+}
+
+/** Allocated and actual resources of the pod, if it has requirements as a whole. */
+function podSize({ allocation, sized }: PodMemory): JsonObject {
+  if (allocation?.pod === undefined) return {};
+  const { requests } = allocation.pod;
+  return {
+    ...(requests === undefined ? {} : { allocatedResources: requests }),
+    resources: sized?.pod ?? allocation.pod,
+  };
+}
+
+/**
+ * The generation of the spec that the status belongs to, so that clients that wait for a change can
+ * recognise an outdated status.
+ */
+function observedGeneration({ metadata }: KubeObject): { readonly observedGeneration?: number } {
+  const { generation } = metadata;
+  return generation === undefined ? {} : { observedGeneration: generation };
+}
+
+/** The phase, and the reason why a running pod was ended. */
+function outcomeOf(
+  pod: KubeObject,
+  observed: Observed,
+  statuses: ReadonlyMap<string, ContainerStatus>,
+  ending: PodEnding | null,
+) {
+  const before = pod.status?.phase;
+  // A final phase never changes, whatever happens to the containers.
+  if (isTerminal(before)) return { phase: before };
+  const isRunning = observed.containers.some((one) => one.state === "running");
+  if (ending !== null && !isRunning) {
+    return { phase: "Failed", reason: ending.reason, message: ending.message };
+  }
+  const isEnding = pod.metadata.deletionTimestamp !== undefined || ending !== null;
+  return { phase: phaseOf(pod, { statuses, isEnding }) };
+}
+
+interface ConditionInput {
+  readonly phase: string;
+  /** Those that the others wait for. */
+  readonly incomplete: readonly string[];
+  readonly sandboxReady: boolean;
+  readonly hasSandbox: boolean;
+  /** Why the machine can't keep the pod; null = it can. */
+  readonly disruption: string | null;
+  readonly nowMillis: number;
+}
+
+/** The kubelet's own conditions; those of others (PodScheduled, gates) are left as they are. */
+function conditionsOf(
+  pod: KubeObject,
+  containers: readonly ContainerStatus[],
+  { phase, incomplete, sandboxReady, hasSandbox, disruption, nowMillis }: ConditionInput,
+): Condition[] {
+  const done = phase === "Succeeded" || phase === "Failed";
+  const unready = containers.filter((one) => !one.ready).map((one) => one.name);
+  const reason = phase === "Succeeded"
+    ? "PodCompleted"
+    : phase === "Failed"
+    ? "PodFailed"
+    : "ContainersNotReady";
+  const message = done ? "" : `containers with unready status: [${unready.join(" ")}]`;
+  const old: Condition[] = pod.status?.conditions ?? [];
+  const gates: { conditionType: string }[] = pod.spec.readinessGates ?? [];
+  const openGates = gates.filter((gate) => !isConditionTrue(old, gate.conditionType));
+  const allReady = unready.length === 0 && !done;
+  const make = (type: string, holds: boolean, details: Partial<Condition> = {}): Condition =>
+    datedCondition(old, {
+      type,
+      status: holds ? "True" : "False",
+      ...observedGeneration(pod),
+      lastProbeTime: null,
+      ...(holds ? {} : details),
+    }, nowMillis);
+  const notInitialized = {
+    reason: "ContainersNotInitialized",
+    message: `containers with incomplete status: [${incomplete.join(" ")}]`,
+  };
+  const details = { reason, ...(message === "" ? {} : { message }) };
+  const gateDetails = {
+    reason: "ReadinessGatesNotReady",
+    message: "the status of pod readiness gate " +
+      openGates.map((gate) => `"${gate.conditionType}"`).join(", ") + ' is not "True"',
+  };
+  return [
+    make("PodReadyToStartContainers", sandboxReady, {
+      reason: "PodSandboxNotReady",
+      message: hasSandbox ? "pod sandbox is not ready" : "no pod sandbox exists",
+    }),
+    make("Initialized", incomplete.length === 0 || phase === "Succeeded", notInitialized),
+    make("Ready", allReady && openGates.length === 0, allReady ? gateDetails : details),
+    make("ContainersReady", allReady, details),
+    ...(disruption === null ? [] : [{
+      ...make("DisruptionTarget", true),
+      reason: "TerminationByKubelet",
+      message: disruption,
+    }]),
+  ];
+}

@@ -1,0 +1,88 @@
+/** Sends the status of pods to the API server, with the events that follow from its changes. */
+import { LOCAL_POD_IP } from "../../api/kinds/pod/local_programs.ts";
+import { type Clock, within } from "../../machine/clock.ts";
+import type { CompleteConfig } from "../config.ts";
+import { newBackOffs } from "./container_status.ts";
+import { isSubset } from "./is_subset.ts";
+import type { KnownPod } from "../known_pod.ts";
+import { recordContainer } from "../perform_context.ts";
+import type { PodPlan } from "../plan_pod.ts";
+import type { PodApi } from "../pod_api.ts";
+import type { Observed } from "../pod_state.ts";
+import type { PodSyncParts } from "../pod_sync_parts.ts";
+import { endedConditions, resizeNotes } from "../resize/resize_status.ts";
+import { NO_RUNTIME_STATE } from "../runtime_view.ts";
+import { podStatus } from "./status.ts";
+import { settleAll } from "../try_each.ts";
+
+/** Usual duration of a container start. */
+const START_MILLIS = 1_000;
+
+export class StatusReporter {
+  readonly #config: CompleteConfig;
+  readonly #parts: PodSyncParts;
+  readonly #api: PodApi;
+
+  constructor(config: CompleteConfig, parts: PodSyncParts, api: PodApi) {
+    this.#config = config;
+    this.#parts = parts;
+    this.#api = api;
+  }
+
+  /** Posts the pod's status if it differs from the API server's. */
+  async report(known: KnownPod, observed: Observed): Promise<void> {
+    const { clock, facts, identity, programs } = this.#config;
+    const { memory, pod } = known;
+    if (pod.metadata.deletionTimestamp !== undefined && observed === NO_RUNTIME_STATE) return;
+    const status = podStatus(pod, observed, memory, {
+      nowMillis: clock.nowMillis(),
+      hostIPs: facts.addresses,
+      runtimeName: identity.runtime.name,
+    });
+    if (programs !== undefined && status.podIP !== undefined) {
+      Object.assign(status, { podIP: LOCAL_POD_IP, podIPs: [{ ip: LOCAL_POD_IP }] });
+    }
+    const hasEnded = endedConditions(pod, status).length > 0;
+    if (!hasEnded && isSubset(status, pod.status ?? {})) return;
+    const { message, reason } = status;
+    if (typeof reason === "string" && reason !== pod.status?.reason) {
+      this.#parts.events.record({ about: pod, type: "Warning", reason, message: String(message) });
+    }
+    for (const note of newBackOffs(pod, status)) {
+      recordContainer(this.#parts.events, pod, note.container, { type: "Warning", ...note });
+    }
+    for (const note of resizeNotes(pod, status)) this.#parts.events.record({ about: pod, ...note });
+    if (status.phase === "Running" && pod.status?.phase !== "Running") {
+      this.#parts.metrics.podStarted(known.seenAtMillis);
+    }
+    const response = await this.#api.report(pod, status);
+    // Changes that arrived in the meantime are newer.
+    if (response !== null && known.pod === pod) known.pod = response;
+  }
+
+  /**
+   * Performs a plan while the API server receives the status; before containers start, the status
+   * has been sent, and it is only updated if they take long.
+   */
+  async reportDuring(
+    known: KnownPod,
+    observed: Observed,
+    { actions }: PodPlan,
+    act: () => Promise<void>,
+  ): Promise<void> {
+    const isStarting = actions.some(({ kind }) => kind === "startContainer");
+    const reported = isStarting ? Promise.resolve() : this.report(known, observed);
+    const acted = act();
+    const later = isStarting && !await isDoneWithin(this.#config.clock, acted, START_MILLIS)
+      ? this.report(known, observed)
+      : reported;
+    await settleAll([acted, later]);
+  }
+}
+
+/** True if an operation ends within this time, successfully or not. */
+async function isDoneWithin(clock: Clock, work: Promise<void>, millis: number): Promise<boolean> {
+  let isDone = false;
+  await within(clock, work.catch(() => {}).finally(() => isDone = true), millis);
+  return isDone;
+}

@@ -1,0 +1,130 @@
+/**
+ * The objects for the end of a recording, which has only the scheduler's rows. Pods of a kind of
+ * which some have ended become pods that end; the others get a ReplicaSet that replaces them.
+ */
+import type { KubeObject } from "../../../api/meta.ts";
+import { nodes, pods, replicaSets } from "../../../api/resources.ts";
+import { formatTime } from "../../../api/time.ts";
+import type { Pod } from "../../../api/types.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import type { NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
+import { nodeObject } from "../../cluster/node_objects.ts";
+import type { RecordedEvent } from "../../simulation/recording/format.ts";
+import type { ReadCluster } from "./import_objects.ts";
+import { gpuRequestAnnotations, podSpecOf } from "./recorded_spec.ts";
+
+interface RecordedPod {
+  readonly uid: string;
+  readonly name: string;
+  readonly spec: number;
+  readonly createdMillis: number;
+  /** True if it had a node when the recording began, so that its times are unknown. */
+  isOlder?: boolean;
+  bound?: { readonly node: string; readonly atMillis: number };
+  endedMillis?: number;
+}
+
+const SET_LABEL = "balsa.dev/recorded-spec";
+
+/** Errors: throws StartupError. */
+export function fromRecording(events: readonly RecordedEvent[], source: string): ReadCluster {
+  const { rows, specs, recorded, startMillis, nowMillis } = replay(events);
+  if (rows.size === 0) throw new StartupError(`${source}: the recording ends without nodes`);
+  const [present, sets, pastPods]: [Pod[], KubeObject[], Pod[]] = [[], [], []];
+  for (const [id, members] of Map.groupBy(recorded.values(), ({ spec }) => spec)) {
+    const row = specs.get(id)!;
+    const ends = members.some(({ endedMillis }) => endedMillis !== undefined);
+    const metadata = {
+      namespace: row.namespace,
+      labels: ends ? row.labels : { ...row.labels, [SET_LABEL]: String(id) },
+      annotations: gpuRequestAnnotations(row),
+    };
+    const template = { metadata, spec: podSpecOf(row, ends ? "Never" : "Always") };
+    const set = ends ? null : replicaSetOf(id, template, members.length, startMillis);
+    if (set !== null) sets.push(set);
+    for (const member of members) {
+      const pod = podOf(member, template, set);
+      if (member.endedMillis === undefined) present.push(pod);
+      else if (member.bound !== undefined && !member.isOlder) pastPods.push(pod);
+    }
+  }
+  const objects = new Map<typeof pods, readonly KubeObject[]>([
+    [nodes, [...rows.values()].map((row) => nodeObject(row, startMillis))],
+    [pods, present],
+    [replicaSets, sets],
+  ]);
+  return { source, nowMillis, objects, pastPods };
+}
+
+function replay(events: readonly RecordedEvent[]) {
+  const rows = new Map<string, NodeRow>();
+  const specs = new Map<number, PodSpecRow>();
+  const recorded = new Map<string, RecordedPod>();
+  let [startMillis, nowMillis, isSynced] = [0, 0, false];
+  for (const event of events) {
+    if (event.kind === "spec") {
+      specs.set(event.id, event.spec);
+      continue;
+    }
+    const { atMillis } = event;
+    nowMillis = Math.max(nowMillis, atMillis);
+    if (event.kind === "start") startMillis = atMillis;
+    else if (event.kind === "synced") isSynced = true;
+    else if (event.kind === "node") rows.set(event.node.name, event.node);
+    else if (event.kind === "nodeGone") rows.delete(event.name);
+    else if (event.kind === "pod") recorded.set(event.uid, { ...event, createdMillis: atMillis });
+    else if (recorded.has(event.uid)) {
+      const pod = recorded.get(event.uid)!;
+      if (event.kind === "end") pod.endedMillis = atMillis;
+      else if (event.node !== "") {
+        Object.assign(pod, { bound: { node: event.node, atMillis }, isOlder: !isSynced });
+      }
+    }
+  }
+  return { rows, specs, recorded, startMillis, nowMillis };
+}
+
+function replicaSetOf(id: number, template: KubeObject, replicas: number, atMillis: number) {
+  const name = `recorded-${id}`;
+  const { namespace } = template.metadata;
+  const selector = { matchLabels: { [SET_LABEL]: String(id) } };
+  return {
+    metadata: {
+      name,
+      namespace,
+      uid: name,
+      generation: 1,
+      creationTimestamp: formatTime(atMillis),
+    },
+    spec: { replicas, selector, template },
+    status: { replicas },
+  };
+}
+
+function podOf(recorded: RecordedPod, template: KubeObject, set: KubeObject | null): Pod {
+  const { uid, createdMillis, bound, endedMillis } = recorded;
+  const owner = { apiVersion: "apps/v1", kind: "ReplicaSet", controller: true };
+  const metadata = {
+    ...template.metadata,
+    name: recorded.name.replace(/^.*\//, ""),
+    uid,
+    creationTimestamp: formatTime(createdMillis),
+    ...set && { ownerReferences: [{ ...owner, name: set.metadata.name!, uid: set.metadata.uid! }] },
+  };
+  if (bound === undefined) return { metadata, spec: template.spec, status: { phase: "Pending" } };
+  const startedAt = formatTime(bound.atMillis);
+  const isRunning = endedMillis === undefined;
+  const state = isRunning
+    ? { running: { startedAt } }
+    : { terminated: { exitCode: 0, startedAt, finishedAt: formatTime(endedMillis) } };
+  const [{ name, image }] = template.spec.containers;
+  const conditions = (isRunning ? ["PodScheduled", "ContainersReady", "Ready"] : ["PodScheduled"])
+    .map((type) => ({ type, status: "True", lastTransitionTime: startedAt }));
+  const status = {
+    phase: isRunning ? "Running" : "Succeeded",
+    startTime: startedAt,
+    conditions,
+    containerStatuses: [{ name, image, imageID: "", ready: isRunning, restartCount: 0, state }],
+  };
+  return { metadata, spec: { ...template.spec, nodeName: bound.node }, status } as Pod;
+}

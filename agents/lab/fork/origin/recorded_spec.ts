@@ -1,0 +1,90 @@
+/** PURE. The spec of a pod for a row of the scheduler, without volumes and devices. */
+import type { KubeObject } from "../../../api/meta.ts";
+import type { NodeTerm, PodSpecRow, PodTerm, Requirement } from "../../../../scheduler/mod.ts";
+
+const REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution";
+const PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution";
+
+/** The annotations that `gpuDemandOf` reads. */
+export function gpuRequestAnnotations({ gpu }: PodSpecRow): Record<string, string> | undefined {
+  return gpu && {
+    "alibabacloud.com/gpu-count": String(gpu.count),
+    "alibabacloud.com/gpu-milli": String(gpu.milli),
+    "alibabacloud.com/gpu-card-model": gpu.models.join("|"),
+  };
+}
+
+export function podSpecOf(row: PodSpecRow, restartPolicy: string): KubeObject["spec"] {
+  const { cpuMilli, memoryBytes, ephemeralBytes, scalars } = row.requests;
+  const limits = Object.fromEntries(scalars.map(({ name, amount }) => [name, String(amount)]));
+  const requests = {
+    ...cpuMilli > 0 && { cpu: `${cpuMilli}m` },
+    ...memoryBytes > 0 && { memory: String(memoryBytes) },
+    ...ephemeralBytes > 0 && { "ephemeral-storage": String(ephemeralBytes) },
+    ...limits,
+  };
+  const ports = row.hostPorts.map(({ ip, protocol, port }) => (
+    { hostIP: ip, protocol, hostPort: port, containerPort: port }
+  ));
+  const image = row.images[0] ?? "unknown";
+  return {
+    containers: [{ name: "main", image, resources: { requests, limits }, ports }],
+    restartPolicy,
+    dnsPolicy: "ClusterFirst",
+    schedulerName: "default-scheduler",
+    priority: row.priority,
+    ...row.priority !== 0 && { priorityClassName: classOf(row.priority) },
+    ...row.nodeSelector && { nodeSelector: row.nodeSelector },
+    tolerations: row.tolerations,
+    affinity: affinityOf(row),
+    topologySpreadConstraints: row.spread.map(({ selector, minDomains, ...rest }) => ({
+      ...rest,
+      ...minDomains > 1 && { minDomains },
+      labelSelector: selectorOf(selector),
+    })),
+    schedulingGates: row.schedulingGates.map((name) => ({ name })),
+  };
+}
+
+function classOf(priority: number): string {
+  if (priority === 2_000_001_000) return "system-node-critical";
+  return priority === 2_000_000_000 ? "system-cluster-critical" : `recorded-priority-${priority}`;
+}
+
+function affinityOf(row: PodSpecRow) {
+  const podTerms = (required: readonly PodTerm[], preferred: PodSpecRow["preferredAffinity"]) => ({
+    [REQUIRED]: required.map(podTermOf),
+    [PREFERRED]: preferred.map(({ weight, term }) => ({
+      weight,
+      podAffinityTerm: podTermOf(term),
+    })),
+  });
+  const { requiredNodeTerms, preferredNodeTerms } = row;
+  return {
+    nodeAffinity: {
+      ...requiredNodeTerms && { [REQUIRED]: { nodeSelectorTerms: requiredNodeTerms.map(termOf) } },
+      [PREFERRED]: preferredNodeTerms.map(({ weight, term }) => (
+        { weight, preference: termOf(term) }
+      )),
+    },
+    podAffinity: podTerms(row.requiredAffinity, row.preferredAffinity),
+    podAntiAffinity: podTerms(row.requiredAntiAffinity, row.preferredAntiAffinity),
+  };
+}
+
+function termOf({ expressions, fields }: NodeTerm) {
+  return { matchExpressions: expressions, matchFields: fields };
+}
+
+function podTermOf({ topologyKey, namespaces, namespaceSelector, selector }: PodTerm) {
+  return {
+    topologyKey,
+    namespaces,
+    namespaceSelector: selectorOf(namespaceSelector),
+    labelSelector: selectorOf(selector),
+  };
+}
+
+function selectorOf(requirements: readonly Requirement[] | null) {
+  return requirements === null ? undefined : { matchExpressions: requirements };
+}

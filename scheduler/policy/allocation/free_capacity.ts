@@ -1,0 +1,246 @@
+/**
+ * The free capacity for one kind of pod: the slots of each row, updated from the rows that changed.
+ * Their sum shows without a search that a job does not fit, the usual case in a long queue.
+ */
+import { filterRows, prepareFilters } from "../../decide/decide.ts";
+import { FEASIBLE, verdictOrdinal } from "../../plugins/plugin.ts";
+import type { Profile } from "../../plugins/profile.ts";
+import type { NodeTable } from "../../rows/node_table.ts";
+import type { PodRow, PodTemplate } from "../../rows/pod_row.ts";
+import { RowSet } from "../../rows/row_set.ts";
+import { Demand } from "./demand.ts";
+import { canRank, CLOSED, Ranking, RESERVED, UNRESERVED } from "./ranking.ts";
+import { ALL_JOBS, type Timelines } from "./timelines.ts";
+
+/** Filters whose verdicts don't depend on the pods of any node. */
+export const FIXED_FILTERS: ReadonlySet<string> = new Set([
+  "NodeUnschedulable",
+  "NodeName",
+  "TaintToleration",
+  "NodeAffinity",
+  "NodeDeclaredFeatures",
+]);
+
+/** Rows times instances that are kept without a job that needs them. */
+const MAX_CELLS = 2 ** 22;
+
+/** Call `refresh` before reading it. */
+export class FreeCapacity {
+  demand!: Demand;
+  /** 1 for the rows that the pod could run on. */
+  admits = new Uint8Array(0);
+  /** Rows that have a slot now. */
+  open = new RowSet(0);
+  /** Slots of all rows now. */
+  total = 0;
+  readonly #table: NodeTable;
+  readonly #timelines: Timelines;
+  readonly #profile: Profile;
+  readonly #pod: PodRow;
+  /** Two for each row: its slots, and those that no reservation needs at any time. */
+  #slots = new Int32Array(0);
+  #unreservedTotal = 0;
+  #unreservedRows = new RowSet(0);
+  /** null = it has not been needed since the last build. */
+  #ranking: Ranking | null = null;
+  readonly #canRank: boolean;
+  #structure = -1;
+  #seen = 0;
+  #seenTimelines = 0;
+  #emptyTotal = 0;
+  /** Number of pods without a job for which `#emptyTotal` holds. */
+  #foreignPods = -1;
+
+  constructor(table: NodeTable, timelines: Timelines, profile: Profile, pod: PodRow) {
+    this.#table = table;
+    this.#timelines = timelines;
+    this.#profile = profile;
+    this.#pod = pod;
+    this.#canRank = canRank(profile);
+  }
+
+  /** True if only pods have changed since the last `refresh`. */
+  get isBuilt(): boolean {
+    return this.#structure === this.#table.structureGeneration;
+  }
+
+  /** It needs no `refresh` if it `isBuilt`. */
+  hasSlot(row: number): boolean {
+    return this.admits[row] === 1 && this.demand.slotsOf(row) > 0;
+  }
+
+  refresh(): this {
+    const table = this.#table;
+    const { changes } = this.#timelines;
+    if (!this.isBuilt) this.#build();
+    else if (this.#seen === table.generation && this.#seenTimelines === changes.generation) {
+      return this;
+    } else if (
+      table.generation - this.#seen > table.rows || !table.eachChange(this.#seen, this.#count) ||
+      !changes.each(this.#seenTimelines, this.#count)
+    ) {
+      for (let row = 0; row < table.rows; row++) this.#count(row);
+    }
+    this.#seen = table.generation;
+    this.#seenTimelines = changes.generation;
+    return this;
+  }
+
+  slotsNow(row: number): number {
+    return this.#slots[2 * row];
+  }
+
+  /** @returns the slots of a row from now until a time, without those of reservations */
+  slotsUntil(row: number, untilMillis: number): number {
+    const unreserved = this.#slots[2 * row + 1];
+    if (unreserved === this.#slots[2 * row] || this.#timelines.isAfterAll(untilMillis)) {
+      return unreserved;
+    }
+    if (this.#timelines.startBefore(untilMillis) === -Infinity) return this.#slots[2 * row];
+    return this.#timelines.slotsUntil(this.demand, row, untilMillis);
+  }
+
+  /** True if `best` is available for a pod that ends at a time. */
+  isRanked(untilMillis: number): boolean {
+    const timelines = this.#timelines;
+    return this.#canRank &&
+      (timelines.isAfterAll(untilMillis) || timelines.startBefore(untilMillis) === -Infinity);
+  }
+
+  /** @returns the first row with the best score that has a slot until a time, -1 = none */
+  best(untilMillis: number): number {
+    if (this.#ranking === null) {
+      this.#ranking = new Ranking(this.#table, this.#profile, this.#pod);
+      for (let row = this.open.next(0); row >= 0; row = this.open.next(row + 1)) {
+        this.#ranking.note(row, this.#slots[2 * row + 1] > 0 ? UNRESERVED : RESERVED);
+      }
+    }
+    return this.#ranking.best(!this.#timelines.isAfterAll(untilMillis));
+  }
+
+  /** @returns a set with at least the rows that have a slot from now until a time */
+  openUntil(untilMillis: number): RowSet {
+    return this.#timelines.isAfterAll(untilMillis) ? this.#unreservedRows : this.open;
+  }
+
+  /** True if all rows together have that many slots from now until a time. */
+  has(count: number, untilMillis: number): boolean {
+    if (this.total < count) return false;
+    if (this.#unreservedTotal >= count) return true;
+    if (this.#timelines.startBefore(untilMillis) === -Infinity) return true;
+    if (this.#timelines.isAfterAll(untilMillis)) return false;
+    let left = count;
+    for (let row = this.open.next(0); row >= 0 && left > 0; row = this.open.next(row + 1)) {
+      left -= this.slotsUntil(row, untilMillis);
+    }
+    return left <= 0;
+  }
+
+  /** Slots of all rows after all jobs have ended and all nodes are on. It needs no `refresh`. */
+  get emptyTotal(): number {
+    const table = this.#table;
+    if (!this.isBuilt) this.refresh();
+    const foreignPods = table.placedCount - this.#timelines.pods;
+    if (foreignPods !== this.#foreignPods) this.#countEmpty();
+    this.#foreignPods = foreignPods;
+    return this.#emptyTotal;
+  }
+
+  #countEmpty(): void {
+    const table = this.#table;
+    this.#emptyTotal = 0;
+    let last = 0;
+    const note = (_atMillis: number, slots: number) => (last = slots) >= 0;
+    for (let row = 0; row < table.rows; row++) {
+      if (this.admits[row] === 0) continue;
+      this.#timelines.sweep(this.demand, row, ALL_JOBS, note);
+      this.#emptyTotal += last;
+    }
+    for (const [name, pods] of this.#timelines.switchedOff) {
+      const row = table.rowOf(name);
+      if (this.admits[row] === 1) this.#emptyTotal += this.demand.slotsIfAllowed(row, pods);
+    }
+  }
+
+  #build(): void {
+    const table = this.#table;
+    const { rows, gpus } = table;
+    const pod = this.#pod;
+    const { spec } = pod.template;
+    const verdicts = new Uint32Array(rows);
+    const all = prepareFilters(this.#profile, { table, pod, spec, verdicts });
+    const filters = all.filters.filter(({ mark }) =>
+      FIXED_FILTERS.has(this.#profile.filters[verdictOrdinal(mark) - 1].name)
+    );
+    if (rows > 0) {
+      filterRows(table, { ...all, filters, onlyNodes: null }, verdicts, { from: 0, to: rows });
+    }
+    const scalars = all.filters.flatMap(({ run }) => run.scalars ?? []);
+    this.demand = new Demand(table, spec, scalars.filter(({ isBacked }) => !isBacked));
+    this.admits = new Uint8Array(rows);
+    this.open = new RowSet(rows);
+    this.#unreservedRows = new RowSet(rows);
+    this.#slots = new Int32Array(2 * rows);
+    this.total = this.#unreservedTotal = 0;
+    this.#foreignPods = -1;
+    this.#ranking = null;
+    this.#structure = table.structureGeneration;
+    for (let row = 0; row < rows; row++) {
+      if (verdicts[row] !== FEASIBLE || (spec.gpu && !gpus.hasModel(row, spec.gpu))) continue;
+      this.admits[row] = 1;
+      this.#count(row);
+    }
+  }
+
+  readonly #count = (row: number): void => {
+    const slots = this.demand.slotsOf(row);
+    if (slots === 0 ? !this.open.has(row) : this.admits[row] === 0) return;
+    const unreserved = slots > 0 && this.#timelines.isReserved(row)
+      ? this.#timelines.slotsUntil(this.demand, row, Infinity)
+      : slots;
+    this.#ranking?.note(row, slots === 0 ? CLOSED : unreserved > 0 ? UNRESERVED : RESERVED);
+    this.total += slots - this.#slots[2 * row];
+    this.#unreservedTotal += unreserved - this.#slots[2 * row + 1];
+    this.#slots[2 * row] = slots;
+    this.#slots[2 * row + 1] = unreserved;
+    this.open.put(row, slots > 0);
+    this.#unreservedRows.put(row, unreserved > 0);
+  };
+}
+
+/** Pods that differ only in what `FreeCapacity` ignores, such as their labels, share one. */
+export class FreeCapacities {
+  readonly #table: NodeTable;
+  readonly #timelines: Timelines;
+  readonly #keys = new WeakMap<PodTemplate, string>();
+  readonly #capacities = new Map<Profile, Map<string, FreeCapacity>>();
+
+  constructor(table: NodeTable, timelines: Timelines) {
+    this.#table = table;
+    this.#timelines = timelines;
+  }
+
+  of(pod: PodRow, profile: Profile): FreeCapacity {
+    let capacities = this.#capacities.get(profile);
+    if (capacities === undefined) this.#capacities.set(profile, capacities = new Map());
+    const key = this.#keyOf(pod.template);
+    let capacity = capacities.get(key);
+    if (capacity === undefined) {
+      if (capacities.size * Math.max(1024, this.#table.rows) > MAX_CELLS) {
+        capacities.delete(capacities.keys().next().value!);
+      }
+      capacities.set(key, capacity = new FreeCapacity(this.#table, this.#timelines, profile, pod));
+    }
+    return capacity;
+  }
+
+  #keyOf(template: PodTemplate): string {
+    let key = this.#keys.get(template);
+    if (key !== undefined) return key;
+    const { requests, nonzeroCpuMilli, gpu, tolerations, requiredFeatures } = template.spec;
+    const { requiredNode, nodeSelector, requiredNodeTerms } = template.spec;
+    const places = [requiredNode, nodeSelector, requiredNodeTerms, tolerations, requiredFeatures];
+    this.#keys.set(template, key = JSON.stringify([requests, nonzeroCpuMilli, gpu, places]));
+    return key;
+  }
+}

@@ -1,0 +1,120 @@
+/**
+ * Tests that the files which earlier releases wrote for their users are still read.
+ *
+ * Each testdata/files_COMMIT.tar.gz was made with that release: `simulate --resume`, `trace sample`
+ * and `experiment` on its `data/`; `install server`; `record` and `snapshot save` on a cluster with
+ * two hollow nodes, a Deployment, an encrypted Secret and, from 0.3.0 on, a PodGroup. That of 0.4.0
+ * also has the cluster's history. The pack lacks its copy of Balsa's sources, and the paths in the
+ * unit are replaced. 0.1.0 wrote only data directories (`../released_data_test.ts`).
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import type { KubeObject } from "../../../agents/api/meta.ts";
+import { podGroups, secrets } from "../../../agents/api/resources.ts";
+import {
+  BEFORE,
+  changesOf,
+  decodeFile,
+  parseName,
+} from "../../../agents/apiserver/history/format.ts";
+import { freePort } from "../../free_port.ts";
+import { projectRoot } from "../../source_tree.ts";
+import { balsa, clientOf, HOLLOW, run, startCluster } from "../../system/cluster.ts";
+import { balsaOk } from "../../system/experiments/small_experiment.ts";
+import { COMMITS } from "../../system/releases.ts";
+import { withDirectory } from "../../system/store/member_process.ts";
+import { checkStop, systemTest } from "../../system/tools.ts";
+
+/** The path of a file of the release. */
+type At = (name: string) => string;
+
+async function simulationsResume(at: At, release: string): Promise<void> {
+  const workload = ["--nodes", at("data/nodes.csv"), "--pods", at("data/pods.csv")];
+  for (const [name, ...flags] of [["timed.jsonl"], ["demand.jsonl", "--demand", "110"]]) {
+    // 0.3.0 lacks the metrics of jobs, which need times.
+    const isRepeated = release === "0.2.0" || (release === "0.3.0" && flags.length === 0);
+    const simulate = ["simulate", ...workload, ...flags, "--policy", "default,best-fit"];
+    const { code, stdout, stderr } = await balsa(...simulate, "--resume", at(name));
+    assert.equal(code, 0, stderr);
+    assert.doesNotMatch(stdout, /NaN|undefined|failed/);
+    assert.equal(/has runs of an earlier release \(1\)/.test(stderr), isRepeated, stderr);
+    const runs = (await Deno.readTextFile(at(name))).match(/^\{"policy":"default"/gm);
+    assert.equal(runs?.length, isRepeated ? 2 : 1);
+    if (!isRepeated) continue;
+    assert.equal(stdout, await balsaOk(...simulate));
+  }
+}
+
+async function recordingsReplay(at: At, recorded: number): Promise<void> {
+  for (const [name, pods] of [["recording.cbor", recorded], ["sample.cbor", 30]] as const) {
+    await balsaOk("replay", at(name), "--policy", "default", "--json", at("replay.json"));
+    const { runs } = JSON.parse(await Deno.readTextFile(at("replay.json")));
+    assert.deepEqual([runs[0].pods, runs[0].unschedulable], [pods, 0]);
+  }
+}
+
+async function snapshotRestores(at: At, modes: readonly object[]): Promise<void> {
+  const dataDir = at("restored");
+  const flags = ["--data-dir", dataDir, "--passphrase-file", at("passphrase")];
+  await balsaOk("snapshot", "restore", at("cluster.balsa"), ...flags);
+  const cluster = await startCluster({ dataDir, port: freePort(), flags: HOLLOW });
+  const client = await clientOf(cluster);
+  try {
+    const secret = await client.get(secrets, { namespace: "default", name: "kept" });
+    assert.deepEqual(secret.data, { k: btoa("v") });
+    const { items } = await client.list<KubeObject>(podGroups);
+    assert.deepEqual(items.map(({ spec }) => spec.disruptionMode), modes);
+  } finally {
+    client.close();
+    await checkStop(cluster);
+  }
+}
+
+async function installationIsKnown(at: At): Promise<void> {
+  await balsaOk("config", "validate", "server", "--config", at("root/etc/balsa/server.yaml"));
+  assert.match(await balsaOk("uninstall", "server", "--root", at("root")), /removed \S+\.service/);
+}
+
+async function experimentsAreRead(at: At): Promise<void> {
+  const merged = await balsaOk("experiment", "merge", at("parts"), "--out", at("merged"));
+  assert.match(merged, /^shares +24\.50 /m);
+  // Later releases can place pods differently, or write other reports.
+  const { stdout, stderr } = await balsa("experiment", "verify", at("pack"));
+  assert.match(stdout, /^ok: \d+ files match their digests/);
+  assert.match(stdout + stderr, /4 of 4 runs were repeated|: the result differs/);
+}
+
+/** The ConfigMap `past` was created and deleted. */
+function historyIsRead(at: At): void {
+  const [{ name }] = Deno.readDirSync(at("history"));
+  assert.notEqual(parseName(name), null);
+  const { index, values } = decodeFile(Deno.readFileSync(at(`history/${name}`)));
+  const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
+  const [created, { length, start }] = [...changesOf(index)]
+    .filter(({ key }) => text(key) === "/registry/configmaps/default/past");
+  assert.equal(created.before, BEFORE.absent);
+  assert.deepEqual(JSON.parse(text(values().subarray(start, start + length))).data, { k: "first" });
+}
+
+for (const release of ["0.2.0", "0.3.0", "0.4.0"] as const) {
+  systemTest(
+    `the files of ${release} are still read`,
+    [],
+    (test) =>
+      withDirectory(async (directory) => {
+        const archive = join(projectRoot(), `tests/testdata/files_${COMMITS[release]}.tar.gz`);
+        assert.equal((await run("tar", ["-xzf", archive, "-C", directory])).code, 0);
+        const at: At = (name) => join(directory, name);
+        await test.step("results to resume", () => simulationsResume(at, release));
+        await test.step("a recording and a trace", () =>
+          recordingsReplay(at, release === "0.4.0" ? 11 : 7));
+        await test.step("a snapshot", () =>
+          snapshotRestores(at, release === "0.2.0" ? [] : [{ all: {} }]));
+        await test.step("a unit and its configuration", () => installationIsKnown(at));
+        if (release === "0.2.0") return;
+        await test.step("parts and a pack of an experiment", () => experimentsAreRead(at));
+        if (release === "0.3.0") return;
+        await test.step("the history", () => historyIsRead(at));
+      }),
+  );
+}

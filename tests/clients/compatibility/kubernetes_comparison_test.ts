@@ -1,0 +1,25 @@
+/** Tests of a fixed part of `tests/compare/`: Balsa's responses match those of Kubernetes. */
+import assert from "node:assert/strict";
+import { playSuites, report } from "../../compare/main.ts";
+import { startClusters } from "../../compare/servers.ts";
+import { systemTest } from "../../system/tools.ts";
+
+const SUITES = ["requests", "formats", "lives"];
+/** Controllers of both clusters write at other moments, so a case can differ by chance. */
+const REPEATS = 2;
+
+systemTest(
+  "responses, objects and warnings match those of Kubernetes",
+  ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "etcd-3.5", "kubectl-1.36"],
+  async () => {
+    const clusters = await startClusters();
+    try {
+      const tally = await playSuites(clusters.peers, { suites: SUITES, repeats: REPEATS });
+      assert.ok(tally.faults.size === 0, report(tally));
+      assert.ok(tally.compared > 3_000, `only ${tally.compared} responses were compared`);
+      console.log(`${tally.compared} responses; repeated: ${tally.repeated.join(", ") || "none"}`);
+    } finally {
+      await clusters.stop();
+    }
+  },
+);

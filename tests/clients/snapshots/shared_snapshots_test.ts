@@ -1,0 +1,142 @@
+/** Tests of two clusters that store their snapshots in one directory. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { parseSchedule } from "../../../agents/api/cron/schedule.ts";
+import { ManualClock } from "../../../agents/machine/manual_clock.ts";
+import { startSnapshots } from "../../../agents/operations/snapshots/schedule.ts";
+import { freePort } from "../../free_port.ts";
+import { balsa, makeDataDir, startCluster } from "../../system/cluster.ts";
+import { checkStop, systemTest } from "../../system/tools.ts";
+
+const QUIET = ["--cri", "none", "--hollow-nodes", "0"];
+const OLD_NAME = "scheduled-20260101T000000Z.balsa";
+
+async function run(...args: string[]): Promise<string> {
+  const { code, stderr, stdout } = await balsa("snapshot", ...args);
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
+systemTest(
+  "clusters that share a snapshot directory save, list and prune only their own snapshots",
+  [],
+  async () => {
+    const directory = await makeDataDir();
+    const shared = join(directory, "shared");
+    const clusters = await Promise.all(["a", "b"].map((name) => {
+      const dataDir = join(directory, name);
+      return startCluster({
+        dataDir,
+        port: freePort(),
+        flags: [...QUIET, "--snapshot-schedule", "none"],
+      });
+    }));
+    const files = () => Array.from(Deno.readDirSync(shared), ({ name }) => name).sort();
+    try {
+      const places = clusters.map(({ dataDir }) => ["-d", dataDir, "--snapshot-dir", shared]);
+      for (const place of [...places, ...places]) {
+        await run(
+          "save",
+          "--name",
+          "scheduled",
+          ...place,
+        );
+      }
+      assert.equal(files().length, 4);
+      const [first] = files();
+      // A name of an earlier release can be of any cluster.
+      await Deno.copyFile(join(shared, first), join(shared, OLD_NAME));
+
+      const pruned = await run("prune", "--keep", "1", ...places[1]);
+      assert.equal(pruned.match(/^removed /gm)?.length, 1, pruned);
+      const listed = await run("list", ...places[1]);
+      assert.match(
+        listed,
+        /^FILE.*\nscheduled-20260101T000000Z\.balsa .*\nscheduled-\w+\.balsa .*\n\nand 2 of other clusters; --all lists them\n$/,
+      );
+      assert.equal((await run("list", "--all", ...places[1])).match(/^scheduled-/gm)?.length, 4);
+
+      const parsed = parseSchedule("* * * * *");
+      assert(parsed.kind === "ok");
+      for (const { dataDir } of clusters) {
+        const before = files();
+        // Later than the snapshots above: each cluster has to make another one.
+        const clock = new ManualClock(Date.now() + 120_000);
+        const problems: string[] = [];
+        const stop = startSnapshots(dataDir, {
+          snapshotSchedule: parsed.schedule,
+          snapshotRetention: 1,
+          snapshotDir: shared,
+          snapshotPassphraseFile: null,
+          s3Endpoint: null,
+          s3EndpointCa: null,
+          s3Region: "",
+          s3BucketLookupType: "auto",
+          s3CredentialsFile: null,
+        }, { clock, log: (_, message) => void problems.push(message) });
+        await clock.advance(60_000);
+        await stop();
+        assert.deepEqual(problems, []);
+        assert.equal(files().filter((file) => !before.includes(file)).length, 1);
+      }
+      assert.deepEqual([files().length, files()[0]], [3, OLD_NAME]);
+
+      const passphrase = ["--passphrase-file", join(clusters[0].dataDir, "snapshot-passphrase")];
+      const restored = join(directory, "restored");
+      await run("restore", join(shared, OLD_NAME), "-d", restored, ...passphrase);
+      // The copy of a cluster is another one: it leaves the snapshots of the first alone.
+      const none = await run("prune", "--keep", "0", "-d", restored, "--snapshot-dir", shared);
+      assert.match(none, /^nothing to remove/);
+    } finally {
+      for (const cluster of clusters) await checkStop(cluster);
+      await Deno.remove(directory, { recursive: true });
+    }
+  },
+);
+
+systemTest(
+  "with an unreadable store all snapshots are listed, and none is pruned",
+  [],
+  async () => {
+    const directory = await makeDataDir();
+    const shared = join(directory, "shared");
+    await Deno.mkdir(join(directory, "damaged/store/log"), { recursive: true });
+    await Deno.writeTextFile(join(directory, "damaged/store/log/0000000000000001.wal"), "no log");
+    await Deno.mkdir(shared);
+    const names = ["", "_aa", "_bb"].map((id) => `scheduled-20260101T000000Z${id}.balsa`);
+    for (const name of names) await Deno.writeTextFile(join(shared, name), "");
+    const place = ["-d", join(directory, "damaged"), "--snapshot-dir", shared];
+    const listed = await run("list", ...place);
+    for (const name of names) assert.ok(listed.includes(name), listed);
+    const pruned = await balsa("snapshot", "prune", "--keep", "0", ...place);
+    assert.equal(pruned.code, 1, pruned.stdout);
+    assert.equal(Array.from(Deno.readDirSync(shared)).length, 3);
+    await Deno.remove(directory, { recursive: true });
+  },
+);
+
+systemTest("a path that begins with s3: is never a local directory", [], async () => {
+  const directory = await makeDataDir();
+  for (const place of ["s3:/bucket", "s3:bucket", "s3://", "S3:///f"]) {
+    const { code, stderr } = await balsa(
+      "snapshot",
+      "save",
+      "-d",
+      directory,
+      "--snapshot-dir",
+      place,
+    );
+    assert.equal(code, 1);
+    assert.match(stderr, /--snapshot-dir.* must be s3:\/\/BUCKET\/FOLDER/);
+  }
+  const restored = await balsa(
+    "snapshot",
+    "restore",
+    "s3:/bucket/a.balsa",
+    "-d",
+    join(directory, "a"),
+  );
+  assert.match(restored.stderr, /s3:\/bucket\/ does not name a bucket/);
+  assert.deepEqual(Array.from(Deno.readDirSync(directory)), []);
+  await Deno.remove(directory);
+});
