@@ -70,7 +70,10 @@ async function openPorts(guest: Guest, output: string): Promise<void> {
   await assert.rejects(get(guest, INGRESS_PORT, 10));
   const [line] = /^skipped +open ports .*/m.exec(output) ?? assert.fail(output);
   const commands = Array.from(line.matchAll(/`(.+?)`/g), ([, command]) => command);
-  await guest.shell(commands.join("\n").replaceAll("ADDRESS", GATEWAY));
+  // On an emulated processor, a reload of firewalld can exceed the timeout of D-Bus.
+  for (const command of commands) {
+    await guest.eventually(() => guest.shell(command.replaceAll("ADDRESS", GATEWAY)));
+  }
 }
 
 /** The Ingress serves, and a pod finds its Service by DNS. */
