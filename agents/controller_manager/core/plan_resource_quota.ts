@@ -19,7 +19,7 @@ import { objectKey } from "../../client/lister.ts";
 /** A quota without admission writes for this time can be counted from the informers. */
 const QUIET_MILLIS = 1_000;
 /** Pods that are overdue stop counting without any change. */
-const RESYNC_MILLIS = 5 * 60_000;
+export const RESYNC_MILLIS = 5 * 60_000;
 const SETTLE_MILLIS = 100;
 
 interface Seen {

@@ -4,6 +4,7 @@ import { tolerates } from "../../../api/kinds/pod/node_match.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import * as rows from "../../../api/resources.ts";
 import type { Toleration } from "../../../api/types.ts";
+import { RESYNC_MILLIS } from "../../../controller_manager/core/plan_resource_quota.ts";
 import { controllerOf, resourceOfOwner } from "../../fork/copy/copied_objects.ts";
 import type { Fork } from "../../fork/fork.ts";
 import { filterMessage } from "../../fork/format_report.ts";
@@ -14,7 +15,7 @@ import { isServing, serviceOf } from "./serving_pods.ts";
 export interface Recovery {
   /** Until a pod is ready on another node; null = not without an administrator. */
   readonly seconds: number | null;
-  /** The reason why it does not recover; "" = it does. */
+  /** The reason why it recovers late or not at all; "" = there is none. */
   readonly obstacle: string;
   /** True if the obstacle does not depend on other nodes. */
   readonly isLasting?: boolean;
@@ -38,8 +39,8 @@ const STEP_MILLIS = 10_000;
 const REACTION_MILLIS = 3 * 60_000;
 /** The node controller taints one node of a zone in this time. */
 const TAINT_MILLIS = 10_000;
-/** A longer toleration counts as one without an end. */
-const LONGEST_TOLERATION_SECONDS = 3_600;
+/** A longer toleration or grace period counts as one without an end. */
+const LONGEST_WAIT_SECONDS = 3_600;
 
 /** @param taintMillis time that the node controller needs for each node */
 async function failNodes(
@@ -61,7 +62,9 @@ async function failNodes(
         replacements.set(name, pod);
         if (!isServing(pod) || recoveries.has(name)) continue;
         const seconds = Math.round((fork.nowMillis - startMillis) / 1000);
-        recoveries.set(name, { seconds, obstacle: "" });
+        const quota = failures.exceededQuotaOf(pod);
+        const obstacle = quota === undefined ? "" : `its replacement waits for the quota ${quota}`;
+        recoveries.set(name, { seconds, obstacle, quota });
       }
     }, "skip");
     for (const node of nodes) await components.nodes.fail(node);
@@ -70,7 +73,9 @@ async function failNodes(
   const tolerated = [...services.values()].flat().map(toleratedSeconds).filter(Number.isFinite);
   const endMillis = startMillis + REACTION_MILLIS + taintMillis * nodes.size +
     1000 * tolerated.reduce((a, b) => Math.max(a, b), 0);
-  while (recoveries.size < services.size && fork.nowMillis < endMillis) {
+  const isAwaited = (pod: KubeObject) =>
+    fork.nowMillis < endMillis + (failures.exceededQuotaOf(pod) ? quotaMillis(pod) : 0);
+  while ([...services].some(([name, pods]) => !recoveries.has(name) && pods.some(isAwaited))) {
     await fork.advance(STEP_MILLIS);
   }
   stopListening();
@@ -139,7 +144,16 @@ function toleratedSeconds({ spec }: KubeObject): number {
     .filter((it: Toleration) => tolerates(it, UNREACHABLE));
   if (matching.length === 0) return 0;
   const seconds = Math.min(...matching.map((it) => it.tolerationSeconds ?? Infinity));
-  return seconds > LONGEST_TOLERATION_SECONDS ? Infinity : seconds;
+  return seconds > LONGEST_WAIT_SECONDS ? Infinity : seconds;
+}
+
+/**
+ * The longest time for which a quota counts a deleted pod that does not stop: until a recalculation
+ * finds that its `deletionTimestamp`, the end of its grace period, is another grace period ago.
+ */
+function quotaMillis({ spec }: KubeObject): number {
+  const seconds = Math.min(spec.terminationGracePeriodSeconds ?? 0, LONGEST_WAIT_SECONDS);
+  return 2 * 1000 * seconds + RESYNC_MILLIS;
 }
 
 function obstacleOf(

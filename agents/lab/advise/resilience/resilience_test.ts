@@ -73,6 +73,27 @@ Deno.test("the fix of an outage names the quota that rejects the replacement", (
   });
 });
 
+Deno.test("an outage ends when the quota stops counting the pod of the failed node", async () => {
+  for (const [resource, grace] of [["pods", 30], ["pods", 600], ["count/pods", 30]] as const) {
+    const quota = objectOf("v1", "ResourceQuota", "team", { spec: { hard: { [resource]: "1" } } });
+    const web = deployment("web", 1, podSpec(1, { terminationGracePeriodSeconds: grace }));
+    await withFork([...NODES, quota, web], async (fork) => {
+      await fork.advance(30_000);
+      const failures = (await adviseResilience(fork)).outages.filter((it) =>
+        it.event !== "upgrade"
+      );
+      assert.equal(failures.length, 2);
+      for (const { seconds, cause, fix } of failures) {
+        assert.match(cause, /quota:? team/);
+        assert.match(fix, /^raise the quota team/);
+        const late = seconds! - 350 - 2 * grace;
+        // An object count includes every stored pod.
+        assert(resource === "pods" ? late >= 0 && late <= 320 : seconds === null, `${seconds}`);
+      }
+    });
+  }
+});
+
 Deno.test("the failures of several nodes of one zone take the same time", () => {
   const nodes = ["a", "b", "c", "d"].map((name) => node(name, 8));
   const singles = nodes.map((_, at) => deployment(`single-${at}`, 1, podSpec(3)));
