@@ -8,8 +8,8 @@ import { checkSource, NAMESPACE_FLAG, SOURCE_FLAGS } from "../source_flags.ts";
 export const command = defineCommand({
   description:
     "Checks whether the pods of manifests would fit into a cluster, live or saved, by applying them\n" +
-    "to a temporary fork. Prints the smallest reductions of their requests that would make them fit,\n" +
-    "for each kind of node. Exit code 1 = some don't fit.\n" +
+    "to a temporary fork. For each kind of node, prints the smallest change that would let the next\n" +
+    "pod fit; further pods can need more. Exit code 1 = some don't fit.\n" +
     "Example: balsa advise fit -f app.yaml",
   sections: {
     "Cluster": SOURCE_FLAGS,

@@ -39,6 +39,7 @@ export interface Fit {
 const STALL_MILLIS = 12_000;
 const WORKLOADS = [rows.pods, ...TEMPLATED].map(({ kind }) => kind);
 const REPLACED = "its update strategy holds pods back; this is the result after all are replaced";
+const UNTRIED = "scheduling was not tried for the missing pods, and can have further obstacles";
 
 type GroupedFit = Fit & { readonly group: string };
 
@@ -89,6 +90,7 @@ export async function performFit(
       const uncopied = live === undefined ? result.notes : uncopiedOf(live, fork);
       if (live !== undefined) own.push(...caveatsOf(live));
       if (found.message !== "") own.push(...seen.earlierPods);
+      else if (!isComplete && failure) own.push(UNTRIED);
       if (object.kind === "Pod" && object !== given[at]) {
         own.push("it exists, so this is a second one");
       }

@@ -6,6 +6,7 @@ import type { Obstacle } from "./obstacles.ts";
 
 /** Maximum number of listed names; the rest are counted. */
 const MAX_NAMES = 3;
+const ONE_POD = "  note: each change is for the next pod only; check the changed manifest again";
 
 export function formatFits(fits: readonly Fit[]): string {
   return fits.flatMap((fit) => [
@@ -20,6 +21,7 @@ function verdictLines({ name, wanted, placements, message, obstacles }: Fit): st
     ? `${name}: does not fit`
     : `${name}: ${placements.length} of ${wanted} fit`;
   const lines = obstacles.filter(({ changes }) => changes.length > 0).map(formatObstacle);
+  if (lines.length > 0 && wanted > 1) lines.push(ONE_POD);
   return [head, `  ${message}`, ...lines];
 }
 

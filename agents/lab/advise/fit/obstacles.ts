@@ -20,7 +20,7 @@ export interface Obstacle {
 }
 
 /**
- * Groups nodes with the same resources and the same reasons.
+ * Groups nodes with the same resources and the same reasons, and names those with the most room.
  * @param overhead that of the pod's RuntimeClass, by resource
  */
 export function obstaclesOf(
@@ -38,10 +38,16 @@ export function obstaclesOf(
   return [...groups.values()].map((group) => {
     const rows = group.map(({ nodeName }) => table.rowOf(nodeName));
     const row = roomiest(table, pod.template.spec.requests, rows);
+    const best = group[rows.indexOf(row)];
     const changes = smallestChange(input, row)?.map((it) => formatChange(it, overhead)) ??
-      objectionsOf(group[0]);
-    return { nodes: group.map(({ nodeName }) => nodeName), changes };
+      objectionsOf(best);
+    const equal = group.filter((it) => shortfallOf(it) === shortfallOf(best));
+    return { nodes: equal.map(({ nodeName }) => nodeName), changes };
   }).sort((a, b) => b.nodes.length - a.nodes.length);
+}
+
+function shortfallOf({ filters }: NodeAccount): string | undefined {
+  return filters.find(({ plugin }) => plugin === "NodeResourcesFit")?.detail;
 }
 
 function formatChange(change: Change, overhead: Readonly<Record<string, string>>): string {

@@ -73,6 +73,7 @@ Deno.test("the smallest change that makes a pod fit is listed for each kind of n
     "Job mig: 4 of 5 fit",
     "  fast, slow: request no nvidia.com/mig-1g.5gb: none is free",
     "  gpu: tolerate taint gpu=true:NoSchedule",
+    "  note: each change is for the next pod only; check the changed manifest again",
   ]);
 });
 
