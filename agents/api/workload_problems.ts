@@ -142,9 +142,20 @@ export function isOutdated({ metadata }: KubeObject, workload: KubeObject | unde
     Number(metadata.name?.split("-").at(-1)) >= partition;
 }
 
-function faultOfPod(pod: KubeObject, pending: (pod: KubeObject) => string): Fault | null {
+/** Unlike a ReplicaSet, a StatefulSet does not replace a pod that is still terminating. */
+function faultOfTerminating(pod: KubeObject, nodes: readonly NodeTraits[]): Fault | null {
+  if (workloadNameOf(pod.metadata).kind !== "StatefulSet") return null;
+  const node = nodes.find(({ name }) => name === pod.spec?.nodeName);
+  if (!node?.taints?.some(({ key }) => key === "node.kubernetes.io/unreachable")) return null;
+  const { name = "" } = pod.metadata;
+  const cause = `${name} is replaced only when node ${node.name} returns or is deleted`;
+  const time = since(findCondition(pod.status?.conditions, "Ready"));
+  return { ...time, state: "terminating", cause, remedy: { kind: "describe", pod: name } };
+}
+
+function faultOfPod(pod: KubeObject, nodes: readonly NodeTraits[]): Fault | null {
   const { metadata: { name = "", deletionTimestamp }, status } = pod;
-  if (deletionTimestamp !== undefined) return null;
+  if (deletionTimestamp !== undefined) return faultOfTerminating(pod, nodes);
   const waiting = waitingOf(pod);
   if (waiting !== undefined) {
     const kind = waiting.reason === "CrashLoopBackOff" ? "logs" : "describe";
@@ -152,7 +163,7 @@ function faultOfPod(pod: KubeObject, pending: (pod: KubeObject) => string): Faul
     const cause = kind === "logs" ? "" : waiting.message ?? "";
     return { ...time, state: `in ${waiting.reason}`, cause, remedy: { kind, pod: name } };
   }
-  const cause = pending(pod);
+  const cause = pendingCause(pod, nodes);
   if (cause !== "") {
     const time = since(findCondition(status.conditions, "PodScheduled"));
     return { ...time, state: "pending", cause, remedy: { kind: "explain", pod: name } };
@@ -186,12 +197,14 @@ export function workloadProblems({ nodes, pods, workloads }: WorkloadFacts) {
     for (const fault of faultsOf(object)) add({ kind, name, namespace }, fault, 0);
   }
   for (const { count, pod } of pods) {
-    const fault = faultOfPod(pod, (it) => pendingCause(it, nodes));
+    const fault = faultOfPod(pod, nodes);
     if (fault === null) continue;
     const [owner, name] = [workloadNameOf(pod.metadata), pod.metadata.name ?? ""];
     const cause = `${name} has an outdated template, and is replaced only if it is deleted`;
     const outdated = { ...fault, cause, remedy: { kind: "delete", pod: name } } as const;
-    add(owner, isOutdated(pod, objects.get(formatWorkload(owner))) ? outdated : fault, count);
+    const isHeld = !pod.metadata.deletionTimestamp &&
+      isOutdated(pod, objects.get(formatWorkload(owner)));
+    add(owner, isHeld ? outdated : fault, count);
   }
   for (const [key, { faults }] of found) {
     if (objects.get(key)?.spec?.paused === true) faults.unshift({ ...PAUSED, count: 0 });

@@ -159,6 +159,24 @@ Deno.test("each problem has advice", () => {
   }
 });
 
+Deno.test("a StatefulSet whose pod can't terminate on a failed node is a problem", () => {
+  const taints = [{ key: "node.kubernetes.io/unreachable", effect: "NoExecute" }];
+  const nodes = [node("one"), { ...node("lost", "Unknown"), spec: { taints } }];
+  const problemsOf = (kind: string, nodeName: string) => {
+    const ownerReferences = [{ kind, name: "db", controller: true }];
+    const metadata = { ownerReferences, deletionTimestamp: new Date(NOW).toISOString() };
+    const pods = [{ ...pod("db-0", { phase: "Running" }, metadata), spec: { nodeName } }];
+    const workloads = [{ kind, metadata: { namespace: "default", name: "db" } }];
+    return planStatus({ ...GOOD, nodes, pods, workloads }).problems.slice(1).map((it) => it.what);
+  };
+  assert.deepEqual(problemsOf("StatefulSet", "lost"), [
+    "StatefulSet default/db: no pod ready, 1 pod terminating, " +
+    "db-0 is replaced only when node lost returns or is deleted",
+  ]);
+  assert.deepEqual(problemsOf("StatefulSet", "one"), []);
+  assert.deepEqual(problemsOf("ReplicaSet", "lost"), []);
+});
+
 Deno.test("a new server needs no snapshot yet", () => {
   const joined = { lastSnapshotMillis: null, sinceMillis: NOW - 3_600_000 };
   const { problems } = planStatus({ ...GOOD, ...joined, servers: [SERVER, SERVER, SERVER] });
