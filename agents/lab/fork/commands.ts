@@ -5,7 +5,13 @@ import { escapeControls } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { describeFork } from "./describe_fork.ts";
 import { ADVANCE_RULE, formatPassed, parseAdvance } from "./duration.ts";
-import { forkNames, forksDirectory, keysPath, kubeconfigPath } from "./fork_files.ts";
+import {
+  forkNames,
+  forkOfKubeconfig,
+  forksDirectory,
+  keysPath,
+  kubeconfigPath,
+} from "./fork_files.ts";
 import { formatColumns } from "../../../store/base/columns.ts";
 import { formatResult, type ReportFormat } from "./format_report.ts";
 import { chooseFork, openFork, type RemoteFork } from "./serving/remote.ts";
@@ -117,6 +123,11 @@ export async function discardCommand(wanted: string | null, isAll: boolean): Pro
       }
     }
     console.log(`discarded ${name}`);
+    if (Deno.env.get("KUBECONFIG")?.split(":").some((path) => forkOfKubeconfig(path) === name)) {
+      console.error(
+        `KUBECONFIG still names ${name}: unset it, or set it to a cluster's kubeconfig`,
+      );
+    }
   }
 }
 

@@ -50,7 +50,10 @@ systemTest("balsa fork fails, stops and cleans up safely", ["kubectl-1.36"], asy
   await step("discard deletes the keys of a killed process", async () => {
     const keys = async () => (await run("find", [directory, "-name", "*.key"])).stdout;
     assert.notEqual(await keys(), "");
-    assert.equal((await balsa("fork discard --all")).stdout, "discarded a\n");
+    const used = { ...BALSA, env: { ...env, KUBECONFIG: join(forks, "a.kubeconfig") } };
+    const { stdout, stderr } = await balsaBy(used, [], ["fork", "discard", "--all"]);
+    assert.equal(stdout, "discarded a\n");
+    assert.match(stderr, /^KUBECONFIG still names a: /);
     assert.equal(await keys(), "");
   });
   await Deno.remove(directory, { recursive: true });
