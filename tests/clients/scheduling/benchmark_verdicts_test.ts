@@ -1,5 +1,6 @@
 /** Tests that `balsa benchmark` agrees with `balsa simulate`, and finds the faults of schedulers. */
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { SeededRandom } from "../../../agents/lab/simulation/random.ts";
@@ -116,7 +117,7 @@ systemTest(
         (it) => encoder.encode(it),
       );
       const path = join(directory, "recording");
-      Deno.writeFileSync(path, await new Blob(records).bytes());
+      Deno.writeFileSync(path, Buffer.concat(records));
       const metrics = await assertAsSimulated(directory, ["--recording", path], "fifo");
       assert.deepEqual([metrics.preemptions, metrics.makespan_seconds], [0, 150]);
     }),
