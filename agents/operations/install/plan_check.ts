@@ -11,6 +11,8 @@ export interface MachineFacts {
   readonly cgroups: 1 | 2 | null;
   /** Controllers that containers need, and that version 2 lacks. */
   readonly missingControllers: readonly string[];
+  /** True if its interfaces have addresses, but none of IPv4. */
+  readonly hasOnlyIpv6?: boolean;
   /** Ports that other programs use. */
   readonly takenPorts: readonly number[];
   /** This clock minus a server's, milliseconds; null = not compared. */
@@ -28,10 +30,18 @@ const GIBIBYTE = 1024 ** 3;
 /** Kubelets evict pods below this fraction. */
 const LEAST_FREE_SHARE = 0.1;
 
+const ONLY_IPV6: CheckResult = {
+  state: "problem",
+  subject: "address",
+  detail:
+    "this machine has only IPv6 addresses, so pods would have no DNS and no API server: add an IPv4 address, which can be private",
+};
+
 export function planCheck(facts: MachineFacts): readonly CheckResult[] {
   return [
     checkKernel(facts),
     checkCgroups(facts),
+    ...facts.hasOnlyIpv6 ? [ONLY_IPV6] : [],
     checkPorts(facts),
     checkClock(facts),
     checkDisk(facts),

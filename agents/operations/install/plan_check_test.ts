@@ -18,6 +18,7 @@ const FAULTS: readonly (readonly [Partial<MachineFacts>, expected: string])[] = 
   [{ cgroups: 1 }, "warning cgroups"],
   [{ cgroups: null }, "problem cgroups"],
   [{ missingControllers: ["memory"] }, "problem cgroups"],
+  [{ hasOnlyIpv6: true }, "problem address"],
   [{ takenPorts: [6443] }, "problem ports"],
   [{ clockAheadMillis: 90_000 }, "problem clock"],
   [{ freeBytes: 5 * 2 ** 30 }, "warning disk"],

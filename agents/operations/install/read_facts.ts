@@ -27,6 +27,7 @@ export async function readFacts(
       ? 1
       : null,
     missingControllers: missingControllers(),
+    hasOnlyIpv6: hasOnlyIpv6(),
     takenPorts: await isStoreRunning(dataDir) ? [] : ports.filter((port) => isTaken(port)),
     clockAheadMillis: server === null ? null : await compareClocks(server),
     freeBytes: bavail * bsize,
@@ -35,6 +36,14 @@ export async function readFacts(
       ? null
       : Math.floor((first.expiresMillis - Date.now()) / DAY_MILLIS),
   };
+}
+
+/** Link-local addresses, and those of the bridges of containers, don't count. */
+function hasOnlyIpv6(): boolean {
+  const usable = Deno.networkInterfaces().filter(({ address, name }) =>
+    !/^(lo$|balsa|docker|podman|cni)/.test(name) && !/^fe[89ab]/i.test(address)
+  );
+  return usable.length > 0 && usable.every(({ family }) => family === "IPv6");
 }
 
 /** The data directory might not exist yet; its disk is that of the nearest existing parent. */

@@ -51,6 +51,8 @@ const CONFIGURE = `cp -L /usr/share/ufw/*.rules /usr/share/ufw/ufw.conf /etc/ufw
 sed -i 's,/usr/lib/cni,/opt/cni/bin,; /grpc.v1.cri"]$/a restrict_oom_score_adj = true' \\
   /etc/containerd/config.toml
 unit() { printf '[Service]\\nType=%s\\nKillMode=process\\nExecStart=%s\\n' $2 "$3" > /etc/systemd/system/$1.service; }
+# Docker drops forwarded packets only if it enables forwarding, which a namespace inherits.
+echo 0 > /proc/sys/net/ipv4/ip_forward
 mkdir -p /run/dbus /run/lock /var/lib/balsa-images
 unit containerd notify 'containerd --log-level=error'
 unit docker notify 'dockerd --log-level=error --containerd=/run/containerd/containerd.sock'

@@ -26,6 +26,7 @@ const KUBECTL = `${
   TOOLS["kubectl-1.36"].path
 } --kubeconfig /var/lib/balsa/kubeconfig --cache-dir /run/kubectl`;
 const NODE_PORT = 30080;
+const HOST_PORT = 8097;
 /** Of `two`, in addition to its first address. */
 const NODE_IP = `${NETWORK}.22`;
 const MOVED = `${NETWORK}.77`;
@@ -40,7 +41,10 @@ spec:
     spec:
       terminationGracePeriodSeconds: 1
       containers:
-      - {name: c, image: ${TEST_IMAGE}, command: [sh, -c, "echo pod > /tmp/index.html; httpd -f -h /tmp"]}
+      - name: c
+        image: ${TEST_IMAGE}
+        command: [sh, -c, "echo pod > /tmp/index.html; httpd -f -h /tmp"]
+        ports: [{containerPort: 80, hostPort: ${HOST_PORT}}]
 ---
 apiVersion: v1
 kind: Service
@@ -228,11 +232,19 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   },
   async "firewalld starts and reloads: pods pass, and only the remedies open ports"(site) {
     await shared.startFirewalld(site.one);
+    await site.one.ok(
+      "firewall-cmd --permanent --zone=internal --add-interface=lan0 && firewall-cmd --reload",
+    );
     const output = await site.shows("check", TUNNEL_BLOCKED);
     assert.match(output, /^ok +firewall .*balsa\+ in the zone trusted of firewalld/m);
     await assert.rejects(site.get(80));
-    await site.follow(output, /^problem|open ports/);
+    await site.follow(output, /^problem +pod|open ports/);
     await site.works();
+    const [, restart] = /^problem +host ports .*`kubectl (.+?)`/m.exec(output) ??
+      assert.fail(output);
+    await site.kubectl(restart);
+    await site.serves(HOST_PORT, "pod");
+    await site.shows("check", /^(?![^]*problem +host ports)[^]*ok +firewall/);
   },
   async "teardown takes back the changes, and leaves the other containers running"({ one }) {
     await one.ok("iptables -P FORWARD DROP");

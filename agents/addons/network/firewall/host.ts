@@ -23,7 +23,8 @@ const IPTABLES = {
   6: { program: "ip6tables", table: "ip6 filter", legacy: "/proc/net/ip6_tables_names" },
 } as const;
 const FIREWALLD = "inet firewalld";
-const TRUSTED = ["timeout", "60", "firewall-cmd", "--zone=trusted"];
+const FIREWALL_CMD = ["timeout", "60", "firewall-cmd"];
+const TRUSTED = [...FIREWALL_CMD, "--zone=trusted"];
 /** The tables and chains of iptables, firewalld and Balsa. */
 const KNOWN_TABLE = /^(ip6? (filter|nat|mangle|raw|security)$|inet firewalld$|\S+ balsa)/;
 const KNOWN_CHAIN = /^(ip6? \w+ (INPUT|FORWARD)$|inet firewalld |\S+ balsa)/;
@@ -84,7 +85,9 @@ export async function removeFirewallRules(): Promise<void> {
     const commands = planIptablesRemoval(await listRules(family, tables));
     if (commands !== null) await restore(family, commands);
   }
-  if (await isTrusted(tables)) await mustRun([...TRUSTED, `--remove-interface=${POD_INTERFACES}`]);
+  if ((await readZones(tables)).get(POD_INTERFACES) === "trusted") {
+    await mustRun([...TRUSTED, `--remove-interface=${POD_INTERFACES}`]);
+  }
 }
 
 /** A chain of nftables that drops by default, which Balsa does not change. */
@@ -99,24 +102,33 @@ export interface DroppingChain {
 export interface FirewallFacts {
   /** The program that filters connections from other machines; null = none of these. */
   readonly filter: "firewalld" | "ufw" | "iptables" | null;
+  /** firewalld's zone of the node's interface; absent = the default one. */
+  readonly zone?: string;
   readonly chains: readonly DroppingChain[];
   /** Balsa's present changes to other programs' rules. */
   readonly changes: readonly string[];
 }
 
-/** Errors: rejects with the message of nft. */
-export async function readFirewalls(): Promise<FirewallFacts> {
+/**
+ * @param device the interface with the node's address
+ * Errors: rejects with the message of nft.
+ */
+export async function readFirewalls(device = ""): Promise<FirewallFacts> {
   const tables = await listTables();
   const listings = await Promise.all(FAMILIES.map((family) => listRules(family, tables)));
   const changes = FAMILIES.flatMap((family, index) =>
     HOOKS.filter((hook) => hasChain(listings[index], hook))
       .map((hook) => `the chain BALSA-${hook} of ${IPTABLES[family].program}`)
   );
-  if (await isTrusted(tables)) changes.push(`${POD_INTERFACES} in the zone trusted of firewalld`);
+  const zones = await readZones(tables);
+  if (zones.get(POD_INTERFACES) === "trusted") {
+    changes.push(`${POD_INTERFACES} in the zone trusted of firewalld`);
+  }
   const iptables = listings[0].includes("-N ufw-user-input") ? "ufw" : "iptables";
   const other = filtersInput(listings[0]) ? iptables : null;
   return {
     filter: tables.has(FIREWALLD) ? "firewalld" : other,
+    zone: zones.get(device),
     chains: (await readChains()).filter(({ rules }) => DEFAULT_DROP.test(rules))
       .map(({ hook, name, rules }) => ({
         name,
@@ -158,8 +170,12 @@ async function restore(family: Family, commands: string): Promise<void> {
   await mustRun([`${IPTABLES[family].program}-restore`, "-w", "5", "--noflush"], commands);
 }
 
-async function isTrusted(tables: Tables): Promise<boolean> {
-  if (!tables.has(FIREWALLD)) return false;
-  const query = [...TRUSTED, `--query-interface=${POD_INTERFACES}`];
-  return await mustRun(query).then(() => true, () => false);
+/** @returns the zones of firewalld, by their interfaces */
+async function readZones(tables: Tables): Promise<ReadonlyMap<string, string>> {
+  if (!tables.has(FIREWALLD)) return new Map();
+  const text = await mustRun([...FIREWALL_CMD, "--get-active-zones"]).catch(() => "");
+  return new Map(
+    [...text.matchAll(/^(\S+).*\n +interfaces: (.*)/gm)]
+      .flatMap(([, zone, names]) => names.split(" ").map((name) => [name, zone] as const)),
+  );
 }

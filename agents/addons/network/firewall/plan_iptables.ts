@@ -13,6 +13,7 @@ export type PodTraffic = Pick<PodNetworkPlan, "ranges" | "routes">;
 
 /** A rule that applies to all packets, with its target. */
 const UNCONDITIONAL = /^-A \S+ (?:-m comment --comment (?:"(?:[^"\\]|\\.)*"|\S+) )?-[jg] (\S+)/;
+const TARGET = / -[jg] (\S+)(?!.* -[jg] )/;
 const DROPS = ["DROP", "REJECT"];
 /** A match for single sources or ports, as those of fail2ban. */
 const NARROW = /(?<!!) (-s|--match-set|--dport|--dports) /;
@@ -30,7 +31,7 @@ export function filtersInput(listing: string): boolean {
   const chains = new Set(["INPUT"]);
   for (const chain of chains) {
     for (const rule of rulesOf(listing, chain).filter((one) => !NARROW.test(one))) {
-      const target = / -[jg] (\S+)(?!.* -[jg] )/.exec(rule)?.[1];
+      const target = TARGET.exec(rule)?.[1];
       if (target !== undefined) chains.add(target);
     }
   }
@@ -44,9 +45,18 @@ function findDefault(listing: string, chain: string): string | null {
     if (target === undefined) continue;
     if (target === "RETURN" || target === "ACCEPT") return null;
     const found = DROPS.includes(target) ? rule : findDefault(listing, target);
-    if (found !== null) return found;
+    if (found !== null) {
+      return found === rule || isDefaultOnly(listing, target, chain) ? found : rule;
+    }
   }
   return null;
+}
+
+/** False if rules for some packets call the chain too: an accept in it would override their drop. */
+function isDefaultOnly(listing: string, chain: string, caller: string): boolean {
+  return listing.split("\n")
+    .filter((rule) => TARGET.exec(rule)?.[1] === chain)
+    .every((rule) => UNCONDITIONAL.test(rule) && [...HOOKS, caller].includes(rule.split(" ")[1]));
 }
 
 export function hasChain(listing: string, hook: Hook): boolean {

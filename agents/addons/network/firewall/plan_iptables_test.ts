@@ -74,3 +74,14 @@ Deno.test("node ports stay closed however INPUT drops connections", () => {
   const fail2ban = "-A INPUT -p tcp --dport 22 -j f2b\n-A f2b -s 192.0.2.9/32 -j REJECT";
   assert.equal(isOpen(fail2ban), true);
 });
+
+Deno.test("the jump is not placed in a chain that the administrator's own drops share", () => {
+  const shared = "-A LOGDROP -j LOG\n-A LOGDROP -j DROP\n";
+  const last = "-A INPUT -j LOGDROP\n";
+  assert.deepEqual(plan(INPUT + shared + last), ["-I LOGDROP 2 -j BALSA-INPUT"]);
+  for (const target of ["LOGDROP", "DENY"]) {
+    const own = `-A INPUT -i balsa0 -p tcp --dport 22 -j ${target}\n`;
+    const deny = target === "DENY" ? "-A DENY -j LOGDROP\n" : "";
+    assert.deepEqual(plan(INPUT + shared + deny + own + last), ["-I INPUT 2 -j BALSA-INPUT"]);
+  }
+});

@@ -6,6 +6,7 @@ import { rangesOf } from "../../../addons/network/node_facts.ts";
 import { BRIDGE } from "../../../addons/network/plan_pod_network.ts";
 import { isReady, isSimulated } from "../../../api/diagnose.ts";
 import { contains, parseAddress, parseBlock } from "../../../api/ip.ts";
+import { addressesOf } from "../../../api/kinds/core/node_addresses.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { endpointSlices, nodes, pods, services } from "../../../api/resources.ts";
 import type { EndpointSlice, Node } from "../../../api/types.ts";
@@ -20,6 +21,7 @@ import type { CheckResult } from "../../../machine/check_result.ts";
 import { type NodeRecord, readRecord, USUAL_ROOT } from "../../node/node_directories.ts";
 import { KnownServers, SERVER_SLICES, SERVERS_FILE } from "../../server/known_servers.ts";
 import { ingressProblems } from "../plan_ingress.ts";
+import { checkHostPorts } from "./host_ports.ts";
 import { planFirewall } from "./plan_firewall.ts";
 import { evaluatePaths, type PathFacts, planPaths } from "./plan_paths.ts";
 import { connectAsPod } from "./temporary_pod.ts";
@@ -63,9 +65,13 @@ async function tryPaths(record: NodeRecord, config: string): Promise<readonly Ch
   const attempts = paths.flatMap(({ attempt }) => attempt ?? []);
   const errors = await connectAsPod({ config, pluginDirectories }, attempts);
   // Afterwards, so that they include the changes with which the attempts succeeded.
-  const firewalls = await readFirewalls();
+  const [address] = addressesOf(facts.own);
+  const firewalls = await readFirewalls(
+    Deno.networkInterfaces().find((one) => one.address === address)?.name,
+  );
   return [
     ...evaluatePaths(paths, errors, firewalls),
+    ...await checkHostPorts(facts.ownPods),
     ...planFirewall(firewalls),
     ...ingressProblems([facts.own]).map(({ advice, what }) =>
       ({ state: "warning", subject: "ingress", detail: `${what}: ${advice}` }) as const
@@ -74,19 +80,28 @@ async function tryPaths(record: NodeRecord, config: string): Promise<readonly Ch
 }
 
 /** @param range of this node's pods */
-async function readPathFacts(client: Client, range: string): Promise<PathFacts> {
+async function readPathFacts(
+  client: Client,
+  range: string,
+): Promise<PathFacts & { readonly ownPods: readonly KubeObject[] }> {
   const { items } = await client.list<Node>(nodes);
   const own = items.find((node) => rangesOf(node).includes(range));
   if (own === undefined) throw new Error(`no node has the range ${range}; restart the agent`);
   const targets = [];
+  let ownPods: readonly KubeObject[] = [];
   for (const node of items.filter((one) => one === own || isReady(one) && !isSimulated(one))) {
-    targets.push({ node, address: await findPodAddress(client, node) });
+    const running = await listRunning(client, node);
+    if (node === own) ownPods = running;
+    const addresses: readonly (string | null)[] =
+      running[0]?.status.podIPs?.map(({ ip }: { ip: string }) => ip) ?? [null];
+    targets.push(...addresses.map((address) => ({ node, address })));
   }
   const { spec } = await client.get(services, { namespace: "default", name: "kubernetes" });
   const slices = await client.list<EndpointSlice>(endpointSlices, SERVER_SLICES);
   const tables = await nftRunner().tables!();
   return {
     own,
+    ownPods,
     pods: targets,
     service: { address: spec.clusterIP, port: spec.ports[0].port },
     servers: slices.items.flatMap(({ endpoints, ports }) =>
@@ -97,15 +112,15 @@ async function readPathFacts(client: Client, range: string): Promise<PathFacts> 
   };
 }
 
-async function findPodAddress(client: Client, node: Node): Promise<string | null> {
+/** The running pods in the pod network of a node. */
+async function listRunning(client: Client, node: Node): Promise<readonly KubeObject[]> {
   const fieldSelector = `spec.nodeName=${node.metadata.name},status.phase=Running`;
   const { items } = await client.list<KubeObject>(pods, { fieldSelector });
   const blocks = rangesOf(node).map((range) => parseBlock(range)!);
-  const found = items.find(({ metadata, status }) => {
+  return items.filter(({ metadata, status }) => {
     const address = parseAddress(status.podIP ?? "");
     const isRunning = status.containerStatuses?.some(({ state }: KubeObject) => state?.running);
     return metadata.deletionTimestamp === undefined && isRunning && address !== null &&
       blocks.some((block) => contains(block, address));
   });
-  return found?.status.podIP ?? null;
 }

@@ -26,15 +26,23 @@ export function planFirewall(facts: FirewallFacts): readonly CheckResult[] {
       `Ingresses need \`${ingress}\`, and each other machine of the cluster \`${cluster}\``;
     results.push({ state: "skipped", subject: "open ports", detail });
   }
+  if (facts.filter === "firewalld") {
+    const detail = "not checked: by default, firewalld accepts all connections that the kernel " +
+      "translates: to node ports, host ports and, from a machine with a route, cluster IPs";
+    results.push({ state: "skipped", subject: "Services", detail });
+  }
   return results;
 }
 
 /** @returns null if no known firewall filters incoming connections */
-export function openCommand({ chains, filter }: FirewallFacts, opening: Opening): string | null {
+export function openCommand(
+  { chains, filter, zone }: FirewallFacts,
+  opening: Opening,
+): string | null {
   const { from, ports, protocol } = opening;
   const source = from === undefined ? "" : `${from.includes(":") ? "ip6" : "ip"} saddr ${from} `;
   const commands = [
-    ...filter === null ? [] : [OPEN[filter](opening)],
+    ...filter === null ? [] : [OPEN[filter]({ ...opening, zone })],
     ...chains.filter(({ hook }) => hook === "input").map(({ name }) =>
       `nft 'insert rule ${name} ${source}${protocol} dport { ${ports.join(", ")} } accept'`
     ),
@@ -48,13 +56,14 @@ const OPEN = {
   iptables: ({ from, ports, protocol }: Opening) =>
     `${from?.includes(":") ? "ip6tables" : "iptables"} -I INPUT ${from ? `-s ${from} ` : ""}` +
     `-p ${protocol} -m multiport --dports ${ports.join()} -j ACCEPT`,
-  firewalld({ from, ports, protocol }: Opening) {
+  firewalld({ from, ports, protocol, zone }: Opening & Pick<FirewallFacts, "zone">) {
     const source = `family=${from?.includes(":") ? "ipv6" : "ipv4"} source address=${from}`;
     const flags = ports.map((port) =>
       from === undefined
         ? `--add-port=${port}/${protocol}`
         : `--add-rich-rule='rule ${source} port port=${port} protocol=${protocol} accept'`
     );
+    if (zone !== undefined) flags.unshift(`--zone=${zone}`);
     return `firewall-cmd --permanent ${flags.join(" ")} && firewall-cmd --reload`;
   },
 } as const;

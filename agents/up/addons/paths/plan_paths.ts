@@ -21,7 +21,7 @@ interface Endpoint {
 
 export interface PathFacts {
   readonly own: Node;
-  /** The ready nodes, with `own`; each with the address of a running pod, or null. */
+  /** The ready nodes, with `own`; once for each address of a running pod, or with null. */
   readonly pods: readonly { readonly node: Node; readonly address: string | null }[];
   /** The Service `kubernetes`, and its endpoints. */
   readonly service: Endpoint;
