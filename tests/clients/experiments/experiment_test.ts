@@ -32,7 +32,7 @@ Deno.test("an experiment gives the same files at once, in parts, and from a pack
       const parts = [
         sha256(PODS),
         "export const sum",
-        "Balsa 0.",
+        "Balsa 1.",
         "invented",
         "(GFS)",
         "A &#60;small",
