@@ -77,6 +77,5 @@ export const OTHER_SOCKETS: Readonly<Record<string, string>> = {
   "agents/kubelet/serve/in_process.ts": "has no socket; called by the API server of its process",
   "agents/lab/benchmark/virtual/socket_turns.ts": "accepts only its own connection, then closes",
   "agents/up/listen_address.ts": "only checks that a port is free",
-  "agents/operations/install/read_facts.ts": "only checks that a port is free",
   "store/start_server.ts": "only checks that a port is free",
 };
