@@ -17,3 +17,9 @@ Deno.test("bench/results has only what the two measuring commands write", () => 
   const expected = [...PUBLISHED.map(({ id }) => id), "schedulers"];
   assert.deepEqual([...readResults(RESULTS).keys()].sort(), expected.sort());
 });
+
+Deno.test("all results of deno task bench --write are from one commit", () => {
+  const results = readResults(RESULTS);
+  const commits = new Set(PUBLISHED.map(({ id }) => results.get(id)!.commit));
+  assert.equal(commits.size, 1, `measure again; the results are from ${[...commits].join(", ")}`);
+});
