@@ -241,6 +241,7 @@ Deno.test("a token bucket is recognised after its burst, but not cycles or a var
   assert.equal(Math.round(limited!), 50);
   assert.equal(rateOf((at) => Math.floor(at / 50) * 1e6 + at), null, "a cycle per second");
   assert.equal(rateOf((at) => 20_000 * at + 800_000 * Math.sin(at / 50)), null, "varying");
+  assert.equal(rateOf((at) => at < 5 ? 1e6 * at : 6e6 + 90 * at), null, "a late burst");
   assert.equal(rateOf((at) => 1000 * at), null, "too short");
   assert.equal(steadyRateOf([], 1e6), null);
 });

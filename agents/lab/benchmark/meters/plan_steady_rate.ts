@@ -26,10 +26,12 @@ export function steadyRateOf(timesMicros: readonly number[], phaseMicros: number
   // Medians, so that a pause of either process does not tilt the schedule.
   const half = times.length >> 1;
   const interval = medianOf(times.slice(0, half).map((time, at) => times[at + half] - time)) / half;
+  // A late burst, after a few early requests, is close to any schedule.
+  if (interval * times.length < span / 2) return null;
   const offsets = times.map((time, at) => time - at * interval);
   const middle = medianOf(offsets);
   const near = offsets.filter((offset) => Math.abs(offset - middle) <= MAX_DEVIATION * span);
-  return interval > 0 && near.length >= WITHIN_SHARE * times.length ? 1e6 / interval : null;
+  return near.length >= WITHIN_SHARE * times.length ? 1e6 / interval : null;
 }
 
 function medianOf(values: readonly number[]): number {
