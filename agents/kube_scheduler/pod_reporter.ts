@@ -21,6 +21,7 @@ import {
   type WantedCondition,
 } from "./pod_status.ts";
 import type { Eviction } from "./policy/plan_queue.ts";
+import type { SchedulerLog } from "./scheduler_log.ts";
 
 /** The reason why a pod is unschedulable. */
 export interface Explanation {
@@ -45,17 +46,19 @@ const STRATEGIC = "application/strategic-merge-patch+json";
 export class PodReporter {
   readonly #client: Client;
   readonly #clock: Clock;
+  readonly #log: SchedulerLog | undefined;
   readonly #pods: Lister<Pod>;
   readonly #groups: Lister<PodGroup>;
   readonly #recorders = new Map<string, EventRecorder>();
 
   /** @param seen the last known versions of pods and groups */
   constructor(
-    options: { readonly client: Client; readonly clock: Clock },
+    options: { readonly client: Client; readonly clock: Clock; readonly log?: SchedulerLog },
     seen: { readonly pods: Lister<Pod>; readonly groups: Lister<PodGroup> },
   ) {
     this.#client = options.client;
     this.#clock = options.clock;
+    this.#log = options.log;
     this.#pods = seen.pods;
     this.#groups = seen.groups;
   }
@@ -248,7 +251,8 @@ export class PodReporter {
     let recorder = this.#recorders.get(component);
     if (recorder === undefined) {
       const [client, clock] = [this.#client, this.#clock];
-      recorder = new EventRecorder({ client, clock, resource: events, component });
+      const warn = (message: string) => this.#log?.(message, { scheduler: component });
+      recorder = new EventRecorder({ client, clock, resource: events, component, warn });
       this.#recorders.set(component, recorder);
     }
     return recorder;

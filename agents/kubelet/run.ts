@@ -93,6 +93,7 @@ class Kubelet implements RunningKubelet {
         resource: eventResource,
         component: "kubelet",
         host: identity.name,
+        warn: (message) => log("warn", message),
       }),
       tasks: new PeriodicTasks({
         clock,

@@ -99,6 +99,12 @@ export class ControlLoop {
       clock,
       resource: events,
       component: controller.name,
+      warn: (message) =>
+        options.onFailure?.(controller.name, "events", {
+          during: "event",
+          reason: "QueueFull",
+          message,
+        }),
     });
   }
 

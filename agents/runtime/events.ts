@@ -32,6 +32,8 @@ export interface EventRecorderOptions {
   /** Name of the component, such as `deployment-controller`. */
   readonly component: string;
   readonly host?: string;
+  /** Called when the queue is full; again only after it has been empty. */
+  readonly warn: (message: string) => void;
 }
 
 interface Queued {
@@ -43,6 +45,7 @@ interface Queued {
 
 /** Memory of the queue, with an estimate for an event without its message. */
 const [QUEUE_BYTES, EVENT_BYTES] = [32 * 1024 * 1024, 1024];
+const FULL_QUEUE = "dropping new Events, because 32 MiB of them wait for the API server";
 /** Maximum number of events that are being written. */
 const BATCH_EVENTS = 512;
 const TRIES = 12;
@@ -59,13 +62,19 @@ export class EventRecorder {
   #sending: Promise<void> | undefined;
   #sequence = 0;
   #stopped = false;
+  #hasWarned = false;
 
   constructor(options: EventRecorderOptions) {
     this.#options = options;
   }
 
   record(note: EventNote): void {
-    if (this.#stopped || this.#queuedBytes >= QUEUE_BYTES) return;
+    if (this.#stopped) return;
+    if (this.#queuedBytes >= QUEUE_BYTES) {
+      if (!this.#hasWarned) this.#options.warn(FULL_QUEUE);
+      this.#hasWarned = true;
+      return;
+    }
     const nowMillis = this.#options.clock.nowMillis();
     const series = this.#correlator.correlate(note, nowMillis);
     if (series === null) return;
@@ -135,6 +144,7 @@ export class EventRecorder {
       }
     }
     this.#last = undefined;
+    this.#hasWarned = false;
     // Reset synchronously; otherwise an event that is recorded before the callers continue would
     // wait for the next one.
     this.#sending = undefined;

@@ -14,11 +14,13 @@ const about = {
 function world() {
   const clock = new ManualClock();
   const api = new MemoryApi(clock);
+  const warnings: string[] = [];
   const recorder = new EventRecorder({
     client: api.client(),
     clock,
     resource: events,
     component: "tester",
+    warn: (message) => warnings.push(message),
   });
   const note = (reason: string, message: string): EventNote => ({
     about,
@@ -26,7 +28,7 @@ function world() {
     reason,
     message,
   });
-  return { clock, api, recorder, note };
+  return { clock, api, recorder, note, warnings };
 }
 
 Deno.test("events: an event contains its object, source and times", async () => {
@@ -222,4 +224,18 @@ Deno.test("events: only recent objects are remembered", async () => {
   const countsOf = (name: string) =>
     api.all("events").filter((it) => it.involvedObject.name === name).map(({ count }) => count);
   assert.deepEqual([countsOf("old"), countsOf("busy")], [[1, 1], [4]]);
+});
+
+Deno.test("events: a full queue drops new ones, with one warning each time", async () => {
+  const { api, recorder, note, warnings } = world();
+  const large = note("A", "x".repeat(1024 * 1024));
+  for (const round of [1, 2]) {
+    for (let index = 0; index < 40; index++) {
+      recorder.record({ ...large, about: { ...about, metadata: { name: `${round}-${index}` } } });
+    }
+    await recorder.whenWritten();
+    await settle();
+    assert.deepEqual([api.all("events").length, warnings.length], [32 * round, round]);
+  }
+  assert.match(warnings[0], /^dropping new Events/);
 });

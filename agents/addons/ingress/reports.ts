@@ -47,6 +47,7 @@ export class Reports {
       clock,
       resource: events,
       component: "ingress-controller",
+      warn: (message) => log("warn", `ingress: ${message}`),
     });
     this.#loop = new SyncLoop({
       component: "ingress",

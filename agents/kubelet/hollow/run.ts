@@ -126,8 +126,9 @@ class Fleet {
     });
     this.#queue = new WorkQueue({ clock, baseDelayMillis: 50, maxDelayMillis: 10_000 });
     const clientOf = (name: string) => this.#nodes.get(name)?.client ?? client;
+    const warn = (message: string) => this.#onFailure("events", new Error(message));
     const recording = { client, clientOf, clock, resource: events, component: "kubelet" };
-    this.#recorder = new EventRecorder(recording);
+    this.#recorder = new EventRecorder({ ...recording, warn });
     const player = {
       clientOf,
       clock,

@@ -48,7 +48,8 @@ export async function startIngress(
   addMetrics(() => ingress.metrics());
   let described: RunningIngress | null = null;
   const component = "ingress-controller";
-  const recorder = new EventRecorder({ client, clock, resource: events, component, host });
+  const warn = (message: string) => log("warn", `ingress: ${message}`);
+  const recorder = new EventRecorder({ client, clock, resource: events, component, host, warn });
   const loop = new SyncLoop({
     clock,
     async sync() {
