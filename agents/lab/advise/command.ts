@@ -11,7 +11,11 @@ import type { Fit } from "./fit/fit.ts";
 import { formatFits } from "./fit/format_fits.ts";
 import type { ResilienceAdvice } from "./resilience/resilience.ts";
 
-type Flags = SourceFlags & { readonly output: ReportFormat; readonly namespace?: string | null };
+type Flags = SourceFlags & {
+  readonly output: ReportFormat;
+  readonly namespace?: string | null;
+  readonly estimate?: boolean;
+};
 
 interface ManifestFlags {
   readonly files: readonly string[];
@@ -125,6 +129,7 @@ async function send<T>(
   topic: Topic,
   questionOf: (namespace: string) => unknown,
 ): Promise<T> {
+  if (flags.estimate) console.error(`balsa advise ${topic}: --estimate has no effect; omit it`);
   const { source, namespace } = await findSource(flags);
   const question = questionOf(flags.namespace ?? namespace);
   if (source.kind === "fork") return await source.ask<T>(topic, question);
