@@ -103,6 +103,7 @@ const PODMAN = debian(
   "golang-github-containers-common",
   "libsubid4",
 );
+const REGISTRY = debian("registry", "bookworm", "docker-registry");
 const PYTHON = "/usr/lib/python3/dist-packages";
 
 export const TOOLS = {
@@ -186,6 +187,7 @@ export const TOOLS = {
   "npm": system("machine", "npm", onPath("npm") ?? "/usr/bin/npm"),
 
   "dnsperf": system("soak", "dnsperf", "/usr/bin/dnsperf"),
+  "docker-registry": unpacked("soak", REGISTRY, "usr/bin/docker-registry"),
   "nginx": unpacked("soak", debian("nginx", "bookworm", "nginx"), "usr/sbin/nginx"),
 } as const satisfies Record<string, ToolRow>;
 

@@ -8,6 +8,7 @@ import { type BalsaProcess, startBalsa } from "../../system/cluster.ts";
 import { startRuntime, type TestRuntime } from "../../system/runtime/start.ts";
 import { Machines, NETWORK } from "../../system/servers/machines.ts";
 import { requireTool } from "../../system/tools.ts";
+import { REGISTRY } from "./registry.ts";
 
 const SERVICES = ["10.96.0.0/16", "fd00:96::/112"];
 const PODS = ["10.42.0.0/16", "fd00:42::/48"];
@@ -20,8 +21,8 @@ const BALANCERS = `${NETWORK}.200-${NETWORK}.230`;
 const CLIENT = { name: "client", address: "10.232.0.2", subnet: "10.232.0.0/24" } as const;
 
 export interface SuiteCluster {
-  /** One a node. */
-  readonly runtimes: readonly TestRuntime[];
+  /** A command prefix for each node, which runs a command there. */
+  readonly nodes: readonly (readonly string[])[];
   readonly kubeconfig: string;
   /** A command prefix that runs a command on a machine other than the nodes. */
   readonly inside: readonly string[];
@@ -44,7 +45,10 @@ export async function withSuiteCluster<T>(
       running.push(await startServer(machines, names[0], dataDir));
       for (const [index, name] of names.entries()) {
         const inside = [...machines.inside(name), ...withHostname(name)];
-        const runtime = await startRuntime(inside, { hasNetwork: false });
+        const runtime = await startRuntime(inside, {
+          hasNetwork: false,
+          insecureRegistry: REGISTRY,
+        });
         runtimes.push(runtime);
         const joining = await machines.balsa(names[0], "token", "create", "--data-dir", dataDir);
         const flags = [
@@ -57,7 +61,8 @@ export async function withSuiteCluster<T>(
         running.push(await startBalsa(flags, machines.inside(name)));
       }
       const kubeconfig = join(dataDir, "kubeconfig");
-      return await work({ runtimes, kubeconfig, inside: machines.inside(CLIENT.name) });
+      const nodes = names.map((name) => machines.inside(name));
+      return await work({ nodes, kubeconfig, inside: machines.inside(CLIENT.name) });
     } finally {
       for (const one of running.reverse()) await one.stop();
       for (const one of runtimes) await one.stop();

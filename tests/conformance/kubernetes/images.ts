@@ -1,11 +1,12 @@
 /**
- * Builds the images of Kubernetes' end-to-end suite without a registry, from Debian's packages,
+ * Builds the images of Kubernetes' end-to-end suite, from Debian's packages,
  * busybox for missing tools, and the programs next to the suite.
  */
 import { basename, dirname, join } from "node:path";
 import { run } from "../../system/runtime/directory.ts";
 import type { TestImage } from "../../system/runtime/image.ts";
 import { requireTool } from "../../system/tools.ts";
+import { REGISTRY } from "./registry.ts";
 
 const DEBIAN_PACKAGES = ("bash bind9-dnsutils conntrack curl iproute2 libc-bin " +
   "netcat-openbsd nginx perl util-linux wget").split(" ");
@@ -34,7 +35,12 @@ const agnhost: Recipe = {
 };
 const picture = (name: string): Recipe => ({
   ...agnhost,
-  files: { "data.json": JSON.stringify({ image: `${name}.jpg` }), [`${name}.jpg`]: name },
+  files: {
+    "data.json": JSON.stringify({ image: `${name}.jpg` }),
+    [`${name}.jpg`]: name,
+    // The spec of image volumes recognises the image by the distribution of the original.
+    "etc/os-release": 'NAME="Alpine Linux"\n',
+  },
   config: { Entrypoint: ["/agnhost"], Cmd: ["test-webserver"] },
 });
 
@@ -88,7 +94,9 @@ export async function makeSuiteImages(
   const missing: string[] = [];
   for (const name of names) {
     const recipe = RECIPES[basename(name).split(":")[0]];
-    const layer = recipe && !name.includes("authenticated")
+    // Images of the storage drivers' manifests are listed with their public registry.
+    const isLocal = name.startsWith(`${REGISTRY}/`);
+    const layer = recipe && isLocal && !name.includes("/private/")
       ? await makeLayer(recipe, { directory, programs: dirname(suite) })
       : null;
     if (layer === null) missing.push(name);
@@ -117,6 +125,7 @@ async function makeLayer(
   // The suite uses the other name to distinguish its command from the image's.
   if (program === "agnhost") await Deno.symlink("agnhost", join(layer, "agnhost-2"));
   for (const [name, text] of Object.entries(files)) {
+    await Deno.mkdir(dirname(join(layer, name)), { recursive: true });
     await Deno.writeTextFile(join(layer, name), text);
   }
   return [layer];

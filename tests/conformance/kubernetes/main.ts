@@ -4,6 +4,7 @@ import { run } from "../../system/runtime/directory.ts";
 import { requireTool } from "../../system/tools.ts";
 import { type SuiteCluster, withSuiteCluster } from "./cluster.ts";
 import { makeSuiteImages } from "./images.ts";
+import { type Registry, startRegistry } from "./registry.ts";
 
 const USAGE =
   `Usage: deno run -A tests/conformance/kubernetes/main.ts [--nodes N] E2E_TEST [flags of it]
@@ -21,8 +22,9 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const suite = resolve(suiteArgument);
   return await withSuiteCluster(nodes, async (cluster) => {
-    await loadImages(cluster, suite);
-    const command = suiteCommand(cluster, suite);
+    await using registry = await startRegistry(cluster.nodes);
+    await pushImages(registry, suite);
+    const command = suiteCommand(cluster, registry, suite);
     if (flags.length > 0) return await runSuite([...command, ...flags]);
     console.log(`The cluster is ready. To run specs:\n\n  ${command.join(" ")} --ginkgo.focus=…\n`);
     await interrupted();
@@ -30,12 +32,13 @@ async function main(args: readonly string[]): Promise<number> {
   });
 }
 
-async function loadImages({ runtimes }: SuiteCluster, suite: string): Promise<void> {
-  const names = (await run(suite, ["--list-images"])).split("\n").filter(Boolean);
+async function pushImages(registry: Registry, suite: string): Promise<void> {
+  const listed = await run("env", [registry.variable, suite, "--list-images"]);
+  const names = listed.split("\n").filter(Boolean);
   const directory = await Deno.makeTempDir({ prefix: "balsa-images-" });
   try {
     const { images, missing } = await makeSuiteImages({ suite, names, directory });
-    for (const runtime of runtimes) await runtime.load(images);
+    await registry.push(images);
     console.log(`Images: ${images.length}. Specs that need these fail:\n${missing.join("\n")}`);
   } finally {
     await Deno.remove(directory, { recursive: true });
@@ -43,16 +46,17 @@ async function loadImages({ runtimes }: SuiteCluster, suite: string): Promise<vo
 }
 
 function suiteCommand(
-  { inside, kubeconfig, runtimes }: SuiteCluster,
+  { inside, kubeconfig, nodes }: SuiteCluster,
+  { variable }: Registry,
   suite: string,
 ): readonly string[] {
   return [
     ...inside,
-    suite,
+    ...["env", variable, suite],
     `--kubeconfig=${kubeconfig}`,
     `--kubectl-path=${requireTool("kubectl-1.36")}`,
     "--provider=skeleton",
-    `--num-nodes=${runtimes.length}`,
+    `--num-nodes=${nodes.length}`,
   ];
 }
 

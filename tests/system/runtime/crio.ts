@@ -113,7 +113,7 @@ async function storedIds(directory: string): Promise<string[]> {
 async function writeConfig(
   directory: string,
   socketPath: string,
-  { isForEarlierRelease, pluginDirectory = "/usr/lib/cni" }: RuntimeOptions,
+  { insecureRegistry, isForEarlierRelease, pluginDirectory = "/usr/lib/cni" }: RuntimeOptions,
 ): Promise<void> {
   await Deno.mkdir(join(directory, "cni"));
   const config = `[crio]
@@ -156,7 +156,8 @@ nri_listen = "${directory}/state/nri.sock"
   const files = {
     "crio.conf": config,
     "policy.json": JSON.stringify({ default: [{ type: "insecureAcceptAnything" }] }),
-    "registries.conf": 'unqualified-search-registries = ["docker.io"]\n',
+    "registries.conf": 'unqualified-search-registries = ["docker.io"]\n' +
+      (insecureRegistry ? `[[registry]]\nlocation = "${insecureRegistry}"\ninsecure = true\n` : ""),
   };
   for (const [name, text] of Object.entries(files)) {
     await Deno.writeTextFile(join(directory, name), text);

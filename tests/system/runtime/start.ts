@@ -37,6 +37,8 @@ export interface RuntimeOptions {
   readonly hasNetwork?: boolean;
   /** Directory of the CNI plugins; default: Debian's. */
   readonly pluginDirectory?: string;
+  /** A registry on `localhost` without TLS. containerd accepts those by default. */
+  readonly insecureRegistry?: string;
   /** Leaves out CRI-O's `signature_policy`, with which earlier releases start no container. */
   readonly isForEarlierRelease?: boolean;
 }
