@@ -4,6 +4,7 @@ import { join } from "node:path";
 import * as k8s from "@kubernetes/client-node";
 import { freePort } from "./free_port.ts";
 import { projectRoot } from "./source_tree.ts";
+import { Http1Config } from "./support/http1_config.ts";
 import { untilPasses } from "./until.ts";
 
 const WEB = { namespace: "default", name: "web" };
@@ -69,7 +70,7 @@ Deno.test("up rolls out a Deployment, and resumes after SIGKILL with all its obj
   stack.defer(() => Deno.remove(dataDir, { recursive: true }));
   const port = freePort();
   const first = stack.use(await startUp(dataDir, port));
-  const config = new k8s.KubeConfig();
+  const config = new Http1Config();
   config.loadFromFile(join(dataDir, "kubeconfig"));
   const [apps, core] = [config.makeApiClient(k8s.AppsV1Api), config.makeApiClient(k8s.CoreV1Api)];
 

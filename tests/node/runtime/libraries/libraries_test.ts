@@ -3,8 +3,8 @@
  */
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
-import { KubeConfig } from "@kubernetes/client-node";
 import { freePort } from "../../../free_port.ts";
+import { Http1Config } from "../../../support/http1_config.ts";
 import { makeDataDir, run, startCluster } from "../../../system/cluster.ts";
 import { RUNTIME_NEEDS, startRuntime } from "../../../system/runtime/start.ts";
 import { checkStop, systemTest } from "../../../system/tools.ts";
@@ -13,18 +13,6 @@ import { startPod, useNodeClient } from "./node_client.ts";
 
 /** The output of each program that has finished successfully. */
 const STEPS = "list\npatch\ndelete\nwatch\nexec\n";
-
-/**
- * Uses HTTP/1.1, because Deno's HTTP/2 client ends the whole process if a server exits while a
- * stream closes.
- */
-class Http1Config extends KubeConfig {
-  override createDispatcherOptions(...args: Parameters<KubeConfig["createDispatcherOptions"]>) {
-    const options = super.createDispatcherOptions(...args);
-    if (options.type === "agent") Object.assign(options.connect, { allowH2: false });
-    return options;
-  }
-}
 
 systemTest(
   "client libraries for JavaScript, Python and Go",
