@@ -137,7 +137,7 @@ container_exits_dir = "${directory}/state/exits"
 container_attach_socket_dir = "${directory}/a"
 namespaces_dir = "${directory}/state/namespaces"
 [crio.runtime.runtimes.runc]
-runtime_path = "${requireTool("runc-1.4")}"
+runtime_path = "${await runcFor(directory)}"
 runtime_root = "${directory}/state/runc"
 # The default is a slice of systemd.
 monitor_cgroup = "pod"
@@ -162,4 +162,26 @@ nri_listen = "${directory}/state/nri.sock"
   for (const [name, text] of Object.entries(files)) {
     await Deno.writeTextFile(join(directory, name), text);
   }
+}
+
+const CAP_SYS_RESOURCE = 24n;
+
+/**
+ * Guaranteed pods have a negative OOM score, which needs CAP_SYS_RESOURCE. Root lacks it in many
+ * containers, and CRI-O has no setting like containerd's `restrict_oom_score_adj`.
+ * @returns the path of runc; without that capability, of a script that first sets such scores to 0
+ */
+async function runcFor(directory: string): Promise<string> {
+  const [, capabilities] = /^CapEff:\s*(\w+)/m.exec(await Deno.readTextFile("/proc/self/status"))!;
+  if (BigInt(`0x${capabilities}`) >> CAP_SYS_RESOURCE & 1n) return requireTool("runc-1.4");
+  const script = `#!/bin/sh
+for word; do
+  [ "$last" != --bundle ] || sed -i -E 's/("oomScoreAdj": *)-[0-9]+/\\1 0/' "$word/config.json"
+  last=$word
+done
+exec '${requireTool("runc-1.4")}' "$@"
+`;
+  const path = join(directory, "runc");
+  await Deno.writeTextFile(path, script, { mode: 0o755 });
+  return path;
 }
