@@ -53,7 +53,9 @@ const WORKLOADS = [
   "GangBurst/250Nodes_160Gangs initNodes=100,jobs=64",
 ];
 /** For each run, and once more for each command: one that hangs must not stop the other rows. */
-const RUN_SECONDS = 60;
+const RUN_SECONDS = 300;
+/** Longer than the minute by which Volcano can start late. */
+const TIMEOUT = "--timeout=90s";
 
 export async function benchSchedulers(options: SchedulersOptions): Promise<DataItem[]> {
   const { flags, peer, repeat, say, schedulers } = options;
@@ -97,7 +99,7 @@ async function runCommand(
   try {
     const { stderr, stdout } = await balsaInside(
       ["timeout", "--foreground", String(RUN_SECONDS * (schedulers.length + 1))],
-      ...["benchmark", `--scheduler=${schedulers}`, "--repeat=1", `--out=${out}`],
+      ...["benchmark", `--scheduler=${schedulers}`, "--repeat=1", TIMEOUT, `--out=${out}`],
       ...flags,
     );
     const path = join(out, "results.json");
