@@ -167,16 +167,17 @@ nri_listen = "${directory}/state/nri.sock"
 const CAP_SYS_RESOURCE = 24n;
 
 /**
- * Guaranteed pods have a negative OOM score, which needs CAP_SYS_RESOURCE. Root lacks it in many
- * containers, and CRI-O has no setting like containerd's `restrict_oom_score_adj`.
- * @returns the path of runc; without that capability, of a script that first sets such scores to 0
+ * Root lacks CAP_SYS_RESOURCE in many containers. containerd adapts to that, but CRI-O still
+ * requests it for privileged pods, and a negative OOM score for Guaranteed ones; runc then fails.
+ * @returns the path of runc; without that capability, of a script that first removes both requests
  */
 async function runcFor(directory: string): Promise<string> {
   const [, capabilities] = /^CapEff:\s*(\w+)/m.exec(await Deno.readTextFile("/proc/self/status"))!;
   if (BigInt(`0x${capabilities}`) >> CAP_SYS_RESOURCE & 1n) return requireTool("runc-1.4");
   const script = `#!/bin/sh
+omit() { sed -i -E 's/("oomScoreAdj": *)-[0-9]+/\\1 0/; s/"CAP_SYS_RESOURCE",//g' "$1"; }
 for word; do
-  [ "$last" != --bundle ] || sed -i -E 's/("oomScoreAdj": *)-[0-9]+/\\1 0/' "$word/config.json"
+  case $last in --bundle) omit "$word/config.json" ;; --process) omit "$word" ;; esac
   last=$word
 done
 exec '${requireTool("runc-1.4")}' "$@"
