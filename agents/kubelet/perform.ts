@@ -64,7 +64,8 @@ async function performOne(
       return await removeContainer(action.id, work, context);
     case "deletePod":
       await removeFiles(work.pod, context);
-      return await context.deletePod(work.pod);
+      await context.deletePod(work.pod);
+      work.memory.isRemoved = true;
   }
 }
 

@@ -132,7 +132,7 @@ function planTeardown(pod: KubeObject, observed: Observed, teardown: Teardown): 
       ...observed.sandboxes.map(({ id }) => ({ kind: "removeSandbox", id }) as const),
     ]);
   }
-  return planOf([{ kind: "deletePod" }]);
+  return teardown.memory.isRemoved ? NOTHING : planOf([{ kind: "deletePod" }]);
 }
 
 /** Sidecars stop after all others, one by one, the last one first. */

@@ -76,6 +76,10 @@ export interface PodMemory {
   resizeFailure: StartFailure | null;
   /** True if the pod was admitted on this machine. */
   isAdmitted: boolean;
+  /** True if a terminal phase was reported; the watch can deliver older versions after that. */
+  hasFinalStatus: boolean;
+  /** True if the pod's removal was requested; finalizers can keep it in the API after that. */
+  isRemoved: boolean;
 }
 
 export function newPodMemory(): PodMemory {
@@ -94,6 +98,8 @@ export function newPodMemory(): PodMemory {
     pendingResize: null,
     resizeFailure: null,
     isAdmitted: false,
+    hasFinalStatus: false,
+    isRemoved: false,
   };
 }
 

@@ -368,6 +368,37 @@ Deno.test("a container whose status can't be read is not started twice, and othe
   assert.equal(machine.calls.filter((call) => call === "createContainer").length, 2);
 });
 
+const HELD = [
+  { name: "has run", fails: null, phase: "Succeeded", exitCode: 0 },
+  { name: "has no container", fails: "createContainer", phase: "Failed", exitCode: 137 },
+  { name: "has no sandbox", fails: "runSandbox", phase: "Failed", exitCode: 137 },
+] as const;
+
+for (const { name, fails, phase, exitCode } of HELD) {
+  Deno.test(`a deleted pod with a finalizer that ${name} is ${phase}, and removed once`, async () => {
+    await using machine = await Machine.start();
+    if (fails !== null) machine.runtime[fails] = () => Promise.reject(new Error("broken"));
+    await machine.create();
+    await machine.passUntil(() =>
+      /"Running"|broken/.test(
+        JSON.stringify(machine.api.all("events")) + JSON.stringify(machine.pod),
+      )
+    );
+    const body = { metadata: { finalizers: ["example.com/hold"] } };
+    await machine.client.patch(pods, WEB, { type: "application/merge-patch+json", body });
+    await machine.client.delete(pods, WEB, { gracePeriodSeconds: 30 });
+    let removals = 0;
+    machine.api.beforeCall = ({ verb }) => void (removals += Number(verb === "delete"));
+    await machine.passUntil(() => removals > 0);
+    for (let minute = 0; minute < 3; minute++) await machine.pass(60_000);
+    const { status } = machine.pod!;
+    assert.deepEqual(
+      [status.phase, status.containerStatuses[0].state.terminated?.exitCode, removals],
+      [phase, exitCode, 1],
+    );
+  });
+}
+
 Deno.test("a pod with an unsupported volume can be deleted", async () => {
   await using machine = await Machine.start();
   await machine.create({ volumes: [{ name: "v", nfs: { server: "nfs.example", path: "/" } }] });

@@ -116,8 +116,11 @@ function outcomeOf(
   if (ending !== null && !isRunning) {
     return { phase: "Failed", reason: ending.reason, message: ending.message };
   }
-  const isEnding = pod.metadata.deletionTimestamp !== undefined || ending !== null;
-  return { phase: phaseOf(pod, { statuses, isEnding }) };
+  const isDeleted = pod.metadata.deletionTimestamp !== undefined;
+  const phase = phaseOf(pod, { statuses, isEnding: isDeleted || ending !== null });
+  // Containers that have not started never will. A Job waits for this phase.
+  const hasStopped = isDeleted && !isRunning && !observed.sandboxes.some(({ ready }) => ready);
+  return { phase: hasStopped && !isTerminal(phase) ? "Failed" : phase };
 }
 
 interface ConditionInput {

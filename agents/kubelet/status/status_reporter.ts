@@ -8,7 +8,7 @@ import type { KnownPod } from "../known_pod.ts";
 import { recordContainer } from "../perform_context.ts";
 import type { PodPlan } from "../plan_pod.ts";
 import type { PodApi } from "../pod_api.ts";
-import type { Observed } from "../pod_state.ts";
+import { isTerminal, type Observed } from "../pod_state.ts";
 import type { PodSyncParts } from "../pod_sync_parts.ts";
 import { endedConditions, resizeNotes } from "../resize/resize_status.ts";
 import { NO_RUNTIME_STATE } from "../runtime_view.ts";
@@ -33,7 +33,8 @@ export class StatusReporter {
   async report(known: KnownPod, observed: Observed): Promise<void> {
     const { clock, facts, identity, programs } = this.#config;
     const { memory, pod } = known;
-    if (pod.metadata.deletionTimestamp !== undefined && observed === NO_RUNTIME_STATE) return;
+    const isGone = pod.metadata.deletionTimestamp !== undefined && observed === NO_RUNTIME_STATE;
+    if (isGone && (memory.hasFinalStatus || isTerminal(pod.status?.phase))) return;
     const status = podStatus(pod, observed, memory, {
       nowMillis: clock.nowMillis(),
       hostIPs: facts.addresses,
@@ -56,6 +57,7 @@ export class StatusReporter {
       this.#parts.metrics.podStarted(known.seenAtMillis);
     }
     const response = await this.#api.report(pod, status);
+    if (isTerminal(response?.status?.phase)) memory.hasFinalStatus = true;
     // Changes that arrived in the meantime are newer.
     if (response !== null && known.pod === pod) known.pod = response;
   }

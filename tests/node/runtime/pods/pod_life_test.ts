@@ -85,6 +85,17 @@ spec:
   restartPolicy: Never
   initContainers: [{name: i, image: "${TEST_IMAGE}", command: ["false"]}]
   containers: [{name: c, image: "${TEST_IMAGE}"}]
+---
+apiVersion: batch/v1
+kind: Job
+metadata: {name: imageless}
+spec:
+  backoffLimit: 0
+  podReplacementPolicy: Failed
+  template:
+    spec:
+      restartPolicy: Never
+      containers: [{name: c, image: localhost/missing, imagePullPolicy: Never}]
 `;
 
 systemTest(
@@ -131,6 +142,12 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl, shared: string): P
     await phase("late", "Failed");
     assert.equal(await kubectl.ok("get pod late -o jsonpath={.status.reason}"), "DeadlineExceeded");
     await phase("unprepared", "Failed");
+  });
+
+  await test.step("a Job's pod that never started fails when it is deleted", async () => {
+    await kubectl.until("get pods -l job-name=imageless", (text) => /ErrImageNeverPull/.test(text));
+    await kubectl.ok(`delete pods -l job-name=imageless ${TIMEOUT}`);
+    await kubectl.ok(`wait --for=condition=Failed job/imageless ${TIMEOUT}`);
   });
 
   await test.step("logs -f returns all lines in spite of a log rotation", async () => {
