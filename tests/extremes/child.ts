@@ -5,10 +5,9 @@
 import { type Case, hasItems, parseCase } from "./cases.ts";
 import { cpuMillis, StepCounter, TurnMeter } from "./meters.ts";
 import { Player } from "./play.ts";
-import type { Job, Result } from "./sweep.ts";
+import { type Job, MAX_TURN_MILLIS, type Result } from "./sweep.ts";
 import { World } from "./world.ts";
 
-const MAX_TURN_MILLIS = 500;
 /** The two sizes at which steps are counted. */
 const [FEW, MANY] = [200, 800];
 /** Comparing all pairs of a list exceeds linear growth by three times as many steps. */

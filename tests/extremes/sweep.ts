@@ -9,6 +9,9 @@ import { type Case, hasItems } from "./cases.ts";
 /** "time": turns at the full size. "steps": the growth of the work between two small sizes. */
 export type Measure = "time" | "steps";
 
+/** Of CPU time, in the measure "time". */
+export const MAX_TURN_MILLIS = 500;
+
 export interface Job {
   readonly names: readonly string[];
   readonly measure: Measure;
