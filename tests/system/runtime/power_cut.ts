@@ -2,6 +2,7 @@
  * Simulates a power failure for a container runtime: its processes, containers, mounts and volatile
  * files are removed.
  */
+import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { mountsBelow, run, watchersOf } from "./directory.ts";
 import type { TestRuntime } from "./start.ts";
@@ -18,7 +19,9 @@ export async function cutPower(runtime: TestRuntime, kubeletRoot: string): Promi
     await run("/bin/kill", ["-9", String(pid)]).catch(() => {});
   }
   const mounts = await Promise.all([directory, await Deno.realPath(kubeletRoot)].map(mountsBelow));
-  for (const path of mounts.flat().reverse()) await run("umount", ["-l", path]);
+  // The runner hides the mounts of this machine's own kubelet, but /proc/mounts still lists them.
+  const own = mounts.flat().filter((path) => existsSync(path));
+  for (const path of own.reverse()) await run("umount", ["-l", path]);
   // By default, these files are in /run.
   await Deno.remove(join(directory, "state"), { recursive: true });
 }
