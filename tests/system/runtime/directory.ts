@@ -1,4 +1,5 @@
 /** The directory of a test's own container runtime, its network, and their removal. */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { removeDirectories } from "../../../agents/kubelet/cgroups/cgroup_directories.ts";
 import { findHierarchy } from "../../../agents/kubelet/cgroups/hierarchy.ts";
@@ -60,6 +61,11 @@ export async function writeNetwork(directory: string, isInside: boolean): Promis
     }],
   };
   await Deno.writeTextFile(join(directory, NETWORK_FILE), JSON.stringify(network));
+}
+
+/** Omits the mounts of this machine's own kubelet: the runner hides them, but Linux lists them. */
+export async function visibleMountsBelow(directory: string): Promise<string[]> {
+  return (await mountsBelow(directory)).filter((path) => existsSync(path));
 }
 
 /** Paths of all mounts below a directory. */

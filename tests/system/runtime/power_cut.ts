@@ -2,9 +2,8 @@
  * Simulates a power failure for a container runtime: its processes, containers, mounts and volatile
  * files are removed.
  */
-import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { mountsBelow, run, watchersOf } from "./directory.ts";
+import { run, visibleMountsBelow, watchersOf } from "./directory.ts";
 import type { TestRuntime } from "./start.ts";
 
 /**
@@ -18,10 +17,10 @@ export async function cutPower(runtime: TestRuntime, kubeletRoot: string): Promi
   for (const { pid } of await watchersOf(directory)) {
     await run("/bin/kill", ["-9", String(pid)]).catch(() => {});
   }
-  const mounts = await Promise.all([directory, await Deno.realPath(kubeletRoot)].map(mountsBelow));
-  // The runner hides the mounts of this machine's own kubelet, but /proc/mounts still lists them.
-  const own = mounts.flat().filter((path) => existsSync(path));
-  for (const path of own.reverse()) await run("umount", ["-l", path]);
+  const mounts = await Promise.all(
+    [directory, await Deno.realPath(kubeletRoot)].map(visibleMountsBelow),
+  );
+  for (const path of mounts.flat().reverse()) await run("umount", ["-l", path]);
   // By default, these files are in /run.
   await Deno.remove(join(directory, "state"), { recursive: true });
 }

@@ -1,7 +1,7 @@
 /** Finds remains of deleted pods on a machine. */
 import { dirname, join } from "node:path";
 import { findHierarchy } from "../../../agents/kubelet/cgroups/hierarchy.ts";
-import { bridgeOf, mountsBelow, run, watchersOf } from "./directory.ts";
+import { bridgeOf, run, visibleMountsBelow, watchersOf } from "./directory.ts";
 import type { TestRuntime } from "./start.ts";
 
 /**
@@ -19,7 +19,7 @@ export async function podRemains(
   const kept = await runtime.list();
   const bridge = await bridgeOf(directory);
   const [mounts, files, groups, processes, interfaces] = await Promise.all([
-    Promise.all([directory, kubeletRoot].map(mountsBelow)),
+    Promise.all([directory, kubeletRoot].map(visibleMountsBelow)),
     Promise.all(["pods", "logs"].map((name) => namesIn(join(kubeletRoot, name)))),
     groupsOf(uids),
     watchersOf(directory),
