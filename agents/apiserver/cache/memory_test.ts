@@ -169,6 +169,19 @@ Deno.test("watch cache: Events are compressed, also those of other servers", asy
   cache.trimHistory();
   assert.notEqual(first.value.buffer, buffer);
   assert.deepEqual(values.map((_, at) => cache.get(keyOf(at))!.value), values);
+  const again = cache.get(keyOf(0))!;
+  assert.notEqual(again, first);
+  assert.deepEqual([again.revision, again.json], [first.revision, first.json]);
+
+  const reader = cache.read(cache.prefix);
+  await store.put({ kind: "put", key: encodeKey(keyOf(0)), value: values[1] });
+  assert(await watchCache.waitFresh());
+  cache.delete(keyOf(1), store.revision + 1);
+  cache.trimHistory();
+  assert.deepEqual(cache.get(keyOf(0))!.value, values[1]);
+  assert.equal(cache.get(keyOf(0))!.revision, store.revision);
+  assert.deepEqual([cache.get(keyOf(1)), cache.size], [undefined, 99]);
+  assert.deepEqual(reader.take(2).map(({ value }) => value), values.slice(0, 2));
   watchCache.close();
 });
 

@@ -12,7 +12,7 @@ class Block {
   compressed: Uint8Array | null = null;
 
   /** @param plain null in a compressed block that was not read since the last `release` */
-  constructor(public plain: Uint8Array | null) {}
+  constructor(readonly owner: PackedBytes, public plain: Uint8Array | null) {}
 
   release(): void {
     this.plain = null;
@@ -21,21 +21,22 @@ class Block {
 
 export class PackedBytes {
   /** The block that is being filled. */
-  #block = new Block(new Uint8Array(BLOCK_BYTES));
+  #block = new Block(this, new Uint8Array(BLOCK_BYTES));
   #used = 0;
   readonly #read: { release(): void }[] = [];
 
-  add(value: Uint8Array): PackedValue {
+  /** @param revision of the write of the value */
+  add(value: Uint8Array, revision: number): PackedValue {
     if (this.#used + value.length > this.#block.plain!.length) {
       this.#block.compressed = new Uint8Array(deflateRawSync(this.#block.plain!, { level: 1 }));
       this.releaseLater(this.#block);
-      this.#block = new Block(new Uint8Array(Math.max(BLOCK_BYTES, value.length)));
+      this.#block = new Block(this, new Uint8Array(Math.max(BLOCK_BYTES, value.length)));
       this.#used = 0;
     }
     const start = this.#used;
     this.#used += value.length;
     this.#block.plain!.set(value, start);
-    return new PackedValue(this, this.#block, start, value.length);
+    return new PackedValue(this.#block, start, value.length, revision);
   }
 
   bytesOf(block: Block): Uint8Array {
@@ -59,13 +60,13 @@ export class PackedBytes {
 
 export class PackedValue {
   constructor(
-    readonly packed: PackedBytes,
     readonly block: Block,
     readonly start: number,
     readonly length: number,
+    readonly revision: number,
   ) {}
 
   get bytes(): Uint8Array {
-    return this.packed.bytesOf(this.block).subarray(this.start, this.start + this.length);
+    return this.block.owner.bytesOf(this.block).subarray(this.start, this.start + this.length);
   }
 }

@@ -7,7 +7,8 @@ import { expired } from "../../api/status.ts";
 import { REGISTRY_ROOT, rowOfPrefix, unreadable } from "../registry.ts";
 import { ChangeRing } from "./change_ring.ts";
 import { OrderedKeys } from "./ordered_keys.ts";
-import { PackedBytes, type PackedValue } from "./packed_bytes.ts";
+import type { PackedValue } from "./packed_bytes.ts";
+import { PackedObjects } from "./packed_objects.ts";
 import { type Change, ObjectEvent, StoredObject } from "./stored_object.ts";
 import { StateReader } from "./state_reader.ts";
 import { type Prepare, type Selection, Watcher, type WatcherOptions } from "./watcher.ts";
@@ -62,7 +63,7 @@ const EVENTS = `${REGISTRY_ROOT}events/`;
 
 export class ResourceCache {
   readonly prefix: string;
-  readonly #objects = new Map<string, StoredObject>();
+  readonly #objects: Map<string, StoredObject> | PackedObjects;
   readonly #keys = new OrderedKeys();
   readonly #ring: ChangeRing;
   readonly #watchers: WatcherSet;
@@ -70,8 +71,8 @@ export class ResourceCache {
   readonly #readers = new Set<StateReader>();
   readonly #index = new Map<string, Set<string>>();
   readonly #options: ResourceCacheOptions;
-  /** The stored bytes of Events; null for other resources. */
-  readonly #packed: PackedBytes | null;
+  /** The same as `#objects` for Events; null for other resources. */
+  readonly #packed: PackedObjects | null;
   #lastChange: number;
   /** False while the index lacks loaded objects: they are decoded when it is first read. */
   #isIndexComplete = true;
@@ -79,7 +80,8 @@ export class ResourceCache {
 
   constructor(options: ResourceCacheOptions) {
     this.prefix = options.prefix;
-    this.#packed = options.prefix === EVENTS ? new PackedBytes() : null;
+    this.#packed = options.prefix === EVENTS ? new PackedObjects() : null;
+    this.#objects = this.#packed ?? new Map();
     this.#options = options;
     this.#watchers = new WatcherSet(options.prefix, options.indexOf);
     this.#ring = new ChangeRing(options.ringCapacity, options.revision, options.queueBytes);
@@ -104,8 +106,9 @@ export class ResourceCache {
   }
 
   /** The bytes to retain for an object; those of Events are compressed. */
-  pack(value: Uint8Array): Uint8Array | PackedValue {
-    return this.#packed?.add(value) ?? (hasOwnBuffer(value) ? value : value.slice());
+  pack(value: Uint8Array, revision: number): Uint8Array | PackedValue {
+    return this.#packed?.bytes.add(value, revision) ??
+      (hasOwnBuffer(value) ? value : value.slice());
   }
 
   put(stored: StoredObject): void {
@@ -142,7 +145,11 @@ export class ResourceCache {
 
   /** Adds an object of the initial state, without notifying watchers. */
   load(key: string, value: Uint8Array, revision: number): void {
-    const stored = new StoredObject(key, this.#packed?.add(value) ?? value, revision);
+    const stored = new StoredObject(
+      key,
+      this.#packed?.bytes.add(value, revision) ?? value,
+      revision,
+    );
     this.#objects.set(key, stored);
     this.#keys.add(key);
     this.#isIndexComplete = false;
@@ -298,6 +305,7 @@ export class ResourceCache {
     for (const watcher of this.#watchers.all()) watcher.limitTo(SHED_QUEUE_BYTES);
     this.#ring.shrink(SHED_HISTORY_BYTES);
     this.trimHistory();
+    if (this.#packed !== null) return;
     const isUnused = this.watcherCount === 0 && rowOfPrefix(this.prefix) !== undefined;
     for (const stored of this.#objects.values()) {
       if (isUnused) stored.release();

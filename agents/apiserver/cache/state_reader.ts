@@ -11,7 +11,7 @@ export interface StateReaderOptions {
   readonly start: number;
   readonly end: number;
   /** The cache's current objects. */
-  readonly objects: ReadonlyMap<string, StoredObject>;
+  readonly objects: Pick<ReadonlyMap<string, StoredObject>, "get">;
   readonly onClose: (reader: StateReader) => void;
 }
 

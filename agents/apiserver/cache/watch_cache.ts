@@ -358,7 +358,7 @@ export class WatchCache {
     if (prefix === null) return 0;
     const cache = this.cache(prefix);
     if (type !== "put") return cache.delete(key, modRevision);
-    cache.put(new StoredObject(key, cache.pack(value), modRevision));
+    cache.put(new StoredObject(key, cache.pack(value, modRevision), modRevision));
     return 0;
   }
 
@@ -432,7 +432,7 @@ export class WatchCache {
 
 function takeOwn({ key, cache, put }: OwnWrite, value: Uint8Array, revision: number): number {
   if (put === null) return cache.delete(key, revision);
-  const retained = cache.pack(hasOwnBuffer(value) ? value : put.value);
+  const retained = cache.pack(hasOwnBuffer(value) ? value : put.value, revision);
   put.stored = new StoredObject(key, retained, revision, put.draft);
   cache.put(put.stored);
   return 0;
