@@ -120,12 +120,15 @@ export class Compaction {
   }
 
   #nextSweep(): SegmentSweep | undefined {
-    const { segments } = this.#kv.history.base;
-    // The last segment is the one being filled.
-    const index = segments.findIndex((segment, i) =>
-      i < segments.length - 1 && segment.live < segment.used * SPARSE
-    );
-    return index < 0 ? undefined : new SegmentSweep(segments.splice(index, 1)[0]);
+    const { base, leased } = this.#kv.history;
+    for (const { segments } of [base, leased]) {
+      // The last segment is the one being filled.
+      const index = segments.findIndex((segment, i) =>
+        i < segments.length - 1 && segment.live < segment.used * SPARSE
+      );
+      if (index >= 0) return new SegmentSweep(segments.splice(index, 1)[0]);
+    }
+    return undefined;
   }
 
   /** Finishes the segment being emptied, so that every live record is in a stream again. */

@@ -27,6 +27,12 @@ export class History {
   readonly large: LargeRecords;
   readonly recent = new Stream();
   readonly base = new Stream();
+  /**
+   * The part of the base that receives moved records with a lease. They expire at about the same
+   * time as their neighbors; among other records they would keep sparse segments in use.
+   */
+  readonly leased = new Stream();
+  readonly #moved = new RecordFields();
   readonly #versions: VersionTable;
   readonly #markBytes: number;
   /** Runs of `recent` with about a segment's size of whole records each, oldest first. */
@@ -143,7 +149,8 @@ export class History {
 
   /** @returns a walk over the records of the base. */
   walkBase(): HistoryWalk {
-    return new HistoryWalk(this.#versions, this.base.segments, 0, 0);
+    const segments = [...this.base.segments, ...this.leased.segments];
+    return new HistoryWalk(this.#versions, segments, 0, 0);
   }
 
   /** Forgets a version and its record. */
@@ -158,7 +165,13 @@ export class History {
     const { arena } = this;
     const length = arena.lengthAt(from);
     const start = arena.offsetOf(from);
-    const to = arena.append(this.base, length, version, arena.extraAt(from));
+    const hasLease = this.#moved.read(arena.bytesAt(from), start, length).leaseAt !== 0;
+    const to = arena.append(
+      hasLease ? this.leased : this.base,
+      length,
+      version,
+      arena.extraAt(from),
+    );
     copyBytes(arena.bytesAt(from), start, start + length, arena.bytesAt(to), arena.offsetOf(to));
     arena.free(from);
     this.#versions.setAddress(version, to);
