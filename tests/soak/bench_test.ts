@@ -53,8 +53,9 @@ systemTest("bench decisions", [], async () => {
 });
 
 systemTest("bench scaling", [], async () => {
+  // Fewer writes can take less CPU time than a tick of the kernel, and then measure 0.
   const { items } = await runBench(
-    "scaling --pods 1 --nodes 1 --watches 1 --applications 1 --writes 8",
+    "scaling --pods 1 --nodes 1 --watches 1 --applications 1 --writes 96",
   );
   assert.equal(items.length, 13);
   for (const { data, labels } of items) {
