@@ -56,6 +56,8 @@ export class Outbound {
   #backoff = FIRST_BACKOFF_MILLIS;
   #nextCall = 1;
   readonly #calls = new Map<number, (response: Uint8Array | null) => void>();
+  /** Frames of the calls that wait for the connection. */
+  readonly #unsent = new Map<number, Uint8Array>();
   #transfer: Transfer | null = null;
 
   constructor(parts: OutboundParts, urls: readonly string[]) {
@@ -83,18 +85,26 @@ export class Outbound {
     writeFrame(socket, encodeMessagesFrame(messages));
   }
 
+  /** Without a connection, it dials immediately; null if that fails. */
   call(request: Uint8Array): Promise<Uint8Array | null> {
-    if (this.#socket === null || !this.#connected) return Promise.resolve(null);
+    if (this.#socket === null) {
+      this.#stopRetry();
+      this.#connect();
+    }
+    if (this.#socket === null) return Promise.resolve(null);
     const id = this.#nextCall++;
     const { promise, resolve } = Promise.withResolvers<Uint8Array | null>();
     const settle = (response: Uint8Array | null) => {
       this.#calls.delete(id);
+      this.#unsent.delete(id);
       stopTimer();
       resolve(response);
     };
     const stopTimer = this.#parts.timer.after(CALL_TIMEOUT_MILLIS, () => settle(null));
     this.#calls.set(id, settle);
-    this.#socket.write(encodeFrame(FRAME.call, encodeNumber(id), request));
+    const frame = encodeFrame(FRAME.call, encodeNumber(id), request);
+    if (this.#connected) this.#socket.write(frame);
+    else this.#unsent.set(id, frame);
     return promise;
   }
 
@@ -131,6 +141,8 @@ export class Outbound {
         this.#backoff = FIRST_BACKOFF_MILLIS;
         const hello = { clusterId: host.clusterId, from: host.memberId, to: id };
         socket.write(encodeFrame(FRAME.hello, encodeHello(hello)));
+        for (const frame of this.#unsent.values()) socket.write(frame);
+        this.#unsent.clear();
         this.#beginTransfer();
       });
       this.#socket = socket;

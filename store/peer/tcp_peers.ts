@@ -79,7 +79,10 @@ class TcpPeers implements Peers {
   }
 
   call(to: bigint, request: Uint8Array): Promise<Uint8Array | null> {
-    return this.#outbound.get(to)?.call(request) ?? Promise.resolve(null);
+    const outbound = this.#outbound.get(to);
+    // A member that has restarted can lead before the next attempt to dial it.
+    const isUp = outbound?.isConnected || this.#callerOf(to) !== undefined;
+    return isUp && outbound !== undefined ? outbound.call(request) : Promise.resolve(null);
   }
 
   close(): Promise<void> {
