@@ -1,9 +1,10 @@
 /** Tests of calls between two members, with timers that never fire. */
 import assert from "node:assert/strict";
 import { freePort } from "../../tests/free_port.ts";
+import type { PeerConnection, PeerHost } from "../interfaces.ts";
 import { tcpNetwork } from "./tcp_peers.ts";
 
-function connect(memberId, url, host) {
+function connect(memberId: bigint, url: string, host: Partial<PeerHost>) {
   return tcpNetwork.connect({
     host: { memberId, clusterId: 1n, unreachable() {}, ...host },
     listenUrls: [url],
@@ -11,12 +12,12 @@ function connect(memberId, url, host) {
     timer: { now: () => 0, after: () => () => {} },
     log() {},
     isRemoved: () => false,
-  });
+  } as unknown as PeerConnection);
 }
 
 Deno.test("a call reaches a member that has restarted, before the next attempt to dial it", async () => {
   const [first, second] = [1, 2].map(() => `http://127.0.0.1:${freePort()}`);
-  const [refused, greeted] = [Promise.withResolvers(), Promise.withResolvers()];
+  const [refused, greeted] = [Promise.withResolvers<bigint>(), Promise.withResolvers<void>()];
   const follower = await connect(1n, first, {
     unreachable: refused.resolve,
     respond() {

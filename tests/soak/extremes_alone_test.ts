@@ -1,16 +1,16 @@
 /** The whole sweep of extremes, measured in time, which other tests on the same cores would double. */
 import assert from "node:assert/strict";
 import { allCases } from "../extremes/cases.ts";
-import { casesFor, formatFailure, MAX_TURN_MILLIS, sweep } from "../extremes/sweep.ts";
+import { casesFor, formatFailure, MAX_TURN_MILLIS, type Result, sweep } from "../extremes/sweep.ts";
 
-const OPTIONS = { measure: "time", hangSeconds: 5 };
+const OPTIONS = { measure: "time", hangSeconds: 5 } as const;
 
-function isOnlySlow({ problems, turnMillis }) {
+function isOnlySlow({ problems, turnMillis }: Result) {
   return turnMillis > MAX_TURN_MILLIS && problems.length === 1;
 }
 
 /** The first run includes V8's compilation, and a slow case is slow every time. */
-async function repeat({ name }) {
+async function repeat({ name }: Result) {
   const runs = await sweep([name, name, name], OPTIONS);
   return runs.every(isOnlySlow) ? runs : runs.filter((one) => !isOnlySlow(one));
 }

@@ -4,7 +4,7 @@ import { Drive } from "../../../tests/support/mvcc/drive.ts";
 
 const VALUE = "v".repeat(200);
 
-function compact(drive) {
+function compact(drive: Drive) {
   drive.compact(drive.machine.revision);
   drive.settle();
 }
