@@ -83,7 +83,7 @@ Deno.test("volume files: a reader never sees a mixture of two versions, or an em
     let isOver = false;
     const reading = (async () => {
       while (!isOver) {
-        const data = await Deno.realPath(join(directory, "..data"));
+        const data = join(directory, await Deno.readLink(join(directory, "..data")));
         const both = ["a", "b"].map((name) => Deno.readTextFile(join(data, name)));
         const [a, b] = await Promise.all(both).catch(() => ["", ""]);
         assert.equal(a, b);
