@@ -70,6 +70,7 @@ export class ServerCapacity implements Capacity {
   /** Begins to reject writes; those with which a server starts are accepted. */
   enforce(): void {
     this.#isEnforced = true;
+    this.#memory.collectAfterStart();
     this.#check();
   }
 

@@ -13,6 +13,8 @@ const GROWTH_SHARE = 0.04;
  */
 const PAUSE_FACTORS = { growing: 4, full: 10, near: 100 } as const;
 const MIN_PAUSE_MILLIS = { full: 3_000, near: 60_000 } as const;
+/** Below this part of the limit, decoding every stored object can't exhaust the memory. */
+const SAFE_START_SHARE = 0.4;
 
 export interface MemoryWatchDeps {
   readonly memory: ProcessMemory;
@@ -41,6 +43,15 @@ export class MemoryWatch {
   /** The part of the nearest limit that was in use at the last `check`. */
   get share(): number {
     return this.#share;
+  }
+
+  /**
+   * Frees the garbage that loading the store has left. The controllers decode all objects next, which
+   * can double the memory between two checks.
+   */
+  collectAfterStart(): void {
+    this.#measure();
+    if (this.#share >= SAFE_START_SHARE) this.#deps.memory.collect();
   }
 
   check(): void {

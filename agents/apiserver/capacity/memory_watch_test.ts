@@ -31,7 +31,7 @@ function open() {
     }
     return watch.shortage?.level;
   };
-  return { run, world };
+  return { run, watch, world };
 }
 
 Deno.test("garbage doesn't count as a shortage, and no cache is shed for it", () => {
@@ -40,6 +40,15 @@ Deno.test("garbage doesn't count as a shortage, and no cache is shed for it", ()
   assert.equal(world.collections, 0);
   assert.equal(run(1, { garbage: 50 }), undefined);
   assert.deepEqual([world.collections, world.cache], [1, 10]);
+});
+
+Deno.test("the garbage of a start is collected below the first level, unless the store is small", () => {
+  for (const [live, garbage, left] of [[48, 20, 0], [20, 10, 10]]) {
+    const { run, watch, world } = open();
+    run(1, { live, garbage });
+    watch.collectAfterStart();
+    assert.equal(world.garbage, left);
+  }
 });
 
 Deno.test("caches are shed before a write is rejected", () => {
