@@ -180,7 +180,7 @@ export class Endpoints {
     this.#checked = this.#progress.check(channel, address, metadata);
     await channel.slot();
     return channel.stream(path, {
-      onMessage: events.onMessage,
+      ...events,
       onEnd: (end) => {
         if (isOutage(end.status)) this.#moveOn(channel);
         if (failureOf(end.status)?.kind === "auth") this.#token = null;

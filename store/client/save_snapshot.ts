@@ -11,7 +11,11 @@ const PATH = "/etcdserverpb.Maintenance/Snapshot";
 export interface RemoteSnapshot {
   /** Of the store when it began. */
   readonly revision: number;
-  /** Errors: the stream fails if the member fails before the end. */
+  /**
+   * Arrives as fast as it is read. Read it to the end or cancel it: until then, the member retains
+   * that revision.
+   * Errors: the stream fails if the member fails before the end.
+   */
   readonly bytes: ReadableStream<Uint8Array>;
 }
 
@@ -34,6 +38,7 @@ export async function readSnapshot(
       first.resolve(decodeRevision(message));
       writer.write(blobOf(message)).catch(() => {});
     },
+    whenConsumed: () => writer.ready,
     onEnd: ({ status }) => {
       endpoints.close();
       if (status.code !== 0) return fail(`the store sent no snapshot: ${status.message}`);

@@ -37,12 +37,13 @@ export async function saveSnapshot(request: SnapshotRequest): Promise<SavedSnaps
   const { dataDir, label, passphrase, place } = request;
   const { draftDirectory } = place;
   return await withStore(dataDir, async (store) => {
+    const cluster = await identifyCluster(dataDir, store);
     const ports = denoDeps({ logLevel: "error" });
     const { revision, bytes } = await readSnapshot(store, ports).catch(({ message }) => {
       throw new StartupError(message, "check that the datastore runs");
     });
     const takenAt = new Date().toISOString();
-    const file = formatSnapshotName(label, takenAt, await identifyCluster(dataDir, store));
+    const file = formatSnapshotName(label, takenAt, cluster);
     const draft = join(draftDirectory, file);
     try {
       await Deno.mkdir(draftDirectory, { recursive: true, mode: 0o700 });
@@ -50,6 +51,8 @@ export async function saveSnapshot(request: SnapshotRequest): Promise<SavedSnaps
       const files = await readKept(dataDir);
       await writeArchive(draft, facts, passphrase, { files, database: bytes });
     } catch (error) {
+      // If `writeArchive` has started to read the stream, it has cancelled it too.
+      await bytes.cancel().catch(() => {});
       throw writeProblem(error, draftDirectory);
     }
     const { size } = await Deno.stat(draft);

@@ -46,6 +46,11 @@ export interface CallEvents {
   readonly onMessage: (message: Uint8Array) => void;
   /** Called once, also after `cancel`. */
   readonly onEnd: (end: CallEnd) => void;
+  /**
+   * Flow control for a slow consumer: the server sends at most a stream's window until this
+   * resolves. A rejection cancels the call. Absent = the server sends as fast as it can.
+   */
+  readonly whenConsumed?: () => Promise<void>;
 }
 
 const PINGS = { pingRestMillis: GRPC_PING_REST_MILLIS };
@@ -124,7 +129,7 @@ export class GrpcChannel {
       this.#client.ended();
       events.onEnd(end);
     };
-    return new OpenCall(stream, { onMessage: events.onMessage, onEnd }, {
+    return new OpenCall(stream, { ...events, onEnd }, {
       maxMessageBytes: this.#options.maxMessageBytes ?? 1024 ** 3,
       timeoutMillis: options.timeoutMillis,
       after: this.#options.after,
@@ -176,11 +181,13 @@ class OpenCall implements ClientCall {
     this.#stream = stream;
     this.#events = events;
     const reader = new MessageReader({ maxBytes: options.maxMessageBytes });
+    stream.manualCredit = events.whenConsumed !== undefined;
     stream.onData = (bytes) => {
       const refused = reader.push(bytes, (message) => {
         if (!this.#over) events.onMessage(message);
       });
       if (refused !== null) this.#finish(refused, ErrorCode.cancel);
+      events.whenConsumed?.().then(() => stream.credit(bytes.length), () => this.cancel());
     };
     stream.onEnd = () => this.#finish(statusOfStream(stream));
     stream.onReset = (code) => this.#lost(code);

@@ -291,3 +291,48 @@ Deno.test("status messages survive their encoding, timeouts are never shortened"
     assert.ok((parseTimeout(formatTimeout(millis)) ?? 0) >= millis);
   }));
 });
+
+/** A server that sends 20 MB as fast as its client permits, and a client that counts them. */
+function flood(whenConsumed: () => Promise<void>) {
+  const counts = { sent: 0, received: 0 };
+  const cancelled = Promise.withResolvers<void>();
+  const { channel } = connect([["/a.B/Flood", {
+    kind: "stream",
+    open: (call) => {
+      call.onCancel = cancelled.resolve;
+      call.onMessage = call.onDrain = () => {
+        while (counts.sent < 20_000) {
+          counts.sent++;
+          if (!call.send(new Uint8Array(1000))) return;
+        }
+        call.end();
+      };
+    },
+  }]]);
+  const ended = new Promise<number>((resolve) => {
+    channel.stream("/a.B/Flood", {
+      onMessage: () => counts.received++,
+      onEnd: ({ status }) => resolve(status.code),
+      whenConsumed,
+    }).send(bytes("go"));
+  });
+  return { cancelled: cancelled.promise, counts, ended };
+}
+
+Deno.test("a client that has not consumed its messages receives only a window of them", async () => {
+  const consumed = Promise.withResolvers<void>();
+  const { counts, ended } = flood(() => consumed.promise);
+  for (let before = -1; counts.received > before;) {
+    before = counts.received;
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+  assert.ok(counts.received < 5_000, `${counts.received}`);
+  consumed.resolve();
+  assert.deepEqual([await ended, counts.received], [GrpcCode.ok, 20_000]);
+});
+
+Deno.test("a consumer that fails cancels the call on both sides", async () => {
+  const { cancelled, ended } = flood(() => Promise.reject(new Error("the disk is full")));
+  assert.equal(await ended, GrpcCode.cancelled);
+  await cancelled;
+});
