@@ -6,10 +6,11 @@ import { ProtoReader } from "../base/protobuf.ts";
 import { decodeRevision } from "../wire/etcd/decode.ts";
 import { type ClientDeps, Endpoints, type RemoteStoreConfig } from "./endpoints.ts";
 
-const PATH = "/etcdserverpb.Maintenance/Snapshot";
+const SERVICE = "/etcdserverpb.Maintenance/";
+const EMPTY = new Uint8Array(0);
 
 export interface RemoteSnapshot {
-  /** Of the store when it began. */
+  /** Of the store when it began; for etcd, which does not send that, just before. */
   readonly revision: number;
   /**
    * Arrives as fast as it is read. Read it to the end or cancel it: until then, the member retains
@@ -33,7 +34,7 @@ export async function readSnapshot(
     first.reject(error);
     writer.abort(error).catch(() => {});
   };
-  const call = await endpoints.stream(PATH, {
+  const call = await endpoints.stream(`${SERVICE}Snapshot`, {
     onMessage: (message) => {
       first.resolve(decodeRevision(message));
       writer.write(blobOf(message)).catch(() => {});
@@ -49,9 +50,14 @@ export async function readSnapshot(
     endpoints.close();
     throw new Error(`no store responds at ${config.endpoints.join(", ")}`);
   }
-  call.send(new Uint8Array(0));
-  call.end();
-  return { revision: await first.promise, bytes: readable };
+  const start = async (): Promise<number> => {
+    const status = await endpoints.call(`${SERVICE}Status`, EMPTY, { idempotent: true });
+    call.send(EMPTY);
+    call.end();
+    return status.kind === "message" ? decodeRevision(status.message) : 0;
+  };
+  const [before, revision] = await Promise.all([start(), first.promise]);
+  return { revision: revision || before, bytes: readable };
 }
 
 /** Field 3 of a SnapshotResponse, copied: the message is a view of a buffer that is used again. */
@@ -61,5 +67,5 @@ function blobOf(message: Uint8Array): Uint8Array {
     if (reader.field === 3) return reader.bytes().slice();
     reader.skip();
   }
-  return new Uint8Array(0);
+  return EMPTY;
 }

@@ -39,9 +39,7 @@ export async function saveSnapshot(request: SnapshotRequest): Promise<SavedSnaps
   return await withStore(dataDir, async (store) => {
     const cluster = await identifyCluster(dataDir, store);
     const ports = denoDeps({ logLevel: "error" });
-    const { revision, bytes } = await readSnapshot(store, ports).catch(({ message }) => {
-      throw new StartupError(message, "check that the datastore runs");
-    });
+    const { revision, bytes } = await readSnapshot(store, ports).catch(throwStoreProblem);
     const takenAt = new Date().toISOString();
     const file = formatSnapshotName(label, takenAt, cluster);
     const draft = join(draftDirectory, file);
@@ -49,7 +47,7 @@ export async function saveSnapshot(request: SnapshotRequest): Promise<SavedSnaps
       await Deno.mkdir(draftDirectory, { recursive: true, mode: 0o700 });
       const facts = { takenAt, balsa: BALSA_VERSION, revision };
       const files = await readKept(dataDir);
-      await writeArchive(draft, facts, passphrase, { files, database: bytes });
+      await writeArchive(draft, facts, passphrase, { files, database: fromStore(bytes) });
     } catch (error) {
       // If `writeArchive` has started to read the stream, it has cancelled it too.
       await bytes.cancel().catch(() => {});
@@ -63,6 +61,24 @@ export async function saveSnapshot(request: SnapshotRequest): Promise<SavedSnaps
       throw error;
     }
   });
+}
+
+function throwStoreProblem(error: unknown): never {
+  throw new StartupError((error as Error).message, "check that the datastore runs");
+}
+
+/** Distinguishes errors of the store from those of the file. */
+async function* fromStore(bytes: ReadableStream<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const chunks = bytes.values();
+  try {
+    for (;;) {
+      const { done, value } = await chunks.next().catch(throwStoreProblem);
+      if (done) return;
+      yield value;
+    }
+  } finally {
+    await chunks.return?.();
+  }
 }
 
 async function readKept(dataDir: string): Promise<ArchivedFiles> {
@@ -81,9 +97,12 @@ async function readKept(dataDir: string): Promise<ArchivedFiles> {
 function writeProblem(error: unknown, snapshotDir: string): unknown {
   if (!(error instanceof Error) || error instanceof StartupError) return error;
   const isFull = isSystemError(error, "ENOSPC");
+  const isFile = error instanceof Deno.errors.AlreadyExists ||
+    error instanceof Deno.errors.NotADirectory;
+  const reason = isFull ? "the disk is full" : isFile ? "it is not a directory" : error.message;
   return new StartupError(
-    `can't write a snapshot into ${snapshotDir}: ${isFull ? "the disk is full" : error.message}`,
-    "free some space there, or choose another directory with --snapshot-dir",
+    `can't write a snapshot into ${snapshotDir}: ${reason}`,
+    `${isFull ? "free some space there, or " : ""}choose another directory with --snapshot-dir`,
   );
 }
 

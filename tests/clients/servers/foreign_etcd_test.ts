@@ -51,7 +51,9 @@ systemTest(
         );
         assert.equal(shown[0], shown[1]);
         assert.notEqual(shown[0], old);
-        const [, archive] = /^saved (\S+) /.exec(await group.run(two, "snapshot", "save"))!;
+        const saved = await group.run(two, "snapshot", "save");
+        assert.match(saved, /\(revision [1-9]/);
+        const [, archive] = /^saved (\S+) /.exec(saved)!;
         const passphrase = ["--passphrase-file", join(two.dataDir, "snapshot-passphrase")];
         await Promise.all([again, two].map((server) => group.stop(server)));
         const restored = await balsa(
