@@ -2,12 +2,11 @@
  * Streams a store's data as an etcd database file, like `etcdctl snapshot save`. There is no retry,
  * because two attempts can't be combined into one valid file.
  */
-import { ProtoReader } from "../base/protobuf.ts";
+import { EMPTY_BYTES, ProtoReader } from "../base/protobuf.ts";
 import { decodeRevision } from "../wire/etcd/decode.ts";
 import { type ClientDeps, Endpoints, type RemoteStoreConfig } from "./endpoints.ts";
 
 const SERVICE = "/etcdserverpb.Maintenance/";
-const EMPTY = new Uint8Array(0);
 
 export interface RemoteSnapshot {
   /** Of the store when it began; for etcd, which does not send that, just before. */
@@ -51,8 +50,8 @@ export async function readSnapshot(
     throw new Error(`no store responds at ${config.endpoints.join(", ")}`);
   }
   const start = async (): Promise<number> => {
-    const status = await endpoints.call(`${SERVICE}Status`, EMPTY, { idempotent: true });
-    call.send(EMPTY);
+    const status = await endpoints.call(`${SERVICE}Status`, EMPTY_BYTES, { idempotent: true });
+    call.send(EMPTY_BYTES);
     call.end();
     return status.kind === "message" ? decodeRevision(status.message) : 0;
   };
@@ -67,5 +66,5 @@ function blobOf(message: Uint8Array): Uint8Array {
     if (reader.field === 3) return reader.bytes().slice();
     reader.skip();
   }
-  return EMPTY;
+  return EMPTY_BYTES;
 }
