@@ -36,7 +36,8 @@ export async function makeTestImages(directory: string): Promise<readonly TestIm
   await Deno.chmod(join(files, "bin/busybox"), 0o755);
   for (const applet of APPLETS) await Deno.symlink("busybox", join(files, "bin", applet));
   // CRI-O starts this path, regardless of the image's command.
-  const pause = "#!/bin/sh\nexec sleep 2147483647\n";
+  // Process 1 ignores a SIGTERM that it does not handle, and CRI-O then waits for minutes.
+  const pause = "#!/bin/sh\ntrap 'exit 0' TERM\nsleep 2147483647 &\nwait\n";
   await Deno.writeTextFile(join(files, "pause"), pause, { mode: 0o755 });
   return [
     { name: TEST_IMAGE, layers: [files], config: { Cmd: ["sh"] } },
