@@ -1,8 +1,13 @@
 /**
  * The recent changes of one resource, oldest first, for watches that resume from a revision. It is
- * limited in changes and in bytes; when full, it drops the oldest changes and raises its floor.
+ * limited in changes, bytes and age; beyond a limit, it drops the oldest changes and raises its floor.
  */
 import type { Change } from "./stored_object.ts";
+
+/** With a trim per minute, changes are retained as long as etcd retains them for Kubernetes. */
+const RETAINED_TRIMS = 5;
+/** Number of changes that are retained at any age; the minimum capacity of upstream's watch cache. */
+const RETAINED_CHANGES = 100;
 
 export class ChangeRing {
   /** The slots before `#start` are empty. */
@@ -12,8 +17,8 @@ export class ChangeRing {
   readonly #maxBytes: number;
   /** Every change after this revision is still here. */
   #floor: number;
-  /** Newest revision at the last `trim`. */
-  #trimmedAt: number;
+  /** Newest revision at each of the last calls of `trim`, oldest first. */
+  #trimmedAt: number[] = [];
 
   /**
    * @param capacity maximum number of changes
@@ -22,7 +27,6 @@ export class ChangeRing {
    */
   constructor(readonly capacity: number, floor: number, maxBytes: number = Infinity) {
     this.#floor = floor;
-    this.#trimmedAt = floor;
     this.#maxBytes = maxBytes;
   }
 
@@ -49,23 +53,27 @@ export class ChangeRing {
     this.#start = 0;
     this.#bytes = 0;
     this.#floor = floor;
-    this.#trimmedAt = floor;
+    this.#trimmedAt = [];
   }
 
   /** Calls `visit` for each change since the last `trim`. */
   visitNew(visit: (change: Change) => void): void {
-    this.replayAfter(Math.max(this.#trimmedAt, this.#floor), visit);
+    this.replayAfter(Math.max(this.#trimmedAt.at(-1) ?? 0, this.#floor), visit);
   }
 
   /**
-   * Deletes the oldest changes until the stored bytes of the others fit, except those that were
-   * added since the last call: as this is called with each bookmark, a watch that has received the
-   * newest bookmark can resume, unless `push` has exceeded a limit since.
+   * Deletes expired changes, and the oldest ones until the stored bytes of the others fit, except
+   * those that were added since the last call: as this is called with each bookmark, a watch that
+   * has received the newest bookmark can resume, unless `push` has exceeded a limit since.
    * @param bytes limit for the stored bytes of all changes
    */
   trim(bytes: number): void {
-    while (this.#bytes > bytes && this.#at(0).revision <= this.#trimmedAt) this.#deleteOldest();
-    if (this.length > 0) this.#trimmedAt = this.#at(this.length - 1).revision;
+    const marks = this.#trimmedAt;
+    const last = marks.at(-1) ?? 0;
+    const expired = marks.length < RETAINED_TRIMS ? 0 : marks.shift()!;
+    while (this.#bytes > bytes && this.#at(0).revision <= last) this.#deleteOldest();
+    while (this.length > RETAINED_CHANGES && this.#at(0).revision <= expired) this.#deleteOldest();
+    marks.push(this.length > 0 ? this.#at(this.length - 1).revision : this.#floor);
   }
 
   /** Deletes the oldest changes until the stored bytes of the others fit, however new they are. */
