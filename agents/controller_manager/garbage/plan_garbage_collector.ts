@@ -59,8 +59,11 @@ export class GarbageCollector {
   readonly #byName = new Map<string, Resource>();
   readonly #byKind = new Map<string, Resource>();
   readonly #gone = new Set<string>();
-  /** At the oldest one; a new iterator would pass the places of all deleted ones. */
-  readonly #oldestGone = this.#gone.values();
+  /**
+   * At the oldest one; a new iterator would pass the places of all deleted ones. Created at its
+   * first use, because a waiting iterator retains every table that the set has outgrown.
+   */
+  #oldestGone: Iterator<string> | undefined;
 
   constructor(all: readonly Resource[]) {
     this.resources = all.filter((resource) =>
@@ -216,7 +219,8 @@ export class GarbageCollector {
 
   #remember(uid: string): void {
     this.#gone.add(uid);
-    if (this.#gone.size > GONE_LIMIT) this.#gone.delete(this.#oldestGone.next().value!);
+    if (this.#gone.size <= GONE_LIMIT) return;
+    this.#gone.delete((this.#oldestGone ??= this.#gone.values()).next().value!);
   }
 }
 
