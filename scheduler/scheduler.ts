@@ -260,6 +260,20 @@ export class Scheduler {
     this.queue.notify(event, nowMs);
   }
 
+  /**
+   * Frees the templates and counters of workloads that have no pods any more, which changes no
+   * decision. Visits every pod.
+   */
+  dropUnused(): void {
+    const { table } = this;
+    const used = new Set(this.queue.all().map(({ pod }) => pod.template));
+    for (let row = 0; row < table.rows; row++) {
+      for (const { template } of table.podsAt(row)) used.add(template);
+    }
+    this.templates.retain(used);
+    table.index.dropEmptyCounters();
+  }
+
   /** @returns nominated pods, by node name. */
   get nominations(): Nominations {
     return this.#placer.nominated.byNode;

@@ -30,6 +30,9 @@ import { NodeStorage } from "./storage/node_storage.ts";
 import { StorageWatch } from "./storage/storage_watch.ts";
 import type { VolumeBinder } from "./storage/volume_binder.ts";
 
+/** Interval in which a scheduler that has work frees the state of former workloads. */
+const DROP_MILLIS = 300_000;
+
 export interface EventSources {
   readonly scheduler: Scheduler;
   readonly informers: InformerSet;
@@ -52,11 +55,13 @@ export class EventHandlers {
   readonly #nodeStorage: NodeStorage;
   readonly #storage = new StorageWatch();
   readonly #unsubscribe: (() => void)[] = [];
+  #droppedMillis: number;
 
   constructor(sources: EventSources) {
     const { devices, informers, scheduler } = sources;
     this.#sources = sources;
     this.#scheduler = scheduler;
+    this.#droppedMillis = sources.clock.nowMillis();
     this.#nodeStorage = new NodeStorage(informers);
     this.#encoder = new PodEncoder(scheduler.templates, {
       selectors: selectorsOf(informers),
@@ -102,6 +107,14 @@ export class EventHandlers {
     const { pods: changed, events } = this.#storage.takeChanged();
     for (const object of changed) this.#observePod({ type: "add", object });
     for (const event of events) this.#scheduler.notify(event, nowMillis);
+  }
+
+  /** Frees what was cached for workloads without pods, if that is due. */
+  dropUnused(nowMillis: number): void {
+    if (nowMillis - this.#droppedMillis < DROP_MILLIS) return;
+    this.#droppedMillis = nowMillis;
+    this.#encoder.dropRecent();
+    this.#scheduler.dropUnused();
   }
 
   #on<T extends KubeObject>(

@@ -73,6 +73,11 @@ export class PodEncoder {
     return encodePod(pod, this.#templates.vary(this.#templateOf(pod), surroundings));
   }
 
+  /** Frees the last encoded pods, which may have been deleted long ago. */
+  dropRecent(): void {
+    this.#byWorkload.clear();
+  }
+
   /** @returns the template that follows from the pod's own fields. */
   #templateOf(pod: Pod): PodTemplate {
     const sharing = this.#encoded.get(pod.spec);
@@ -81,7 +86,7 @@ export class PodEncoder {
     const recent = this.#byWorkload.get(workload) ?? [];
     for (const one of recent) if (demandTheSame(one.pod, pod)) return one.template;
     const encoded = { pod, template: this.#templates.intern(encodeSpec(pod)) };
-    if (++this.#cached % MAX_CACHED === 0) this.#byWorkload.clear();
+    if (++this.#cached % MAX_CACHED === 0) this.dropRecent();
     this.#byWorkload.set(workload, [encoded, ...recent.slice(0, PER_WORKLOAD - 1)]);
     this.#encoded.set(pod.spec, encoded);
     return encoded.template;

@@ -236,6 +236,7 @@ class Runner implements RunningKubeScheduler {
     const startedMillis = this.#clock.nowMillis();
     this.#settleBatches(startedMillis);
     this.#handlers.encodeChanged(startedMillis);
+    this.#handlers.dropUnused(startedMillis);
     this.#queue?.follow();
     this.#metrics.sample(this.scheduler, startedMillis);
     const actions: Action[] = [];

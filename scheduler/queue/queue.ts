@@ -133,13 +133,18 @@ export class SchedulingQueue {
 
   /** @returns how many waiting pods each plugin rejected. */
   rejections(): readonly RejectionCount[] {
-    return countRejections([
+    return countRejections(this.all());
+  }
+
+  /** @returns the waiting pods, in no order */
+  all(): QueuedPod[] {
+    return [
       ...this.#active.items(),
       ...this.#backoff.items(),
       ...this.#errorBackoff.items(),
       ...this.#parked.items(),
       ...this.#held.values(),
-    ]);
+    ];
   }
 
   /** @returns where a pod waits, undefined when it does not. */

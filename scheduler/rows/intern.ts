@@ -1,7 +1,7 @@
 /**
  * Interns strings and small structures as integers, so that hot loops compare numbers. The table's
  * size is bounded. Values and lists are reference-counted, and their IDs are reused. The template
- * table is cleared when it is full, which only reduces sharing.
+ * table drops unused templates on request, and all when it is full, which only reduces sharing.
  */
 
 import { NO_DEVICES, NO_SURROUNDINGS, NO_VOLUMES } from "./pod_row.ts";
@@ -136,6 +136,13 @@ export class TemplateTable {
     const varied = Object.freeze({ id: this.#nextId++, spec, plain });
     templates.set(key, varied);
     return varied;
+  }
+
+  /** Drops the other templates; they stay valid, but an equal spec gets a new one. */
+  retain(used: ReadonlySet<PodTemplate>): void {
+    const plain = new Set(Array.from(used, (template) => template.plain ?? template));
+    for (const [key, template] of this.#plain) if (!plain.has(template)) this.#plain.delete(key);
+    for (const [key, template] of this.#varied) if (!used.has(template)) this.#varied.delete(key);
   }
 
   #variedWith({ waitingTerms }: VolumeNeeds): Map<string, PodTemplate> {

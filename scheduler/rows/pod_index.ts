@@ -155,6 +155,11 @@ export class PodIndex {
     counter.lastUse = ++this.#uses;
   }
 
+  /** Drops the counters that count no pod, such as those of a Deployment's old ReplicaSets. */
+  dropEmptyCounters(): void {
+    this.#drop([...this.#counters.values()].filter(({ pods }) => pods.rows.length === 0));
+  }
+
   /** Every affinity term that some placed pod carries. */
   terms(): Iterable<TermColumn> {
     return this.#terms.values();
@@ -222,7 +227,11 @@ export class PodIndex {
     const { size } = this.#counters;
     if (size < MAX_COUNTERS && this.#cells <= MAX_COUNTERS_PER_ROW * this.#source.rows) return;
     const byAge = [...this.#counters.values()].sort((a, b) => a.lastUse - b.lastUse);
-    for (const counter of byAge.slice(0, size >> 1)) {
+    this.#drop(byAge.slice(0, size >> 1));
+  }
+
+  #drop(counters: readonly PodCounter[]): void {
+    for (const counter of counters) {
       counter.live = false;
       this.#cells -= counter.pods.rows.length;
       this.#counters.delete(counter.key);
