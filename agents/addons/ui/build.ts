@@ -27,6 +27,8 @@ export async function bundleUi(directory: string): Promise<void> {
     const { success, stderr } = await new Deno.Command(Deno.execPath(), {
       args: [
         ...["bundle", "--quiet", "--platform=browser", "--minify", "--import-map", importMap],
+        // Otherwise a new release of an indirect dependency would change the bundles.
+        ...["--lock=deno.lock", "--frozen-lockfile"],
         ...["-o", join(directory, name), join(HERE, source)],
       ],
       cwd: ROOT,
