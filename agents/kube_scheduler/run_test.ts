@@ -181,6 +181,32 @@ async function withScheduler(
   }
 }
 
+Deno.test("after five minutes, only workloads with pods retain their templates and counters", async () => {
+  await withScheduler({}, async ({ cluster, clock, runner: { scheduler } }) => {
+    const { queue, table, templates } = scheduler;
+    cluster.put("nodes", node("only", "4"));
+    const cpus = { finished: "1", running: "2", pending: "9" };
+    for (const [name, cpu] of Object.entries(cpus)) cluster.put("pods", pod(name, cpu));
+    await clock.advance(10);
+    const known = Object.keys(cpus)
+      .map((name) => (table.pod(`uid-${name}`) ?? queue.find(`uid-${name}`)!.entry).pod.template);
+    const counters = ["default", "other"].map((namespace) =>
+      table.index.counter({ namespaces: [namespace], selectors: [], skipTerminating: false })
+    );
+    const retained = () => [
+      ...known.map((template) => templates.intern(template.spec) === template),
+      ...counters.map(({ live }) => live),
+    ];
+    cluster.put("pods", { ...cluster.pod("finished"), status: { phase: "Succeeded" } });
+    await clock.advance(240_000);
+    assert.deepEqual(retained(), [true, true, true, true, true]);
+    await clock.advance(60_000);
+    cluster.put("pods", pod("next", "100m"));
+    await clock.advance(10);
+    assert.deepEqual(retained(), [false, true, true, true, false]);
+  });
+});
+
 Deno.test("a pod is bound to the emptier node and gets an event", async () => {
   await withScheduler({}, async ({ cluster, clock, runner }) => {
     cluster.put("nodes", node("small", "2"));

@@ -146,6 +146,26 @@ Deno.test("change ring: trimming retains the newest changes within the limit, an
   ));
 });
 
+Deno.test("change ring: changes expire after five trims, except the last 100", () => {
+  const ring = new ChangeRing(10_000, 0);
+  let revision = 0;
+  const minute = (changes: number) => {
+    for (let i = 0; i < changes; i++) {
+      const event = new ObjectEvent("ADDED", new StoredObject("k", new Uint8Array(1), ++revision));
+      ring.push({ revision, event, previous: null });
+    }
+    ring.trim(Infinity);
+    return ring.floor;
+  };
+  assert.deepEqual(
+    [60, 60, 60, 60, 60, 60, 60, 0, 0, 0, 0, 0, 0].map(minute),
+    [0, 0, 0, 0, 0, 60, 120, 180, 240, 300, 320, 320, 320],
+  );
+  // The revisions of a restored store can be lower than those of earlier trims.
+  ring.reset(revision = 0);
+  assert.deepEqual([200, 0, 0, 0, 0, 0].map(minute), [0, 0, 0, 0, 0, 100]);
+});
+
 Deno.test("stored object: bytes with an inserted resourceVersion decode to the object", () => {
   fc.assert(fc.property(fc.jsonValue({ maxDepth: 3 }), fc.string(), (data, name) => {
     const draft = { apiVersion: "v1", kind: "ConfigMap", metadata: { name }, data };
