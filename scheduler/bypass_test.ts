@@ -18,6 +18,8 @@ import {
 import { scaled } from "../tests/scale.ts";
 
 const PROFILE = "default-scheduler";
+/** Rare cases: a pod shares an attached volume, or an exclusive claim, with a nominated pod. */
+const NOMINATED_VOLUME_SEEDS = [1072, 1475];
 
 /** Two schedulers with the same input. */
 class Pair {
@@ -136,6 +138,7 @@ function run(seed: number): number {
       if (uid !== undefined) pair.leave(uid);
     }
     pair.nowMs += dice.roll(700);
+    if (step % 7 === seed % 14) pair.both[0].dropUnused();
     preemptions += pair.plan();
   }
   return preemptions;
@@ -144,14 +147,16 @@ function run(seed: number): number {
 Deno.test("caching doesn't change any action", () => {
   const only = Deno.env.get("SEED");
   const seeds = only === undefined
-    ? Array.from({ length: scaled(150) }, (_, i) => i + 1)
+    ? [...Array.from({ length: scaled(150) }, (_, i) => i + 1), ...NOMINATED_VOLUME_SEEDS]
     : [Number(only)];
   let preemptions = 0;
   for (const seed of seeds) {
     try {
       preemptions += run(seed);
     } catch (error) {
-      throw new Error(`replay with SEED=${seed} deno test -A scheduler/model`, { cause: error });
+      throw new Error(`replay with SEED=${seed} deno test -A scheduler/bypass_test.ts`, {
+        cause: error,
+      });
     }
   }
   assert.ok(preemptions > 8 * seeds.length || only !== undefined, `${preemptions} preemptions`);

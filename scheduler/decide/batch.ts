@@ -72,8 +72,8 @@ export class BatchDecider {
 
   /** @returns the same input, for a template that more pods share */
   #withTwin(input: DecideInput): DecideInput {
-    const { pod, table } = input;
-    const template = this.#twins.of(pod.template, table);
+    const { pod } = input;
+    const template = this.#twins.of(input);
     return template === pod.template ? input : { ...input, pod: { ...pod, template } };
   }
 

@@ -1,11 +1,11 @@
 /**
  * Pods that differ only in the names of unused volumes share one template for their decisions. A
- * pod whose volume is attached, or whose exclusive claim or disk is in use, is decided by its own.
+ * pod is decided by its own if a placed or nominated pod has its volume, exclusive claim or disk.
  */
 
 import { TemplateTable } from "../rows/intern.ts";
-import type { NodeTable } from "../rows/node_table.ts";
 import type { PodTemplate, VolumeNeeds } from "../rows/pod_row.ts";
+import type { DecideInput } from "./decide.ts";
 
 /** IDs of shared templates are outside the range of the others. */
 const FIRST_ID = 2 ** 40;
@@ -14,11 +14,18 @@ export class VolumeTwins {
   readonly #templates = new TemplateTable(FIRST_ID);
 
   /** @returns a template that currently gets the same decision */
-  of(template: PodTemplate, table: NodeTable): PodTemplate {
+  of({ nominations, pod: { template, uid }, table }: DecideInput): PodTemplate {
     const { spec } = template;
     const { attachments, exclusiveClaims, disks } = spec.volumes;
     if (attachments.length + exclusiveClaims.length + disks.length === 0) return template;
     if (!table.attachments.isUnused(spec)) return template;
+    for (const nominated of nominations.values()) {
+      for (const other of nominated) {
+        if (other.uid !== uid && overlap(other.template.spec.volumes, spec.volumes)) {
+          return template;
+        }
+      }
+    }
     return this.#with(template, anyVolumes(spec.volumes));
   }
 
@@ -39,6 +46,13 @@ export class VolumeTwins {
     const { defaultSpreadSelector, devices } = template.spec;
     return this.#templates.vary(template, { defaultSpreadSelector, volumes, devices });
   }
+}
+
+/** True if both name the same volume, exclusive claim or disk. */
+function overlap(a: VolumeNeeds, b: VolumeNeeds): boolean {
+  return a.attachments.some(({ handle }) => b.attachments.some((it) => it.handle === handle)) ||
+    a.exclusiveClaims.some((claim) => b.exclusiveClaims.includes(claim)) ||
+    a.disks.some(({ name }) => b.disks.some((it) => it.name === name));
 }
 
 /** @returns the same needs with placeholder volume names, and without unused claims and disks. */
