@@ -5,6 +5,7 @@
 import { availableParallelism } from "node:os";
 import { relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import config from "../deno.json" with { type: "json" };
 import { endRunsOnSignals, LOCKED } from "./runner/deno_process.ts";
 import { formatFailures } from "./runner/failures.ts";
 import { type Job, planJobs } from "./runner/jobs.ts";
@@ -59,9 +60,11 @@ async function runJobs(jobs: readonly Job[], checksSources: boolean): Promise<vo
 }
 
 /** @returns false if the packages could not be downloaded */
-function downloadPackages(): Promise<boolean> {
-  // Programs that tests start in a network namespace can't download them.
-  return report.step("packages", ["install", ...LOCKED]);
+async function downloadPackages(): Promise<boolean> {
+  // Programs that tests start in a network namespace can't download them. Tasks without a lock file,
+  // such as `bench`, also need the registry's lists of versions.
+  return await report.step("packages", ["install", ...LOCKED]) &&
+    await report.step("package versions", ["cache", ...Object.values(config.scopes["./"])]);
 }
 
 /** @returns the exit code */

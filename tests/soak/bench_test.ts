@@ -1,4 +1,4 @@
-/** Runs the benchmarks at their smallest size, except those of `tests/clients/bench_test.ts`. */
+/** Runs the benchmarks at their smallest size, except those of the other `bench_test.ts` files. */
 import assert from "node:assert/strict";
 import { pods } from "../../agents/api/resources.ts";
 import { projectRoot } from "../source_tree.ts";
@@ -11,7 +11,6 @@ const PEERS = ["kube-apiserver", "kube-scheduler", "etcd-3.5"] as const;
 
 /** Benches with the number of their rows, and what they need. */
 const SIMPLE: readonly (readonly [string, number, Parameters<typeof systemTest>[1]])[] = [
-  ["up --idle-seconds 1 --replicas 20 --samples 1", 9, ["git", "kubectl-1.36", ...PEERS]],
   ["server --idle-seconds 1 --pods 200 --samples 1", 6, [
     ...["kubectl-1.36", "nft"] as const,
     ...CONTAINERD_NEEDS,

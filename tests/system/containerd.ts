@@ -23,6 +23,11 @@ const TOOLS = selectedRuntime() === "containerd-2.1"
   ? { containerd: "containerd-2.1", ctr: "ctr-2.1", runc: "runc-1.4" } as const
   : { containerd: "containerd-1.7", ctr: "ctr-1.7", runc: "runc" } as const;
 
+/** @returns a command prefix that puts `ctr` on PATH, as containerd's package does */
+export function withCtr(): readonly string[] {
+  return ["env", `PATH=${dirname(requireTool(TOOLS.ctr))}:${Deno.env.get("PATH")}`];
+}
+
 /**
  * containerd 2 does not report its directory of registries, so it has the one of the manual.
  * @param directory of the runtime's own files

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { issueCertificate, makeAuthority } from "../../../agents/apiserver/auth/certificates.ts";
 import { write } from "../../../agents/package/files.ts";
 import { balsaInside, startBalsa } from "../../system/cluster.ts";
-import { hostsDirectoryOf } from "../../system/containerd.ts";
+import { hostsDirectoryOf, withCtr } from "../../system/containerd.ts";
 import { endProcess, run } from "../../system/runtime/directory.ts";
 import { makeTestImages, type TestImage, writeImages } from "../../system/runtime/image.ts";
 import { RUNTIME_NEEDS } from "../../system/runtime/start.ts";
@@ -98,7 +98,7 @@ systemTest(
         ...["--image-dir", at("images"), "--private-registry", at("registries.yaml")],
         ...["--image-credential-provider-config", at("providers.yaml")],
         ...["--image-credential-provider-bin-dir", dataDir],
-      ], inside("node"));
+      ], [...inside("node"), ...withCtr()]);
       running.push(agent);
       await agent.shows(/failed to import images.*broken\.tar.*not a complete tar file/);
       await agent.shows(/failed to import images.*cut\.tar\.zst.*zstd: /);
