@@ -209,7 +209,8 @@
   spec: { clusterIP: None, selector: { a: b }, ports: [{ port: 80 }] }
 - apiVersion: v1
   kind: Service
-  spec: { type: NodePort, ports: [{ port: 80, nodePort: 30123 }] }
+  # Servers allocate from 30086 upwards, so no other sample can have this port.
+  spec: { type: NodePort, ports: [{ port: 80, nodePort: 30023 }] }
 - apiVersion: v1
   kind: Event
   involvedObject: { kind: Pod, namespace: default, name: p, apiVersion: v1 }
