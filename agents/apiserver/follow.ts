@@ -8,7 +8,8 @@ import { ApiError, type Status } from "../api/status.ts";
 import { logOnce } from "../machine/log.ts";
 import type { Dependencies } from "./dependencies.ts";
 import { cacheOf, prefixOf } from "./cache/lookup.ts";
-import { runWorkers, WorkQueue } from "../runtime/work_queue.ts";
+import { WorkQueue } from "../runtime/work_queue.ts";
+import { runWorkers } from "../runtime/workers.ts";
 
 /** Delay before a failed watch is restarted. */
 const RETRY_MILLIS = 1_000;

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { ManualClock, settle } from "../machine/manual_clock.ts";
-import { runWorkers, WorkQueue } from "./work_queue.ts";
+import { WorkQueue } from "./work_queue.ts";
+import { runWorkers } from "./workers.ts";
 
 Deno.test("work queue: a key is pending only once, and queued again if it is added while in progress", () => {
   const queue = new WorkQueue({ clock: new ManualClock() });

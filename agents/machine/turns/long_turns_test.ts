@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { inTurn, nextStage } from "../../apiserver/stages.ts";
 import { processLines } from "../../runtime/serving/process_metrics.ts";
-import { runWorkers, WorkQueue } from "../../runtime/work_queue.ts";
+import { WorkQueue } from "../../runtime/work_queue.ts";
+import { runWorkers } from "../../runtime/workers.ts";
 import { apiTest } from "../../../tests/fakes/api_server.ts";
 import { ManualClock, settle } from "../manual_clock.ts";
 import { currentWork, observeWork, runAs } from "./current_work.ts";

@@ -11,7 +11,8 @@ import type { Client } from "../../client/client.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { Informer } from "../../client/informer.ts";
 import type { Log } from "../../machine/log.ts";
-import { runWorkers, WorkQueue } from "../../runtime/work_queue.ts";
+import { WorkQueue } from "../../runtime/work_queue.ts";
+import { runWorkers } from "../../runtime/workers.ts";
 import { BALSA_VERSION } from "../../machine/version.ts";
 import {
   planServerPod,
