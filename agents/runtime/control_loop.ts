@@ -17,6 +17,9 @@ import type { Action, Controller, Failure, View, Watch } from "./controller.ts";
 import { Expectations } from "./expectations.ts";
 import { needsServer, type Outcome, perform, performHere } from "./perform.ts";
 import { currentWork, runAs } from "../machine/turns/current_work.ts";
+import { Retries } from "./retries.ts";
+import { ReplacementBackoff } from "./replacement_backoff.ts";
+import type { ApiError } from "../api/status.ts";
 
 export interface ControlLoopOptions {
   readonly client: Client;
@@ -33,25 +36,29 @@ export interface ControlLoopOptions {
 
 /** Maximum time until a key is planned again while the informers lack its writes. */
 const SETTLE_CHECK_MILLIS = 1_000;
-/** Delay after a failed guard. */
-const HELD_MILLIS = 200;
+/** A guard fails while an informer lags, which is usually short. */
+const HELD_LIMITS = { baseMillis: 200, maxMillis: 5_000, perSecond: Infinity };
+/** Namespaces that can use all their workers at a time; a slow webhook then holds only its own. */
+const BUSY_NAMESPACES = 8;
 const NO_PARTS: ReadonlySet<string> = new Set();
 
 /** Reads the informers that a controller declared. */
 export function viewOf(informers: InformerSet): View {
-  return viewOfListers((resource) => {
+  const view = viewOfListers((resource) => {
     const informer = informers.find(resource);
     if (informer === undefined) {
       throw new Error(`there is no informer for ${resourceName(resource)}`);
     }
     return informer.lister;
   });
+  return { ...view, hasSynced: (resource) => informers.find(resource)?.hasSynced ?? false };
 }
 
 export function viewOfListers(listerOf: (resource: Resource) => Lister): View {
   // The caller of each method states the type of its objects.
   const of = listerOf as (resource: Resource) => Lister<never>;
   return {
+    hasSynced: () => true,
     get: (resource, place) => of(resource).get(place),
     list: (resource, namespace) => of(resource).list(namespace),
     byIndex: (resource, { index, value }) => of(resource).byIndex(index, value),
@@ -66,6 +73,9 @@ export class ControlLoop {
   readonly #queue: WorkQueue;
   readonly #expectations: Expectations;
   readonly #recorder: EventRecorder;
+  readonly #retries: Retries;
+  readonly #holds = new Retries(HELD_LIMITS);
+  readonly #replacements: ReplacementBackoff;
   readonly #failures = new Map<string, Failure>();
   /** By key: the parts that have changed since its last plan. */
   readonly #changed = new Map<string, Set<string>>();
@@ -73,25 +83,29 @@ export class ControlLoop {
   readonly #parked = new Set<string>();
   #cancelCheck: Cancel | null = null;
   #stopWorkers: () => Promise<void> = () => Promise.resolve();
-  #unwatch: (() => void)[] = [];
+  /** Each has the function that removes its handler, or null while the loop does not run. */
+  readonly #watches = new Map<Watch, Cancel | null>();
+  /** The same watches, by the name of their resource. */
+  readonly #byName = new Map<string, readonly Watch[]>();
+  #isRunning = false;
 
   constructor(options: ControlLoopOptions) {
     const { client, clock, informers, events, controller } = options;
     this.#options = options;
     this.#view = viewOf(informers);
     const observer = options.queueMetrics?.observe(controller.name);
-    this.#queue = new WorkQueue({ clock, ...(observer && { observer }) });
-    const byName = new Map<string, Resource>();
-    for (const watch of controller.watches) {
-      byName.set(resourceName(watch.resource), watch.resource);
-      const informer = informers.of(watch.resource);
-      for (const [name, index] of Object.entries(watch.indexes ?? {})) {
-        informer.addIndex(name, index);
-      }
-    }
+    this.#queue = new WorkQueue({
+      clock,
+      observer,
+      maxPerNamespace: controller.workers,
+      maxDelayMillis: controller.retries?.maxMillis,
+    });
+    this.#retries = new Retries(controller.retries);
+    this.#replacements = new ReplacementBackoff(this.#view);
+    for (const watch of controller.watches) this.addWatch(watch);
     this.#expectations = new Expectations({
       informerOf: (name) => {
-        const resource = byName.get(name);
+        const resource = this.#byName.get(name)?.[0].resource;
         return resource === undefined ? undefined : informers.find(resource);
       },
     });
@@ -111,31 +125,60 @@ export class ControlLoop {
 
   /** Call this when the informers have synced: it queues the keys of every object. */
   start(): void {
-    const { informers, controller } = this.#options;
-    for (const watch of controller.watches) {
-      const informer = informers.of(watch.resource);
-      const isNeeded = watch.keysOf !== undefined && watch.keysIn === undefined;
-      const observe = (changes: readonly Change[]) =>
-        runAs({ component: controller.name, object: currentWork().object }, () => {
-          this.#observe(watch, changes);
-        });
-      this.#unwatch.push(informer.addHandler(observe, isNeeded ? "add" : "skip"));
-    }
+    const { controller } = this.#options;
+    this.#isRunning = true;
+    for (const watch of this.#watches.keys()) this.#watches.set(watch, this.#follow(watch));
     this.#stopWorkers = runWorkers({
       queue: this.#queue,
       component: controller.name,
-      workers: controller.workers,
+      workers: controller.workers === 1 ? 1 : controller.workers * BUSY_NAMESPACES,
       work: (key) => this.#work(key),
       onError: (key, error) => this.#report(key, error),
     });
   }
 
   async stop(): Promise<void> {
-    for (const unwatch of this.#unwatch) unwatch();
-    this.#unwatch = [];
+    this.#isRunning = false;
+    for (const unwatch of this.#watches.values()) unwatch?.();
     this.#cancelCheck?.();
     await this.#stopWorkers();
     this.#recorder.stop();
+  }
+
+  /**
+   * Adds a watch, also to a running loop, whose plans then have to check `view.hasSynced`.
+   * @returns a function that removes the watch, but not its informer.
+   */
+  addWatch(watch: Watch): Cancel {
+    const name = resourceName(watch.resource);
+    const informer = this.#options.informers.of(watch.resource);
+    for (const [index, valuesOf] of Object.entries(watch.indexes ?? {})) {
+      informer.addIndex(index, valuesOf);
+    }
+    this.#byName.set(name, [...this.#byName.get(name) ?? [], watch]);
+    this.#watches.set(watch, this.#isRunning ? this.#follow(watch) : null);
+    return () => {
+      this.#watches.get(watch)?.();
+      this.#watches.delete(watch);
+      const others = this.#byName.get(name)?.filter((other) => other !== watch) ?? [];
+      if (others.length > 0) this.#byName.set(name, others);
+      else this.#byName.delete(name);
+    };
+  }
+
+  /** Queues a key for a cause that no watch reports. */
+  enqueue(key: string): void {
+    this.#queue.add(key);
+  }
+
+  #follow(watch: Watch): Cancel {
+    const { informers, controller } = this.#options;
+    const isNeeded = watch.keysOf !== undefined && watch.keysIn === undefined;
+    const observe = (changes: readonly Change[]) =>
+      runAs({ component: controller.name, object: currentWork().object }, () => {
+        this.#observe(watch, changes);
+      });
+    return informers.of(watch.resource).addHandler(observe, isNeeded ? "add" : "skip");
   }
 
   #observe(watch: Watch, changes: readonly Change[]): void {
@@ -156,6 +199,9 @@ export class ControlLoop {
     for (const change of changes) {
       if (change.type === "add" && ignoresNew) continue;
       try {
+        if (watch.hasFailed) {
+          this.#replacements.observe(watch, change, this.#options.clock.nowMillis());
+        }
         if (change.type === "update" && ignoreUpdate?.(change.object, change.old)) continue;
         queue(change.object);
         if (change.old !== undefined) queue(change.old);
@@ -212,20 +258,34 @@ export class ControlLoop {
     }
     this.#parked.delete(key);
     const failure = this.#failures.get(key);
-    const actions = controller.plan(key, {
+    const planned = controller.plan(key, {
       view: this.#view,
       nowMillis,
       changed: this.#changed.get(key) ?? NO_PARTS,
       ...(failure !== undefined && { failure }),
     });
     this.#changed.delete(key);
+    const actions = this.#replacements.limit(key, planned, nowMillis);
+    this.#reportBackoff(key);
     if (!actions.some(needsServer)) {
-      return this.#conclude(key, performHere(actions, this.#recorder));
+      return this.#conclude(key, performHere(actions, this.#recorder), 0);
     }
-    return this.#perform(key, actions);
+    return this.#perform(key, actions, nowMillis);
   }
 
-  async #perform(key: string, actions: readonly Action[]): Promise<void> {
+  #reportBackoff(key: string): void {
+    const report = this.#replacements.takeReport(key);
+    if (report === undefined) return;
+    const { controller, onFailure } = this.#options;
+    this.#recorder.record({ ...report, type: "Warning", reason: "BackOff" });
+    onFailure?.(controller.name, key, {
+      during: "batch",
+      reason: "BackOff",
+      message: report.message,
+    });
+  }
+
+  async #perform(key: string, actions: readonly Action[], plannedMillis: number): Promise<void> {
     const { client, clock, controller } = this.#options;
     const at = (resource: Resource, object: KubeObject) => ({
       resource,
@@ -236,38 +296,50 @@ export class ControlLoop {
       client,
       recorder: this.#recorder,
       ...(controller.call && { call: (request, client) => controller.call!(request, client) }),
-      onCreate: (object, hasSucceeded) => controller.onCreate?.(object, hasSucceeded),
+      onCreate: (object, hasSucceeded) => {
+        // That is progress, even if a quota rejects the next one.
+        if (hasSucceeded) this.#retries.forget(key);
+        controller.onCreate?.(object, hasSucceeded);
+      },
       onWritten: (resource, object) => this.#expectations.wrote(key, at(resource, object)),
       onDeleted: (resource, object) => this.#expectations.deleted(key, at(resource, object)),
     });
-    this.#conclude(key, outcome);
+    this.#conclude(key, outcome, Math.max(0, clock.nowMillis() - plannedMillis));
   }
 
-  #conclude(key: string, outcome: Outcome): void {
+  #conclude(key: string, outcome: Outcome, elapsedMillis: number): void {
+    if (outcome.requeueMillis !== undefined) {
+      this.#queue.addAfter(key, outcome.requeueMillis - elapsedMillis);
+    }
     switch (outcome.kind) {
       case "held":
-        this.#queue.addAfter(key, HELD_MILLIS);
-        return;
-      case "failed": {
-        const { error, during } = outcome;
-        // A conflict only means that the plan was based on outdated state.
-        if (error.reason !== "Conflict") {
-          const { reason = "Unknown", message, quota } = error;
-          const failure: Failure = { during, reason, message, ...quota && { quota } };
-          this.#failures.set(key, failure);
-          this.#options.onFailure?.(this.#options.controller.name, key, failure);
-        }
-        this.#queue.addRateLimited(key);
-        return;
-      }
-      case "done": {
+        return this.#queue.addAfter(
+          key,
+          this.#holds.delayMillis(key, this.#options.clock.nowMillis()),
+        );
+      case "failed":
+        return this.#retry(key, outcome.during, outcome.error);
+      case "done":
         this.#queue.forget(key);
+        this.#retries.forget(key);
+        this.#holds.forget(key);
         // The plan that knew of the failure may have reported it; the next one can clear that.
         if (this.#failures.delete(key)) this.#queue.add(key);
-        if (outcome.requeueMillis !== undefined) {
-          this.#queue.addAfter(key, outcome.requeueMillis);
-        }
-      }
     }
+  }
+
+  #retry(key: string, during: Failure["during"], error: ApiError): void {
+    const { clock, controller, onFailure } = this.#options;
+    const { reason = "Unknown", message, quota } = error;
+    // A conflict only means that the plan was based on outdated state.
+    if (reason === "Conflict") return this.#queue.addRateLimited(key);
+    const failure: Failure = { during, reason, message, ...quota && { quota } };
+    const isFirst = !this.#failures.has(key);
+    this.#failures.set(key, failure);
+    onFailure?.(controller.name, key, failure);
+    this.#queue.forget(key);
+    // The next plan reports a new failure in the object's status, so the limits don't delay it.
+    if (isFirst) this.#queue.addRateLimited(key);
+    else this.#queue.addRateLimited(key, this.#retries.delayMillis(key, clock.nowMillis()));
   }
 }

@@ -10,6 +10,7 @@ import type { QuotaCause } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import type { SelectorField } from "../client/label_indexes.ts";
 import type { IndexFunction, Selection } from "../client/lister.ts";
+import type { RetryLimits } from "./retries.ts";
 
 export interface ObjectPlace {
   readonly namespace?: string;
@@ -18,6 +19,8 @@ export interface ObjectPlace {
 
 /** Synchronous reads of the informers' copies; objects are frozen and shared. */
 export interface View {
+  /** False until the first list of the resource has succeeded, and without an informer. */
+  hasSynced(resource: Resource): boolean;
   get<T extends KubeObject>(resource: Resource, place: ObjectPlace): T | undefined;
   /** @param namespace absent or "" = all. */
   list<T extends KubeObject>(resource: Resource, namespace?: string): readonly T[];
@@ -35,7 +38,7 @@ export interface View {
   ): readonly T[];
 }
 
-/** Why the last performance for a key failed. */
+/** The first failure of the last performance for a key. */
 export interface Failure {
   /** The action's kind; "plan" = the plan itself threw an error. */
   readonly during: Action["kind"] | "plan";
@@ -89,9 +92,14 @@ export type Guard =
   /** The namespace contains no objects of these resources. */
   | { readonly kind: "empty"; readonly resources: readonly Resource[]; readonly namespace: string };
 
-interface WriteOptions {
+interface Dependent {
+  /** Earlier actions or writes of batches that have to succeed first; set by `in_order.ts`. */
+  needs?: readonly Action[];
+}
+
+interface WriteOptions extends Dependent {
   readonly announce?: Announcement;
-  /** If one fails, the write and the following actions are skipped and the key is planned again. */
+  /** If one fails, the write and its dependents are skipped, and the key is planned again. */
   readonly guards?: readonly Guard[];
 }
 
@@ -137,28 +145,37 @@ export type Write =
  * A call with effects, such as a signature or a cloud's load balancer, and a function for the next
  * actions. `next` is as pure as the plan.
  */
-export interface Call<Request = unknown, Result = unknown> {
+export interface Call<Request = unknown, Result = unknown> extends Dependent {
   readonly kind: "call";
   /** For the controller's `call`. */
   readonly request: Request;
   next(response: Result): readonly Action[];
 }
 
-/** Performed in order; the first failure ends the performance. */
-export type Action =
-  | Write
-  | Call
-  /** Concurrent writes: 1, then 2, then 4… while all succeed, or all at the same time. */
-  | { readonly kind: "batch"; readonly writes: readonly Write[]; readonly slowStart: boolean }
-  | {
-    readonly kind: "event";
-    readonly about: KubeObject;
-    readonly type: "Normal" | "Warning";
-    readonly reason: string;
-    readonly message: string;
-  }
-  /** Plan the key again after this time at the latest. */
-  | { readonly kind: "requeue"; readonly afterMillis: number };
+/** Concurrent writes. */
+export interface Batch extends Dependent {
+  readonly kind: "batch";
+  readonly writes: readonly Write[];
+  /** For writes that would fail alike: 1, then 2, then 4… while all succeed. */
+  readonly slowStart: boolean;
+}
+
+interface EventAction extends Dependent {
+  readonly kind: "event";
+  readonly about: KubeObject;
+  readonly type: "Normal" | "Warning";
+  readonly reason: string;
+  readonly message: string;
+}
+
+/** Plan the key again after this time at the latest. No failure cancels it. */
+interface Requeue extends Dependent {
+  readonly kind: "requeue";
+  readonly afterMillis: number;
+}
+
+/** Performed in order. A failure cancels only the actions that need the failed one. */
+export type Action = Write | Call | Batch | EventAction | Requeue;
 
 export interface Watch {
   readonly resource: Resource;
@@ -186,6 +203,11 @@ export interface Watch {
   readonly ignoresNew?: boolean;
   /** Whether to ignore an update. Default: never. */
   readonly ignoreUpdate?: (object: KubeObject, old: KubeObject) => boolean;
+  /**
+   * For pods of the owners in `keysIn`: recognises a failed one. If replacements fail repeatedly,
+   * the plan's creates of further ones wait (`replacement_backoff.ts`).
+   */
+  readonly hasFailed?: (object: KubeObject) => boolean;
   /** Indexes that the plan reads, in addition to the built-in one by namespace. */
   readonly indexes?: Readonly<Record<string, IndexFunction>>;
 }
@@ -193,8 +215,13 @@ export interface Watch {
 export interface Controller {
   /** The source of its events, such as `deployment-controller`. */
   readonly name: string;
-  /** Number of concurrent keys; their simultaneous writes share one sync of the store's log. */
+  /**
+   * Number of concurrent keys of one namespace; their simultaneous writes share one sync of the
+   * store's log. 1 = one key at a time in the whole cluster.
+   */
   readonly workers: number;
+  /** Upstream's limits, where they differ from client-go's defaults. */
+  readonly retries?: Partial<RetryLimits>;
   readonly watches: readonly Watch[];
   readonly plan: Plan;
   /**

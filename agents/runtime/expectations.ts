@@ -65,7 +65,7 @@ export class Expectations {
     if (pending === undefined) return true;
     if (nowMillis - pending.sinceMillis < TIMEOUT_MILLIS) {
       for (const [name, version] of pending.written) {
-        if (!this.#informerOf(name)!.hasReached(version)) return false;
+        if (this.#informerOf(name)?.hasReached(version) === false) return false;
         pending.written.delete(name);
       }
       for (const [id, deleted] of pending.deleted) {
@@ -79,7 +79,7 @@ export class Expectations {
 
   #isStill(deleted: Deleted): boolean {
     const { namespace, name = "", uid } = deleted.object.metadata;
-    const seen = this.#informerOf(deleted.resource)!.lister.get({ namespace, name });
+    const seen = this.#informerOf(deleted.resource)?.lister.get({ namespace, name });
     return seen?.metadata.uid === uid && seen?.metadata.deletionTimestamp === undefined;
   }
 

@@ -1,6 +1,6 @@
 /**
- * Performs the actions of a plan through a Client, in order. It does not retry: after a failure,
- * the key is planned again from the current state.
+ * Performs the actions of a plan through a Client, in order. A failure cancels only the actions
+ * that need the failed one. It does not retry: the key is planned again from the current state.
  */
 import type { DeleteOptions } from "../api/call.ts";
 import type { KubeObject } from "../api/meta.ts";
@@ -9,7 +9,7 @@ import { ApiError, internalError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import { messageOf } from "../machine/log.ts";
 import type { EventRecorder } from "./events.ts";
-import type { Action, Announcement, Call, Controller, Guard, Write } from "./controller.ts";
+import type { Action, Announcement, Batch, Call, Controller, Guard, Write } from "./controller.ts";
 import { countValues, VALUES_PER_CHAR } from "../api/value_count.ts";
 
 export interface PerformOptions {
@@ -22,11 +22,22 @@ export interface PerformOptions {
   readonly onCreate?: Controller["onCreate"];
 }
 
-export type Outcome =
-  | { readonly kind: "done"; readonly requeueMillis?: number }
+type Result =
+  | { readonly kind: "done" }
   /** A guard failed: plan again soon. */
   | { readonly kind: "held" }
   | { readonly kind: "failed"; readonly during: Action["kind"]; readonly error: ApiError };
+
+export type Outcome = Result & { readonly requeueMillis?: number };
+
+/** The state of one performance. */
+interface Progress {
+  /** Has the first failure; a conflict only if nothing else has failed. */
+  result: Result;
+  requeueMillis: number | undefined;
+  /** Actions, and writes of batches, that have succeeded. */
+  readonly succeeded: Set<Action>;
+}
 
 const DONE: Outcome = { kind: "done" };
 
@@ -58,34 +69,58 @@ export async function perform(
   actions: readonly Action[],
   options: PerformOptions,
 ): Promise<Outcome> {
-  let requeueMillis: number | undefined;
+  const progress: Progress = { result: DONE, requeueMillis: undefined, succeeded: new Set() };
+  await performAll(actions, progress, options);
+  const { result, requeueMillis } = progress;
+  return requeueMillis === undefined ? result : { ...result, requeueMillis };
+}
+
+/** @returns true if all have succeeded. */
+async function performAll(
+  actions: readonly Action[],
+  progress: Progress,
+  options: PerformOptions,
+): Promise<boolean> {
+  let isComplete = true;
   for (const action of actions) {
-    try {
-      switch (action.kind) {
-        case "event":
-          options.recorder.record(action);
-          break;
-        case "requeue":
-          requeueMillis = least(requeueMillis, action.afterMillis);
-          break;
-        case "batch":
-          await writeBatch(action.writes, action.slowStart, options);
-          break;
-        case "call": {
-          const outcome = await perform(action.next(await performCall(action, options)), options);
-          if (outcome.kind !== "done") return outcome;
-          requeueMillis = least(requeueMillis, outcome.requeueMillis);
-          break;
-        }
-        default:
-          if (!await write(action, options)) return { kind: "held" };
-      }
-    } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      return { kind: "failed", during: action.kind, error };
+    let hasSucceeded = true;
+    if (action.kind === "requeue") {
+      progress.requeueMillis = least(progress.requeueMillis, action.afterMillis);
+    } else if (isCancelled(action, progress)) hasSucceeded = false;
+    else if (action.kind === "event") options.recorder.record(action);
+    else if (action.kind === "batch") hasSucceeded = await writeBatch(action, progress, options);
+    else hasSucceeded = await attempt(action, action.kind, progress, options);
+    if (hasSucceeded) progress.succeeded.add(action);
+    else isComplete = false;
+  }
+  return isComplete;
+}
+
+function isCancelled({ needs }: Action, { result, succeeded }: Progress): boolean {
+  return result !== DONE && needs !== undefined && !needs.every((one) => succeeded.has(one));
+}
+
+/** @returns true if the action has succeeded; otherwise `progress` has the cause. */
+async function attempt(
+  action: Write | Call,
+  during: Action["kind"],
+  progress: Progress,
+  options: PerformOptions,
+): Promise<boolean> {
+  try {
+    if (action.kind === "call") {
+      return await performAll(action.next(await performCall(action, options)), progress, options);
+    }
+    if (await write(action, options)) return true;
+    if (progress.result === DONE) progress.result = { kind: "held" };
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    const { result } = progress;
+    if (result.kind !== "failed" || result.error.reason === "Conflict") {
+      progress.result = { kind: "failed", during, error };
     }
   }
-  return { kind: "done", ...(requeueMillis !== undefined && { requeueMillis }) };
+  return false;
 }
 
 function least(left: number | undefined, right: number | undefined): number | undefined {
@@ -109,12 +144,15 @@ function widthFor(object: KubeObject): number {
   return Math.max(1, Math.min(width, BATCH_WIDTH));
 }
 
-/** Errors: throws the first failure, after the concurrent writes have ended. */
+/** @returns true if all writes have succeeded. */
 async function writeBatch(
-  writes: readonly Write[],
-  slowStart: boolean,
+  batch: Batch,
+  progress: Progress,
   options: PerformOptions,
-): Promise<void> {
+): Promise<boolean> {
+  const { slowStart } = batch;
+  const writes = batch.writes.filter((one) => !isCancelled(one, progress));
+  let hasFailed = false;
   // The objects of a batch are similar, so the first one represents all. Admission can enlarge it.
   const [first] = writes;
   const isSized = writes.length > 1 && "object" in first;
@@ -124,15 +162,21 @@ async function writeBatch(
     options.onWritten(resource, object);
   };
   let width = slowStart ? 1 : widest;
-  for (let start = 0; start < writes.length;) {
+  for (let start = 0; start < writes.length && !(slowStart && hasFailed);) {
     const part = writes.slice(start, start + width);
-    const outcomes = await Promise.allSettled(
-      part.map((one) => write(one, one === first ? { ...options, onWritten } : options)),
+    const results = await Promise.all(
+      part.map((one) =>
+        attempt(one, "batch", progress, one === first ? { ...options, onWritten } : options)
+      ),
     );
-    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
+    for (const [at, hasSucceeded] of results.entries()) {
+      if (hasSucceeded) progress.succeeded.add(part[at]);
+      else hasFailed = true;
+    }
     start += part.length;
     width = Math.min(width * 2, widest);
   }
+  return !hasFailed && writes.length === batch.writes.length;
 }
 
 /**

@@ -6,6 +6,7 @@ import type { KubeObject } from "../api/meta.ts";
 import { configMaps } from "../api/resources.ts";
 import type { Action, Call, Controller, Write } from "./controller.ts";
 import { perform } from "./perform.ts";
+import { after, inOrder } from "./in_order.ts";
 
 const requeue = (afterMillis: number): Action => ({ kind: "requeue", afterMillis });
 
@@ -42,13 +43,41 @@ Deno.test("the result of a call determines the next actions", async () => {
   assert.deepEqual(found.outcome, { kind: "done", requeueMillis: 3 });
 });
 
-Deno.test("a failed call aborts the remaining actions like a failed write", async () => {
+Deno.test("a failed call cancels its next actions, but no timer", async () => {
   const { outcome, log } = await run(() => Promise.reject(new Error("no quota")), () => [
     create("never"),
   ]);
   assert.deepEqual(log, []);
   assert(outcome.kind === "failed" && outcome.during === "call");
   assert.match(outcome.error.message, /no quota/);
+  assert.equal(outcome.requeueMillis, 5);
+});
+
+Deno.test("a failed write cancels only the actions that need it", async () => {
+  const api = new MemoryApi(new ManualClock());
+  await performOn(api, [create("taken")]);
+  const [bad, good] = [create("taken"), create("in a batch")];
+  const batch: Action = { kind: "batch", slowStart: false, writes: [bad, good] };
+  const outcome = await performOn(api, [
+    ...inOrder([create("taken"), create("beside")], [], [create("second"), requeue(7)], [
+      create("third"),
+    ]),
+    batch,
+    ...after([batch], [create("after the batch")]),
+    {
+      kind: "batch",
+      slowStart: true,
+      writes: [...after([bad], [create("after bad")]), ...after([good], [create("after good")])],
+    },
+  ]);
+  assert.deepEqual(api.all("configmaps").map(({ metadata }) => metadata.name).sort(), [
+    "after good",
+    "beside",
+    "in a batch",
+    "taken",
+  ]);
+  assert(outcome.kind === "failed");
+  assert.deepEqual([outcome.during, outcome.requeueMillis], ["create", 7]);
 });
 
 Deno.test("a batch with a slow start ends with its first write if that fails", async () => {
@@ -89,19 +118,25 @@ Deno.test("the controller is notified of the result of each create", async () =>
 });
 
 Deno.test("a batch writes fewer large objects at the same time", async () => {
-  const writesAfterFailure = async (text: string) => {
-    const api = new MemoryApi(new ManualClock());
-    await api.client().create(configMaps, { metadata: { namespace: "n", name: "0" } });
+  const mostAtOnce = async (text: string) => {
+    const client = new MemoryApi(new ManualClock()).client();
+    const create = client.create.bind(client);
+    let [running, most] = [0, 0];
+    client.create = (resource, object) => {
+      most = Math.max(most, ++running);
+      return create(resource, object).finally(() => running--);
+    };
     const writes = Array.from({ length: 20 }, (_, index): Write => ({
       kind: "create",
       resource: configMaps,
       object: { metadata: { namespace: "n", name: `${index}` }, data: { text } },
     }));
-    await performOn(api, [{ kind: "batch", slowStart: false, writes }]);
-    return api.all("configmaps").length;
+    const options = { client, recorder: { record() {} }, onWritten() {}, onDeleted() {} };
+    await perform([{ kind: "batch", slowStart: false, writes }], options);
+    return most;
   };
-  assert.equal(await writesAfterFailure("small"), 20);
-  assert.equal(await writesAfterFailure("a".repeat(1_000_000)), 4);
+  assert.equal(await mostAtOnce("small"), 20);
+  assert.equal(await mostAtOnce("a".repeat(1_000_000)), 4);
 });
 
 Deno.test("a batch writes fewer objects at the same time if admission enlarges them", async () => {

@@ -5,9 +5,10 @@
  */
 import type { Cancel, Clock } from "../machine/clock.ts";
 import type { QueueObserver } from "./metrics/queue_metrics.ts";
+import { FairKeys } from "./fair_keys.ts";
 
 /** Random numbers are only needed for jitter. */
-type QueueClock = Pick<Clock, "after" | "nowMillis"> & Partial<Pick<Clock, "random">>;
+type QueueClock = Pick<Clock, "after" | "nowMillis"> & Partial<Clock>;
 
 export interface WorkQueueOptions {
   readonly clock: QueueClock;
@@ -17,6 +18,8 @@ export interface WorkQueueOptions {
   readonly maxDelayMillis?: number;
   /** Maximum random part of the delay, so that retries of failed keys spread. Default 0.1. */
   readonly jitter?: number;
+  /** Keys of one namespace that are in progress at a time. Default: no limit. */
+  readonly maxPerNamespace?: number;
   /** Measures the queue. Default: no metrics. */
   readonly observer?: QueueObserver;
 }
@@ -30,15 +33,12 @@ interface Delayed {
 }
 
 export class WorkQueue {
-  readonly #clock: QueueClock;
+  readonly clock: QueueClock;
   readonly #baseDelayMillis: number;
   readonly #maxDelayMillis: number;
   readonly #jitter: number;
   readonly #observer: QueueObserver | undefined;
-  /** A Set keeps the order of insertion, so it is a queue without duplicates. */
-  readonly #waiting = new Set<string>();
-  /** At the oldest key; a new iterator would pass the places of all taken ones. */
-  readonly #oldest = this.#waiting.values();
+  readonly #waiting: FairKeys;
   readonly #inWork = new Set<string>();
   /** Added while in progress: queued again when done. */
   readonly #again = new Set<string>();
@@ -50,11 +50,12 @@ export class WorkQueue {
   #onReady: () => void = () => {};
 
   constructor(options: WorkQueueOptions) {
-    this.#clock = options.clock;
+    this.clock = options.clock;
     this.#baseDelayMillis = options.baseDelayMillis ?? 5;
     this.#maxDelayMillis = options.maxDelayMillis ?? 1_000_000;
     this.#jitter = options.jitter ?? 0.1;
     this.#observer = options.observer;
+    this.#waiting = new FairKeys(options.maxPerNamespace ?? Infinity);
   }
 
   /** Called whenever a key can be taken. */
@@ -69,8 +70,7 @@ export class WorkQueue {
       this.#again.add(key);
       return;
     }
-    if (this.#waiting.has(key)) return;
-    this.#waiting.add(key);
+    if (!this.#waiting.add(key)) return;
     this.#observer?.added(key);
     this.#onReady();
   }
@@ -82,7 +82,7 @@ export class WorkQueue {
   addAfter(key: string, delayMillis: number): void {
     if (this.#closed) return;
     if (delayMillis <= 0) return this.add(key);
-    const dueMillis = this.#clock.nowMillis() + delayMillis;
+    const dueMillis = this.clock.nowMillis() + delayMillis;
     const earlier = this.#delayed.get(key);
     if (earlier !== undefined) {
       if (earlier.dueMillis <= dueMillis) return;
@@ -98,7 +98,7 @@ export class WorkQueue {
 
   #delay(delayMillis: number, dueMillis: number): Delayed {
     const keys = new Set<string>();
-    const cancel = this.#clock.after(delayMillis, () => {
+    const cancel = this.clock.after(delayMillis, () => {
       if (this.#latest === delayed) this.#latest = null;
       for (const key of keys) this.#delayed.delete(key);
       for (const key of keys) this.add(key);
@@ -112,14 +112,21 @@ export class WorkQueue {
     if (this.#latest === delayed) this.#latest = null;
   }
 
-  /** Queues a key after a delay that doubles with each failure since `forget`. */
-  addRateLimited(key: string): void {
+  /**
+   * Queues a key for a retry.
+   * @param delayMillis by default, it doubles with each failure since `forget`
+   */
+  addRateLimited(key: string, delayMillis: number = this.#backOff(key)): void {
+    this.#observer?.retried();
+    this.addAfter(key, delayMillis);
+  }
+
+  #backOff(key: string): number {
     const failures = this.#failures.get(key) ?? 0;
     this.#failures.set(key, failures + 1);
-    this.#observer?.retried();
     const delay = Math.min(this.#baseDelayMillis * 2 ** failures, this.#maxDelayMillis);
-    const jitter = this.#jitter && this.#jitter * (this.#clock.random?.() ?? 0);
-    this.addAfter(key, delay * (1 + jitter));
+    const jitter = this.#jitter && this.#jitter * (this.clock.random?.() ?? 0);
+    return delay * (1 + jitter);
   }
 
   /** Call this after a success: the next failure starts from the first delay. */
@@ -128,13 +135,12 @@ export class WorkQueue {
   }
 
   /**
-   * Starts the work on the oldest key.
+   * Starts the work on the oldest key of the next namespace.
    * @returns undefined if none is pending.
    */
   take(): string | undefined {
-    if (this.#waiting.size === 0) return undefined;
-    const key = this.#oldest.next().value!;
-    this.#waiting.delete(key);
+    const key = this.#waiting.take();
+    if (key === undefined) return undefined;
     this.#inWork.add(key);
     this.#observer?.taken(key);
     return key;
@@ -143,6 +149,7 @@ export class WorkQueue {
   /** Ends the work on a taken key. */
   done(key: string): void {
     this.#inWork.delete(key);
+    this.#waiting.release(key);
     this.#observer?.done(key);
     if (this.#again.delete(key)) this.add(key);
   }

@@ -18,6 +18,8 @@ export class ObjectWorld {
   readonly view: View;
   readonly #stores = new Map<string, ObjectStore>();
   #revision = 0;
+  /** The actions of the last plan that failed or were cancelled. */
+  readonly #refused = new Set<Action>();
 
   constructor(controllers: readonly Controller[]) {
     for (const watch of controllers.flatMap((controller) => controller.watches)) {
@@ -60,12 +62,21 @@ export class ObjectWorld {
   /** Plans a key once and performs its actions up to the first failure. */
   run(controller: Controller, key: string): readonly Action[] {
     const actions = controller.plan(key, { view: this.view, nowMillis: this.nowMillis });
+    this.#refused.clear();
+    for (const action of actions) this.#attempt(action);
+    return actions;
+  }
+
+  #attempt(action: Action): boolean {
     try {
-      for (const action of actions) this.#perform(action);
+      if (action.needs?.some((one) => this.#refused.has(one))) throw new Refused();
+      this.#perform(action);
+      return true;
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
+      this.#refused.add(action);
+      return false;
     }
-    return actions;
   }
 
   #perform(action: Action): void {
@@ -76,7 +87,7 @@ export class ObjectWorld {
         this.events.push(`${action.reason} ${action.message}`);
         return;
       case "batch":
-        for (const write of action.writes) this.#write(write);
+        if (action.writes.map((write) => this.#attempt(write)).includes(false)) throw new Refused();
         return;
       case "call":
         throw new Error("not modelled");

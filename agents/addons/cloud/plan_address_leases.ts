@@ -10,6 +10,7 @@ import type { Service } from "../../api/types.ts";
 import { objectKey } from "../../client/lister.ts";
 import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
 import type { AddressRange } from "./address_range.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 
 const KEY = "all";
 const RBAC_GROUP = "rbac.authorization.k8s.io";
@@ -52,8 +53,11 @@ export function planAddressLeases(
   return [
     ...existing.filter((lease) => !isCurrent(lease))
       .map((object): Action => ({ kind: "delete", resource: leases, object })),
-    ...(missing.length > 0 && current.length === 0 ? permissions() : []),
-    ...missing.map((object): Action => ({ kind: "create", resource: leases, object })),
+    // The permissions are created only with the first Lease.
+    ...inOrder(
+      missing.length > 0 && current.length === 0 ? permissions() : [],
+      missing.map((object): Action => ({ kind: "create", resource: leases, object })),
+    ),
   ];
 }
 

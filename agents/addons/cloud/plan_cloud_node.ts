@@ -11,6 +11,7 @@ import type { Node, NodeAddress, Taint } from "../../api/types.ts";
 import type { Action, Call, Controller, PlanInput } from "../../runtime/controller.ts";
 import { patchStatus } from "../../runtime/status_write.ts";
 import type { Instance, Instances } from "./provider.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 
 const SHUT_DOWN = "node.cloudprovider.kubernetes.io/shutdown";
 const WELL_MILLIS = 300_000;
@@ -79,7 +80,7 @@ function planInstance(node: Node, instance: Instance | null, nowMillis: number):
   }
   if (next !== null) actions.push(next);
   if (isNew) actions.push(event("Synced", "Node synced successfully"));
-  return [...actions, again];
+  return [...inOrder(...actions.map((action) => [action])), again];
 }
 
 /** @returns null if the Node is up to date */

@@ -12,6 +12,7 @@ import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Call, Controller, PlanInput, View } from "../../runtime/controller.ts";
 import { patchStatus } from "../../runtime/status_write.ts";
 import type { BalancerRequest, LoadBalancers } from "./provider.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 
 const FINALIZER = "service.kubernetes.io/load-balancer-cleanup";
 const EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers";
@@ -27,6 +28,7 @@ export function loadBalancerController(balancers: LoadBalancers): Controller {
   return {
     name: "service-controller",
     workers: 1,
+    retries: { baseMillis: 5_000, maxMillis: 300_000, perSecond: Infinity },
     watches: [
       {
         resource: services,
@@ -97,8 +99,9 @@ export function planLoadBalancer(key: string, { view, failure }: PlanInput): rea
       request: { kind: "release", service },
       next: () => [
         event("Normal", "DeletedLoadBalancer", "Deleted load balancer"),
-        ...writeStatus(service, []),
-        writeFinalizers(service, finalizers.filter((one) => one !== FINALIZER)),
+        ...inOrder(writeStatus(service, []), [
+          writeFinalizers(service, finalizers.filter((one) => one !== FINALIZER)),
+        ]),
       ],
     };
     return [...failed, event("Normal", "DeletingLoadBalancer", "Deleting load balancer"), call];
@@ -115,7 +118,7 @@ export function planLoadBalancer(key: string, { view, failure }: PlanInput): rea
       const status = writeStatus(service, ingress);
       return status.length === 0
         ? []
-        : [...status, event("Normal", "EnsuredLoadBalancer", "Ensured load balancer")];
+        : inOrder(status, [event("Normal", "EnsuredLoadBalancer", "Ensured load balancer")]);
     },
   };
   const none = "There are no available nodes for LoadBalancer";

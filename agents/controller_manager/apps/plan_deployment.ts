@@ -41,6 +41,7 @@ import {
   withPause,
 } from "./deployment_status.ts";
 import { Rollout } from "./rollout.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 
 /** The row of run.ts. */
 export const deploymentController: Controller = {
@@ -100,7 +101,7 @@ function planLive(rollout: Rollout, input: PlanInput): Action[] {
     scaleAll(rollout);
     if (paused) cleanUp(rollout);
     const status = countedStatus(statusInput(rollout, conditions, input));
-    return [...rollout.writes(), ...report(rollout, status)];
+    return rollout.actions(report(rollout, status));
   }
   if (rollout.newSet === undefined && mayCreate(rollout, input.view)) {
     return createSet(rollout, conditions, input);
@@ -114,8 +115,7 @@ function planLive(rollout: Rollout, input: PlanInput): Action[] {
     ? progressCheckMillis(deployment, status, nowMillis)
     : undefined;
   return [
-    ...rollout.writes(),
-    ...reports,
+    ...rollout.actions(reports),
     ...(wait === undefined ? [] : [{ kind: "requeue", afterMillis: wait } as const]),
   ];
 }
@@ -203,7 +203,7 @@ function createSet(rollout: Rollout, conditions: Conditions, input: PlanInput): 
     : conditions;
   rollout.newSet = draft;
   const status = rolloutStatus(statusInput(rollout, noted, input));
-  return [...actions, ...report(rollout, status)];
+  return inOrder(actions, report(rollout, status));
 }
 
 /**

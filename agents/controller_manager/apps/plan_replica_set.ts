@@ -30,6 +30,7 @@ import {
   owns,
 } from "../ownership.ts";
 import {
+  hasFailedOnNode,
   isActive,
   isReady,
   isTerminal,
@@ -40,6 +41,7 @@ import {
 } from "../pod_state.ts";
 import { chooseVictims } from "./victims.ts";
 import { createsPod, deletesPod } from "../pod_writes.ts";
+import { after } from "../../runtime/in_order.ts";
 
 const BURST = 500;
 /** Pods often change in bursts; one plan covers a whole burst. */
@@ -81,6 +83,7 @@ export function replicaController(kind: ReplicaKind): Controller {
         }),
         ignoreUpdate: (pod, old) => countsTheSame(pod as Pod, old as Pod),
         settleMillis: SETTLE_MILLIS,
+        hasFailed: hasFailedOnNode,
       },
     ],
     plan: (key, input) => planReplicas(kind, key, input),
@@ -119,12 +122,16 @@ function planReplicas(kind: ReplicaKind, key: string, input: PlanInput): Action[
     isTerminating(pod) && matchesLabels(selector, pod.metadata.labels)
   );
   const status = statusOf({ kind, replicaSet, active: owned, terminating, input });
-  const actions: Action[] = [...writes, ...statusWrite(kind.resource, stored, status)];
+  const actions: Action[] = [
+    ...writes,
+    ...after(writes, statusWrite(kind.resource, stored, status)),
+  ];
   const { minReadySeconds } = replicaSet.spec;
   const wait = untilNextAvailable(owned, { minReadySeconds, nowMillis: input.nowMillis });
   if (wait !== undefined) actions.push({ kind: "requeue", afterMillis: wait });
   if (replicaSet.metadata.deletionTimestamp === undefined) {
-    actions.push(...planPods(kind, replicaSet, owned, input));
+    // `owned` has the pods that `writes` adopt.
+    actions.push(...after(writes, planPods(kind, replicaSet, owned, input)));
   }
   return actions;
 }

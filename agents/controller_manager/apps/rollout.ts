@@ -4,10 +4,11 @@
  * Source: pkg/controller/deployment scaleReplicaSet (v1.36).
  */
 import { replicaSets } from "../../api/resources.ts";
-import type { Announcement, Write } from "../../runtime/controller.ts";
+import type { Action, Announcement, Write } from "../../runtime/controller.ts";
 import type { Deployment, ReplicaSet } from "../../api/types.ts";
 import { replicasOf } from "./deployment_math.ts";
 import { newestAnnotations, nextRevision, sizeAnnotations } from "./deployment_revision.ts";
+import { after, inOrder } from "../../runtime/in_order.ts";
 
 export class Rollout {
   readonly deployment: Deployment;
@@ -89,8 +90,8 @@ export class Rollout {
     this.#deleted.push(set);
   }
 
-  /** The writes so far. */
-  writes(): Write[] {
+  /** @param reports writes of the status, which describes the updated ReplicaSets */
+  actions(reports: readonly Action[]): Action[] {
     const updates = this.all
       .filter((set) => this.#changed.has(set.metadata.name!))
       .map((object): Write => {
@@ -107,7 +108,12 @@ export class Rollout {
       resource: replicaSets,
       object,
     }));
-    return [...updates, ...deletes];
+    // A ReplicaSet can take the room that an earlier one frees.
+    return [
+      ...inOrder(...updates.map((update) => [update])),
+      ...deletes,
+      ...after(updates, reports),
+    ];
   }
 
   #replace(next: ReplicaSet): void {

@@ -3,7 +3,7 @@
  * Source: manageJob in pkg/controller/job/job_controller.go (v1.36).
  */
 import { pods } from "../../api/resources.ts";
-import type { Job, Pod } from "../../api/types.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Action, Write } from "../../runtime/controller.ts";
 import { chooseVictims } from "../apps/victims.ts";
 import { isTerminating } from "../pod_state.ts";
@@ -19,6 +19,7 @@ import {
 import type { JobState } from "./job_state.ts";
 import { createPod } from "./new_pod.ts";
 import { deletesPod } from "../pod_writes.ts";
+import { after } from "../../runtime/in_order.ts";
 
 /** Pods created or deleted in one plan, at most. */
 const BURST = 500;
@@ -41,7 +42,11 @@ export const NOTHING: Scaling = { writes: [], created: 0, deleted: [] };
 
 /** Deletes all active pods; their finalizers stay until they are counted. */
 export function endPods({ job, active }: JobState): Scaling {
-  return { writes: deletions(job, active), created: 0, deleted: active };
+  return {
+    writes: batchOf(active.map((pod) => deletesPod(job, pod))),
+    created: 0,
+    deleted: active,
+  };
 }
 
 export function scale(state: JobState, time: ScaleTime): Scaling {
@@ -52,8 +57,9 @@ export function scale(state: JobState, time: ScaleTime): Scaling {
   if (extra.length > 0) {
     const deleted = isSuspended ? extra : extra.slice(0, BURST);
     // These neither succeed nor fail, so nothing may count them.
-    const released = deleted.filter(isTracked).map(releasePod);
-    return { writes: [...batchOf(released), ...deletions(job, deleted)], created: 0, deleted };
+    const releases = deleted.map((pod) => isTracked(pod) ? [releasePod(pod)] : []);
+    const deletes = deleted.flatMap((pod, at) => after(releases[at], [deletesPod(job, pod)]));
+    return { writes: [...batchOf(releases.flat()), ...batchOf(deletes)], created: 0, deleted };
   }
   const missing = wanted - active.length - (awaitsEnd(job) ? state.terminating : 0);
   return missing > 0 ? addPods(state, Math.min(missing, BURST), time) : NOTHING;
@@ -137,8 +143,4 @@ function pendingIndexes({ job, pods, active, indexes }: JobState, count: number)
     indexSetOf(busy.flatMap((pod) => completionIndex(pod, job) ?? [])),
   );
   return firstMissing(taken, { most: count, below: job.spec.completions ?? 0 });
-}
-
-function deletions(job: Job, victims: readonly Pod[]): Action[] {
-  return batchOf(victims.map((pod) => deletesPod(job, pod)));
 }

@@ -14,6 +14,7 @@ import { statusWrite } from "../../runtime/status_write.ts";
 import { controllerReference, ownedBy, owns } from "../ownership.ts";
 import { finishedCondition, isFinished } from "./job_pods.ts";
 import { dueTime } from "./scheduled_times.ts";
+import { after, inOrder } from "../../runtime/in_order.ts";
 
 export const SCHEDULED_ANNOTATION = "batch.kubernetes.io/cronjob-scheduled-timestamp";
 /** After the time itself, so that a clock that lags a little has reached it. */
@@ -68,11 +69,16 @@ export function planCronJob(key: string, input: PlanInput, setting: Setting): Ac
   }
   const children = ownedBy<Job>(cronJob, jobs, view);
   const known = remember(cronJob, children, { memory: setting.memory, nowMillis });
-  const history = deletions(cronJob, outdated(cronJob, children));
   const { status, events } = observe(cronJob, children, known);
   const start = planStart(cronJob, { status, nowMillis, known, localZone: setting.localZone });
-  const next = { ...status, ...start.status };
-  return [...events, ...start.actions, ...statusWrite(cronJobs, cronJob, next), ...history];
+  // A rejected start can be rejected again. The status then has only the existing Jobs.
+  const report = input.failure === undefined
+    ? after(start.actions, statusWrite(cronJobs, cronJob, { ...status, ...start.status }))
+    : statusWrite(cronJobs, cronJob, status);
+  const history = outdated(cronJob, children).flatMap((job) =>
+    after(isRecorded(cronJob, job) ? [] : report, deletions(cronJob, [job]))
+  );
+  return [...events, ...start.actions, ...report, ...history];
 }
 
 function remember(
@@ -240,7 +246,7 @@ function startJob(cronJob: CronJob, input: StartInput, scheduledMillis: number):
     }))
     : [];
   return {
-    actions: [...deletions(cronJob, replaced), createJob(cronJob, scheduledMillis)],
+    actions: inOrder(deletions(cronJob, replaced), [createJob(cronJob, scheduledMillis)]),
     status: {
       lastScheduleTime: formatTime(scheduledMillis),
       ...(isReplaced && { active: undefined }),
@@ -309,4 +315,11 @@ function deletions(cronJob: CronJob, victims: readonly Job[]): Action[] {
       failure: { reason: "FailedDelete", message: "Deleted job: {error}" },
     },
   }));
+}
+
+/** Until the status has a Job's time and result, only the Job prevents a second start. */
+function isRecorded({ status }: CronJob, { metadata }: Job): boolean {
+  const scheduled = parseMillis(metadata.annotations?.[SCHEDULED_ANNOTATION]) || 0;
+  return scheduled <= (parseMillis(status?.lastScheduleTime) || 0) &&
+    !status?.active?.some(({ uid }) => uid === metadata.uid);
 }

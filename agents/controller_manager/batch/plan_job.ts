@@ -21,9 +21,17 @@ import { isFinished, isManagedElsewhere, TRACKING_FINALIZER } from "./job_pods.t
 import { batchOf, endPods, NOTHING, releasePod, scale, type Scaling } from "./job_scale.ts";
 import { type JobState, stateOf } from "./job_state.ts";
 import { countPods, endingConditions, newCondition, statusOf } from "./job_tracking.ts";
+import { inOrder } from "../../runtime/in_order.ts";
+import type { RetryLimits } from "../../runtime/retries.ts";
 
 /** Pods often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 50;
+/** Source: DefaultJobApiBackOff and MaxJobApiBackOff. */
+export const JOB_RETRIES: RetryLimits = {
+  baseMillis: 1_000,
+  maxMillis: 60_000,
+  perSecond: Infinity,
+};
 
 /** The row of run.ts. */
 export function jobController(): Controller {
@@ -31,6 +39,7 @@ export function jobController(): Controller {
   return {
     name: "job-controller",
     workers: 5,
+    retries: JOB_RETRIES,
     watches: [
       { resource: jobs, keysOf: (job) => [objectKey(job)] },
       { ...owns(jobs, pods), settleMillis: SETTLE_MILLIS },
@@ -72,7 +81,10 @@ export function planJob(key: string, input: PlanInput, memory: FailureMemory): r
     const report = { ending: isHeld ? undefined : ending, scaling: NOTHING, nowMillis };
     return [...requeues, ...reportActions(state, report), ...scaling.writes];
   }
-  return [...requeues, ...scaling.writes, ...reportActions(state, { ending, scaling, nowMillis })];
+  return [
+    ...requeues,
+    ...inOrder(scaling.writes, reportActions(state, { ending, scaling, nowMillis })),
+  ];
 }
 
 function scalingOf(
@@ -121,11 +133,11 @@ function reportActions(state: JobState, { scaling, nowMillis, ...report }: Repor
   const completionTime = isOver && ending.kind === "success" ? now : undefined;
   const status = statusOf({ state, counting, counts, conditions, startTime, completionTime });
   const events = isOver ? endingEvents(state, ending) : suspensionEvents(job, change);
-  return [
-    ...statusWrite(jobs, job, status),
+  // A pod loses its finalizer only after the status has counted it.
+  return inOrder(statusWrite(jobs, job, status), [
     ...events,
     ...batchOf(counting.released.map(releasePod)),
-  ];
+  ]);
 }
 
 /** The condition of a job that was suspended or resumed since its last status. */

@@ -11,11 +11,13 @@ import type { Action, Controller, PlanInput, View } from "../../runtime/controll
 import { BY_CONTROLLER, controllerIndex, controllerOf, ownedBy } from "../ownership.ts";
 import { isFinished, isManagedElsewhere, isTracked } from "./job_pods.ts";
 import { releasePod } from "./job_scale.ts";
+import { JOB_RETRIES } from "./plan_job.ts";
 
 /** The row of run.ts. */
 export const trackedPodController: Controller = {
   name: "job-tracked-pod-controller",
   workers: 5,
+  retries: JOB_RETRIES,
   watches: [
     {
       resource: pods,

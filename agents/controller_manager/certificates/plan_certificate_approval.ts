@@ -50,6 +50,7 @@ const REASONS: readonly Reason[] = [
 export const certificateApprovingController: Controller = {
   name: "certificatesigningrequest-approving-controller",
   workers: 5,
+  retries: { baseMillis: 200 },
   watches: [{
     resource: certificateSigningRequests,
     keysOf: ({ metadata }) => [metadata.name!],

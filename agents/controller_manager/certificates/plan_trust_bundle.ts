@@ -6,6 +6,7 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { clusterTrustBundles } from "../../api/resources.ts";
 import type { Action, View } from "../../runtime/controller.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 
 export const SIGNER = "kubernetes.io/kube-apiserver-serving";
 
@@ -21,8 +22,8 @@ export function planTrustBundle(wanted: KubeObject, view: View): Action[] {
   const deletes = bundles.filter((bundle) => bundle !== found)
     .map((object): Action => ({ kind: "delete", resource, object }));
   if (found === undefined) {
-    return [{ kind: "create", resource, object: wanted, mayExist: true }, ...deletes];
+    return inOrder([{ kind: "create", resource, object: wanted, mayExist: true }], deletes);
   }
   if (found.spec.trustBundle === wanted.spec.trustBundle) return deletes;
-  return [{ kind: "update", resource, object: { ...found, spec: wanted.spec } }, ...deletes];
+  return inOrder([{ kind: "update", resource, object: { ...found, spec: wanted.spec } }], deletes);
 }

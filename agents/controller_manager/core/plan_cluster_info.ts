@@ -16,6 +16,7 @@ import {
 import type { Action, Call, Controller, PlanInput } from "../../runtime/controller.ts";
 import { isBootstrapToken, signingTokenOf, TOKEN_NAMESPACE } from "./bootstrap_token.ts";
 import { type SignatureRequest, type Signatures, signByTokens } from "./sign_by_tokens.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 
 const PLACE = { namespace: "kube-public", name: "cluster-info" };
 const KEY = `${PLACE.namespace}/${PLACE.name}`;
@@ -102,7 +103,8 @@ function writeSignatures(found: KubeObject, signatures: Signatures): Action[] {
 
 /** A joining machine is anonymous, so the ConfigMap is public; it contains no secret. */
 function publish(address: ClusterAddress): Action[] {
-  return [
+  // The permissions are created only while the ConfigMap is missing.
+  return inOrder([
     {
       kind: "create",
       resource: roles,
@@ -137,6 +139,7 @@ function publish(address: ClusterAddress): Action[] {
       },
       mayExist: true,
     })),
+  ], [
     {
       kind: "create",
       resource: configMaps,
@@ -146,7 +149,7 @@ function publish(address: ClusterAddress): Action[] {
       },
       mayExist: true,
     },
-  ];
+  ]);
 }
 
 /** A kubeconfig with the cluster and without a user. */

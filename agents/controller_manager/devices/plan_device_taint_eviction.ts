@@ -31,6 +31,7 @@ import {
   selects,
 } from "./device_taints.ts";
 import { type EvictedPods, planRuleStatus } from "./plan_taint_rule_status.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 
 /** Keys of rules start with this; those of pods start with a namespace. */
 const RULE = "/";
@@ -123,8 +124,7 @@ function planEviction(
   });
   return [
     event(pod, "Marking for deletion"),
-    ...statusWrite(pods, pod, status),
-    { kind: "delete", resource: pods, object: pod },
+    ...inOrder(statusWrite(pods, pod, status), [{ kind: "delete", resource: pods, object: pod }]),
   ];
 }
 

@@ -55,6 +55,7 @@ export function endpointSliceController(capacity = CAPACITY): Controller {
   return {
     name: "endpoint-slice-controller",
     workers: 4,
+    retries: { baseMillis: 1_000 },
     watches: [
       {
         resource: services,

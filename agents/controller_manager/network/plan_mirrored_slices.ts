@@ -38,6 +38,7 @@ export function mirroringController(capacity = CAPACITY): Controller {
   return {
     name: "endpoint-slice-mirroring-controller",
     workers: 2,
+    retries: { baseMillis: 1_000, maxMillis: 100_000 },
     watches: [
       { resource: endpoints, keysOf: (object) => [objectKey(object)] },
       {

@@ -11,6 +11,7 @@ import { parseMillis } from "../../api/time.ts";
 import type { Service } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Controller, PlanInput, View } from "../../runtime/controller.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 
 const MANAGED_BY = "ipaddress.kubernetes.io/managed-by";
 const MANAGER = "ipallocator.k8s.io";
@@ -87,8 +88,7 @@ function planAddress(service: Service, ip: string, view: View): Action[] {
   }
   return [
     warn("ClusterIPNotAllocated", "has a wrong reference; repairing"),
-    { kind: "delete", resource: ipAddresses, object: found },
-    create,
+    ...inOrder([{ kind: "delete", resource: ipAddresses, object: found }], [create]),
   ];
 }
 

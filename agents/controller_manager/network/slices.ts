@@ -7,6 +7,7 @@ import type { KubeObject, ObjectMeta } from "../../api/meta.ts";
 import { endpointSlices } from "../../api/resources.ts";
 import type { Action, View, Watch } from "../../runtime/controller.ts";
 import type { BackendPort, Family } from "./service_pods.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 
 export const SERVICE_NAME = "kubernetes.io/service-name";
 export const MANAGED_BY = "endpointslice.kubernetes.io/managed-by";
@@ -135,7 +136,8 @@ export function planSlices(
     if (at < 0) created.push(group);
     else updated.push({ ...withLabels(unneeded.splice(at, 1)[0], owner), ...contentOf(group) });
   }
-  return [
+  // An unneeded slice can have endpoints that move to another.
+  return inOrder([
     ...created.map((group): Action => ({
       kind: "create",
       resource: endpointSlices,
@@ -148,8 +150,7 @@ export function planSlices(
       },
     })),
     ...updated.map((object): Action => ({ kind: "update", resource: endpointSlices, object })),
-    ...unneeded.map((object): Action => ({ kind: "delete", resource: endpointSlices, object })),
-  ];
+  ], unneeded.map((object): Action => ({ kind: "delete", resource: endpointSlices, object })));
 }
 
 function pack(

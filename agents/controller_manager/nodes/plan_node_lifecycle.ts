@@ -15,6 +15,7 @@ import { isReady, withPodCondition } from "../pod_state.ts";
 import { DEFAULT_DISRUPTION, Disruption, type DisruptionConfig, zoneOf } from "./disruption.ts";
 import { type HealthConfig, NodeHealth, readRenewal, unknownConditions } from "./node_health.ts";
 import { isSameTaint, NOT_READY, UNREACHABLE } from "./taints.ts";
+import { after, inOrder } from "../../runtime/in_order.ts";
 
 /** Index: the node a pod is bound to. */
 export const BY_NODE = "node";
@@ -90,6 +91,8 @@ export function nodeLifecycleController(
   return {
     name: "node-controller",
     workers: 64,
+    // Upstream retries with its next check of all nodes.
+    retries: { maxMillis: POLL_MILLIS, perSecond: Infinity },
     watches: [
       { resource: nodes, keysOf: (node) => [node.metadata.name!] },
       zonesWatch(),
@@ -185,14 +188,13 @@ function planNode(key: string, input: PlanInput, monitor: Monitor): Action[] {
 
 function markLost(node: Node, conditions: StatusCondition[]): Action[] {
   return [
-    ...statusWrite(nodes, node, { ...node.status, conditions }),
-    {
+    ...inOrder(statusWrite(nodes, node, { ...node.status, conditions }), [{
       kind: "event",
       about: node,
       type: "Normal",
       reason: "NodeNotReady",
       message: `Node ${node.metadata.name} status is now: NodeNotReady`,
-    },
+    }]),
     { kind: "requeue", afterMillis: POLL_MILLIS },
   ];
 }
@@ -300,22 +302,22 @@ function planPods(node: Node, input: PlanInput): Action[] {
   const name = node.metadata.name!;
   const lost = input.view.byIndex<Pod>(pods, { index: BY_NODE, value: name }).filter(isReady);
   if (lost.length === 0) return [];
+  const writes = lost.map((pod) => {
+    const ready = findCondition(pod.status?.conditions, "Ready")!;
+    return statusWrite(
+      pods,
+      pod,
+      withPodCondition(pod, input.nowMillis, { ...ready, status: "False" }),
+    );
+  });
+  const event = {
+    kind: "event",
+    type: "Warning",
+    reason: "NodeNotReady",
+    message: "Node is not ready",
+  } as const;
   return [
-    {
-      kind: "batch",
-      slowStart: false,
-      writes: lost.flatMap((pod) => {
-        const ready = findCondition(pod.status?.conditions, "Ready")!;
-        const status = withPodCondition(pod, input.nowMillis, { ...ready, status: "False" });
-        return statusWrite(pods, pod, status);
-      }),
-    },
-    ...lost.map((about): Action => ({
-      kind: "event",
-      about,
-      type: "Warning",
-      reason: "NodeNotReady",
-      message: "Node is not ready",
-    })),
+    { kind: "batch", slowStart: false, writes: writes.flat() },
+    ...lost.flatMap((about, at) => after(writes[at], [{ ...event, about }])),
   ];
 }

@@ -12,6 +12,7 @@ import type { Node, Pod } from "../../api/types.ts";
 import { isTerminal } from "../pod_state.ts";
 import { BY_NODE, nodeIndex } from "./plan_node_lifecycle.ts";
 import { withDisruption } from "./plan_taint_eviction.ts";
+import { after } from "../../runtime/in_order.ts";
 
 const POLL_MILLIS = 20_000;
 const QUARANTINE_MILLIS = 40_000;
@@ -36,6 +37,8 @@ export function podGarbageCollector(endedLimit = ENDED_LIMIT): Controller {
   return {
     name: "pod-garbage-collector-controller",
     workers: 1,
+    // Upstream retries with its next run.
+    retries: { maxMillis: POLL_MILLIS },
     watches: [
       // A deleted or new node starts or ends a quarantine.
       {
@@ -95,17 +98,17 @@ function planPodGc(
     const guards = orphans.has(pod) && !isTerminal(pod)
       ? [{ kind: "noneNamed", resource: nodes, place: { name: pod.spec.nodeName! } } as const]
       : [];
-    if (!isTerminal(pod)) {
-      const status = failedStatus(pod, input.nowMillis, orphans.has(pod));
-      marks.push(...statusWrite(pods, pod, status, { guards }));
-    }
-    deletes.push({
+    const mark = isTerminal(pod)
+      ? []
+      : statusWrite(pods, pod, failedStatus(pod, input.nowMillis, orphans.has(pod)), { guards });
+    marks.push(...mark);
+    deletes.push(...after(mark, [{
       kind: "delete",
       resource: pods,
       object: pod,
       options: { gracePeriodSeconds: 0, preconditions: { uid: pod.metadata.uid! } },
       guards,
-    });
+    }]));
   }
   const batches = [marks, deletes]
     .filter((writes) => writes.length > 0)

@@ -12,6 +12,7 @@ import type { Node, Pod, Taint } from "../../api/types.ts";
 import { isTerminal, withPodCondition } from "../pod_state.ts";
 import { BY_NODE, nodeIndex } from "./plan_node_lifecycle.ts";
 import { tolerationSeconds } from "./taints.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 
 /** The row of run.ts. */
 export function taintEvictionController(): Controller {
@@ -72,8 +73,7 @@ export function planEviction(
   });
   return [
     event(pod, `Marking for deletion Pod ${key}`),
-    ...statusWrite(pods, pod, status),
-    { kind: "delete", resource: pods, object: pod },
+    ...inOrder(statusWrite(pods, pod, status), [{ kind: "delete", resource: pods, object: pod }]),
   ];
 }
 

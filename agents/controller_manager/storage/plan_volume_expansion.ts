@@ -13,6 +13,7 @@ import type { Action, Controller, PlanInput } from "../../runtime/controller.ts"
 import { patchStatus } from "../../runtime/status_write.ts";
 import { patchSpec } from "./binder/writes.ts";
 import { replacedDriverOf } from "./names.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 
 const RESIZER = "volume.kubernetes.io/storage-resizer";
 
@@ -47,10 +48,9 @@ export function planVolumeExpansion(key: string, { view }: PlanInput): Action[] 
   if (volume?.spec.claimRef?.uid !== claim.metadata.uid) return [];
   const capacity = { storage: requestOf(claim) };
   if (directoryNodeOf(volume!) !== undefined) {
-    return [
-      patchSpec(persistentVolumes, volume!, { spec: { capacity } }),
+    return inOrder([patchSpec(persistentVolumes, volume!, { spec: { capacity } })], [
       patchStatus(persistentVolumeClaims, claim, { capacity }),
-    ];
+    ]);
   }
   const replaced = replacedDriverOf(volume!);
   const note = (message: string): Action => (

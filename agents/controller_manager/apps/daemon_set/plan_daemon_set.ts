@@ -31,6 +31,7 @@ import { placementOf } from "./placement.ts";
 import { limitsOf, rollForward } from "./rolling.ts";
 import { statusOf } from "./status.ts";
 import { createsPod, deletesPod } from "../../pod_writes.ts";
+import { after, inOrder } from "../../../runtime/in_order.ts";
 
 const BURST = 250;
 /** Pods and nodes often change in bursts; one plan covers a whole burst. */
@@ -103,12 +104,12 @@ function planDaemonSet(key: string, input: PlanInput, { backoff, censuses }: Mem
   const backoffId = `${key} ${set.metadata.uid}/${set.status?.observedGeneration ?? 0}`;
   backoff.forget(key, backoffId);
   const status = statusOf(daemon, history.collisionCount);
-  const actions: Action[] = [...history.writes, ...statusWrite(daemonSets, set, status)];
+  const actions: Action[] = inOrder(history.writes, statusWrite(daemonSets, set, status));
   const { minReadySeconds } = set.spec;
   const wait = untilNextAvailable(members.owned, { minReadySeconds, nowMillis });
   if (wait !== undefined) actions.push({ kind: "requeue", afterMillis: wait });
   const used = new Set(members.owned.map(({ metadata }) => metadata.labels?.[REVISION_LABEL]));
-  actions.push(...planPods(daemon, backoff, backoffId));
+  actions.push(...after(history.writes, planPods(daemon, backoff, backoffId)));
   actions.push(...truncate(set, history.older, (revision) => used.has(hashOf(revision)), true));
   return actions;
 }
@@ -117,20 +118,20 @@ function planDaemonSet(key: string, input: PlanInput, { backoff, censuses }: Mem
 function mergeDuplicates({ latest, duplicates }: History, members: readonly Pod[]): Action[] {
   const hashes = new Set(duplicates.map(hashOf));
   const body = { metadata: { labels: { [REVISION_LABEL]: hashOf(latest) } } };
-  return [
-    ...members.filter(({ metadata }) => hashes.has(metadata.labels?.[REVISION_LABEL] ?? ""))
+  return inOrder(
+    members.filter(({ metadata }) => hashes.has(metadata.labels?.[REVISION_LABEL] ?? ""))
       .map(({ metadata: { namespace, name = "" } }): Write => ({
         kind: "patch",
         resource: pods,
         place: { namespace, name },
         body,
       })),
-    ...duplicates.map((object): Write => ({
+    duplicates.map((object): Write => ({
       kind: "delete",
       resource: controllerRevisions,
       object,
     })),
-  ];
+  );
 }
 
 /** Old pods are replaced only once there is a pod wherever one is due. */

@@ -11,6 +11,7 @@ import { REVISION_LABEL, templateOf } from "../controller_revisions.ts";
 import { isInRange, ordinalOf, replicasOf, startOrdinal, withIdentity } from "./identity.ts";
 import { isAvailable, isRunningAndReady } from "./status.ts";
 import { StatefulWrites } from "./writes.ts";
+import { after } from "../../../runtime/in_order.ts";
 
 export interface MembersInput {
   readonly set: StatefulSet;
@@ -47,6 +48,9 @@ class Members {
   readonly #ready: Write[] = [];
   readonly #newClaims: Write[] = [];
   readonly #afterClaims: Write[] = [];
+  /** Deletes of ended and surplus pods, and of those that a rolling update replaces. */
+  readonly #removals: Write[] = [];
+  readonly #replacements: Write[] = [];
   /** Pods with a write in this plan; a second one has to wait for the next. */
   readonly #touched = new Set<Pod>();
   #creates = 0;
@@ -59,16 +63,20 @@ class Members {
 
   plan(): MembersWork {
     const outdated = this.#decide();
+    // A rejected claim blocks only the pods that need it.
+    const creates = [this.#ready, this.#newClaims, this.#afterClaims].flatMap((writes) =>
+      inBatch(writes, true)
+    );
     return {
       outdated,
       actions: [
         ...this.#events,
-        // Before deletes, so that claims go with the pods that are scaled away.
         ...this.#claimUpdates,
-        // A rejected claim blocks only the pods that need it.
-        ...inBatch(this.#ready),
-        ...inBatch(this.#newClaims),
-        ...inBatch(this.#afterClaims),
+        // The new owners of claims decide whether these are deleted with their pods.
+        ...after(this.#claimUpdates, inBatch(this.#removals, false)),
+        ...creates,
+        // A rolling update must not delete pods that can't be created again.
+        ...after([...this.#claimUpdates, ...creates], inBatch(this.#replacements, true)),
       ],
     };
   }
@@ -152,7 +160,7 @@ class Members {
       template: templateOf(revision),
       revision: revision.metadata.name!,
     });
-    (claims.length === 0 ? this.#ready : this.#afterClaims).push(create);
+    (claims.length === 0 ? this.#ready : this.#afterClaims).push(...after(claims, [create]));
     this.#creates++;
   }
 
@@ -169,11 +177,14 @@ class Members {
   /** Completes a pod's identity, for example after adoption. */
   #correct(ordinal: number, pod: Pod): void {
     const claims = pod.status?.phase === "Running" ? this.#writes.ownClaims(ordinal, pod) : [];
-    if (claims.length > 0) this.#claimUpdates.push(...claims, this.#writes.updated(pod));
+    if (claims.length > 0) {
+      this.#claimUpdates.push(...claims, ...after(claims, [this.#writes.updated(pod)]));
+    }
     const correct = withIdentity(this.#input.set, pod);
     if (correct === pod) return;
-    this.#newClaims.push(...this.#writes.createClaims(ordinal));
-    this.#afterClaims.push(this.#writes.updatePod(correct));
+    const missing = this.#writes.createClaims(ordinal);
+    this.#newClaims.push(...missing);
+    this.#afterClaims.push(...after(missing, [this.#writes.updatePod(correct)]));
     this.#touched.add(pod);
   }
 
@@ -200,7 +211,7 @@ class Members {
     const victims = rollingUpdate === undefined || ignoresMaxUnavailable
       ? this.#highestOutdated(open)
       : this.#outdatedWithin(rollingUpdate.maxUnavailable ?? 1, wanted, open);
-    for (const pod of victims) this.#delete(pod);
+    for (const pod of victims) this.#delete(pod, this.#replacements);
     return victims.filter((pod) => revisionOf(pod) === current.metadata.name).length;
   }
 
@@ -241,10 +252,10 @@ class Members {
     return !this.#isAvailable(pod) || pod.metadata.deletionTimestamp !== undefined;
   }
 
-  #delete(pod: Pod): void {
+  #delete(pod: Pod, among: Write[] = this.#removals): void {
     if (this.#touched.has(pod)) return;
     this.#touched.add(pod);
-    this.#ready.push(this.#writes.deletePod(pod));
+    among.push(this.#writes.deletePod(pod));
   }
 }
 
@@ -252,6 +263,6 @@ function revisionOf(pod: Pod): string | undefined {
   return pod.metadata.labels?.[REVISION_LABEL];
 }
 
-function inBatch(writes: readonly Write[]): Action[] {
-  return writes.length === 0 ? [] : [{ kind: "batch", writes, slowStart: true }];
+function inBatch(writes: readonly Write[], slowStart: boolean): Action[] {
+  return writes.length === 0 ? [] : [{ kind: "batch", writes, slowStart }];
 }

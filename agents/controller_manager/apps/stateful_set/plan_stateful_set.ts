@@ -12,7 +12,7 @@ import { objectKey, parseObjectKey } from "../../../client/lister.ts";
 import type { Action, Controller, PlanInput, View } from "../../../runtime/controller.ts";
 import { statusWrite } from "../../../runtime/status_write.ts";
 import { BY_CONTROLLER, claim, controllerIndex, controllerOf } from "../../ownership.ts";
-import { untilNextAvailable } from "../../pod_state.ts";
+import { hasFailedOnNode, untilNextAvailable } from "../../pod_state.ts";
 import {
   claimRevisions,
   type History,
@@ -24,6 +24,7 @@ import {
 import { identityOf } from "./identity.ts";
 import { planMembers } from "./members.ts";
 import { statusOf } from "./status.ts";
+import { after } from "../../../runtime/in_order.ts";
 
 /** Index of StatefulSets: a claim's name without the ordinal. */
 const BY_CLAIM = "claim";
@@ -45,6 +46,7 @@ export const statefulSetController: Controller = {
       keysOf: setOfPod,
       keysIn: statefulSets,
       settleMillis: SETTLE_MILLIS,
+      hasFailed: hasFailedOnNode,
       indexes: { [BY_CONTROLLER]: controllerIndex },
     },
     { resource: persistentVolumeClaims, keysOf: setsOfClaim, settleMillis: SETTLE_MILLIS },
@@ -103,12 +105,13 @@ export function planStatefulSet(
     ignoresMaxUnavailable,
   });
   const status = statusOf({ set, members: members.owned, current, history, work, nowMillis });
-  const actions: Action[] = isLeaving ? [] : [...history.writes];
-  actions.push(...statusWrite(statefulSets, set, status));
+  // The status and new pods name the latest revision.
+  const revised = isLeaving ? [] : history.writes;
+  const actions: Action[] = [...revised, ...after(revised, statusWrite(statefulSets, set, status))];
   const { minReadySeconds } = set.spec;
   const wait = untilNextAvailable(members.owned, { minReadySeconds, nowMillis });
   if (wait !== undefined) actions.push({ kind: "requeue", afterMillis: wait });
-  actions.push(...work.actions);
+  actions.push(...after(revised, work.actions));
   if (!isLeaving) actions.push(...forgetOld(set, { history, current, members: members.owned }));
   return actions;
 }

@@ -29,6 +29,7 @@ import {
   uniqueNameOf,
 } from "../../../runtime/attachment_names.ts";
 import { type WantedVolume, wantedVolumes } from "./wanted_volumes.ts";
+import { after } from "../../../runtime/in_order.ts";
 
 const OUT_OF_SERVICE = "node.kubernetes.io/out-of-service";
 /** Time that a node has to unmount a volume before it is force-detached. */
@@ -40,6 +41,8 @@ export function attachDetachController(): Controller {
   return {
     name: "attachdetach-controller",
     workers: 8,
+    // Source: pkg/util/goroutinemap/exponentialbackoff.
+    retries: { baseMillis: 500, maxMillis: 122_000, perSecond: Infinity },
     watches: [
       {
         resource: pods,
@@ -140,7 +143,9 @@ export function planAttachDetach(
   for (const [name, use] of wanted) {
     if (!present.has(name)) rest.push(...attachVolume(nodeName, { name, ...use }, view));
   }
-  return [...(isManaged ? report(node, attached) : []), ...rest, ...detach(nodeName, detachments)];
+  const reports = isManaged ? report(node, attached) : [];
+  // The kubelet can mount a volume as long as the status lists it.
+  return [...reports, ...rest, ...after(reports, detach(nodeName, detachments))];
 }
 
 interface Detachment {

@@ -28,6 +28,7 @@ import {
 } from "../names.ts";
 import { isShutDown, podsOfClaim } from "../pod_claims.ts";
 import { bind, hasAnnotation, patchSpec, setClaimPhase } from "./writes.ts";
+import { inOrder } from "../../../runtime/in_order.ts";
 
 /** Index of volumes: by the key of the claim that each names, or by class if it names none. */
 export const BY_USE = "use";
@@ -68,7 +69,7 @@ function planBound(claim: PersistentVolumeClaim, view: View): Action[] {
 
 function lose(claim: PersistentVolumeClaim, reason: string, message: string): Action[] {
   if (claim.status?.phase === "Lost") return [];
-  return [...setClaimPhase(claim, "Lost"), warn(claim, reason, message)];
+  return inOrder(setClaimPhase(claim, "Lost"), [warn(claim, reason, message)]);
 }
 
 /** The claim requests this volume by name. */

@@ -11,6 +11,7 @@ import type { PersistentVolume, Pod } from "../../../api/types.ts";
 import type { Action, PlanInput } from "../../../runtime/controller.ts";
 import { BY_CLAIM, isShutDown } from "../pod_claims.ts";
 import { failVolume, unbind } from "./writes.ts";
+import { inOrder } from "../../../runtime/in_order.ts";
 
 const NAMESPACE = "default";
 const PREFIX = "recycler-for-";
@@ -55,7 +56,7 @@ export function planRecycling(volume: PersistentVolume, { view, nowMillis }: Pla
   switch (pod.status?.phase) {
     case "Succeeded":
       // Without the pod the volume is emptied again, should the last step fail.
-      return [remove, note(volume, "VolumeRecycled", "Volume recycled"), ...unbind(volume)];
+      return inOrder([remove], [note(volume, "VolumeRecycled", "Volume recycled")], unbind(volume));
     case "Failed": {
       const reason = pod.status.message ?? "pod failed, pod.Status.Message unknown";
       const message = `Recycle failed: failed to recycle volume: ${reason}`;

@@ -32,6 +32,8 @@ const SETTLE_MILLIS = 50;
 export const volumeBinder: Controller = {
   name: "persistentvolume-controller",
   workers: 8,
+  // Upstream retries by its resync of all claims and volumes.
+  retries: { maxMillis: 15_000 },
   watches: [
     {
       resource: persistentVolumeClaims,

@@ -18,6 +18,7 @@ import type {
 import type { Action, Guard, Write } from "../../../runtime/controller.ts";
 import { patchStatus } from "../../../runtime/status_write.ts";
 import { BIND_COMPLETED, BOUND_BY_CONTROLLER } from "../names.ts";
+import { inOrder } from "../../../runtime/in_order.ts";
 
 /** On a volume: its size before it grew, as long as its file system has not. */
 const SIZE_BEFORE = "volume.alpha.kubernetes.io/pre-resize-capacity";
@@ -57,12 +58,12 @@ export function patchSpec(
 
 /** Binds both to each other, the volume first. */
 export function bind(volume: PersistentVolume, claim: PersistentVolumeClaim): Write[] {
-  return [
-    ...giveVolume(volume, claim),
-    ...setVolumePhase(volume, "Bound"),
-    ...takeVolume(claim, volume),
-    ...setClaimPhase(claim, "Bound", volume),
-  ];
+  return inOrder(
+    giveVolume(volume, claim),
+    setVolumePhase(volume, "Bound"),
+    takeVolume(claim, volume),
+    setClaimPhase(claim, "Bound", volume),
+  );
 }
 
 function giveVolume(volume: PersistentVolume, claim: PersistentVolumeClaim): Write[] {
@@ -109,7 +110,7 @@ export function setVolumePhase(
 export function failVolume(volume: PersistentVolume, reason: string, message: string): Action[] {
   const writes = setVolumePhase(volume, "Failed", { message });
   if (writes.length === 0) return [];
-  return [...writes, { kind: "event", about: volume, type: "Warning", reason, message }];
+  return inOrder(writes, [{ kind: "event", about: volume, type: "Warning", reason, message }]);
 }
 
 /** @param volume the claim's bound volume; absent if it has none. */
@@ -153,8 +154,8 @@ export function unbind(volume: PersistentVolume): Write[] {
   const isOurs = hasAnnotation(volume, BOUND_BY_CONTROLLER);
   const claimRef = isOurs ? null : { uid: null, resourceVersion: null };
   const annotations = isOurs ? { [BOUND_BY_CONTROLLER]: null } : {};
-  return [
-    patchSpec(persistentVolumes, volume, { annotations, spec: { claimRef } }),
-    ...setVolumePhase(volume, "Available"),
-  ];
+  return inOrder(
+    [patchSpec(persistentVolumes, volume, { annotations, spec: { claimRef } })],
+    setVolumePhase(volume, "Available"),
+  );
 }

@@ -1,0 +1,58 @@
+/**
+ * PURE. The times at which a controller retries keys whose writes are rejected.
+ * Source: client-go's DefaultTypedControllerRateLimiter. Its rate applies to a whole controller;
+ * here it applies to each namespace, so that one tenant's failures don't delay another's retries.
+ */
+import { namespaceOfKey } from "./fair_keys.ts";
+
+export interface RetryLimits {
+  /** The first delay of a key; it doubles with each retry. */
+  readonly baseMillis: number;
+  readonly maxMillis: number;
+  /** Retries of a namespace, after a burst. */
+  readonly perSecond: number;
+}
+
+const DEFAULT_LIMITS: RetryLimits = { baseMillis: 5, maxMillis: 1_000_000, perSecond: 10 };
+const BURST = 100;
+
+interface Bucket {
+  /** The time at which it has all its tokens again. */
+  fullMillis: number;
+  readonly keys: Map<string, { readonly count: number; readonly dueMillis: number }>;
+}
+
+export class Retries {
+  readonly #limits: RetryLimits;
+  /** By namespace, while it has failing keys. */
+  readonly #buckets = new Map<string, Bucket>();
+
+  constructor(limits: Partial<RetryLimits> = {}) {
+    this.#limits = { ...DEFAULT_LIMITS, ...limits };
+  }
+
+  /** Records a failure. A key that a change has queued before its retry keeps that retry. */
+  delayMillis(key: string, nowMillis: number): number {
+    const { baseMillis, maxMillis, perSecond } = this.#limits;
+    const namespace = namespaceOfKey(key);
+    const bucket: Bucket = this.#buckets.get(namespace) ?? { fullMillis: 0, keys: new Map() };
+    this.#buckets.set(namespace, bucket);
+    const { count = 0, dueMillis = 0 } = bucket.keys.get(key) ?? {};
+    // Timers can fire a millisecond early, and the wall clock can be set back.
+    if (dueMillis > nowMillis + 1) return Math.min(dueMillis - nowMillis, maxMillis);
+    const tokenMillis = 1_000 / perSecond;
+    bucket.fullMillis = Math.max(bucket.fullMillis, nowMillis) + tokenMillis;
+    const untilToken = bucket.fullMillis - nowMillis - BURST * tokenMillis;
+    const delayMillis = Math.max(untilToken, Math.min(baseMillis * 2 ** count, maxMillis));
+    bucket.keys.set(key, { count: count + 1, dueMillis: nowMillis + delayMillis });
+    return delayMillis;
+  }
+
+  /** Call this after progress: the next failure starts from the first delay. */
+  forget(key: string): void {
+    if (this.#buckets.size === 0) return;
+    const namespace = namespaceOfKey(key);
+    const keys = this.#buckets.get(namespace)?.keys;
+    if (keys?.delete(key) && keys.size === 0) this.#buckets.delete(namespace);
+  }
+}
