@@ -78,6 +78,7 @@ import { followAddedResources } from "./added_resources.ts";
 import { ControlLoop } from "../runtime/control_loop.ts";
 import type { Controller, Failure } from "../runtime/controller.ts";
 import { QueueMetrics } from "../runtime/metrics/queue_metrics.ts";
+import { ServedKinds } from "./kinds/served_kinds.ts";
 
 export interface ControllerManagerConfig {
   /** PEM of the authority behind the API server's certificate; absent: none is published. */
@@ -207,7 +208,7 @@ export function wholeRows(
   const rows = [
     namespaceController(all),
     garbageCollector(all),
-    resourceQuotaController(all),
+    resourceQuotaController(new ServedKinds(all)),
     versionMigrationController(all),
   ];
   const isServed = ({ watches }: Controller) =>

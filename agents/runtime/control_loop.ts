@@ -185,7 +185,8 @@ export class ControlLoop {
     this.#unpark();
     const { keysOf, keysIn, partsOf, ignoresNew, ignoreUpdate, settleMillis = 0 } = watch;
     if (keysOf === undefined) return;
-    if (keysIn !== undefined && this.#options.informers.find(keysIn)?.lister.size === 0) return;
+    const { clock, informers } = this.#options;
+    if (keysIn !== undefined && informers.find(keysIn)?.lister.size === 0) return;
     // Consecutive objects usually have the same owner.
     let last: string | undefined;
     const queue = (object: KubeObject) => {
@@ -200,9 +201,10 @@ export class ControlLoop {
       if (change.type === "add" && ignoresNew) continue;
       try {
         if (watch.hasFailed) {
-          this.#replacements.observe(watch, change, this.#options.clock.nowMillis());
+          this.#replacements.observe(watch, change, clock.nowMillis());
         }
         if (change.type === "update" && ignoreUpdate?.(change.object, change.old)) continue;
+        watch.onChange?.(change, { view: this.#view, nowMillis: clock.nowMillis() });
         queue(change.object);
         if (change.old !== undefined) queue(change.old);
       } catch (error) {

@@ -11,6 +11,7 @@ import type { Client } from "../client/client.ts";
 import type { SelectorField } from "../client/label_indexes.ts";
 import type { IndexFunction, Selection } from "../client/lister.ts";
 import type { RetryLimits } from "./retries.ts";
+import type { Change } from "../client/informer.ts";
 
 export interface ObjectPlace {
   readonly namespace?: string;
@@ -197,6 +198,8 @@ export interface Watch {
     object: KubeObject,
     view: View,
   ) => readonly (readonly [key: string, part: string])[];
+  /** Updates the plan's memory with each change for which `keysOf` is called. */
+  readonly onChange?: (change: Change, input: PlanInput) => void;
   /** Delay in milliseconds that combines many changes into one plan, also by key. Default 0. */
   readonly settleMillis?: number | ((key: string) => number);
   /** True if new objects queue no keys. Default: false. */

@@ -57,12 +57,13 @@ const IGNORED: ReadonlySet<string> = new Set([
   "/events",
   "events.k8s.io/events",
 ]);
+const REVIEW_GROUPS = ["authentication.k8s.io", "authorization.k8s.io"];
 const counters = new Map<string, Measure>();
 
 /** @returns undefined for a collection that no quota limits */
 export function measureOf(group: string, plural: string): Measure | undefined {
   const key = `${group}/${plural}`;
-  if (IGNORED.has(key) || group.startsWith("auth")) return undefined;
+  if (IGNORED.has(key) || REVIEW_GROUPS.includes(group)) return undefined;
   let measure = SPECIAL.get(key) ?? counters.get(key);
   if (measure === undefined) {
     measure = counter(group, plural);

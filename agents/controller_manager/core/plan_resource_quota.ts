@@ -1,148 +1,291 @@
 /**
- * PURE. Computes the usage in the status of ResourceQuotas. It does not lower the usage while
- * admission is charging it, because the informers might lack a charged object.
+ * PURE. Maintains the usage in the status of ResourceQuotas. A quota's objects are read once; then
+ * each change updates its ledger.
  * Source: pkg/controller/resourcequota (v1.36).
  */
+import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { addAll, canonicalAmounts, equalAmounts, only } from "../../api/quota/amounts.ts";
-import type { QuotaAmounts } from "../../api/quota/amounts.ts";
+import {
+  addAll,
+  beyond,
+  canonicalAmounts,
+  equalAmounts,
+  only,
+  type QuotaAmounts,
+} from "../../api/quota/amounts.ts";
 import { isInScopes } from "../../api/quota/check.ts";
+import type { Measure } from "../../api/quota/contract.ts";
 import { measureOf } from "../../api/quota/measure.ts";
-import type { Around, Measure } from "../../api/quota/contract.ts";
-import { compareQuantities } from "../../api/quantity.ts";
-import { deviceClasses, pods, resourceClaims, resourceQuotas } from "../../api/resources.ts";
 import type { Resource } from "../../api/resource.ts";
-import type { Action, Controller, PlanInput, View, Watch } from "../../runtime/controller.ts";
+import {
+  deviceClasses,
+  persistentVolumeClaims,
+  pods,
+  resourceClaims,
+  resourceQuotas,
+  services,
+} from "../../api/resources.ts";
+import type { Change } from "../../client/informer.ts";
+import { objectKey, parseObjectKey } from "../../client/lister.ts";
+import type { Action, Call, PlanInput, View, Watch } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
-import { objectKey } from "../../client/lister.ts";
+import { hasVerbs, type KindsController, type ServedKinds } from "../kinds/served_kinds.ts";
+import { PENDING_MILLIS, QuotaLedger } from "./quota_ledger.ts";
 
-/** A quota without admission writes for this time can be counted from the informers. */
-const QUIET_MILLIS = 1_000;
 /** Pods that are overdue stop counting without any change. */
 export const RESYNC_MILLIS = 5 * 60_000;
-const SETTLE_MILLIS = 100;
+/** Short, since creates can be rejected until a deletion is in the status. */
+const SETTLE_MILLIS = 10;
+/** Kinds whose updates can change their usage, other than pods. */
+const RESIZABLE: readonly Resource[] = [services, persistentVolumeClaims];
 
-interface Seen {
-  readonly resourceVersion: string;
-  readonly sinceMillis: number;
+/** A quota, for as long as it has the same names and kinds. */
+interface Tracked {
+  readonly quota: KubeObject;
+  readonly measures: ReadonlyMap<Resource, Measure>;
+  readonly ledger: QuotaLedger;
+  /** By uid: objects whose usage also depends on the time or on other objects. */
+  readonly volatile: Map<string, readonly [Resource, KubeObject]>;
+  /** When those were last measured, and when the objects were last listed. */
+  measuredMillis: number;
+  listedMillis: number;
 }
 
-interface Counted {
-  readonly resource: Resource;
-  readonly measure: Measure;
+interface Listing {
+  readonly resources: readonly Resource[];
+  readonly namespace: string | undefined;
 }
 
-/** The row of run.ts. @param all the collections of the cluster */
-export function resourceQuotaController(all: readonly Resource[]): Controller {
-  const seen = new Map<string, Seen>();
-  const counted = all.flatMap((resource): Counted[] => {
-    const measure = measureOf(resource.group, resource.plural);
-    const isOne = resource.namespaced && resource.storedAs === undefined &&
-      resource.verbs.includes("watch");
-    return measure === undefined || !isOne ? [] : [{ resource, measure }];
-  });
+export function resourceQuotaController(kinds: ServedKinds): KindsController {
+  const quotas = new Quotas(kinds);
+  const watchOf = (resource: Resource): Watch | undefined => {
+    const measure = measureFor(resource);
+    return measure && {
+      resource,
+      settleMillis: SETTLE_MILLIS,
+      keysIn: resourceQuotas,
+      keysOf: ({ metadata }, view) => keysCounting(measure, view, metadata.namespace),
+      onChange: (change, input) => quotas.observeObject(resource, change, input),
+      ignoreUpdate: (object, old) =>
+        object.metadata.uid === old.metadata.uid &&
+        (resource === pods ? isSameUse(object, old) : !RESIZABLE.includes(resource)),
+    };
+  };
   return {
     name: "resourcequota-controller",
     workers: 5,
-    watches: [...counted.map(watchOf), { resource: deviceClasses }],
-    plan: (key, input) => planQuota(key, input, { counted, seen }),
+    watches: [
+      {
+        resource: resourceQuotas,
+        keysOf: (quota) => [objectKey(quota)],
+        onChange: (change, input) => quotas.observeQuota(change, input),
+      },
+      ...kinds.fixed.flatMap((resource) => watchOf(resource) ?? []),
+      { resource: deviceClasses },
+    ],
+    watchOf,
+    keysOfKind({ resource }, view) {
+      const keys = keysCounting(measureFor(resource)!, view);
+      for (const key of keys) quotas.forget(key);
+      return keys;
+    },
+    plan: (key, input) => quotas.plan(key, input),
+    call: ({ resources, namespace }: Listing, client) =>
+      Promise.all(resources.map((resource) => client.list(resource, { namespace }))),
   };
 }
 
-function watchOf({ resource, measure }: Counted): Watch {
-  if (resource === resourceQuotas) {
-    // Quotas may be counted as well: one more is news for all of the namespace.
-    return {
-      resource,
-      keysOf: (quota, view) => [objectKey(quota), ...concerned(quota, view, measure)],
-    };
-  }
-  return {
-    resource,
-    settleMillis: SETTLE_MILLIS,
-    keysIn: resourceQuotas,
-    keysOf: (object, view) => concerned(object, view, measure),
-    // Only some kinds can change their usage in an update.
-    ...(measure.isInScope === undefined && resource.plural !== "services"
-      ? { ignoreUpdate: () => true }
-      : resource === pods
-      ? { ignoreUpdate: isSameUse }
-      : {}),
-  };
+function measureFor(resource: Resource): Measure | undefined {
+  const isCounted = resource.namespaced && resource.storedAs === undefined &&
+    hasVerbs(resource, "watch");
+  return isCounted ? measureOf(resource.group, resource.plural) : undefined;
 }
 
-function concerned(object: KubeObject, view: View, measure: Measure): readonly string[] {
-  return view.list(resourceQuotas, object.metadata.namespace)
-    .filter(({ spec }) => Object.keys(spec?.hard ?? {}).some(measure.counts)).map(objectKey);
+function namesOf({ spec }: KubeObject): string[] {
+  return Object.keys(spec?.hard ?? {});
 }
 
-/** Most updates of a pod are news of its health. */
+function keysCounting(measure: Measure, view: View, namespace?: string): readonly string[] {
+  return view.list(resourceQuotas, namespace).filter((quota) => namesOf(quota).some(measure.counts))
+    .map(objectKey);
+}
+
 function isSameUse(pod: KubeObject, old: KubeObject): boolean {
-  return pod.status?.phase === old.status?.phase && pod.spec === old.spec &&
+  // A resize changes the resources in the status after those in the spec.
+  const isResized = (pod.metadata.generation ?? 1) > 1;
+  return pod.status?.phase === old.status?.phase && pod.spec === old.spec && !isResized &&
     pod.metadata.deletionTimestamp === old.metadata.deletionTimestamp;
 }
 
-/** @param memory.seen when each quota's version was first seen; the plan alone writes it. */
-export function planQuota(
-  key: string,
-  input: PlanInput,
-  memory: { readonly counted: readonly Counted[]; readonly seen: Map<string, Seen> },
-): Action[] {
-  const { view, nowMillis } = input;
-  const [namespace, name] = key.split("/");
-  const quota = view.get(resourceQuotas, { namespace, name });
-  if (quota === undefined) {
-    memory.seen.delete(key);
-    return [];
+function isVolatile(resource: Resource, { metadata }: KubeObject): boolean {
+  return resource === resourceClaims ||
+    (resource === pods && metadata.deletionTimestamp !== undefined);
+}
+
+class Quotas {
+  readonly #kinds: ServedKinds;
+  readonly #tracked = new Map<string, Tracked>();
+  /** The quotas of a namespace share the result for each object. */
+  readonly #usages = new WeakMap<
+    KubeObject,
+    { readonly usage: QuotaAmounts; readonly atMillis: number }
+  >();
+
+  constructor(kinds: ServedKinds) {
+    this.#kinds = kinds;
   }
-  const again: Action = { kind: "requeue", afterMillis: RESYNC_MILLIS };
+
+  forget(key: string): void {
+    this.#tracked.delete(key);
+  }
+
+  observeQuota({ type, object }: Change, { nowMillis }: PlanInput): void {
+    const tracked = this.#tracked.get(objectKey(object));
+    if (tracked === undefined) return;
+    const isSame = type !== "delete" && object.metadata.uid === tracked.quota.metadata.uid &&
+      equalJson(namesOf(object).sort(), namesOf(tracked.quota).sort());
+    if (isSame) tracked.ledger.observe(object.status?.used ?? {}, nowMillis);
+    else this.forget(objectKey(object));
+  }
+
+  observeObject(resource: Resource, { type, object, old }: Change, input: PlanInput): void {
+    const { namespace, uid } = object.metadata;
+    // After a new list, an update can replace an object by another with its name.
+    const gone = type === "delete" ? object : old?.metadata.uid === uid ? undefined : old;
+    for (const quota of input.view.list(resourceQuotas, namespace)) {
+      const tracked = this.#tracked.get(objectKey(quota));
+      if (!tracked?.measures.has(resource)) continue;
+      if (gone !== undefined) {
+        tracked.ledger.count(gone.metadata.uid!, undefined);
+        tracked.volatile.delete(gone.metadata.uid!);
+      }
+      if (type !== "delete") this.#count(tracked, resource, object, input);
+    }
+  }
+
+  plan(key: string, input: PlanInput): Action[] {
+    const { view, nowMillis } = input;
+    const quota = view.get(resourceQuotas, parseObjectKey(key));
+    if (quota === undefined) return [];
+    const tracked = this.#tracked.get(key) ?? this.#track(quota, input);
+    if (isOld(tracked.measuredMillis, nowMillis)) {
+      tracked.measuredMillis = nowMillis;
+      for (const [resource, object] of tracked.volatile.values()) {
+        this.#count(tracked, resource, object, input);
+      }
+    }
+    const { used, hasExcess, doubtful } = tracked.ledger.balance(nowMillis);
+    const again: Action = {
+      kind: "requeue",
+      afterMillis: hasExcess ? PENDING_MILLIS : RESYNC_MILLIS,
+    };
+    if (doubtful.length === 0 || !isOld(tracked.listedMillis, nowMillis)) {
+      return [...report(quota, used), again];
+    }
+    tracked.listedMillis = nowMillis;
+    return [this.#confirm(tracked, doubtful, input), again];
+  }
+
+  /** A charge without an object is lost, unless the informer is late. */
+  #confirm(tracked: Tracked, names: readonly string[], input: PlanInput): Action {
+    const { ledger, measures } = tracked;
+    const key = objectKey(tracked.quota);
+    const resources = [...measures.keys()].filter((one) => names.some(measures.get(one)!.counts));
+    const call: Call<Listing, readonly { readonly items: readonly KubeObject[] }[]> = {
+      kind: "call",
+      request: { resources, namespace: tracked.quota.metadata.namespace },
+      next: (lists) => {
+        if (this.#tracked.get(key) !== tracked) return [];
+        let unseen: QuotaAmounts = Object.fromEntries(names.map((name) => [name, "0"]));
+        for (const [at, resource] of resources.entries()) {
+          for (const object of lists[at].items) {
+            const { namespace, name = "", uid = "", resourceVersion } = object.metadata;
+            const seen = input.view.get(resource, { namespace, name });
+            if (seen?.metadata.resourceVersion === resourceVersion) continue;
+            const usage = only(this.#usage(tracked, resource, object, input) ?? {}, names);
+            unseen = addAll(unseen, beyond(usage, ledger.usageOf(uid) ?? {}));
+          }
+        }
+        // The ledger has followed the quota meanwhile.
+        const quota = input.view.get(resourceQuotas, parseObjectKey(key))!;
+        return report(quota, ledger.balance(input.nowMillis, unseen).used);
+      },
+    };
+    return call;
+  }
+
+  /** A kind that is not listed yet has no account, so the status keeps its usage. */
+  #track(quota: KubeObject, input: PlanInput): Tracked {
+    const { view, nowMillis } = input;
+    const names = namesOf(quota);
+    const added = names.flatMap((name) => this.#kinds.named(name.replace(/^count\//, "")) ?? []);
+    const measures = new Map<Resource, Measure>();
+    const counted = new Set<string>();
+    for (const resource of new Set([...this.#kinds.fixed, ...added])) {
+      const measure = measureFor(resource);
+      if (measure === undefined || !view.hasSynced(resource)) continue;
+      for (const name of names.filter(measure.counts)) {
+        measures.set(resource, measure);
+        counted.add(name);
+      }
+    }
+    const ledger = new QuotaLedger(counted);
+    const tracked: Tracked = {
+      quota,
+      measures,
+      ledger,
+      volatile: new Map(),
+      measuredMillis: nowMillis,
+      listedMillis: nowMillis,
+    };
+    for (const resource of measures.keys()) {
+      for (const object of view.list(resource, quota.metadata.namespace)) {
+        this.#count(tracked, resource, object, input);
+      }
+    }
+    ledger.observe(quota.status?.used ?? {}, nowMillis);
+    this.#tracked.set(objectKey(quota), tracked);
+    return tracked;
+  }
+
+  #count(tracked: Tracked, resource: Resource, object: KubeObject, input: PlanInput): void {
+    const uid = object.metadata.uid!;
+    tracked.ledger.count(uid, this.#usage(tracked, resource, object, input));
+    if (isVolatile(resource, object)) tracked.volatile.set(uid, [resource, object]);
+  }
+
+  #usage(
+    { quota, measures }: Tracked,
+    resource: Resource,
+    object: KubeObject,
+    { view, nowMillis }: PlanInput,
+  ): QuotaAmounts | undefined {
+    const measure = measures.get(resource)!;
+    if (!isInScopes(quota, measure, object)) return undefined;
+    const known = this.#usages.get(object);
+    if (known && !(isVolatile(resource, object) && isOld(known.atMillis, nowMillis))) {
+      return known.usage;
+    }
+    const usage = measure.usage(object, nowMillis, {
+      deviceClass: (name) => view.get(deviceClasses, { name }),
+      pod: (namespace, name) => view.get(pods, { namespace, name }),
+      claims: (namespace) => view.list(resourceClaims, namespace),
+    });
+    this.#usages.set(object, { usage, atMillis: nowMillis });
+    return usage;
+  }
+}
+
+/** Limits work that grows with the namespace to once per period, also if the clock is set back. */
+function isOld(atMillis: number, nowMillis: number): boolean {
+  return Math.abs(nowMillis - atMillis) >= PENDING_MILLIS;
+}
+
+function report(quota: KubeObject, counted: QuotaAmounts): Action[] {
   const hard = canonicalAmounts(quota.spec?.hard ?? {});
-  const counted = usedIn(quota, hard, { view, nowMillis, counted: memory.counted });
   const before: QuotaAmounts = quota.status?.used ?? {};
   const used = only({ ...before, ...counted }, Object.keys(hard));
   const isSame = quota.status?.used !== undefined && equalAmounts(used, before) &&
     equalAmounts(hard, quota.status?.hard ?? {});
-  if (isSame) return [again];
-  const resourceVersion = quota.metadata.resourceVersion ?? "";
-  let seen = memory.seen.get(key);
-  if (seen?.resourceVersion !== resourceVersion) {
-    memory.seen.set(key, seen = { resourceVersion, sinceMillis: nowMillis });
-  }
-  const isLower = Object.keys(used).some((one) =>
-    one in before && compareQuantities(used[one], before[one]) < 0
-  );
-  const quietMillis = nowMillis - seen.sinceMillis;
-  if (isLower && quietMillis < QUIET_MILLIS) {
-    return [{ kind: "requeue", afterMillis: QUIET_MILLIS - quietMillis }];
-  }
-  return [...statusWrite(resourceQuotas, quota, { hard, used }), again];
-}
-
-/** Usage of all objects in the quota's namespace for its resources. */
-function usedIn(
-  quota: KubeObject,
-  hard: QuotaAmounts,
-  parts: {
-    readonly view: View;
-    readonly nowMillis: number;
-    readonly counted: readonly Counted[];
-  },
-): QuotaAmounts {
-  const { view, nowMillis } = parts;
-  const around: Around = {
-    deviceClass: (name) => view.get(deviceClasses, { name }),
-    pod: (namespace, name) => view.get(pods, { namespace, name }),
-    claims: (namespace) => view.list(resourceClaims, namespace),
-  };
-  let used: QuotaAmounts = {};
-  for (const { resource, measure } of parts.counted) {
-    const names = Object.keys(hard).filter(measure.counts);
-    if (names.length === 0) continue;
-    used = addAll(used, Object.fromEntries(names.map((name) => [name, "0"])));
-    for (const object of view.list(resource, quota.metadata.namespace)) {
-      if (!isInScopes(quota, measure, object)) continue;
-      used = addAll(used, only(measure.usage(object, nowMillis, around), names));
-    }
-  }
-  return used;
+  return isSame ? [] : statusWrite(resourceQuotas, quota, { hard, used });
 }

@@ -5,12 +5,14 @@
 import assert from "node:assert/strict";
 import { memoryView } from "../../../tests/fakes/memory_view.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { configMaps, pods, resourceQuotas, resources } from "../../api/resources.ts";
+import { configMaps, pods, resourceQuotas } from "../../api/resources.ts";
 import { resourceQuotaController } from "./plan_resource_quota.ts";
+import { ServedKinds } from "../kinds/served_kinds.ts";
+import { QuotaLedger } from "./quota_ledger.ts";
 
-const map = (name: string): KubeObject => ({ metadata: { namespace: "n", name } });
+const map = (name: string): KubeObject => ({ metadata: { namespace: "n", name, uid: name } });
 const pod = (name: string, phase: string): KubeObject => ({
-  metadata: { namespace: "n", name },
+  metadata: { namespace: "n", name, uid: name },
   spec: { containers: [{ name: "c", resources: { requests: { cpu: "500m" } } }] },
   status: { phase },
 });
@@ -31,6 +33,7 @@ function planned(
     [configMaps, [map("a"), map("b")]],
     [pods, [pod("run", "Running"), pod("done", "Succeeded")]],
   ]);
+  controller.watches[0].onChange!({ type: "update", object: one, old: one }, { view, nowMillis });
   const [action] = controller.plan("n/q", { view, nowMillis });
   return action.kind === "update" ? action.object.status : action;
 }
@@ -38,7 +41,7 @@ function planned(
 Deno.test("a ResourceQuota's status follows its limits and the objects in the namespace", () => {
   const hard = { configmaps: "3", "requests.cpu": "1500m", "x.io/other": "1" };
   const used = { configmaps: "2", "requests.cpu": "500m" };
-  const controller = resourceQuotaController(resources);
+  const controller = resourceQuotaController(new ServedKinds());
   assert.deepEqual(planned(controller, quota({}), 0), { hard, used });
   assert.deepEqual(planned(controller, quota({ hard, used }), 0), {
     kind: "requeue",
@@ -50,21 +53,40 @@ Deno.test("a ResourceQuota's status follows its limits and the objects in the na
   });
 });
 
-Deno.test("usage that admission has charged is lowered only after a second without changes", () => {
-  const controller = resourceQuotaController(resources);
+Deno.test("a charge is lowered only if it is old, and a list lacks its object", () => {
+  const controller = resourceQuotaController(new ServedKinds());
   const hard = { configmaps: "3", "requests.cpu": "1500m", "x.io/other": "1" };
-  const charged = { configmaps: "3", "requests.cpu": "500m" };
-  const wait = (afterMillis: number) => ({ kind: "requeue", afterMillis });
-  const at = (resourceVersion: string, nowMillis: number) =>
-    planned(controller, quota({ hard, used: charged }, resourceVersion), nowMillis);
-  assert.deepEqual(at("5", 0), wait(1000));
-  assert.deepEqual(at("5", 600), wait(400));
-  assert.deepEqual(at("6", 900), wait(1000));
-  assert.deepEqual(at("6", 1900), { hard, used: { configmaps: "2", "requests.cpu": "500m" } });
+  const charged = quota({ hard, used: { configmaps: "3", "requests.cpu": "500m" } });
+  for (const nowMillis of [0, 1_900]) {
+    assert.deepEqual(planned(controller, charged, nowMillis), {
+      kind: "requeue",
+      afterMillis: 2_000,
+    });
+  }
+  const call = planned(controller, charged, 2_000);
+  assert.deepEqual(call.request, { resources: [configMaps], namespace: "n" });
+  const late = { metadata: { ...map("late").metadata, resourceVersion: "9" } };
+  assert.deepEqual(call.next([{ items: [map("a"), map("b"), late] }]), []);
+  assert.equal(call.next([{ items: [map("a"), map("b")] }])[0].object.status.used.configmaps, "2");
+});
+
+Deno.test("a deletion is subtracted once, and a pending charge is kept", () => {
+  const ledger = new QuotaLedger(["pods"]);
+  const used = () => ledger.balance(0).used.pods;
+  ledger.count("a", { pods: "1" });
+  ledger.observe({ pods: "2" }, 0);
+  ledger.count("a", undefined);
+  assert.deepEqual([used(), used()], ["1", "1"]);
+  ledger.observe({ pods: "3" }, 0);
+  assert.equal(used(), "2", "admission has won against the controller's write");
+  ledger.observe({ pods: "2" }, 0);
+  assert.equal(used(), "2");
+  for (const uid of ["b", "c", "never charged"]) ledger.count(uid, { pods: "1" });
+  assert.equal(used(), "3");
 });
 
 Deno.test("a pod is counted again when it ends or is deleted, not with each update of its status", () => {
-  const watch = resourceQuotaController(resources).watches.find(({ resource }) =>
+  const watch = resourceQuotaController(new ServedKinds()).watches.find(({ resource }) =>
     resource === pods
   );
   const old = pod("p", "Running");
