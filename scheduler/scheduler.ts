@@ -6,7 +6,7 @@
 
 import type { Action, GroupVerdict } from "./action.ts";
 import { isSamePlace, nodeEvents, podAdded, podEvents, podGone } from "./rows/cluster_event.ts";
-import type { ClusterEvent } from "./rows/cluster_event.ts";
+import { type ClusterEvent, sameLabels } from "./rows/cluster_event.ts";
 import { rejectorsOf } from "./decide/decide.ts";
 import type { Outcome } from "./decide/decide.ts";
 import { NO_NODES_MESSAGE } from "./decide/message.ts";
@@ -23,6 +23,7 @@ import { GANG_SCHEDULING } from "./plugins/gang_scheduling.ts";
 import type { PodRow } from "./rows/pod_row.ts";
 import { PendingEvictions, WAITING_FOR_EVICTIONS } from "./preemption/evictions.ts";
 import type { Nominations } from "./rows/nominations.ts";
+import { Reservations } from "./rows/reservations.ts";
 import type { DisruptionBudget } from "./preemption/trial.ts";
 import type { Profile } from "./plugins/profile.ts";
 import { SchedulingQueue } from "./queue/queue.ts";
@@ -33,6 +34,7 @@ import type { SchedulerConfig } from "./scheduler_config.ts";
 /** A pod that no plugin rejected is retried by time. */
 const NO_PLUGINS: ReadonlySet<string> = new Set();
 const DIVERTED: ReadonlySet<string> = new Set([CUSTOM_POLICY]);
+const RESERVATION_ENDED: ClusterEvent = { resource: "claim", key: "", freed: true };
 const HELD = "waiting for the scheduling policy";
 
 /**
@@ -74,7 +76,11 @@ export class Scheduler {
   divert: ((entry: QueuedPod, nowMs: number) => boolean) | null = null;
   readonly #groups: PodGroups;
   readonly #cycles: GroupCycles;
-  readonly #evictions = new PendingEvictions();
+  readonly #evictions = new PendingEvictions((uid, hasFailed) =>
+    this.queue.release(uid, hasFailed)
+  );
+  /** Nominated nodes that the API does not show yet, by uid; "" = the nomination has ended. */
+  readonly #nominating = new Reservations<string>();
   /** Pods bound by `plan` that the API does not show as bound yet, by uid. */
   readonly #assumed = new Map<string, QueuedPod>();
   readonly #skipped: QueuedPod[] = [];
@@ -119,8 +125,12 @@ export class Scheduler {
     this.#notify({ resource: "node", change: "delete", before, after: null }, nowMs);
   }
 
-  setNamespace(name: string, labels: Readonly<Record<string, string>> | null): void {
+  /** @param labels null = the namespace was deleted */
+  setNamespace(name: string, labels: Readonly<Record<string, string>> | null, nowMs = 0): void {
+    const isSame = sameLabels(this.table.namespaceLabels.get(name) ?? {}, labels ?? {});
+    if (!isSame) this.#cycles.interrupt(nowMs);
     this.table.setNamespace(name, labels);
+    if (!isSame) this.#notify({ resource: "namespace" }, nowMs);
   }
 
   setBudget(key: string, budget: DisruptionBudget | null): void {
@@ -129,6 +139,7 @@ export class Scheduler {
 
   /** @param name "namespace/name" @param policy null = the group was deleted */
   setGroup(name: string, policy: GroupPolicy | null, nowMs: number): void {
+    if (this.#groups.hasPolicy(name, policy)) return;
     this.#cycles.interrupt(nowMs);
     this.#groups.setPolicy(name, policy);
     this.#notifyGroup(name, nowMs);
@@ -146,18 +157,21 @@ export class Scheduler {
   setPending(pod: PodRow, schedulerName: string, nowMs: number, wasNominated = false): void {
     const profile = this.profiles.get(schedulerName);
     if (profile === undefined) return;
+    if (this.#nominating.get(pod.uid) === pod.nominatedNode) this.#nominating.settle(pod.uid);
+    if (pod.terminating) this.#evictions.settle(pod.uid);
     if (this.#cycles.isTried(pod.uid)) {
       if (this.#cycles.isTriedAs(pod) && !wasNominated) return;
       this.#cycles.interrupt(nowMs);
     }
     const placed = this.#assumed.get(pod.uid);
     if (placed !== undefined) return this.#recall(placed, pod, nowMs);
-    // The API may not show the nomination yet.
-    const nominated = this.queue.find(pod.uid)?.entry.pod.nominatedNode ?? "";
-    const isAhead = pod.nominatedNode === "" && nominated !== "" && !wasNominated;
-    const row = isAhead ? { ...pod, nominatedNode: nominated } : pod;
-    if (nominated !== row.nominatedNode) {
-      this.#endNomination({ ...pod, nominatedNode: nominated }, nowMs);
+    const known = this.queue.find(pod.uid)?.entry.pod;
+    const nominatedNode = pod.terminating ? "" : this.#nominating.get(pod.uid) ?? pod.nominatedNode;
+    const row = nominatedNode === pod.nominatedNode ? pod : { ...pod, nominatedNode };
+    if (known !== undefined && known.nominatedNode !== nominatedNode) {
+      this.#endNomination(known, nowMs);
+      // Another client, or a late write, has reserved a node that the pod may have no use for.
+      if (nominatedNode !== "") this.queue.retry(pod.uid, nowMs);
     }
     this.#groups.wait(row);
     if (!this.queue.update(row, nowMs)) {
@@ -168,15 +182,29 @@ export class Scheduler {
     this.#placer.nominated.set(row, row.nominatedNode);
   }
 
-  /** A terminating pod frees its node, whether or not its binding still succeeds. */
+  /** Updates an assumed pod. A terminating one frees its node, as the API rejects its binding. */
   #recall(placed: QueuedPod, pod: PodRow, nowMs: number): void {
+    this.#assumed.set(pod.uid, { ...placed, pod });
     if (!pod.terminating || placed.pod.terminating) return;
     this.#cycles.interrupt(nowMs);
-    this.#assumed.set(pod.uid, { ...placed, pod });
-    if (this.#placer.unreserve(pod.uid)) {
-      this.notify({ resource: "claim", key: "", freed: true }, nowMs);
-    }
-    this.#notifyDeleted(pod, nowMs);
+    this.#groups.remove(pod.uid);
+    this.#vacate(pod.uid, nowMs);
+  }
+
+  /** Takes a pod off its node, with its reservations, and wakes the pods that this may help. */
+  #vacate(uid: string, nowMs: number): void {
+    const known = this.table.pod(uid);
+    this.#evictions.settle(uid);
+    if (this.#placer.unreserve(uid)) this.notify(RESERVATION_ENDED, nowMs);
+    if (known !== undefined) this.#notify(podGone(known.pod, undefined, known.nodeName), nowMs);
+  }
+
+  /** Ends the nomination and the preemption of a pod. @param nodeName its node; "" = it has none */
+  #stopWaiting(pod: PodRow, nodeName: string, nowMs: number): void {
+    this.#evictions.release(pod.uid);
+    this.#nominating.release(pod.uid);
+    this.#placer.nominated.set(pod, "");
+    if (pod.nominatedNode !== nodeName) this.#endNomination(pod, nowMs);
   }
 
   /**
@@ -184,11 +212,7 @@ export class Scheduler {
    * deleted.
    */
   #endNomination(pod: PodRow, nowMs: number): void {
-    if (pod.nominatedNode !== "") this.#notifyDeleted(pod, nowMs, pod.template.spec.priority);
-  }
-
-  #notifyDeleted(pod: PodRow, nowMs: number, upToPriority?: number): void {
-    this.#notify(podGone(pod, upToPriority), nowMs);
+    if (pod.nominatedNode !== "") this.#notify(podGone(pod, pod.template.spec.priority), nowMs);
   }
 
   /** A pod that has a node in the API, bound by this scheduler or another client. */
@@ -196,14 +220,22 @@ export class Scheduler {
     const isTried = this.#cycles.isTried(pod.uid);
     const isKnown = isSamePlace(this.table.pod(pod.uid), pod, nodeName);
     const wasAssumed = this.#assumed.delete(pod.uid);
+    if (isKnown) this.table.setStart(pod.uid, pod.startMs);
     if (isKnown && !isTried && !wasAssumed) return;
     if (!isKnown || isTried) this.#cycles.interrupt(nowMs);
+    // Another scheduler was faster.
+    if (!isKnown && wasAssumed && this.table.pod(pod.uid)?.nodeName !== nodeName) {
+      this.#vacate(pod.uid, nowMs);
+    }
     const before = this.table.pod(pod.uid);
-    this.queue.remove(pod.uid);
-    this.#evictions.end(pod.uid);
-    if (pod.terminating) this.#leaves(pod.uid);
+    const waiting = wasAssumed ? undefined : this.queue.find(pod.uid)?.entry.pod;
+    if (pod.terminating) this.#evictions.settle(pod.uid);
     this.#groups.place(pod);
-    this.#placer.nominated.set(pod, "");
+    if (waiting !== undefined) {
+      this.queue.remove(pod.uid);
+      this.#stopWaiting(waiting, nodeName, nowMs);
+    }
+    if (before === undefined && pod.group !== "") this.#notifyGroup(pod.group, nowMs);
     // Pods that were rejected before its decision can have an affinity to it, or be spread with it.
     if (wasAssumed && this.queue.hasParked) this.queue.notify(podAdded(pod), nowMs);
     if (isSamePlace(before, pod, nodeName)) return;
@@ -221,30 +253,29 @@ export class Scheduler {
       this.#cycles.interrupt(nowMs);
       waiting = this.queue.find(uid)?.entry.pod;
     }
-    const { pod: known, nodeName } = this.table.pod(uid) ?? {};
-    if (waiting !== undefined) this.queue.remove(uid);
+    const pod = this.table.pod(uid)?.pod ?? waiting;
     this.#assumed.delete(uid);
-    this.#evictions.end(uid);
-    this.#leaves(uid);
+    this.#nominating.release(uid);
     this.#groups.remove(uid);
-    const pod = known ?? waiting;
-    if (pod === undefined) return;
-    const isFreed = this.#placer.unreserve(uid);
-    this.#placer.nominated.set(pod, "");
-    if (isFreed) this.notify({ resource: "claim", key: "", freed: true }, nowMs);
-    if (known !== undefined) this.#notify(podGone(pod, undefined, nodeName), nowMs);
-    else this.#endNomination(pod, nowMs);
-    if (this.#groups.topologyOf(pod.group) !== "") this.#notifyGroup(pod.group, nowMs);
+    if (waiting !== undefined) {
+      this.queue.remove(uid);
+      this.#stopWaiting(waiting, "", nowMs);
+    }
+    this.#vacate(uid, nowMs);
+    if (pod && this.#groups.topologyOf(pod.group) !== "") this.#notifyGroup(pod.group, nowMs);
   }
 
-  /** The evictions for a pod were requested. @param isComplete false if one failed */
+  /**
+   * The evictions for a pod were requested. It waits until `setAssigned` or `removePod` shows them.
+   * @param isComplete false if one failed: the pod is tried again
+   */
   evicted(uid: string, isComplete: boolean): void {
-    if (this.#evictions.end(uid)) this.queue.release(uid, !isComplete);
+    if (!isComplete) this.#evictions.release(uid);
   }
 
-  /** A victim is terminating: the pod that it was evicted for waits for events again. */
-  #leaves(uid: string): void {
-    for (const freed of this.#evictions.leave(uid)) this.queue.release(freed, false);
+  /** The status of a pod was not written. If the API lacks its nomination, it is tried again. */
+  unreported(uid: string, nowMs: number): void {
+    if (this.#nominating.isHolder(uid)) this.queue.retry(uid, nowMs);
   }
 
   /** Anything else that may help waiting pods. */
@@ -316,7 +347,10 @@ export class Scheduler {
       if (entry === undefined) break;
       if (entry.pod.terminating) this.#skipped.push(entry);
       else if (this.divert?.(entry, nowMs)) this.queue.failed(entry, DIVERTED, nowMs, HELD);
-      else if (this.#needsCycle(entry.pod)) {
+      else if (this.#evictions.join(entry.pod.group, entry.pod.uid)) {
+        this.queue.suspend(entry);
+        this.queue.hold(entry.pod.uid, WAITING_FOR_EVICTIONS);
+      } else if (this.#needsCycle(entry.pod)) {
         this.#cycles.begin(entry);
       } else if (this.#placer.needsCall(entry, entry.profile.preemption)) {
         this.queue.suspend(entry);
@@ -342,11 +376,11 @@ export class Scheduler {
    * Binds a diverted pod that the caller has added to the table.
    * @param isGang true if it starts together with other pods of its group
    */
-  bindHeld(uid: string, isGang: boolean): Action {
+  bindHeld(uid: string, isGang: boolean, nowMs = 0): Action {
     const { entry } = this.queue.find(uid)!;
     const { pod, nodeName } = this.table.pod(uid)!;
     this.queue.remove(uid);
-    return this.#assume({ ...entry, gate: "" }, nodeName, pod, isGang ? pod.group : "");
+    return this.#assume({ ...entry, gate: "" }, nodeName, pod, nowMs, isGang ? pod.group : "");
   }
 
   #needsCycle(pod: PodRow): boolean {
@@ -360,12 +394,9 @@ export class Scheduler {
     if (entry === undefined) return;
     this.#cycles.interrupt(nowMs);
     this.#assumed.delete(uid);
-    const { pod } = entry;
-    if (this.#placer.unreserve(uid)) {
-      this.notify({ resource: "claim", key: "", freed: true }, nowMs);
-    }
-    this.#groups.wait(pod);
-    this.#notifyDeleted(pod, nowMs);
+    this.#groups.wait(entry.pod);
+    this.#vacate(uid, nowMs);
+    if (entry.pod.nominatedNode !== "") this.#nominate(entry.pod, "");
     this.queue.failed(nominate(entry, ""), NO_PLUGINS, nowMs);
   }
 
@@ -388,9 +419,9 @@ export class Scheduler {
   }
 
   /** @param gang name of the group that starts with the pod, "" = none */
-  #assume(entry: QueuedPod, nodeName: string, { gpus }: PodRow, gang = ""): Action {
+  #assume(entry: QueuedPod, nodeName: string, { gpus }: PodRow, nowMs: number, gang = ""): Action {
     const { pod } = entry;
-    this.#placer.nominated.set(pod, "");
+    this.#stopWaiting(pod, nodeName, nowMs);
     this.#groups.place(pod);
     this.#assumed.set(pod.uid, entry);
     this.#cycles.note(entry, true);
@@ -410,7 +441,7 @@ export class Scheduler {
     switch (decision.kind) {
       case "placed": {
         const placed = this.#placer.reserve(entry, decision.nodeName);
-        return this.#assume(entry, decision.nodeName, placed);
+        return this.#assume(entry, decision.nodeName, placed, nowMs);
       }
       case "noNodes": {
         this.#requeue(entry, "", rejectorsOf(decision), nowMs);
@@ -428,16 +459,23 @@ export class Scheduler {
     const { idleClaim, message: before } = this.#placer.postFilter(entry, outcome);
     const { preemption, message } = this.#placer.preempt(entry, outcome, before);
     const { nodeName, victims, keepsNomination } = preemption;
-    // Tried again before its victims are evicted, the pod might choose more of them elsewhere.
-    const isWaiting = nodeName !== "" && this.#evictions.begin(pod.uid, victims);
-    const hold = isWaiting ? WAITING_FOR_EVICTIONS : "";
     const nominated = keepsNomination ? pod.nominatedNode : nodeName;
     const room = awaitedRoom(entry, outcome, preemption);
-    this.#requeue(entry, nominated, rejectorsOf(outcome.decision), nowMs, hold, room);
+    this.#requeue(entry, nominated, rejectorsOf(outcome.decision), nowMs, room);
     const nominatedNode = keepsNomination ? null : nodeName;
     const rejected = { kind: "reject", entry, message, nominatedNode, victims, idleClaim } as const;
-    if (!isWaiting) return rejected;
-    return { ...rejected, displaced: this.#displace(pod, nodeName, nowMs) };
+    if (victims.length === 0) return rejected;
+    this.#evictions.reserve(pod.uid, pod.uid, victims);
+    return this.#awaitVictims(pod.uid, rejected, nowMs);
+  }
+
+  /** Holds a pod back if victims are reserved under a name: its uid, or that of its group. */
+  #awaitVictims(name: string, action: Action & { kind: "reject" }, nowMs: number): Action {
+    const { entry: { pod }, nominatedNode } = action;
+    if (!this.#evictions.join(name, pod.uid)) return action;
+    const displaced = this.#displace(pod, nominatedNode!, nowMs);
+    this.queue.hold(pod.uid, WAITING_FOR_EVICTIONS);
+    return { ...action, displaced };
   }
 
   /** Binds the pods of a group that starts, and queues the others again. */
@@ -446,9 +484,10 @@ export class Scheduler {
     const isError = result === "error" ? { isError: true } as const : {};
     const rejectedByAny = new Set(tried.flatMap(({ rejectedBy }) => [...rejectedBy]));
     if (result !== "error") rejectedByAny.add(GANG_SCHEDULING);
+    for (const { entry, victims } of tried) this.#evictions.reserve(group, entry.pod.uid, victims);
     return tried.flatMap(({ entry, nodeName, victims, message }): Action | [] => {
       if (starts && nodeName !== "") {
-        return this.#assume(entry, nodeName, this.table.pod(entry.pod.uid)!.pod, group);
+        return this.#assume(entry, nodeName, this.table.pod(entry.pod.uid)!.pod, nowMs, group);
       }
       if (starts) {
         // The remaining pods keep their turn, in which they can preempt.
@@ -456,7 +495,8 @@ export class Scheduler {
         return [];
       }
       this.#requeue(entry, nodeName, rejectedByAny, nowMs);
-      return { kind: "reject", entry, message, nominatedNode: nodeName, victims, ...isError };
+      const failure = { message, nominatedNode: nodeName, victims, ...isError };
+      return this.#awaitVictims(group, { kind: "reject", entry, ...failure }, nowMs);
     });
   }
 
@@ -464,21 +504,29 @@ export class Scheduler {
    * Queues a pod again that got no node.
    *
    * @param nodeName node that it is nominated for, "" = none
-   * @param hold as of `SchedulingQueue.failed`, and so is `room`
+   * @param room as of `SchedulingQueue.failed`
    */
   #requeue(
     entry: QueuedPod,
     nodeName: string,
     rejectedBy: ReadonlySet<string>,
     nowMs: number,
-    hold = "",
     room: QueuedPod["awaitedRoom"] = null,
   ): void {
     const nominated = nominate(entry, nodeName);
-    if (nominated !== entry) this.#endNomination(entry.pod, nowMs);
-    const isInconclusive = hold === "" && this.#placer.extenders?.isInconclusive;
-    this.queue.failed(nominated, isInconclusive ? NO_PLUGINS : rejectedBy, nowMs, hold, room);
-    this.#placer.nominated.set(nominated.pod, nodeName);
+    if (nominated !== entry) {
+      this.#nominate(nominated.pod, nodeName);
+      this.#endNomination(entry.pod, nowMs);
+    }
+    const isInconclusive = this.#placer.extenders?.isInconclusive;
+    this.queue.failed(nominated, isInconclusive ? NO_PLUGINS : rejectedBy, nowMs, "", room);
+  }
+
+  /** Changes a nomination, and ignores older ones of the API until it shows this one. */
+  #nominate(pod: PodRow, nodeName: string): void {
+    this.#nominating.release(pod.uid);
+    this.#nominating.reserve(pod.uid, nodeName, pod.uid);
+    this.#placer.nominated.set(pod, nodeName);
   }
 
   /**
@@ -491,7 +539,7 @@ export class Scheduler {
     const displaced = this.#placer.nominated.below(nodeName, template.spec.priority);
     for (const pod of displaced) {
       const waiting = this.queue.find(pod.uid)?.entry.pod;
-      this.#placer.nominated.set(pod, "");
+      this.#nominate(pod, "");
       if (waiting !== undefined) this.queue.update({ ...waiting, nominatedNode: "" }, nowMs);
       this.#endNomination(pod, nowMs);
     }

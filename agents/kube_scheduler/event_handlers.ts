@@ -136,7 +136,11 @@ export class EventHandlers {
 
   #observeNamespace({ type, object }: Change): void {
     const labels = type === "delete" ? null : object.metadata.labels ?? {};
-    this.#scheduler.setNamespace(object.metadata.name ?? "", labels);
+    this.#scheduler.setNamespace(
+      object.metadata.name ?? "",
+      labels,
+      this.#sources.clock.nowMillis(),
+    );
   }
 
   /**

@@ -6,6 +6,7 @@
 
 import type { NodeRow } from "../rows/node_row.ts";
 import type { PodRow } from "../rows/pod_row.ts";
+import { Reservations } from "../rows/reservations.ts";
 import { allocate, type AllocateOutcome } from "./allocate.ts";
 import { Shares } from "./capacity.ts";
 import { DeviceClasses } from "./classes.ts";
@@ -28,9 +29,8 @@ interface Pending {
   readonly allocation: Allocation;
   /** Group in whose attempt it was made, "" = none: its pods may share it. */
   readonly group: string;
-  readonly users: Set<string>;
-  /** Set once the API has it: from then on only the claim itself can end it. */
-  isWritten: boolean;
+  /** Uid of the pod that it was made for. */
+  readonly podUid: string;
 }
 
 /** The changes to one claim when a pod is bound. */
@@ -59,9 +59,7 @@ export class DeviceLedger {
   readonly #claims = new Map<string, ClaimRow>();
   /** Uid of a pod -> the claim that was made for its extended resources. */
   readonly #extended = new Map<string, string>();
-  readonly #pending = new Map<string, Pending>();
-  /** Uid of a pod -> claims in whose pending allocations it has a part. */
-  readonly #usedBy = new Map<string, string[]>();
+  readonly #pending = new Reservations<Pending>((it, sign) => this.#count(it.allocation, sign));
   readonly #bindings = new Map<string, readonly ClaimBinding[]>();
   /** Device ID -> number of claims with exclusive use; and the shares that claims hold. */
   readonly #taken = new Map<string, number>();
@@ -147,7 +145,7 @@ export class DeviceLedger {
     if (row?.allocation) this.#count(row.allocation, 1);
     const pending = this.#pending.get(key);
     const isSettled = row === null || row.uid !== pending?.claimUid || row.allocation !== null;
-    if (pending !== undefined && isSettled) this.#drop(key, pending);
+    if (isSettled) this.#pending.settle(key);
     if (before === undefined) return false;
     // The pod of a claim that an earlier try made waits for its end, allocated or not.
     if (row === null) return before.allocation !== null || before.extendedFor !== "";
@@ -223,34 +221,23 @@ export class DeviceLedger {
       // A claim that has not been created yet has no key.
       const claim = open[index] ?? extended!.row;
       const key = index < open.length ? claim.key : claim.uid;
-      this.#pending.set(key, {
-        claimUid: claim.uid,
-        allocation,
-        group: this.group,
-        users: new Set(),
-        isWritten: false,
-      });
-      this.#count(allocation, 1);
+      const pending = { claimUid: claim.uid, allocation, group: this.group, podUid: pod.uid };
+      this.#pending.reserve(key, pending, pod.uid);
     });
     const bindings: ClaimBinding[] = [];
-    const used: string[] = [];
     for (const state of states) {
       if (state.kind === "missing" || state.kind === "underWay") continue;
       const { key, uid } = state.claim;
       const pending = this.#pending.get(key);
-      pending?.users.add(pod.uid);
-      if (pending !== undefined) used.push(key);
+      if (pending !== undefined) this.#pending.reserve(key, pending, pod.uid);
       const allocation = pending?.allocation ?? null;
       bindings.push({ key, uid, allocation, extended: null });
     }
     if (extended !== null) {
       const key = extended.row.uid;
       const pending = this.#pending.get(key)!;
-      pending.users.add(pod.uid);
-      used.push(key);
       bindings.push({ key, uid: key, allocation: pending.allocation, extended });
     }
-    this.#usedBy.set(pod.uid, used);
     this.#bindings.set(pod.uid, bindings);
     return true;
   }
@@ -262,40 +249,24 @@ export class DeviceLedger {
 
   /** Says that the API has taken an allocation; the claim will show it. */
   confirm(key: string): void {
-    const pending = this.#pending.get(key);
-    if (pending !== undefined) pending.isWritten = true;
+    this.#pending.confirm(key);
   }
 
   /** Says as which claim of the API one for extended resources was made and written. */
   confirmExtended(key: string, made: { readonly key: string; readonly uid: string }): void {
     const pending = this.#pending.get(key);
     if (pending === undefined) return;
-    const isShown = this.#claims.get(made.key)?.allocation;
-    if (isShown) return this.#drop(key, pending);
-    this.#pending.delete(key);
-    this.#pending.set(made.key, { ...pending, claimUid: made.uid, isWritten: true });
+    this.#pending.settle(key);
+    if (this.#claims.get(made.key)?.allocation) return;
+    this.#pending.reserve(made.key, { ...pending, claimUid: made.uid }, pending.podUid);
+    this.#pending.confirm(made.key);
   }
 
   /** Releases a pod's part in allocations that are not written yet. @returns whether one ended */
   release(uid: string): boolean {
-    if (this.#usedBy.size === 0 && this.#bindings.size === 0) return false;
-    let freed = false;
-    for (const key of this.#usedBy.get(uid) ?? []) {
-      const pending = this.#pending.get(key);
-      if (pending === undefined) continue;
-      pending.users.delete(uid);
-      if (pending.users.size > 0 || pending.isWritten) continue;
-      this.#drop(key, pending);
-      freed = true;
-    }
-    this.#usedBy.delete(uid);
+    if (this.#bindings.size === 0) return false;
     this.#bindings.delete(uid);
-    return freed;
-  }
-
-  #drop(key: string, pending: Pending): void {
-    this.#pending.delete(key);
-    this.#count(pending.allocation, -1);
+    return this.#pending.release(uid);
   }
 
   #count({ devices }: Allocation, sign: 1 | -1): void {

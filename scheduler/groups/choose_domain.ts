@@ -118,7 +118,10 @@ function domainOfPlaced(
   return { domain };
 }
 
-/** Tries each domain on its own, and chooses one of the best. */
+/**
+ * Tries each domain on its own, and chooses one of the best. The nominations of a group reserve
+ * their domain: while that can take the group, it preempts in no other.
+ */
 function* tryDomains(
   entries: readonly QueuedPod[],
   missing: number,
@@ -127,20 +130,28 @@ function* tryDomains(
 ): Generator<void, GroupAttempt> {
   const found = new Map<string, GroupPlacement>();
   let first: GroupPlacement | null = null;
-  for (const domain of domains) {
+  const { table } = placer;
+  const nominated = table.nodes[table.rowOf(entries[0].pod.nominatedNode)];
+  const reserved = nominated && labelOf(nominated.labels, key);
+  let mayPreempt = true;
+  for (
+    const domain of domains.toSorted((a, b) => Number(b === reserved) - Number(a === reserved))
+  ) {
     if (first !== null) yield;
     const bind = bindTo(key, domain, placer);
-    const placement: GroupPlacement = yield* placeGroup(entries, missing, placer, bind);
+    const placement: GroupPlacement = yield* placeGroup(entries, missing, placer, bind, mayPreempt);
     first ??= placement;
     if (placement.result === "fails") continue;
+    if (placement.result === "starts" || domain === reserved) mayPreempt = false;
     if (placement.result === "starts") {
+      if (domain === reserved) return withMessage(placement);
       for (const { entry, nodeName } of placement.tried) {
         if (nodeName !== "") release(placer, entry);
       }
     }
     found.set(domain, placement);
   }
-  const best = bestPlacements(placer.table, key, found);
+  const best = bestPlacements(table, key, found);
   if (best.length === 0) {
     const message =
       `0/${domains.length} placements are available, first placement status: ${GROUP_UNSCHEDULABLE}`;

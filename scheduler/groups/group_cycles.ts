@@ -99,8 +99,10 @@ export class GroupCycles {
     this.#groups.enters(group, "");
     const others = this.#groups.waiting(group).filter((uid) => uid !== first.pod.uid)
       .flatMap((uid) => this.#queue.take(uid) ?? []);
+    // Room is being cleared for the nominated pods; another pod in their place would evict more.
+    const rankOf = ({ pod }: QueuedPod) => Number(pod.nominatedNode === "");
     const entries = [first, ...others].filter(({ pod }) => !pod.terminating)
-      .sort((a, b) => goesFirst(a, b) ? -1 : 1);
+      .sort((a, b) => rankOf(a) - rankOf(b) || (goesFirst(a, b) ? -1 : 1));
     this.#current = {
       group,
       entries: new Map(entries.map((entry) => [entry.pod.uid, entry])),

@@ -8,7 +8,7 @@
 import { type Outcome, rejectorsOf } from "../decide/decide.ts";
 import { explain, NO_NODES_MESSAGE } from "../decide/message.ts";
 import type { Placer } from "../placer.ts";
-import { NO_PREEMPTION } from "../preemption/preempt.ts";
+import { leavingFor, NO_PREEMPTION } from "../preemption/preempt.ts";
 import type { QueuedPod } from "../queue/queued_pod.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 
@@ -65,12 +65,14 @@ export function release(placer: Placer, { pod }: QueuedPod): void {
  *
  * @param missing pods that must fit for the group to start
  * @param narrow the pod as it is decided for, such as within one domain
+ * @param mayPreempt false if the group has a better place than any that needs victims
  */
 export function* placeGroup(
   entries: readonly QueuedPod[],
   missing: number,
   placer: Placer,
   narrow: (entry: QueuedPod) => QueuedPod = (entry) => entry,
+  mayPreempt = true,
 ): Generator<void, GroupPlacement> {
   const drafts: Draft[] = [];
   let starts = false;
@@ -84,7 +86,9 @@ export function* placeGroup(
     }
     const lacking = missing - drafts.filter(({ isPlaced }) => isPlaced).length;
     starts = lacking <= 0;
-    if (!starts) fitsAfterEvictions = yield* findVictims(drafts, lacking, placer, narrow);
+    if (!starts && mayPreempt) {
+      fitsAfterEvictions = yield* findVictims(drafts, lacking, placer, narrow);
+    }
   } finally {
     if (!starts) {
       for (const { entry, isPlaced } of drafts) if (isPlaced) release(placer, entry);
@@ -130,8 +134,15 @@ function* findVictims(
 ): Generator<void, boolean> {
   const { table } = placer;
   const undo: (() => void)[] = [];
+  const takeOff = ({ uid }: PodRow) => {
+    const { pod, nodeName } = table.pod(uid)!;
+    table.removePod(uid);
+    undo.push(() => table.addPod(pod, nodeName));
+  };
   let left = lacking;
   try {
+    // The room of earlier victims is used before any other pod is evicted.
+    for (const { entry } of drafts) leavingFor(entry.pod, table).forEach(takeOff);
     for (const draft of drafts) {
       const { entry } = draft;
       if (draft.isPlaced || !entry.profile.groupPreemption || left === 0) continue;
@@ -149,14 +160,9 @@ function* findVictims(
         ? { preemption: { ...NO_PREEMPTION, nodeName: decision.nodeName }, message: "" }
         : placer.preemptForGroup(narrowed, outcome);
       draft.message = message;
-      // A pod whose victims are terminating keeps the node that they leave.
-      const nodeName = preemption.keepsNomination ? entry.pod.nominatedNode : preemption.nodeName;
+      const { nodeName } = preemption;
       if (nodeName === "") continue;
-      for (const { uid } of preemption.victims) {
-        const victim = table.pod(uid)!;
-        table.removePod(uid);
-        undo.push(() => table.addPod(victim.pod, victim.nodeName));
-      }
+      preemption.victims.forEach(takeOff);
       hold(placer, entry, nodeName);
       undo.push(() => release(placer, entry));
       draft.nodeName = nodeName;

@@ -41,9 +41,15 @@ export class PodGroups {
     this.#update(name);
   }
 
-  /** Counts a pod that waits for a node. */
+  /** True if `setPolicy` would change nothing. */
+  hasPolicy(name: string, policy: GroupPolicy | null): boolean {
+    return JSON.stringify(this.#groups.get(name)?.policy ?? null) === JSON.stringify(policy);
+  }
+
+  /** Counts a pod that waits for a node; a terminating one will never get one. */
   wait(pod: PodRow): void {
-    this.#count(pod, "waiting");
+    if (pod.terminating) this.remove(pod.uid);
+    else this.#count(pod, "waiting");
   }
 
   /** Counts a pod that has a node. */

@@ -419,6 +419,7 @@ export function createInterPodAffinity(args: InterPodAffinityArgs = {}): Plugin 
       return [...summed.sums.keys()].length === 0 ? null : scoreRun(table, summed);
     },
     hint(pod, event, table) {
+      if (event.resource === "namespace") return true;
       if (event.resource === "node") return nodeMatters(pod, event, table);
       return event.resource === "pod" && podMatters(pod, event, table);
     },

@@ -1,70 +1,76 @@
 /**
- * Preemptions whose evictions have not all been requested yet. Until then the preemptor is gated,
- * because another attempt could choose more victims elsewhere.
+ * Victims that the API does not show as terminating yet. Until it does, their preemptor is held
+ * back, and so are the other pods of its gang: another attempt could choose more victims elsewhere.
  * Source: the asynchronous preemption of Kubernetes v1.36 (preemption/executor.go).
  */
 
 import type { PodRow } from "../rows/pod_row.ts";
+import { Reservations } from "../rows/reservations.ts";
 
 export const WAITING_FOR_EVICTIONS = "waiting for the preemption for this pod to be finished";
 
-const NONE: readonly string[] = [];
-
-interface Preemption {
-  /** The pod that room is made for. */
-  readonly uid: string;
-  /** Victims that were not terminating when it began. */
-  readonly victims: readonly PodRow[];
-  /** How many of them don't leave yet. */
-  staying: number;
+/** A single pod or a gang that is held back. */
+interface Wait {
+  /** The pod's uid, or the name of the group. */
+  readonly name: string;
+  readonly uids: string[];
+  /** How many of the pods still have reserved victims. */
+  evicting: number;
+  hasFailed: boolean;
 }
 
 export class PendingEvictions {
-  /** By the uid of the pod that room is made for. */
-  readonly #preemptions = new Map<string, Preemption>();
-  /** By the uid of a victim that doesn't leave yet. Several pods can choose the same victim. */
-  readonly #byVictim = new Map<string, Set<Preemption>>();
+  readonly #victims = new Reservations<PodRow>();
+  readonly #waits = new Map<string, Wait>();
+  /** By the uid of a pod that has reserved victims. */
+  readonly #waitOf = new Map<string, Wait>();
+  readonly #resume: (uid: string, hasFailed: boolean) => void;
 
-  /** @returns whether there is anything to wait for: victims that don't leave already */
-  begin(uid: string, victims: readonly PodRow[]): boolean {
-    const staying = victims.filter(({ terminating }) => !terminating);
-    if (staying.length === 0) return false;
-    const preemption = { uid, victims: staying, staying: staying.length };
-    this.#preemptions.set(uid, preemption);
-    for (const victim of staying) {
-      this.#byVictim.set(victim.uid, (this.#byVictim.get(victim.uid) ?? new Set()).add(preemption));
-    }
-    return true;
+  /** @param resume called for each pod that is no longer held back */
+  constructor(resume: (uid: string, hasFailed: boolean) => void) {
+    this.#resume = resume;
   }
 
-  /** Records that a pod leaves. @returns the uids of the pods that wait no longer */
-  leave(uid: string): readonly string[] {
-    const preemptions = this.#byVictim.get(uid);
-    if (preemptions === undefined) return NONE;
-    this.#byVictim.delete(uid);
-    const freed: string[] = [];
-    for (const preemption of preemptions) {
-      if (--preemption.staying > 0 || this.#preemptions.get(preemption.uid) !== preemption) {
-        continue;
-      }
-      this.#preemptions.delete(preemption.uid);
-      freed.push(preemption.uid);
+  /** Reserves the victims of a pod. @param name as of `Wait` */
+  reserve(name: string, uid: string, victims: readonly PodRow[]): void {
+    for (const victim of victims) {
+      if (!victim.terminating) this.#victims.reserve(victim.uid, victim, uid);
     }
-    return freed;
+    if (!this.#victims.isHolder(uid)) return;
+    const wait = this.#waits.get(name) ?? { name, uids: [], evicting: 0, hasFailed: false };
+    wait.evicting++;
+    this.#waits.set(name, wait);
+    this.#waitOf.set(uid, wait);
   }
 
-  /**
-   * Removes a preemption that has ended, or whose pod was deleted. @returns whether it was pending
-   */
-  end(uid: string): boolean {
-    const preemption = this.#preemptions.get(uid);
-    if (preemption === undefined) return false;
-    this.#preemptions.delete(uid);
-    for (const victim of preemption.victims) {
-      const preemptions = this.#byVictim.get(victim.uid);
-      preemptions?.delete(preemption);
-      if (preemptions?.size === 0) this.#byVictim.delete(victim.uid);
+  /** Lets a pod wait for the victims that are reserved under a name. @returns false if none is */
+  join(name: string, uid: string): boolean {
+    const wait = this.#waits.get(name);
+    wait?.uids.push(uid);
+    return wait !== undefined;
+  }
+
+  /** A pod is terminating, or has left its node. */
+  settle(victimUid: string): void {
+    if (this.#waits.size === 0) return;
+    for (const uid of this.#victims.settle(victimUid)) {
+      if (!this.#victims.isHolder(uid)) this.#finish(uid, false);
     }
-    return true;
+  }
+
+  /** An eviction for a pod failed, or the pod is no longer pending. */
+  release(uid: string): void {
+    if (!this.#victims.isHolder(uid)) return;
+    this.#victims.release(uid);
+    this.#finish(uid, true);
+  }
+
+  #finish(uid: string, hasFailed: boolean): void {
+    const wait = this.#waitOf.get(uid)!;
+    this.#waitOf.delete(uid);
+    wait.hasFailed ||= hasFailed;
+    if (--wait.evicting > 0) return;
+    this.#waits.delete(wait.name);
+    for (const held of wait.uids) this.#resume(held, wait.hasFailed);
   }
 }

@@ -57,15 +57,20 @@ const NO_VICTIMS = "No preemption victims found for incoming pod";
 const NEVER = "not eligible due to preemptionPolicy=Never.";
 const NOT_HELPFUL = "Preemption is not helpful for scheduling";
 
+/** @returns the terminating victims on the node that a pod is nominated for */
+export function leavingFor(pod: PodRow, table: NodeTable): readonly PodRow[] {
+  const row = table.rowOf(pod.nominatedNode);
+  if (row < 0) return [];
+  return table.podsAt(row).filter((other) => other.evicted && priorityOf(other) < priorityOf(pod));
+}
+
 /** @returns why the pod can't preempt; "" if it can. */
 function ineligibility(input: PreemptInput): string {
   const { table, pod, verdicts } = input;
   if (!pod.template.spec.mayPreempt) return NEVER;
   const row = pod.nominatedNode === "" ? -1 : table.rowOf(pod.nominatedNode);
   if (row < 0 || (verdicts[row] & UNRESOLVABLE) !== 0) return "";
-  const clearing = table.podsAt(row).some((other) =>
-    other.evicted === true && priorityOf(other) < priorityOf(pod)
-  );
+  const clearing = leavingFor(pod, table).length > 0;
   return clearing ? "not eligible due to a terminating pod on the nominated node." : "";
 }
 
@@ -105,7 +110,9 @@ function tryRows(input: PreemptInput): Preemption {
   const { open, helpable: { size } } = tried;
   const enough = Math.max(LEAST_CANDIDATES, Math.floor((size * LEAST_CANDIDATE_PERCENT) / 100));
   const cheapest = new Cheapest(tried);
-  const first = size === 0 ? 0 : tried.helpable.nth(pickRank(input.seed ?? 0, size));
+  // The first row wins a tie. Evictions on the nominated one may have succeeded despite an error.
+  let first = table.rowOf(input.pod.nominatedNode);
+  if (first < 0) first = size === 0 ? 0 : tried.helpable.nth(pickRank(input.seed ?? 0, size));
   // From the first row to the last one, then from the start up to the first.
   let hasTurned = false;
   for (let row = open.next(first);; row = open.next(row + 1)) {

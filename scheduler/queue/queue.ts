@@ -77,6 +77,8 @@ export class SchedulingQueue {
   readonly #groups: QueuedGroups;
   /** Held back by name, regardless of events. */
   readonly #held = new Map<string, QueuedPod>();
+  /** The held pods that wait for an event, too, and have not had one. */
+  readonly #unhelped = new ParkedPods();
 
   constructor(
     table: NodeTable,
@@ -190,8 +192,10 @@ export class SchedulingQueue {
     const updated = { ...entry, pod, priority: pod.template.spec.priority, awaitedRoom };
     if (place === "active") this.#active.add(updated);
     else if (place === "backoff") this.#backoffOf(updated).add(updated);
-    else if (this.#held.has(pod.uid)) this.#held.set(pod.uid, updated);
-    else {
+    else if (this.#held.has(pod.uid)) {
+      this.#held.set(pod.uid, updated);
+      if (pod.template !== entry.pod.template) this.#unhelped.take(pod.uid);
+    } else {
       this.#parked.replace(updated);
       for (const event of podEvents(entry.pod, pod, false)) {
         if (this.#isWorthRetrying(alikeOf(updated), event)) {
@@ -209,17 +213,35 @@ export class SchedulingQueue {
     this.#backoff.remove(uid);
     this.#errorBackoff.remove(uid);
     this.#parked.take(uid);
-    this.#held.delete(uid);
+    if (this.#held.delete(uid)) this.#unhelped.take(uid);
   }
 
-  /** Releases a held pod, to wait for events again or to be tried immediately. */
+  /** Holds a waiting pod back until it is released. An event that helps it takes effect then. */
+  hold(uid: string, reason: string): void {
+    const { place, entry } = this.find(uid)!;
+    this.remove(uid);
+    this.#held.set(uid, { ...entry, gate: reason });
+    if (place === "unschedulable") this.#unhelped.park(entry);
+  }
+
+  /** Releases a held pod. @param isUrgent true = it is tried immediately, even without an event */
   release(uid: string, isUrgent: boolean): void {
     const entry = this.#held.get(uid);
     if (entry === undefined) return;
-    this.#held.delete(uid);
+    const isHelped = this.#unhelped.get(uid) === undefined;
+    this.remove(uid);
     const free = { ...entry, gate: "" };
-    if (isUrgent) this.#activate(free, free.sinceMs, ARRIVALS.released);
+    if (isUrgent || isHelped) this.#activate(free, free.sinceMs, ARRIVALS.released);
     else this.#parked.park(free);
+  }
+
+  /** Tries a pod that waits for events again after a backoff, as after an error. */
+  retry(uid: string, nowMs: number): void {
+    this.#unhelped.take(uid);
+    const entry = this.#parked.get(uid);
+    if (entry?.gate !== "") return;
+    // Its attempts end without an error, which resets that count.
+    this.failed({ ...entry, errorCount: entry.unschedulableCount - 1 }, NOTHING, nowMs);
   }
 
   /** @returns the waiting pod, removed for an attempt; undefined if it can't be tried. */
@@ -302,7 +324,7 @@ export class SchedulingQueue {
 
   /** True if any pod waits for events. */
   get hasParked(): boolean {
-    return this.#parked.waitingCount > 0;
+    return this.#parked.waitingCount + this.#unhelped.waitingCount > 0;
   }
 
   /** Moves the pods that an event may help. @returns how many moved. */
@@ -322,6 +344,10 @@ export class SchedulingQueue {
         this.#requeue(this.#parked.get(uid)!, nowMs, label);
         moved++;
       }
+    }
+    for (const alike of this.#unhelped.alike()) {
+      if (!this.#isWorthRetrying(alike, event)) continue;
+      for (const uid of [...alike.uids]) this.#unhelped.take(uid);
     }
     return moved;
   }

@@ -92,6 +92,8 @@ export type ClusterEvent =
   }
   /** Devices or their classes were added or changed. */
   | { readonly resource: "devices" }
+  /** The labels of a namespace changed. */
+  | { readonly resource: "namespace" }
   /** Retries all pods. */
   | { readonly resource: "any"; readonly label: string };
 
@@ -116,6 +118,8 @@ export function eventLabel(event: ClusterEvent): string {
       return "resource.k8s.io/ResourceClaimUpdate";
     case "devices":
       return "resource.k8s.io/ResourceSliceUpdate";
+    case "namespace":
+      return "NamespaceUpdate";
     case "any":
       return event.label;
     default:
@@ -127,7 +131,7 @@ function sameJson(a: unknown, b: unknown): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
 }
 
-function sameLabels(
+export function sameLabels(
   a: Readonly<Record<string, string>>,
   b: Readonly<Record<string, string>>,
 ): boolean {
@@ -170,7 +174,7 @@ function requestsLess(before: Resources, after: Resources): boolean {
   );
 }
 
-/** Whether a pod is already known with this state on this node. */
+/** Whether a pod is already known with this state on this node, apart from its start time. */
 export function isSamePlace(
   known: { readonly pod: PodRow; readonly nodeName: string } | undefined,
   pod: PodRow,
@@ -178,7 +182,8 @@ export function isSamePlace(
 ): boolean {
   return known !== undefined && known.nodeName === nodeName &&
     known.pod.template === pod.template && known.pod.terminating === pod.terminating &&
-    known.pod.evicted === pod.evicted;
+    known.pod.evicted === pod.evicted && known.pod.group === pod.group &&
+    (pod.gpus === undefined || sameJson(known.pod.gpus, pod.gpus));
 }
 
 /** @returns one event for each property of the pod that changed; "update" when none did. */

@@ -249,6 +249,19 @@ export class NodeTable implements LabelColumns {
     else this.#attach(pod, row);
   }
 
+  /** Sets the start time of a pod in the table, which no column holds. */
+  setStart(uid: string, startMs: number): void {
+    const placed = this.#pods.get(uid)!;
+    const { pod: before, row } = placed;
+    if (before.startMs === startMs) return;
+    const pod = { ...before, startMs };
+    this.#pods.set(uid, { ...placed, pod });
+    if (row < 0) return;
+    const pods = this.#podsAt[row];
+    pods[pods.indexOf(before)] = pod;
+    this.#changed(row);
+  }
+
   /** Like `addPod`, for a pod that is not in the table. With `removeAt` it needs no index of pods. */
   addNew(pod: PodRow, row: number): void {
     if (this.#byUid !== null) return this.addPod(pod, this.#names[row]);

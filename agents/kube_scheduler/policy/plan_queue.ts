@@ -265,7 +265,7 @@ export class PolicyQueue {
       for (const member of placed) {
         member.isBound = true;
         this.#pending.delete(member);
-        actions.push(this.#scheduler.bindHeld(member.row.uid, placed.length > 1));
+        actions.push(this.#scheduler.bindHeld(member.row.uid, placed.length > 1, nowMillis));
       }
     }
     return actions;

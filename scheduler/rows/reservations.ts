@@ -1,0 +1,83 @@
+/**
+ * Decisions that the API does not show yet: allocations of devices, volumes of claims, victims and
+ * nominations. Later decisions count them as facts.
+ *
+ *     reserve ─► confirm: the API has accepted the write ─► settle: the watch has delivered it
+ *        └─► release by its last holder: nothing was written
+ */
+
+interface Reservation<T> {
+  readonly value: T;
+  readonly holders: Set<string>;
+  isWritten: boolean;
+}
+
+const NONE: readonly string[] = [];
+
+/** Keys name the objects that are written; holders are the uids of the pods that need the write. */
+export class Reservations<T> {
+  readonly #byKey = new Map<string, Reservation<T>>();
+  readonly #byHolder = new Map<string, Set<string>>();
+  readonly #count: (value: T, sign: 1 | -1) => void;
+
+  /** @param count called when a reservation begins (1) and ends (-1) */
+  constructor(count: (value: T, sign: 1 | -1) => void = () => {}) {
+    this.#count = count;
+  }
+
+  get size(): number {
+    return this.#byKey.size;
+  }
+
+  get(key: string): T | undefined {
+    return this.#byKey.get(key)?.value;
+  }
+
+  isHolder(uid: string): boolean {
+    return this.#byHolder.has(uid);
+  }
+
+  /** Makes a pod a holder. An existing reservation keeps its value. */
+  reserve(key: string, value: T, uid: string): void {
+    if (!this.#byKey.has(key)) {
+      this.#byKey.set(key, { value, holders: new Set(), isWritten: false });
+      this.#count(value, 1);
+    }
+    this.#byKey.get(key)!.holders.add(uid);
+    this.#byHolder.set(uid, (this.#byHolder.get(uid) ?? new Set<string>()).add(key));
+  }
+
+  /** From now on the reservation outlasts its holders. */
+  confirm(key: string): void {
+    const reservation = this.#byKey.get(key);
+    if (reservation !== undefined) reservation.isWritten = true;
+  }
+
+  /** Ends a reservation. @returns its holders */
+  settle(key: string): Iterable<string> {
+    const reservation = this.#byKey.get(key);
+    if (reservation === undefined) return NONE;
+    this.#byKey.delete(key);
+    for (const uid of reservation.holders) {
+      const keys = this.#byHolder.get(uid)!;
+      if (keys.size === 1) this.#byHolder.delete(uid);
+      else keys.delete(key);
+    }
+    this.#count(reservation.value, -1);
+    return reservation.holders;
+  }
+
+  /** Takes a pod out of all its reservations. @returns whether that ended one */
+  release(uid: string): boolean {
+    const keys = this.#byHolder.get(uid);
+    if (keys === undefined) return false;
+    this.#byHolder.delete(uid);
+    const before = this.size;
+    for (const key of keys) {
+      const { holders, isWritten } = this.#byKey.get(key)!;
+      holders.delete(uid);
+      if (holders.size === 0 && !isWritten) this.settle(key);
+    }
+    return this.size < before;
+  }
+}
