@@ -14,7 +14,7 @@ import type {
 import type { KubeObject, UserInfo } from "../api/meta.ts";
 import { copySharing } from "../api/request_parts.ts";
 import { unknownPath } from "../api/status.ts";
-import { readElsewhere } from "./aggregation/port_call.ts";
+import { callElsewhere, watchElsewhere } from "./aggregation/port_call.ts";
 import type { Aggregation } from "./aggregation/services.ts";
 import type { ServedResources } from "./custom/served_resources.ts";
 import { convertStored } from "./custom/webhook.ts";
@@ -44,20 +44,21 @@ function ownCopy({ resource, subresource, verb }: ApiCall, object: KubeObject): 
 /** The API for components of the same process. */
 export function createPort(
   deps: Dependencies,
-  aggregation: Pick<Aggregation, "find" | "forward">,
+  aggregation: Pick<Aggregation, "deps" | "find" | "forward">,
 ): ApiPort {
   const performHere = (call: ApiCall): Promise<VerbResponse> => {
     refuseUnrouted(call);
     if (call.verb !== "create" && call.verb !== "update") return perform(deps, call);
     return perform(deps, { ...call, object: ownCopy(call, call.object) });
   };
+  const serviceOf = ({ resource: { group, version } }: CallTarget) =>
+    group === "" ? undefined : aggregation.find(`/apis/${group}/${version}`);
   return {
     async call(request: ApiCall): Promise<ApiResult> {
-      const { group, version } = request.resource;
-      const elsewhere = group === "" ? undefined : aggregation.find(`/apis/${group}/${version}`);
+      const elsewhere = serviceOf(request);
       if (elsewhere !== undefined) {
-        const read = (call: ApiCall) => readElsewhere(aggregation, elsewhere, call);
-        return toApiResult(request.resource, await deps.calls.run(request, read));
+        const forward = (call: ApiCall) => callElsewhere(aggregation, elsewhere, call);
+        return toApiResult(request.resource, await deps.calls.run(request, forward));
       }
       const call = onServed(deps.served, request);
       return toApiResult(call.resource, await deps.calls.run(call, performHere));
@@ -65,7 +66,9 @@ export function createPort(
 
     watch(request: CallTarget, options: WatchOptions): Promise<WatchStream> {
       const call = { ...onServed(deps.served, request), verb: "watch", options } as const;
+      const elsewhere = serviceOf(request);
       return deps.calls.watch(call, async () => {
+        if (elsewhere !== undefined) return await watchElsewhere(aggregation, elsewhere, call);
         refuseUnrouted(call);
         refuseVerb(call);
         const { resource } = call;

@@ -191,7 +191,7 @@ export function pathOf(resource: Resource, place: Place, query: Query = {}): str
   if (namespaced && place.namespace) {
     parts.push("namespaces", encodeURIComponent(place.namespace));
   }
-  parts.push(plural);
+  if (plural) parts.push(plural);
   if (place.name) parts.push(encodeURIComponent(place.name));
   if (place.subresource) parts.push(place.subresource);
   const pairs: string[] = [];

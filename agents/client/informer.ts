@@ -87,7 +87,7 @@ export class Informer<T extends KubeObject = KubeObject> {
     return this.#store;
   }
 
-  /** True if the handlers have received the first complete state. */
+  /** True if the copy has the first complete state, also while the handlers receive it. */
   get hasSynced(): boolean {
     return this.#synced;
   }
@@ -288,11 +288,9 @@ export class Informer<T extends KubeObject = KubeObject> {
     this.#resourceVersion = resourceVersion;
     this.#complete = true;
     this.#isAbsent = false;
+    this.#synced = true;
     this.#notify(changes);
-    if (!this.#synced) {
-      this.#synced = true;
-      this.#whenSynced.resolve();
-    }
+    this.#whenSynced.resolve();
   }
 
   #notify(changes: readonly Change<T>[]): void {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { controllerSettings } from "../flags/controller_manager_flags.ts";
 import { canonicalName, isWanted } from "./controller_names.ts";
 import { signingBy } from "./certificates/plan_certificate_signing.ts";
-import { controllerRows, wholeRows } from "./run.ts";
+import { controllerRows } from "./run.ts";
 
 Deno.test("--controllers: the first entry for a controller applies, and * selects all others", () => {
   const cases: readonly [controller: string, wanted: string[], boolean][] = [
@@ -27,7 +27,7 @@ Deno.test("--controllers: every controller has a name by which it can be selecte
     signing: signingBy({ certificate: "", key: "" }),
     nodeRanges: { clusterCidrs: ["10.42.0.0/16"] },
   };
-  const rows = [...controllerRows(config), ...wholeRows(config, [])];
+  const rows = controllerRows(config);
   const unknown = rows.map(({ name }) => name).filter((name) => canonicalName(name) === undefined);
   assert.deepEqual(unknown, []);
 });

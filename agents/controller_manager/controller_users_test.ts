@@ -1,15 +1,12 @@
 /** Tests of the controllers' users against the default roles, which are upstream's. */
 import assert from "node:assert/strict";
-import { resources } from "../api/resources.ts";
 import { controllerUser } from "./controller_users.ts";
-import { controllerRows, wholeRows } from "./run.ts";
+import { controllerRows } from "./run.ts";
 import { withApi } from "../../tests/fakes/api_server.ts";
 
 Deno.test("controller users: each is the subject of a default binding, or is listed here", async () => {
   const config = { caPem: "", nodeRanges: { clusterCidrs: ["10.0.0.0/16"], serviceCidrs: [] } };
-  const names = [...controllerRows(config), ...wholeRows(config, resources)].map(({ name }) =>
-    name
-  );
+  const names = controllerRows(config).map(({ name }) => name);
   await withApi(async (api) => {
     const bound = new Set<string>();
     for (const plural of ["clusterrolebindings", "rolebindings"]) {

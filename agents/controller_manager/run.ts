@@ -2,19 +2,13 @@
  * Runs all controllers of a cluster in one process, over one set of informers. One row per
  * controller; adding one: see README.md.
  */
-import {
-  apiServices,
-  customResourceDefinitions,
-  events,
-  resourceClaims,
-  resources,
-} from "../api/resources.ts";
+import { events, resourceClaims } from "../api/resources.ts";
 import type { Resource } from "../api/resource.ts";
 import type { ResourceClaim } from "../api/schema/generated/resource_v1.ts";
 import type { ApiError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import type { Clock } from "../machine/clock.ts";
-import { InformerSet, resourceName } from "../client/informer_set.ts";
+import { InformerSet } from "../client/informer_set.ts";
 import { certificateApprovingController } from "./certificates/plan_certificate_approval.ts";
 import { certificateCleaningController } from "./certificates/plan_certificate_cleaning.ts";
 import {
@@ -74,11 +68,11 @@ import {
 } from "./storage/plan_storage_protection.ts";
 import { versionMigrationController } from "./storage/plan_version_migration.ts";
 import { volumeExpansionController } from "./storage/plan_volume_expansion.ts";
-import { followAddedResources } from "./added_resources.ts";
+import { KindFollower } from "./kinds/follow_kinds.ts";
+import { type KindsController, ServedKinds } from "./kinds/served_kinds.ts";
 import { ControlLoop } from "../runtime/control_loop.ts";
 import type { Controller, Failure } from "../runtime/controller.ts";
 import { QueueMetrics } from "../runtime/metrics/queue_metrics.ts";
-import { ServedKinds } from "./kinds/served_kinds.ts";
 
 export interface ControllerManagerConfig {
   /** PEM of the authority behind the API server's certificate; absent: none is published. */
@@ -131,7 +125,7 @@ export interface ControllerManagerOptions {
 }
 
 export interface ControllerManager {
-  /** Resolves when all informers have synced and every controller plans. */
+  /** Resolves when every controller plans. It does not wait for custom and aggregated kinds. */
   readonly ready: Promise<void>;
   /** Metrics of each controller's queue, in Prometheus' text format. */
   metrics(): readonly string[];
@@ -141,15 +135,16 @@ export interface ControllerManager {
 /** The rows: one a controller. */
 export function controllerRows(
   config: ControllerManagerConfig,
+  kinds: ServedKinds = new ServedKinds(),
   claimMetrics?: ClaimMetrics,
-): Controller[] {
-  const rows: Controller[] = [
+): KindsController[] {
+  const rows: KindsController[] = [
     deploymentController,
     replicaSetController,
     replicationController,
     statefulSetController,
     daemonSetController(),
-    { ...disruptionController, workers: config.disruptionWorkers ?? disruptionController.workers },
+    disruptionController(kinds, config.disruptionWorkers),
     serviceAccountController,
     endpointsController,
     endpointSliceController(config.maxEndpointsPerSlice),
@@ -187,7 +182,7 @@ export function controllerRows(
     trackedPodController,
     finishedJobController,
     cronJobController(config.timeZone ?? Temporal.Now.timeZoneId()),
-    autoscalerController(config.autoscalers),
+    autoscalerController(kinds, config.autoscalers),
   ];
   rows.push(...config.others ?? []);
   if (config.caPem !== undefined) {
@@ -195,28 +190,12 @@ export function controllerRows(
   }
   if (config.signing !== undefined) rows.push(certificateSigningController(config.signing));
   if (config.nodeRanges !== undefined) rows.push(nodeRangesController(config.nodeRanges));
-  return enabled(rows, config);
-}
-
-/**
- * Controllers for resources that are not always served; each runs if all its resources are served.
- */
-export function wholeRows(
-  config: ControllerManagerConfig,
-  all: readonly Resource[],
-): readonly Controller[] {
-  const rows = [
-    namespaceController(all),
-    garbageCollector(all),
-    resourceQuotaController(new ServedKinds(all)),
-    versionMigrationController(all),
-  ];
-  const isServed = ({ watches }: Controller) =>
-    watches.every(({ resource }) => all.includes(resource));
-  return enabled(rows.filter(isServed), config);
-}
-
-function enabled(rows: Controller[], config: ControllerManagerConfig): Controller[] {
+  rows.push(
+    namespaceController(kinds),
+    garbageCollector(kinds),
+    resourceQuotaController(kinds),
+    versionMigrationController(kinds),
+  );
   const { controllers = ["*"], disabled = [] } = config;
   return rows.filter(({ name }) => !disabled.includes(name) && isWanted(name, controllers));
 }
@@ -240,7 +219,7 @@ export function runControllerManager(options: ControllerManagerOptions): Control
       clock,
       informers,
       events,
-      controller: config.adapt?.(controller) ?? controller,
+      controller,
       ...(onFailure && {
         onFailure: (name: string, key: string, failure: Failure) =>
           onFailure(`${name} ${key}`, failure),
@@ -248,14 +227,17 @@ export function runControllerManager(options: ControllerManagerOptions): Control
     });
   const claimMetrics = new ClaimMetrics();
   const claims = informers.of<ResourceClaim>(resourceClaims).lister;
-  const loops = controllerRows(config, claimMetrics).map(loopOf);
-  const whole = new WholeLoops(informers, (all) => wholeRows(config, all).map(loopOf));
+  const kinds = new ServedKinds();
+  const loops = controllerRows(config, kinds, claimMetrics)
+    .map((row) => config.adapt?.(row) ?? row)
+    .map((controller) => ({ controller, loop: loopOf(controller) }));
+  const follower = new KindFollower({ client, clock, informers, kinds, loops, onFailure });
   let stopped = false;
   informers.start();
-  const ready = informers.whenSynced().then(async () => {
+  const ready = informers.whenSynced().then(() => {
     if (stopped) return;
-    for (const loop of loops) loop.start();
-    await whole.start();
+    follower.start();
+    for (const { loop } of loops) loop.start();
   });
   return {
     ready,
@@ -263,63 +245,13 @@ export function runControllerManager(options: ControllerManagerOptions): Control
     async stop() {
       stopped = true;
       informers.stop();
-      await Promise.all([whole.stop(), ...loops.map((loop) => loop.stop())]);
+      follower.stop();
+      await Promise.all(loops.map(({ loop }) => loop.stop()));
     },
   };
 }
 
-/** The loops over every resource: made again when some are added or taken away. */
-class WholeLoops {
-  readonly #informers: InformerSet;
-  readonly #make: (all: readonly Resource[]) => readonly ControlLoop[];
-  #loops: readonly ControlLoop[];
-  #added: readonly Resource[] = [];
-  #turn: Promise<void> = Promise.resolve();
-  #unfollow: () => void = () => {};
-  #isStopped = false;
-  readonly #end = Promise.withResolvers<void>();
-
-  constructor(
-    informers: InformerSet,
-    make: (all: readonly Resource[]) => readonly ControlLoop[],
-  ) {
-    this.#informers = informers;
-    this.#make = make;
-    informers.of(customResourceDefinitions);
-    informers.of(apiServices);
-    this.#loops = make(resources);
-  }
-
-  async start(): Promise<void> {
-    for (const loop of this.#loops) loop.start();
-    this.#unfollow = followAddedResources(this.#informers, (added) => {
-      if (added.length === 0 && this.#added.length === 0) return;
-      this.#turn = this.#turn.then(() => this.#change(added));
-    });
-    await this.#turn;
-  }
-
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    this.#end.resolve();
-    this.#unfollow();
-    await this.#turn;
-    await Promise.all(this.#loops.map((loop) => loop.stop()));
-  }
-
-  async #change(added: readonly Resource[]): Promise<void> {
-    if (this.#isStopped) return;
-    await Promise.all(this.#loops.map((loop) => loop.stop()));
-    const kept = new Set(added.map((one) => `${resourceName(one)}/${one.version}`));
-    for (const one of this.#added) {
-      if (!kept.has(`${resourceName(one)}/${one.version}`)) this.#informers.drop(one);
-    }
-    this.#added = added;
-    const loops = this.#make([...resources, ...added]);
-    this.#loops = loops;
-    const synced = Promise.all(added.map((one) => this.#informers.of(one).whenSynced()));
-    await Promise.race([synced, this.#end.promise]);
-    if (this.#isStopped) return;
-    for (const loop of loops) loop.start();
-  }
+/** @deprecated `controllerRows` has all controllers. */
+export function wholeRows(_: ControllerManagerConfig, _all: readonly Resource[]): Controller[] {
+  return [];
 }

@@ -33,8 +33,8 @@ function pathOf({ resource, namespace, name, subresource }: CallTarget): string 
   const { group, version, plural } = resource;
   const start = group === "" ? ["/api", version] : ["/apis", group, version];
   const place = namespace === "" ? [] : ["namespaces", encodeURIComponent(namespace)];
-  const object = [encodeURIComponent(name), subresource].filter((part) => part !== "");
-  return [...start, ...place, plural, ...object].join("/");
+  const object = [plural, encodeURIComponent(name), subresource].filter((part) => part !== "");
+  return [...start, ...place, ...object].join("/");
 }
 
 function parametersOf(call: ApiCall | WatchCall): object {

@@ -17,7 +17,7 @@ import { copyJson, deepFreeze, equalJson } from "../../api/json_values.ts";
 import { encodeKey } from "../registry.ts";
 import { condense, fitsTransaction, type Reservations, reservationsOf } from "./reservations.ts";
 import type { VerbResponse } from "./responses.ts";
-import { groupResourceOf } from "../../api/resource_names.ts";
+import { groupResourceOf, isEvents } from "../../api/resource_names.ts";
 import type { Capacity } from "./capacity.ts";
 import type { LeasePool } from "./lease_pool.ts";
 import type { WriteMetrics } from "./write_metrics.ts";
@@ -167,7 +167,7 @@ function commitDraft(deps: CommitDependencies, parts: PutParts): Promise<StoredO
     const isConflict = (oldBytes === null) !== (parts.expectedRevision === 0);
     if (!isConflict) deps.capacity.admit({ resource, draft, bytes: value.length, oldBytes });
   }
-  if (resource.plural !== "events") return putBytes(deps, parts, value, 0n);
+  if (!isEvents(resource)) return putBytes(deps, parts, value, 0n);
   // A put without a lease would remove the object's time to live.
   return deps.eventLeases.take().then((lease) => putBytes(deps, parts, value, lease));
 }

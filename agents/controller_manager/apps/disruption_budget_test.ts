@@ -7,14 +7,22 @@ import { memoryView } from "../../../tests/fakes/memory_view.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { deployments, disruptionBudgets, pods, replicaSets } from "../../api/resources.ts";
 import type { PodDisruptionBudget } from "../../api/types.ts";
+import { ServedKinds } from "../kinds/served_kinds.ts";
 import { disruptionController } from "./plan_disruption_budget.ts";
 
+const controller = disruptionController(new ServedKinds());
 const NOW = Date.parse("2026-01-02T03:04:05Z");
 const at = (secondsAgo: number) =>
   new Date(NOW - secondsAgo * 1000).toISOString().replace(".000", "");
 
 const owned = (kind: string, name: string) => [
-  { apiVersion: "apps/v1", kind, name, uid: `${kind} ${name}`, controller: true },
+  {
+    apiVersion: kind === "Job" ? "batch/v1" : "apps/v1",
+    kind,
+    name,
+    uid: `${kind} ${name}`,
+    controller: true,
+  },
 ];
 
 interface PodCase {
@@ -38,7 +46,7 @@ function podOf(name: string, { ready = true, going, owner = "ReplicaSet" }: PodC
 }
 
 function plan(spec: object, all: readonly PodCase[], status?: object, replicas = all.length) {
-  const view = memoryView(disruptionController, [
+  const view = memoryView(controller, [
     [disruptionBudgets, [{
       metadata: { namespace: "n", name: "b", generation: 3 },
       spec: { selector: { matchLabels: { app: "web" } }, ...spec },
@@ -59,7 +67,7 @@ function plan(spec: object, all: readonly PodCase[], status?: object, replicas =
       spec: { replicas },
     }]],
   ]);
-  const actions = disruptionController.plan("n/b", { view, nowMillis: NOW });
+  const actions = controller.plan("n/b", { view, nowMillis: NOW });
   const update = actions.find((action) => action.kind === "update");
   const written = update?.kind === "update" ? update.object as PodDisruptionBudget : undefined;
   const events = actions.flatMap((action) => action.kind === "event" ? [action.reason] : []);
@@ -98,7 +106,7 @@ Deno.test("disruption budget: allows no disruption if the expected pods can't be
   });
   assert.equal(status?.disruptionsAllowed, 0);
   assert.equal(status?.conditions?.[0].reason, "SyncFailed");
-  assert.match(status?.conditions?.[0].message ?? "", /Job web-1 does not implement the scale/);
+  assert.match(status?.conditions?.[0].message ?? "", /^jobs.batch does not implement the scale/);
   assert.deepEqual(events, ["CalculateExpectedPodCountFailed"]);
   assert.deepEqual(plan({ maxUnavailable: 1 }, [{}, { owner: "" }]).events, ["UnmanagedPods"]);
   assert.deepEqual(plan({ minAvailable: 1 }, [{}, { owner: "" }]).events, []);
@@ -123,7 +131,7 @@ Deno.test("disruption budget: an unchanged status is not written", () => {
 });
 
 Deno.test("disruption budget: a pod that becomes unready or is deleted is counted again", () => {
-  const watch = disruptionController.watches.find(({ resource }) => resource === pods);
+  const watch = controller.watches.find(({ resource }) => resource === pods);
   const isIgnored = (now: PodCase, old: PodCase) =>
     watch?.ignoreUpdate?.(podOf("p", now), podOf("p", old));
   assert.equal(isIgnored({}, {}), true);
@@ -138,11 +146,11 @@ Deno.test("disruption budget: a pod that several budgets select gets a warning",
       metadata: { namespace: "n", name },
       spec: { selector: { matchLabels: { app } }, minAvailable: 1 },
     });
-    const view = memoryView(disruptionController, [
+    const view = memoryView(controller, [
       [disruptionBudgets, [budget("a", app), budget("b", "web")]],
       [pods, Array.from({ length: count }, (_, index) => podOf(`p${index}`, {}))],
     ]);
-    return disruptionController.plan("n/b", { view, nowMillis: NOW })
+    return controller.plan("n/b", { view, nowMillis: NOW })
       .flatMap((one) =>
         one.kind === "event" ? `${one.about.metadata.name} ${one.reason} ${one.message}` : []
       );

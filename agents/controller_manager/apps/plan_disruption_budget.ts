@@ -6,65 +6,75 @@
 import { setCondition } from "../../api/conditions.ts";
 import { resolveShare } from "../../api/intstr.ts";
 import { semanticEqual } from "../../api/json_values.ts";
-import {
-  deployments,
-  disruptionBudgets,
-  pods,
-  replicaSets,
-  replicationControllers,
-  statefulSets,
-} from "../../api/resources.ts";
-import type { KubeObject, OwnerReference } from "../../api/meta.ts";
-import type { Resource } from "../../api/resource.ts";
+import { disruptionBudgets, pods } from "../../api/resources.ts";
+import type { KubeObject } from "../../api/meta.ts";
 import { parseMillis } from "../../api/time.ts";
-import { equalJson } from "../../api/json_values.ts";
 import type { Pod, PodDisruptionBudget } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
-import type { Action, Controller, PlanInput, View, Watch } from "../../runtime/controller.ts";
+import type { Action, PlanInput, View, Watch } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import { BY_CONTROLLER, controllerIndex, controllerOf } from "../ownership.ts";
 import { isReady } from "../pod_state.ts";
+import { type KindsController, scaledVersionOf, type ServedKinds } from "../kinds/served_kinds.ts";
+import { readScales, type Scale, type ScaleRead, withScale, WORKLOADS } from "./budget_scale.ts";
 import { budgetsOf, budgetsOfController, podsOf } from "./budget_selection.ts";
 
 /** An eviction that was allowed counts as under way for this long. */
 const DELETION_TIMEOUT_MILLIS = 120_000;
 
-/** Supported controllers of pods, by group and kind. */
-const SCALED: Readonly<Record<string, Resource>> = {
-  "apps ReplicaSet": replicaSets,
-  "apps StatefulSet": statefulSets,
-  " ReplicationController": replicationControllers,
-};
-
 /** The row of run.ts. */
-export const disruptionController: Controller = {
-  name: "controllermanager",
-  workers: 1,
-  watches: [
-    { resource: disruptionBudgets, keysOf: (budget) => [objectKey(budget)] },
-    {
-      resource: pods,
-      keysOf: (pod, view) => budgetsOf(pod, view).map(objectKey),
-      keysIn: disruptionBudgets,
-      ignoreUpdate: isSameHealth,
-      indexes: { [BY_CONTROLLER]: controllerIndex },
-    },
-    ...[replicaSets, statefulSets, replicationControllers, deployments].map((resource): Watch => ({
-      resource,
-      keysOf: budgetsOfController,
-      keysIn: disruptionBudgets,
-      ignoreUpdate: isSameScale,
-      indexes: { [BY_CONTROLLER]: controllerIndex },
-    })),
-  ],
-  plan: planDisruptionBudget,
-};
+export function disruptionController(kinds: ServedKinds, workers = 1): KindsController {
+  return {
+    name: "controllermanager",
+    workers,
+    watches: [
+      { resource: disruptionBudgets, keysOf: (budget) => [objectKey(budget)] },
+      {
+        resource: pods,
+        keysOf: (pod, view) => budgetsOf(pod, view).map(objectKey),
+        keysIn: disruptionBudgets,
+        ignoreUpdate: isSameHealth,
+        indexes: { [BY_CONTROLLER]: controllerIndex },
+      },
+      ...WORKLOADS.map((resource): Watch => ({
+        resource,
+        keysOf: budgetsOfController,
+        keysIn: disruptionBudgets,
+        ignoreUpdate: isSameScale,
+        indexes: { [BY_CONTROLLER]: controllerIndex },
+      })),
+    ],
+    watchOf: (resource) =>
+      scaledVersionOf(resource) && {
+        resource,
+        keysOf: budgetsOfController,
+        keysIn: disruptionBudgets,
+        ignoreUpdate: (object, old) => semanticEqual(object.spec, old.spec),
+      },
+    keysOfKind: (_, view) => view.list(disruptionBudgets).map(objectKey),
+    plan: (key, input) => planDisruptionBudget(key, input, kinds),
+    call: (request, client) => readScales(request as ScaleRead[], client),
+  };
+}
 
-export function planDisruptionBudget(key: string, { view, nowMillis }: PlanInput): Action[] {
+function planDisruptionBudget(key: string, input: PlanInput, kinds: ServedKinds): Action[] {
+  const { view } = input;
   const budget = view.get<PodDisruptionBudget>(disruptionBudgets, parseObjectKey(key));
   if (budget === undefined) return [];
   const selected = podsOf(budget, view);
-  const expected = expectedPods(budget, selected, view);
+  const next = (scale: Scale) => planStatus(budget, selected, expectedPods(budget, scale), input);
+  const { minAvailable, maxUnavailable } = budget.spec;
+  return maxUnavailable === undefined && typeof minAvailable === "number"
+    ? next({ kind: "scale", total: selected.length, unmanaged: false })
+    : withScale(selected, { kinds, view }, next);
+}
+
+function planStatus(
+  budget: PodDisruptionBudget,
+  selected: readonly Pod[],
+  expected: Expected,
+  { view, nowMillis }: PlanInput,
+): Action[] {
   if (expected.kind === "problem") return failSafe(budget, expected.message, nowMillis);
   const { disruptedPods, stuck, recheckMillis } = disruptedNow(budget, selected, nowMillis);
   const currentHealthy =
@@ -111,14 +121,8 @@ type Expected =
   }
   | { readonly kind: "problem"; readonly message: string };
 
-function expectedPods(budget: PodDisruptionBudget, selected: readonly Pod[], view: View): Expected {
+function expectedPods(budget: PodDisruptionBudget, scale: Scale): Expected {
   const { minAvailable, maxUnavailable } = budget.spec;
-  if (maxUnavailable === undefined && typeof minAvailable === "number") {
-    const kind = "count" as const;
-    const expectedPods = selected.length;
-    return { kind, expectedPods, desiredHealthy: minAvailable, unmanaged: false };
-  }
-  const scale = expectedScale(selected, view);
   if (scale.kind === "problem") return scale;
   const { total, unmanaged } = scale;
   const share = resolveShare(maxUnavailable ?? minAvailable ?? 0, { total, round: "up" });
@@ -128,63 +132,6 @@ function expectedPods(budget: PodDisruptionBudget, selected: readonly Pod[], vie
   }
   const desiredHealthy = maxUnavailable === undefined ? share : Math.max(0, total - share);
   return { kind: "count", expectedPods: total, desiredHealthy, unmanaged };
-}
-
-type Scale =
-  | { readonly kind: "scale"; readonly total: number; readonly unmanaged: boolean }
-  | { readonly kind: "problem"; readonly message: string };
-
-/** Sum of the desired replicas of the pods' controllers. */
-function expectedScale(selected: readonly Pod[], view: View): Scale {
-  const byController = new Map<string, number>();
-  let unmanaged = false;
-  let last: OwnerReference | undefined;
-  for (const pod of selected) {
-    const owner = controllerOf(pod);
-    if (owner === undefined) {
-      unmanaged = true;
-      continue;
-    }
-    if (equalJson(owner, last)) continue;
-    last = owner;
-    const found = scaleOf(owner, pod.metadata.namespace!, view);
-    if (typeof found === "string") return { kind: "problem", message: found };
-    if (found === undefined) {
-      const message = `found no controllers for pod "${pod.metadata.name}"`;
-      return { kind: "problem", message };
-    }
-    byController.set(found.uid, found.replicas);
-  }
-  const total = [...byController.values()].reduce((sum, replicas) => sum + replicas, 0);
-  return { kind: "scale", total, unmanaged };
-}
-
-interface ControllerScale {
-  readonly uid: string;
-  readonly replicas: number;
-}
-
-/** @returns undefined if the controller was deleted, a message if its kind has no scale. */
-function scaleOf(
-  owner: OwnerReference,
-  namespace: string,
-  view: View,
-): ControllerScale | string | undefined {
-  const group = owner.apiVersion.includes("/") ? owner.apiVersion.split("/")[0] : "";
-  const resource = SCALED[`${group} ${owner.kind}`];
-  if (resource === undefined) {
-    return `${owner.kind} ${owner.name} does not implement the scale subresource`;
-  }
-  const found = view.get<KubeObject>(resource, { namespace, name: owner.name });
-  if (found === undefined || found.metadata.uid !== owner.uid) return undefined;
-  const above = resource === replicaSets ? controllerOf(found) : undefined;
-  if (above?.kind !== "Deployment") return toScale(found);
-  const deployment = view.get<KubeObject>(deployments, { namespace, name: above.name });
-  return deployment?.metadata.uid === above.uid ? toScale(deployment) : undefined;
-}
-
-function toScale({ metadata, spec }: KubeObject): ControllerScale {
-  return { uid: metadata.uid!, replicas: spec.replicas ?? 1 };
 }
 
 interface Disrupted {

@@ -10,7 +10,10 @@ import { autoscalerController, type AutoscalerMemory, planAutoscaler } from "./p
 import { requestsOf } from "./pod_figures.ts";
 import type { AutoscalerRequest, Found } from "./read_metrics.ts";
 import { AUTOSCALER_DEFAULTS } from "./settings.ts";
+import { TargetSelectors } from "./target_selectors.ts";
+import { ServedKinds } from "../kinds/served_kinds.ts";
 
+const kinds = new ServedKinds();
 const NOW = Date.parse("2026-01-02T03:04:05Z");
 const at = (secondsAgo: number) =>
   new Date(NOW - secondsAgo * 1000).toISOString().replace(".000", "");
@@ -58,6 +61,7 @@ const usageOf = (one: PodCase, index: number): KubeObject[] =>
 interface World {
   readonly pods: readonly PodCase[];
   readonly replicas?: number;
+  readonly selectors?: TargetSelectors;
   readonly memory?: AutoscalerMemory;
   readonly status?: HorizontalPodAutoscaler["status"];
   readonly nowMillis?: number;
@@ -75,7 +79,8 @@ const cpu = (averageUtilization: number) => ({
 
 function plan(spec: object, world: World) {
   const { memory = new Map(), replicas = world.pods.length, nowMillis = NOW, answers = [] } = world;
-  const view = memoryView(autoscalerController(), [
+  const { selectors = new TargetSelectors() } = world;
+  const view = memoryView(autoscalerController(kinds), [
     [autoscalers, [{
       metadata: { namespace: "n", name: "a", generation: world.generation ?? 1 },
       spec: {
@@ -106,7 +111,9 @@ function plan(spec: object, world: World) {
     );
   const failure = { during: "update", reason: "Forbidden", message: "no" } as const;
   const input = { view, nowMillis, ...(world.refused && { failure }) };
-  const actions = follow(planAutoscaler("n/a", input, { memory, settings: AUTOSCALER_DEFAULTS }));
+  const actions = follow(
+    planAutoscaler("n/a", input, { kinds, memory, selectors, settings: AUTOSCALER_DEFAULTS }),
+  );
   const updates = actions.filter((action) => action.kind === "update");
   const scale = updates.find(({ subresource }) => subresource === "scale");
   const status = updates.find(({ subresource }) => subresource === "status")?.object.status;
@@ -321,9 +328,9 @@ Deno.test("autoscaler: a target that can't be scaled is reported, once in the st
   assert.deepEqual([events, conditions], [["FailedGetScale"], ["AbleToScale FailedGetScale"]]);
   assert.equal(plan({ scaleTargetRef }, { pods: [], status }).status, undefined);
   assert.deepEqual(plan({}, { pods: many(1, {}), selector: "" }).events, ["SelectorRequired"]);
-  const rival = { recommendations: [], changes: [], selector: "app" };
-  const memory: AutoscalerMemory = new Map([["n/b", rival]]);
-  assert.equal(plan({}, { pods: many(2, { cpu: 1000 }), memory }).replicas, 4, "b is gone");
+  const selectors = new TargetSelectors();
+  selectors.set("n/b", [{ key: "app", operator: "=", values: ["web"] }]);
+  assert.equal(plan({}, { pods: many(2, { cpu: 1000 }), selectors }).replicas, 4, "b is gone");
 });
 
 Deno.test("autoscaler: a longer window ignores recommendations that the shorter one has dropped", () => {
@@ -345,7 +352,7 @@ Deno.test("autoscaler: a longer window ignores recommendations that the shorter 
 });
 
 Deno.test("autoscaler: a new or changed one is synced immediately, then once per period", () => {
-  const controller = autoscalerController({ syncMillis: 1000 });
+  const controller = autoscalerController(kinds, { syncMillis: 1000 });
   const scaleTargetRef = { apiVersion: "apps/v1", kind: "Deployment", name: "web" };
   const actionAt = (nowMillis: number, maxReplicas: number) => {
     const object = {

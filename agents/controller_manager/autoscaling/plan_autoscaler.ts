@@ -8,11 +8,10 @@
  */
 import { isConditionTrue, setCondition } from "../../api/conditions.ts";
 import { semanticEqual } from "../../api/json_values.ts";
-import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom_resource_definition.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { autoscalers, customResourceDefinitions, pods, resources } from "../../api/resources.ts";
-import { matchesLabels, parseLabelSelector } from "../../api/selector.ts";
+import { autoscalers, pods } from "../../api/resources.ts";
+import { parseLabelSelector } from "../../api/selector.ts";
 import { formatTime } from "../../api/time.ts";
 import type {
   CrossVersionObjectReference,
@@ -22,13 +21,15 @@ import type {
   Pod,
 } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
-import type { Action, Call, Controller, PlanInput, View, Write } from "../../runtime/controller.ts";
+import type { Action, Call, Controller, PlanInput, Write } from "../../runtime/controller.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
-import { customResourcesOf } from "../added_resources.ts";
+import { scaledVersionOf, type ServedKinds } from "../kinds/served_kinds.ts";
 import { type History, limit, observeScale } from "./limits.ts";
 import { type Proposal, proposalOf, queryOf, type Target } from "./metric_replicas.ts";
 import { type AutoscalerRequest, type Found, readForAutoscaler } from "./read_metrics.ts";
 import { AUTOSCALER_DEFAULTS, type AutoscalerSettings, toleranceOf } from "./settings.ts";
+import { TargetSelectors } from "./target_selectors.ts";
 
 type Status = NonNullable<HorizontalPodAutoscaler["status"]>;
 type Conditions = readonly HorizontalPodAutoscalerCondition[];
@@ -37,15 +38,21 @@ type Conditions = readonly HorizontalPodAutoscalerCondition[];
 export type AutoscalerMemory = Map<string, Remembered>;
 
 interface Remembered extends History {
-  /** Of the scale at the last sync. */
-  selector?: string;
   /** The autoscaler at the last sync, and the time of the next. */
   synced?: { readonly autoscaler: KubeObject; readonly nextMillis: number };
 }
 
 /** The row of run.ts. */
-export function autoscalerController(settings: Partial<AutoscalerSettings> = {}): Controller {
-  const setting = { memory: new Map(), settings: { ...AUTOSCALER_DEFAULTS, ...settings } };
+export function autoscalerController(
+  kinds: ServedKinds,
+  settings: Partial<AutoscalerSettings> = {},
+): Controller {
+  const setting = {
+    kinds,
+    memory: new Map(),
+    selectors: new TargetSelectors(),
+    settings: { ...AUTOSCALER_DEFAULTS, ...settings },
+  };
   return {
     name: "horizontal-pod-autoscaler",
     workers: 5,
@@ -56,7 +63,6 @@ export function autoscalerController(settings: Partial<AutoscalerSettings> = {})
         ignoreUpdate: (now, old) => semanticEqual(now.spec, old.spec),
       },
       { resource: pods },
-      { resource: customResourceDefinitions },
     ],
     plan: (key, input) => waitForSync(key, input, setting) ?? planAutoscaler(key, input, setting),
     call: (request, client) => readForAutoscaler(request as AutoscalerRequest, client),
@@ -64,7 +70,10 @@ export function autoscalerController(settings: Partial<AutoscalerSettings> = {})
 }
 
 interface Setting {
+  readonly kinds: ServedKinds;
   readonly memory: AutoscalerMemory;
+  /** Of the scales at their last sync. */
+  readonly selectors: TargetSelectors;
   readonly settings: AutoscalerSettings;
 }
 
@@ -104,17 +113,20 @@ interface Context extends Setting {
 export function planAutoscaler(
   key: string,
   input: PlanInput,
-  { memory, settings }: Setting,
+  setting: Setting,
 ): readonly Action[] {
+  const { kinds, memory, selectors, settings } = setting;
   const autoscaler = input.view.get<HorizontalPodAutoscaler>(autoscalers, parseObjectKey(key));
   if (autoscaler === undefined) {
     memory.delete(key);
+    selectors.delete(key);
     return [];
   }
   const { nowMillis } = input;
   const { namespace = "" } = autoscaler.metadata;
   const { scaleTargetRef } = autoscaler.spec;
-  const resource = resourceOf(scaleTargetRef, input.view);
+  const served = kinds.ofKind(scaleTargetRef);
+  const resource = served && (scaledVersionOf(served) ?? served);
   if (resource === undefined) {
     const { kind, apiVersion } = scaleTargetRef;
     const message = `no matches for kind "${kind}" in version "${apiVersion}"`;
@@ -122,7 +134,7 @@ export function planAutoscaler(
   }
   const history = memory.get(key) ?? { recommendations: [], changes: [] };
   memory.set(key, history);
-  const context = { autoscaler, resource, history, memory, settings, input };
+  const context = { ...setting, autoscaler, resource, history, input };
   const call: Call<AutoscalerRequest, Found<KubeObject>> = {
     kind: "call",
     request: { kind: "scale", resource, namespace, name: scaleTargetRef.name },
@@ -132,16 +144,6 @@ export function planAutoscaler(
         : planScale(context, scale.value),
   };
   return [call];
-}
-
-function resourceOf(
-  { apiVersion = "", kind }: CrossVersionObjectReference,
-  view: View,
-): Resource | undefined {
-  const group = apiVersion.includes("/") ? apiVersion.split("/")[0] : "";
-  const isMeant = (row: Resource) => row.group === group && row.kind === kind;
-  const definitions = view.list<CustomResourceDefinition>(customResourceDefinitions);
-  return resources.find(isMeant) ?? customResourcesOf(definitions).find(isMeant);
 }
 
 function withoutScale(
@@ -214,7 +216,7 @@ function readMetrics(
   conditions: Conditions,
 ): readonly Action[] {
   const { autoscaler, input, settings } = context;
-  const { nowMillis, view } = input;
+  const { nowMillis } = input;
   const { namespace = "" } = autoscaler.metadata;
   const podSelector: string = scale.status?.selector ?? "";
   const selected = selectPods(context, podSelector);
@@ -229,7 +231,7 @@ function readMetrics(
   }
   const { metrics = [] } = autoscaler.spec;
   const nameOf = (object: CrossVersionObjectReference) => {
-    const row = resourceOf(object, view);
+    const row = context.kinds.ofKind(object);
     if (row === undefined) return `${object.kind.toLowerCase()}s`;
     return row.group === "" ? row.plural : `${row.plural}.${row.group}`;
   };
@@ -268,7 +270,7 @@ type Selected =
   };
 
 /** The pods of the scale, which no other autoscaler may select. */
-function selectPods({ autoscaler, history, memory, input }: Context, text: string): Selected {
+function selectPods({ autoscaler, selectors, input }: Context, text: string): Selected {
   const problem = (reason: string, message: string, note = message, event = reason): Selected => ({
     kind: "problem",
     reason,
@@ -284,14 +286,12 @@ function selectPods({ autoscaler, history, memory, input }: Context, text: strin
     const failure = "couldn't convert selector into a corresponding internal selector object";
     return problem("InvalidSelector", `${failure}: ${parsed.message}`);
   }
-  history.selector = text;
+  selectors.set(objectKey(autoscaler), parsed.selector);
   const { namespace } = autoscaler.metadata;
   const found = input.view.select<Pod>(pods, { namespace, selector: parsed.selector });
-  const rivals = input.view.list(autoscalers, namespace).map(objectKey).filter((key) => {
-    const selector = parseLabelSelector(memory.get(key)?.selector ?? "");
-    if (!memory.get(key)?.selector || selector.kind === "error") return false;
-    return found.some((pod) => matchesLabels(selector.selector, pod.metadata.labels));
-  });
+  const rivals = selectors.selecting(found).filter((key) =>
+    input.view.get(autoscalers, parseObjectKey(key)) !== undefined
+  );
   if (rivals.length <= 1) return { kind: "pods", pods: found };
   const message = `pods by selector ${text} are controlled by multiple HPAs: [${rivals.join(" ")}]`;
   return problem("AmbiguousSelector", message);
@@ -405,14 +405,10 @@ function conclude(context: Context, scale: KubeObject, decision: Decision): read
   const withAble = (status: string, reason: string, message: string) =>
     setCondition(conditions, { type: "AbleToScale", status, reason, message }, nowMillis);
   if (failure !== undefined) {
-    // A rejected change can be rejected again, so the status is written first.
     const message = `the HPA controller was unable to update the target scale: ${failure.message}`;
     const failed = { ...status, conditions: withAble("False", "FailedUpdateScale", message) };
-    return [
-      ...report(autoscaler, { ...failed, desiredReplicas: current }),
-      rescale,
-      again,
-    ];
+    const reported = report(autoscaler, { ...failed, desiredReplicas: current });
+    return [...isToZero ? inOrder(reported, [rescale]) : [...reported, rescale], again];
   }
   const message = `the HPA controller was able to update the target scale to ${replicas}`;
   const able = withAble("True", "SucceededRescale", message);
@@ -422,7 +418,7 @@ function conclude(context: Context, scale: KubeObject, decision: Decision): read
     conditions: isToZero ? able : setCondition(able, NOT_SCALED_TO_ZERO, nowMillis),
   });
   // A target at zero without the condition would never be scaled up, so that is written first.
-  return isToZero ? [...done, rescale, again] : [rescale, ...done, again];
+  return [...isToZero ? inOrder(done, [rescale]) : inOrder([rescale], done), again];
 }
 
 /** Writes the status; it and the conditions that this sync has set get the generation. */

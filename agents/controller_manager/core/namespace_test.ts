@@ -5,7 +5,8 @@
 import assert from "node:assert/strict";
 import { memoryView } from "../../../tests/fakes/memory_view.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { configMaps, namespaces, networkPolicies, pods, resources } from "../../api/resources.ts";
+import { configMaps, namespaces, networkPolicies, pods } from "../../api/resources.ts";
+import { ServedKinds } from "../kinds/served_kinds.ts";
 import { namespaceController } from "./plan_namespace.ts";
 
 const deletionTimestamp = "2026-01-01T00:00:00Z";
@@ -15,7 +16,7 @@ const inNamespace = (name: string, more: object = {}): KubeObject => ({
 
 /** Kinds that are emptied now. */
 function emptied(podsLeft: readonly KubeObject[]): string[] {
-  const controller = namespaceController(resources);
+  const controller = namespaceController(new ServedKinds());
   const view = memoryView(controller, [
     [namespaces, [{
       metadata: { name: "n", deletionTimestamp },

@@ -4,11 +4,15 @@
  * Source: pkg/controller/namespace/deletion (v1.36), wording of conditions included.
  */
 import { setCondition } from "../../api/conditions.ts";
-import { namespaces, pods } from "../../api/resources.ts";
+import { events, namespaces, pods } from "../../api/resources.ts";
 import { resourceName } from "../../client/informer_set.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
+import { isEvents } from "../../api/resource_names.ts";
+import type { Action, Call, PlanInput, Watch } from "../../runtime/controller.ts";
+import { inOrder } from "../../runtime/in_order.ts";
+import { hasVerbs, type KindsController, type ServedKinds } from "../kinds/served_kinds.ts";
+import { type Content, type ContentRequest, listContent } from "./namespace_content.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import type { StatusCondition } from "../../api/types.ts";
 import { parseMillis } from "../../api/time.ts";
@@ -20,139 +24,154 @@ const FINALIZER = "kubernetes";
  */
 const [CHECK_MILLIS, LONGEST_CHECK_MILLIS] = [1_000, 60_000];
 
-/**
- * The row of run.ts.
- * @param all every stored resource; those that are namespaced and deletable are emptied.
- */
-export function namespaceController(all: readonly Resource[]): Controller {
-  const content = all.filter((resource) =>
-    resource.namespaced && resource.verbs.includes("deletecollection") &&
-    resource.verbs.includes("list") && resource.verbs.includes("watch") &&
-    // The same objects as core events.
-    resource.group !== "events.k8s.io"
-  );
+/** The row of run.ts. */
+export function namespaceController(kinds: ServedKinds): KindsController {
   return {
     name: "namespace-controller",
     workers: 10,
+    retries: { maxMillis: LONGEST_CHECK_MILLIS },
     watches: [
       { resource: namespaces, keysOf: (namespace) => [namespace.metadata.name!] },
-      ...content.filter(isWatched).map((resource) => ({
-        resource,
-        settleMillis: 20,
-        keysIn: namespaces,
-        keysOf: (object: KubeObject) =>
-          object.metadata.deletionTimestamp === undefined ? [] : [object.metadata.namespace!],
-      })),
+      ...kinds.fixed.flatMap((resource) => watchOf(resource) ?? []),
     ],
-    plan: (key, input) => planNamespace(key, input, content),
+    watchOf,
+    plan: (key, input) => planNamespace(key, input, kinds),
+    call: (request, client) => listContent(request as ContentRequest, client),
   };
 }
 
-/** @param key the namespace's name. @param content the resources to empty. */
-export function planNamespace(
-  key: string,
-  input: PlanInput,
-  content: readonly Resource[],
-): Action[] {
-  const namespace = input.view.get(namespaces, { name: key });
+/** Events are many and unimportant here: they are deleted without being read, at the end. */
+function isContent(resource: Resource): boolean {
+  return resource.namespaced && !isEvents(resource) && hasVerbs(resource, "list", "delete");
+}
+
+function watchOf(resource: Resource): Watch | undefined {
+  return !isContent(resource) ? undefined : {
+    resource,
+    settleMillis: 20,
+    keysIn: namespaces,
+    keysOf: ({ metadata }) => metadata.deletionTimestamp === undefined ? [] : [metadata.namespace!],
+  };
+}
+
+/** Context of one plan. */
+interface Context extends PlanInput {
+  readonly namespace: KubeObject;
+  /** Its name. */
+  readonly key: string;
+  /** At the time when the plan chose the resources to empty. */
+  readonly discovery: StatusCondition;
+}
+
+/** @param key the namespace's name */
+function planNamespace(key: string, input: PlanInput, kinds: ServedKinds): Action[] {
+  const { view } = input;
+  const namespace = view.get(namespaces, { name: key });
   if (namespace === undefined || namespace.metadata.deletionTimestamp === undefined) return [];
-  const finalizers: string[] = namespace.spec?.finalizers ?? [];
-  if (!finalizers.includes(FINALIZER)) return [];
-  const left = content
-    .filter(isWatched)
-    .map((resource) => ({ resource, objects: input.view.list(resource, key) }))
+  if (!namespace.spec?.finalizers?.includes(FINALIZER)) return [];
+  const context = { ...input, namespace, key, discovery: discoveryVerdict(kinds) };
+  const content = kinds.all().filter(isContent);
+  const seen = content.filter((resource) => view.hasSynced(resource))
+    .map((resource) => ({ resource, objects: view.list(resource, key) }))
     .filter(({ objects }) => objects.length > 0);
-  const status = statusOf(namespace, left, input);
-  const report = statusWrite(namespaces, namespace, status);
-  if (left.length > 0) {
-    // Pods are deleted before the objects that protect them, such as NetworkPolicies.
-    const first = left.filter(({ resource }) => resource === pods);
-    const alive = (first.length > 0 ? first : left).filter(({ objects }) =>
-      objects.some((object) => object.metadata.deletionTimestamp === undefined)
-    );
-    const waitedMillis = input.nowMillis - parseMillis(namespace.metadata.deletionTimestamp);
+  if (seen.some(({ resource }) => resource === pods)) {
+    return [...clear(seen, key), ...conclude(context, seen)];
+  }
+  // Informers can lag or fail, so only the API server can confirm that nothing is left.
+  const resources = seen.length === 0 ? content : content.filter((one) => !view.hasSynced(one));
+  const listing: Call<ContentRequest, readonly Content[]> = {
+    kind: "call",
+    request: { namespace: key, resources },
+    next: (listed) => [...clear(listed, key), ...conclude(context, [...seen, ...listed])],
+  };
+  return [...clear(seen, key), listing];
+}
+
+function clear(left: readonly Content[], namespace: string): Action[] {
+  // Pods are deleted before the objects that protect them, such as NetworkPolicies.
+  const first = left.filter(({ resource }) => resource === pods);
+  return (first.length > 0 ? first : left).flatMap(({ resource, objects }): Action[] => {
+    const alive = objects.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+    return alive.length > 0 && hasVerbs(resource, "deletecollection")
+      ? [{ kind: "deleteCollection", resource, namespace }]
+      : alive.map((object) => ({ kind: "delete", resource, object }));
+  });
+}
+
+/** Reports what is left, or finalizes the namespace. */
+function conclude(context: Context, left: readonly Content[]): Action[] {
+  const { discovery, key, namespace, nowMillis } = context;
+  const report = statusWrite(namespaces, namespace, statusOf(context, left));
+  if (left.length > 0 || discovery.status === "True") {
+    const waitedMillis = nowMillis - parseMillis(namespace.metadata.deletionTimestamp!);
     const afterMillis = Math.min(
       Math.max(CHECK_MILLIS, Math.floor(waitedMillis / 10)),
       LONGEST_CHECK_MILLIS,
     );
-    return [
-      ...alive.map(({ resource }) => clear(resource, key)),
-      ...report,
-      { kind: "requeue", afterMillis },
-    ];
+    return [...report, { kind: "requeue", afterMillis }];
   }
+  const clearEvents: Action = { kind: "deleteCollection", resource: events, namespace: key };
   // The status is written first and arrives as a change; the next write must be based on the stored
   // version.
-  if (report.length > 0) return report;
-  const unseen = content.filter((resource) => !isWatched(resource));
-  return [...unseen.map((resource) => clear(resource, key)), {
+  if (report.length > 0) return [clearEvents, ...report];
+  const finalizers = namespace.spec.finalizers.filter((one: string) => one !== FINALIZER);
+  const object = { ...namespace, spec: { ...namespace.spec, finalizers } };
+  return inOrder([clearEvents], [{
     kind: "update",
     resource: namespaces,
     subresource: "finalize",
-    object: {
-      ...namespace,
-      spec: {
-        ...namespace.spec,
-        finalizers: finalizers.filter((finalizer) => finalizer !== FINALIZER),
-      },
-    },
-    guards: [{ kind: "empty", resources: content, namespace: key }],
-  }];
+    object,
+  }]);
 }
 
-/** Events are many and unimportant here: they are deleted without being read, at the end. */
-function isWatched(resource: Resource): boolean {
-  return resource.plural !== "events";
-}
-
-function clear(resource: Resource, namespace: string): Action {
-  return { kind: "deleteCollection", resource, namespace };
-}
-
-interface Left {
-  readonly resource: Resource;
-  readonly objects: readonly KubeObject[];
-}
-
-function statusOf(namespace: KubeObject, left: readonly Left[], input: PlanInput): KubeObject {
-  const wanted = [...settledVerdicts(), contentVerdict(input), ...remainderVerdicts(left)];
-  const conditions = wanted.reduce<StatusCondition[]>(
-    (known, next) => setCondition(known, next, input.nowMillis),
+function statusOf(context: Context, left: readonly Content[]): KubeObject {
+  const { discovery, namespace, nowMillis } = context;
+  const remainder = remainderVerdicts(left.filter(({ objects }) => objects.length > 0));
+  const conditions = [discovery, PARSED, contentVerdict(context, left), ...remainder].reduce<
+    StatusCondition[]
+  >(
+    (known, next) => setCondition(known, next, nowMillis),
     namespace.status?.conditions ?? [],
   );
   return { ...namespace.status, phase: "Terminating", conditions };
 }
 
-/** The resources are a table here: finding and parsing them can't fail. */
-function settledVerdicts(): StatusCondition[] {
-  return [
-    {
-      type: "NamespaceDeletionDiscoveryFailure",
-      status: "False",
-      reason: "ResourcesDiscovered",
-      message: "All resources successfully discovered",
-    },
-    {
-      type: "NamespaceDeletionGroupVersionParsingFailure",
-      status: "False",
-      reason: "ParsedGroupVersions",
-      message: "All legacy kube types successfully parsed",
-    },
-  ];
+/** Groups and versions are separate fields here, so parsing them can't fail. */
+const PARSED: StatusCondition = {
+  type: "NamespaceDeletionGroupVersionParsingFailure",
+  status: "False",
+  reason: "ParsedGroupVersions",
+  message: "All legacy kube types successfully parsed",
+};
+
+function discoveryVerdict({ undiscovered }: ServedKinds): StatusCondition {
+  const type = "NamespaceDeletionDiscoveryFailure";
+  if (undiscovered.size === 0) {
+    const message = "All resources successfully discovered";
+    return { type, status: "False", reason: "ResourcesDiscovered", message };
+  }
+  const problems = [...undiscovered].map(([api, problem]) => `${api}: ${problem}`).sort();
+  const message = `Discovery failed for some groups, ${problems.length} failing: ` +
+    `unable to retrieve the complete list of server APIs: ${problems.join(", ")}`;
+  return { type, status: "True", reason: "DiscoveryFailed", message };
 }
 
-function contentVerdict(input: PlanInput): StatusCondition {
+function contentVerdict({ failure }: PlanInput, left: readonly Content[]): StatusCondition {
   const type = "NamespaceDeletionContentFailure";
-  const failure = input.failure?.during === "deleteCollection" ? input.failure : undefined;
-  if (failure === undefined) {
+  const problems = left.flatMap(({ problem }) => problem ?? []);
+  if (failure?.during === "deleteCollection" || failure?.during === "delete") {
+    problems.push(failure.message);
+  }
+  if (problems.length === 0) {
     const message = "All content successfully deleted, may be waiting on finalization";
     return { type, status: "False", reason: "ContentDeleted", message };
   }
-  const message = `Failed to delete all resource types, 1 remaining: ${failure.message}`;
+  const message = `Failed to delete all resource types, ${problems.length} remaining: ` +
+    problems.sort().join(", ");
   return { type, status: "True", reason: "ContentDeletionFailed", message };
 }
 
-function remainderVerdicts(left: readonly Left[]): StatusCondition[] {
+function remainderVerdicts(left: readonly Content[]): StatusCondition[] {
   const remaining = left
     .map(({ resource, objects }) =>
       `${resourceNameOf(resource)} has ${objects.length} resource instances`

@@ -3,13 +3,14 @@
  */
 import assert from "node:assert/strict";
 import { apiVersionOf } from "../../api/resource_names.ts";
-import { configMaps, pods, replicaSets, resources } from "../../api/resources.ts";
+import { configMaps, pods, replicaSets } from "../../api/resources.ts";
 import { resourceName } from "../../client/informer_set.ts";
 import type { KubeObject, OwnerReference } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { memoryView } from "../../../tests/fakes/memory_view.ts";
+import { ServedKinds } from "../kinds/served_kinds.ts";
 import { runControllerManager } from "../run.ts";
 import { garbageCollector } from "./plan_garbage_collector.ts";
 
@@ -136,7 +137,7 @@ Deno.test("garbage: an owner that is missing from the informers is read from the
 });
 
 Deno.test("garbage: an object with one existing owner is kept, and references to deleted owners are removed", () => {
-  const row = garbageCollector(resources);
+  const row = garbageCollector(new ServedKinds());
   const living = { ...map("living"), metadata: { ...map("living").metadata, uid: "l" } };
   const gone = { ...map("gone"), metadata: { ...map("gone").metadata, uid: "g" } };
   const owners = [ownedBy(configMaps, living), ownedBy(configMaps, gone)];
@@ -153,7 +154,7 @@ Deno.test("garbage: an object with one existing owner is kept, and references to
 });
 
 Deno.test("garbage: a dependent is deleted by the policy that its finalizers set", () => {
-  const row = garbageCollector(resources);
+  const row = garbageCollector(new ServedKinds());
   const gone = { metadata: { name: "gone", namespace: "default", uid: "g" } };
   const policyWith = (...finalizers: string[]) => {
     const child = map("child", [ownedBy(configMaps, gone)]);
@@ -169,7 +170,7 @@ Deno.test("garbage: a dependent is deleted by the policy that its finalizers set
 });
 
 Deno.test("garbage: objects whose owners have an unknown kind are kept", () => {
-  const row = garbageCollector(resources);
+  const row = garbageCollector(new ServedKinds());
   const owner = { apiVersion: "example.com/v1", kind: "Widget", name: "w", uid: "w" };
   const child: KubeObject = {
     metadata: { name: "p", namespace: "default", uid: "p", ownerReferences: [owner] },

@@ -1,7 +1,7 @@
 /**
  * PURE. Deletes objects whose owners no longer exist, and finalizes owners by their propagation
- * policy. Before a deletion, the API server is queried for the missing owners; an owner of an
- * unknown kind counts as existing.
+ * policy. Before a deletion, the API server is queried for the missing owners; an owner whose kind
+ * is unknown or can't be listed counts as existing.
  * Source: pkg/controller/garbagecollector (v1.36): background, foreground, orphan.
  */
 import { resourceName } from "../../client/informer_set.ts";
@@ -9,41 +9,59 @@ import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject, OwnerReference } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import type {
-  Action,
-  Controller,
-  Guard,
-  PlanInput,
-  View,
-  Write,
-} from "../../runtime/controller.ts";
+import { isEvents } from "../../api/resource_names.ts";
+import { customResourceDefinitions } from "../../api/resources.ts";
+import type { Action, Guard, PlanInput, View, Watch, Write } from "../../runtime/controller.ts";
+import { inOrder } from "../../runtime/in_order.ts";
+import {
+  hasVerbs,
+  type KindChange,
+  kindKeyOf,
+  kindKeysOf,
+  type KindsController,
+  ServedKinds,
+} from "../kinds/served_kinds.ts";
 
 export const FOREGROUND = "foregroundDeletion";
 export const ORPHAN = "orphan";
-const BY_OWNER = "owner";
+const [BY_OWNER, BY_OWNER_KIND, BY_UID] = ["owner", "ownerKind", "ownUid"];
+/** Kinds of the core group and of the workloads' groups never change, so they need no index. */
+const FIXED_VERSIONS = new Set(["v1", "apps/v1", "batch/v1"]);
+const INDEXES: Watch["indexes"] = {
+  [BY_OWNER]: ({ metadata }) => (metadata.ownerReferences ?? []).map((owner) => owner.uid),
+  [BY_OWNER_KIND]: ({ metadata }) =>
+    (metadata.ownerReferences ?? []).filter(({ apiVersion }) => !FIXED_VERSIONS.has(apiVersion))
+      .map(kindKeyOf),
+  [BY_UID]: ({ metadata }) => [metadata.uid ?? ""],
+};
+/** For an owner that no change queues: at the start, or after an invalid reference. */
+const RECHECK: Action = { kind: "requeue", afterMillis: 1_000 };
 /** Uids are never reused, so a deleted owner needs no second check. */
 const GONE_LIMIT = 10_000;
 
-/**
- * The row of run.ts.
- * @param all every stored resource; those that can be listed, watched and deleted are collected.
- */
-export function garbageCollector(all: readonly Resource[]): Controller {
-  const collector = new GarbageCollector(all);
-  return {
-    name: "garbage-collector-controller",
-    workers: 20,
-    watches: collector.resources.map((resource) => ({
+/** The row of run.ts. */
+export function garbageCollector(given: ServedKinds | Resource[]): KindsController {
+  const kinds = Array.isArray(given) ? new ServedKinds(given) : given;
+  const collector = new GarbageCollector(kinds);
+  const watchOf = (resource: Resource): Watch | undefined =>
+    !isCollected(resource) ? undefined : {
       resource,
       keysOf: (object, view) => collector.keysOf(resource, object, view),
       ignoreUpdate: hasSameOwnership,
-      indexes: {
-        [BY_OWNER]: (object: KubeObject) =>
-          (object.metadata.ownerReferences ?? []).map((owner) => owner.uid),
-      },
-    })),
+      indexes: INDEXES,
+    };
+  return {
+    name: "garbage-collector-controller",
+    workers: 20,
+    watches: kinds.fixed.flatMap((resource) => watchOf(resource) ?? []),
+    watchOf,
+    keysOfKind: (change, view) => collector.keysOfKind(change, view),
     plan: (key, input) => collector.plan(key, input),
   };
+}
+
+function isCollected(resource: Resource): boolean {
+  return !isEvents(resource) && hasVerbs(resource, "list", "watch", "delete");
 }
 
 interface Item {
@@ -54,10 +72,20 @@ interface Item {
 /** State of one owner. */
 type OwnerState = "solid" | "dangling" | "waiting" | "unknown";
 
-export class GarbageCollector {
-  readonly resources: readonly Resource[];
-  readonly #byName = new Map<string, Resource>();
-  readonly #byKind = new Map<string, Resource>();
+/** The owners that had dependents when their CustomResourceDefinition was deleted. */
+interface DeletedKind {
+  readonly resource: Resource;
+  readonly uids: ReadonlySet<string>;
+}
+
+class GarbageCollector {
+  readonly #kinds: ServedKinds;
+  /** The fixed kinds, and those added ones of which a dependent was seen; most have none. */
+  readonly #dependentKinds: Set<Resource>;
+  /** By the key of the kind. A watch can end before it has reported the deletion of each object. */
+  readonly #deletedKinds = new Map<string, DeletedKind>();
+  /** Keys of the owners that wait for dependents. */
+  readonly #waiting = new Set<string>();
   readonly #gone = new Set<string>();
   /**
    * At the oldest one; a new iterator would pass the places of all deleted ones. Created at its
@@ -65,32 +93,44 @@ export class GarbageCollector {
    */
   #oldestGone: Iterator<string> | undefined;
 
-  constructor(all: readonly Resource[]) {
-    this.resources = all.filter((resource) =>
-      resource.plural !== "events" &&
-      (["list", "watch", "delete"] as const).every((verb) => resource.verbs.includes(verb))
-    );
-    for (const resource of this.resources) {
-      this.#byName.set(resourceName(resource), resource);
-      this.#byKind.set(`${resource.group}/${resource.kind}`, resource);
-    }
+  constructor(kinds: ServedKinds) {
+    this.#kinds = kinds;
+    this.#dependentKinds = new Set(kinds.fixed.filter(isCollected));
+  }
+
+  /** The dependents of a kind's objects, and the owners that might have waited for these. */
+  keysOfKind({ type, resource }: KindChange, view: View): string[] {
+    if (type !== "listed") this.#dependentKinds.delete(resource);
+    const dependents = kindKeysOf(resource).flatMap((key) => {
+      const items = this.#byIndex({ index: BY_OWNER_KIND, value: key }, view);
+      if (type === "deleted" && items.length > 0) {
+        const uids = items.flatMap(({ object }) => INDEXES![BY_OWNER](object));
+        this.#deletedKinds.set(key, { resource, uids: new Set(uids) });
+      } else this.#deletedKinds.delete(key);
+      return items.map(keyOf);
+    });
+    return type === "listed" ? dependents : [...dependents, ...this.#waiting];
   }
 
   /** Objects that have to be checked because this one was created, changed or deleted. */
   keysOf(resource: Resource, object: KubeObject, view: View): string[] {
     const { namespace, name = "", uid = "" } = object.metadata;
     const owners = object.metadata.ownerReferences ?? [];
+    if (owners.length > 0) this.#dependentKinds.add(resource);
     // An owner that waits for its dependents waits for this one, perhaps.
     const waiting: string[] = [];
     let lacksOwner = false;
     for (const owner of owners) {
       const found = this.#find(owner, object, view);
       if (found === undefined) lacksOwner = true;
-      else if (isDeletingDependents(found.object)) waiting.push(keyOf(found));
+      else if (isDeletingDependents(found.object) || isOrphaning(found.object)) {
+        waiting.push(keyOf(found));
+      }
     }
     const stored = view.get(resource, { namespace, name });
     if (stored?.metadata.uid !== uid) {
       this.#remember(uid);
+      if (this.#waiting.size > 0) this.#waiting.delete(keyOf({ resource, object }));
       return [...waiting, ...this.#dependents(uid, view).map(keyOf)];
     }
     if (isDeletingDependents(object)) {
@@ -105,14 +145,17 @@ export class GarbageCollector {
   /** @param key `resource namespace/name`. */
   plan(key: string, input: PlanInput): Action[] {
     const [name, place] = key.split(" ");
-    const resource = this.#byName.get(name)!;
+    this.#waiting.delete(key);
+    const resource = this.#kinds.named(name);
+    if (resource === undefined || !input.view.hasSynced(resource)) return [];
     const object = input.view.get(resource, parseObjectKey(place));
     if (object === undefined) return [];
     const item = { resource, object };
+    if (isOrphaning(object) || isDeletingDependents(object)) this.#waiting.add(key);
     if (isOrphaning(object)) return this.#planOrphans(item, input.view);
     if (isDeletingDependents(object)) return this.#planForeground(item, input.view);
     if (object.metadata.deletionTimestamp !== undefined) return [];
-    return this.#planDependent(item, input.view);
+    return [...this.#warnings(item, input.view), ...this.#planDependent(item, input.view)];
   }
 
   /** With foreground deletion an owner is deleted last, after all blocking dependents. */
@@ -123,19 +166,42 @@ export class GarbageCollector {
         owner.uid === uid && owner.blockOwnerDeletion === true
       )
     );
-    return blocked ? [] : [dropFinalizer(item, FOREGROUND)];
+    return blocked ? [] : [this.#finalize(item, FOREGROUND)];
   }
 
-  /** Dependents are orphaned before their owner is deleted. */
+  /** The owner stays until the informers show no dependent, which would otherwise be deleted. */
   #planOrphans(item: Item, view: View): Action[] {
     const uid = item.object.metadata.uid!;
     const dependents = this.#dependents(uid, view);
-    const release: Action[] = dependents.length === 0 ? [] : [{
-      kind: "batch",
-      slowStart: false,
-      writes: dependents.map((dependent) => dropOwners(dependent, new Set([uid]), [])),
-    }];
-    return [...release, dropFinalizer(item, ORPHAN)];
+    if (dependents.length === 0) return [this.#finalize(item, ORPHAN)];
+    const writes = dependents.map((dependent) => dropOwners(dependent, new Set([uid]), []));
+    const hasInvalidReference = dependents.some(({ object }) =>
+      object.metadata.ownerReferences!.some((it) => it.uid === uid && !this.#find(it, object, view))
+    );
+    return [{ kind: "batch", slowStart: false, writes }, ...hasInvalidReference ? [RECHECK] : []];
+  }
+
+  #finalize(item: Item, finalizer: string): Action {
+    // Dependents can have a kind that is still being listed.
+    return this.#kinds.isStarting ? RECHECK : dropFinalizer(item, finalizer);
+  }
+
+  /** Events about references to an owner in another namespace, which count as dangling. */
+  #warnings({ object }: Item, view: View): Action[] {
+    const { namespace = "", ownerReferences = [] } = object.metadata;
+    return ownerReferences.flatMap((owner): Action[] => {
+      const { apiVersion, kind, name, uid } = owner;
+      if (this.#gone.has(uid) || this.#find(owner, object, view) !== undefined) return [];
+      const resource = this.#listedKind(owner, view);
+      if (!resource?.namespaced) return [];
+      const [found] = view.byIndex(resource, { index: BY_UID, value: uid });
+      if (found === undefined || found.metadata.namespace === namespace) return [];
+      const reference =
+        `[${apiVersion}/${kind}, namespace: ${namespace}, name: ${name}, uid: ${uid}]`;
+      const message = `ownerRef ${reference} does not exist in namespace "${namespace}"`;
+      const reason = "OwnerRefInvalidNamespace";
+      return [{ kind: "event", about: object, type: "Warning", reason, message }];
+    });
   }
 
   #planDependent(item: Item, view: View): Action[] {
@@ -165,18 +231,25 @@ export class GarbageCollector {
     // Its owner waits for it, and one that it would wait for is waiting too: perhaps for each other.
     const mayBeCircle = waiting.length > 0 &&
       dependents.some(({ object }) => isDeletingDependents(object));
-    return [...(mayBeCircle ? [unblockOwners(item)] : []), {
+    const deletion: Write = {
       kind: "delete",
       resource: item.resource,
       object: item.object,
       options: { propagationPolicy, preconditions: { uid: uid! } },
       guards,
-    }];
+    };
+    return mayBeCircle ? inOrder([unblockOwners(item)], [deletion]) : [deletion];
   }
 
   #stand(owner: OwnerReference, item: Item, view: View): OwnerState {
-    const resource = this.#resourceOf(owner);
-    if (resource === undefined) return "unknown";
+    const resource = this.#listedKind(owner, view);
+    if (resource === undefined) {
+      const deleted = this.#kinds.ofKind(owner)
+        ? undefined
+        : this.#deletedKinds.get(kindKeyOf(owner));
+      const isValid = deleted?.resource.namespaced === false || item.resource.namespaced;
+      return isValid && deleted?.uids.has(owner.uid) ? "dangling" : "unknown";
+    }
     // A namespaced owner can't own objects outside of its namespace.
     if (resource.namespaced && !item.object.metadata.namespace) return "unknown";
     const found = this.#find(owner, item.object, view);
@@ -185,14 +258,18 @@ export class GarbageCollector {
   }
 
   #absent(owner: OwnerReference, item: Item): Guard {
-    const resource = this.#resourceOf(owner)!;
+    const resource = this.#kinds.ofKind(owner);
+    if (resource === undefined) {
+      const name = resourceName(this.#deletedKinds.get(kindKeyOf(owner))!.resource);
+      return { kind: "noneNamed", resource: customResourceDefinitions, place: { name } };
+    }
     const { namespace } = item.object.metadata;
     const place = { ...(resource.namespaced ? { namespace } : {}), name: owner.name };
     return { kind: "absent", resource, place, uid: owner.uid };
   }
 
   #find(owner: OwnerReference, dependent: KubeObject, view: View): Item | undefined {
-    const resource = this.#resourceOf(owner);
+    const resource = this.#listedKind(owner, view);
     if (resource === undefined) return undefined;
     const { namespace } = dependent.metadata;
     const object = view.get(resource, {
@@ -202,16 +279,19 @@ export class GarbageCollector {
     return object?.metadata.uid === owner.uid ? { resource, object } : undefined;
   }
 
-  #resourceOf(owner: OwnerReference): Resource | undefined {
-    const slash = owner.apiVersion.indexOf("/");
-    const group = slash < 0 ? "" : owner.apiVersion.slice(0, slash);
-    return this.#byKind.get(`${group}/${owner.kind}`);
+  #listedKind(owner: OwnerReference, view: View): Resource | undefined {
+    const resource = this.#kinds.ofKind(owner);
+    if (resource === undefined || !view.hasSynced(resource)) return undefined;
+    return this.#dependentKinds.has(resource) || isCollected(resource) ? resource : undefined;
   }
 
   #dependents(uid: string, view: View): Item[] {
-    const at = { index: BY_OWNER, value: uid };
+    return this.#byIndex({ index: BY_OWNER, value: uid }, view);
+  }
+
+  #byIndex(at: Parameters<View["byIndex"]>[1], view: View): Item[] {
     const items: Item[] = [];
-    for (const resource of this.resources) {
+    for (const resource of this.#dependentKinds) {
       for (const object of view.byIndex(resource, at)) items.push({ resource, object });
     }
     return items;

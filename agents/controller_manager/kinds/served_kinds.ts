@@ -8,6 +8,11 @@ import { resources } from "../../api/resources.ts";
 import { resourceName } from "../../client/informer_set.ts";
 import type { Controller, View, Watch } from "../../runtime/controller.ts";
 
+export interface ServedKind extends Resource {
+  /** For a custom or aggregated kind: a version that has the subresource `scale`. */
+  readonly scaledAs?: Resource;
+}
+
 /** A kind as owner references and autoscalers name it. */
 export interface KindReference {
   readonly apiVersion?: string;
@@ -92,6 +97,7 @@ export function hasVerbs(resource: Resource, ...verbs: readonly Verb[]): boolean
   return verbs.every((verb) => resource.verbs.includes(verb));
 }
 
-export function hasScale({ subresources }: Resource): boolean {
-  return subresources.some(({ name }) => name === "scale");
+/** @returns undefined if no version of the kind has the subresource `scale` */
+export function scaledVersionOf(kind: ServedKind): Resource | undefined {
+  return kind.subresources.some(({ name }) => name === "scale") ? kind : kind.scaledAs;
 }

@@ -7,11 +7,12 @@
 import { isConditionTrue, setCondition } from "../../api/conditions.ts";
 import type { StorageVersionMigration } from "../../api/kinds/storage/version_migration.ts";
 import type { Condition, KubeObject } from "../../api/meta.ts";
-import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions, storageVersionMigrations } from "../../api/resources.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { Action, Call, Controller, PlanInput, Write } from "../../runtime/controller.ts";
+import { inOrder } from "../../runtime/in_order.ts";
 import { patchStatus, statusWrite } from "../../runtime/status_write.ts";
+import type { ServedKinds } from "../kinds/served_kinds.ts";
 import { rewrite, type RewriteStep, type Written } from "./rewrite.ts";
 
 /** A resource that was defined a moment ago may not be known here yet. */
@@ -32,8 +33,8 @@ const COMPLETED = {
   message: "Migration completed",
 } as const;
 
-/** @param all every resource that is served */
-export function versionMigrationController(all: readonly Resource[]): Controller {
+/** The row of run.ts. */
+export function versionMigrationController(kinds: ServedKinds): Controller {
   return {
     name: "storage-version-migrator-controller",
     workers: 1,
@@ -41,7 +42,7 @@ export function versionMigrationController(all: readonly Resource[]): Controller
       { resource: storageVersionMigrations, keysOf: ({ metadata }) => [metadata.name!] },
       { resource: customResourceDefinitions },
     ],
-    plan: (key, input) => planVersionMigration(key, input, all),
+    plan: (key, input) => planVersionMigration(key, input, kinds),
     call: (request, client) => rewrite(request as RewriteStep, client),
   };
 }
@@ -56,7 +57,7 @@ interface Context extends PlanInput {
 }
 
 /** @param key the migration's name */
-function planVersionMigration(key: string, input: PlanInput, all: readonly Resource[]): Action[] {
+function planVersionMigration(key: string, input: PlanInput, kinds: ServedKinds): Action[] {
   const { view, nowMillis } = input;
   const migration = view.get<StorageVersionMigration>(storageVersionMigrations, { name: key });
   if (migration === undefined || migration.metadata.deletionTimestamp !== undefined) return [];
@@ -66,10 +67,8 @@ function planVersionMigration(key: string, input: PlanInput, all: readonly Resou
   const name = group === "" ? plural : `${plural}.${group}`;
   const definition = view.get(customResourceDefinitions, { name });
   const context = { ...input, migration, name, definition };
-  const resource = all.find((one) =>
-    one.plural === plural && one.group === group && one.storedAs === undefined
-  );
-  if (resource === undefined) {
+  const resource = kinds.named(name);
+  if (resource === undefined || resource.storedAs !== undefined) {
     const ageMillis = nowMillis - (parseMillis(migration.metadata.creationTimestamp) ?? 0);
     if (ageMillis < TIMEOUT_MILLIS) return [{ kind: "requeue", afterMillis: CHECK_MILLIS }];
     return [report(context, [COMPLETED, ending(`no resource ${name}`)])];
@@ -78,7 +77,7 @@ function planVersionMigration(key: string, input: PlanInput, all: readonly Resou
   // The status arrives as a change, and the next plan continues from there.
   const message = `Migration ${key} is running`;
   const running = { status: "True", reason: "MigrationRunning", message } as const;
-  return [...markDefinition(context, running), report(context, [RUNNING])];
+  return inOrder(markDefinition(context, running), [report(context, [RUNNING])]);
 }
 
 /** @param before objects that earlier steps have written */
@@ -87,7 +86,7 @@ function step(context: Context, request: RewriteStep, before: number): Call<Rewr
     const done = before + count;
     if (problem !== null || from === "") {
       const end = report(context, [COMPLETED, ending(problem, done)], resourceVersion);
-      return [...finishDefinition(context, problem === null), end];
+      return inOrder(finishDefinition(context, problem === null), [end]);
     }
     const { view, migration: { metadata: { name = "", uid } } } = context;
     if (view.get(storageVersionMigrations, { name })?.metadata.uid !== uid) return [];

@@ -17,6 +17,7 @@ import { placeholderOf } from "../../api/row.ts";
 import { formatTime } from "../../api/time.ts";
 import type { Call } from "../../runtime/controller.ts";
 import { runControllerManager } from "../run.ts";
+import { ServedKinds } from "../kinds/served_kinds.ts";
 import { versionMigrationController } from "./plan_version_migration.ts";
 
 const NOW = Date.parse("2026-06-15T12:00:00Z");
@@ -38,7 +39,7 @@ function trueTypes({ status }: KubeObject): string[] {
 
 Deno.test("a StorageVersionMigration reports its progress, and keeps storedVersions of a changed definition", () => {
   const widgets = placeholderOf({ group: "example.com", version: "v1", ...WIDGET });
-  const row = versionMigrationController([widgets]);
+  const row = versionMigrationController(new ServedKinds([widgets]));
   const world = new ObjectWorld([row]);
   const name = "widgets.example.com";
   const status = { storedVersions: ["v0", "v1"] };
@@ -66,7 +67,7 @@ Deno.test("a StorageVersionMigration reports its progress, and keeps storedVersi
 });
 
 Deno.test("a StorageVersionMigration runs once, and fails if the resource does not exist", () => {
-  const row = versionMigrationController(resources);
+  const row = versionMigrationController(new ServedKinds(resources));
   const plan = (object: KubeObject) => {
     const view = memoryView(row, [[storageVersionMigrations, [object]]]);
     return row.plan("m", { view, nowMillis: NOW }).map((action) =>
