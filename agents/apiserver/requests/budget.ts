@@ -1,6 +1,8 @@
 /**
- * Memory that clients keep in use: bodies of unanswered requests, and responses that wait for their
- * reader. A user can hold as many bytes as remain free, so one user takes at most half of the
+ * Memory that clients keep in use: bodies of unanswered requests, watches, and responses that wait
+ * for their reader.
+ *
+ * A user can hold as many bytes as remain free, so one user takes at most half of the
  * budget, the next one a quarter. Small amounts have a higher limit, so that the user's own reads
  * and deletes still work.
  */
@@ -12,6 +14,8 @@ import type { Limits } from "../../runtime/limits.ts";
 
 /** Bodies and responses up to this size are small. */
 export const SMALL_BYTES = 64 * 1024;
+/** Measured memory of an idle watch, with its stream and its timers. */
+export const STREAM_BYTES = 9 * 1024;
 /** Each user can hold this much, regardless of other users. */
 const GUARANTEED_BYTES = 1024 * 1024;
 /** For small amounts a user can hold this multiple of the free bytes: three quarters of all. */
@@ -21,11 +25,12 @@ const SHORT_DIVISOR = 3;
 const MAX_BUDGET_BYTES = 512 * 1024 * 1024;
 
 /** The name of a limit in metrics. */
-export type Use = "request-bodies" | "unread-responses";
+export type Use = "request-bodies" | "unread-responses" | "watches";
 
 const SUBJECTS: Readonly<Record<Use, string>> = {
   "request-bodies": "request bodies in progress",
   "unread-responses": "unread responses",
+  "watches": "open watches",
 };
 
 /** @param memoryBytes the memory limit of the process */
