@@ -11,6 +11,7 @@ import type { ComponentHealth, Log } from "./interfaces.ts";
 import type { CallDependencies } from "./storage/calls.ts";
 import type { UsageCollector } from "./usage/usage_collector.ts";
 import type { ListQueue } from "./storage/list_queue.ts";
+import type { RetryQueue } from "./storage/retry_queue.ts";
 
 /** One step of a plugin; a plain function, so that calling all of them takes a microsecond. */
 export type AdmissionStep = (
@@ -42,6 +43,7 @@ export interface Dependencies extends RuleContext, CallDependencies {
   readonly authorizer: Authorizer;
   /** For lists that can read the history on disk, and for other long lists of the store. */
   readonly listQueues: { readonly history: ListQueue; readonly store: ListQueue };
+  readonly retries: RetryQueue;
   readonly tokens: TokenAuthority;
   readonly authenticator: Authenticator;
   /** For admission plugins that need a namespace, which is admitted like any other. */

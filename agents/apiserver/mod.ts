@@ -60,6 +60,7 @@ import type { Dependencies, WriteDependencies } from "./dependencies.ts";
 import { requiredLabel } from "./cache/budget_index.ts";
 import { cachedObject, prefixOf } from "./cache/lookup.ts";
 import type { Capacity } from "./storage/capacity.ts";
+import { RetryQueue } from "./storage/retry_queue.ts";
 import { WriteMetrics } from "./storage/write_metrics.ts";
 import { LeasePool } from "./storage/lease_pool.ts";
 import { type VersionDeps, VersionFollower } from "./storage_version/follow.ts";
@@ -428,7 +429,7 @@ async function openDependencies(
     clock,
     random,
     log,
-    ...{ capacity, limits, writeMetrics: new WriteMetrics() },
+    ...{ capacity, limits, retries: new RetryQueue(clock), writeMetrics: new WriteMetrics() },
     admission: openAdmission({ ...config, admission: switchesOf(config) }, {
       authorizer,
       clock,

@@ -2,20 +2,19 @@
 import assert from "node:assert/strict";
 import { inTurn, nextStage } from "./stages.ts";
 
-Deno.test("stages: at most 64 writes pass each stage together, and a single one does not wait", async () => {
+Deno.test("stages: the writes of a turn pass each stage together, and a single one does not wait", async () => {
   const order: string[] = [];
   const write = () =>
     inTurn(async () => {
       order.push("first");
-      await nextStage();
+      await nextStage({ clock: {} }, { user: { name: "" }, namespace: "" });
       order.push("second");
     });
   const burst = (size: number) => Promise.all(Array.from({ length: size }, write));
   await burst(3);
   order.length = 0;
   await burst(70);
-  const group = (size: number) => [...Array(size).fill("first"), ...Array(size).fill("second")];
-  assert.deepEqual(order, [...group(64), ...group(6)]);
+  assert.deepEqual(order, [...Array(70).fill("first"), ...Array(70).fill("second")]);
   await write();
   order.length = 0;
   const alone = write();

@@ -1,5 +1,6 @@
 /** Tests of time slices on the system clock and on a manual clock. */
 import assert from "node:assert/strict";
+import { countedTurns } from "../../tests/fakes/turns.ts";
 import { systemClock } from "../machine/clock.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
 import { forEachInSlices, TimeSlice } from "./time_slice.ts";
@@ -12,8 +13,7 @@ Deno.test("time slices: on the system clock, long work pauses for timers", async
   const slice = new TimeSlice(systemClock);
   let hasFired = false;
   systemClock.after(0, () => hasFired = true);
-  stall(5);
-  assert(slice.isOver);
+  while (!slice.isOver) stall(1);
   await slice.next();
   assert(hasFired);
 });
@@ -34,12 +34,13 @@ Deno.test("time slices: on a manual clock, a stall does not change the order of 
 
 Deno.test("time slices: two loops take turns, and one that fails does not stop the other", async () => {
   const steps: string[] = [];
+  const clock = new ManualClock();
+  clock.turns = countedTurns(clock, 1);
   const loop = (name: string, count: number) =>
-    forEachInSlices(count, systemClock, (index) => {
-      if (name === "a" && index === 2) throw new Error("failed");
+    forEachInSlices(count, clock, (index) => {
+      if (name === "a" && index === 3) throw new Error("failed");
       steps.push(name + index);
-      stall(5);
     });
-  await Promise.all([assert.rejects(loop("a", 3), /failed/), loop("b", 4)]);
-  assert.deepEqual(steps, ["a0", "b0", "a1", "b1", "b2", "b3"]);
+  await Promise.all([assert.rejects(loop("a", 4), /failed/), loop("b", 4), clock.advance(10)]);
+  assert.deepEqual(steps, ["a0", "a1", "b0", "a2", "b1", "b2", "b3"]);
 });

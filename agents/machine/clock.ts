@@ -1,4 +1,6 @@
 /** The clock and the random numbers of all components; tests use a manual one. */
+import { TurnBudget, type Turns, UNLIMITED_TURNS } from "./turns/budget.ts";
+import { eventLoop } from "./turns/event_loop.ts";
 
 /** Cancels the timer that returned it; calling it twice does nothing. */
 export type Cancel = () => void;
@@ -15,8 +17,20 @@ export interface Clock {
   every(intervalMillis: number, action: () => void): Cancel;
   /** Uniformly distributed, 0 <= x < 1. */
   random(): number;
-  /** Real time after which long work pauses for other work; absent = 4 ms. */
+  /** The thread's budget of time per turn; absent = work takes no time, and never pauses. */
+  readonly turns?: Turns;
+  /** @deprecated Use `turns`. A finite value selects those of `systemClock`. */
   readonly sliceMillis?: number;
+}
+
+export type TurnClock = Pick<Clock, "sliceMillis" | "turns">;
+
+/** Well below the 10 ms for which a store member's thread may be blocked. */
+export const TURN_MILLIS = 5;
+const threadTurns = new TurnBudget(eventLoop, TURN_MILLIS);
+
+export function turnsOf(clock: TurnClock): Turns {
+  return clock.turns ?? (Number.isFinite(clock.sliceMillis) ? threadTurns : UNLIMITED_TURNS);
 }
 
 /** setTimeout fires immediately for longer delays, so longer waits are split. */
@@ -41,6 +55,7 @@ export const systemClock: Clock = {
     return () => clearInterval(id);
   },
   random: () => Math.random(),
+  turns: threadTurns,
 };
 
 function repeatLong(intervalMillis: number, action: () => void): Cancel {

@@ -4,6 +4,7 @@
  */
 import { setImmediate } from "node:timers";
 import type { Clock } from "./clock.ts";
+import { type Turns, UNLIMITED_TURNS } from "./turns/budget.ts";
 
 interface Timer {
   dueMillis: number;
@@ -13,7 +14,7 @@ interface Timer {
 
 export class ManualClock implements Clock {
   /** Work takes no virtual time, so the order of events does not depend on the machine's speed. */
-  readonly sliceMillis: number = Infinity;
+  turns: Turns = UNLIMITED_TURNS;
   #nowMillis: number;
   /** Sorted by time, the next one last; equal ones in the order of their creation. */
   readonly #timers: Timer[] = [];

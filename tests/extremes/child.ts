@@ -5,6 +5,9 @@
 import { type Case, hasItems, parseCase } from "./cases.ts";
 import { cpuMillis, StepCounter, TurnMeter } from "./meters.ts";
 import { Player } from "./play.ts";
+import { TURN_MILLIS } from "../../agents/machine/clock.ts";
+import { TurnBudget } from "../../agents/machine/turns/budget.ts";
+import { eventLoop } from "../../agents/machine/turns/event_loop.ts";
 import { type Job, MAX_TURN_MILLIS, type Result } from "./sweep.ts";
 import { World } from "./world.ts";
 
@@ -65,7 +68,7 @@ let played = 0;
 for (const name of job.names) {
   if (world === null) {
     // Steps are counted without time slices, so that a count is the same on every machine.
-    world = new World(counter === null ? 4 : Infinity);
+    world = new World(counter === null ? new TurnBudget(eventLoop, TURN_MILLIS) : null);
     await world.start(job.pkiDirectory);
   }
   const result = await measure(world, name);

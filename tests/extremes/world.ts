@@ -17,6 +17,7 @@ import { runHollowNodes } from "../../agents/kubelet/hollow/run.ts";
 import { seededFill } from "../../agents/lab/simulation/random.ts";
 import type { Log } from "../../agents/machine/log.ts";
 import { ManualClock, settle } from "../../agents/machine/manual_clock.ts";
+import type { TurnBudget } from "../../agents/machine/turns/budget.ts";
 import { KubeletDirectory } from "../../agents/up/node/nodes.ts";
 import { MemoryStore } from "../../store/memory_store.ts";
 import type { TxnRequest } from "../../store/mod.ts";
@@ -50,12 +51,10 @@ const SURROUNDINGS: readonly (readonly [group: string, kind: string, name: strin
 ];
 
 class SweepClock extends ManualClock {
-  override readonly sliceMillis: number;
   readonly #report: (problem: string) => void;
 
-  constructor(sliceMillis: number, report: (problem: string) => void) {
+  constructor(report: (problem: string) => void) {
     super();
-    this.sliceMillis = sliceMillis;
     this.#report = report;
   }
 
@@ -82,10 +81,13 @@ export class World {
   #stop: (() => unknown)[] = [];
   #waiting: (() => void)[] = [];
   #writes = 0;
+  readonly #budget: TurnBudget | null;
 
-  /** @param sliceMillis length of the API server's time slices */
-  constructor(sliceMillis: number) {
-    this.clock = new SweepClock(sliceMillis, (problem) => this.problems.push(problem));
+  /** @param budget null = work never pauses */
+  constructor(budget: TurnBudget | null) {
+    this.clock = new SweepClock((problem) => this.problems.push(problem));
+    this.#budget = budget;
+    if (budget !== null) this.clock.turns = budget;
   }
 
   async start(pkiDirectory: string): Promise<void> {
@@ -146,7 +148,8 @@ export class World {
   async advance(millis: number): Promise<void> {
     const until = this.clock.nowMillis() + millis;
     for (let round = 0, before = -1; round < MAX_ROUNDS;) {
-      if (before !== this.#writes || this.#waiting.length > 0) {
+      if (this.#budget?.waiting) await settle();
+      else if (before !== this.#writes || this.#waiting.length > 0) {
         before = this.#writes;
         round++;
         await settle();
@@ -165,10 +168,8 @@ export class World {
     const result = Promise.resolve(request).finally(() => isOver = true);
     for (let round = 1; !isOver; round++) {
       await Promise.race([result, settle()]);
+      while (this.#budget?.waiting && !isOver) await settle();
       if (round > PATIENT_ROUNDS && !isOver) await this.clock.tick();
-      else if (this.clock.sliceMillis < Infinity && round > 1) {
-        await new Promise((resolve) => setTimeout(resolve));
-      }
     }
     return await result;
   }

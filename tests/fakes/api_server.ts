@@ -15,6 +15,7 @@ import { forgetParts } from "../../agents/api/parts.ts";
 import { findResource } from "../../agents/api/resources.ts";
 import { bodiesOf, isLossless, warmUp } from "../support/warm_parts.ts";
 import { seededFill } from "../../agents/lab/simulation/random.ts";
+import { type Turns, UNLIMITED_TURNS } from "../../agents/machine/turns/budget.ts";
 import { MemoryStore } from "../../store/memory_store.ts";
 
 /**
@@ -32,8 +33,8 @@ export const ADMIN: UserInfo = {
 
 /** A clock that tests advance. */
 export class HandClock {
-  /** Tests of time slices set a limit. */
-  sliceMillis = Infinity;
+  /** Tests of pauses set a budget. */
+  turns: Turns = UNLIMITED_TURNS;
   #now: number;
   readonly #timers = new Set<{ at: number; every: number; callback: () => void }>();
 

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { findKind } from "../../api/resources.ts";
 import { objectsIn } from "../../api/text/manifest_objects.ts";
+import { systemClock, turnsOf } from "../../machine/clock.ts";
 import { type DatedText, fileProblem, readDatedText } from "../../machine/text_file.ts";
 import {
   identitiesOf,
@@ -13,7 +14,7 @@ import {
   type ObjectReference,
 } from "./plan_manifests.ts";
 
-const SLICE_MILLIS = 20;
+const TENANT = { user: { name: "manifests" }, namespace: "" };
 const MISNAMED = "the file's name is not valid UTF-8; rename the file";
 
 /** Result of reading the whole directory. */
@@ -80,12 +81,10 @@ export function checksumOf(text: string): string {
  */
 export async function parseInSlices(file: string, text: string): Promise<ManifestFile> {
   const steps = parseSteps(file, text);
-  for (let start = performance.now();;) {
+  for (const turns = turnsOf(systemClock);;) {
     const { done, value } = steps.next();
     if (done) return value;
-    if (performance.now() - start < SLICE_MILLIS) continue;
-    await new Promise((resolve) => setTimeout(resolve, 0));
-    start = performance.now();
+    if (turns.isSpent) await turns.next(TENANT);
   }
 }
 

@@ -35,12 +35,12 @@ const SCHEMA_LIMIT = 100_000_000;
  *   its rules, and is skipped.
  */
 export async function definitionCauses(
-  { object, old, subresource }: AdmissionRequest,
+  { namespace, object, old, subresource, user }: AdmissionRequest,
   found: readonly FieldError[],
   { clock }: { readonly clock: SliceClock },
 ): Promise<readonly FieldError[]> {
   if (subresource !== "") return found;
-  const slice = new TimeSlice(clock);
+  const slice = new TimeSlice(clock, { user, namespace });
   const before = (old as CustomResourceDefinition | null)?.spec;
   const versions = (object as CustomResourceDefinition).spec?.versions ?? [];
   const errors: FieldError[] = [];

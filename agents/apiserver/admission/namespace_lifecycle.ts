@@ -24,17 +24,23 @@ export const namespaceLifecycle: AdmissionPlugin = {
         "this namespace may not be deleted",
       );
     }
-    if (isNamespace || request.operation !== "CREATE" || request.namespace === "") {
-      return undefined;
-    }
-    // Local reviews refer to a namespace, but are not created in it.
-    if (request.resource.group === "authorization.k8s.io") return undefined;
+    if (!createsContent(request)) return undefined;
     const found = phaseOf(deps.watchCache, request.namespace);
     if (found === null && !deps.watchCache.isFresh) return checkAgain(request, deps.watchCache);
     refuse(request, found);
     return undefined;
   },
+  // The namespace can have been emptied while the create waited for its turn or for a webhook.
+  validate(request, deps) {
+    if (createsContent(request)) refuse(request, phaseOf(deps.watchCache, request.namespace));
+  },
 };
+
+function createsContent({ namespace, operation, resource }: AdmissionRequest): boolean {
+  // Local reviews refer to a namespace, but are not created in it.
+  return operation === "CREATE" && namespace !== "" && resource !== namespaces &&
+    resource.group !== "authorization.k8s.io";
+}
 
 async function checkAgain(request: AdmissionRequest, watchCache: WatchCache): Promise<void> {
   await waitFresh(watchCache);

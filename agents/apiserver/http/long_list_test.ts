@@ -5,6 +5,8 @@
 import assert from "node:assert/strict";
 import { type FakeApi, readEvents, startFakeApi } from "../../../tests/fakes/api_server.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
+import { countedTurns } from "../../../tests/fakes/turns.ts";
+import { systemClock } from "../../machine/clock.ts";
 import { encodeKey } from "../registry.ts";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
@@ -27,7 +29,7 @@ async function withMany(test: (api: FakeApi) => Promise<void>): Promise<void> {
   const store = new MemoryStore();
   for (const name of names) put(store, name, "before");
   const api = await startFakeApi({ store });
-  api.clock.sliceMillis = 4;
+  api.clock.turns = countedTurns(systemClock, 4);
   try {
     await test(api);
   } finally {

@@ -12,6 +12,7 @@ import type { UserInfo } from "../../api/meta.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
 import { namespaces } from "../../api/resources.ts";
 import { ApiError, internalError } from "../../api/status.ts";
+import { turnsOf } from "../../machine/clock.ts";
 import { KUBERNETES_VERSION } from "../../machine/version.ts";
 import type { Audit, RequestHead } from "../audit/audit.ts";
 import { openAudit } from "../audit/open_audit.ts";
@@ -73,6 +74,8 @@ export class CallPipeline implements Calls {
     try {
       const authorized = this.#authorize(call, trail);
       if (authorized !== undefined) await authorized;
+      const turns = turnsOf(this.#clock);
+      if (turns.isSpent) await turns.next(call);
       if (trail !== undefined) recordRequest(trail, typed(call));
       const audited = trail === undefined ? call : { ...call, auditAnnotations: trail.annotations };
       const response = await runAs(workOfCall(call), () => perform(audited));

@@ -11,7 +11,7 @@ import { hasProtobuf } from "../http/formats/protobuf.ts";
 import { readLongYaml } from "../http/formats/yaml_thread.ts";
 import type { Log } from "../interfaces.ts";
 import { type ApiRequest, type ApiResponse, errorResponse } from "../requests/message.ts";
-import { inTurn, nextStage, withPauses } from "../stages.ts";
+import { inTurn, isTurnSpent, nextStage } from "../stages.ts";
 import type { VerbResponse } from "../storage/responses.ts";
 import { perform } from "../verbs/call.ts";
 import { answeredObject, recordRequest } from "./audit_response.ts";
@@ -43,9 +43,6 @@ function encoderOf(
     });
 }
 
-/** A write of a larger body can take more than 50 ms. */
-const LARGE_BODY_BYTES = 64 * 1024;
-
 /**
  * Admission is part of each verb that writes, because it validates the object that will be stored.
  */
@@ -54,10 +51,7 @@ export function handleCall(
   request: ApiRequest,
   destination: Target,
 ): Promise<ApiResponse> {
-  // On a manual clock, work never pauses.
-  const isLarge = request.body.length > LARGE_BODY_BYTES && deps.clock.sliceMillis !== Infinity;
-  const run = () => respond(deps, request, destination, isLarge);
-  const start = isLarge ? () => withPauses(run) : run;
+  const start = () => respond(deps, request, destination);
   return request.incoming === undefined
     ? start()
     : inTurn(() => runAs(workOfRequest(request), start));
@@ -67,17 +61,19 @@ async function respond(
   deps: Dependencies,
   request: ApiRequest,
   destination: Target,
-  isLarge: boolean,
 ): Promise<ApiResponse> {
   const encode = encoderOf(deps, request, destination);
   const yaml = readLongYaml(request);
+  const tenant = { user: request.user, namespace: destination.route.namespace };
   let call: ApiCall;
   try {
-    call = decodeCall(request, destination, yaml === null ? undefined : await yaml);
+    const parsed = yaml === null ? undefined : await yaml;
+    if (isTurnSpent(deps)) await nextStage(deps, tenant);
+    call = decodeCall(request, destination, parsed);
   } catch (error) {
     return withWarnings(failed(deps.log, request, error), withDeprecation(destination));
   }
-  if (request.incoming !== undefined || isLarge) await nextStage();
+  if (request.incoming !== undefined || isTurnSpent(deps)) await nextStage(deps, tenant);
   if (request.trail !== undefined) recordRequest(request.trail, call);
   // Verbs add theirs while they run.
   const warnings = () => withDeprecation(destination, call.warnings);
@@ -88,7 +84,7 @@ async function respond(
   } catch (error) {
     return withWarnings(failed(deps.log, request, error), warnings());
   }
-  if (isLarge) await nextStage();
+  if (isTurnSpent(deps)) await nextStage(deps, tenant);
   request.trail?.responded(() => answeredObject(destination.route.resource, answered));
   return runAs(workOfRequest(request), () => encode(answered, warnings()));
 }

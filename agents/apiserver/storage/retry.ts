@@ -1,6 +1,5 @@
 /**
- * Limits the attempts of a write that loses against other writers of its object. One of them wins
- * each time, so the last of N simultaneous writes needs N attempts.
+ * Limits the attempts of a write that loses against other writers of its object.
  * Source: GuaranteedUpdate of apiserver's storage/etcd3/store.go, which retries until the request
  * times out (v1.36).
  */

@@ -75,7 +75,6 @@ const everyOf = (clock: ManualClock) => ({
   nowMillis: () => clock.nowMillis(),
   after: (millis: number, action: () => void) => clock.after(millis, action),
   every: () => () => {},
-  sliceMillis: clock.sliceMillis,
 });
 
 const METRICS = "/apis/metrics.k8s.io/v1beta1";

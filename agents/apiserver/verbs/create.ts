@@ -5,7 +5,13 @@
 import type { CallTarget } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { FieldError, Resource, Rules } from "../../api/resource.ts";
-import { alreadyExists, badRequest, generateNameConflict, invalid } from "../../api/status.ts";
+import {
+  alreadyExists,
+  badRequest,
+  generateNameConflict,
+  invalid,
+  methodNotAllowed,
+} from "../../api/status.ts";
 import { admit, releasing, warn } from "../admission/admission.ts";
 import { validateDraft } from "../admission/validate_draft.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
@@ -76,9 +82,9 @@ async function createNamed(
   // Upstream ignores 0 and values that are not numbers.
   const hasVersion = Number(resourceVersion) > 0;
   prepareDraft(deps, resource, draft);
-  await nextStage();
+  await nextStage(deps, target);
   trackDraft(deps, { target, options, draft, old: null });
-  await nextStage();
+  await nextStage(deps, target);
   const request: AdmissionRequest = {
     ...target,
     operation: "CREATE",
@@ -89,10 +95,13 @@ async function createNamed(
     dryRun: options.dryRun === true,
   };
   await releasing(request, async () => {
-    await admit(deps, request);
+    const admitting = admit(deps, request);
+    if (admitting !== undefined) await admitting;
+    await nextStage(deps, target);
     const errors = evaluateDraft(deps, request, draft);
-    await nextStage();
+    await nextStage(deps, target);
     await validateDraft(deps, request, errors);
+    if (resource.custom !== undefined) refuseDeletedKind(deps, resource);
     // Upstream checks this in its storage, which a dry run does not reach.
     if (hasVersion && !options.dryRun) {
       throw badRequest("resourceVersion should not be set on objects to be created");
@@ -106,6 +115,14 @@ async function createNamed(
   }
   const stored = await commitPut(deps, { resource, key, draft, expectedRevision: 0 });
   return stored === null ? null : { kind: "stored", stored, created: true };
+}
+
+/** The definition can have been deleted while the create waited for its turn or for a webhook. */
+function refuseDeletedKind({ served }: WriteDependencies, resource: Resource): void {
+  if (served.find(resource.group, resource.version, resource.plural)?.verbs.includes("create")) {
+    return;
+  }
+  throw methodNotAllowed(groupResourceOf(resource), "create");
 }
 
 /** Sets kind, apiVersion and namespace to those of the request, or rejects other values. */

@@ -8,7 +8,6 @@ import type { KubeObject } from "../../api/meta.ts";
 import { configMaps, pods, serviceAccounts } from "../../api/resources.ts";
 import { invalid } from "../../api/status.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
-import { nextStage, withPauses } from "../stages.ts";
 
 const PLACE = { namespace: "default", name: "large" };
 const MERGE = "application/merge-patch+json";
@@ -96,15 +95,4 @@ Deno.test("errors that each show a whole list are cut after a megabyte", () => {
   const { status } = invalid(pods, "large", errors);
   assert.equal(status.details?.causes?.length, 15);
   assert.match(status.message!.slice(-40), /, and further errors\]$/);
-});
-
-Deno.test("the event loop turns between the long stages of a large write", async () => {
-  let turns = 0;
-  await withPauses(async () => {
-    setTimeout(() => turns++);
-    for (const until = performance.now() + 11; performance.now() < until;);
-    await nextStage();
-    assert.equal(turns, 1);
-  });
-  assert.equal(nextStage(), nextStage(), "other writes don't pause");
 });

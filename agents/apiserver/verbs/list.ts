@@ -86,7 +86,10 @@ export async function listObjects(
   }
   const revision = exact ?? deps.watchCache.revision;
   const page = limit === 0 && cache.isLong(selection)
-    ? { items: await selectInTurns(cache, selection, new TimeSlice(deps.clock)), nextKey: null }
+    ? {
+      items: await selectInTurns(cache, selection, new TimeSlice(deps.clock, target)),
+      nextKey: null,
+    }
     : pageFromCache(deps.watchCache, { target, selection, limit, from: "" });
   return servePage(deps.watchCache, { target, options, revision, selection, page, isExact });
 }

@@ -5,6 +5,7 @@ import { processLines } from "../../runtime/serving/process_metrics.ts";
 import { WorkQueue } from "../../runtime/work_queue.ts";
 import { runWorkers } from "../../runtime/workers.ts";
 import { apiTest } from "../../../tests/fakes/api_server.ts";
+import { countedTurns } from "../../../tests/fakes/turns.ts";
 import { ManualClock, settle } from "../manual_clock.ts";
 import { currentWork, observeWork, runAs } from "./current_work.ts";
 import { watchTurns } from "./long_turns.ts";
@@ -57,15 +58,20 @@ Deno.test("a suspended process and many short turns are not long turns", () => {
 });
 
 Deno.test("each of simultaneous writes is the current work in its stages", async () => {
-  const seen: string[] = [];
-  const stages = async () => {
-    await nextStage();
-    await nextStage();
-    seen.push(currentWork().object);
-  };
-  const write = (object: string) => inTurn(() => runAs({ component: "apiserver", object }, stages));
-  await Promise.all(["a", "b", "c"].map(write));
-  assert.deepEqual(seen, ["a", "b", "c"]);
+  const clock = new ManualClock();
+  for (clock.turns of [clock.turns, countedTurns(clock, 2)]) {
+    const seen: string[] = [];
+    const tenant = { user: { name: "" }, namespace: "" };
+    const stages = async () => {
+      await nextStage({ clock }, tenant);
+      await nextStage({ clock }, tenant);
+      seen.push(currentWork().object);
+    };
+    const write = (object: string) =>
+      inTurn(() => runAs({ component: "apiserver", object }, stages));
+    await Promise.all([...["a", "b", "c"].map(write), clock.advance(10)]);
+    assert.deepEqual(seen, ["a", "b", "c"]);
+  }
 });
 
 apiTest("a request is noted with its object, and without its query", async (api) => {

@@ -3,6 +3,9 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { apiTest, type FakeApi } from "../../../../tests/fakes/api_server.ts";
 import { CRDS } from "../../../../tests/fakes/widgets.ts";
+import { countedTurns } from "../../../../tests/fakes/turns.ts";
+import { systemClock } from "../../../machine/clock.ts";
+import { UNLIMITED_TURNS } from "../../../machine/turns/budget.ts";
 import { settle } from "../../../machine/manual_clock.ts";
 import { runInSlices } from "../../time_slice.ts";
 import { encodeJson } from "./in_steps.ts";
@@ -27,11 +30,11 @@ async function define(api: FakeApi, index: number, group = "example.com"): Promi
 async function readInTurns(api: FakeApi, path: string) {
   let turns = 0;
   const other = setInterval(() => turns++, 0);
-  api.clock.sliceMillis = 0;
+  api.clock.turns = countedTurns(systemClock, 1);
   try {
     return { ...await api.ask("GET", path), turns };
   } finally {
-    api.clock.sliceMillis = Infinity;
+    api.clock.turns = UNLIMITED_TURNS;
     clearInterval(other);
   }
 }
@@ -61,7 +64,7 @@ apiTest("/openapi/v3: a new definition rebuilds only its own group", async (api)
 
 apiTest("/openapi/v2: a request during a build sees the definitions before it", async (api) => {
   await define(api, 0);
-  api.clock.sliceMillis = 0;
+  api.clock.turns = countedTurns(systemClock, 1);
   const first = api.ask("GET", "/openapi/v2");
   await define(api, 1);
   assert.match((await api.ask("GET", "/openapi/v2")).text, /com\.example\.v1\.K1/);
@@ -70,6 +73,6 @@ apiTest("/openapi/v2: a request during a build sees the definitions before it", 
 
 Deno.test("a document that is encoded in steps has the text of JSON.stringify", () =>
   fc.assert(fc.asyncProperty(fc.jsonValue(), fc.nat(3), async (value, depth) => {
-    const { bytes } = await runInSlices(encodeJson(value, depth), { sliceMillis: Infinity });
+    const { bytes } = await runInSlices(encodeJson(value, depth), {});
     assert.equal(new TextDecoder().decode(bytes), JSON.stringify(value));
   })));

@@ -48,7 +48,7 @@ export async function applyObject(
   call: ApplyCall,
 ): Promise<VerbResponse> {
   const checked = checkConfig(target, call);
-  await nextStage();
+  await nextStage(deps, target);
   const options: ChangeOptions = { ...call.options, isApply: true };
   return await changeOrCreate(deps, target, {
     options,
@@ -58,7 +58,7 @@ export async function applyObject(
         // An unchanged resourceVersion means "the current one": only one in the configuration is a
         // precondition.
         draft.metadata.resourceVersion = checked.config.metadata.resourceVersion;
-        await nextStage();
+        await nextStage(deps, target);
         return draft;
       }),
     makeDraft: () => {

@@ -19,6 +19,7 @@ import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { commitPut } from "../../storage/commit.ts";
 import type { VerbResponse } from "../../storage/responses.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
+import { isTurnSpent, nextStage } from "../../stages.ts";
 import { mayRetry } from "../../storage/retry.ts";
 import { waitFresh } from "../../storage/store_errors.ts";
 import { readCached } from "../get.ts";
@@ -104,6 +105,7 @@ async function bindOne(
   body: KubeObject,
   options: WriteOptions,
 ): Promise<void> {
+  if (isTurnSpent(deps)) await nextStage(deps, target);
   const pending = admitBinding(deps, target, body, options);
   // Bindings that need not wait are written together with the others of the call.
   if (pending !== undefined) await pending;

@@ -1,0 +1,116 @@
+/** Tests of many simultaneous writes: their turns, their order and their attempts. */
+import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
+import { apiTest, type FakeApi, podNamed } from "../../../tests/fakes/api_server.ts";
+import { countedTurns } from "../../../tests/fakes/turns.ts";
+import { CRDS } from "../../../tests/fakes/widgets.ts";
+import { configMaps } from "../../api/resources.ts";
+import { createInProcessClient } from "../../client/in_process.ts";
+import { settle } from "../../machine/manual_clock.ts";
+import { UNLIMITED_TURNS } from "../../machine/turns/budget.ts";
+
+const NAMESPACES = "/api/v1/namespaces";
+const MAPS = `${NAMESPACES}/default/configmaps`;
+const MERGE = { headers: { "content-type": "application/merge-patch+json" } };
+const APPLY = { headers: { "content-type": "application/apply-patch+yaml" } };
+const NAMES = Array.from({ length: 100 }, (_, index) => `m${index}`);
+const CHECKS_PER_TURN = 10;
+const USER = { name: "component", groups: ["system:masters"] };
+
+const map = (name: string, data = {}) => ({
+  ...{ apiVersion: "v1", kind: "ConfigMap", data },
+  metadata: { name, namespace: "default" },
+});
+const clientOf = ({ server }: FakeApi) => createInProcessClient({ port: server.port, user: USER });
+const each = (write: (name: string) => Promise<unknown>) => Promise.all(NAMES.map(write));
+
+/** Each writes once for each name. */
+const BURSTS: Record<string, (api: FakeApi) => Promise<unknown>> = {
+  creates: (api) => each((name) => api.ask("POST", MAPS, map(`${name}-new`))),
+  updates: (api) => each((name) => api.ask("PUT", `${MAPS}/${name}`, map(name, { a: "" }))),
+  patches: (api) => each((name) => api.ask("PATCH", `${MAPS}/${name}`, { data: { a: "" } }, MERGE)),
+  applies: (api) =>
+    each((name) => api.ask("PATCH", `${MAPS}/${name}?fieldManager=m`, map(name, { a: "" }), APPLY)),
+  deletes: (api) => each((name) => api.ask("DELETE", `${MAPS}/${name}`)),
+  "deletes of a collection": (api) => api.ask("DELETE", MAPS),
+  "in-process creates": (api) =>
+    each((name) => clientOf(api).create(configMaps, map(`${name}-new`))),
+  "in-process bindings": ({ server }) =>
+    server.port.bindMany(
+      USER,
+      NAMES.map((name) => ({ name, namespace: "default", nodeName: "n" })),
+    ),
+};
+
+for (const [kind, burst] of Object.entries(BURSTS)) {
+  apiTest(`100 ${kind} keep to the budget, and another namespace passes them`, async (api) => {
+    await each((name) => api.ask("POST", MAPS, map(name)));
+    await each((name) => api.ask("POST", `${NAMESPACES}/default/pods`, podNamed(name)));
+    const turns = api.clock.turns = countedTurns(api.clock, CHECKS_PER_TURN);
+    const first = api.store.revision;
+    const writes = burst(api);
+    await settle();
+    const other = api.ask("POST", `${NAMESPACES}/kube-public/configmaps`, {
+      metadata: { name: "other" },
+    });
+    const revisions = [first, api.store.revision];
+    while (turns.waiting > 0) {
+      api.clock.advance(1);
+      await settle();
+      revisions.push(api.store.revision);
+    }
+    await writes;
+    const most = Math.max(...revisions.slice(1).map((revision, at) => revision - revisions[at]));
+    assert.ok(most <= CHECKS_PER_TURN, `${most} writes in one turn`);
+    assert.ok((await other).json.metadata.resourceVersion - first < NAMES.length / 3);
+    assert.equal(api.store.revision - first, NAMES.length + 1);
+    api.clock.turns = UNLIMITED_TURNS;
+  });
+}
+
+apiTest("100 patches of one object need two attempts each", async (api) => {
+  await api.ask("POST", MAPS, map("one"));
+  let attempts = 0;
+  const txn = api.store.txn.bind(api.store);
+  api.store.txn = (request) => (attempts++, setImmediate().then(() => txn(request)));
+  await each((name) => api.ask("PATCH", `${MAPS}/one`, { data: { [name]: "" } }, MERGE));
+  assert.equal(Object.keys((await api.ask("GET", `${MAPS}/one`)).json.data).length, NAMES.length);
+  assert.ok(attempts <= 2 * NAMES.length, `${attempts}`);
+});
+
+/** Deletes an object while a create waits for its last stage. @returns the create's status */
+async function createDuringDelete(api: FakeApi, url: string, type: object, deleted: string) {
+  let [stages, last] = [0, Infinity];
+  api.clock.turns = {
+    isSpent: false,
+    async next() {
+      if (++stages === last) await api.ask("DELETE", deleted).then(settle);
+    },
+  };
+  const create = (name: string) => api.ask("POST", url, { ...type, metadata: { name } });
+  assert.equal((await create("early")).status, 201);
+  last = 2 * stages;
+  return (await create("late")).status;
+}
+
+apiTest("a create that waits for its turn does not outlive its namespace", async (api) => {
+  await api.ask("POST", NAMESPACES, { metadata: { name: "a" } });
+  await settle();
+  const url = `${NAMESPACES}/a`;
+  assert.equal(await createDuringDelete(api, `${url}/configmaps`, {}, url), 403);
+});
+
+apiTest("a create that waits for its turn does not outlive its definition", async (api) => {
+  const [name, schema] = ["things.example.com", { openAPIV3Schema: { type: "object" } }];
+  await api.ask("POST", CRDS, {
+    metadata: { name },
+    spec: {
+      ...{ group: "example.com", scope: "Cluster", names: { kind: "Thing", plural: "things" } },
+      versions: [{ name: "v1", served: true, storage: true, schema }],
+    },
+  });
+  await settle();
+  const type = { apiVersion: "example.com/v1", kind: "Thing" };
+  const url = "/apis/example.com/v1/things";
+  assert.equal(await createDuringDelete(api, url, type, `${CRDS}/${name}`), 405);
+});
