@@ -1,4 +1,5 @@
 /** The workers that process the keys of a work queue. */
+import { turnsOf } from "../machine/clock.ts";
 import { stderrLog } from "../machine/log.ts";
 import { runAs } from "../machine/turns/current_work.ts";
 import type { WorkQueue } from "./work_queue.ts";
@@ -28,7 +29,8 @@ function logError(key: string, error: unknown): void {
 
 /**
  * Runs `work` for a queue's keys, at most `workers` at a time. A run starts when the code that adds
- * keys has ended, so that a key which is added many times in a row is processed once.
+ * keys has ended, so that a key which is added many times in a row is processed once. All
+ * runs use the thread's budget, in which the component has the share of one user.
  * @returns stops the queue and waits for the runs in progress.
  */
 export function runWorkers(options: WorkerOptions): () => Promise<void> {
@@ -46,10 +48,13 @@ export function runWorkers(options: WorkerOptions): () => Promise<void> {
     }
   };
   const running = new Set<Promise<void>>();
+  // The queue alternates between namespaces.
+  const tenant = { user: { name: component }, namespace: "" };
   let isDue = false;
   const pump = () => {
     isDue = false;
-    while (running.size < workers) {
+    for (let isFirst = true; running.size < workers; isFirst = false) {
+      if (!isFirst && turnsOf(queue.clock).isSpent) return wake();
       const key = queue.take();
       if (key === undefined) return;
       const work = attempt(key);
@@ -68,7 +73,7 @@ export function runWorkers(options: WorkerOptions): () => Promise<void> {
   const wake = () => {
     if (isDue) return;
     isDue = true;
-    queueMicrotask(pump);
+    turnsOf(queue.clock).next(tenant).then(pump);
   };
   queue.onReady = wake;
   wake();
