@@ -2,12 +2,7 @@
  * Mistakes that controllers could make, added one at a time to check that the simulation detects
  * them. The product's code is only wrapped, and has no hooks for this.
  */
-import { resources } from "../../../agents/api/resources.ts";
-import {
-  type ControllerManagerConfig,
-  controllerRows,
-  wholeRows,
-} from "../../../agents/controller_manager/run.ts";
+import type { ControllerManagerConfig } from "../../../agents/controller_manager/run.ts";
 import type { Action, Controller, Write } from "../../../agents/runtime/controller.ts";
 import { Expectations } from "../../../agents/runtime/expectations.ts";
 import { WorkQueue } from "../../../agents/runtime/work_queue.ts";
@@ -31,13 +26,7 @@ export interface Bug {
 /** @returns settings by which the controller with the mistake runs in place of the right one */
 export function settingsWith({ controller, change }: Bug): ControllerManagerConfig {
   if (controller === undefined || change === undefined) return {};
-  const right = [...controllerRows({}), ...wholeRows({}, resources)]
-    .find(({ name }) => name === controller);
-  if (right === undefined) throw new Error(`there is no ${controller} to break`);
-  return {
-    disabled: [controller],
-    others: [{ ...change(right), name: `mistaken-${controller}` }],
-  };
+  return { adapt: (one) => one.name === controller ? change(one) : one };
 }
 
 /** A controller that leaves some of its writes out. */
@@ -124,6 +113,7 @@ export const BUGS: readonly Bug[] = [
         const actions = controller.plan(key, input);
         const isStatus = (action: Action) =>
           action.kind === "update" && action.subresource === "status";
+        for (const action of actions) action.needs = [];
         return [...actions.filter((one) => !isStatus(one)), ...actions.filter(isStatus)];
       },
     }),
@@ -142,6 +132,7 @@ export const BUGS: readonly Bug[] = [
     controller: "namespace-controller",
     change: (controller) => ({
       ...controller,
+      call: () => Promise.resolve([]),
       plan: (key, { view, ...input }) =>
         controller.plan(key, { ...input, view: { ...view, list: () => [] } })
           .map((action) => "guards" in action ? { ...action, guards: [] } : action),
