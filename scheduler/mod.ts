@@ -84,13 +84,16 @@ export type {
   Surroundings,
   Toleration,
   VolumeNeeds,
+  WaitingClaim,
   WeightedNodeTerm,
   WeightedPodTerm,
 } from "./rows/pod_row.ts";
+export type { VolumeChoice } from "./rows/volume_ledger.ts";
 export type { ResourceWeight, ShapePoint } from "./plugins/allocation.ts";
 export type { ScoringStrategy } from "./plugins/node_resources_fit.ts";
 export type { DisruptionBudget } from "./preemption/trial.ts";
 export { createCustomPolicy, CUSTOM_POLICY } from "./plugins/custom_policy.ts";
+export { ZONE_LABELS } from "./plugins/volumes.ts";
 export type { Plugin } from "./plugins/plugin.ts";
 export { createPolicyElsewhere, type PolicyElsewhere } from "./plugins/policy_elsewhere.ts";
 export type {

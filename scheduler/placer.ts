@@ -120,7 +120,7 @@ export class Placer {
   /** The part of `unreserve` that follows the change of the table. */
   unreserveInPlugins(uid: string): boolean {
     let isFreed = false;
-    for (const plugin of this.#reserving) if (plugin.unreserve!(uid)) isFreed = true;
+    for (const plugin of this.#reserving) if (plugin.unreserve!(uid, this.table)) isFreed = true;
     return isFreed;
   }
 

@@ -227,6 +227,8 @@ export class Scheduler {
     if (!isKnown && wasAssumed && this.table.pod(pod.uid)?.nodeName !== nodeName) {
       this.#vacate(pod.uid, nowMs);
     }
+    // Its claims show their volumes by now.
+    if (this.table.volumes.choices.release(pod.uid)) this.#notify(RESERVATION_ENDED, nowMs);
     const before = this.table.pod(pod.uid);
     const waiting = wasAssumed ? undefined : this.queue.find(pod.uid)?.entry.pod;
     if (pod.terminating) this.#evictions.settle(pod.uid);
@@ -388,6 +390,17 @@ export class Scheduler {
     return this.#groups.isPlacedTogether(pod.group) || this.#groups.faultOf(pod) !== "";
   }
 
+  /**
+   * Keeps the volumes and devices of a pod reserved while they are written, even if it is deleted.
+   * @returns a function to call when the scheduler has seen the outcome of the writes
+   */
+  retain(uid: string): (nowMs: number) => void {
+    const releases = [this.devices.retain(uid), this.table.volumes.choices.retain(uid)];
+    return (nowMs) => {
+      for (const release of releases) if (release()) this.notify(RESERVATION_ENDED, nowMs);
+    };
+  }
+
   /** Undoes a binding that the API server rejected; the pod is retried after a backoff. */
   refuse(uid: string, nowMs: number): void {
     const entry = this.#assumed.get(uid);
@@ -535,8 +548,9 @@ export class Scheduler {
    *
    * @returns those pods
    */
-  #displace({ template }: PodRow, nodeName: string, nowMs: number): readonly PodRow[] {
-    const displaced = this.#placer.nominated.below(nodeName, template.spec.priority);
+  #displace({ template, group }: PodRow, nodeName: string, nowMs: number): readonly PodRow[] {
+    const displaced = this.#placer.nominated.below(nodeName, template.spec.priority)
+      .filter((pod) => group === "" || pod.group !== group);
     for (const pod of displaced) {
       const waiting = this.queue.find(pod.uid)?.entry.pod;
       this.#nominate(pod, "");

@@ -198,12 +198,13 @@ export class EventHandlers {
     const { nodeName = "", schedulerName = "default-scheduler" } = object.spec;
     if (nodeName !== "") {
       const known = this.#scheduler.table.pod(uid)?.pod;
-      const { needs } = found ?? this.#sources.volumes.resolve(object);
-      const row = this.#encoder.assigned(object, needs, { old, known });
+      const volumes = found ?? this.#sources.volumes.resolve(object);
+      this.#storage.follow(object, volumes);
+      const row = this.#encoder.assigned(object, volumes.needs, { old, known });
       this.#scheduler.setAssigned(row, nodeName, nowMillis);
     } else if (this.#scheduler.profiles.has(schedulerName)) {
       const volumes = found ?? this.#sources.volumes.resolve(object);
-      this.#storage.waits(object, volumes);
+      this.#storage.follow(object, volumes);
       this.#sources.devices.waits(object);
       const row = this.#encoder.waiting(object, volumes.needs);
       const wasNominated = Boolean(old?.status?.nominatedNodeName);

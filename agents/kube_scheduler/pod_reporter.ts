@@ -22,6 +22,7 @@ import {
 } from "./pod_status.ts";
 import type { Eviction } from "./policy/plan_queue.ts";
 import type { SchedulerLog } from "./scheduler_log.ts";
+import { WriteOrder } from "./write_order.ts";
 
 /** The reason why a pod is unschedulable. */
 export interface Explanation {
@@ -50,6 +51,8 @@ export class PodReporter {
   readonly #pods: Lister<Pod>;
   readonly #groups: Lister<PodGroup>;
   readonly #recorders = new Map<string, EventRecorder>();
+  /** By uid of the pending pod. */
+  readonly #order = new WriteOrder();
 
   /** @param seen the last known versions of pods and groups */
   constructor(
@@ -71,6 +74,11 @@ export class PodReporter {
   lookUp(pod: PodRow): Pod | undefined {
     const object = this.#pods.get({ namespace: pod.template.spec.namespace, name: pod.name });
     return object?.metadata.uid === pod.uid ? object : undefined;
+  }
+
+  /** @returns the reports in progress about these pods */
+  pending(uids: readonly string[]): readonly Promise<void>[] {
+    return this.#order.pending(uids);
   }
 
   announceWait(pod: PodRow, schedulerName: string, nodeName: string): void {
@@ -111,7 +119,7 @@ export class PodReporter {
     });
     if (reports.length === 0) return;
     try {
-      await this.#client.reportMany(reports);
+      await this.#send(reports);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
     }
@@ -152,13 +160,13 @@ export class PodReporter {
     const staying = victims.filter(({ terminating }) => !terminating);
     const evictions = staying.map((victim) => this.#eviction(victim, preemptedBy(schedulerName)));
     const wanted = { type: "PodScheduled", status: "False", reason, message } as const;
-    const own = this.#report(pod, wanted, nominatedNode);
+    const own = this.#report(pod, wanted, nominatedNode ?? pod.nominatedNode);
     const statuses = [
       ...own === null ? [] : [own],
-      ...displaced.flatMap((one) => this.#clearNomination(one)),
+      ...displaced.map((one) => ({ ...nameOf(one), nominatedNodeName: "", evicts: false })),
     ];
     if (evictions.length + statuses.length === 0) return;
-    const outcomes = await this.#client.reportMany([...statuses, ...evictions]);
+    const outcomes = await this.#send(statuses, evictions);
     for (let i = 0; i < staying.length; i++) {
       if (outcomes[statuses.length + i] !== null) continue;
       recorder.record({
@@ -228,16 +236,21 @@ export class PodReporter {
     await this.#client.patch(podGroups, target, { type: STRATEGIC, body }).catch(ignoreGone);
   }
 
-  /** Clears the nominated node of a pod, if the API server has it. */
-  #clearNomination(pod: PodRow): readonly PodReport[] {
-    const isKnown = Boolean(this.lookUp(pod)?.status?.nominatedNodeName);
-    return isKnown ? [{ ...nameOf(pod), nominatedNodeName: "", evicts: false }] : [];
+  #send(
+    statuses: readonly PodReport[],
+    evictions: readonly PodReport[] = [],
+  ): Promise<readonly (Error | null)[]> {
+    const uids = statuses.map(({ uid }) => uid);
+    return this.#order.run(uids, () => this.#client.reportMany([...statuses, ...evictions]));
   }
 
   /** @returns null if the pod was deleted or is up to date. */
-  #report(pod: PodRow, wanted: WantedCondition, nominatedNode: string | null): PodReport | null {
+  #report(pod: PodRow, wanted: WantedCondition, nominatedNode: string): PodReport | null {
     const statuses = this.#plan(pod, wanted, nominatedNode);
-    return statuses === null ? null : { ...nameOf(pod), ...statuses, evicts: false };
+    const report = { ...nameOf(pod), ...statuses, evicts: false };
+    // The cached pod can lack the nomination that this one replaces.
+    if (nominatedNode !== pod.nominatedNode) return { ...report, nominatedNodeName: nominatedNode };
+    return statuses && report;
   }
 
   #plan(pod: PodRow, wanted: WantedCondition, nominatedNode: string | null): StatusChange {

@@ -21,6 +21,7 @@ import {
   WaitingBatches,
 } from "./binding/binding_batches.ts";
 import { createPreparation } from "./binding/preparation.ts";
+import { isRejected, VisibleWrites } from "./binding/visible_writes.ts";
 import { DeviceBinder } from "./devices/device_binder.ts";
 import { DeviceWatch } from "./devices/device_watch.ts";
 import { ExtenderCalls } from "./extenders/extender_calls.ts";
@@ -101,6 +102,7 @@ class Runner implements RunningKubeScheduler {
   readonly #reporter: PodReporter;
   readonly #handlers: EventHandlers;
   readonly #deviceBinder: DeviceBinder;
+  readonly #visible: VisibleWrites;
   readonly #preparation: Preparation;
   /** Scheduled pods that wait for volumes, and the other pods of their gangs. */
   readonly #waiting: WaitingBatches;
@@ -137,14 +139,16 @@ class Runner implements RunningKubeScheduler {
     const extenderVerbs = this.#extenders?.verbsOf;
     const config = policy?.configure(options.config ?? {}) ?? options.config;
     this.scheduler = new Scheduler({ seed, matchDevice, watch, extenderVerbs, ...config });
-    this.#deviceBinder = new DeviceBinder(options.client, options.clock, this.#informers);
+    const visible = this.#visible = new VisibleWrites(this.#client, this.#clock, this.#informers);
+    this.#deviceBinder = new DeviceBinder(this.#client, this.#clock, this.#informers, visible);
     this.#reporter = new PodReporter(options, {
       pods: this.#informers.of<Pod>(pods).lister,
       groups: this.#informers.of<PodGroup>(podGroups).lister,
     });
-    const volumes = new VolumeBinder(this.#client, this.#informers);
+    const volumes = new VolumeBinder(this.#client, this.#informers, visible);
     this.#preparation = createPreparation({
       scheduler: this.scheduler,
+      clock: this.#clock,
       volumes,
       devices: this.#deviceBinder,
       lookUp: (pod) => this.#reporter.lookUp(pod),
@@ -190,6 +194,7 @@ class Runner implements RunningKubeScheduler {
     this.#wakeUp?.();
     this.#handlers.stop();
     this.#reporter.stop();
+    this.#visible.stop();
     this.#policy?.stop();
     this.#extenders?.stop();
     if (this.#ownsInformers) this.#informers.stop();
@@ -369,6 +374,8 @@ class Runner implements RunningKubeScheduler {
       nodeName,
       ...(gpus && { annotations: gpuAnnotations(gpus) }),
     }));
+    // A late report would mark a bound pod as unschedulable.
+    for (const report of this.#reporter.pending(bindings.map(({ uid }) => uid))) await report;
     const [begun, sentMillis] = [this.#metrics.now(), this.#clock.nowMillis()];
     const outcomes = await (this.#extenders ?? this.#client).bindMany(bindings).catch(
       (error: unknown) => {
@@ -380,7 +387,7 @@ class Runner implements RunningKubeScheduler {
     const bindMillis = this.#metrics.now() - begun;
     this.#metrics.passed(actions, { point: "Bind", millis: bindMillis, errors: outcomes });
     for (let i = 0; i < actions.length; i++) {
-      const outcome = outcomes[i];
+      const outcome = outcomes[i] && await this.#verifyFailure(actions[i], outcomes[i]!);
       const result = outcome === null ? "scheduled" : "error";
       this.#onAttempt(result, millis);
       this.#metrics.attempted(actions[i].entry, result, millis);
@@ -394,6 +401,16 @@ class Runner implements RunningKubeScheduler {
     }
   }
 
+  /** The pod keeps its node meanwhile. @returns null if it was bound despite the error */
+  async #verifyFailure(
+    { entry: { pod }, nodeName }: BindAction,
+    error: Error,
+  ): Promise<Error | null> {
+    if (isRejected(error)) return error;
+    await this.#visible.catchUp(pods, { namespace: pod.template.spec.namespace, name: pod.name });
+    return this.#reporter.lookUp(pod)?.spec.nodeName === nodeName ? null : error;
+  }
+
   #refused(action: BindAction, message: string): void {
     const { entry } = action;
     if (this.#preparation.needs(action)) this.#write(this.#preparation.undo(action));
@@ -403,23 +420,26 @@ class Runner implements RunningKubeScheduler {
     // A pod that was deleted or bound by another scheduler needs no report.
     const object = this.#reporter.lookUp(entry.pod);
     if (object === undefined || object.spec.nodeName) return;
-    const explanation = { reason: "SchedulerError", message, nominatedNode: "" } as const;
-    this.#write(this.#reporter.explain(entry.pod, entry.profile.schedulerName, explanation));
+    const failure = { message, nominatedNode: "", victims: [], isError: true } as const;
+    this.#write(this.#reject({ kind: "reject", entry, ...failure }));
   }
 
   async #reject(action: RejectAction): Promise<void> {
-    const { entry, message, nominatedNode, victims, displaced, isError, idleClaim = "" } = action;
+    const { entry, message, nominatedNode, victims, displaced = [], isError, idleClaim = "" } =
+      action;
     const { pod, profile: { schedulerName } } = entry;
     const reason = isError ? "SchedulerError" : "Unschedulable";
     const explanation = { reason, message, nominatedNode } as const;
-    let isComplete = false;
     try {
       await this.#reporter.explain(pod, schedulerName, explanation, { victims, displaced });
       if (idleClaim !== "") await this.#deviceBinder.deallocate(idleClaim);
-      isComplete = true;
-    } finally {
-      this.scheduler.evicted(pod.uid, isComplete);
-      if (!isComplete) this.#wake(0);
+    } catch (error) {
+      const nowMillis = this.#clock.nowMillis();
+      if (victims.length > 0) this.scheduler.evicted(pod.uid, false);
+      if (idleClaim !== "") this.scheduler.queue.retry(pod.uid, nowMillis);
+      for (const { uid } of [pod, ...displaced]) this.scheduler.unreported(uid, nowMillis);
+      this.#wake(0);
+      throw error;
     }
   }
 }

@@ -51,6 +51,10 @@ class FakeCluster {
           items: objectsOf(resource),
           metadata: { resourceVersion: String(this.#version) },
         }),
+      get: ({ plural }: Resource, { namespace, name }: { namespace?: string; name: string }) => {
+        const object = this.objects.get(`${plural}/${namespace ?? ""}/${name}`);
+        return object === undefined ? Promise.reject(notFound()) : Promise.resolve(object);
+      },
       watch: ({ plural }: Resource) => Promise.resolve(this.#stream(plural)),
       create: (_resource: Resource, object: KubeObject) => {
         this.events.push(object);

@@ -16,9 +16,13 @@ export class VolumeTwins {
   /** @returns a template that currently gets the same decision */
   of({ nominations, pod: { template, uid }, table }: DecideInput): PodTemplate {
     const { spec } = template;
-    const { attachments, exclusiveClaims, disks } = spec.volumes;
+    const { attachments, exclusiveClaims, disks, waitingClaims } = spec.volumes;
     if (attachments.length + exclusiveClaims.length + disks.length === 0) return template;
     if (!table.attachments.isUnused(spec)) return template;
+    // The verdicts for existing volumes, and for a claim with a choice, follow the reservations.
+    if (waitingClaims?.some((it) => it.volumes.length > 0 || table.volumes.choices.get(it.key))) {
+      return template;
+    }
     for (const nominated of nominations.values()) {
       for (const other of nominated) {
         if (other.uid !== uid && overlap(other.template.spec.volumes, spec.volumes)) {
@@ -61,5 +65,5 @@ function anyVolumes(volumes: VolumeNeeds): VolumeNeeds {
     const first = all.findIndex((one) => one.handle === handle);
     return { driver, handle: `\0${first}` };
   });
-  return { ...volumes, exclusiveClaims: [], disks: [], attachments };
+  return { ...volumes, exclusiveClaims: [], disks: [], attachments, waitingClaims: undefined };
 }

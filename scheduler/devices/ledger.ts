@@ -29,9 +29,10 @@ interface Pending {
   readonly allocation: Allocation;
   /** Group in whose attempt it was made, "" = none: its pods may share it. */
   readonly group: string;
-  /** Uid of the pod that it was made for. */
-  readonly podUid: string;
 }
+
+/** Holds the allocations that the API has accepted; only their claims end them. */
+const API = "the API";
 
 /** The changes to one claim when a pod is bound. */
 export interface ClaimBinding {
@@ -221,7 +222,7 @@ export class DeviceLedger {
       // A claim that has not been created yet has no key.
       const claim = open[index] ?? extended!.row;
       const key = index < open.length ? claim.key : claim.uid;
-      const pending = { claimUid: claim.uid, allocation, group: this.group, podUid: pod.uid };
+      const pending = { claimUid: claim.uid, allocation, group: this.group };
       this.#pending.reserve(key, pending, pod.uid);
     });
     const bindings: ClaimBinding[] = [];
@@ -247,9 +248,15 @@ export class DeviceLedger {
     return this.#bindings.get(uid) ?? [];
   }
 
+  /** As `Reservations.retain`. */
+  retain(uid: string): () => boolean {
+    return this.#pending.retain(uid);
+  }
+
   /** Says that the API has taken an allocation; the claim will show it. */
   confirm(key: string): void {
-    this.#pending.confirm(key);
+    const pending = this.#pending.get(key);
+    if (pending !== undefined) this.#pending.reserve(key, pending, API);
   }
 
   /** Says as which claim of the API one for extended resources was made and written. */
@@ -258,8 +265,7 @@ export class DeviceLedger {
     if (pending === undefined) return;
     this.#pending.settle(key);
     if (this.#claims.get(made.key)?.allocation) return;
-    this.#pending.reserve(made.key, { ...pending, claimUid: made.uid }, pending.podUid);
-    this.#pending.confirm(made.key);
+    this.#pending.reserve(made.key, { ...pending, claimUid: made.uid }, API);
   }
 
   /** Releases a pod's part in allocations that are not written yet. @returns whether one ended */

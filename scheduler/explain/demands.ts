@@ -168,6 +168,7 @@ function volumeDemands(spec: PodSpecRow): Demand[] {
       demand("VolumeBinding", `a volume for unbound claim ${index + 1}`, {
         waitingTerms: omit(volumes.waitingTerms, index),
         roomTerms: omit(volumes.roomTerms, index),
+        ...(volumes.waitingClaims && { waitingClaims: omit(volumes.waitingClaims, index) }),
         ...(volumes.supplies && { supplies: omit(volumes.supplies, index) }),
       })
     ),

@@ -362,6 +362,8 @@ function podMatters(pod: PodRow, event: ClusterEvent & { resource: "pod" }, tabl
     row !== null && matchesAll(table, spec.requiredAffinity, row.template.spec);
   if (likes(after) && !likes(before)) return true;
   if (before === null) return false;
+  // The first of pods with an affinity to each other can start anywhere.
+  if (likes(before) && !likes(after) && likes(pod)) return true;
   const isLost = spec.requiredAntiAffinity.some((term) =>
     ownTermMatches(table, term, before.template.spec) &&
     (after === null || !ownTermMatches(table, term, after.template.spec))
@@ -381,13 +383,17 @@ function nodeMatters(
   { before, after, change }: ClusterEvent & { resource: "node" },
   table: NodeTable,
 ): boolean {
-  if (after === null || (change !== "add" && change !== "labels")) return false;
+  // The pods of a deleted node no longer count in its domains.
+  if (after === null) return true;
+  if (change !== "add" && change !== "labels") return false;
   const hasMoved = (key: string): boolean =>
     labelOf(before!.labels, key) !== labelOf(after.labels, key);
   const mayLike = spec.requiredAffinity.some(({ topologyKey: key }) =>
     labelOf(after.labels, key) !== undefined && (before === null || hasMoved(key))
   );
-  if (mayLike) return true;
+  const mayBeFirst = before !== null && matchesAll(table, spec.requiredAffinity, spec) &&
+    spec.requiredAffinity.some(({ topologyKey }) => hasMoved(topologyKey));
+  if (mayLike || mayBeFirst) return true;
   const isAverse = spec.requiredAntiAffinity.length > 0;
   if (before === null) return isAverse || spec.requiredAffinity.length === 0;
   const leaves = (key: string) => labelOf(before.labels, key) !== undefined && hasMoved(key);

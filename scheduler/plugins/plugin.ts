@@ -205,7 +205,7 @@ export interface Plugin {
    */
   reserve?(pod: PodRow, nodeName: string, table: NodeTable, seed: number): PodRow;
   /** Releases the reservation. @returns whether it freed claims that pods may be waiting for */
-  unreserve?(uid: string): boolean;
+  unreserve?(uid: string, table: NodeTable): boolean;
   /** Runs for a pod that fits nowhere. @param isRejector whether this plugin rejected a node */
   postFilter?(pod: PodRow, table: NodeTable, isRejector: boolean): PostFilterResult;
 }

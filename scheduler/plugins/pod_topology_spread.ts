@@ -13,7 +13,7 @@ import type { PodRow, PodSpecRow, SpreadConstraint } from "../rows/pod_row.ts";
 import { FEASIBLE, MAX_NODE_SCORE, UNRESOLVABLE } from "./plugin.ts";
 import type { Classing, Cycle, Feasible, FeasibleClasses } from "./plugin.ts";
 import type { FilterRun, Kinds, Plugin, ScoreRun } from "./plugin.ts";
-import { labelOf, matchesLabels, type RowRange } from "../rows/selector.ts";
+import { labelOf, matchesLabels, meetsNodeDemand, type RowRange } from "../rows/selector.ts";
 import { DomainKinds, havingKeys } from "./domains.ts";
 import { includedRows, SpreadDomains } from "./spread_domains.ts";
 
@@ -327,13 +327,12 @@ export function createPodTopologySpread(args: SpreadArgs = {}): Plugin {
     if (itself && change === "tolerations") {
       return constraints.some(({ nodeTaintsPolicy }) => nodeTaintsPolicy === "Honor");
     }
-    if (change !== "add" && change !== "delete" && change !== "labels") return false;
     const involved = itself ||
       (event.assigned && (after ?? before)?.template.spec.namespace === spec.namespace);
     return involved && constraints.some(({ selector }) => {
-      const was = before !== null && matchesLabels(selector, before.template.spec.labels);
-      const is = after !== null && matchesLabels(selector, after.template.spec.labels);
-      return was !== is;
+      const counts = (row: PodRow | null) =>
+        row !== null && !row.terminating && matchesLabels(selector, row.template.spec.labels);
+      return counts(before) !== counts(after);
     });
   }
 
@@ -348,6 +347,9 @@ export function createPodTopologySpread(args: SpreadArgs = {}): Plugin {
     const is = matches(after?.labels);
     if (before === null || after === null || was !== is) return was || is;
     if (!is) return false;
+    // The pod's node affinity decides which nodes count.
+    const { spec } = pod.template;
+    if (meetsNodeDemand(spec, before) !== meetsNodeDemand(spec, after)) return true;
     return JSON.stringify(before.taints) !== JSON.stringify(after.taints) ||
       constraints.some(({ topologyKey }) =>
         labelOf(before.labels, topologyKey) !== labelOf(after.labels, topologyKey)

@@ -32,12 +32,8 @@ import type { SpreadArgs } from "./pod_topology_spread.ts";
 import { createPowerAware } from "./power_aware.ts";
 import { createSchedulingGates } from "./scheduling_gates.ts";
 import { createTaintToleration } from "./taint_toleration.ts";
-import {
-  createNodeVolumeLimits,
-  createVolumeBinding,
-  createVolumeRestrictions,
-  createVolumeZone,
-} from "./volumes.ts";
+import { createVolumeBinding } from "./volume_binding.ts";
+import { createNodeVolumeLimits, createVolumeRestrictions, createVolumeZone } from "./volumes.ts";
 
 /** Arguments of the plugins that take any. */
 export interface PluginArgs {

@@ -30,26 +30,32 @@ function columnsOf(
   table: NodeTable,
   supply: ClaimSupply,
   choices: readonly (readonly NodeTerm[])[],
+  names: readonly string[] = [],
 ): ClaimColumns {
   const [volumes, pools] = [new TermValues(table), new TermValues(table)];
   const { volumeBytes } = supply;
   const existing = choices.length === volumeBytes.length
     ? choices
     : choices.slice(0, volumeBytes.length);
-  volumes.addChoices(existing, (at) => -volumeBytes[at]);
+  volumes.addChoices(
+    existing,
+    (at) => table.volumes.isTaken(names[at]) ? NO_VALUE : -volumeBytes[at],
+  );
   pools.addPools(supply.pools);
   return { supply, volumes: volumes.finish(), pools: pools.finish() };
 }
 
 export function volumeScoreRun(
   table: NodeTable,
-  { supplies = [], waitingTerms }: VolumeNeeds,
+  { supplies = [], waitingTerms, waitingClaims }: VolumeNeeds,
   curve: (utilization: number) => number,
 ): ScoreRun {
-  const claims = supplies.map((supply, at) => columnsOf(table, supply, waitingTerms[at]));
+  const claims = supplies.map((supply, at) =>
+    columnsOf(table, supply, waitingTerms[at], waitingClaims?.[at].volumes)
+  );
   const classes = [...Map.groupBy(claims, ({ supply }) => supply.storageClass).values()];
   return {
-    local: true,
+    local: waitingClaims === undefined,
     normalise: "none",
     score(out, _verdicts, { from, to }) {
       for (let row = from; row < to; row++) {

@@ -1,7 +1,6 @@
 /**
- * The four volume plugins: VolumeRestrictions (ReadWriteOncePod claims, disks that pods name
- * themselves), NodeVolumeLimits (CSI attachments), VolumeBinding (node affinity of volumes),
- * VolumeZone (zone labels of volumes).
+ * Three volume plugins: VolumeRestrictions (ReadWriteOncePod claims, disks that pods name
+ * themselves), NodeVolumeLimits (CSI attachments), VolumeZone (zone labels of volumes).
  * Source: the Kubernetes v1.37 scheduler plugins of these names.
  */
 
@@ -11,14 +10,10 @@ import type { DriverColumns } from "../rows/attachment_index.ts";
 import type { ClusterEvent } from "../rows/cluster_event.ts";
 import type { NodeRow } from "../rows/node_row.ts";
 import type { NodeTable } from "../rows/node_table.ts";
-import type { NamedDisk, NodeTerm, PodRow } from "../rows/pod_row.ts";
-import { brokenLine, type ShapePoint } from "./allocation.ts";
-import { MAX_FREE_STORAGE, volumeScoreRun } from "./volume_score.ts";
+import type { NamedDisk, PodRow } from "../rows/pod_row.ts";
 import { FEASIBLE, UNRESOLVABLE } from "./plugin.ts";
-import type { FilterRun, Plugin } from "./plugin.ts";
+import type { Plugin } from "./plugin.ts";
 import type { RowRange } from "../rows/selector.ts";
-import { keepAnyTerm } from "../rows/selector.ts";
-import { NO_VALUE, TermValues } from "../rows/term_values.ts";
 import { eachHeldRow } from "../rows/holders.ts";
 
 const IN_USE_REASONS = [
@@ -28,9 +23,6 @@ const IN_USE_REASONS = [
 const DISK_REASONS = ["node(s) had no available disk"];
 const LIMIT_REASONS = ["node(s) exceed max volume count"];
 const ZONE_REASONS = ["node(s) had no available volume zone"];
-const AFFINITY_REASONS = ["node(s) didn't match PersistentVolume's node affinity"];
-const ROOM_REASONS = ["node(s) did not have enough free storage"];
-const BIND_REASONS = ["node(s) didn't find available persistent volumes to bind"];
 
 function sharedClaims(pod: PodRow, claims: readonly string[]): number {
   let count = 0;
@@ -41,8 +33,16 @@ function sharedClaims(pod: PodRow, claims: readonly string[]): number {
 }
 
 /** True if a node was added or its topology may have changed. */
-function isNodePlaced(event: ClusterEvent): boolean {
+export function isNodePlaced(event: ClusterEvent): boolean {
   return event.resource === "node" && (event.change === "add" || event.change === "labels");
+}
+
+/** True if a pod was deleted, or its claims refer to other volumes than before. */
+function mayFreeVolumes({ before, after }: ClusterEvent & { resource: "pod" }): boolean {
+  const held = ({ template: { spec: { volumes } } }: PodRow) =>
+    JSON.stringify([volumes.attachments, volumes.exclusiveClaims]);
+  if (before === null || before.template === after?.template) return false;
+  return after === null || held(before) !== held(after);
 }
 
 /** @returns whether two pods name one disk that not both of them only read. */
@@ -96,12 +96,14 @@ export function createVolumeRestrictions(): Plugin {
       const { exclusiveClaims, disks } = pod.template.spec.volumes;
       switch (event.resource) {
         case "pod": {
-          if (event.change !== "delete" || event.before === null) return false;
-          const freed = event.before.template.spec.volumes;
-          return sharedClaims(event.before, exclusiveClaims) > 0 ||
+          if (!mayFreeVolumes(event)) return false;
+          const freed = event.before!.template.spec.volumes;
+          return sharedClaims(event.before!, exclusiveClaims) > 0 ||
             disputeDisks(disks, freed.disks);
         }
         case "node":
+          // The pods of a deleted node no longer count.
+          if (event.change === "delete") return exclusiveClaims.length > 0;
           // On a new node a disk is free, yet an exclusive claim is in use there as well.
           return event.change === "add" && disks.length > 0;
         case "persistentVolumeClaim":
@@ -186,10 +188,11 @@ export function createNodeVolumeLimits(): Plugin {
           ).join(", "),
       };
     },
-    hint(_pod, event) {
+    hint(pod, event) {
       switch (event.resource) {
         case "pod":
-          return event.change === "delete" && event.assigned &&
+          return mayFreeVolumes(event) &&
+            (event.assigned || event.after?.uid === pod.uid) &&
             event.before!.template.spec.volumes.attachments.length > 0;
         case "persistentVolumeClaim":
           return event.change === "add";
@@ -207,89 +210,13 @@ export function createNodeVolumeLimits(): Plugin {
   };
 }
 
-/** Bound volumes must be reachable from the node, waiting claims must find a volume there. */
-export function createVolumeBinding(shape: readonly ShapePoint[] = MAX_FREE_STORAGE): Plugin {
-  const curve = brokenLine(shape);
-  return {
-    name: "VolumeBinding",
-    isVolumeTopology: true,
-    prepareFilter({ table, spec }) {
-      const { rejection, boundTerms, waitingTerms, roomTerms } = spec.volumes;
-      if (rejection !== "") return { reject: rejection };
-      if (boundTerms.length === 0 && waitingTerms.length === 0) return null;
-      const all = { from: 0, to: table.rows };
-      const reachable = new Uint8Array(table.rows).fill(1);
-      for (const terms of boundTerms) keepAnyTerm(table, terms, reachable, all);
-      const findable = rowsThatFind(table, waitingTerms);
-      const withRoom = roomTerms.every((terms) => terms === null) ? findable : rowsThatFind(
-        table,
-        waitingTerms.map((choices, index) => {
-          const terms = roomTerms[index] ?? null;
-          return terms === null ? choices : [...choices, terms];
-        }),
-      );
-      return bindingRun(reachable, findable, withRoom);
-    },
-    prepareScore: ({ table, spec: { volumes } }) =>
-      volumes.supplies === undefined ? null : volumeScoreRun(table, volumes, curve),
-    hint(_pod, event) {
-      switch (event.resource) {
-        case "node":
-          return isNodePlaced(event);
-        case "storageClass":
-          return event.movesTopology;
-        case "persistentVolumeClaim":
-        case "persistentVolume":
-        case "csiDriver":
-        case "csiStorageCapacity":
-          return true;
-        default:
-          return false;
-      }
-    },
-  };
-}
-
-/** @returns 1 for each row on which every claim has a choice. */
-function rowsThatFind(
-  table: NodeTable,
-  claims: readonly (readonly (readonly NodeTerm[])[])[],
-): Uint8Array {
-  const found = new Uint8Array(table.rows).fill(1);
-  for (const choices of claims) {
-    // The last choice is often a new volume that every node reaches.
-    if (choices.at(-1)?.length === 0) continue;
-    const offers = new TermValues(table);
-    offers.addChoices(choices, () => 1);
-    const values = offers.finish();
-    for (let row = 0; row < found.length; row++) if (values[row] === NO_VALUE) found[row] = 0;
-  }
-  return found;
-}
-
-/** @param withRoom the result if every storage pool had enough capacity */
-function bindingRun(
-  reachable: Uint8Array,
-  findable: Uint8Array,
-  withRoom: Uint8Array,
-): FilterRun {
-  const UNREACHABLE = 1;
-  const FULL = 2;
-  const texts = [BIND_REASONS, AFFINITY_REASONS, ROOM_REASONS];
-  return {
-    local: true,
-    filter(verdicts, { from, to }, mark) {
-      for (let row = from; row < to; row++) {
-        if (verdicts[row] !== FEASIBLE) continue;
-        if (reachable[row] === 0) verdicts[row] = mark | UNRESOLVABLE | UNREACHABLE;
-        else if (findable[row] === 0) {
-          verdicts[row] = mark | UNRESOLVABLE | (withRoom[row] === 0 ? 0 : FULL);
-        }
-      }
-    },
-    reasons: (detail) => texts[detail],
-  };
-}
+/** Labels of zones and regions, each with the label that replaces it on newer nodes. */
+export const ZONE_LABELS: Readonly<Record<string, string>> = {
+  "topology.kubernetes.io/zone": "topology.kubernetes.io/zone",
+  "topology.kubernetes.io/region": "topology.kubernetes.io/region",
+  "failure-domain.beta.kubernetes.io/zone": "topology.kubernetes.io/zone",
+  "failure-domain.beta.kubernetes.io/region": "topology.kubernetes.io/region",
+};
 
 /** A volume labelled with zones is used only from nodes of those zones. */
 export function createVolumeZone(): Plugin {
@@ -301,18 +228,22 @@ export function createVolumeZone(): Plugin {
       if (zones.length === 0) return null;
       const columns = zones.map(({ key, values }) => ({
         ids: table.labelIds(key),
+        newerIds: table.labelIds(ZONE_LABELS[key] ?? key),
         allowed: new Set(values.map((value) => table.labelId(value)).filter((id) => id !== ABSENT)),
       }));
+      const zoning = [...Object.keys(ZONE_LABELS), ...zones.map(({ key }) => key)]
+        .map((key) => table.labelIds(key));
       return {
         local: true,
         filter(verdicts, { from, to }, mark) {
           for (let row = from; row < to; row++) {
             if (verdicts[row] !== FEASIBLE) continue;
+            const isAllowed = columns.every(({ ids, newerIds, allowed }) =>
+              allowed.has(ids[row] === ABSENT ? newerIds[row] : ids[row])
+            );
             // A node without any zone label is not in a zoned cluster.
-            if (columns.every(({ ids }) => ids[row] === ABSENT)) continue;
-            if (columns.some(({ ids, allowed }) => !allowed.has(ids[row]))) {
-              verdicts[row] = mark | UNRESOLVABLE;
-            }
+            if (isAllowed || zoning.every((ids) => ids[row] === ABSENT)) continue;
+            verdicts[row] = mark | UNRESOLVABLE;
           }
         },
         reasons: () => ZONE_REASONS,

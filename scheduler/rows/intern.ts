@@ -199,7 +199,7 @@ function keyOfVolumes(volumes: VolumeNeeds): string {
   key += JSON.stringify([boundTerms, roomTerms, zones, rejection]);
   if (waitingTerms.length === 0) return key;
   const byId = (_: string, value: object) => isLong(value) ? idOfList(value) : value;
-  return key + JSON.stringify([waitingTerms, supplies], byId);
+  return key + JSON.stringify([waitingTerms, supplies, volumes.waitingClaims], byId);
 }
 
 function isAnywhere(

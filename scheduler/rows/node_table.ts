@@ -23,6 +23,7 @@ import { NodeColumns } from "./node_columns.ts";
 import { NodeImages } from "./node_images.ts";
 import { NodeLabels } from "./node_labels.ts";
 import type { LabelColumns } from "./selector.ts";
+import { VolumeLedger } from "./volume_ledger.ts";
 
 /** One extended resource over all rows. */
 export interface ScalarColumn {
@@ -92,6 +93,7 @@ export class NodeTable implements LabelColumns {
   /** Emptied when a node changes in more than its images and attached volumes. */
   readonly derived: NodeColumns = new NodeColumns(this, () => this.#lastingGeneration);
   readonly attachments = new AttachmentIndex(FIRST_CAPACITY);
+  readonly volumes: VolumeLedger = new VolumeLedger();
   readonly gpus = new GpuTable(FIRST_CAPACITY);
 
   readonly #rowByName = new Map<string, number>();

@@ -120,6 +120,16 @@ export interface VolumeNeeds {
   readonly requiredDrivers?: readonly string[];
   /** Sizes for the score, one per waiting claim. Absent = all nodes would get the same score. */
   readonly supplies?: readonly ClaimSupply[];
+  /** One per waiting claim. Absent = each claim is checked on its own, and nothing is reserved. */
+  readonly waitingClaims?: readonly WaitingClaim[];
+}
+
+/** A claim that gets its volume when its first pod gets a node. */
+export interface WaitingClaim extends Pick<ClaimSupply, "requestBytes" | "volumeBytes"> {
+  /** "namespace/name" */
+  readonly key: string;
+  /** Names of the existing volumes, which are the first of the claim's `waitingTerms`. */
+  readonly volumes: readonly string[];
 }
 
 /** The storage that a waiting claim can get. */

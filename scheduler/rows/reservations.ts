@@ -2,23 +2,23 @@
  * Decisions that the API does not show yet: allocations of devices, volumes of claims, victims and
  * nominations. Later decisions count them as facts.
  *
- *     reserve ─► confirm: the API has accepted the write ─► settle: the watch has delivered it
- *        └─► release by its last holder: nothing was written
+ * A reservation lasts until the API shows the decision (`settle`), or until its last holder has
+ * left (`release`). Holders are the pods that need it, and the writes in progress (`retain`).
  */
 
 interface Reservation<T> {
   readonly value: T;
   readonly holders: Set<string>;
-  isWritten: boolean;
 }
 
 const NONE: readonly string[] = [];
 
-/** Keys name the objects that are written; holders are the uids of the pods that need the write. */
+/** Keys name the objects that are written; pods hold them by uid. */
 export class Reservations<T> {
   readonly #byKey = new Map<string, Reservation<T>>();
   readonly #byHolder = new Map<string, Set<string>>();
   readonly #count: (value: T, sign: 1 | -1) => void;
+  #writes = 0;
 
   /** @param count called when a reservation begins (1) and ends (-1) */
   constructor(count: (value: T, sign: 1 | -1) => void = () => {}) {
@@ -40,17 +40,21 @@ export class Reservations<T> {
   /** Makes a pod a holder. An existing reservation keeps its value. */
   reserve(key: string, value: T, uid: string): void {
     if (!this.#byKey.has(key)) {
-      this.#byKey.set(key, { value, holders: new Set(), isWritten: false });
+      this.#byKey.set(key, { value, holders: new Set() });
       this.#count(value, 1);
     }
     this.#byKey.get(key)!.holders.add(uid);
     this.#byHolder.set(uid, (this.#byHolder.get(uid) ?? new Set<string>()).add(key));
   }
 
-  /** From now on the reservation outlasts its holders. */
-  confirm(key: string): void {
-    const reservation = this.#byKey.get(key);
-    if (reservation !== undefined) reservation.isWritten = true;
+  /**
+   * Makes a write a holder of a pod's reservations: it can take effect after the pod has left.
+   * @returns its `release`
+   */
+  retain(uid: string): () => boolean {
+    const write = `write ${++this.#writes}`;
+    for (const key of this.#byHolder.get(uid) ?? NONE) this.reserve(key, this.get(key)!, write);
+    return () => this.release(write);
   }
 
   /** Ends a reservation. @returns its holders */
@@ -69,14 +73,14 @@ export class Reservations<T> {
 
   /** Takes a pod out of all its reservations. @returns whether that ended one */
   release(uid: string): boolean {
-    const keys = this.#byHolder.get(uid);
+    const keys = this.size === 0 ? undefined : this.#byHolder.get(uid);
     if (keys === undefined) return false;
     this.#byHolder.delete(uid);
     const before = this.size;
     for (const key of keys) {
-      const { holders, isWritten } = this.#byKey.get(key)!;
+      const { holders } = this.#byKey.get(key)!;
       holders.delete(uid);
-      if (holders.size === 0 && !isWritten) this.settle(key);
+      if (holders.size === 0) this.settle(key);
     }
     return this.size < before;
   }

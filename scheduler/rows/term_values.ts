@@ -14,7 +14,7 @@ import { matchesNodeTerm, matchNodeTerm } from "./selector.ts";
 export const NO_VALUE = -Infinity;
 
 const NO_ROW = -1;
-const SEVERAL_ROWS = -2;
+export const SEVERAL_ROWS = -2;
 const NO_FIELDS: readonly Requirement[] = [];
 
 const texts = new WeakMap<readonly Requirement[], string>();
@@ -24,6 +24,11 @@ function textOf(requirements: readonly Requirement[]): string {
   let text = texts.get(requirements);
   if (text === undefined) texts.set(requirements, text = JSON.stringify(requirements));
   return text;
+}
+
+/** @returns a text that equal terms share */
+export function textOfTerm({ expressions, fields }: NodeTerm): string {
+  return fields.length === 0 ? textOf(expressions) : `${textOf(expressions)}/${textOf(fields)}`;
 }
 
 /** @returns by ID of a label's value, the only row that has it, `NO_ROW` or `SEVERAL_ROWS` */
@@ -38,27 +43,71 @@ function soleRows(table: NodeTable, key: string): Int32Array {
   });
 }
 
+class TermRows {
+  readonly #table: NodeTable;
+  readonly #soleRows = new Map<string, Int32Array>();
+
+  constructor(table: NodeTable) {
+    this.#table = table;
+  }
+
+  /** @returns the only row that matches a term, `NO_ROW`, or `SEVERAL_ROWS` if there may be more */
+  matchOf(term: NodeTerm): number {
+    const row = this.#onlyRow(term);
+    if (row < 0 || term.expressions.length + term.fields.length === 1) return row;
+    return matchesNodeTerm(term, this.#table.nodes[row]!) ? row : NO_ROW;
+  }
+
+  /** @returns the row that one of the requirements allows, `NO_ROW` or `SEVERAL_ROWS` */
+  #onlyRow({ expressions, fields }: NodeTerm): number {
+    const table = this.#table;
+    for (const { key, operator, values } of expressions) {
+      if (operator !== "In" || values.length !== 1) continue;
+      let rows = this.#soleRows.get(key);
+      if (rows === undefined) this.#soleRows.set(key, rows = soleRows(table, key));
+      const row = rows[table.labelId(values[0])] ?? NO_ROW;
+      if (row !== SEVERAL_ROWS) return row;
+    }
+    for (const { key, operator, values } of fields) {
+      if (key === "metadata.name" && operator === "In" && values.length === 1) {
+        return table.rowOf(values[0]);
+      }
+    }
+    return SEVERAL_ROWS;
+  }
+}
+
+/** @returns for each choice the only row that matches any of its terms, `NO_ROW` or `SEVERAL_ROWS` */
+export function soleRowsOf(
+  table: NodeTable,
+  choices: readonly (readonly NodeTerm[])[],
+): Int32Array {
+  const rows = new TermRows(table);
+  const rowOf = (terms: readonly NodeTerm[]) =>
+    terms.length === 1 ? rows.matchOf(terms[0]) : SEVERAL_ROWS;
+  return listedRows(table, choices, rowOf);
+}
+
 export class TermValues {
   readonly #table: NodeTable;
   readonly #values: Float64Array;
-  readonly #soleRows = new Map<string, Int32Array>();
+  readonly #rows: TermRows;
   /** Terms that several rows may match, by their text. */
   readonly #wide = new Map<string, { readonly term: NodeTerm; value: number }>();
   #everywhere = NO_VALUE;
 
   constructor(table: NodeTable) {
     this.#table = table;
+    this.#rows = new TermRows(table);
     this.#values = new Float64Array(table.rows).fill(NO_VALUE);
   }
 
   /** Each choice offers a value to the rows that match any of its terms; without terms, to all. */
   addChoices(choices: readonly (readonly NodeTerm[])[], valueAt: (at: number) => number): void {
-    const rowOf = (terms: readonly NodeTerm[]) =>
-      terms.length === 1 ? this.#matchOf(terms[0]) : SEVERAL_ROWS;
-    this.#addEach(listedRows(this.#table, choices, rowOf), valueAt, (at, value) => {
+    this.#addEach(soleRowsOf(this.#table, choices), valueAt, (at, value) => {
       const terms = choices[at];
       if (terms.length === 0) this.#everywhere = Math.max(this.#everywhere, value);
-      const rows = listedRows(this.#table, terms, (term) => this.#matchOf(term));
+      const rows = listedRows(this.#table, terms, (term) => this.#rows.matchOf(term));
       this.#addEach(rows, () => value, (own) => this.#addWide(terms[own], value));
     });
   }
@@ -69,7 +118,7 @@ export class TermValues {
       expressions: selector,
       fields: NO_FIELDS,
     });
-    const rows = listedRows(this.#table, pools, (pool) => this.#matchOf(termOf(pool)));
+    const rows = listedRows(this.#table, pools, (pool) => this.#rows.matchOf(termOf(pool)));
     this.#addEach(rows, (at) => pools[at].bytes, (at, value) => {
       if (pools[at].selector.length > 0) this.#addWide(termOf(pools[at]), value);
       else this.#everywhere = Math.max(this.#everywhere, value);
@@ -104,37 +153,9 @@ export class TermValues {
   }
 
   #addWide(term: NodeTerm, value: number): void {
-    const { expressions, fields } = term;
-    const text = fields.length === 0
-      ? textOf(expressions)
-      : `${textOf(expressions)}/${textOf(fields)}`;
+    const text = textOfTerm(term);
     const known = this.#wide.get(text);
     if (known === undefined) this.#wide.set(text, { term, value });
     else known.value = Math.max(known.value, value);
-  }
-
-  /** @returns the only row that matches a term, `NO_ROW`, or `SEVERAL_ROWS` if there may be more */
-  #matchOf(term: NodeTerm): number {
-    const row = this.#onlyRow(term);
-    if (row < 0 || term.expressions.length + term.fields.length === 1) return row;
-    return matchesNodeTerm(term, this.#table.nodes[row]!) ? row : NO_ROW;
-  }
-
-  /** @returns the row that one of the requirements allows, `NO_ROW` or `SEVERAL_ROWS` */
-  #onlyRow({ expressions, fields }: NodeTerm): number {
-    const table = this.#table;
-    for (const { key, operator, values } of expressions) {
-      if (operator !== "In" || values.length !== 1) continue;
-      let rows = this.#soleRows.get(key);
-      if (rows === undefined) this.#soleRows.set(key, rows = soleRows(table, key));
-      const row = rows[table.labelId(values[0])] ?? NO_ROW;
-      if (row !== SEVERAL_ROWS) return row;
-    }
-    for (const { key, operator, values } of fields) {
-      if (key === "metadata.name" && operator === "In" && values.length === 1) {
-        return table.rowOf(values[0]);
-      }
-    }
-    return SEVERAL_ROWS;
   }
 }

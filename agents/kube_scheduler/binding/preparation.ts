@@ -3,10 +3,11 @@
  * Source: the PreBind and Unreserve steps of the Kubernetes v1.36 scheduling framework.
  */
 import { ApiError } from "../../api/status.ts";
-import type { NodeRow, PodRow, Scheduler } from "../../../scheduler/mod.ts";
+import type { ClaimBinding, NodeRow, PodRow, Scheduler } from "../../../scheduler/mod.ts";
+import type { Clock } from "../../machine/clock.ts";
 import type { DeviceBinder } from "../devices/device_binder.ts";
 import type { Pod } from "../../api/types.ts";
-import type { VolumeBinder } from "../storage/volume_binder.ts";
+import type { Choices, VolumeBinder } from "../storage/volume_binder.ts";
 import { type BindAction, BindingFault, type Preparation } from "./binding_batches.ts";
 
 /** Allocation times of claims are in full seconds, so timeouts are checked a second later. */
@@ -14,6 +15,7 @@ const CLAIM_TIME_STEP_MS = 1001;
 
 export interface PreparationParts {
   readonly scheduler: Scheduler;
+  readonly clock: Clock;
   readonly volumes: VolumeBinder;
   readonly devices: DeviceBinder;
   /** The last known version of the pod, undefined if it was deleted. */
@@ -41,11 +43,12 @@ function checkIn(plugin: string, check: () => boolean): boolean {
 }
 
 export function createPreparation(
-  { scheduler, volumes, devices, lookUp, announceWait }: PreparationParts,
+  { scheduler, clock, volumes, devices, lookUp, announceWait }: PreparationParts,
 ): Preparation {
   const podOf = ({ entry: { pod } }: BindAction): Pod => {
     const object = lookUp(pod);
     if (object === undefined) throw new BindingFault(`pod ${pod.name} no longer exists`);
+    if (object.metadata.deletionTimestamp) throw new BindingFault(`pod ${pod.name} is terminating`);
     return object;
   };
 
@@ -60,12 +63,20 @@ export function createPreparation(
     pod.template.spec.devices.claims.length > 0 ||
     scheduler.devices.bindingsOf(pod.uid).length > 0;
 
-  async function bindClaims({ entry: { pod } }: BindAction): Promise<void> {
-    for (const binding of scheduler.devices.bindingsOf(pod.uid)) {
-      if (binding.extended === null) {
-        await devices.bind(pod, binding);
-        scheduler.devices.confirm(binding.key);
-      } else {
+  function choicesOf({ entry: { pod } }: BindAction): Choices {
+    return new Map(
+      pod.template.spec.volumes.waitingClaims?.map(({ key }) => {
+        const choice = scheduler.table.volumes.choices.get(key);
+        if (choice === undefined) throw new BindingFault(`pod ${pod.name} has lost its place`);
+        return [key, choice];
+      }),
+    );
+  }
+
+  async function bindClaims(pod: PodRow, bindings: readonly ClaimBinding[]): Promise<void> {
+    for (const binding of bindings) {
+      if (binding.extended === null) await devices.bind(pod, binding);
+      else {
         const made = await devices.bindExtended(pod, binding);
         scheduler.devices.confirmExtended(binding.key, made);
       }
@@ -81,19 +92,26 @@ export function createPreparation(
   return {
     needs: (action) => waitsForVolumes(action) || usesDevices(action),
     async start(action) {
-      const node = nodeOf(action);
-      const pod = podOf(action);
-      if (waitsForVolumes(action)) {
-        await volumes.reserve(pod, node).catch((error) => failIn("VolumeBinding", error));
+      const { pod } = action.entry;
+      const { name } = nodeOf(action);
+      podOf(action);
+      const [choices, bindings] = [choicesOf(action), scheduler.devices.bindingsOf(pod.uid)];
+      const release = scheduler.retain(pod.uid);
+      try {
+        await volumes.write(choices, name).catch((error) => failIn("VolumeBinding", error));
+        await bindClaims(pod, bindings).catch((error) => failIn("DynamicResources", error));
+      } finally {
+        release(clock.nowMillis());
       }
-      await bindClaims(action).catch((error) => failIn("DynamicResources", error));
       if (!devicesReady(action)) announceWait(action);
     },
     isComplete(action, waitedMillis) {
-      const { pod: { uid }, profile: { bindTimeoutMs } } = action.entry;
-      const pod = podOf(action);
-      const areBound = checkIn("VolumeBinding", () => volumes.isComplete(pod, nodeOf(action)));
-      if (areBound) volumes.forget(uid);
+      const { bindTimeoutMs } = action.entry.profile;
+      const [pod, choices] = [podOf(action), choicesOf(action)];
+      const areBound = checkIn(
+        "VolumeBinding",
+        () => volumes.isComplete(pod, choices, nodeOf(action)),
+      );
       if (!areBound && waitedMillis >= bindTimeoutMs) {
         failIn("VolumeBinding", new BindingFault("timed out waiting for volumes to be bound"));
       }
@@ -105,7 +123,8 @@ export function createPreparation(
     ],
     async undo(action) {
       const { pod } = action.entry;
-      volumes.forget(pod.uid);
+      // Another scheduler has bound the pod, which now uses its claims.
+      if (lookUp(pod)?.spec.nodeName) return;
       for (const key of pod.template.spec.devices.claims) await devices.unreserve(pod, key);
       await devices.discard(pod);
     },

@@ -21,6 +21,8 @@ import type {
   PodRow,
 } from "../../../scheduler/mod.ts";
 import { BindingFault } from "../binding/binding_batches.ts";
+import type { VisibleWrites } from "../binding/visible_writes.ts";
+import { WriteOrder } from "../write_order.ts";
 import { Counter } from "../metrics/series.ts";
 import { encodeClaim, FOR_EXTENDED, formatAllocation, readinessOf } from "./encode_claims.ts";
 import { retryOnConflict } from "../retry_on_conflict.ts";
@@ -33,8 +35,8 @@ export class DeviceBinder {
   readonly #clock: Clock;
   readonly #claims: Lister<ResourceClaim>;
   readonly #classes: Lister<DeviceClass>;
-  /** By claim: the pending write. */
-  readonly #writing = new Map<string, Promise<unknown>>();
+  readonly #visible: VisibleWrites;
+  readonly #order = new WriteOrder();
   /** Attempts to create claims for extended resources. */
   readonly #claimsMade = new Counter(
     "resourceclaim_creates_total",
@@ -43,7 +45,8 @@ export class DeviceBinder {
   /** Claims created for the extended resources of pods that are not bound yet. */
   readonly #made = new WeakMap<PodRow, string>();
 
-  constructor(client: Client, clock: Clock, informers: InformerSet) {
+  constructor(client: Client, clock: Clock, informers: InformerSet, visible: VisibleWrites) {
+    this.#visible = visible;
     this.#client = client;
     this.#clock = clock;
     this.#claims = informers.of<ResourceClaim>(resourceClaims).lister;
@@ -55,7 +58,7 @@ export class DeviceBinder {
    * Errors: rejects with ApiError, or with BindingFault if the claim has changed.
    */
   bind(pod: PodRow, binding: ClaimBinding): Promise<void> {
-    return this.#afterOthers(binding.key, () => this.#bind(pod, binding));
+    return this.#order.run([binding.key], () => this.#bind(pod, binding));
   }
 
   /**
@@ -73,7 +76,7 @@ export class DeviceBinder {
     const { name: resourceClaimName = "", uid = "" } = made.metadata;
     const key = `${namespace}/${resourceClaimName}`;
     this.#made.set(pod, key);
-    await this.#afterOthers(key, () => this.#write(made, pod, { key, uid, allocation, extended }));
+    await this.#order.run([key], () => this.#write(made, pod, { key, uid, allocation, extended }));
     const requestMappings = extended!.mappings.map(({ container, resource, request }) => ({
       containerName: container,
       resourceName: resource,
@@ -112,7 +115,7 @@ export class DeviceBinder {
   /** Deletes the claim that was created for a pod which will not be bound. */
   async discard(pod: PodRow): Promise<void> {
     const key = this.#made.get(pod);
-    if (key !== undefined) await this.#afterOthers(key, () => this.#remove(key));
+    if (key !== undefined) await this.#order.run([key], () => this.#remove(key));
   }
 
   async #remove(key: string): Promise<void> {
@@ -168,7 +171,9 @@ export class DeviceBinder {
     if (reservedFor.some((consumer) => consumer.uid === pod.uid)) return;
     const consumer = { resource: "pods", name: pod.name, uid: pod.uid };
     const status = { ...current.status, allocation, reservedFor: [...reservedFor, consumer] };
-    await this.#client.update(resourceClaims, { ...current, status }, { subresource: "status" });
+    const writing = this.#client
+      .update(resourceClaims, { ...current, status }, { subresource: "status" });
+    await this.#visible.of(resourceClaims, targetOf(key), writing);
   }
 
   /** Adds the finalizer that keeps the claim while devices are allocated to it. */
@@ -205,7 +210,7 @@ export class DeviceBinder {
    * Errors: rejects with ApiError.
    */
   unreserve(pod: PodRow, key: string): Promise<void> {
-    return this.#afterOthers(key, async () => {
+    return this.#order.run([key], async () => {
       const claim = this.#claims.get(targetOf(key));
       if (claim === undefined) return;
       const body = {
@@ -223,7 +228,7 @@ export class DeviceBinder {
    * Errors: rejects with ApiError.
    */
   deallocate(key: string): Promise<void> {
-    return this.#afterOthers(key, async () => {
+    return this.#order.run([key], async () => {
       const claim = this.#claims.get(targetOf(key));
       if (claim?.metadata.annotations?.[FOR_EXTENDED] === "true") return this.#remove(key);
       if (claim?.status?.allocation === undefined) return;
@@ -231,16 +236,6 @@ export class DeviceBinder {
       await this.#client.update(resourceClaims, { ...claim, status }, { subresource: "status" })
         .catch(ignoreStale);
     });
-  }
-
-  #afterOthers<T>(key: string, work: () => Promise<T>): Promise<T> {
-    const before = this.#writing.get(key) ?? Promise.resolve();
-    const own = before.then(work, work);
-    const settled = own.then(() => {}, () => {}).then(() => {
-      if (this.#writing.get(key) === settled) this.#writing.delete(key);
-    });
-    this.#writing.set(key, settled);
-    return own;
   }
 }
 

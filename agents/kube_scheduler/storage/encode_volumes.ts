@@ -5,7 +5,7 @@
  * VolumeRestrictions.
  */
 import { claimNameOf } from "../../api/kinds/pod/claims.ts";
-import { NO_VOLUMES } from "../../../scheduler/mod.ts";
+import { NO_VOLUMES, ZONE_LABELS } from "../../../scheduler/mod.ts";
 import type { ClaimSupply, NodeTerm, VolumeNeeds } from "../../../scheduler/mod.ts";
 import type {
   PersistentVolume,
@@ -19,7 +19,6 @@ import {
   bytesOf,
   type FreePools,
   type FreeVolumes,
-  isReserved,
   NO_FREE_VOLUMES,
   poolsFor,
   sizeOf,
@@ -45,12 +44,8 @@ const NO_CLAIMS: ResolvedVolumes = { needs: NO_VOLUMES, waiting: [], sources: []
 /** Annotation of a claim with the node for which its volume is provisioned. */
 export const SELECTED_NODE = "volume.kubernetes.io/selected-node";
 const NO_PROVISIONER = "kubernetes.io/no-provisioner";
-const ZONE_KEYS = [
-  "topology.kubernetes.io/zone",
-  "topology.kubernetes.io/region",
-  "failure-domain.beta.kubernetes.io/zone",
-  "failure-domain.beta.kubernetes.io/region",
-];
+const UNBOUND = "pod has unbound immediate PersistentVolumeClaims";
+const ZONE_KEYS = Object.keys(ZONE_LABELS);
 
 /** @returns a unique key for a claim, which can't be the name of a volume. */
 export function claimKey(namespace: string, name: string): string {
@@ -179,16 +174,16 @@ function addWaiting(resolving: Resolving, claim: PersistentVolumeClaim): string 
   const { draft, lookup } = resolving;
   resolving.isOpen = true;
   const storageClass = lookup.storageClass(claim.spec?.storageClassName ?? "");
-  if (storageClass?.volumeBindingMode !== "WaitForFirstConsumer") {
-    return "pod has unbound immediate PersistentVolumeClaims";
-  }
+  if (storageClass?.volumeBindingMode !== "WaitForFirstConsumer") return UNBOUND;
+  // The volume controller is binding it to the volume that it names.
+  if (claim.spec?.volumeName) return UNBOUND;
   const serving = volumesFor(claim, lookup);
   // If a volume has a claimRef to the claim, it is the only candidate, and none is provisioned.
-  const hasOwn = isReserved(serving.items[0]);
-  // A volume in provisioning is for the node that was selected before.
-  const selected = hasOwn ? undefined : claim.metadata.annotations?.[SELECTED_NODE];
+  const provisioned = serving.isOwn ? null : provisionTerms(storageClass);
+  // A volume in provisioning is for the node that was selected before. Without a provisioner, the
+  // annotation would keep the claim from all volumes for good.
+  const selected = provisioned === null ? undefined : claim.metadata.annotations?.[SELECTED_NODE];
   const free = selected === undefined ? serving : NO_FREE_VOLUMES;
-  const provisioned = hasOwn ? null : provisionTerms(storageClass);
   const { provisioner = NO_PROVISIONER, metadata: { name: className = "" } } = storageClass;
   const isTracked = provisioned !== null &&
     lookup.driver(provisioner)?.spec?.storageCapacity === true;
@@ -203,11 +198,11 @@ function addWaiting(resolving: Resolving, claim: PersistentVolumeClaim): string 
     ? places
     : bothTerms(places, [nodeTerm(selected)]);
   draft.waitingTerms = [...draft.waitingTerms, made === null ? free.terms : [...free.terms, made]];
-  if (provisioner !== NO_PROVISIONER) {
-    // The volume has no handle yet, but counts towards the driver's attach limit on a node.
-    const { namespace = "", name = "" } = claim.metadata;
-    attach(resolving, provisioner, `claim ${claimKey(namespace, name)}`);
-  }
+  const key = claimKey(claim.metadata.namespace ?? "", claim.metadata.name ?? "");
+  const sizes = { requestBytes: bytesOf(sizeOf(claim)), volumeBytes: free.bytes };
+  draft.waitingClaims = [...draft.waitingClaims ?? [], { key, volumes: free.items, ...sizes }];
+  // The volume has no handle yet, but counts towards the driver's attach limit on a node.
+  if (provisioner !== NO_PROVISIONER) attach(resolving, provisioner, `claim ${key}`);
   resolving.waiting = [...resolving.waiting, claim];
   return "";
 }
@@ -224,7 +219,7 @@ export function resolveVolumes(pod: Pod, lookup: VolumeLookup): ResolvedVolumes 
     resolving.sources = [...resolving.sources, claimKey(namespace, name)];
     const claim = lookup.claim(namespace, name);
     const reason = claim === undefined ? missing(name, volume, lookup) : addClaim(resolving, claim);
-    if (resolving.draft.rejection === "") resolving.draft.rejection = reason;
+    resolving.draft.rejection ||= (claim && faultOf(claim, pod, volume)) || reason;
   }
   if (resolving === undefined) {
     return disks.length === 0 ? NO_CLAIMS : { ...NO_CLAIMS, needs: { ...NO_VOLUMES, disks } };
@@ -240,14 +235,24 @@ function missing(name: string, volume: Volume, { areClaimsUnread }: VolumeLookup
     : `persistentvolumeclaim "${name}" ${areClaimsUnread ? "could not be read" : "not found"}`;
 }
 
-function addClaim(resolving: Resolving, claim: PersistentVolumeClaim): string {
-  const { draft } = resolving;
-  const { name = "", namespace = "", deletionTimestamp } = claim.metadata;
+/** @returns why a pod can't start with a claim, "" if it can. A running pod still uses its volume. */
+function faultOf(claim: PersistentVolumeClaim, pod: Pod, { ephemeral }: Volume): string {
+  const { name = "", namespace = "", deletionTimestamp, ownerReferences = [] } = claim.metadata;
   if (claim.status?.phase === "Lost") {
     const volume = claim.spec?.volumeName ?? "";
     return `persistentvolumeclaim "${name}" bound to non-existent persistentvolume "${volume}"`;
   }
   if (deletionTimestamp !== undefined) return `persistentvolumeclaim "${name}" is being deleted`;
+  if (!ephemeral || ownerReferences.some((it) => it.controller && it.uid === pod.metadata.uid)) {
+    return "";
+  }
+  return `PVC ${namespace}/${name} was not created for pod ${namespace}/${pod.metadata.name} ` +
+    "(pod is not owner)";
+}
+
+function addClaim(resolving: Resolving, claim: PersistentVolumeClaim): string {
+  const { draft } = resolving;
+  const { name = "", namespace = "" } = claim.metadata;
   if (claim.spec?.accessModes?.includes("ReadWriteOncePod")) {
     draft.exclusiveClaims = [...draft.exclusiveClaims, claimKey(namespace, name)];
   }

@@ -26,7 +26,12 @@ export interface Offered<Item, Terms> {
   readonly isUneven: boolean;
 }
 
-export type FreeVolumes = Offered<PersistentVolume, readonly NodeTerm[]>;
+/** The items are names. */
+export interface FreeVolumes extends Offered<string, readonly NodeTerm[]> {
+  /** Set if the only one has a claimRef to the claim. */
+  readonly isOwn?: true;
+}
+
 /** The term of a pool that all nodes reach is `EVERYWHERE`. */
 export type FreePools = Offered<ClaimSupply["pools"][number], NodeTerm>;
 
@@ -96,7 +101,8 @@ class Offers<T extends object, Item, Terms> {
       this.#byObject.set(object, this.#offerOf(object));
     }
     const offer = object && this.#byObject.get(object);
-    if (offer?.item !== this.#items[at] && this.#bySize.size > 0) this.#bySize.clear();
+    const isSame = offer?.item === this.#items[at] && offer?.terms === this.#terms[at];
+    if (!isSame && this.#bySize.size > 0) this.#bySize.clear();
     this.#items[at] = offer?.item;
     this.#terms[at] = offer?.terms;
     this.#bytes[at] = offer?.bytes ?? 0;
@@ -115,9 +121,9 @@ class Offers<T extends object, Item, Terms> {
   }
 }
 
-function volumeOffer(item: PersistentVolume): Offer<PersistentVolume, readonly NodeTerm[]> {
-  const size = item.spec?.capacity?.storage ?? "0";
-  return { item, terms: termsOf(item), bytes: bytesOf(size), limit: milliOf(size) };
+function volumeOffer(volume: PersistentVolume): Offer<string, readonly NodeTerm[]> {
+  const [item, size] = [volume.metadata.name ?? "", volume.spec?.capacity?.storage ?? "0"];
+  return { item, terms: termsOf(volume), bytes: bytesOf(size), limit: milliOf(size) };
 }
 
 function poolOffer({ nodeTopology, capacity, maximumVolumeSize = capacity }: CSIStorageCapacity) {
@@ -159,7 +165,7 @@ class Kept {
   readonly claimed = new ClaimedVolumes();
   readonly volumes = new Map<
     string,
-    Offers<PersistentVolume, PersistentVolume, readonly NodeTerm[]>
+    Offers<PersistentVolume, string, readonly NodeTerm[]>
   >();
   readonly pools = new Map<
     string,
@@ -174,8 +180,8 @@ function keptFor(lookup: VolumeLookup): Kept {
   return keptByLookup.get(lookup)!;
 }
 
-export function isReserved(volume: PersistentVolume | undefined): boolean {
-  return volume?.spec?.claimRef !== undefined;
+function isReserved(volume: PersistentVolume): boolean {
+  return volume.spec?.claimRef !== undefined;
 }
 
 /** @returns the volumes that could be bound to a claim; one with a claimRef to it is the only one */
@@ -185,7 +191,7 @@ export function volumesFor(claim: PersistentVolumeClaim, lookup: VolumeLookup): 
   const own = claimed.of(all, claim.metadata.name ?? "").filter((one) => couldServe(one, claim));
   if (own.length > 0) {
     const { item, terms, bytes } = volumeOffer(all.find((one) => own.includes(one))!);
-    return { items: [item], terms: [terms], bytes: [bytes], isUneven: false };
+    return { items: [item], terms: [terms], bytes: [bytes], isUneven: false, isOwn: true };
   }
   const anySize = { ...claim, spec: { ...claim.spec, resources: undefined } };
   const offerOf = (volume: PersistentVolume) =>

@@ -85,7 +85,8 @@ Deno.test("volumes and pools follow additions, changes and deletions", () => {
       const claim = claimOf(dice);
       const serving = volumes.filter((volume) => couldServe(volume, claim));
       const reserved = serving.find(({ spec }) => spec?.claimRef !== undefined);
-      assert.deepEqual(volumesFor(claim, lookup).items, reserved ? [reserved] : serving);
+      const names = (reserved ? [reserved] : serving).map(({ metadata }) => metadata.name);
+      assert.deepEqual(volumesFor(claim, lookup).items, names);
       const roomy = capacities.filter((one) =>
         one.storageClassName === "a" &&
         compareQuantities(one.maximumVolumeSize ?? one.capacity!, sizeOf(claim)) >= 0
@@ -98,7 +99,7 @@ Deno.test("volumes and pools follow additions, changes and deletions", () => {
   }
 });
 
-Deno.test("pods with equal claims share a template until one of many volumes changes", () => {
+Deno.test("pods with equal claims share their lists until one of many volumes changes", () => {
   const volumes = Array.from({ length: 100 }, (_, i): PersistentVolume => (
     { metadata: { name: `v${i}` }, spec: { storageClassName: "a" } }
   ));
@@ -113,7 +114,8 @@ Deno.test("pods with equal claims share a template until one of many volumes cha
   };
   const first = templateOf("c1");
   volumes.push({ metadata: { name: "other" }, spec: { storageClassName: "b" } });
-  assert.equal(templateOf("c2"), first);
+  assert.equal(templateOf("c1"), first);
+  assert.equal(templateOf("c2").spec.volumes.waitingTerms[0], first.spec.volumes.waitingTerms[0]);
   volumes.shift();
   assert.equal(templateOf("c3").spec.volumes.waitingTerms[0].length, 99);
 });

@@ -107,16 +107,16 @@ Deno.test("a change affects the pods that depend on the object, or on all storag
   };
   volumes(change(null, {}));
   assert.deepEqual(taken(), [[], 0]);
-  watch.waits(podOf("a"), BOUND);
-  watch.waits(podOf("b"), OPEN);
-  watch.waits(podOf("none"), found([], false));
+  watch.follow(podOf("a"), BOUND);
+  watch.follow(podOf("b"), OPEN);
+  watch.follow(podOf("none"), found([], false));
   claims(change({}, {}));
   const { pods, events: [event] } = watch.takeChanged();
   assert.deepEqual(pods.map(({ metadata }) => metadata.uid), ["a"]);
   // Resolving the pod again removes it for a moment; the event still affects it.
   watch.forget(podOf("a"));
   assert.deepEqual(event.resource === "persistentVolumeClaim" && [...event.users], ["a"]);
-  watch.waits(podOf("a"), BOUND);
+  watch.follow(podOf("a"), BOUND);
   volumes(change(null, {}));
   assert.deepEqual(taken(), [["b"], 1]);
   volumes({ type: "delete", object: make({}, "pv") });
@@ -133,7 +133,7 @@ Deno.test("a change affects the pods that depend on the object, or on all storag
 Deno.test("several pods can use one claim, each until it is forgotten", () => {
   const watch = new StorageWatch();
   const [[, claims]] = watch.handlers();
-  for (const uid of ["a", "b", "c"]) watch.waits(podOf(uid), BOUND);
+  for (const uid of ["a", "b", "c"]) watch.follow(podOf(uid), BOUND);
   for (const [gone, left] of [["a", ["b", "c"]], ["b", ["c"]], ["c", []]] as const) {
     watch.forget(podOf(gone));
     claims(change({}, {}));
@@ -158,12 +158,12 @@ Deno.test("a result is valid until an object that it depends on changes", () => 
     [OPEN, () => (classes(change(null, {})), watch.takeChanged()), false],
   ];
   cases.forEach(([wanted, happens, holds], index) => {
-    watch.waits(pod, wanted);
+    watch.follow(pod, wanted);
     happens();
     assert.equal(watch.forget(pod), holds ? wanted : undefined, `case ${index}`);
     watch.takeChanged();
   });
-  watch.waits(pod, BOUND);
+  watch.follow(pod, BOUND);
   assert.equal(watch.forget(podOf("a", [{ name: "v" }])), undefined);
   assert.equal(watch.forget(pod), undefined);
 });

@@ -1,5 +1,6 @@
 /**
- * Watches storage objects for the pods that wait for volumes.
+ * Watches storage objects for the pods with claims. That includes bound pods: their claims can
+ * arrive after them, and decide which volumes are in use.
  * Source: the event handlers of Kubernetes v1.36 for storage.
  */
 import type { KubeObject } from "../../api/meta.ts";
@@ -28,8 +29,7 @@ type Observe = (change: Change<KubeObject>) => void;
 
 const NO_PODS: ReadonlySet<string> = new Set();
 
-/** State of a pending pod. */
-interface Waiting {
+interface Followed {
   readonly pod: Pod;
   readonly found: ResolvedVolumes;
   /** True if `takeChanged` has returned it. */
@@ -37,8 +37,8 @@ interface Waiting {
 }
 
 export class StorageWatch {
-  /** Pending pods with claims, by uid. */
-  readonly #pods = new Map<string, Waiting>();
+  /** Pods with claims, by uid. */
+  readonly #pods = new Map<string, Followed>();
   /** Source, as in `ResolvedVolumes` -> uids of those pods. */
   readonly #users = new Map<string, Set<string>>();
   /** Uids of pods that depend on all volumes, classes, drivers and capacities. */
@@ -93,10 +93,10 @@ export class StorageWatch {
   }
 
   /**
-   * Registers a pod while it is pending.
+   * Registers a pod.
    * @param found the current result for its volumes
    */
-  waits(pod: Pod, found: ResolvedVolumes): void {
+  follow(pod: Pod, found: ResolvedVolumes): void {
     const { sources, isOpen } = found;
     if (sources.length === 0) return;
     const { uid = "" } = pod.metadata;
@@ -110,7 +110,7 @@ export class StorageWatch {
   }
 
   /**
-   * Ends the registration by `waits`, if there is one.
+   * Ends the registration by `follow`, if there is one.
    * @returns the result for the pod's volumes, if it is still valid
    */
   forget({ metadata: { uid = "" }, spec: { volumes } }: Pod): ResolvedVolumes | undefined {
@@ -131,13 +131,13 @@ export class StorageWatch {
     return isCurrent ? found : undefined;
   }
 
-  #isCurrent({ isReported, found: { sources, isOpen } }: Waiting): boolean {
+  #isCurrent({ isReported, found: { sources, isOpen } }: Followed): boolean {
     if (isReported || isOpen && this.#changedForOpen) return false;
     for (const source of sources) if (this.#changed.has(source)) return false;
     return true;
   }
 
-  /** @returns pending pods to encode again, and then events to process in this order. */
+  /** @returns pods to encode again, and then events to process in this order. */
   takeChanged(): { readonly pods: readonly Pod[]; readonly events: readonly StorageEvent[] } {
     const events = this.#events;
     const uids = new Set(this.#changedForOpen ? this.#open : NO_PODS);
@@ -148,9 +148,9 @@ export class StorageWatch {
     this.#changedForOpen = false;
     this.#changed.clear();
     const pods = Array.from(uids, (uid) => {
-      const waiting = this.#pods.get(uid)!;
-      waiting.isReported = true;
-      return waiting.pod;
+      const followed = this.#pods.get(uid)!;
+      followed.isReported = true;
+      return followed.pod;
     });
     return { pods, events };
   }

@@ -2,7 +2,8 @@
  * Binds the claims of a placed pod to volumes before the pod is bound.
  * Source: the PreBind step of the Kubernetes v1.36 scheduler plugin VolumeBinding.
  */
-import { compareQuantities } from "../../api/quantity.ts";
+import { couldServe, isReservedFor } from "../../api/kinds/storage/volume_matching.ts";
+import type { Resource } from "../../api/resource.ts";
 import {
   csiDrivers,
   csiStorageCapacities,
@@ -12,13 +13,13 @@ import {
 } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
 import type { InformerSet } from "../../client/informer_set.ts";
-import { compareResourceVersions } from "../../client/lister.ts";
 import { matchesNodeTerm } from "../../../scheduler/mod.ts";
-import type { NodeRow } from "../../../scheduler/mod.ts";
+import type { NodeRow, VolumeChoice } from "../../../scheduler/mod.ts";
 import { BindingFault } from "../binding/binding_batches.ts";
+import type { Target, VisibleWrites } from "../binding/visible_writes.ts";
+import { WriteOrder } from "../write_order.ts";
 import { isBound, resolveVolumes, SELECTED_NODE } from "./encode_volumes.ts";
 import type { ResolvedVolumes } from "./encode_volumes.ts";
-import { volumesFor } from "./storage_offers.ts";
 import type {
   CSIDriver,
   CSIStorageCapacity,
@@ -32,13 +33,18 @@ import type { VolumeLookup } from "./volume_lookup.ts";
 const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
 const MERGE = "application/merge-patch+json";
 
+/** The scheduler's choices for the waiting claims of a pod, by `claimKey`. */
+export type Choices = ReadonlyMap<string, VolumeChoice>;
+
 export class VolumeBinder {
   readonly #client: Client;
   readonly #lookup: VolumeLookup;
-  /** By UID of the pod: versions of its claims with the annotation for the provisioner, by UID. */
-  readonly #requested = new Map<string, Map<string, string>>();
+  readonly #visible: VisibleWrites;
+  /** By claim, which several pods can share. */
+  readonly #order = new WriteOrder();
 
-  constructor(client: Client, informers: InformerSet) {
+  constructor(client: Client, informers: InformerSet, visible: VisibleWrites) {
+    this.#visible = visible;
     const claims = informers.of<PersistentVolumeClaim>(persistentVolumeClaims).lister;
     const volumes = informers.of<PersistentVolume>(persistentVolumes).lister;
     const classes = informers.of<StorageClass>(storageClasses).lister;
@@ -60,86 +66,79 @@ export class VolumeBinder {
   }
 
   /**
-   * Starts binding every unbound claim.
-   * Errors: rejects with ApiError if a reservation is rejected.
+   * Writes the choices; the volume controller or a provisioner completes the bindings.
+   * Errors: rejects with ApiError, or with BindingFault if a claim or volume has changed.
    */
-  async reserve(pod: Pod, node: NodeRow): Promise<void> {
-    const taken = new Set<string>();
-    const requested = new Map<string, string>();
-    this.#requested.set(pod.metadata.uid!, requested);
-    for (const claim of this.resolve(pod).waiting) {
-      const volume = this.#choose(claim, node, taken);
-      if (volume === undefined) {
-        const { metadata } = await this.#selectNode(claim, node.name);
-        requested.set(metadata.uid!, metadata.resourceVersion!);
-      } else {
-        taken.add(volume.metadata.name!);
-        await this.#reserveVolume(volume, claim);
-      }
+  async write(choices: Choices, nodeName: string): Promise<void> {
+    for (const [key, { volume }] of choices) {
+      await this.#order.run([key], async () => {
+        const claim = this.#claim(key);
+        if (claim.spec?.volumeName) return;
+        await this.#selectNode(claim, volume === "" ? nodeName : null);
+        if (volume !== "") await this.#reserveVolume(volume, claim);
+      });
     }
   }
 
   /**
+   * @param choices as they were written
    * @returns whether all claims of the pod are bound.
    * Errors: throws BindingFault if a provisioner rejected the node, or a volume can't be used
    * there.
    */
-  isComplete(pod: Pod, node: NodeRow): boolean {
-    const { needs, waiting } = this.resolve(pod);
-    const requested = this.#requested.get(pod.metadata.uid!);
-    for (const { metadata } of waiting) {
-      const since = requested?.get(metadata.uid!);
-      if (since === undefined || metadata.annotations?.[SELECTED_NODE] === node.name) continue;
-      if (compareResourceVersions(metadata.resourceVersion!, since) >= 0) {
-        throw new BindingFault(`provisioning failed for PVC "${metadata.name}"`);
+  isComplete(pod: Pod, choices: Choices, node: NodeRow): boolean {
+    let areBound = true;
+    for (const [key, { volume }] of choices) {
+      const claim = this.#claim(key);
+      const { metadata: { name, annotations }, spec } = claim;
+      areBound &&= isBound(claim) && this.#lookup.volume(spec!.volumeName!) !== undefined;
+      if (spec?.volumeName) continue;
+      if (volume === "" && annotations?.[SELECTED_NODE] !== node.name) {
+        throw new BindingFault(`provisioning failed for PVC "${name}"`);
+      }
+      if (volume !== "" && !isReservedFor(this.#volumeFor(claim, volume), claim)) {
+        throw new BindingFault(`ClaimRef got reset for pv "${volume}"`);
       }
     }
-    for (const terms of needs.boundTerms) {
-      if (terms.some((term) => matchesNodeTerm(term, node))) continue;
-      throw new BindingFault(`node affinity of a volume doesn't match node "${node.name}"`);
-    }
-    return needs.rejection === "" && waiting.every(isBound);
+    if (!areBound) return false;
+    const { boundTerms, rejection } = this.resolve(pod).needs;
+    if (rejection !== "") throw new BindingFault(rejection);
+    if (boundTerms.every((terms) => terms.some((term) => matchesNodeTerm(term, node)))) return true;
+    throw new BindingFault(`node affinity of a volume doesn't match node "${node.name}"`);
   }
 
-  /** Call this when the pod is bound, or will not be. */
-  forget(podUid: string): void {
-    this.#requested.delete(podUid);
+  #claim(key: string): PersistentVolumeClaim {
+    const [namespace, name] = key.split("/");
+    const claim = this.#lookup.claim(namespace, name);
+    if (claim === undefined) throw new BindingFault(`persistentvolumeclaim "${name}" not found`);
+    return claim;
   }
 
-  /** @returns the volume with a claimRef to the claim, or the smallest suitable one on the node. */
-  #choose(
-    claim: PersistentVolumeClaim,
-    node: NodeRow,
-    taken: ReadonlySet<string>,
-  ): PersistentVolume | undefined {
-    const { items: volumes, terms } = volumesFor(claim, this.#lookup);
-    const fitting = volumes.filter(({ metadata }, at) =>
-      (terms[at].length === 0 || terms[at].some((term) => matchesNodeTerm(term, node))) &&
-      !taken.has(metadata.name!)
-    );
-    const size = (volume: PersistentVolume) => volume.spec?.capacity?.storage ?? "0";
-    return fitting.sort((a, b) => compareQuantities(size(a), size(b)))[0];
+  #volumeFor(claim: PersistentVolumeClaim, name: string): PersistentVolume {
+    const volume = this.#lookup.volume(name);
+    if (volume !== undefined && couldServe(volume, claim)) return volume;
+    throw new BindingFault(`pv "${name}" is no longer available for PVC "${claim.metadata.name}"`);
   }
 
-  async #selectNode(
-    claim: PersistentVolumeClaim,
-    nodeName: string,
-  ): Promise<PersistentVolumeClaim> {
-    const { namespace, name } = claim.metadata;
-    const body = { metadata: { annotations: { [SELECTED_NODE]: nodeName } } };
-    const target = { namespace, name: name! };
-    return await this.#client.patch(persistentVolumeClaims, target, { type: MERGE, body });
+  /** @param nodeName null = the claim needs no provisioning */
+  async #selectNode(claim: PersistentVolumeClaim, nodeName: string | null): Promise<void> {
+    const { namespace, name = "", annotations, resourceVersion } = claim.metadata;
+    if ((annotations?.[SELECTED_NODE] ?? null) === nodeName) return;
+    const metadata = { resourceVersion, annotations: { [SELECTED_NODE]: nodeName } };
+    await this.#patch(persistentVolumeClaims, { namespace, name }, { metadata });
   }
 
-  async #reserveVolume(volume: PersistentVolume, claim: PersistentVolumeClaim): Promise<void> {
-    // The volume controller completes the binding of every reserved volume.
-    if (volume.spec?.claimRef !== undefined) return;
+  async #reserveVolume(volumeName: string, claim: PersistentVolumeClaim): Promise<void> {
+    const { spec, metadata: { resourceVersion } } = this.#volumeFor(claim, volumeName);
+    if (spec?.claimRef !== undefined) return;
     const { namespace, name, uid } = claim.metadata;
     const claimRef = { apiVersion: "v1", kind: "PersistentVolumeClaim", namespace, name, uid };
-    const { resourceVersion } = volume.metadata;
     const metadata = { resourceVersion, annotations: { [BOUND_BY_CONTROLLER]: "yes" } };
-    const body = { metadata, spec: { claimRef } };
-    const target = { name: volume.metadata.name! };
-    await this.#client.patch(persistentVolumes, target, { type: MERGE, body });
+    await this.#patch(persistentVolumes, { name: volumeName }, { metadata, spec: { claimRef } });
+  }
+
+  async #patch(resource: Resource, target: Target, body: object): Promise<void> {
+    const writing = this.#client.patch(resource, target, { type: MERGE, body });
+    await this.#visible.of(resource, target, writing);
   }
 }

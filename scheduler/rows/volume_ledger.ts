@@ -1,0 +1,27 @@
+/**
+ * The volumes that were chosen for the claims of pods that are being bound.
+ * Source: the assumed volumes and claims of the Kubernetes v1.36 scheduler plugin VolumeBinding.
+ */
+
+import type { NodeTerm } from "./pod_row.ts";
+import { Reservations } from "./reservations.ts";
+
+export interface VolumeChoice {
+  /** Name of an existing volume; "" = a new one is provisioned for the pod's node. */
+  readonly volume: string;
+  /** The nodes on which other pods can use the claim: any of the terms; none = all nodes. */
+  readonly terms: readonly NodeTerm[];
+}
+
+export class VolumeLedger {
+  readonly #taken = new Set<string>();
+  /** By "namespace/name" of the claim. */
+  readonly choices: Reservations<VolumeChoice> = new Reservations(({ volume }, sign) => {
+    if (sign > 0) this.#taken.add(volume);
+    else this.#taken.delete(volume);
+  });
+
+  isTaken(volume: string): boolean {
+    return this.#taken.size > 0 && this.#taken.has(volume);
+  }
+}
