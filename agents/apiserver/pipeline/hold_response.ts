@@ -1,5 +1,5 @@
 /** Reserves the memory of a response before its first byte is sent, while a 429 is still possible. */
-import { SMALL_BYTES } from "../requests/budget.ts";
+import { SMALL_BYTES, STREAM_BYTES } from "../requests/budget.ts";
 import type { ApiRequest, ApiResponse } from "../requests/message.ts";
 import { SLAB_BYTES } from "../requests/slabs.ts";
 import type { VerbResponse } from "../storage/responses.ts";
@@ -15,8 +15,10 @@ export function holdResponse({ holding, method }: ApiRequest, { body }: ApiRespo
   if (body.kind === "stream") {
     // A stream is counted while it waits. One that could not wait at all would end without a reason.
     const probe = holding.fork();
-    const error = probe.hold(2 * SLAB_BYTES, "unread-responses", true);
+    const waitError = probe.hold(2 * SLAB_BYTES, "unread-responses", true);
     probe.release();
+    // An open stream costs memory without any event.
+    const error = waitError ?? holding.hold(STREAM_BYTES, "watches", false);
     if (error === null) return;
     body.stream.close();
     throw error;
