@@ -37,7 +37,7 @@ export interface WebhookServer {
  * @param clientCa PEM of a CA whose clients are recorded by name
  */
 export async function startWebhookServer(
-  answer: (request: Json, path: string) => HookResponse,
+  answer: (request: Json, path: string) => HookResponse | Promise<HookResponse>,
   names: readonly string[] = [],
   clientCa?: string,
 ): Promise<WebhookServer> {
@@ -63,7 +63,7 @@ export async function startWebhookServer(
   const server = createServer(options, (incoming, outgoing) => {
     const chunks: Uint8Array[] = [];
     incoming.on("data", (chunk: Uint8Array) => chunks.push(chunk));
-    incoming.on("end", () => {
+    incoming.on("end", async () => {
       const document = JSON.parse(Buffer.concat(chunks).toString());
       const { apiVersion, kind, request = document } = document;
       const path = incoming.url ?? "";
@@ -71,7 +71,7 @@ export async function startWebhookServer(
       const client = socket.authorized ? String(socket.getPeerCertificate().subject?.CN) : "";
       const { authorization = "", "user-agent": userAgent = "" } = incoming.headers;
       seen.push({ path, request, client, authorization, userAgent });
-      const answered = answer(request, path);
+      const answered = await answer(request, path);
       if (answered === "silence") return;
       const text = "text" in answered ? answered.text : JSON.stringify({
         apiVersion,

@@ -14,6 +14,7 @@ import {
   type WebhookServer,
 } from "../../../../tests/fakes/webhook_server.ts";
 import { until } from "../../../../tests/until.ts";
+import { systemClock } from "../../../machine/clock.ts";
 
 const GROUP = "/apis/admissionregistration.k8s.io/v1";
 const MAPS = "/api/v1/namespaces/default/configmaps";
@@ -579,3 +580,27 @@ hookTest(
     assert.match(json.message, /rejected our request for an unknown reason \(HTTP 400\)$/);
   },
 );
+
+Deno.test("a webhook can write the object of a retry, even if its own write has to retry", async () => {
+  await using stack = new AsyncDisposableStack();
+  const api = stack.adopt(await startFakeApi(), (api) => api.close());
+  const add = (key: string) =>
+    api.ask("PATCH", `${MAPS}/m`, { data: { [key]: "" } }, {
+      headers: { "content-type": "application/merge-patch+json" },
+    });
+  // For the write of a key: the key that the webhook writes during each attempt.
+  const nested: Record<string, string[]> = { a: ["b", "c"], c: ["d"] };
+  const hook = await startWebhookServer(async ({ object, oldObject }) => {
+    const added = Object.keys(object.data).find((key) => oldObject.data?.[key] === undefined)!;
+    const key = nested[added]?.shift();
+    if (key !== undefined) await add(key);
+    return allow;
+  });
+  stack.defer(() => hook.close());
+  await create(api, "m");
+  await configure(api, hook, { kind: "validating" });
+  // Only the timer of the waiting retry is this short.
+  const after = api.clock.after.bind(api.clock);
+  api.clock.after = (millis, action) => (millis < 100 ? systemClock.after : after)(millis, action);
+  assert.deepEqual((await add("a")).json.data, { a: "", b: "", c: "", d: "" });
+});
