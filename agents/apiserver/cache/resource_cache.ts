@@ -63,6 +63,8 @@ const EVENTS = `${REGISTRY_ROOT}events/`;
 
 export class ResourceCache {
   readonly prefix: string;
+  /** Called with the key of each object that is loaded, replaced or deleted; for other indexes. */
+  readonly keyListeners: ((key: string) => void)[] = [];
   readonly #objects: Map<string, StoredObject> | PackedObjects;
   readonly #keys = new OrderedKeys();
   readonly #ring: ChangeRing;
@@ -115,6 +117,7 @@ export class ResourceCache {
     const { key, revision } = stored;
     const previous = this.#objects.get(key) ?? null;
     this.#objects.set(key, stored);
+    for (const listener of this.keyListeners) listener(key);
     if (previous === null) this.#keys.add(key);
     else {
       for (const reader of this.#readers) reader.keep(previous);
@@ -132,6 +135,7 @@ export class ResourceCache {
     const previous = this.#objects.get(key);
     if (previous === undefined) return 0;
     this.#objects.delete(key);
+    for (const listener of this.keyListeners) listener(key);
     this.#keys.remove(key);
     for (const reader of this.#readers) reader.keep(previous);
     this.#reindex(previous, null);
@@ -151,6 +155,7 @@ export class ResourceCache {
       revision,
     );
     this.#objects.set(key, stored);
+    for (const listener of this.keyListeners) listener(key);
     this.#keys.add(key);
     this.#isIndexComplete = false;
   }
@@ -322,11 +327,13 @@ export class ResourceCache {
     for (const watcher of this.#watchers.all()) watcher.close();
   }
 
-  /** The store's history ended: so do the watches that follow it. */
+  /** The store was compacted past this cache, or restored: the watches of clients end. */
   endHistory(): void {
     for (const watcher of this.#watchers.all()) {
       if (watcher.needsHistory) {
-        watcher.fail(expired("the store was restored; list the objects again"));
+        watcher.fail(
+          expired("the store no longer has the history of this watch; list the objects again"),
+        );
       }
     }
   }

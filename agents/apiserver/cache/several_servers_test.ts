@@ -1,6 +1,6 @@
 /** Tests of two API servers with one store, one of which receives changes late. */
 import assert from "node:assert/strict";
-import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { type FakeApi, readEvents, startFakeApi } from "../../../tests/fakes/api_server.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
 import { settle } from "../../machine/manual_clock.ts";
 import { encodeKey } from "../registry.ts";
@@ -26,6 +26,9 @@ class LateStore extends MemoryStore {
     Object.defineProperty(this, "revision", { get: () => first.revision });
   }
 
+  /** Ends the last watch, as a member does that has compacted past it. */
+  fallBehind = () => {};
+
   override range(request: Parameters<MemoryStore["range"]>[0]) {
     if (request.countOnly) this.counts++;
     return this.failWith === null ? this.#first.range(request) : Promise.resolve(this.failWith);
@@ -33,6 +36,8 @@ class LateStore extends MemoryStore {
 
   override watch(request: WatchRequest, onNotice: (notice: WatchNotice) => void): WatchHandle {
     this.opened++;
+    this.fallBehind = () =>
+      onNotice({ kind: "compacted", compactRevision: this.revision, revision: this.revision });
     let held: WatchNotice[] = [];
     const handle = this.#first.watch(request, (notice) => void held.push(notice));
     const tell = () => {
@@ -99,6 +104,88 @@ Deno.test("several API servers: a read returns earlier writes of another server"
     await Promise.all(Array.from({ length: 50 }, () => late.ask("GET", `${MAPS}/any`)));
     assert.equal(store.counts - before, 2);
   }));
+
+Deno.test("several API servers: no read of a server that lags omits an acknowledged object", () =>
+  withTwo(async ({ prompt, late }) => {
+    await prompt.ask("POST", MAPS, map("a"));
+    const paths = [
+      "",
+      "?limit=100",
+      "?limit=100&continue=TOKEN",
+      "?continue=TOKEN",
+      "?resourceVersion=VERSION",
+      "?resourceVersion=VERSION&limit=100",
+      "?resourceVersion=VERSION&resourceVersionMatch=Exact",
+      "?resourceVersion=VERSION&resourceVersionMatch=NotOlderThan",
+      "/NAME",
+      "/NAME?resourceVersion=VERSION",
+    ];
+    for (const [i, path] of paths.entries()) {
+      const name = `written-${i}`;
+      await prompt.ask("POST", MAPS, map(name));
+      const { metadata } = (await prompt.ask("GET", `${MAPS}?limit=1`)).json;
+      assert.equal((await late.ask("GET", `${MAPS}/${name}?resourceVersion=0`)).status, 404);
+      const url = MAPS + path.replace("NAME", name).replace("VERSION", metadata.resourceVersion)
+        .replace("TOKEN", metadata.continue);
+      assert.deepEqual(
+        (await late.ask("GET", url)).json,
+        (await prompt.ask("GET", url)).json,
+        path,
+      );
+    }
+  }));
+
+Deno.test("several API servers: a watch of a server that lags starts with the current state", () =>
+  withTwo(async ({ prompt, late }) => {
+    const list = "&sendInitialEvents=true&resourceVersionMatch=NotOlderThan";
+    await prompt.ask("POST", MAPS, map("a"));
+    await late.ask("GET", MAPS);
+    for (const query of ["", list, `${list}&resourceVersion=VERSION`]) {
+      const { json } = await prompt.ask("PUT", `${MAPS}/a`, { ...map("a"), data: { query } });
+      const url = `${MAPS}?watch=1${query.replace("VERSION", json.metadata.resourceVersion)}`;
+      const [first] = await readEvents(await late.ask("GET", url), 1);
+      assert.deepEqual(first.object.data, { query });
+    }
+  }));
+
+Deno.test("several API servers: one that fell behind a compaction does not claim a restore", () =>
+  withTwo(async ({ prompt, late, store }) => {
+    const watch = await late.ask("GET", `${MAPS}?watch=1`);
+    await prompt.ask("POST", MAPS, map("missed"));
+    store.fallBehind();
+    const [{ object }] = await readEvents(watch, 1);
+    assert.equal(object.code, 410);
+    assert.match(object.message, /^the store no longer has the history of this watch; list/);
+    assert.deepEqual(names((await late.ask("GET", MAPS)).json.items), ["missed"]);
+  }));
+
+Deno.test("several API servers: a later page fails with the store", () =>
+  withTwo(async ({ late, store }) => {
+    for (const name of ["a", "b"]) await late.ask("POST", MAPS, map(name));
+    const url = `${MAPS}?continue=${
+      (await late.ask("GET", `${MAPS}?limit=1`)).json.metadata.continue
+    }`;
+    store.failWith = { kind: "futureRevision", revision: 1 };
+    assert.equal((await late.ask("GET", url)).status, 410);
+    store.failWith = { kind: "timeout" };
+    assert((await late.ask("GET", url)).status >= 500);
+  }));
+
+Deno.test("a watch of a resource without objects resumes on a server that started later", async () => {
+  const first = await startFakeApi();
+  const url = "/api/v1/namespaces/default/limitranges";
+  const { resourceVersion } = (await first.ask("GET", url)).json.metadata;
+  await first.ask("POST", MAPS, map("later"));
+  await first.close();
+  const second = await startFakeApi({ store: first.store });
+  try {
+    await second.ask("POST", url, { ...map("new"), spec: { limits: [] } });
+    const watch = await second.ask("GET", `${url}?watch=1&resourceVersion=${resourceVersion}`);
+    assert.equal((await readEvents(watch, 1))[0].type, "ADDED");
+  } finally {
+    await second.close();
+  }
+});
 
 Deno.test("several API servers: without a quorum, consistent reads fail and reads from the cache succeed", () =>
   withTwo(async ({ late, store }) => {

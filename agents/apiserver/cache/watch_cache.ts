@@ -79,6 +79,8 @@ export class WatchCache {
   readonly metrics = new CacheMetrics();
   #handle: WatchHandle | null = null;
   #revision = 0;
+  /** The watch has delivered all changes after it: a resource without a cache has had none. */
+  #firstRevision = 0;
   /** The caches show a history that the store no longer has. */
   #isOutdated = false;
   #waiters: Waiter[] = [];
@@ -121,7 +123,7 @@ export class WatchCache {
     if (cache === undefined) {
       const { ringCapacity, watcherCapacity, indexes } = this.#options;
       const indexOf = indexes[prefix];
-      const revision = this.#revision;
+      const revision = this.#firstRevision;
       const onDelivered = this.metrics.dispatchOf(prefix);
       const queueBytes = this.#options.capacity?.queueBytes ?? MAX_QUEUE_BYTES;
       const onOverflow = () =>
@@ -150,7 +152,7 @@ export class WatchCache {
     const now = await this.#storeRevision();
     if (now === null) throw new Error("the store does not respond");
     const { revision, kvs } = await this.#readAll(Math.max(1, now - this.#options.ringCapacity));
-    this.#revision = revision;
+    this.#revision = this.#firstRevision = revision;
     for (const kv of kvs) {
       const key = decodeKey(kv.key);
       const prefix = prefixOfKey(key);
@@ -393,6 +395,7 @@ export class WatchCache {
     if (this.#isClosed) return;
     if (this.#isOutdated) this.#resetState(state);
     else this.#replaceState(state);
+    this.#firstRevision = state.revision;
     this.#advance(state.revision);
     this.#watchFrom(state.revision + 1);
   }

@@ -185,12 +185,17 @@ async function continueList(
     });
   }
   const cache = cacheOf(deps.watchCache, parts.target.resource);
-  const isUnchanged = () => cache.lastChangeRevision <= point.revision;
+  // The first page can be from another server, whose cache is ahead of this one.
+  const isUnchanged = () =>
+    deps.watchCache.revision >= point.revision && cache.lastChangeRevision <= point.revision;
   if (isUnchanged()) {
     // The token of an unchanged resource expires, too, when its revision is compacted.
     const { revision } = point;
     const kept = await deps.store.range({ kind: "range", key: encodeKey(from), revision });
-    if (kept.kind !== "compacted" && isUnchanged()) {
+    if (kept.kind !== "range" && kept.kind !== "compacted" && kept.kind !== "futureRevision") {
+      throw storeError(kept, groupResourceOf(parts.target.resource), "list");
+    }
+    if (kept.kind === "range" && isUnchanged()) {
       const page = pageFromCache(deps.watchCache, { ...parts, from });
       return servePage(deps.watchCache, { ...parts, revision, page });
     }
