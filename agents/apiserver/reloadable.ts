@@ -7,6 +7,8 @@ export interface Reloadable<T> {
    * @returns stops the reloading
    */
   readonly onReload: (apply: (next: T) => void | Promise<void>) => () => void;
+  /** Why a version that other servers use is not applied here; absent or null = it is. */
+  readonly problem?: () => string | null;
 }
 
 /** The same for a value that never changes. */

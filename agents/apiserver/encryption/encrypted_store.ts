@@ -12,8 +12,9 @@ import type {
   WatchNotice,
 } from "../../../store/mod.ts";
 import type { Clock, Log } from "../interfaces.ts";
-import { encodeKey } from "../registry.ts";
+import { isEncrypted } from "../registry.ts";
 import { type Reloadable, reloadable } from "../reloadable.ts";
+import { expectKind, readValue } from "../storage/follow_key.ts";
 import type { EncryptionRule } from "./config.ts";
 import type { KmsTransformer } from "./kms/transformer.ts";
 import { openProvider } from "./transformer.ts";
@@ -84,16 +85,25 @@ export async function encryptStore(
   config: readonly EncryptionRule[] | Reloadable<readonly EncryptionRule[]>,
   deps: Deps,
 ): Promise<EncryptedStore> {
-  const { initial, onReload } = reloadable(config);
+  const { initial, onReload, problem: reloadProblem } = reloadable(config);
   let open = await OpenRules.open(initial, deps);
   await open.probe();
   const transformers = new ValueTransformers(open.rules);
-  const recover = () => {
-    rewriteUnreadable(store, transformers, deps.log).catch((error: Error) =>
-      deps.log("error", "failed to rewrite stored values that are readable again", {
-        reason: error.message,
-      })
+  let isStopped = false;
+  /** Set after a failed recovery, until one succeeds. */
+  let failed: { readonly problem: string; readonly cancel: () => void } | null = null;
+  /** Kept across failures: another read can decrypt a value that the caches still lack. */
+  const pending = new Set<string>();
+  const recover = async () => {
+    for (const key of transformers.unreadable) pending.add(key);
+    const problem = await rewriteUnreadable(store, transformers, pending, deps.log).then(
+      () => null,
+      ({ message }: Error) => `failed to rewrite stored values that are readable again: ${message}`,
     );
+    if (isStopped) return;
+    if (problem !== null && failed === null) deps.log("error", problem);
+    failed?.cancel();
+    failed = problem === null ? null : { problem, cancel: deps.clock.after(RETRY_MILLIS, recover) };
   };
   const useRecovery = () => {
     for (const plugin of open.plugins) plugin.onRecovery = recover;
@@ -106,17 +116,24 @@ export async function encryptStore(
     useRecovery();
     transformers.replace(next.rules);
     deps.clock.after(GRACE_MILLIS, () => old.close());
-    recover();
+    void recover();
   });
   return {
     ...wrap(store, transformers),
     get revision() {
       return store.revision;
     },
+    // A server that can't read what the others write is not ready.
+    status() {
+      const [status, problem] = [store.status(), reloadProblem?.() ?? failed?.problem];
+      return problem && !status.problem ? { ...status, problem } : status;
+    },
     isStale: (key) => transformers.isStale(key),
     isConfigured: initial.length > 0,
     problem: () => open.problem(),
     stop() {
+      isStopped = true;
+      failed?.cancel();
       stopReloading();
       open.close();
     },
@@ -139,15 +156,18 @@ async function openHealthy(rules: readonly EncryptionRule[], deps: Deps): Promis
 
 function wrap(store: Store, transformers: ValueTransformers): Omit<Store, "revision"> {
   const encrypted = (ops: readonly RequestOp[]) => ops.map((op) => transformers.request(op));
+  // Without rules, encrypted values must still be noted: their key can arrive later.
+  const isPlain = (kvs: readonly KeyValue[]) =>
+    transformers.isIdle && !kvs.some(({ value }) => isEncrypted(value));
   return {
     async range(request: RangeRequest) {
       const response = await store.range(request);
-      if (transformers.isIdle || response.kind !== "range") return response;
+      if (response.kind !== "range" || isPlain(response.kvs)) return response;
       return await transformers.response(response) as typeof response;
     },
     async rangeStream(request) {
       const response = await store.rangeStream?.(request) ?? null;
-      if (transformers.isIdle || response === null) return response;
+      if (response === null || isPlain(response.kvs)) return response;
       return await transformers.response(response) as typeof response;
     },
     async put(request) {
@@ -188,7 +208,10 @@ function decryptNotices(
 ): (notice: WatchNotice) => void {
   let waiting: Promise<void> | null = null;
   const take = (notice: WatchNotice): void | Promise<void> => {
-    if (transformers.isIdle || notice.kind !== "events") return onNotice(notice);
+    if (notice.kind !== "events") return onNotice(notice);
+    if (transformers.isIdle && !notice.events.some(({ kv }) => isEncrypted(kv.value))) {
+      return onNotice(notice);
+    }
     const events = notice.events.map((event) => transformers.event(event));
     if (!events.some((event) => event instanceof Promise)) {
       return onNotice({ ...notice, events: events as typeof notice.events });
@@ -209,26 +232,38 @@ function decryptNotices(
 async function rewriteUnreadable(
   store: Store,
   transformers: ValueTransformers,
+  pending: Set<string>,
   log: Log,
 ): Promise<void> {
-  const keys = [...transformers.unreadable];
+  const keys = [...pending];
   let count = 0;
   for (const key of keys) {
-    const response = await store.range({ kind: "range", key: encodeKey(key) });
-    const found = response.kind === "range" ? response.kvs[0] : undefined;
-    if (found === undefined) continue;
-    const decrypted: KeyValue = await transformers.decrypt(found);
-    if (transformers.unreadable.has(key)) continue;
-    const { key: at, value, lease, modRevision } = decrypted;
-    const put = encrypted(transformers, { kind: "put", key: at, value, lease }) ??
-      { kind: "put", key: at, value: found.value, lease };
-    const compare = [{ key: at, target: "mod", result: "equal", value: modRevision }] as const;
-    const written = await store.txn({ kind: "txn", compare, success: [put], failure: [] });
-    if (written.kind === "txn" && written.succeeded) count++;
+    if (await rewrite(store, transformers, key)) count++;
+    pending.delete(key);
   }
   if (keys.length > 0) {
     log("info", "decrypted stored values that were unreadable before", { count, of: keys.length });
   }
+}
+
+/** @returns false if the value is still unreadable, or was changed meanwhile */
+async function rewrite(
+  store: Store,
+  transformers: ValueTransformers,
+  key: string,
+): Promise<boolean> {
+  const { kv: found } = await readValue(store, key);
+  if (found === undefined) return false;
+  const { key: at, value, lease, modRevision } = await transformers.decrypt(found);
+  if (transformers.unreadable.has(key)) return false;
+  const next = encrypted(transformers, { kind: "put", key: at, value, lease });
+  // A server that catches up can have rules that only read with the key so far.
+  const put: RequestOp = next?.kind === "put" && isEncrypted(next.value)
+    ? next
+    : { kind: "put", key: at, value: found.value, lease };
+  const compare = [{ key: at, target: "mod", result: "equal", value: modRevision }] as const;
+  const written = await store.txn({ kind: "txn", compare, success: [put], failure: [] });
+  return expectKind(written, "txn").succeeded;
 }
 
 /** @returns null while the KMS plugin is unhealthy; the stored value remains readable */

@@ -250,6 +250,30 @@ Deno.test("encryption: a reloaded file rotates keys and makes objects readable",
   assert(!isReloaded);
 });
 
+Deno.test("encryption: values that arrive before the first key become readable with it", async () => {
+  const store = new MemoryStore();
+  const rules = rulesOf(["secrets"], box("one", FIRST));
+  let apply: (next: readonly EncryptionRule[]) => void | Promise<void> = () => {};
+  const onReload = (take: typeof apply) => {
+    apply = take;
+    return () => {};
+  };
+  await withApi(async (late) => {
+    await withEncryption(store, rules, async (other) => {
+      await other.ask("POST", SECRETS, secretNamed("s"));
+    });
+    assert.equal((await late.ask("GET", SECRETS)).status, 500);
+    // A server that returns has no leader at first.
+    store.failWith = { kind: "timeout" };
+    await apply(rules);
+    await until(async () => (await late.ask("GET", "/readyz")).status === 500);
+    store.failWith = null;
+    late.clock.advance(500);
+    await until(async () => (await late.ask("GET", "/readyz")).status === 200);
+    assert.equal(atob((await late.ask("GET", SECRETS)).json.items[0].data.password), "hunter2");
+  }, { store, encryption: { initial: [], onReload } });
+});
+
 const kmsOf = (change: Record<string, unknown>) => ({
   resources: ["secrets"],
   providers: [{ kms: { apiVersion: "v2", name: "k", endpoint: "unix:///run/k.sock", ...change } }],
