@@ -6,6 +6,7 @@
 import type { CallTarget } from "../api/call.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { leases } from "../api/resources.ts";
+import { ApiError } from "../api/status.ts";
 import { formatMicroTime } from "../api/time.ts";
 import { within } from "../machine/clock.ts";
 import { atNextTick } from "../machine/shared_tick.ts";
@@ -19,7 +20,8 @@ const NAMESPACE = "kube-system";
 const IDENTITY = "apiserver.kubernetes.io/identity";
 const DURATION_SECONDS = 3_600;
 const RENEW_MILLIS = 10_000;
-const CLEAN_UP_MILLIS = 3_600_000;
+/** Changes of the whole cluster wait for every server with a Lease, so an expired one goes soon. */
+const CLEAN_UP_MILLIS = 300_000;
 const LONGEST_GOODBYE_MILLIS = 1_000;
 
 export interface ServerIdentity {
@@ -68,6 +70,7 @@ export async function showServer(
     attempt("renew this API server's Lease", () => write(deps, name, holder, identity));
   const removeEnded = () => attempt("remove Leases of ended API servers", () => removeOld(deps));
   await renew();
+  await removeEnded();
   // It shares a sync with the Leases of a single server's components.
   const renewLater = () =>
     atNextTick(deps.clock, RENEW_MILLIS, () => {
@@ -114,5 +117,10 @@ async function removeOld(deps: WriteDependencies): Promise<void> {
     matches: (lease) =>
       lease.metadata.labels?.[IDENTITY] !== undefined && hasEnded(lease, nowMillis),
   });
-  for (const { metadata } of ended) await deleteOwn(deps, targetOf(metadata.name!));
+  for (const { metadata } of ended) {
+    await deleteOwn(deps, targetOf(metadata.name!)).catch((error) => {
+      // Another server was faster.
+      if (!(error instanceof ApiError && error.reason === "NotFound")) throw error;
+    });
+  }
 }

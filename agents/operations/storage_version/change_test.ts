@@ -4,6 +4,7 @@ import { MemoryStore } from "../../../store/memory_store.ts";
 import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
 import { until } from "../../../tests/until.ts";
 import { hasMagic } from "../../api/schema/protobuf.ts";
+import { formatMicroTime } from "../../api/time.ts";
 import { readRegistry } from "../../apiserver/cache/read_registry.ts";
 import { decodeKey } from "../../apiserver/registry.ts";
 import { readValue } from "../../apiserver/storage/follow_key.ts";
@@ -114,6 +115,25 @@ Deno.test("an existing cluster writes JSON until its version is raised on all se
   assert.deepEqual(await cluster.protobufKeys(), [FENCE_KEY]);
   for (const api of servers) assert.equal(await cluster.writesProtobuf(api), true);
   assert.equal(await cluster.writesProtobuf(await cluster.start()), true);
+});
+
+Deno.test("the expired Lease of a server's earlier address does not block a change", async () => {
+  await using cluster = await Cluster.withJson();
+  const earlier = await cluster.start();
+  const renewTime = formatMicroTime(earlier.clock.nowMillis() - 5 * 86_400_000);
+  const labels = { "apiserver.kubernetes.io/identity": "kube-apiserver" };
+  const created = await earlier.ask(
+    "POST",
+    "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases",
+    {
+      metadata: { name: `apiserver-${"a".repeat(26)}`, labels },
+      spec: { renewTime, leaseDurationSeconds: 3_600 },
+    },
+  );
+  assert.equal(created.status, 201);
+  await cluster.stop(earlier);
+  await cluster.start();
+  assert.equal(await cluster.change(2), true);
 });
 
 Deno.test("the version stays if a member or the holder of a Lease does not respond", async () => {
