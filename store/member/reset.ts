@@ -1,13 +1,14 @@
 /**
  * Turns the member of a data directory into a new single-member cluster, to recover from the
  * permanent loss of a quorum. All log entries are kept, committed or not, because the last ones may
- * have been acknowledged.
+ * have been acknowledged. The lost members can have been further, so a new history begins.
  */
 import type { StoreDeps } from "../deno_runtime.ts";
 import { StateMachine } from "../mvcc/state_machine.ts";
 import { MemberError } from "./member_error.ts";
 import { bootstrap, hasLog } from "./bootstrap.ts";
 import { type StoreOptions, validateConfig, withDefaults } from "./config.ts";
+import { beginNewHistory } from "./new_history.ts";
 import { ENTRY_HEADER_BYTES } from "./proposals.ts";
 import type { Restored } from "./restore.ts";
 
@@ -51,6 +52,7 @@ export async function resetCluster(
         entry.data.length >= ENTRY_HEADER_BYTES;
       if (isBatch) machine.applyBatch(entry.data.subarray(ENTRY_HEADER_BYTES), () => {});
     }
+    beginNewHistory(machine, deps.timer.wallNow());
     const stamp = new Date(deps.timer.wallNow()).toISOString().replace(/\D/g, "").slice(0, 14);
     // Members of the old cluster must not mistake this one for theirs.
     const initialClusterToken = `${config.initialClusterToken} ${stamp}`;

@@ -16,6 +16,7 @@ import {
   loadDatabase,
   readAt,
 } from "./etcd_directory.ts";
+import { beginNewHistory } from "./new_history.ts";
 
 const DIGEST_BYTES = 32;
 /** A snapshot is whole pages, and then its digest; a copied database has no digest. */
@@ -33,6 +34,8 @@ export interface RestoreOptions {
   readonly skipHashCheck: boolean;
   /** Added to the revision; all up to there then counts as compacted. Default 0. */
   readonly bumpRevision?: number;
+  /** Starts above the revisions of all earlier restores too; see `new_history.ts`. */
+  readonly isNewHistory?: boolean;
 }
 
 /**
@@ -42,7 +45,7 @@ export interface RestoreOptions {
 export async function restoreSnapshot(
   path: string,
   options: StoreOptions,
-  { ports: deps, skipHashCheck, bumpRevision = 0 }: RestoreOptions,
+  { ports: deps, skipHashCheck, bumpRevision = 0, isNewHistory }: RestoreOptions,
 ): Promise<Restored> {
   const given = withDefaults(options);
   const problems = validateConfig(given);
@@ -59,6 +62,7 @@ export async function restoreSnapshot(
   } finally {
     source.file.close();
   }
+  if (isNewHistory) beginNewHistory(machine, deps.timer.wallNow());
   // The new ID shows clients of the old cluster that this is another one.
   const initialClusterToken = `${given.initialClusterToken} ${digest}`;
   const config = { ...given, initialClusterToken, initialClusterState: "new" } as const;

@@ -17,6 +17,7 @@ export const COMMITS = {
   "0.2.0": "381aeae3",
   "0.3.0": "2f0afb1a",
   "0.4.0": "87b5f51a",
+  "1.0.0": "5e06fcd1",
 } as const;
 
 export type Release = "0.1.0" | "0.2.0";

@@ -12,12 +12,6 @@ import { isBucketUrl } from "./s3/bucket_name.ts";
 /** Everything is created in this directory first, and then moved, the store last. */
 const STAGE = "restoring";
 const DATABASE = "etcd-snapshot.db";
-/**
- * Added to the revision, to exceed every revision that clients of the old cluster can have seen:
- * their watches fail as compacted, and informers list again.
- * Source: Kubernetes' guide to restoring etcd.
- */
-const BUMP_REVISION = 1_000_000_000;
 
 export interface RestoredCluster {
   readonly keyCount: number;
@@ -44,7 +38,7 @@ export async function restoreCluster(
 
 /** Creates the store of a data directory from an etcd snapshot. */
 export function restoreStore(database: string, dataDir: string): Promise<RestoredCluster> {
-  const how = { ports: denoPorts(), skipHashCheck: false, bumpRevision: BUMP_REVISION };
+  const how = { ports: denoPorts(), skipHashCheck: false, isNewHistory: true };
   // The store's ID is derived from this, so that restored clusters have different ones.
   const store = { dataDirectory: join(dataDir, "store"), initialClusterToken: crypto.randomUUID() };
   // The store is raised to the cluster's storage version when the cluster starts.
