@@ -66,7 +66,7 @@ export function decodeRecord(kv: KeyValue | undefined): StoredRecord {
   if (number === undefined || known !== step) {
     throw new StartupError(
       `${VERSION_KEY} in the store is not a storage version: ${JSON.stringify(text.slice(0, 80))}`,
-      "use the release that wrote it, or restore a snapshot",
+      "keep the data, and start the release that wrote it",
     );
   }
   return { version: version as StorageVersion, step: known, modRevision: kv.modRevision };

@@ -13,7 +13,9 @@ export const command = defineCommand({
     const { findDataDirectory } = await import("../../operations/data_directory.ts");
     const { removeMember } = await import("../../operations/administration.ts");
     await removeMember(await findDataDirectory(dataDir), name);
-    console.log(`removed ${name}; stop it if it still runs, and delete its data directory`);
+    console.log(
+      `removed ${name}; stop it if it still runs, and move its data directory away before it joins again`,
+    );
     return 0;
   },
 });

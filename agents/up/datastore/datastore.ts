@@ -248,7 +248,7 @@ function storeProblem(error: unknown, { dataDir }: DatastoreConfig): unknown {
   // The store's own errors contain the advice.
   if (error instanceof MemberError) return new StartupError(message);
   if (isSystemError(error, "ENOSPC")) {
-    const advice = "free some space there, or choose another --data-dir";
+    const advice = "free some space there, or move the whole directory to a larger disk";
     return new StartupError(`${dataDir}: the disk is full`, advice);
   }
   if (isSystemError(error, "EMFILE")) {
@@ -259,7 +259,7 @@ function storeProblem(error: unknown, { dataDir }: DatastoreConfig): unknown {
   }
   return new StartupError(
     message,
-    "nothing was changed; restore a copy, or choose another --data-dir",
+    "nothing was changed; keep the directory, correct the cause, and start again",
   );
 }
 
@@ -268,16 +268,32 @@ function storeProblem(error: unknown, { dataDir }: DatastoreConfig): unknown {
  * Errors: rejects with StartupError.
  */
 export async function makeDataDirectory(path: string): Promise<void> {
+  let exists = false;
   try {
     await Deno.mkdir(path, { recursive: true, mode: 0o700 });
+    exists = true;
     // Deno denies access to some system directories, which root could write to.
     await Deno.remove(await Deno.makeTempFile({ dir: path }));
   } catch (error) {
+    // A cluster starts on a full disk, so that objects can be deleted.
+    if (exists && (isSystemError(error, "ENOSPC") || isSystemError(error, "EDQUOT"))) return;
+    if (exists && await hasCluster(path)) {
+      throw new StartupError(
+        `can't write to ${path}: ${reasonOf(error)}`,
+        "its data is unchanged; run as its owner, and check that its file system is writable",
+      );
+    }
     throw new StartupError(
       `can't create ${path}: ${reasonOf(error)}`,
       "choose another directory with --data-dir",
     );
   }
+}
+
+/** The directory of another user can't be read, and might have one. */
+function hasCluster(dataDir: string): Promise<boolean> {
+  return Deno.stat(join(dataDir, "kubeconfig"))
+    .then(() => true, (error) => error instanceof Deno.errors.PermissionDenied);
 }
 
 function reasonOf(error: unknown): string {

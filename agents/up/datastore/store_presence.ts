@@ -82,8 +82,9 @@ export async function refuseLostStore(
   if (plan === "keyless") {
     throw new StartupError(
       `${dataDir} has the data of a cluster, but its keys are missing: ${join(dataDir, "pki")}`,
-      "put that directory back, or restore a snapshot into another --data-dir; to continue with new " +
-        "keys, which invalidates all kubeconfigs, nodes and tokens, create the directory",
+      "the data is intact: put that directory back, or take it from a snapshot (balsa snapshot " +
+        "extract); to continue with new keys, which invalidates all kubeconfigs, nodes and " +
+        "tokens, create the directory",
     );
   }
   if (plan === "lost") {

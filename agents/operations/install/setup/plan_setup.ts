@@ -12,19 +12,29 @@ export type Membership = Readonly<Record<Role, boolean>>;
 
 /**
  * @param token the role of the token with which the machine joins; null = no token
+ * @param isOwnCluster true if the token is of the cluster whose server this machine is already
  * @returns the roles, in the order they start
  * Errors: throws StartupError if the token does not fit the machine.
  */
-export function planRoles(token: Role | null, member: Membership): readonly Role[] {
-  if (token !== null && member.server) {
+export function planRoles(
+  token: Role | null,
+  member: Membership,
+  isOwnCluster = false,
+): readonly Role[] {
+  if (token !== null && member.server && !(token === "server" && isOwnCluster)) {
     throw new StartupError(
       "this machine has the data of a server, so it can't join a cluster",
-      "leave out --server and the token to continue with that data, or first run " +
-        "balsa teardown --delete-data",
+      "leave out --server and the token to continue with that data; to join instead, run " +
+        "balsa teardown, and move the server's data directory away",
     );
   }
   const isOnlyNode = token === null ? member.agent && !member.server : token === "agent";
   return isOnlyNode ? ["agent"] : ["server", "agent"];
+}
+
+/** Names the node, because a setup deletes its tokens while other machines still need theirs. */
+export function describeToken(nodeName: string): string {
+  return `balsa setup of the node ${nodeName}`;
 }
 
 export function tokenPath(role: Role): string {

@@ -1,7 +1,7 @@
 /** Tests of the roles and settings that `balsa setup` chooses. */
 import assert from "node:assert/strict";
 import { balsa } from "../../../../tests/system/cluster.ts";
-import { planRoles, planSettings } from "./plan_setup.ts";
+import { describeToken, planRoles, planSettings } from "./plan_setup.ts";
 
 const NEW = { server: false, agent: false };
 
@@ -12,6 +12,15 @@ Deno.test("a machine gets the role of its token, and keeps its roles without one
   assert.deepEqual(planRoles(null, { ...NEW, agent: true }), ["agent"]);
   assert.deepEqual(planRoles(null, { server: true, agent: true }), ["server", "agent"]);
   assert.throws(() => planRoles("agent", { ...NEW, server: true }), /has the data of a server/);
+});
+
+Deno.test("servers can join at the same time, and repeat their setup with the same flags", () => {
+  assert.notEqual(describeToken("two"), describeToken("three"));
+  const joined = { ...NEW, server: true };
+  assert.deepEqual(planRoles("server", joined, true), ["server", "agent"]);
+  for (const [role, isOwn] of [["server", false], ["agent", true]] as const) {
+    assert.throws(() => planRoles(role, joined, isOwn), { advice: /move .* directory away$/ });
+  }
 });
 
 Deno.test("only a server's node serves Ingresses, and the user's flags stay in effect", () => {

@@ -4,6 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { pemBlocks } from "../../../../store/base/tls/pem.ts";
 import { ApiError } from "../../../api/status.ts";
 import { writeSecret } from "../../../apiserver/auth/ca.ts";
 import { readKubeconfig } from "../../../up/processes/component.ts";
@@ -17,6 +18,7 @@ import { checkRegistries } from "../../../kubelet/images/settings/runtime_regist
 import { chooseRoot, isKubeletRunning } from "../../../up/node/node_directories.ts";
 import { administer, type Administration } from "../../administration.ts";
 import { grantAgents, grantIngress } from "../../../up/server/agent_rights.ts";
+import { hashCertificate } from "../../../up/server/authority.ts";
 import { readJoinToken } from "../../../up/server/join_group.ts";
 import {
   digestOf,
@@ -30,7 +32,14 @@ import { readStorePresence } from "../../../up/datastore/store_presence.ts";
 import { configPath, install, isInstalled, removeInstalled, type Role } from "../install.ts";
 import { isTaken } from "../../../up/listen_address.ts";
 import { linkCommand } from "./command_link.ts";
-import { IMAGES, planRoles, planSettings, STATIC_PODS, tokenPath } from "./plan_setup.ts";
+import {
+  describeToken,
+  IMAGES,
+  planRoles,
+  planSettings,
+  STATIC_PODS,
+  tokenPath,
+} from "./plan_setup.ts";
 import { prepareMachine } from "./prepare_machine.ts";
 import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
 import { requireSystemd, startService } from "./systemctl.ts";
@@ -40,7 +49,7 @@ import { runTestPod } from "./test_pod.ts";
 /** For a runtime whose configuration can't be read. */
 const USUAL_SANDBOX_IMAGE = "registry.k8s.io/pause:3.10";
 /** The token of the machine's own agent is deleted after its use, or else expires. */
-const TOKEN = { description: "the node of balsa setup", ttlSeconds: 3_600 };
+const TOKEN_SECONDS = 3_600;
 
 export interface SetupRequest extends JoinFlags {
   readonly installPackages: boolean;
@@ -65,10 +74,13 @@ export async function setUp(
   const tokenRole = joining && (readJoinToken(joining.token).key === null ? "agent" : "server");
   requireSystemd();
   const { agent, server } = await readFlags();
-  const roles = planRoles(tokenRole, {
+  const member = {
     server: await isMember(server.dataDir),
     agent: existsSync(join(agent.dataDir, "kubeconfig")),
-  });
+  };
+  const hasJoined = member.server && joining !== null && await hasCaOf(server.dataDir, joining);
+  const roles = planRoles(tokenRole, member, hasJoined);
+  if (hasJoined) print("this server has joined that cluster before, and continues with its data");
   const hasServer = roles.includes("server");
   const root = await chooseRoot(agent.dataDir, agent.rootDir);
   const socket = agent.containerRuntimeEndpoint ?? await recordedSocket(root);
@@ -120,6 +132,11 @@ async function isMember(serverData: string): Promise<boolean> {
     existsSync(join(serverData, "datastore.json"));
 }
 
+async function hasCaOf(serverData: string, { token }: Joining): Promise<boolean> {
+  const pem = await Deno.readTextFile(join(serverData, "pki/ca.crt")).catch(() => "");
+  return pemBlocks(pem, "certificate").map(hashCertificate).includes(readJoinToken(token).caHash);
+}
+
 async function runService(role: Role, joining: Joining | null, setup: Setup): Promise<void> {
   const { print, readFlags, roles, timeout } = setup;
   const isRepeated = await isInstalled(role, "/");
@@ -151,9 +168,11 @@ async function runService(role: Role, joining: Joining | null, setup: Setup): Pr
 /** Joins the node to the server of its machine. */
 async function runLocalAgent(serverData: string, setup: Setup): Promise<void> {
   const caPem = await Deno.readTextFile(join(serverData, "pki/ca.crt"));
+  const description = describeToken(nodeNameOf((await setup.readFlags()).agent));
+  const request = { description, ttlSeconds: TOKEN_SECONDS, caPem, serverKeys: null };
   const joining = await retry(serverData, setup, async ({ client, server }) => {
     await grantAgents(client);
-    return { server, token: await createToken(client, { ...TOKEN, caPem, serverKeys: null }) };
+    return { server, token: await createToken(client, request) };
   });
   await runService("agent", joining, setup);
   const { agent } = await setup.readFlags();
@@ -161,7 +180,7 @@ async function runLocalAgent(serverData: string, setup: Setup): Promise<void> {
     if (agent.ingress !== "none") await grantIngress(client, nodeNameOf(agent));
     // Those of failed attempts too.
     for (const token of await listTokens(client)) {
-      if (token.description === TOKEN.description) await deleteToken(client, token);
+      if (token.description === description) await deleteToken(client, token);
     }
   });
 }
