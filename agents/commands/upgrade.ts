@@ -22,13 +22,14 @@ export const command = defineCommand({
     const { findDataDirectory } = await import("../operations/data_directory.ts");
     const { runUpgrade } = await import("../operations/upgrade/upgrade.ts");
     const { saveSnapshot } = await import("../operations/snapshots/save.ts");
-    const { passphraseFor } = await import("../operations/snapshots/passphrase.ts");
+    const { givenPassphrase } = await import("../operations/snapshots/passphrase.ts");
     const { openPlace } = await import("../operations/snapshots/place.ts");
     const dataDir = await findDataDirectory(flags.dataDir);
     const save = async () => {
       const place = await openPlace(dataDir, flags.snapshotDir, flags);
-      const { text: passphrase } = await passphraseFor(dataDir, flags.passphraseFile);
-      return (await saveSnapshot({ dataDir, place, label: "upgrade", passphrase })).path;
+      const warn = (message: string) => console.error(`warning: ${message}`);
+      const passphrase = await givenPassphrase(flags.passphraseFile);
+      return (await saveSnapshot({ dataDir, place, label: "upgrade", passphrase, warn })).path;
     };
     // The upgrade continues if the terminal is closed.
     guardConsole();

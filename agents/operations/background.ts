@@ -13,8 +13,9 @@ export function scheduledSnapshots(
     name: "snapshots",
     async start({ log }) {
       const { linkConfiguration } = await import("./snapshots/link_configuration.ts");
-      const { startSnapshots } = await import("./snapshots/schedule.ts");
+      const { preparePassphrase, startSnapshots } = await import("./snapshots/schedule.ts");
       await linkConfiguration(config.dataDir, namedFiles);
+      await preparePassphrase(config.dataDir, log);
       return startSnapshots(config.dataDir, config, { clock: systemClock, log });
     },
   };

@@ -11,6 +11,8 @@ export const ENCRYPTION_KEY = "/balsa/encryption/keys";
 export const OWN_FILE_KEY = "/balsa/encryption/file";
 /** The cluster's CA, after it was replaced. */
 export const AUTHORITY_KEY = "/balsa/authority";
+/** The passphrases of the cluster's snapshots. */
+export const PASSPHRASES_KEY = "/balsa/snapshot-passphrases";
 
 /** Servers that are out of memory have an entry under `serversOf` this key. */
 export const SHORTAGE_KEY = "/balsa/memory";

@@ -35,6 +35,9 @@ export const command = defineCommand({
     console.log(`restored ${keyCount} keys into ${dataDir}, at revision ${revision}`);
     const commands = kubeadmDir === null ? "balsa up, or balsa server," : "balsa server";
     console.log(`next: ${commands} with --data-dir ${dataDir}`);
+    if (kubeadmDir === null) {
+      console.log("for services and nodes, see Recovery in agents/docs/clusters/operating.md");
+    }
     return 0;
   },
 });

@@ -6,25 +6,30 @@ export const command = defineCommand({
   description:
     "Writes the store's data, the cluster's CA, keys, tokens and configuration to one encrypted\n" +
     "file. The cluster can be running. Without --snapshot-passphrase-file the passphrase is\n" +
-    "DATA-DIR/snapshot-passphrase, which is created if missing: keep a copy of it elsewhere.",
+    "DATA-DIR/snapshot-passphrase of any of its servers: keep a copy of it elsewhere.",
   sections: { "Flags": SAVE_FLAGS },
   async run({ dataDir: given, label, passphraseFile, snapshotDir, ...s3 }) {
     const { findDataDirectory } = await import("../../operations/data_directory.ts");
     const { saveSnapshot } = await import("../../operations/snapshots/save.ts");
-    const { passphraseFor } = await import("../../operations/snapshots/passphrase.ts");
+    const { passphraseFile: fileOf } = await import(
+      "../../operations/snapshots/cluster_passphrase.ts"
+    );
+    const { givenPassphrase } = await import("../../operations/snapshots/passphrase.ts");
     const { openPlace } = await import("../../operations/snapshots/place.ts");
     const dataDir = await findDataDirectory(given);
     const place = await openPlace(dataDir, snapshotDir, s3);
-    const passphrase = await passphraseFor(dataDir, passphraseFile);
+    const passphrase = await givenPassphrase(passphraseFile);
     const { path, revision, bytes } = await saveSnapshot({
       dataDir,
       place,
       label,
-      passphrase: passphrase.text,
+      passphrase,
+      allowsStale: true,
+      warn: (message) => console.error(`warning: ${message}`),
     });
     console.log(`saved ${path} (revision ${revision}, ${bytes} bytes)`);
-    if (passphrase.ownFile !== null) {
-      console.log(`its passphrase is in ${passphrase.ownFile}: keep a copy of both elsewhere`);
+    if (passphrase === null) {
+      console.log(`its passphrase is in ${fileOf(dataDir)}: keep a copy of both elsewhere`);
     }
     return 0;
   },

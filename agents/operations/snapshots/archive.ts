@@ -6,6 +6,9 @@
  * AES-256-GCM, the line with its line end is its additional data, and the key is made of the
  * passphrase by scrypt. Inside is a gzip stream: the length of a JSON text (4 bytes, big-endian),
  * the text (`{"files": {"path": "base64"}}`), and then an etcd snapshot to its end.
+ *
+ * Further passphrases open it through `otherKeys`. Releases up to 1.0.0 ignore that field, and need
+ * the first passphrase.
  */
 import { Buffer } from "node:buffer";
 import {
@@ -45,12 +48,19 @@ export interface ArchiveHead {
   readonly balsa: string;
   /** Revision of the store. */
   readonly revision: number;
+  /** True if the user set the passphrase; absent in archives up to 1.0.0. */
+  readonly isPassphraseGiven?: boolean;
   readonly scrypt: { readonly N: number; readonly r: number; readonly p: number };
   /** Base64, like the two below. */
   readonly salt: string;
   readonly nonce: string;
   /** Distinguishes a wrong passphrase from a damaged file; derived by scrypt after the key. */
   readonly check: string;
+  /**
+   * For each further passphrase its check, and the archive's key XOR the key derived from it. The
+   * salt is random, so no derived key is used twice. Absent in archives up to 1.0.0.
+   */
+  readonly otherKeys?: readonly { readonly check: string; readonly key: string }[];
 }
 
 export interface ArchiveContents {
@@ -62,12 +72,17 @@ export interface ArchiveContents {
 /** Errors: rejects with Deno's error, without leaving a file. */
 export async function writeArchive(
   path: string,
-  facts: Pick<ArchiveHead, "takenAt" | "balsa" | "revision">,
-  passphrase: string,
+  facts: Pick<ArchiveHead, "takenAt" | "balsa" | "revision" | "isPassphraseGiven">,
+  passphrases: string | readonly string[],
   contents: ArchiveContents,
 ): Promise<void> {
+  const [passphrase, ...others] = new Set([passphrases].flat());
   const [salt, nonce] = [randomBytes(16), randomBytes(12)];
   const { key, check } = await deriveKey(passphrase, salt, SCRYPT);
+  const otherKeys = await Array.fromAsync(others, async (other) => {
+    const derived = await deriveKey(other, salt, SCRYPT);
+    return { check: derived.check.toString("base64"), key: xor(key, derived.key).toBase64() };
+  });
   const head: ArchiveHead = {
     format: FORMAT,
     version: ARCHIVE_VERSION,
@@ -76,8 +91,13 @@ export async function writeArchive(
     salt: salt.toString("base64"),
     nonce: nonce.toString("base64"),
     check: check.toString("base64"),
+    otherKeys,
   };
   const line = Buffer.from(`${JSON.stringify(head)}\n`);
+  if (line.length > MAX_HEAD_BYTES) {
+    const problem = `${others.length + 1} passphrases are too many for one snapshot`;
+    throw new StartupError(problem, "write a new one to DATA-DIR/snapshot-passphrase");
+  }
   const cipher = createCipheriv(CIPHER, key, nonce).setAAD(line);
   // Servers that share a directory can write a file with this name at the same time.
   const draft = `${path}.${randomBytes(4).toString("hex")}.partial`;
@@ -169,15 +189,12 @@ export async function readArchive(
   const line = await readHeadLine(path);
   const head: ArchiveHead = JSON.parse(new TextDecoder().decode(line));
   const damaged = new StartupError(`${path} is damaged or was changed`, "restore another snapshot");
-  const fromBase64 = (text: string) => Buffer.from(text, "base64");
-  const derived = await deriveKey(passphrase, fromBase64(head.salt), head.scrypt)
-    .catch(() => null);
-  if (derived === null) throw damaged;
-  const { key, check } = derived;
-  if (!isEqual(check, fromBase64(head.check))) {
+  const key = await findKey(head, passphrase).catch(() => Promise.reject(damaged));
+  if (key === null) {
     throw new StartupError(
       `${path}: wrong passphrase`,
-      "set --snapshot-passphrase-file to the file that contains it",
+      "set --snapshot-passphrase-file to the file that contains it" +
+        (head.otherKeys ? "" : `; in Balsa ${head.balsa} each server had its own, so try them all`),
     );
   }
   const { size } = await Deno.stat(path);
@@ -207,6 +224,25 @@ export async function readArchive(
   } finally {
     output.file.close();
   }
+}
+
+/**
+ * @returns null if the passphrase does not open the archive
+ * Errors: rejects if the header is damaged.
+ */
+export async function findKey(head: ArchiveHead, passphrase: string): Promise<Uint8Array | null> {
+  const { key, check } = await deriveKey(passphrase, fromBase64(head.salt), head.scrypt);
+  if (isEqual(check, fromBase64(head.check))) return key;
+  const other = head.otherKeys?.find((one) => isEqual(check, fromBase64(one.check)));
+  return other === undefined ? null : xor(key, fromBase64(other.key));
+}
+
+function fromBase64(text: string): Buffer {
+  return Buffer.from(text, "base64");
+}
+
+function xor(a: Uint8Array, b: Uint8Array): Uint8Array {
+  return Uint8Array.from(a, (byte, i) => byte ^ b[i]);
 }
 
 /** An error of the output file, not of the archive. */

@@ -4,41 +4,34 @@
  */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { denoDeps, openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
+import type { Store } from "../../../store/mod.ts";
 import { decodeStoredValue } from "../../api/stored_value.ts";
 import { nullIfMissing } from "../../machine/text_file.ts";
-import { StartupError } from "../../machine/startup_error.ts";
-import { withStore } from "./store_access.ts";
+import { unanswered, withStore } from "./store_access.ts";
 
 /** File in the data directory, for commands while the cluster does not run. */
 const FILE = "cluster-id";
 const NAMESPACE = new TextEncoder().encode("/registry/namespaces/kube-system");
 
 /**
- * Reads the ID from the store, and records it in the data directory.
+ * Reads the ID from the store, also without a quorum, and records it in the data directory.
  * Errors: rejects with StartupError if the store does not respond.
  */
-export async function identifyCluster(dataDir: string, config: RemoteStoreConfig): Promise<string> {
-  const store = await openRemoteStore(config, denoDeps({ logLevel: "error" }));
-  if (!("put" in store)) throw unanswered(store.kind);
-  try {
-    const response = await store.range({ kind: "range", key: NAMESPACE });
-    if (response.kind !== "range") throw unanswered(response.kind);
-    // Stores of several clusters can have the same ID, because it is computed from names and
-    // addresses.
-    const [stored] = response.kvs;
-    const uid = stored && decodeStoredValue(stored.value)?.metadata.uid;
-    // Missing at the first start of the cluster, unreadable if an etcd encrypts it.
-    if (uid === undefined) {
-      return await notedCluster(dataDir) ?? store.status().clusterId.toString(16);
-    }
-    const text = `${store.status().clusterId.toString(16)} ${uid}`;
-    const id = createHash("sha256").update(text).digest("hex").slice(0, 8);
-    await Deno.writeTextFile(join(dataDir, FILE), `${id}\n`, { mode: 0o600 });
-    return id;
-  } finally {
-    await store.close();
+export async function identifyCluster(dataDir: string, store: Store): Promise<string> {
+  const response = await store.range({ kind: "range", key: NAMESPACE, serializable: true });
+  if (response.kind !== "range") throw unanswered(response.kind);
+  // Stores of several clusters can have the same ID, because it is computed from names and
+  // addresses.
+  const [stored] = response.kvs;
+  const uid = stored && decodeStoredValue(stored.value)?.metadata.uid;
+  // Missing at the first start of the cluster, unreadable if an etcd encrypts it.
+  if (uid === undefined) {
+    return await notedCluster(dataDir) ?? store.status().clusterId.toString(16);
   }
+  const text = `${store.status().clusterId.toString(16)} ${uid}`;
+  const id = createHash("sha256").update(text).digest("hex").slice(0, 8);
+  await Deno.writeTextFile(join(dataDir, FILE), `${id}\n`, { mode: 0o600 });
+  return id;
 }
 
 /**
@@ -53,8 +46,4 @@ export async function knownCluster(dataDir: string): Promise<string> {
 async function notedCluster(dataDir: string): Promise<string | null> {
   const text = await Deno.readTextFile(join(dataDir, FILE)).catch(nullIfMissing);
   return text?.trim() || null;
-}
-
-function unanswered(reason: string): StartupError {
-  return new StartupError(`the store does not respond: ${reason}`, "check that the datastore runs");
 }

@@ -1,48 +1,11 @@
 /**
- * The passphrase of snapshots: from a file, a variable, the keyboard, or one made for the cluster;
- * not from the command line, where other users could read it. It is never printed.
+ * A passphrase of snapshots that the user sets: in a file, a variable, or at the keyboard; not on
+ * the command line, where other users could read it. It is never printed.
  */
-import { join } from "node:path";
-import { writeSecret } from "../../apiserver/auth/ca.ts";
-import { nullIfMissing, readTextFile } from "../../machine/text_file.ts";
+import { readTextFile } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 
 const VARIABLE = "BALSA_SNAPSHOT_PASSPHRASE";
-const OWN_FILE = "snapshot-passphrase";
-const MADE_BYTES = 24;
-
-export interface FoundPassphrase {
-  readonly text: string;
-  /**
-   * The cluster's own file, which users need to copy; null if they set the passphrase themselves.
-   */
-  readonly ownFile: string | null;
-}
-
-/** File with the passphrase that was generated for the cluster. */
-export function passphraseFile(dataDir: string): string {
-  return join(dataDir, OWN_FILE);
-}
-
-/**
- * The passphrase for encryption; if none is set, the cluster's own one, which is generated if
- * missing.
- * Errors: rejects with StartupError or TextFileError.
- */
-export async function passphraseFor(
-  dataDir: string,
-  file: string | null,
-): Promise<FoundPassphrase> {
-  const given = await givenPassphrase(file);
-  if (given !== null) return { text: given, ownFile: null };
-  const ownFile = passphraseFile(dataDir);
-  // It must not be replaced: without the old passphrase no earlier snapshot can be restored.
-  if (await Deno.stat(ownFile).catch(nullIfMissing) === null) {
-    const bytes = crypto.getRandomValues(new Uint8Array(MADE_BYTES));
-    await writeSecret(ownFile, `${bytes.toBase64({ alphabet: "base64url" })}\n`);
-  }
-  return { text: await readPassphrase(ownFile), ownFile };
-}
 
 /**
  * The passphrase for decryption, from the file, the environment or a prompt.
@@ -61,12 +24,14 @@ export async function askPassphrase(file: string | null): Promise<string> {
   return await readUnseen();
 }
 
-async function givenPassphrase(file: string | null): Promise<string | null> {
+/** @returns null if the user has set none */
+export async function givenPassphrase(file: string | null): Promise<string | null> {
   if (file !== null) return await readPassphrase(file);
   return Deno.env.get(VARIABLE) || null;
 }
 
-async function readPassphrase(file: string): Promise<string> {
+/** Errors: rejects with StartupError or TextFileError. */
+export async function readPassphrase(file: string): Promise<string> {
   const text = (await readTextFile(file)).replace(/\n+$/, "");
   if (text === "") throw new StartupError(`${file} is empty`, "write the passphrase to it");
   return text;

@@ -4,15 +4,17 @@
  */
 import { join } from "node:path";
 import { denoDeps, readSnapshot } from "../../../store/client.ts";
+import type { Store } from "../../../store/mod.ts";
 import { nullIfMissing } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { isSystemError } from "../../machine/system_error.ts";
 import { BALSA_VERSION } from "../../machine/version.ts";
 import { type ArchivedFiles, writeArchive } from "./archive.ts";
+import { syncPassphrase } from "./cluster_passphrase.ts";
 import type { SnapshotPlace } from "./contract.ts";
 import { identifyCluster } from "./identify_cluster.ts";
 import { filesToPrune, formatSnapshotName, ownSnapshots } from "./plan_snapshots.ts";
-import { withStore } from "./store_access.ts";
+import { unanswered, withStore } from "./store_access.ts";
 
 /** Files and directories that a snapshot contains in addition to the store. */
 const KEPT = ["pki", "kubeconfig", "snapshot-passphrase", "config", "manifests"];
@@ -22,7 +24,14 @@ export interface SnapshotRequest {
   readonly place: SnapshotPlace;
   /** Label of the snapshot; the file's name begins with it. */
   readonly label: string;
-  readonly passphrase: string;
+  /** Null = the cluster's own. */
+  readonly passphrase: string | null;
+  /**
+   * Saves the data of a member without a quorum. Not for schedules: the old data of an isolated
+   * server would replace the snapshots of the others.
+   */
+  readonly allowsStale?: boolean;
+  readonly warn: (message: string) => void;
 }
 
 export interface SavedSnapshot {
@@ -34,20 +43,23 @@ export interface SavedSnapshot {
 
 /** Errors: rejects with StartupError. */
 export async function saveSnapshot(request: SnapshotRequest): Promise<SavedSnapshot> {
-  const { dataDir, label, passphrase, place } = request;
+  const { dataDir, label, place } = request;
   const { draftDirectory } = place;
-  return await withStore(dataDir, async (store) => {
+  return await withStore(dataDir, async (store, config) => {
+    await catchUp(store, request);
+    const passphrases = await passphrasesOf(store, request);
     const cluster = await identifyCluster(dataDir, store);
     const ports = denoDeps({ logLevel: "error" });
-    const { revision, bytes } = await readSnapshot(store, ports).catch(throwStoreProblem);
+    const { revision, bytes } = await readSnapshot(config, ports).catch(throwStoreProblem);
     const takenAt = new Date().toISOString();
     const file = formatSnapshotName(label, takenAt, cluster);
     const draft = join(draftDirectory, file);
     try {
       await Deno.mkdir(draftDirectory, { recursive: true, mode: 0o700 });
-      const facts = { takenAt, balsa: BALSA_VERSION, revision };
+      const isPassphraseGiven = request.passphrase !== null;
+      const facts = { takenAt, balsa: BALSA_VERSION, revision, isPassphraseGiven };
       const files = await readKept(dataDir);
-      await writeArchive(draft, facts, passphrase, { files, database: fromStore(bytes) });
+      await writeArchive(draft, facts, passphrases, { files, database: fromStore(bytes) });
     } catch (error) {
       // If `writeArchive` has started to read the stream, it has cancelled it too.
       await bytes.cancel().catch(() => {});
@@ -61,6 +73,26 @@ export async function saveSnapshot(request: SnapshotRequest): Promise<SavedSnaps
       throw error;
     }
   });
+}
+
+/** This server's comes first: it is the one that releases up to 1.0.0 need. */
+async function passphrasesOf(
+  store: Store,
+  { dataDir, passphrase, warn }: SnapshotRequest,
+): Promise<readonly string[]> {
+  if (passphrase !== null) return [passphrase];
+  const { own, shared } = await syncPassphrase(dataDir, store, warn);
+  return [own, ...shared];
+}
+
+/** After a linearizable read the member has every acknowledged write. */
+async function catchUp(store: Store, { allowsStale, warn }: SnapshotRequest): Promise<void> {
+  const { kind } = await store.range({ kind: "range", key: Uint8Array.of(0), countOnly: true });
+  if (kind === "range") return;
+  if (!allowsStale) throw unanswered(kind);
+  warn(
+    `no quorum responds (${kind}): the snapshot has one member's data, which can lack the last writes`,
+  );
 }
 
 function throwStoreProblem(error: unknown): never {

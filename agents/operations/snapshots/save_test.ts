@@ -35,10 +35,12 @@ Deno.test({
   );
   const save = (name: string): Promise<string> => {
     const place = { draftDirectory: join(dataDir, name) } as SnapshotPlace;
-    return saveSnapshot({ dataDir, place, label: "test", passphrase: "secret" }).then(
-      () => assert.fail("the save succeeded"),
-      (error) => error instanceof StartupError ? `${error.message}; ${error.advice}` : error.stack,
-    );
+    return saveSnapshot({ dataDir, place, label: "test", passphrase: "secret", warn: assert.fail })
+      .then(
+        () => assert.fail("the save succeeded"),
+        (error) =>
+          error instanceof StartupError ? `${error.message}; ${error.advice}` : error.stack,
+      );
   };
   const proxy = await breakingProxy(storeSocket(dataDir)!, `${dataDir}/direct`);
   try {

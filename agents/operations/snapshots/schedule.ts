@@ -3,9 +3,12 @@ import { join } from "node:path";
 import type { Schedule } from "../../api/cron/schedule.ts";
 import type { Clock } from "../../machine/clock.ts";
 import type { S3Flags } from "../../flags/snapshot_flags.ts";
-import type { Log } from "../../machine/log.ts";
+import { type Log, messageOf } from "../../machine/log.ts";
+import { sharedDatastore } from "../../up/datastore/datastore_access.ts";
+import { storeSocket } from "../../up/datastore/store_socket.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
-import { passphraseFor } from "./passphrase.ts";
+import { readOwnPassphrase, syncPassphrase } from "./cluster_passphrase.ts";
+import { givenPassphrase } from "./passphrase.ts";
 import type { SnapshotPlace } from "./contract.ts";
 import { openPlace } from "./place.ts";
 import { identifyCluster } from "./identify_cluster.ts";
@@ -26,6 +29,19 @@ export interface SnapshotPolicy extends S3Flags {
   readonly snapshotDir: string | null;
   /** Null = the passphrase that was generated for the cluster. */
   readonly snapshotPassphraseFile: string | null;
+}
+
+/** Writes the passphrase file at a server's first start, so that the user can copy it that day. */
+export async function preparePassphrase(dataDir: string, log: Log): Promise<void> {
+  const warn = (message: string) => log("warn", message);
+  try {
+    if ((await readOwnPassphrase(dataDir)).state === "unchanged") return;
+    // Such a cluster has no snapshots, and each attempt reports why.
+    if (storeSocket(dataDir) === null && await sharedDatastore(dataDir) === null) return;
+    await withStore(dataDir, (store) => syncPassphrase(dataDir, store, warn));
+  } catch (error) {
+    warn(`failed to prepare the passphrase of snapshots: ${messageOf(error)}`);
+  }
 }
 
 /** @returns stops it */
@@ -54,8 +70,9 @@ export function startSnapshots(
       // Another server of the cluster can have saved one in the meantime.
       known = null;
       if (!await isDue(place, nowMillis)) return;
-      const { text } = await passphraseFor(dataDir, policy.snapshotPassphraseFile);
-      await saveSnapshot({ dataDir, place, label: SCHEDULED, passphrase: text });
+      const passphrase = await givenPassphrase(policy.snapshotPassphraseFile);
+      const warn = (message: string) => log("warn", message);
+      await saveSnapshot({ dataDir, place, label: SCHEDULED, passphrase, warn });
       known = null;
       await pruneSnapshots(place, { label: SCHEDULED, keep, cluster });
     } catch (error) {

@@ -1,6 +1,7 @@
 /** Reaches the store of a data directory, whether its cluster runs or not. */
 import { join } from "node:path";
-import { denoDeps, type RemoteStoreConfig } from "../../../store/client.ts";
+import { denoDeps, openRemoteStore, type RemoteStoreConfig } from "../../../store/client.ts";
+import type { Store } from "../../../store/mod.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { sharedDatastore } from "../../up/datastore/datastore_access.ts";
 import { storeSocket } from "../../up/datastore/store_socket.ts";
@@ -11,7 +12,22 @@ import { storeSocket } from "../../up/datastore/store_socket.ts";
  */
 export async function withStore<T>(
   dataDir: string,
-  use: (store: RemoteStoreConfig) => Promise<T>,
+  use: (store: Store, config: RemoteStoreConfig) => Promise<T>,
+): Promise<T> {
+  return await withEndpoint(dataDir, async (config) => {
+    const store = await openRemoteStore(config, denoDeps({ logLevel: "error" }));
+    if (!("put" in store)) throw unanswered(store.kind);
+    return await use(store, config).finally(() => store.close());
+  });
+}
+
+export function unanswered(reason: string): StartupError {
+  return new StartupError(`the store does not respond: ${reason}`, "check that the datastore runs");
+}
+
+async function withEndpoint<T>(
+  dataDir: string,
+  use: (config: RemoteStoreConfig) => Promise<T>,
 ): Promise<T> {
   const shared = await sharedDatastore(dataDir);
   if (shared !== null) return await use(shared);

@@ -30,12 +30,11 @@ import { readFacts } from "../install/read_facts.ts";
 import { administer, isOtherMemberAt, knownMembers } from "../administration.ts";
 import { SERVER_SLICES, serverUrls } from "../../up/server/known_servers.ts";
 import type { SnapshotPlace } from "../snapshots/contract.ts";
-import { knownCluster } from "../snapshots/identify_cluster.ts";
-import { ownSnapshots } from "../snapshots/plan_snapshots.ts";
 import { readVersion, withVersionAccess } from "../storage_version/change.ts";
 import { NAMESPACE, reportOf, serverReports } from "../upgrade/mailbox.ts";
 import type { Report } from "../upgrade/orders.ts";
 import { observeLimits } from "./observe_limits.ts";
+import { observeSnapshots } from "./observe_snapshots.ts";
 import {
   type ClusterFacts,
   type ClusterStatus,
@@ -73,11 +72,7 @@ export function observeStatus(
     const workloads = [deployments, statefulSets, daemonSets, jobs]
       .map((resource) => ({ kind: resource.kind, ...follow(client, resource) }));
     const followed = [ownNodes, ownPods, ...workloads];
-    const lastSnapshot = remember(SNAPSHOT_MILLIS, async () => {
-      const cluster = place.isShared ? await knownCluster(dataDir) : null;
-      const own = ownSnapshots(await place.list(), { cluster, isShared: place.isShared });
-      return own.at(-1)?.takenMillis ?? null;
-    });
+    const snapshots = remember(SNAPSHOT_MILLIS, observeSnapshots(dataDir, place));
     const clocks = remember(CLOCKS_MILLIS, () =>
       // A server that fails later is shown, and does not end the command.
       observeClocks(client).catch(() => ({
@@ -117,7 +112,7 @@ export function observeStatus(
           storage: await storage(),
           checks: planCheck(await readFacts(dataDir, null)),
           paths: await paths(),
-          lastSnapshotMillis: await lastSnapshot(),
+          ...await snapshots(),
           sinceMillis: mtime?.getTime() ?? 0,
           nowMillis: Date.now(),
         }));

@@ -58,6 +58,8 @@ export interface ClusterFacts {
   readonly paths?: readonly CheckResult[];
   /** Null = no snapshot was found. */
   readonly lastSnapshotMillis: number | null;
+  /** Recent snapshots that this server's passphrase file does not open; absent = none. */
+  readonly lockedSnapshots?: readonly string[];
   readonly nowMillis: number;
 }
 
@@ -72,6 +74,8 @@ export interface ClusterStatus {
   readonly certificates: string;
   /** ISO 8601; null = none. */
   readonly lastSnapshot: string | null;
+  /** Recent snapshots that this server's passphrase file does not open; absent = none. */
+  readonly lockedSnapshots?: readonly string[];
   /** The release of an upgrade that can still be undone; null = none. */
   readonly unconfirmedRelease: string | null;
   /** Null = unknown. */
@@ -122,6 +126,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
     podNetwork: describePaths(facts),
     certificates: checks.find(({ subject }) => subject === "certificates")?.detail ?? "unknown",
     lastSnapshot: lastSnapshotMillis === null ? null : formatTime(lastSnapshotMillis),
+    ...facts.lockedSnapshots?.length ? { lockedSnapshots: facts.lockedSnapshots } : {},
     unconfirmedRelease: unconfirmed ? formatBuild(unconfirmed) : null,
     storage: facts.storage ?? null,
     problems: [
@@ -184,8 +189,9 @@ function serverProblem({ isForeign = false, name, url }: ObservedServer): Proble
   if (isForeign) {
     return {
       what: `server ${name} at ${url} does not respond as a member of this cluster`,
-      advice: "if its disk was replaced or it was restored from a snapshot, stop it, delete its " +
-        "data directory, and start it with the flags that balsa token create --role server prints",
+      advice:
+        "if its disk was replaced or it was restored from a snapshot, stop it, move its data " +
+        "directory away, and start it with the flags that balsa token create --role server prints",
     };
   }
   return {
@@ -265,6 +271,11 @@ export function formatStatus(status: ClusterStatus): readonly string[] {
     ["storage", describeStorage(status)],
     ["directory", dataDir],
   ];
+  // Not a problem: the user can have that file, and then nothing is left to repair.
+  for (const file of status.lockedSnapshots ?? []) {
+    const advice = "keep that of the server that saved it";
+    rows.push(["passphrase", `${file} does not open with this server's file: ${advice}`]);
+  }
   // Not a problem: the exit code must allow a script to check the cluster before it confirms.
   if (status.unconfirmedRelease !== null) {
     const advice = "balsa upgrade --confirm keeps it, --undo returns";

@@ -101,7 +101,7 @@ Deno.test("each problem has advice", () => {
     [
       { servers: [SERVER, { ...SERVER, name: "c" }, { ...SILENT, isForeign: true }] },
       /^server b at https:\S+ does not respond as a member of this cluster$/,
-      /stop it, delete its data directory, and start it with the flags that balsa token create/,
+      /stop it, move its data directory away, and start it with the flags that balsa token create/,
     ],
     [
       { isResponding: false, servers: [SERVER, SILENT, { ...SILENT, name: "c" }] },

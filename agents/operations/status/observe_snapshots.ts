@@ -1,0 +1,40 @@
+/** Finds the cluster's last snapshot, and those that this server's passphrase does not open. */
+import { findKey, readArchiveHead } from "../snapshots/archive.ts";
+import { readOwnPassphrase } from "../snapshots/cluster_passphrase.ts";
+import type { SnapshotPlace } from "../snapshots/contract.ts";
+import { knownCluster } from "../snapshots/identify_cluster.ts";
+import { ownSnapshots } from "../snapshots/plan_snapshots.ts";
+import type { ClusterFacts } from "./plan_status.ts";
+
+/** Twice the default retention. Each check derives a key, which is slow on purpose. */
+const CHECKED_SNAPSHOTS = 10;
+
+/** @returns reads the current state; each file is checked once */
+export function observeSnapshots(
+  dataDir: string,
+  place: SnapshotPlace,
+): () => Promise<Pick<ClusterFacts, "lastSnapshotMillis" | "lockedSnapshots">> {
+  const checked = new Map<string, boolean>();
+  return async () => {
+    const cluster = place.isShared ? await knownCluster(dataDir) : null;
+    const own = ownSnapshots(await place.list(), { cluster, isShared: place.isShared });
+    const files = own.slice(-CHECKED_SNAPSHOTS).map(({ file }) => file);
+    // No other server writes to the data directory.
+    for (const file of place.isShared ? files.filter((one) => !checked.has(one)) : []) {
+      // It can have been pruned; `balsa snapshot list` reports damaged files.
+      await isLocked(dataDir, place, file).then((is) => checked.set(file, is), () => {});
+    }
+    return {
+      lastSnapshotMillis: own.at(-1)?.takenMillis ?? null,
+      lockedSnapshots: files.filter((file) => checked.get(file)),
+    };
+  };
+}
+
+async function isLocked(dataDir: string, place: SnapshotPlace, file: string): Promise<boolean> {
+  const { done, path } = await place.open(file, "beginning");
+  const head = await readArchiveHead(path).finally(done);
+  if (head.isPassphraseGiven) return false;
+  const { own } = await readOwnPassphrase(dataDir);
+  return own === null || await findKey(head, own) === null;
+}
