@@ -13,6 +13,7 @@ import type {
   NetworkPolicyPort,
   Pod,
 } from "../../api/types.ts";
+import { formatRanges } from "./block_ranges.ts";
 
 export const DIRECTIONS = ["ingress", "egress"] as const;
 export type Direction = typeof DIRECTIONS[number];
@@ -23,7 +24,8 @@ export type Peer =
   | { readonly kind: "any" }
   /** Pods, by the key of a set of their addresses. */
   | { readonly kind: "pods"; readonly set: string }
-  | { readonly kind: "block"; readonly block: string; readonly except: readonly string[] };
+  /** All `ipBlock`s of the rule in one family. */
+  | { readonly kind: "blocks"; readonly family: 4 | 6; readonly ranges: string };
 
 /** At which port of the one that is connected to. */
 export type Port =
@@ -147,17 +149,17 @@ class Planner {
       : (spec.egress ?? []).map(({ to, ports }) => ({ peers: to, ports }));
     return rules.map(({ peers = [], ports = [] }) => ({
       // A list that is missing or empty leaves the question open.
-      peers: peers.length === 0
-        ? [{ kind: "any" }]
-        : peers.map((one) => this.#peer(one, namespace)),
+      peers: peers.length === 0 ? [{ kind: "any" }] : [
+        ...blocksOf(peers),
+        ...peers.filter(({ ipBlock }) => ipBlock === undefined).map((one) =>
+          this.#pods(one, namespace)
+        ),
+      ],
       ports: ports.length === 0 ? [{ kind: "any" }] : ports.map((one) => this.#port(one)),
     }));
   }
 
-  #peer({ ipBlock, namespaceSelector, podSelector }: NetworkPolicyPeer, namespace: string): Peer {
-    if (ipBlock !== undefined) {
-      return { kind: "block", block: ipBlock.cidr, except: ipBlock.except ?? [] };
-    }
+  #pods({ namespaceSelector, podSelector }: NetworkPolicyPeer, namespace: string): Peer {
     const scope = namespaceSelector === undefined
       ? `namespace ${namespace}`
       : `namespaces ${JSON.stringify(fromLabelSelector(namespaceSelector))}`;
@@ -210,6 +212,23 @@ class Planner {
       .filter((namespace) => matchesLabels(parsed, labelsOf(namespace)))
       .map(({ metadata }) => metadata.name ?? "");
   }
+}
+
+/** Each new pod causes a plan, but blocks change only with their policy. */
+const knownBlocks = new WeakMap<readonly NetworkPolicyPeer[], readonly Peer[]>();
+
+function blocksOf(peers: readonly NetworkPolicyPeer[]): readonly Peer[] {
+  let known = knownBlocks.get(peers);
+  if (known === undefined) {
+    const blocks = peers.flatMap(({ ipBlock }) => ipBlock ?? []);
+    known = ([4, 6] as const).map((
+      family,
+    ) => ({ kind: "blocks", family, ranges: formatRanges(blocks, family) } as const)).filter((
+      { ranges },
+    ) => ranges !== "");
+    knownBlocks.set(peers, known);
+  }
+  return known;
 }
 
 function labelsOf({ metadata }: KubeObject): Labels | undefined {

@@ -73,8 +73,15 @@ function isLetThrough(table: NftTable, { port, protocol, source, target }: Conne
             isMatch = first === family && named === word && elements.has(`${address} . ${port}`);
           } else if (next.startsWith("@")) {
             isMatch = first === family && table.sets.get(next.slice(1))!.elements.has(address);
-          } else if (next === "!=") isMatch = !isWithin(address, words.shift()!);
-          else isMatch = isWithin(address, next);
+          } else {
+            const { bits } = parseAddress(address)!;
+            isMatch = words.splice(0, words.indexOf("}") + 1).slice(0, -1).some((range) => {
+              const [low, high = low] = range.replace(",", "").split("-").map((one) =>
+                parseAddress(one)!.bits
+              );
+              return first === family && low <= bits && bits <= high;
+            });
+          }
         }
       }
       if (isMatch && result !== undefined && result !== null) return result;
@@ -172,7 +179,7 @@ const peer: fc.Arbitrary<NetworkPolicyPeer> = fc.oneof(
       except: fc.constant<string[]>(["10.42.0.0/29", "192.0.2.0/24"]),
     }),
   }),
-  fc.constant({ ipBlock: { cidr: "10.42.0.4/30" } }),
+  fc.constantFrom("10.42.0.4/30", "10.42.0.9/32", "::/0").map((cidr) => ({ ipBlock: { cidr } })),
 );
 const ports = fc.array(port, { maxLength: 2 });
 const peers = fc.array(peer, { maxLength: 2 });
@@ -293,4 +300,31 @@ Deno.test("the policies of a newly admitted pod apply to its address, even if an
     admitted: new Map([["new", ["10.42.0.1"]]]),
   });
   assert.deepEqual([...plan.isolated.ingress], [["10.42.0.1", ["ingress shop/new"]]]);
+});
+
+Deno.test("the ranges of a rule are one set, whatever the number of its ports", () => {
+  const to = Array.from(
+    { length: 500 },
+    (_, at) => ({ ipBlock: { cidr: `198.18.${at >> 5}.${(at & 31) * 8}/30` } }),
+  );
+  const spec = {
+    podSelector: {},
+    policyTypes: ["Egress"],
+    egress: [{ to, ports: [{ port: 1 }, { port: 3 }, { port: 5 }] }],
+  };
+  const metadata = { name: "a", uid: "a", namespace: "shop" };
+  const pod = {
+    metadata,
+    spec: { nodeName: NODE },
+    status: { podIPs: [{ ip: "10.42.0.1" }] },
+  } as Pod;
+  const { chains } = render({
+    namespaces: [],
+    pods: [pod],
+    policies: [{ metadata, spec } as NetworkPolicy],
+  });
+  assert.deepEqual(
+    [...chains].filter(([name]) => name.startsWith("policy")).map(([, rules]) => rules.length),
+    [3, 1],
+  );
 });

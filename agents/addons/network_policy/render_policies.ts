@@ -104,7 +104,17 @@ export function renderPolicies(plan: PolicyPlan, names: KeyNames): NftTable {
   }
   for (const [key, rules] of plan.policies) {
     const direction = key.startsWith("egress ") ? "egress" : "ingress";
-    chains.set(names.of("policy", key), rules.flatMap((rule) => rulesOf(rule, direction, names)));
+    const policy = names.of("policy", key);
+    const lines = rules.flatMap((rule, at) => {
+      const allow = (part: AllowRule, verdict = ALLOWED[direction]) =>
+        rulesOf(part, { direction, verdict, names });
+      if (rule.ports.length === 1) return allow(rule);
+      // With a chain for the ports, a rule costs peers + ports instead of their product.
+      const chain = `${policy}-ports-${at}`;
+      chains.set(chain, allow({ ...rule, peers: [{ kind: "any" }] }));
+      return allow({ ...rule, ports: [{ kind: "any" }] }, `jump ${chain}`);
+    });
+    chains.set(policy, lines);
   }
   const hooks = {
     forward: "type filter hook forward priority filter; policy accept;",
@@ -141,18 +151,20 @@ function isOf(address: string, { family }: Words): boolean {
 /** A rule for each peer, port and family that can go together. */
 function rulesOf(
   { peers, ports }: AllowRule,
-  direction: Direction,
-  names: KeyNames,
+  { direction, verdict, names }: {
+    readonly direction: Direction;
+    readonly verdict: string;
+    readonly names: KeyNames;
+  },
 ): readonly string[] {
   const side = direction === "ingress" ? "saddr" : "daddr";
   return peers.flatMap((peer) =>
     ports.flatMap((port) => {
       const isOpen = peer.kind === "any" && port.kind !== "named";
-      if (isOpen) return [`${portMatch(port, FAMILIES[0], names)}${ALLOWED[direction]}`];
-      return FAMILIES.filter((words) => peer.kind !== "block" || isOf(peer.block, words))
+      if (isOpen) return [`${portMatch(port, FAMILIES[0], names)}${verdict}`];
+      return FAMILIES.filter((words) => peer.kind !== "blocks" || peer.family === words.family)
         .map((words) =>
-          peerMatch(peer, { side, words, names }) + portMatch(port, words, names) +
-          ALLOWED[direction]
+          peerMatch(peer, { side, words, names }) + portMatch(port, words, names) + verdict
         );
     })
   );
@@ -171,10 +183,8 @@ function peerMatch(
       return "";
     case "pods":
       return `${ip} ${side} @${names.of("pods", peer.set)}-${family} `;
-    case "block": {
-      const except = peer.except.map((block) => `${ip} ${side} != ${block} `);
-      return `${ip} ${side} ${peer.block} ${except.join("")}`;
-    }
+    case "blocks":
+      return `${ip} ${side} { ${peer.ranges} } `;
   }
 }
 
