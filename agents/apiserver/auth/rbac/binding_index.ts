@@ -1,56 +1,56 @@
-/**
- * ClusterRoleBindings indexed by subject, so that a decision reads only those of one user. Rebuilt
- * when the cache has changed.
- */
+/** Bindings indexed by namespace and subject, so that a decision reads only those of one user. */
 import type { KubeObject, UserInfo } from "../../../api/meta.ts";
-import type { ClusterRoleBinding, Subject } from "../../../api/schema/generated/rbac_v1.ts";
+import type { RoleBinding, Subject } from "../../../api/schema/generated/rbac_v1.ts";
 import type { ResourceCache } from "../../cache/resource_cache.ts";
-
-interface Entry {
-  /** Position among all bindings. */
-  readonly order: number;
-  readonly binding: KubeObject;
-}
 
 export class BindingIndex {
   readonly #cache: ResourceCache;
-  #revision = -1;
-  #bySubject = new Map<string, Entry[]>();
+  /** Keys of bindings by `namespace kind name` of a subject, and the reverse. */
+  readonly #bySubject = new Map<string, Set<string>>();
+  readonly #subjects = new Map<string, readonly string[]>();
+  /** Keys that the next decision indexes, so that a start decodes no binding. */
+  readonly #changed: Set<string>;
 
   constructor(cache: ResourceCache) {
     this.#cache = cache;
-  }
-
-  /** Bindings with a subject that is the user or one of its groups. */
-  reaching(user: UserInfo): readonly KubeObject[] {
-    if (this.#cache.lastChangeRevision !== this.#revision) this.#build();
-    const found = new Set(this.#bySubject.get(`User ${user.name}`));
-    for (const group of user.groups) {
-      for (const entry of this.#bySubject.get(`Group ${group}`) ?? []) found.add(entry);
-    }
-    return [...found].sort((a, b) => a.order - b.order).map(({ binding }) => binding);
-  }
-
-  #build(): void {
-    this.#bySubject = new Map();
-    const all = this.#cache.readable({ keyPrefix: this.#cache.prefix });
-    all.forEach((object, order) => {
-      const binding = object as ClusterRoleBinding;
-      const entry = { order, binding };
-      for (const subject of binding.subjects ?? []) {
-        const key = keyOf(subject);
-        const known = this.#bySubject.get(key);
-        if (known === undefined) this.#bySubject.set(key, [entry]);
-        else if (known[known.length - 1] !== entry) known.push(entry);
-      }
+    this.#changed = new Set(cache.keys());
+    cache.keyListeners.push((key) => {
+      if (cache.get(key) === undefined) this.#index(key);
+      else this.#changed.add(key);
     });
-    this.#revision = this.#cache.lastChangeRevision;
+  }
+
+  /** Bindings with a subject that is the user or one of its groups, in the order of their keys. */
+  reaching(user: UserInfo, namespace = ""): readonly KubeObject[] {
+    for (const key of this.#changed) this.#index(key);
+    const found = new Set(this.#bySubject.get(`${namespace} User ${user.name}`));
+    for (const group of user.groups) {
+      for (const key of this.#bySubject.get(`${namespace} Group ${group}`) ?? []) found.add(key);
+    }
+    return [...found].sort().map((key) => this.#cache.get(key)!.shared);
+  }
+
+  #index(key: string): void {
+    this.#changed.delete(key);
+    for (const subject of this.#subjects.get(key) ?? []) {
+      const keys = this.#bySubject.get(subject);
+      if (keys?.delete(key) && keys.size === 0) this.#bySubject.delete(subject);
+    }
+    this.#subjects.delete(key);
+    const stored = this.#cache.get(key);
+    if (stored === undefined || stored.isUnreadable) return;
+    const { metadata: { namespace = "" }, subjects } = stored.shared as RoleBinding;
+    const names = (subjects ?? []).map((subject) => `${namespace} ${nameOf(subject, namespace)}`);
+    this.#subjects.set(key, names);
+    for (const name of names) {
+      this.#bySubject.set(name, (this.#bySubject.get(name) ?? new Set<string>()).add(key));
+    }
   }
 }
 
 /** A service account is identified by the user name in its tokens. */
-function keyOf({ kind, name, namespace }: Subject): string {
+function nameOf({ kind, name, namespace }: Subject, home: string): string {
   return kind === "ServiceAccount"
-    ? `User system:serviceaccount:${namespace ?? ""}:${name}`
+    ? `User system:serviceaccount:${namespace || home}:${name}`
     : `${kind} ${name}`;
 }

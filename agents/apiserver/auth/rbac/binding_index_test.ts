@@ -60,3 +60,32 @@ Deno.test("binding index: finds the same bindings as a full search, after any ch
     { numRuns: 150 },
   );
 });
+
+Deno.test("binding index: a decision reads only changed bindings and those of its user and namespace", () => {
+  const cache = new ResourceCache({
+    prefix: PREFIX,
+    ringCapacity: 8,
+    watcherCapacity: 8,
+    revision: 0,
+  });
+  const index = new BindingIndex(cache);
+  const get = cache.get.bind(cache);
+  let reads = 0;
+  cache.get = (key) => (reads++, get(key));
+  const user = { name: "system:serviceaccount:n:0", groups: [] };
+  for (let at = 0; at < 300; at++) {
+    const object = {
+      metadata: { namespace: "n", name: `${at}` },
+      subjects: [{ kind: "ServiceAccount", name: `${at}` }],
+    };
+    cache.put(
+      new StoredObject(
+        `${PREFIX}n/${at}`,
+        new TextEncoder().encode(JSON.stringify(object)),
+        at + 1,
+      ),
+    );
+    assert.deepEqual([index.reaching(user, "n").length, index.reaching(user, "m").length], [1, 0]);
+  }
+  assert.equal(reads, 3 * 300);
+});

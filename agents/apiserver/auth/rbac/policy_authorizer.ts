@@ -4,7 +4,7 @@
  * Source: the order of `--authorization-mode=Node,RBAC` (v1.36).
  */
 import { componentOf } from "../../../api/component_users.ts";
-import type { KubeObject, UserInfo } from "../../../api/meta.ts";
+import type { UserInfo } from "../../../api/meta.ts";
 import {
   clusterRoleBindings,
   clusterRoles,
@@ -56,11 +56,12 @@ const RELATED: Readonly<Record<RelatedKind, Resource>> = {
 
 export function createPolicyAuthorizer(watchCache: WatchCache): PolicyAuthorizer {
   const bindings = new BindingIndex(watchCache.cache(prefixOf(clusterRoleBindings)));
+  const localBindings = new BindingIndex(watchCache.cache(prefixOf(roleBindings)));
   const roleAuthorizer = new RoleAuthorizer({
     clusterRole: (name) => cachedObject(watchCache, clusterRoles, { namespace: "", name }),
     role: (namespace, name) => cachedObject(watchCache, roles, { namespace, name }),
     clusterRoleBindings: (user) => bindings.reaching(user),
-    roleBindings: (namespace) => all(watchCache, roleBindings, namespace),
+    roleBindings: (user, namespace) => localBindings.reaching(user, namespace),
   });
   const nodeRules = parseRoles(CLUSTER_ROLES)
     .find((role) => role.metadata.name === "system:node")!.rules!;
@@ -100,14 +101,4 @@ export function createPolicyAuthorizer(watchCache: WatchCache): PolicyAuthorizer
 /** True if a user has all permissions: `system:masters`, and the components of this process. */
 export function isMaster(user: UserInfo): boolean {
   return componentOf(user) !== undefined || user.groups.includes(MASTERS_GROUP);
-}
-
-function* all(
-  watchCache: WatchCache,
-  resource: Resource,
-  namespace: string,
-): Generator<KubeObject> {
-  const prefix = prefixOf(resource);
-  const keyPrefix = namespace === "" ? prefix : `${prefix}${namespace}/`;
-  yield* watchCache.cache(prefix).readable({ keyPrefix });
 }

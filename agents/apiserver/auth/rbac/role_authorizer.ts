@@ -22,7 +22,7 @@ export interface RoleSource {
   role(namespace: string, name: string): KubeObject | undefined;
   /** Bindings with a subject that matches the user or its groups; it may include others. */
   clusterRoleBindings(user: UserInfo): Iterable<KubeObject>;
-  roleBindings(namespace: string): Iterable<KubeObject>;
+  roleBindings(user: UserInfo, namespace: string): Iterable<KubeObject>;
 }
 
 const NO_OPINION: Decision = { allowed: false };
@@ -103,7 +103,7 @@ export class RoleAuthorizer {
     const { clusterRoleBindings, roleBindings } = this.#source;
     yield* this.#reaching(user, clusterRoleBindings.call(this.#source, user), "");
     if (namespace === "") return;
-    yield* this.#reaching(user, roleBindings.call(this.#source, namespace), namespace);
+    yield* this.#reaching(user, roleBindings.call(this.#source, user, namespace), namespace);
   }
 
   *#reaching(
