@@ -15,12 +15,16 @@ import type {
 } from "../../schema/generated/core_v1.ts";
 import { Problems } from "../problems.ts";
 import { validateClaimStatuses } from "./validate_devices.ts";
+import { validateAnnotationsKept } from "./validate_update.ts";
 
 /** An update through the status subresource. */
 export function validatePodStatusUpdate(pod: Pod, old: Pod): FieldError[] {
   const problems = new Problems();
   const { spec, status = {} } = pod;
   const before = old.status ?? {};
+  if (pod.metadata.annotations !== old.metadata.annotations) {
+    validateAnnotationsKept(problems, pod, old);
+  }
   if ((spec.nodeName ?? "") !== (old.spec.nodeName ?? "")) {
     problems.forbidden("status.nodeName", "may not be changed directly");
   }

@@ -24,7 +24,7 @@ const UPDATABLE = [
 export function validatePodUpdate(pod: Pod, old: Pod): FieldError[] {
   const problems = new Problems();
   if (pod.spec === old.spec) {
-    validateAnnotations(problems, pod, old);
+    validateAnnotationsKept(problems, pod, old);
     return problems.errors;
   }
   for (const field of ["containers", "initContainers"] as const) {
@@ -37,7 +37,7 @@ export function validatePodUpdate(pod: Pod, old: Pod): FieldError[] {
   validateTolerationsKept(problems, pod.spec.tolerations ?? [], old.spec.tolerations ?? []);
   validateGates(problems, pod.spec, old.spec);
   validateImages(problems, pod.spec);
-  validateAnnotations(problems, pod, old);
+  validateAnnotationsKept(problems, pod, old);
   const munged = munge(pod.spec, old.spec);
   if ((old.spec.schedulingGates ?? []).length > 0) {
     validateGatedPlacement(problems, munged, old.spec);
@@ -80,7 +80,7 @@ function munge(spec: PodSpec, old: PodSpec): PodSpec {
 }
 
 /** Annotations that set a pod's user or confinement are immutable. */
-function validateAnnotations(problems: Problems, pod: Pod, old: Pod): void {
+export function validateAnnotationsKept(problems: Problems, pod: Pod, old: Pod): void {
   const now = pod.metadata.annotations ?? {};
   const before = old.metadata.annotations ?? {};
   for (const key of new Set([...Object.keys(before), ...Object.keys(now)])) {
