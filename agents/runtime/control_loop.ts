@@ -20,6 +20,7 @@ import { currentWork, runAs } from "../machine/turns/current_work.ts";
 import { Retries } from "./retries.ts";
 import { ReplacementBackoff } from "./replacement_backoff.ts";
 import type { ApiError } from "../api/status.ts";
+import { FailureLog } from "./failure_log.ts";
 
 export interface ControlLoopOptions {
   readonly client: Client;
@@ -30,7 +31,7 @@ export interface ControlLoopOptions {
   readonly controller: Controller;
   /** Measures the queue of the controller's keys. Default: no metrics. */
   readonly queueMetrics?: QueueMetrics;
-  /** Called for each failed performance. */
+  /** Called with failures; repeated ones are counted (`failure_log.ts`). */
   readonly onFailure?: (controller: string, key: string, failure: Failure) => void;
 }
 
@@ -73,6 +74,8 @@ export class ControlLoop {
   readonly #queue: WorkQueue;
   readonly #expectations: Expectations;
   readonly #recorder: EventRecorder;
+  /** Absent without `onFailure`, to save its timer. */
+  readonly #log: FailureLog | undefined;
   readonly #retries: Retries;
   readonly #holds = new Retries(HELD_LIMITS);
   readonly #replacements: ReplacementBackoff;
@@ -90,7 +93,7 @@ export class ControlLoop {
   #isRunning = false;
 
   constructor(options: ControlLoopOptions) {
-    const { client, clock, informers, events, controller } = options;
+    const { client, clock, informers, events, controller, onFailure } = options;
     this.#options = options;
     this.#view = viewOf(informers);
     const observer = options.queueMetrics?.observe(controller.name);
@@ -100,6 +103,8 @@ export class ControlLoop {
       maxPerNamespace: controller.workers,
       maxDelayMillis: controller.retries?.maxMillis,
     });
+    this.#log = onFailure &&
+      new FailureLog(clock, (key, failure) => onFailure(controller.name, key, failure));
     this.#retries = new Retries(controller.retries);
     this.#replacements = new ReplacementBackoff(this.#view);
     for (const watch of controller.watches) this.addWatch(watch);
@@ -115,7 +120,7 @@ export class ControlLoop {
       resource: events,
       component: controller.name,
       warn: (message) =>
-        options.onFailure?.(controller.name, "events", {
+        onFailure?.(controller.name, "events", {
           during: "event",
           reason: "QueueFull",
           message,
@@ -143,6 +148,7 @@ export class ControlLoop {
     this.#cancelCheck?.();
     await this.#stopWorkers();
     this.#recorder.stop();
+    this.#log?.stop();
   }
 
   /**
@@ -223,7 +229,7 @@ export class ControlLoop {
   #report(key: string, error: unknown): void {
     const message = error instanceof Error ? error.stack ?? error.message : String(error);
     const failure = { during: "plan", reason: "InternalError", message } as const;
-    this.#options.onFailure?.(this.#options.controller.name, key, failure);
+    this.#log?.add(key, failure);
   }
 
   #unpark(): void {
@@ -278,9 +284,8 @@ export class ControlLoop {
   #reportBackoff(key: string): void {
     const report = this.#replacements.takeReport(key);
     if (report === undefined) return;
-    const { controller, onFailure } = this.#options;
     this.#recorder.record({ ...report, type: "Warning", reason: "BackOff" });
-    onFailure?.(controller.name, key, {
+    this.#log?.add(key, {
       during: "batch",
       reason: "BackOff",
       message: report.message,
@@ -331,14 +336,14 @@ export class ControlLoop {
   }
 
   #retry(key: string, during: Failure["during"], error: ApiError): void {
-    const { clock, controller, onFailure } = this.#options;
+    const { clock } = this.#options;
     const { reason = "Unknown", message, quota } = error;
     // A conflict only means that the plan was based on outdated state.
     if (reason === "Conflict") return this.#queue.addRateLimited(key);
     const failure: Failure = { during, reason, message, ...quota && { quota } };
     const isFirst = !this.#failures.has(key);
     this.#failures.set(key, failure);
-    onFailure?.(controller.name, key, failure);
+    this.#log?.add(key, failure);
     this.#queue.forget(key);
     // The next plan reports a new failure in the object's status, so the limits don't delay it.
     if (isFirst) this.#queue.addRateLimited(key);

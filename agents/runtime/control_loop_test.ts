@@ -153,3 +153,70 @@ Deno.test("keysIn: keysOf is called only for changes while an object of that res
   informers.stop();
   await loop.stop();
 });
+
+/** Runs a controller that makes one call for each ConfigMap. */
+async function withCalls(
+  call: (key: string) => Promise<void>,
+  run: (
+    add: (namespace: string, count: number) => Promise<void>,
+    clock: ManualClock,
+    log: string[],
+  ) => Promise<void>,
+) {
+  const clock = new ManualClock();
+  const client = new MemoryApi(clock).client();
+  const informers = new InformerSet({ client, clock });
+  const controller: Controller = {
+    name: "calls",
+    workers: 2,
+    watches: [{
+      resource: configMaps,
+      keysOf: ({ metadata }) => [`${metadata.namespace}/${metadata.name}`],
+    }],
+    plan: (key) => [{ kind: "call", request: key, next: () => [] }],
+    call,
+  };
+  const log: string[] = [];
+  const loop = new ControlLoop({
+    ...{ client, clock, informers, events, controller },
+    onFailure: (_name, key, { message }) => void log.push(`${key} ${message}`),
+  });
+  informers.start();
+  await clock.advance(0);
+  loop.start();
+  const add = async (namespace: string, count: number) => {
+    for (let at = 0; at < count; at++) {
+      await client.create(configMaps, { metadata: { namespace, name: `${at}` } });
+    }
+  };
+  await run(add, clock, log);
+  informers.stop();
+  await loop.stop();
+}
+
+Deno.test("retries are limited for each namespace, and logged with their count", () => {
+  const calls: Record<string, number> = { a: 0, b: 0 };
+  const call = (key: string) => (calls[key[0]]++, Promise.reject(new Error("denied")));
+  return withCalls(call, async (add, clock, log) => {
+    await add("a", 300);
+    await clock.advance(60_000);
+    assert.equal(calls.a, 2 * 300 + 100 + 599, "two attempts each, the burst, and 10 per second");
+    assert.equal(log.length, 2);
+    assert.match(log[1], /denied \(1298 similar failures in the last minute\)$/);
+    await add("b", 1);
+    await clock.advance(100);
+    assert.deepEqual([calls.b, log.length], [6, 3]);
+  });
+});
+
+Deno.test("calls that hang in one namespace don't delay another", () => {
+  const [started, hung] = [[] as string[], Promise.withResolvers<void>()];
+  const call = (key: string) => (started.push(key), hung.promise);
+  return withCalls(call, async (add, clock) => {
+    await add("a", 50);
+    await add("b", 1);
+    await clock.advance(0);
+    hung.resolve();
+    assert.deepEqual(started, ["a/0", "a/1", "b/0"]);
+  });
+});

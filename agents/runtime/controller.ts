@@ -89,9 +89,7 @@ export type Guard =
     uid: string;
   }
   /** No object with this name exists. */
-  | { readonly kind: "noneNamed"; readonly resource: Resource; readonly place: ObjectPlace }
-  /** The namespace contains no objects of these resources. */
-  | { readonly kind: "empty"; readonly resources: readonly Resource[]; readonly namespace: string };
+  | { readonly kind: "noneNamed"; readonly resource: Resource; readonly place: ObjectPlace };
 
 interface Dependent {
   /** Earlier actions or writes of batches that have to succeed first; set by `in_order.ts`. */

@@ -10,7 +10,6 @@ import type { Client } from "../client/client.ts";
 import { messageOf } from "../machine/log.ts";
 import type { EventRecorder } from "./events.ts";
 import type { Action, Announcement, Batch, Call, Controller, Guard, Write } from "./controller.ts";
-import { countValues, VALUES_PER_CHAR } from "../api/value_count.ts";
 
 export interface PerformOptions {
   readonly client: Client;
@@ -43,8 +42,6 @@ const DONE: Outcome = { kind: "done" };
 
 /** Maximum concurrent writes of one batch. */
 const BATCH_WIDTH = 500;
-/** Concurrent writes run in one turn of the event loop, so there are fewer of large objects. */
-const BATCH_VALUES = 150_000;
 
 /** True if an action needs the API server. */
 export function needsServer({ kind }: Action): boolean {
@@ -139,11 +136,6 @@ async function performCall({ request }: Call, { call, client }: PerformOptions):
   }
 }
 
-function widthFor(object: KubeObject): number {
-  const width = Math.floor(BATCH_VALUES / countValues(object, VALUES_PER_CHAR));
-  return Math.max(1, Math.min(width, BATCH_WIDTH));
-}
-
 /** @returns true if all writes have succeeded. */
 async function writeBatch(
   batch: Batch,
@@ -153,28 +145,18 @@ async function writeBatch(
   const { slowStart } = batch;
   const writes = batch.writes.filter((one) => !isCancelled(one, progress));
   let hasFailed = false;
-  // The objects of a batch are similar, so the first one represents all. Admission can enlarge it.
-  const [first] = writes;
-  const isSized = writes.length > 1 && "object" in first;
-  let widest = isSized ? widthFor(first.object) : BATCH_WIDTH;
-  const onWritten: PerformOptions["onWritten"] = (resource, object) => {
-    if (isSized) widest = Math.min(widest, widthFor(object));
-    options.onWritten(resource, object);
-  };
-  let width = slowStart ? 1 : widest;
+  let width = slowStart ? 1 : BATCH_WIDTH;
   for (let start = 0; start < writes.length && !(slowStart && hasFailed);) {
     const part = writes.slice(start, start + width);
     const results = await Promise.all(
-      part.map((one) =>
-        attempt(one, "batch", progress, one === first ? { ...options, onWritten } : options)
-      ),
+      part.map((one) => attempt(one, "batch", progress, options)),
     );
     for (const [at, hasSucceeded] of results.entries()) {
       if (hasSucceeded) progress.succeeded.add(part[at]);
       else hasFailed = true;
     }
     start += part.length;
-    width = Math.min(width * 2, widest);
+    width = Math.min(width * 2, BATCH_WIDTH);
   }
   return !hasFailed && writes.length === batch.writes.length;
 }
@@ -268,24 +250,7 @@ function isMoot(action: Write, error: ApiError): boolean {
   }
 }
 
-/**
- * If the server does not serve a resource, there are no objects of it.
- * Errors: rethrows any other failure.
- */
-function noneOfUnserved(error: unknown): { readonly items: readonly KubeObject[] } {
-  if (error instanceof ApiError && error.code === 404) return { items: [] };
-  throw error;
-}
-
 async function holds(guard: Guard, client: Client): Promise<boolean> {
-  if (guard.kind === "empty") {
-    const lists = await Promise.all(
-      guard.resources.map((resource) =>
-        client.list(resource, { namespace: guard.namespace, limit: 1 }).catch(noneOfUnserved)
-      ),
-    );
-    return lists.every((list) => list.items.length === 0);
-  }
   let found: KubeObject | undefined;
   try {
     found = await client.get(guard.resource, guard.place);

@@ -25,7 +25,9 @@ interface Series {
   rounds: number;
   reportedRounds: number;
   dueMillis: number;
-  /** Uids of the pods that were created in this round; the failure of one begins the next. */
+  /** True once a plan of this round can create replacements; earlier pods belong to the last one. */
+  isReplacing: boolean;
+  /** Uids of the pods since then; the failure of one begins the next round. */
   readonly fresh: Set<string>;
   /** Names of the failed pods whose replacements wait. */
   readonly held: Set<string>;
@@ -49,12 +51,13 @@ export class ReplacementBackoff {
     for (const key of keysOf!(object, this.#view)) {
       const series = this.#current(key, nowMillis) ??
         (isFailure ? this.#begin(key, watch) : undefined);
-      if (isNew) series?.fresh.add(uid);
+      if (isNew && series?.isReplacing) series.fresh.add(uid);
       if (series === undefined || !isFailure) continue;
       if (nowMillis >= series.dueMillis) series.held.clear();
       series.held.add(name);
       if (series.rounds > 0 && !series.fresh.has(uid)) continue;
       series.fresh.clear();
+      series.isReplacing = false;
       series.dueMillis = nowMillis + delayOf(++series.rounds);
     }
   }
@@ -62,7 +65,9 @@ export class ReplacementBackoff {
   /** Removes the creates that have to wait from a plan's batches. */
   limit(key: string, actions: readonly Action[], nowMillis: number): readonly Action[] {
     const series = this.#current(key, nowMillis);
-    if (series === undefined || series.dueMillis <= nowMillis) return actions;
+    if (series === undefined) return actions;
+    series.isReplacing = series.dueMillis <= nowMillis;
+    if (series.isReplacing) return actions;
     let unnamed = series.held.size;
     const isHeld = (write: Write): boolean => {
       if (write.kind !== "create" || write.resource !== series.resource) return false;
@@ -112,6 +117,7 @@ export class ReplacementBackoff {
       rounds: 0,
       reportedRounds: FREE_ROUNDS,
       dueMillis: 0,
+      isReplacing: false,
       fresh: new Set(),
       held: new Set(),
     };
