@@ -5,7 +5,7 @@
  */
 import type { RangeCursor } from "../../mvcc/api.ts";
 import type { Identity } from "../../mvcc/outcome.ts";
-import type { ProtoWriter } from "../../base/protobuf.ts";
+import { EMPTY_BYTES, type ProtoWriter } from "../../base/protobuf.ts";
 import { decodeRange } from "../../mvcc/request_codec.ts";
 import { hasFilters, isKeyOrder } from "../../mvcc/storage/range.ts";
 import type { RangeRequest } from "../../mvcc/types.ts";
@@ -45,18 +45,26 @@ async function sendRange(
   const cursor = await context.member.openRange(request, caller);
   if ("kind" in cursor) return call.fail(statusOf(cursor));
   const maxBytes = Math.min(MAX_CHUNK_BYTES, context.options.maxRequestBytes);
+  let keysLeft = request.limit || Infinity;
+  let lastKeys = EMPTY_BYTES;
   for (let keys = FIRST_CHUNK_KEYS; !call.over; keys = Math.min(2 * keys, MAX_CHUNK_KEYS)) {
     const writer = call.beginReply();
     const start = writer.beginMessage(1);
+    const keysStart = writer.length;
     const written = encodeChunk(writer, cursor, keys, maxBytes);
+    keysLeft -= written;
+    // kube-apiserver rejects `more` in a chunk without keys, so the last ones wait for the count.
+    const waits = keysLeft === 0 && !cursor.done;
+    if (waits && written > 0) lastKeys = writer.bytes.slice(keysStart, writer.length);
     if (cursor.done) {
+      writer.raw(lastKeys);
       context.writeHeader(writer, cursor.revision);
       writer.boolField(3, cursor.more);
       writer.int64Field(4, cursor.count);
     }
     writer.endMessage(start);
     // A slice that only counts, or that passes deleted keys, has nothing to send.
-    const hasRoom = (written === 0 && !cursor.done) || call.sendReply();
+    const hasRoom = waits || (written === 0 && !cursor.done) || call.sendReply();
     if (cursor.done) call.end();
     if (call.over) break;
     cursor.close();

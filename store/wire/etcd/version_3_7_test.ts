@@ -117,6 +117,21 @@ memberTest("RangeStream: chunks grow from 10 keys; only the last has a header", 
   assert.deepEqual(await shape({ key: bytes("kz") }), [[0, 101, false, 0]]);
 });
 
+memberTest(
+  "RangeStream sends `more` and the count with the last keys of a page",
+  async (served) => {
+    await fill(served.local, 400);
+    for (const [revision, count] of [[0, 400], [391, 390]]) {
+      for (const sizes of [[1], [10], [10, 20], [10, 20, 5]]) {
+        const request = { ...ALL, revision, limit: sizes.reduce((a, b) => a + b) };
+        const { chunks } = await stream(served.channel, request);
+        assert.deepEqual(chunks.map(({ kvs }) => kvs.length), sizes);
+        assert.deepEqual([chunks.at(-1)!.more, chunks.at(-1)!.count], [true, count]);
+      }
+    }
+  },
+);
+
 memberTest("RangeStream returns the same as Range", async ({ local, remote }) => {
   await fill(local, 300);
   await local.deleteRange({ kind: "deleteRange", key: keyOf(40), rangeEnd: keyOf(120) });
