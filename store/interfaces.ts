@@ -42,6 +42,8 @@ export interface Disk {
   syncDirectory(path: string): Promise<void>;
   /** Bytes free for the store. */
   freeBytes(path: string): number;
+  /** True if overwriting a file in this directory needs free space; absent = false. */
+  copiesOnWrite?(directory: string): boolean;
   /**
    * Claims a directory for this process until the returned function is called or the process ends.
    * @returns null if a running process holds it

@@ -6,6 +6,7 @@ import type { ClusterOutcome, ClusterRequest } from "./member/cluster.ts";
 import type { MemberRecord } from "./member/membership.ts";
 import { LocalStore } from "./member/local_store.ts";
 import type { StoreOptions } from "./member/config.ts";
+import type { ReleaseOutcome } from "./member/release_files.ts";
 import type { VersionOutcome } from "./member/version_change.ts";
 import type { StorageVersion } from "./mvcc/storage_version.ts";
 import type { Store } from "./store.ts";
@@ -85,6 +86,8 @@ export interface StoreGroup {
   change(request: ClusterRequest): Promise<ClusterOutcome>;
   /** Raises the storage version if all members can read it, or lowers it and waits for their files. */
   changeStorageVersion(version: StorageVersion): Promise<VersionOutcome>;
+  /** Replaces this member's log and snapshots by files without the values compacted so far. */
+  releaseFiles(): Promise<ReleaseOutcome>;
 }
 
 /**
@@ -125,6 +128,7 @@ export async function openServedStore(
         list: () => member.membership.list(),
         change: (request) => cluster.change(request),
         changeStorageVersion: (version) => opened.versions.change(version),
+        releaseFiles: opened.releaseFiles,
       },
     };
   } catch (error) {

@@ -12,6 +12,9 @@ import { SpareFiles } from "./spare_files.ts";
 const ZEROS = new Uint8Array(1024 * 1024);
 const PAGE_BYTES = 4096;
 
+/** The types that statfs(2) reports for btrfs, ZFS and bcachefs. */
+const COPYING_TYPES: readonly number[] = [0x9123683e, 0x2fc12fc1, 0xca451a4e];
+
 /** Name of the file whose lock claims a data directory. */
 const LOCK_NAME = "lock";
 
@@ -186,6 +189,11 @@ export function createDenoDisk(
     freeBytes(path) {
       const { bavail, bsize } = statfsSync(path);
       return bavail * bsize;
+    },
+    copiesOnWrite(directory) {
+      // A program that uses the store as a library might have only the permissions for files.
+      const { state } = Deno.permissions.querySync({ name: "sys", kind: "statfs" });
+      return state === "granted" && COPYING_TYPES.includes(statfsSync(directory).type >>> 0);
     },
     lock(directory) {
       const unlock = lockDirectory(directory);

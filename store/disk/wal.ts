@@ -5,7 +5,8 @@
  *
  * Zeros are written ahead of the log. They make small syncs faster, and are a reserve for deletes
  * when the disk is full. Ahead of large writes they would only double the bytes, so there they are a
- * hole, and the reserve is the start of the next segment, the spare.
+ * hole, and the reserve is the start of the next segment, the spare. On a file system that copies
+ * on write they are always a hole, and `reserve.ts` has the reserve.
  *
  * A segment has one storage version, so a release that lacks it rejects the log.
  * Source: Ongaro's thesis section 3.8; Rebello et al., "Can Applications Recover from fsync
@@ -15,8 +16,9 @@ import type { Disk, DiskFile } from "../interfaces.ts";
 import type { Entry, HardState } from "../raft/types.ts";
 import { isDiskFull } from "./disk_full.ts";
 import { DurationHistogram } from "./duration_histogram.ts";
+import { Reserve } from "./reserve.ts";
+import { writeEndNote, writeZerosNote, type ZerosState } from "./wal_notes.ts";
 import { BatchBuffer, type SegmentHead, type SnapshotMarker } from "./wal_record.ts";
-import { writeZerosNote, type ZerosState } from "./zeros_note.ts";
 
 /** A new segment starts once the current one holds this much. */
 export const SEGMENT_BYTES = 64 * 1024 * 1024;
@@ -31,6 +33,8 @@ const MIN_ALLOCATE_BYTES = 256 * 1024;
 /** Zeros that follow each write, unless the segment ends before or the disk is full. */
 export const ZEROS_AHEAD_BYTES = ALLOCATE_BYTES / 2;
 const HOLE_FROM_BYTES = 64 * 1024;
+/** Up to this position, the first zeros of a segment have room for the largest request. */
+const SPARE_FROM_BYTES = ALLOCATE_BYTES / 4;
 const BUFFER_BYTES = 256 * 1024;
 /** A batch buffer that grew beyond this is released. */
 const KEPT_BUFFER_BYTES = 4 * 1024 * 1024;
@@ -65,6 +69,8 @@ export type WalOutcome = "durable" | "noSpace";
 /** A segment that is full, and the largest index it holds. */
 export interface ClosedSegment {
   readonly path: string;
+  /** No entry or marker in it has a smaller index; absent if an earlier process wrote it. */
+  readonly firstIndex?: number;
   readonly lastIndex: number;
   readonly version: number;
 }
@@ -109,6 +115,14 @@ export class Wal {
   #spaceLow = false;
   #hasSpare: boolean;
   #zeros: ZerosState | null;
+  readonly #reserve: Reserve | null;
+  /** The segment that this process has last named in the note of the log's end. */
+  #notedSegment = 0;
+  /** No entry or marker of the current segment, and of the batch, has a smaller index. */
+  #firstIndex = 0;
+  #batchFirstIndex = Infinity;
+  #retiredIndex = -1;
+  #endsEarly = false;
   /** Every sync of a batch so far. */
   readonly syncs = new DurationHistogram();
 
@@ -122,7 +136,9 @@ export class Wal {
     readonly hardState: HardState;
     readonly zeros: ZerosState | null;
     readonly hasSpare: boolean;
+    readonly reserve: Reserve | null;
   }) {
+    this.#reserve = parts.reserve;
     this.#hasSpare = parts.hasSpare;
     this.#zeros = parts.zeros;
     this.#disk = parts.disk;
@@ -154,12 +170,25 @@ export class Wal {
   }
 
   /**
-   * @returns the index that kept snapshots must pass before all segments above a storage version
-   * are released; Infinity if none is retained, or if the current one is such a segment
+   * @returns the index that kept snapshots must pass to release all segments that are retired or
+   * above a storage version; Infinity if none is retained, or if the current one is such a segment
    */
-  lastIndexAbove(version: number): number {
-    if (this.#current.head.version > version) return Infinity;
-    return this.#closed.findLast((segment) => segment.version > version)?.lastIndex ?? Infinity;
+  lastUnwantedIndex(version: number): number {
+    const retired = this.#retiredIndex;
+    if (this.#current.head.version > version || this.#firstIndex <= retired) return Infinity;
+    return this.#closed.findLast((one) => one.version > version || (one.firstIndex ?? 0) <= retired)
+      ?.lastIndex ?? Infinity;
+  }
+
+  /** Ends a segment with records up to `index` at the next write, so that it can be released. */
+  retire(index: number): void {
+    this.#retiredIndex = Math.max(this.#retiredIndex, index);
+  }
+
+  /** @returns whether a segment on the disk can have records up to `index` */
+  reachesBackTo(index: number): boolean {
+    return this.#firstIndex <= index ||
+      [...this.#removing, ...this.#closed].some(({ firstIndex = 0 }) => firstIndex <= index);
   }
 
   /**
@@ -181,7 +210,9 @@ export class Wal {
     if (marker !== null && !continues) this.#batch.marker(marker);
     const last = entries.at(-1)?.index ?? this.#lastIndex;
     this.#lastIndex = Math.max(last, marker?.index ?? 0);
-    return this.#flush();
+    this.#batchFirstIndex = Math.min(entries[0]?.index ?? Infinity, marker?.index ?? Infinity);
+    // Not in a retry: only the last segment can end in a torn write.
+    return this.#flush(this.#firstIndex <= this.#retiredIndex && !this.#spaceLow);
   }
 
   /** Writes the batch that `append` found no space for. */
@@ -212,6 +243,16 @@ export class Wal {
     for (const segment of removed) this.#removing.delete(segment);
   }
 
+  /**
+   * Records how far the log is durable, so that a start rejects a shorter one. Call it before a
+   * clean stop, with no write under way.
+   * Errors: rejects with Deno's error, except on a full disk.
+   */
+  async noteEnd(): Promise<void> {
+    const end = { segment: this.#current.head.segment, position: this.#position };
+    if (await writeEndNote(this.#disk, this.#directory, end)) this.#notedSegment = end.segment;
+  }
+
   close(): void {
     this.#current.file.close();
   }
@@ -222,12 +263,15 @@ export class Wal {
     this.#batchHasHardState = true;
   }
 
-  async #flush(): Promise<WalOutcome> {
+  async #flush(isRetired = false): Promise<WalOutcome> {
     if (this.#batch.isEmpty) return "durable";
     try {
-      const isFull = this.#position >= this.#options.segmentBytes;
-      if (isFull || this.#current.head.version !== this.#batchVersion) await this.#rotate();
-      await this.#writeBatch().catch((error) => this.#writeIntoSpare(error));
+      if (isRetired) {
+        // Deletes must not wait for the space of a segment that they don't need.
+        if (!this.#hasSpare) await this.#createSpare();
+        this.#endsEarly = this.#hasSpare;
+      }
+      await (this.#reserve?.spendOn(() => this.#write()) ?? this.#write());
     } catch (error) {
       if (!isDiskFull(error)) throw writeError(error, this.#current.file.path);
       this.#spaceLow = true;
@@ -239,16 +283,24 @@ export class Wal {
     return "durable";
   }
 
+  async #write(): Promise<void> {
+    const ends = this.#endsEarly || this.#position >= this.#options.segmentBytes;
+    if (ends || this.#current.head.version !== this.#batchVersion) await this.#rotate();
+    await this.#writeBatch().catch((error) => this.#writeIntoSpare(error));
+  }
+
   async #writeBatch(): Promise<void> {
     // A segment must begin with the hard state: the ones before it may be removed, or not read.
     if (this.#sequence === 1 && !this.#batchHasHardState) this.#addHardState(this.#hardState);
     const frame = this.#batch.seal({ sequence: this.#sequence, salt: this.#current.head.salt });
     const next = this.#position + frame.length;
     const isLarge = frame.length >= HOLE_FROM_BYTES;
+    this.#firstIndex = Math.min(this.#firstIndex, this.#batchFirstIndex);
     this.#current.file.writeAt(this.#position, frame);
     this.#allocated = Math.max(this.#allocated, next);
     const pieceBytes = Math.max(MIN_ALLOCATE_BYTES, WRITES_PER_PIECE * frame.length);
-    if (isLarge && !this.#hasSpare && !this.#spaceLow) await this.#createSpare();
+    const needsSpare = this.#reserve === null && (isLarge || next >= SPARE_FROM_BYTES);
+    if (needsSpare && !this.#hasSpare && !this.#spaceLow) await this.#createSpare();
     this.#allocateAhead(next, pieceBytes, isLarge && this.#hasSpare && !this.#spaceLow);
     if (this.#spaceLow) await this.#noteZeros(false);
     const started = this.#options.now?.() ?? 0;
@@ -257,11 +309,12 @@ export class Wal {
     this.#position = next;
     this.#sequence++;
     if (!this.#spaceLow) await this.#noteZeros(true);
+    if (this.#notedSegment !== this.#current.head.segment) await this.noteEnd();
   }
 
   /** Ends the segment early if a write into its hole found the disk full. */
   async #writeIntoSpare(error: unknown): Promise<void> {
-    if (!isDiskFull(error) || !this.#hasSpare) throw error;
+    if (!isDiskFull(error) || !this.#hasSpare || this.#reserve !== null) throw error;
     this.#spaceLow = true;
     await this.#noteZeros(false);
     // Only the last segment can end in a torn write.
@@ -292,8 +345,8 @@ export class Wal {
   async #noteZeros(areKept: boolean): Promise<void> {
     const { segmentBytes } = this.#options;
     if (this.#zeros?.areKept === areKept && this.#zeros.segmentBytes === segmentBytes) return;
-    this.#zeros = { segment: this.#current.head.segment, segmentBytes, areKept };
-    await writeZerosNote(this.#disk, this.#directory, this.#zeros);
+    const zeros = { segment: this.#current.head.segment, segmentBytes, areKept };
+    this.#zeros = await writeZerosNote(this.#disk, this.#directory, zeros) ? zeros : null;
   }
 
   async #rotate(): Promise<void> {
@@ -304,10 +357,13 @@ export class Wal {
       salt: this.#options.newSalt(),
     }, this.#options.segmentBytes);
     const { file, head: { version } } = this.#current;
-    this.#closed.push({ path: file.path, lastIndex: this.#lastIndex, version });
+    const [firstIndex, lastIndex] = [this.#firstIndex, this.#lastIndex];
+    this.#closed.push({ path: file.path, firstIndex, lastIndex, version });
     file.close();
     this.#current = current;
     this.#hasSpare = false;
+    this.#endsEarly = false;
+    this.#firstIndex = Infinity;
     this.#position = current.position;
     this.#sequence = current.sequence;
     this.#allocated = current.file.size();
@@ -317,14 +373,17 @@ export class Wal {
   #allocateAhead(position = this.#position, pieceBytes = ALLOCATE_BYTES, asHole = false): void {
     const limit = this.#options.segmentBytes;
     const wanted = Math.min(limit, position + ZEROS_AHEAD_BYTES);
-    if (this.#allocated >= wanted && !this.#spaceLow) return;
+    const reserve = this.#reserve;
+    if (reserve !== null) this.#spaceLow = !reserve.refill();
+    // Without a reserve, new zeros show that there is space again.
+    if (this.#allocated >= wanted && (!this.#spaceLow || reserve !== null)) return;
     const piece = this.#spaceLow ? ALLOCATE_BYTES : Math.min(pieceBytes, ALLOCATE_BYTES);
     const end = Math.max(wanted, this.#allocated + piece);
     const target = Math.max(this.#allocated, Math.min(limit, end));
     try {
-      if (asHole) this.#current.file.truncate(target);
+      if (asHole || reserve !== null) this.#current.file.truncate(target);
       else this.#current.file.allocate(target);
-      this.#spaceLow = false;
+      if (reserve === null) this.#spaceLow = false;
     } catch (error) {
       if (!isDiskFull(error)) throw error;
       this.#spaceLow = true;
@@ -361,6 +420,7 @@ export async function createWal(
     hardState: NO_VOTE,
     zeros: null,
     hasSpare: false,
+    reserve: Reserve.open(disk, directory, parts.options.segmentBytes),
   });
 }
 
@@ -379,7 +439,9 @@ async function createSegment(
   const started = disk.open(temporary, { create: true });
   try {
     started.writeAt(0, frame);
-    started.allocate(Math.min(ALLOCATE_BYTES, segmentBytes));
+    const size = Math.min(ALLOCATE_BYTES, segmentBytes);
+    if (disk.copiesOnWrite?.(directory)) started.truncate(size);
+    else started.allocate(size);
     await syncOrFail(started);
   } finally {
     started.close();

@@ -1,14 +1,19 @@
 /**
- * A note beside the log: whether every write leaves zeros ahead of it. If so, a log that ends
- * inside a write was truncated, as by an interrupted copy; otherwise the disk may have been full.
+ * Notes beside the log, by which a start distinguishes an incomplete copy from a crash. A log
+ * without them, as earlier releases leave it, is opened without these checks.
  */
 import type { Disk } from "../interfaces.ts";
 import { isDiskFull } from "./disk_full.ts";
 
-const NAME = "zeros";
-/** Has a fixed length, so that it can be rewritten on a full disk. */
+export const ZEROS_NOTE = "zeros";
+export const END_NOTE = "end";
+/** A note has a fixed length within one sector, so it is rewritten atomically and in place. */
 const BYTES = 40;
 
+/**
+ * If every write leaves zeros ahead of it, a log that ends inside a write was truncated; otherwise
+ * the disk might have been full.
+ */
 export interface ZerosState {
   /** Number of the first segment that it applies to. */
   readonly segment: number;
@@ -17,45 +22,79 @@ export interface ZerosState {
   readonly areKept: boolean;
 }
 
-export function zerosNotePath(directory: string): string {
-  return `${directory}/${NAME}`;
+/**
+ * The log is durable at least up to here. As a lower bound, it stays true after a crash, and after
+ * a release that ignores the note has appended to the log.
+ */
+export interface LogEnd {
+  readonly segment: number;
+  readonly position: number;
 }
 
-/** @returns null for a log without a note, as earlier releases leave it */
 export function readZerosNote(disk: Disk, directory: string): ZerosState | null {
-  if (!disk.list(directory).includes(NAME)) return null;
-  const file = disk.open(zerosNotePath(directory), { create: false });
+  const text = readNote(disk, directory, ZEROS_NOTE);
+  const match = /^([0-9a-f]{16}) ([0-9a-f]{1,13}) (kept|none)\n/.exec(text);
+  if (match === null) return null;
+  const [segment, segmentBytes] = [match[1], match[2]].map((text) => Number.parseInt(text, 16));
+  return { segment, segmentBytes, areKept: match[3] === "kept" };
+}
+
+export function writeZerosNote(
+  disk: Disk,
+  directory: string,
+  { areKept, segment, segmentBytes }: ZerosState,
+): Promise<boolean> {
+  const line = `${hex(segment)} ${segmentBytes.toString(16)} ${areKept ? "kept" : "none"}`;
+  return writeNote(disk, directory, ZEROS_NOTE, line);
+}
+
+export function readEndNote(disk: Disk, directory: string): LogEnd | null {
+  const match = /^([0-9a-f]{16}) ([0-9a-f]{16})\n/.exec(readNote(disk, directory, END_NOTE));
+  if (match === null) return null;
+  return { segment: Number.parseInt(match[1], 16), position: Number.parseInt(match[2], 16) };
+}
+
+export function writeEndNote(disk: Disk, directory: string, end: LogEnd): Promise<boolean> {
+  return writeNote(disk, directory, END_NOTE, `${hex(end.segment)} ${hex(end.position)}`);
+}
+
+function hex(value: number): string {
+  return value.toString(16).padStart(16, "0");
+}
+
+function readNote(disk: Disk, directory: string, name: string): string {
+  if (!disk.list(directory).includes(name)) return "";
+  const file = disk.open(`${directory}/${name}`, { create: false });
   try {
     const bytes = new Uint8Array(BYTES);
-    const text = new TextDecoder().decode(bytes.subarray(0, file.readAt(0, bytes)));
-    const match = /^([0-9a-f]{16}) ([0-9a-f]{1,13}) (kept|none)\n/.exec(text);
-    if (match === null) return null;
-    const [segment, segmentBytes] = [match[1], match[2]].map((text) => Number.parseInt(text, 16));
-    return { segment, segmentBytes, areKept: match[3] === "kept" };
+    return new TextDecoder().decode(bytes.subarray(0, file.readAt(0, bytes)));
   } finally {
     file.close();
   }
 }
 
-/** Errors: rejects with Deno's error, except on a full disk, which leaves the note unchanged. */
-export async function writeZerosNote(
+/**
+ * @returns false on a full disk, which leaves the note unchanged
+ * Errors: rejects with Deno's other errors.
+ */
+async function writeNote(
   disk: Disk,
   directory: string,
-  { areKept, segment, segmentBytes }: ZerosState,
-): Promise<void> {
-  const number = segment.toString(16).padStart(16, "0");
-  const state = areKept ? "kept" : "none";
-  const text = `${number} ${segmentBytes.toString(16)} ${state}\n`.padEnd(BYTES);
+  name: string,
+  line: string,
+): Promise<boolean> {
   try {
-    const file = disk.open(zerosNotePath(directory), { create: true });
+    const file = disk.open(`${directory}/${name}`, { create: true });
     try {
-      file.writeAt(0, new TextEncoder().encode(text));
+      file.writeAt(0, new TextEncoder().encode(`${line}\n`.padEnd(BYTES)));
       await file.sync();
     } finally {
       file.close();
     }
     await disk.syncDirectory(directory);
+    return true;
   } catch (error) {
     if (!isDiskFull(error)) throw error;
+    return false;
   }
 }

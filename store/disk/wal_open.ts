@@ -7,6 +7,7 @@ import type { Disk, DiskFile } from "../interfaces.ts";
 import type { Entry, HardState } from "../raft/types.ts";
 import { isDiskFull } from "./disk_full.ts";
 import { findLaterFrame, readFrame } from "./record.ts";
+import { Reserve } from "./reserve.ts";
 import {
   type ClosedSegment,
   draftName,
@@ -16,9 +17,16 @@ import {
   type WalOptions,
   ZEROS_AHEAD_BYTES,
 } from "./wal.ts";
+import {
+  END_NOTE,
+  readEndNote,
+  readZerosNote,
+  writeZerosNote,
+  ZEROS_NOTE,
+  type ZerosState,
+} from "./wal_notes.ts";
 import { decodeBatch, type SegmentHead, type SnapshotMarker } from "./wal_record.ts";
 import { findSkipped } from "./wal_skip.ts";
-import { readZerosNote, writeZerosNote, zerosNotePath, type ZerosState } from "./zeros_note.ts";
 
 const NO_DATA = new Uint8Array(0);
 /** Raft gets the entries of this many segments at the end, for followers that are behind. */
@@ -90,12 +98,34 @@ export async function openWal(
     const detail = scan.damage ?? disagreement(scan, { isLast, replay, name }) ??
       (hasZeros && isCutOff(bytes, scan, zeros.segmentBytes) ? cutOff(directory) : null);
     if (detail !== null) return { kind: "damaged", path, offset: scan.position, detail };
+    const lost = isLast ? findLostEnd(disk, directory, scan) : null;
+    if (lost !== null) return lost;
     if (apply !== undefined && following >= TAIL_SEGMENTS) await replay.applyCommitted(apply);
     replay.copyOutOf(bytes.buffer);
     if (isLast) return await resume({ disk, directory, options, closed, zeros }, scan, replay);
     closed.push({ path, lastIndex: replay.lastIndex, version: scan.head!.version });
   }
   throw new Error("openWal needs an existing log");
+}
+
+/** @returns the damage if other files show that the log continued after its last readable frame */
+function findLostEnd(disk: Disk, directory: string, scan: SegmentScan): WalOpened | null {
+  const { segment } = scan.head!;
+  const end = readEndNote(disk, directory) ?? { segment: 0, position: 0 };
+  // A spare is created after the segment before it, also by releases that write no note.
+  const witnesses = draftsOf(disk, directory).filter((name) => name > draftName(segment + 1));
+  const isMissing = end.segment > segment || witnesses.length > 0;
+  const isShort = end.segment === segment && end.position > scan.position;
+  if (isShort || end.segment > segment) witnesses.push(END_NOTE);
+  if (witnesses.length === 0) return null;
+  const problem = isMissing
+    ? `the log continued in ${segmentName(segment + 1)}, which is missing: put it back`
+    : `the file had acknowledged writes up to offset ${end.position}: copy it again`;
+  const paths = witnesses.map((name) => `${directory}/${name}`).join(" and ");
+  const detail = `${problem} (if no copy, snapshot or other member exists, moving ${paths} away ` +
+    "allows a start without those writes)";
+  const path = `${directory}/${segmentName(segment)}`;
+  return { kind: "damaged", path, offset: scan.position, detail };
 }
 
 /** Continues the last segment. */
@@ -114,7 +144,8 @@ async function resume(
   const { leftoverEnd, position, sequence } = scan;
   const head = scan.head!;
   const spare = draftName(head.segment + 1);
-  const drafts = disk.list(directory).filter((name) => name.endsWith(".wal.tmp"));
+  const drafts = draftsOf(disk, directory);
+  const reserve = Reserve.open(disk, directory, parts.options.segmentBytes);
   for (const name of drafts) if (name !== spare) disk.remove(`${directory}/${name}`);
   const file = disk.open(`${directory}/${segmentName(head.segment)}`, { create: false });
   // Unsynced writes of a killed process are only in the page cache, and a power loss can still drop
@@ -122,7 +153,8 @@ async function resume(
   if (leftoverEnd > 0) {
     // Until the zeros are back, a crash leaves a log without them.
     if (zeros !== null) await writeZerosNote(disk, directory, { ...zeros, areKept: false });
-    await cutTail(file, position);
+    if (reserve === null) await cutTail(file, position);
+    else await cutTailToHole(file, position, reserve);
   } else await file.sync();
   await disk.syncDirectory(directory);
   const contents = replay.contents(Math.max(0, leftoverEnd - position));
@@ -132,8 +164,13 @@ async function resume(
     hardState: contents.hardState,
     zeros: leftoverEnd > 0 ? null : zeros,
     hasSpare: drafts.includes(spare),
+    reserve,
   });
   return { kind: "opened", wal, contents };
+}
+
+function draftsOf(disk: Disk, directory: string): string[] {
+  return disk.list(directory).filter((name) => /^[0-9a-f]{16}\.wal\.tmp$/.test(name));
 }
 
 function segmentsOf(disk: Disk, directory: string): string[] {
@@ -248,7 +285,7 @@ function isCutOff(bytes: Uint8Array, scan: SegmentScan, segmentBytes: number): b
 
 function cutOff(directory: string): string {
   return "the file was cut off, as by a copy that broke off: copy it again (if the disk was full " +
-    `when the member stopped, delete ${zerosNotePath(directory)} and start again)`;
+    `when the member stopped, delete ${directory}/${ZEROS_NOTE} and start again)`;
 }
 
 async function cutTail(file: DiskFile, position: number): Promise<void> {
@@ -260,6 +297,12 @@ async function cutTail(file: DiskFile, position: number): Promise<void> {
     // The tail can have been a hole.
     if (!isDiskFull(error)) throw error;
   }
+  await file.sync();
+}
+
+/** Even a truncation needs space there, for a copy of the last block. */
+async function cutTailToHole(file: DiskFile, position: number, reserve: Reserve): Promise<void> {
+  for (const size of [position, file.size()]) await reserve.spendOn(() => file.truncate(size));
   await file.sync();
 }
 

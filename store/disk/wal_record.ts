@@ -42,8 +42,17 @@ export interface RecordVisitor {
   marker(marker: SnapshotMarker): void;
 }
 
+const LATER_RELEASE = "a later release wrote it";
+
 export function unknownVersion(version: number): string {
-  return `format version ${version} is not one of 1 to ${NEWEST_VERSION}, which this release reads`;
+  const problem =
+    `format version ${version} is not one of 1 to ${NEWEST_VERSION}, which this release reads`;
+  return version > NEWEST_VERSION ? `${LATER_RELEASE}: ${problem}` : problem;
+}
+
+/** @returns whether a problem is one of a later version. A checksum covers it, so it is not damage. */
+export function isOfLaterRelease(problem: string): boolean {
+  return problem.includes(LATER_RELEASE);
 }
 
 /** One frame under construction; its memory is kept from batch to batch. */

@@ -17,8 +17,9 @@ import {
   type WalIdentity,
   type WalOptions,
 } from "../disk/wal.ts";
+import { END_NOTE, readEndNote } from "../disk/wal_notes.ts";
 import { openWal, type WalContents, walExists, type WalOpened } from "../disk/wal_open.ts";
-import type { SnapshotMarker } from "../disk/wal_record.ts";
+import { isOfLaterRelease, type SnapshotMarker } from "../disk/wal_record.ts";
 import type { StateMachine } from "../mvcc/state_machine.ts";
 import { NEWEST_VERSION, type StorageVersion } from "../mvcc/storage_version.ts";
 import type { Disk, Log, Timer } from "../interfaces.ts";
@@ -97,6 +98,10 @@ export async function bootstrap(parts: BootstrapParts): Promise<BootstrapOutcome
           `${newest.index}; put the log back, or`,
       );
     }
+    if (readEndNote(disk, logDirectory) !== null) {
+      const problem = `${logDirectory} has no segment, yet its file ${END_NOTE} names one`;
+      return refuse(config, `${problem}; put the log and the snapshots back, or`);
+    }
     const identity = parts.joined ?? newIdentity(config);
     const wal = await createWal(disk, logDirectory, {
       identity,
@@ -140,8 +145,10 @@ async function startWithoutSnapshot(
   }
   wal.close();
   if (markers.length > 0) {
+    const later = problems.find(isOfLaterRelease);
+    if (later !== undefined) return refuseLaterFormat(later);
     const detail = problems.join("; ") || "no snapshot file is left";
-    return refuse(config, `${snapshotDirectory}: ${detail};`);
+    return refuse(config, `${snapshotDirectory}: ${detail}; put the files back, or`);
   }
   if (firstSegment !== 1) {
     const missing = `${logDirectory}/${segmentName(1)}`;
@@ -161,7 +168,15 @@ function refuseDamage(
   config: StoreConfig,
   { path, offset, detail }: Extract<WalOpened, { kind: "damaged" }>,
 ): BootstrapOutcome {
+  if (isOfLaterRelease(detail)) return refuseLaterFormat(`${path}: ${detail}`);
   return refuse(config, `the log is damaged: ${path} at offset ${offset}: ${detail};`);
+}
+
+function refuseLaterFormat(problem: string): BootstrapOutcome {
+  const advice =
+    "The data is intact: start the later release again. To return to this one, first " +
+    `lower the storage version to ${NEWEST_VERSION} with the later release`;
+  return { kind: "refused", problem: `${problem}. ${advice}` };
 }
 
 /** Several members begin with version 1, as they can be of different releases; see `open.ts`. */

@@ -11,9 +11,9 @@ import { isPut, someOp } from "../mvcc/request_check.ts";
 import { COMMAND, type CommandKind } from "../mvcc/command.ts";
 import type { Identity } from "../mvcc/outcome.ts";
 import { decodeTxn } from "../mvcc/request_codec.ts";
-import { NEWEST_VERSION } from "../mvcc/storage_version.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
 import type { Disk, Log, PeerHost, Peers, Timer } from "../interfaces.ts";
+import { reasonOf } from "../platform_error.ts";
 import { LogContradiction } from "../raft/contradiction.ts";
 import { createRaft } from "../raft/raft.ts";
 import type { ConfChange, Message, RaftCore, RaftStatus, Random, Ready } from "../raft/types.ts";
@@ -374,7 +374,13 @@ export class Member {
   async #release(): Promise<void> {
     await this.#peers?.close();
     while (this.#writer.busy) await new Promise<void>((resolve) => this.#timer.soon(resolve));
-    this.#parts.started.wal.close();
+    const { wal } = this.#parts.started;
+    try {
+      if (this.#error === null) await wal.noteEnd();
+    } catch (error) {
+      this.#log("warn", "failed to record the end of the log", { reason: reasonOf(error) });
+    }
+    wal.close();
   }
 
   #wake(): void {
@@ -548,7 +554,7 @@ export class Member {
     // A snapshot would slow the replay of the log at a start, and hold back its compactions.
     const isReplayed = this.#applier.index >= this.#parts.started.initial.hardState.commit;
     const canStart = isReplayed && !this.#applier.isInstalling;
-    const isWanted = this.#raft.wantsSnapshot || this.#replacesNewerFiles();
+    const isWanted = this.#raft.wantsSnapshot || this.#replacesFiles();
     if (canStart && this.#snapshotter.isDue(isWanted, machine.largeValueBytes)) {
       const { index, term } = this.#applier;
       const { conf } = this.#raft;
@@ -569,12 +575,10 @@ export class Member {
     return this.#snapshotter.isRunning || lagging || this.#compacting;
   }
 
-  /** True if a snapshot now is one of the two that replace the files of a higher storage version. */
-  #replacesNewerFiles(): boolean {
-    const { storageVersion } = this.machine;
-    if (storageVersion === NEWEST_VERSION) return false;
-    const lastNewer = this.#parts.started.wal.lastIndexAbove(storageVersion);
-    return this.applied > Math.max(lastNewer, this.#snapshotter.newest?.index ?? 0);
+  /** True if a snapshot now is one of the two that replace retired files, or a higher version's. */
+  #replacesFiles(): boolean {
+    const last = this.#parts.started.wal.lastUnwantedIndex(this.machine.storageVersion);
+    return this.applied > Math.max(last, this.#snapshotter.newest?.index ?? 0);
   }
 
   get #isLeader(): boolean {
@@ -686,7 +690,7 @@ function addsData(kind: CommandKind, body: Uint8Array): boolean {
 function removedError(id: bigint, dataDirectory: string): MemberError {
   return new MemberError(
     "removed",
-    `member ${formatId(id)} was removed from the cluster; to add it again, delete ` +
-      `${dataDirectory} and join as a new member`,
+    `member ${formatId(id)} was removed from the cluster; to add it again, move ` +
+      `${dataDirectory} away and join as a new member`,
   );
 }

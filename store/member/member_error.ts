@@ -35,7 +35,7 @@ export class MemberError extends Error {
 /** @returns advice for a member whose data is unusable */
 export function recoveryAdvice(dataDirectory: string): string {
   return "restore a snapshot of the cluster or, if its other members have the data, remove this " +
-    `member from the cluster, delete ${dataDirectory} and add the member again`;
+    `member from the cluster, move ${dataDirectory} away and add the member again`;
 }
 
 /** @returns an error of the member in `dataDirectory`, with advice added */

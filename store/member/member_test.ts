@@ -8,6 +8,7 @@ import { runInNewContext } from "node:vm";
 import { FakeDisk } from "../../tests/fakes/disk.ts";
 import { FakeTimer, seededRandom, settle } from "../../tests/fakes/timer.ts";
 import { Drive } from "../../tests/support/mvcc/drive.ts";
+import { FRAME_HEADER_BYTES, sealFrame } from "../disk/record.ts";
 import { snapshotName, SnapshotWriter } from "../disk/snapshot_file.ts";
 import { openWal } from "../disk/wal_open.ts";
 import type { Log } from "../interfaces.ts";
@@ -179,6 +180,44 @@ Deno.test("fails to start on damaged data, naming the file and offset", async ()
   });
   const problem = /0000000000000001\.wal at offset \d+: .*; restore a snapshot .*add the member/;
   await rejects(open(after), problem);
+});
+
+Deno.test("after a clean stop, a lost end of the log is not taken for an unfinished write", async () => {
+  const disk = new FakeDisk();
+  const { store } = await open(disk);
+  for (let i = 0; i < 20; i++) await put(store, `k${i}`, "z".repeat(1500));
+  await store.close();
+  for (const lostBytes of [1_100, 15_000]) {
+    const copy = disk.crash();
+    copy.damage("/data/log/0000000000000001.wal", (content) => {
+      const end = content.findLastIndex((byte) => byte !== 0);
+      content.fill(0, (end - lostBytes) & ~511);
+    });
+    await rejects(open(copy), /1\.wal at offset \d+: the file had acknowledged writes up to/);
+  }
+  for (const path of disk.paths()) if (/\.(wal|snap)$/.test(path)) disk.remove(path);
+  await rejects(open(disk), /\/data\/log has no segment, yet its file end names one/);
+});
+
+Deno.test("files of a later release are called intact, and the advice keeps them", async () => {
+  const disk = new FakeDisk();
+  await (await open(disk)).store.close();
+  for (const [suffix, versionAt] of [[".wal", 26], [".snap", 24]] as const) {
+    const copy = disk.crash();
+    const path = copy.paths().find((path) => path.endsWith(suffix))!;
+    copy.damage(path, (content) => content[versionAt] = 3);
+    await rejects(open(copy), /fails its checksum/);
+    copy.damage(path, (content) => {
+      const view = new DataView(content.buffer);
+      sealFrame(view, 0, FRAME_HEADER_BYTES + view.getUint32(4, true), { sequence: 0, salt: 0 });
+    });
+    await rejects(open(copy), ({ message }: Error) => {
+      ok(message.includes(`${path}: a later release wrote it: format version 3`), message);
+      match(message, /The data is intact: start the later release/);
+      return !/damaged|delete|restore|move/.test(message);
+    });
+    deepEqual([copy.paths(), copy.writtenBytes], [disk.paths(), 0]);
+  }
 });
 
 Deno.test("on a full disk, rejects growth, serves reads, and recovers when space is freed", async () => {

@@ -20,6 +20,8 @@ import { findEtcdDatabase, loadEtcdDirectory } from "./etcd_directory.ts";
 import { describeMember, parseDescription } from "./description.ts";
 import { type FirstStart, runFirstStart, startsEmpty } from "./first_start.ts";
 import { decodeObject, encodeObject, type PeerResponse } from "./peer_calls.ts";
+import { Pauses } from "./pauses.ts";
+import { releaseFiles, type ReleaseOutcome } from "./release_files.ts";
 import { startUpkeep } from "./upkeep.ts";
 import { VersionChanges } from "./version_change.ts";
 
@@ -29,6 +31,7 @@ export interface OpenedMember {
   readonly leases: Leases;
   readonly cluster: Cluster;
   readonly versions: VersionChanges;
+  releaseFiles(): Promise<ReleaseOutcome>;
   /** Stops the member and unlocks the data directory. */
   close(): Promise<void>;
 }
@@ -49,7 +52,7 @@ export async function openMember(options: StoreOptions, deps: StoreDeps): Promis
     throw new MemberError(
       "configuration",
       `the data directory ${config.dataDirectory} is in use by another process; ` +
-        "stop it or choose another --data-dir",
+        "stop it, or give a second store its own --data-dir",
     );
   }
   try {
@@ -119,7 +122,8 @@ async function start(
   const isNew = !hasLog(deps.disk, config.dataDirectory);
   const { described, machine, started } = await load(config, deps, isNew);
   const member = new Member({ config, ...deps, machine, started });
-  const versions = new VersionChanges(member, deps);
+  const pauses = new Pauses(member, deps.timer);
+  const versions = new VersionChanges(member, deps, pauses);
   const leases = new Leases(member, deps);
   const cluster = new Cluster(member, deps);
   startUpkeep(member, deps.timer);
@@ -156,9 +160,10 @@ async function start(
     leases,
     cluster,
     versions,
+    releaseFiles: () => releaseFiles({ ...deps, member, started, pauses }),
     async close() {
       await member.close();
-      versions.close();
+      pauses.close();
       release();
     },
   };

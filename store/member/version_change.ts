@@ -9,6 +9,7 @@ import { NEWEST_VERSION, type StorageVersion } from "../mvcc/storage_version.ts"
 import type { StoreFailure } from "../mvcc/types.ts";
 import { formatId } from "./identity.ts";
 import type { Member } from "./member.ts";
+import type { Pauses } from "./pauses.ts";
 import type { PeerResponse } from "./peer_calls.ts";
 
 const ASK = "storageVersion";
@@ -38,9 +39,10 @@ export class VersionChanges {
   readonly #member: Member;
   readonly #timer: Timer;
   readonly #log: Log;
-  readonly #pauses = new Set<() => void>();
+  readonly #pauses: Pauses;
 
-  constructor(member: Member, deps: { readonly timer: Timer; readonly log: Log }) {
+  constructor(member: Member, deps: { readonly timer: Timer; readonly log: Log }, pauses: Pauses) {
+    this.#pauses = pauses;
     this.#member = member;
     this.#timer = deps.timer;
     this.#log = deps.log;
@@ -73,7 +75,7 @@ export class VersionChanges {
       // Repeating it advances the log of an idle store, which a new snapshot needs.
       const failure = isDone ? null : await this.#propose(version);
       if (failure !== null) return failure;
-      await this.#pause(POLL_MILLIS);
+      await this.#pauses.wait(POLL_MILLIS);
     }
     return { kind: "timeout" };
   }
@@ -85,7 +87,7 @@ export class VersionChanges {
   async pursue(version: StorageVersion, isReported: boolean): Promise<void> {
     const member = this.#member;
     await member.serving;
-    for (let reported = ""; !member.stopped; await this.#pause(RETRY_MILLIS)) {
+    for (let reported = ""; !member.stopped; await this.#pauses.wait(RETRY_MILLIS)) {
       if (!isReported && member.machine.storageVersion === version) return;
       const outcome = await this.change(version);
       if (outcome.kind === "changed") {
@@ -132,24 +134,5 @@ export class VersionChanges {
         (outcome) => resolve(outcome.kind === "versionSet" ? null : outcome as StoreFailure),
       )
     );
-  }
-
-  /** Ends early if the member stops, so that no timer keeps its process alive. */
-  #pause(millis: number): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const end = () => {
-      cancel();
-      this.#pauses.delete(end);
-      resolve();
-    };
-    const cancel = this.#timer.after(millis, end);
-    if (this.#member.stopped) end();
-    else this.#pauses.add(end);
-    return promise;
-  }
-
-  /** Call it after the member has stopped. */
-  close(): void {
-    for (const end of this.#pauses) end();
   }
 }

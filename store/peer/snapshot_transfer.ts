@@ -42,6 +42,15 @@ export class OutgoingSnapshot {
   }
 }
 
+/** Removes the files of interrupted transfers of snapshots up to `index`. */
+export async function removeIncoming(disk: Disk, directory: string, index: number): Promise<void> {
+  for (const name of disk.list(directory)) {
+    const isObsolete = name.endsWith(INCOMING) && Number.parseInt(name, 16) <= index;
+    if (isObsolete) await disk.removeLarge(`${directory}/${name}`);
+  }
+  await disk.syncDirectory(directory);
+}
+
 /** Receives one snapshot file. */
 export class IncomingSnapshot {
   readonly meta: SnapshotMeta;

@@ -134,5 +134,5 @@ function adviceFor(error: Error): string | undefined {
     /fatal alert: (DecryptError|UnknownC[Aa]|BadCertificate)/.test(error.message);
   if (!mightDistrust) return undefined;
   return "the caller might be a member of another group, which trusts another authority; if this " +
-    "machine belonged to that group, delete what was begun here and join that group again";
+    "machine belonged to that group, move its new data away and join that group again";
 }

@@ -89,6 +89,7 @@ export class StoreHost {
       changeGroup: (request: ClusterRequest) => this.#served.group.change(request),
       changeStorageVersion: (version: StorageVersion) =>
         this.#served.group.changeStorageVersion(version),
+      releaseFiles: () => this.#served.group.releaseFiles(),
       setTls: (tls: TlsServerConfig) => this.#served.setTls(tls),
       startHistory: (options: unknown) => {
         this.#history = this.#deps.startHistory!(this.#served.store, options as never, this.#log);

@@ -73,6 +73,7 @@ export async function openThreadedStore(
       list: () => store.members,
       change: (change) => store.call("changeGroup", change),
       changeStorageVersion: (version) => store.call("changeStorageVersion", version),
+      releaseFiles: () => store.call("releaseFiles", undefined),
     },
   };
 }

@@ -44,6 +44,8 @@ interface Inode {
 export class FakeDisk implements Disk {
   /** Bytes that files may use together. */
   capacityBytes = Number.POSITIVE_INFINITY;
+  /** As on btrfs, a write needs free space even if it overwrites. */
+  isCopying = false;
   /** The next sync of a file rejects. */
   failNextSync = false;
   /** Power is lost when this many changing calls were made; tests set it. */
@@ -119,6 +121,10 @@ export class FakeDisk implements Disk {
     return this.capacityBytes - this.usedBytes;
   }
 
+  copiesOnWrite(): boolean {
+    return this.isCopying;
+  }
+
   lock(directory: string): (() => void) | null {
     if (this.#locks.has(directory)) return null;
     this.#locks.add(directory);
@@ -131,6 +137,7 @@ export class FakeDisk implements Disk {
    */
   crash(survives: SectorChooser = () => false): FakeDisk {
     const after = new FakeDisk();
+    after.isCopying = this.isCopying;
     for (const [path, inode] of this.#durableNames) {
       const current = inode.bytes.subarray(0, inode.size);
       const grows = current.length > inode.durable.length &&
@@ -190,6 +197,7 @@ export class FakeDisk implements Disk {
       writeAt: (offset, bytes) => {
         this.#change();
         const end = offset + bytes.length;
+        if (this.isCopying) reserve(Math.min(SECTOR, bytes.length));
         // A write into a hole is torn at the first sector without space.
         for (let sector = Math.floor(offset / SECTOR); sector * SECTOR < end; sector++) {
           if (!inode.holes.has(sector)) continue;
@@ -212,6 +220,7 @@ export class FakeDisk implements Disk {
       },
       truncate: (length) => {
         this.#change();
+        if (this.isCopying && length % SECTOR !== 0) reserve(SECTOR);
         const sectors = Math.floor(length / SECTOR);
         for (let i = Math.ceil(inode.size / SECTOR); i < sectors; i++) inode.holes.add(i);
         for (const sector of inode.holes) if (sector >= sectors) inode.holes.delete(sector);

@@ -164,6 +164,6 @@ Deno.test("a member that was removed while offline exits when another member rep
   const again = await startMember(2, ports, disks[2]);
   const { kind, message } = await again.member.failed;
   equal(kind, "removed");
-  ok(/was removed from the cluster; to add it again, delete \/data/.test(message), message);
+  ok(/was removed from the cluster; to add it again, move \/data\S* away/.test(message), message);
   await Promise.all([a, b, again].map((one) => one.close()));
 });
