@@ -12,6 +12,8 @@ import { Proposals } from "../../store/member/proposals.ts";
 import { Reads } from "../../store/member/reads.ts";
 import { Snapshotter } from "../../store/member/snapshotter.ts";
 import { VERSION_BYTE } from "../../store/entry_version.ts";
+import { isDiskFull } from "../../store/disk/disk_full.ts";
+import { Reserve } from "../../store/disk/reserve.ts";
 import { Wal } from "../../store/disk/wal.ts";
 import { encodeCompaction } from "../../store/mvcc/admin_codec.ts";
 import { AdminApplier } from "../../store/mvcc/admin_applier.ts";
@@ -240,6 +242,28 @@ const DISK_BUGS: readonly Bug[] = [
           const hardState = write.hardState && { ...write.hardState, term: 1 };
           return original.call(this, { ...write, hardState });
         }),
+  },
+  {
+    name: "the end of the log is not recorded",
+    faults: ["tail"],
+    patch: () => wrap(Wal.prototype, "noteEnd", () => () => Promise.resolve()),
+  },
+  {
+    name: "a release of files does not wait for the log's segments",
+    faults: ["release"],
+    patch: () => wrap(Wal.prototype, "reachesBackTo", () => () => false),
+  },
+  {
+    name: "a write that finds a copying disk full counts as done",
+    faults: ["full", ...CRASHES],
+    patch: () =>
+      wrap(Reserve.prototype, "spendOn", () => async (write) => {
+        try {
+          await write();
+        } catch (error) {
+          if (!isDiskFull(error)) throw error;
+        }
+      }),
   },
   {
     name: "syncs report what they did not do, and power loss takes the tail",

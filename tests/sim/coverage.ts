@@ -29,6 +29,8 @@ export class Coverage {
   deltasApplied = 0;
   versionsRaised = 0;
   versionsLowered = 0;
+  filesReleased = 0;
+  tailsLost = 0;
   /** Machines that returned to the earlier release. */
   downgrades = 0;
   /** Requests rejected by an alarm or by auth. */

@@ -73,6 +73,8 @@ Deno.test(`${SEEDS} seeds of a simulated minute hold, and exercise what they sho
   ok(total.versionsRaised > SEEDS / 20, `${total.versionsRaised} storage versions raised`);
   ok(total.versionsLowered > SEEDS / 20, `${total.versionsLowered} storage versions lowered`);
   ok(total.downgrades > SEEDS / 20, `${total.downgrades} downgrades`);
+  ok(total.filesReleased > SEEDS / 4, `${total.filesReleased} releases of files`);
+  ok(total.tailsLost > SEEDS / 10, `${total.tailsLost} newest segments lost`);
   ok(total.refusedByRule > 20 * SEEDS, `${total.refusedByRule} refusals by alarms and auth`);
   ok(total.watchResumes > 5 * SEEDS, `${total.watchResumes} watches resumed`);
   ok(total.searchesGivenUp < total.keysSearched / 20, `${total.searchesGivenUp} searches given up`);

@@ -31,6 +31,8 @@ export const FAULTS = [
   "misdirect",
   "replace",
   "missing",
+  "tail",
+  "release",
   "transfer",
   "membership",
   "quota",
@@ -46,6 +48,7 @@ const RUINOUS: ReadonlySet<FaultKind> = new Set([
   "misdirect",
   "replace",
   "missing",
+  "tail",
 ]);
 
 export class Faults {
@@ -200,6 +203,10 @@ export class Faults {
         const directory = random.pick(["/data/log", "/data/snapshots"]);
         return this.#lose(machine, () => machine.disk.removeDirectory(directory));
       }
+      case "tail":
+        return this.#loseNewestSegment(machine);
+      case "release":
+        return void machine.releaseFiles();
       case "transfer":
         return this.#transfer();
       case "membership":
@@ -267,6 +274,27 @@ export class Faults {
     machine.damaged = true;
     machine.hasData = false;
     remove();
+  }
+
+  /** Strikes after the next durable write, so that the segment certainly has one. */
+  #loseNewestSegment(machine: Machine): void {
+    const { core, disk } = machine;
+    if (core === null) return;
+    const { persisted } = core;
+    const strike = () => {
+      // A full disk can prevent the note of the log's end.
+      const isFull = disk.faults.capacityBytes !== Number.POSITIVE_INFINITY;
+      if (this.#stopped || isFull || !this.#canLose(machine)) return;
+      const newest = disk.paths().findLast((path) => path.endsWith(".wal"))!;
+      this.#lose(machine, () => disk.removeFile(newest));
+      machine.lacksTail = true;
+      this.#world.coverage.tailsLost++;
+    };
+    core.persisted = (index, term) => {
+      core.persisted = persisted;
+      core.persisted(index, term);
+      this.#world.queue.after(0, strike);
+    };
   }
 
   #drift(machine: Machine): void {

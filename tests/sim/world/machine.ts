@@ -6,7 +6,7 @@ import type { StoreOptions } from "../../../store/member/config.ts";
 import type { LogLevel, PeerNetwork } from "../../../store/interfaces.ts";
 import type { InvariantChecker } from "../../support/raft/invariants.ts";
 import type { RaftCore } from "../../../store/raft/types.ts";
-import type { User } from "../checks/history.ts";
+import { type User, Violation } from "../checks/history.ts";
 import type { Coverage } from "../coverage.ts";
 import type { EventQueue } from "./event_queue.ts";
 import { SimClock, SimProcess } from "./process.ts";
@@ -59,6 +59,8 @@ export class Machine {
   refusal: MemberError | null = null;
   /** The disk was damaged, so failing to start is correct. */
   damaged = false;
+  /** The log lacks acknowledged writes, and the member can know that by itself. */
+  lacksTail = false;
   /** True if it has taken part with data on its disk; until then it counts as lost. */
   hasData = false;
   /** Replaced by another machine; never started again. */
@@ -73,7 +75,10 @@ export class Machine {
     this.url = `http://${parts.name}:2380`;
     this.#parts = parts;
     this.#random = SimRandom.stream(parts.seed, `machine ${parts.name}`);
-    this.disk = new SimDisk(SimRandom.stream(parts.seed, `disk ${parts.name}`));
+    this.disk = new SimDisk(
+      SimRandom.stream(parts.seed, `disk ${parts.name}`),
+      this.#random.chance(1 / 3),
+    );
     this.clock = new SimClock(parts.queue);
     this.release = new Release(this.name, this.disk, parts);
   }
@@ -153,6 +158,7 @@ export class Machine {
         network: this.#network(process),
       });
       if (!process.alive) return;
+      if (this.lacksTail) this.#violates("starts without its newest segment");
       const core = opened.member.raft as RaftCore;
       this.#watchCore(core);
       this.#parts.onCore(core, this);
@@ -250,6 +256,24 @@ export class Machine {
     } catch (error) {
       this.#parts.onViolation(error);
     }
+  }
+
+  /** Makes the member replace its files; the oldest ones must not remain. */
+  async releaseFiles(): Promise<void> {
+    const { disk, opened, process } = this;
+    const oldest = [".wal", ".snap"].map((end) => disk.paths().find((path) => path.endsWith(end)));
+    try {
+      if ((await opened?.releaseFiles())?.kind !== "released") return;
+      this.#parts.coverage.filesReleased++;
+      const kept = disk.paths().find((path) => oldest.includes(path));
+      if (kept !== undefined) this.#violates(`keeps ${kept} after a release of its files`);
+    } catch (error) {
+      if (process?.alive) this.#parts.onViolation(error);
+    }
+  }
+
+  #violates(problem: string): void {
+    this.#parts.onViolation(new Violation(`${this.name} ${problem}`));
   }
 
   /** The process exits immediately; its writes stay in the machine's page cache. */

@@ -76,7 +76,8 @@ export class SimDisk {
   #journal: NameChange[] = [];
   #lockedBy: SimProcess | null = null;
 
-  constructor(random: SimRandom) {
+  /** @param isCopying as on btrfs, a write needs free space even if it overwrites */
+  constructor(random: SimRandom, readonly isCopying = false) {
     this.#random = random;
   }
 
@@ -141,6 +142,7 @@ export class SimDisk {
         });
       },
       freeBytes: () => this.faults.capacityBytes - this.usedBytes,
+      copiesOnWrite: () => this.isCopying,
       lock: () => {
         if (this.#lockedBy?.alive) return null;
         this.#lockedBy = process;
@@ -180,6 +182,12 @@ export class SimDisk {
       for (const path of [...names.keys()]) if (path.startsWith(prefix)) names.delete(path);
     }
     this.#journal = this.#journal.filter((change) => change.directory !== directory);
+  }
+
+  removeFile(path: string): void {
+    this.#names.delete(path);
+    this.#durableNames.delete(path);
+    this.#journal = this.#journal.filter((change) => change.path !== path);
   }
 
   #forget(inode: Inode): void {
@@ -231,6 +239,7 @@ export class SimDisk {
           write(inode, offset, part);
         }
         this.#change(process);
+        if (this.isCopying) this.#copy(inode, offset, bytes);
         this.#grow(inode, offset + bytes.length);
         write(inode, offset, bytes);
       },
@@ -285,6 +294,19 @@ export class SimDisk {
         }
       });
     });
+  }
+
+  /** Until the fault ends, overwritten blocks are not freed. A write is torn where the space ends. */
+  #copy(inode: Inode, offset: number, bytes: Uint8Array): void {
+    if (this.faults.capacityBytes === Number.POSITIVE_INFINITY) return;
+    const freeBytes = this.faults.capacityBytes - this.usedBytes;
+    const copiedBytes = Math.max(0, Math.min(bytes.length, inode.size - offset));
+    if (copiedBytes > freeBytes) {
+      const end = Math.floor((offset + freeBytes) / SECTOR) * SECTOR;
+      write(inode, offset, bytes.subarray(0, Math.max(0, end - offset)));
+      throw new DiskFull();
+    }
+    this.faults.capacityBytes -= copiedBytes;
   }
 
   #grow(inode: Inode, length: number): void {
