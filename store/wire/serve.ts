@@ -17,6 +17,7 @@ import { type AccessOptions, admit } from "../base/http/access.ts";
 import type { HttpExchange, HttpHandler } from "../base/http/exchange.ts";
 import { Http1Connection } from "../base/http/http1.ts";
 import { Http2Exchange } from "../base/http/http2_exchange.ts";
+import { listenUnix } from "./listen_unix.ts";
 import { parseListenUrl } from "./listen_url.ts";
 import { Http2Server, type Listening, type TlsServerConfig } from "../base/http2/server.ts";
 import { commonNameOf, type PeerIdentity } from "../base/http2/socket.ts";
@@ -78,22 +79,23 @@ export async function serveEtcd(
   const scrapers = httpServer(metricsHandler(member, config), parts);
   const { tls } = config;
   const listening: Listening[] = [];
+  const opened = new Map<string, Listening>();
   const shutdown = async (graceMillis: number) => {
+    for (const one of new Set([...opened.values(), ...listening])) one.close();
     await Promise.all([clients.shutdown(graceMillis), scrapers.shutdown(graceMillis)]);
   };
   try {
     // The same address by http and by https is one port that takes both, as in etcd.
     const places = Map.groupBy(config.listenClientUrls, (url) => url.replace(/^https?:/, ""));
-    const opened = new Map<string, Listening>();
     for (const [place, urls] of places) {
       const isBoth = new Set(urls).size > 1;
-      opened.set(place, await listen(clients, urls[0], { tls, isBoth }));
+      opened.set(place, await listen(clients, urls[0], { tls, isBoth }, deps));
     }
     for (const url of config.listenClientUrls) {
       listening.push(opened.get(url.replace(/^https?:/, ""))!);
     }
     for (const url of config.listenMetricsUrls ?? []) {
-      listening.push(await listen(scrapers, url, { tls }));
+      listening.push(await listen(scrapers, url, { tls }, deps));
     }
   } catch (error) {
     await shutdown(0);
@@ -198,6 +200,7 @@ async function listen(
   server: Http2Server,
   url: string,
   { tls, isBoth = false }: PortOptions,
+  deps: ServeDeps,
 ): Promise<Listening> {
   const address = parseListenUrl(url);
   if (address === null) {
@@ -209,24 +212,12 @@ async function listen(
     throw new Error(`${url} needs a certificate and a key`);
   }
   try {
-    if (address.kind === "unix") {
-      await removeStaleSocket(address.path);
-      return server.listenUnix(address.path);
-    }
+    if (address.kind === "unix") return await listenUnix(server, address.path, deps);
     const at = { hostname: address.hostname, port: address.port };
     if (isBoth) return server.listenTcp(at, tls);
     const secure = address.kind === "https" ? tls! : null;
     return secure === null ? server.listenTcp(at) : await server.listenTls(at, secure);
   } catch (error) {
     throw new Error(`can't listen at ${url}: ${reasonOf(error)}`, { cause: error });
-  }
-}
-
-/** A socket's file outlives a killed process; one on which a process responds is kept. */
-async function removeStaleSocket(path: string): Promise<void> {
-  try {
-    (await Deno.connect({ transport: "unix", path })).close();
-  } catch (error) {
-    if (error instanceof Deno.errors.ConnectionRefused) await Deno.remove(path);
   }
 }

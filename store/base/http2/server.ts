@@ -128,6 +128,7 @@ export class Http2Server {
     });
     const stopResuming = keepAccepting(server, this.#options.onExhausted);
     const close = () => {
+      if (!this.#listeners.delete(listening)) return;
       stopResuming();
       server.close();
     };
@@ -163,7 +164,6 @@ export class Http2Server {
   async shutdown(graceMillis: number): Promise<void> {
     this.#closing = true;
     for (const listener of this.#listeners) listener.close();
-    this.#listeners.clear();
     const ends = [...this.#others].map(([socket, userOf]) =>
       userOf()?.finish?.() ?? socket.close()
     );
@@ -179,7 +179,10 @@ export class Http2Server {
 
   #accepting(listener: Deno.Listener, port: number, tlsServer?: TlsServer): Listening {
     const renew = (tls: TlsServerConfig) => tlsServer && setTls(tlsServer, tls);
-    const listening = { port, close: () => listener.close(), setTls: renew };
+    const close = () => {
+      if (this.#listeners.delete(listening)) listener.close();
+    };
+    const listening = { port, close, setTls: renew };
     this.#listeners.add(listening);
     void this.#acceptLoop(listener, tlsServer);
     return listening;
