@@ -324,7 +324,13 @@ async function readText(path: string): Promise<string | null> {
 /** Writes a file that only its owner reads, whole or not at all. */
 export async function writeSecret(path: string, text: string): Promise<void> {
   const draft = `${path}.new`;
-  await Deno.writeTextFile(draft, text, { mode: 0o600 });
+  try {
+    await Deno.writeTextFile(draft, text, { mode: 0o600 });
+  } catch (error) {
+    // A restart writes the same text again, and must succeed on a full disk.
+    if (await Deno.readTextFile(path).catch(() => null) === text) return;
+    throw error;
+  }
   await Deno.chmod(draft, 0o600);
   await Deno.rename(draft, path);
 }

@@ -8,6 +8,7 @@ import { writeSecret } from "../../apiserver/auth/ca.ts";
 import { readFollowed } from "../../machine/followed_file.ts";
 import { readTextFile, TextFileError } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { isSystemError } from "../../machine/system_error.ts";
 import {
   type KubeconfigDocument,
   mergeKubeconfig,
@@ -35,13 +36,22 @@ export async function addToKubeconfig(
     await Deno.mkdir(dirname(path), { recursive: true, mode: 0o700 });
     // If the path is a link, its target is written.
     const file = await Deno.realPath(path).catch(() => path);
+    const merge = async () => {
+      const found = await readKubeconfigFile(file, readComplete);
+      const { context, document } = mergeKubeconfig(found, own);
+      const result = { context, isCurrent: document["current-context"] === context };
+      return { result, text: yaml.formatYaml(document) };
+    };
     return await withLock(`${file}.lock`, async () => {
-      const { context, document } = mergeKubeconfig(
-        await readKubeconfigFile(file, readComplete),
-        own,
-      );
-      await writeSecret(file, yaml.formatYaml(document));
-      return { context, isCurrent: document["current-context"] === context };
+      const { result, text } = await merge();
+      await writeSecret(file, text);
+      return result;
+    }).catch(async (error) => {
+      // A full XFS can't create the lock, and a restart has nothing to change.
+      if (!isSystemError(error, "ENOSPC") && !isSystemError(error, "EDQUOT")) throw error;
+      const { result, text } = await merge();
+      if (text !== await readTextFile(file).catch(() => null)) throw error;
+      return result;
     });
   } catch (error) {
     if (error instanceof StartupError) throw error;
