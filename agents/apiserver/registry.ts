@@ -29,11 +29,19 @@ export const UNNAMED_GROUPS: ReadonlySet<string> = new Set(
     .filter((group) => !NAMED_GROUPS.includes(group)),
 );
 
+/** The resources of those groups, by their name in the store. */
+const OWNERS = Map.groupBy(
+  [...resources, ...optionalResources].filter(({ group }) => UNNAMED_GROUPS.has(group)),
+  ({ plural }) => SPECIAL_PREFIXES[plural] ?? plural,
+);
+
 /** `/registry/pods/`, `/registry/example.com/widgets/`. */
 export function storagePrefix(resource: Pick<Resource, "group" | "plural">): string {
   const { group, plural } = resource;
-  if (!UNNAMED_GROUPS.has(group)) return `${REGISTRY_ROOT}${group}/${plural}/`;
-  return `${REGISTRY_ROOT}${SPECIAL_PREFIXES[plural] ?? plural}/`;
+  const name = SPECIAL_PREFIXES[plural] ?? plural;
+  // A custom resource in a built-in group must not get the keys of a built-in resource.
+  const isTaken = OWNERS.get(name)?.every((one) => one.group !== group || one.plural !== plural);
+  return `${REGISTRY_ROOT}${UNNAMED_GROUPS.has(group) && !isTaken ? name : `${group}/${plural}`}/`;
 }
 
 /** `/registry/pods/default/web-0`; a cluster-scoped object has no namespace part. */
