@@ -16,7 +16,8 @@ const RETRY_MILLIS = 1_000;
 
 /**
  * @param matches selects the objects; absent = all
- * @param changed called after one or several changes; the next call waits for it
+ * @param changed called after one or several changes; the next call waits for it. Its argument is
+ * null at the start of a watch, when any object can have changed.
  */
 export function follow(
   deps: Pick<Dependencies, "clock" | "log" | "watchCache">,
@@ -24,7 +25,7 @@ export function follow(
     readonly resource: Resource;
     readonly matches?: (object: KubeObject) => boolean;
   },
-  changed: () => void | Promise<void>,
+  changed: (events: readonly WatchEvent[] | null) => void | Promise<void>,
 ): void {
   const cache = cacheOf(deps.watchCache, resource);
   const selection = {
@@ -34,9 +35,11 @@ export function follow(
   const once = async () => {
     const outcome = cache.watch({ kind: "state" }, { selection, wantsBookmarks: false });
     if (outcome.kind !== "started") return;
+    let isFirst = true;
     for await (const batch of outcome.watcher) {
       refuseFailure(batch);
-      await changed();
+      await changed(isFirst ? null : batch);
+      isFirst = false;
     }
   };
   const run = async () => {

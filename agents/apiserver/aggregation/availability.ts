@@ -45,11 +45,13 @@ export function followApiServices(
   const subject = "the availability of APIServices";
   const checks = rounds(deps, { subject, retryMillis }, () => checkAll(deps, aggregation));
   const registrations = rounds(deps, { subject: "APIServices" }, () => registration.sync());
-  follow(deps, { resource: apiServices }, () => {
-    registrations.request();
-    checks.request();
-  });
-  follow(deps, { resource: customResourceDefinitions }, registrations.request);
+  for (const resource of [apiServices, customResourceDefinitions]) {
+    follow(deps, { resource }, (events) => {
+      registration.changed(events);
+      registrations.request();
+      if (resource === apiServices) checks.request();
+    });
+  }
   const matches = (object: KubeObject) => aggregation.isBackend(object);
   follow(deps, { resource: services, matches }, checks.request);
   follow(deps, { resource: endpointSlices, matches }, checks.request);

@@ -4,7 +4,7 @@
  * Source: kube-aggregator's controllers/autoregister, kube-apiserver's crdregistration (v1.36).
  */
 import type { APIService } from "../../api/kinds/extensions/api_service.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import { apiServices, metricsRows } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import { APISERVER } from "../auth/authorize.ts";
@@ -12,7 +12,7 @@ import type { Log } from "../interfaces.ts";
 import { copyJson } from "../../api/json_values.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
-import { cacheOf, prefixOf } from "../cache/lookup.ts";
+import { cacheOf } from "../cache/lookup.ts";
 import { createOwn, deleteOwn, updateOwn } from "../verbs/own_writes.ts";
 import { ALWAYS, MANAGED, ON_START, planRegister } from "./plan_register.ts";
 import { priorityOf, REGISTRATION_GROUP } from "./priorities.ts";
@@ -38,21 +38,36 @@ export class Registration {
   readonly #deps: WriteDependencies;
   readonly #atStart: ReadonlySet<string>;
   readonly #synced = new Set<string>();
+  /** The groups to reconcile; null = all. */
+  #due: Set<string> | null = null;
 
   constructor(deps: WriteDependencies) {
     this.#deps = deps;
-    this.#atStart = new Set(this.#current().keys());
+    this.#atStart = new Set(this.#current(null).keys());
   }
 
-  /** Reconciles the APIServices with the currently served groups. */
-  async sync(): Promise<void> {
-    const wanted = this.#wanted();
-    const current = this.#current();
+  /** @param events of definitions or APIServices; null = any can have changed */
+  changed(events: readonly WatchEvent[] | null): void {
+    if (events === null) this.#due = null;
+    else for (const { object } of events) this.#due?.add(object.spec?.group ?? "");
+  }
+
+  /**
+   * Reconciles the APIServices of the groups that have changed.
+   * @returns false if it has to be repeated
+   */
+  async sync(): Promise<boolean> {
+    const wanted = this.#wanted(this.#due);
+    const current = this.#current(this.#due);
+    this.#due = new Set();
     const names = [...new Set([...wanted.keys(), ...current.keys()])];
-    await Promise.all(names.map(async (name) => {
+    const results = await Promise.all(names.map(async (name) => {
       const isSettled = await this.#settle(name, current.get(name), wanted.get(name));
       if (isSettled) this.#synced.add(name);
+      else this.#due?.add(groupOf(name));
+      return isSettled;
     }));
+    return !results.includes(false);
   }
 
   #settle(
@@ -81,7 +96,8 @@ export class Registration {
     }
   }
 
-  #wanted(): Map<string, APIService> {
+  #wanted(groups: ReadonlySet<string> | null): Map<string, APIService> {
+    const { served } = this.#deps;
     const found = new Map<string, APIService>();
     const add = (row: { group: string; version: string }, managed: string) => {
       const name = `${row.version}.${row.group}`;
@@ -89,20 +105,33 @@ export class Registration {
         found.set(name, localService(row, managed));
       }
     };
-    for (const row of this.#deps.served.builtIn) {
+    for (const row of served.builtIn) {
       // metrics-server's charts would fail on an existing APIService.
-      if (!metricsRows.includes(row)) add(row, ON_START);
+      if (groups?.has(row.group) !== false && !metricsRows.includes(row)) add(row, ON_START);
     }
-    for (const row of this.#deps.served.custom) add(row, ALWAYS);
+    const custom = groups === null
+      ? served.custom
+      : [...groups].flatMap((group) => served.inGroup(group)).flatMap(({ resources }) => resources);
+    for (const row of custom) add(row, ALWAYS);
     return found;
   }
 
-  #current(): Map<string, APIService> {
-    const found = cacheOf(this.#deps.watchCache, apiServices).readable({
-      keyPrefix: prefixOf(apiServices),
-    });
-    return new Map(found.map((object) => [object.metadata.name!, object as APIService]));
+  #current(groups: ReadonlySet<string> | null): Map<string, APIService> {
+    const cache = cacheOf(this.#deps.watchCache, apiServices);
+    const found = new Map<string, APIService>();
+    for (const key of cache.keys()) {
+      const name = key.slice(cache.prefix.length);
+      if (groups?.has(groupOf(name)) === false) continue;
+      const stored = cache.get(key)!;
+      if (!stored.isUnreadable) found.set(name, stored.shared as APIService);
+    }
+    return found;
   }
+}
+
+/** @param name of an APIService: `version.group` */
+function groupOf(name: string): string {
+  return name.slice(name.indexOf(".") + 1);
 }
 
 function localService(

@@ -3,7 +3,7 @@
  * Several servers can do this concurrently, because every write is conditional on its version.
  * Source: apiextensions-apiserver's controllers (v1.36).
  */
-import { findCondition, setCondition } from "../../api/conditions.ts";
+import { findCondition, isConditionTrue, setCondition } from "../../api/conditions.ts";
 import {
   CLEANUP_FINALIZER,
   type CustomResourceDefinition,
@@ -30,43 +30,49 @@ type Definition = CustomResourceDefinition;
 
 /** Reconciles all CustomResourceDefinitions until the caches close. */
 export function followDefinitions(deps: WriteDependencies): void {
-  let isChanged = false;
-  let unfinished: readonly string[] = [];
+  const due = new Set<string>();
   const options: RoundOptions = {
     subject: "CustomResourceDefinitions",
     retryMillis: [CHECK_MILLIS, CHECK_MILLIS],
   };
   const { request: round } = rounds(deps, options, async () => {
-    const names = isChanged ? undefined : unfinished;
-    isChanged = false;
-    unfinished = await applyDefinitions(deps, names);
+    const names = [...due];
+    due.clear();
+    const unfinished = await applyDefinitions(deps, names);
+    for (const name of unfinished) due.add(name);
     return unfinished.length === 0;
   });
-  let served = endWatches(deps, new Map());
-  follow(deps, { resource: customResourceDefinitions }, () => {
-    served = endWatches(deps, served);
-    isChanged = true;
+  const known = new Map(allDefinitions(deps).map((one) => [one.metadata.name!, one]));
+  follow(deps, { resource: customResourceDefinitions }, (events) => {
+    const changed = events?.map(({ object }) => object) ??
+      [...known.values(), ...allDefinitions(deps)];
+    for (const { metadata: { name = "" } } of changed) {
+      const now = currentDefinition(deps, name);
+      endWatches(deps, known.get(name), now);
+      if (now === undefined) known.delete(name);
+      else known.set(name, now);
+      due.add(name);
+    }
+    // A change can free a name that another definition of the group waits for.
+    for (const group of new Set(changed.map(({ spec }) => spec!.group))) {
+      for (const { definition: { metadata, status } } of deps.served.inGroup(group)) {
+        if (!isConditionTrue(status?.conditions, "NamesAccepted")) due.add(metadata.name!);
+      }
+    }
     round();
   });
 }
 
 /**
- * Ends the watches of custom resources whose definition has another spec or is deleted: they would
+ * Ends the watches of a custom resource if its definition has another spec or is deleted: they would
  * continue with the previous schemas.
- * @param before the result of the previous call
  */
-function endWatches(
-  deps: WriteDependencies,
-  before: ReadonlyMap<string, Definition>,
-): ReadonlyMap<string, Definition> {
-  const current = new Map(allDefinitions(deps).map((one) => [one.metadata.name!, one]));
-  for (const [name, { metadata, spec }] of before) {
-    const now = current.get(name)?.metadata;
-    if (now?.uid === metadata.uid && now?.generation === metadata.generation) continue;
-    const prefix = storagePrefix({ group: spec!.group, plural: spec!.names.plural });
-    deps.watchCache.cache(prefix).closeWatchers();
-  }
-  return current;
+function endWatches(deps: WriteDependencies, before?: Definition, now?: Definition): void {
+  if (before === undefined) return;
+  const { metadata: { generation, uid }, spec } = before;
+  if (now?.metadata.uid === uid && now?.metadata.generation === generation) return;
+  const prefix = storagePrefix({ group: spec!.group, plural: spec!.names.plural });
+  deps.watchCache.cache(prefix).closeWatchers();
 }
 
 /**
@@ -107,7 +113,7 @@ function takenNames(deps: WriteDependencies): (group: string) => Taken {
     if (generation !== deps.served.generation) known.clear();
     generation = deps.served.generation;
     if (!known.has(group)) {
-      known.set(group, takenBy(allDefinitions(deps).filter(({ spec }) => spec?.group === group)));
+      known.set(group, takenBy(deps.served.inGroup(group).map(({ definition }) => definition)));
     }
     return known.get(group)!;
   };

@@ -6,23 +6,24 @@ import { settle } from "../../machine/manual_clock.ts";
 import { ResourceCache } from "../cache/resource_cache.ts";
 
 const MERGE = { headers: { "content-type": "application/merge-patch+json" } };
-const objectsOf = (index: number) => `/apis/example.com/v1/namespaces/default/k${index}s`;
+const objectsOf = (index: number, group = "example.com") =>
+  `/apis/${group}/v1/namespaces/default/k${index}s`;
 
 /** Creates a definition and one object with a finalizer. */
-async function define(api: FakeApi, index: number): Promise<void> {
+async function define(api: FakeApi, index: number, group = "example.com"): Promise<void> {
   const schema = { openAPIV3Schema: { type: "object" } };
   await api.ask("POST", CRDS, {
-    metadata: { name: `k${index}s.example.com` },
+    metadata: { name: `k${index}s.${group}` },
     spec: {
-      group: "example.com",
+      group,
       scope: "Namespaced",
       names: { plural: `k${index}s`, kind: `K${index}` },
       versions: [{ name: "v1", served: true, storage: true, schema }],
     },
   });
   await settle();
-  const created = await api.ask("POST", objectsOf(index), {
-    apiVersion: "example.com/v1",
+  const created = await api.ask("POST", objectsOf(index, group), {
+    apiVersion: `${group}/v1`,
     kind: `K${index}`,
     metadata: { name: "a", finalizers: ["example.com/cleanup"] },
   });
@@ -72,20 +73,57 @@ apiTest("definitions: a deletion continues after a failure of the store", async 
   assert.equal(await countDefinitions(api), 0);
 });
 
-apiTest("definitions: one more reads each of the others only a few times", async (api) => {
-  const count = 60;
-  for (let index = 0; index < count; index++) await define(api, index);
-  const { readable } = ResourceCache.prototype;
-  let read = 0;
-  ResourceCache.prototype.readable = function (selection) {
-    const objects = readable.call(this, selection);
-    if (this.prefix.includes("customresourcedefinitions")) read += objects.length;
-    return objects;
+/** The definitions that the server reads from its cache during the work, each as often as it does. */
+async function readDuring(work: () => Promise<void>): Promise<string[]> {
+  const { get, select } = ResourceCache.prototype;
+  const keys: string[] = [];
+  ResourceCache.prototype.get = function (key) {
+    keys.push(key);
+    return get.call(this, key);
   };
-  try {
-    await define(api, count);
-  } finally {
-    ResourceCache.prototype.readable = readable;
-  }
-  assert.ok(read > count && read < 15 * count, `${read} definitions were read`);
-});
+  ResourceCache.prototype.select = function (...selection) {
+    const found = select.apply(this, selection);
+    keys.push(...found.map(({ key }) => key));
+    return found;
+  };
+  await work().finally(() => Object.assign(ResourceCache.prototype, { get, select }));
+  return keys.filter((key) => key.includes("customresourcedefinitions"));
+}
+
+apiTest(
+  "definitions: one more reads those of its group a few times, and no others",
+  async (api) => {
+    const count = 60;
+    for (let index = 0; index < count; index++) await define(api, index);
+    const { length } = await readDuring(() => define(api, count));
+    assert.ok(length > count && length < 15 * count, `${length} definitions were read`);
+    const keys = await readDuring(() => define(api, 0, "example.org"));
+    assert.deepEqual(keys.filter((key) => !key.endsWith("example.org")), []);
+  },
+);
+
+apiTest(
+  "definitions: one in a built-in group does not share the objects of its plural",
+  async (api) => {
+    const secrets = "/api/v1/namespaces/default/secrets";
+    await api.ask("POST", secrets, { metadata: { name: "kept" } });
+    const name = "secrets.storage.k8s.io";
+    const schema = { openAPIV3Schema: { type: "object" } };
+    const created = await api.ask("POST", CRDS, {
+      metadata: { name, annotations: { "api-approved.kubernetes.io": "unapproved" } },
+      spec: {
+        group: "storage.k8s.io",
+        scope: "Namespaced",
+        names: { plural: "secrets", kind: "Secret" },
+        versions: [{ name: "v9", served: true, storage: true, schema }],
+      },
+    });
+    assert.equal(created.status, 201, created.text);
+    await settle();
+    const listed = await api.ask("GET", "/apis/storage.k8s.io/v9/secrets");
+    await api.ask("DELETE", `${CRDS}/${name}`);
+    await passSecond(api);
+    const { status } = await api.ask("GET", `${secrets}/kept`);
+    assert.deepEqual([JSON.parse(listed.text).items.length, status], [0, 200]);
+  },
+);

@@ -23,8 +23,8 @@ export class ServedResources {
   readonly builtIn: readonly Resource[];
   readonly #off: ReadonlySet<Resource>;
   #seen = -1;
-  #known = new Map<string, Known>();
-  #byPath = new Map<string, Resource>();
+  /** By the key of the definition. */
+  readonly #known = new Map<string, Known>();
   #custom: readonly Resource[] = [];
 
   constructor(
@@ -45,8 +45,8 @@ export class ServedResources {
   readonly find = (group: string, version: string, plural: string): Resource | undefined => {
     const known = findResource(group, version, plural);
     if (known !== undefined) return this.has(known) ? known : undefined;
-    this.#refresh();
-    return this.#byPath.get(`${group}/${version}/${plural}`);
+    return this.#at(`${this.cache.prefix}${plural}.${group}`)?.resources
+      .find((one) => one.version === version && one.plural === plural);
   };
 
   /** The resource of a kind, as manifests and owner references name it. */
@@ -65,11 +65,18 @@ export class ServedResources {
 
   /** All versions of a custom resource's definition, served or not, sorted like `custom`. */
   versionsOf({ group, plural }: Pick<Resource, "group" | "plural">): readonly Resource[] {
-    this.#refresh();
-    const known = this.#known.get(`${plural}.${group}`);
+    const known = this.#at(`${this.cache.prefix}${plural}.${group}`);
     if (known === undefined) return [];
     return known.versions ??= rowsOf(known.definition, known.conversion, false)
       .concat(known.resources).sort(byName);
+  }
+
+  /** The definitions of a group, with their resources; those of other groups are not read. */
+  inGroup(group: string): Pick<Known, "definition" | "resources">[] {
+    const suffix = `.${group}`;
+    return [...this.cache.keys()].filter((key) => key.endsWith(suffix)).sort()
+      .flatMap((key) => this.#at(key) ?? [])
+      .filter(({ definition }) => definition.spec!.group === group);
   }
 
   /** Changes whenever `custom` changes. */
@@ -80,21 +87,17 @@ export class ServedResources {
   #refresh(): void {
     if (this.#seen === this.generation) return;
     this.#seen = this.generation;
-    const known = new Map<string, Known>();
-    for (const object of this.cache.readable({ keyPrefix: this.cache.prefix })) {
-      const definition = object as CustomResourceDefinition;
-      const name = definition.metadata.name!;
-      const before = this.#known.get(name);
-      known.set(
-        name,
-        before?.definition === definition ? before : knownOf(definition),
-      );
-    }
-    this.#known = known;
-    this.#custom = [...known.values()].flatMap(({ resources }) => resources).sort(byName);
-    this.#byPath = new Map(
-      this.#custom.map((one) => [`${one.group}/${one.version}/${one.plural}`, one]),
-    );
+    this.#custom = [...new Set([...this.#known.keys(), ...this.cache.keys()])]
+      .flatMap((key) => this.#at(key)?.resources ?? []).sort(byName);
+  }
+
+  #at(key: string): Known | undefined {
+    const stored = this.cache.get(key);
+    if (stored === undefined || stored.isUnreadable) return void this.#known.delete(key);
+    const definition = stored.shared as CustomResourceDefinition;
+    let known = this.#known.get(key);
+    if (known?.definition !== definition) this.#known.set(key, known = knownOf(definition));
+    return known;
   }
 }
 
