@@ -250,8 +250,3 @@ export function runControllerManager(options: ControllerManagerOptions): Control
     },
   };
 }
-
-/** @deprecated `controllerRows` has all controllers. */
-export function wholeRows(_: ControllerManagerConfig, _all: readonly Resource[]): Controller[] {
-  return [];
-}

@@ -419,3 +419,26 @@ Deno.test("autoscaler: the status and the conditions of a sync have its generati
     ["AbleToScale 4", "ScalingActive 4", "ScalingLimited 4", "ScaledToZero 3"],
   );
 });
+
+Deno.test("autoscaler: a sync finds its rivals without reading the other autoscalers", () => {
+  const controller = autoscalerController(kinds);
+  const selectors = ["app", ...Array.from({ length: 50 }, (_, at) => `app=a${at}`), "app=web"];
+  const scaleTargetRef = { apiVersion: "apps/v1", kind: "Deployment", name: "web" };
+  const read = new Set<number>();
+  const all = selectors.map((_, at) => ({
+    get metadata() {
+      read.add(at);
+      return { namespace: "n", name: String(at) };
+    },
+    spec: { scaleTargetRef, maxReplicas: 2 },
+  }));
+  const view = memoryView(controller, [[autoscalers, all], [pods, many(1, {}).map(podOf)]]);
+  const [event] = selectors.map((selector, at) => {
+    read.clear();
+    const [call] = controller.plan(`n/${at}`, { view, nowMillis: NOW });
+    assert.ok(call.kind === "call");
+    return call.next({ kind: "found", value: { spec: { replicas: 1 }, status: { selector } } });
+  }).at(-1)!;
+  assert.match(event.kind === "event" ? event.message : "", /multiple HPAs: \[n\/0 n\/51\]$/);
+  assert.deepEqual([...read], [51]);
+});

@@ -178,3 +178,15 @@ Deno.test("garbage: objects whose owners have an unknown kind are kept", () => {
   const view = memoryView(row, [[pods, [child]]]);
   assert.deepEqual(row.plan("pods default/p", { view, nowMillis: 0 }), []);
 });
+
+Deno.test("garbage: an orphaning owner stays while the informers show a dependent", () => {
+  const row = garbageCollector(new ServedKinds());
+  const deletion = { deletionTimestamp: "2026-01-01T00:00:00Z", finalizers: ["orphan"] };
+  const owner = { metadata: { ...map("a").metadata, uid: "a", ...deletion } };
+  const planWith = (dependent: KubeObject) => {
+    const view = memoryView(row, [[configMaps, [owner]], [pods, [dependent]]]);
+    return row.plan("configmaps default/a", { view, nowMillis: 0 }).map(({ kind }) => kind);
+  };
+  assert.deepEqual(planWith(map("b", [ownedBy(configMaps, owner)])), ["batch"]);
+  assert.deepEqual(planWith(map("b")), ["patch"]);
+});

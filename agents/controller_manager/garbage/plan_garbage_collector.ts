@@ -10,7 +10,7 @@ import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject, OwnerReference } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { isEvents } from "../../api/resource_names.ts";
-import { customResourceDefinitions } from "../../api/resources.ts";
+import { customResourceDefinitions, namespaces } from "../../api/resources.ts";
 import type { Action, Guard, PlanInput, View, Watch, Write } from "../../runtime/controller.ts";
 import { inOrder } from "../../runtime/in_order.ts";
 import {
@@ -24,15 +24,15 @@ import {
 
 export const FOREGROUND = "foregroundDeletion";
 export const ORPHAN = "orphan";
-const [BY_OWNER, BY_OWNER_KIND, BY_UID] = ["owner", "ownerKind", "ownUid"];
+const [BY_OWNER, BY_OWNER_KIND] = ["owner", "ownerKind"];
 /** Kinds of the core group and of the workloads' groups never change, so they need no index. */
 const FIXED_VERSIONS = new Set(["v1", "apps/v1", "batch/v1"]);
+const canBeAdded = ({ apiVersion }: OwnerReference): boolean => !FIXED_VERSIONS.has(apiVersion);
+const NO_KINDS: readonly string[] = [];
 const INDEXES: Watch["indexes"] = {
   [BY_OWNER]: ({ metadata }) => (metadata.ownerReferences ?? []).map((owner) => owner.uid),
-  [BY_OWNER_KIND]: ({ metadata }) =>
-    (metadata.ownerReferences ?? []).filter(({ apiVersion }) => !FIXED_VERSIONS.has(apiVersion))
-      .map(kindKeyOf),
-  [BY_UID]: ({ metadata }) => [metadata.uid ?? ""],
+  [BY_OWNER_KIND]: ({ metadata: { ownerReferences: owners } }) =>
+    owners?.some(canBeAdded) ? owners.filter(canBeAdded).map(kindKeyOf) : NO_KINDS,
 };
 /** For an owner that no change queues: at the start, or after an invalid reference. */
 const RECHECK: Action = { kind: "requeue", afterMillis: 1_000 };
@@ -193,9 +193,11 @@ class GarbageCollector {
       const { apiVersion, kind, name, uid } = owner;
       if (this.#gone.has(uid) || this.#find(owner, object, view) !== undefined) return [];
       const resource = this.#listedKind(owner, view);
-      if (!resource?.namespaced) return [];
-      const [found] = view.byIndex(resource, { index: BY_UID, value: uid });
-      if (found === undefined || found.metadata.namespace === namespace) return [];
+      if (!resource?.namespaced || !view.hasSynced(namespaces)) return [];
+      const isElsewhere = view.list(namespaces).some(({ metadata }) =>
+        view.get(resource, { namespace: metadata.name, name })?.metadata.uid === uid
+      );
+      if (!isElsewhere) return [];
       const reference =
         `[${apiVersion}/${kind}, namespace: ${namespace}, name: ${name}, uid: ${uid}]`;
       const message = `ownerRef ${reference} does not exist in namespace "${namespace}"`;

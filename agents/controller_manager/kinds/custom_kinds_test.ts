@@ -244,3 +244,24 @@ Deno.test("kinds: a new definition causes one list, and no plan of another objec
   await world.define(things);
   assert.deepEqual(calls, ["list things"]);
 });
+
+Deno.test("kinds: an autoscaler does not report a rejected change of the scale as done", async () => {
+  await using world = await KindsWorld.open();
+  const scale = { specReplicasPath: ".spec.size", statusReplicasPath: ".status.size" };
+  await world.define(things, { subresources: { scale } });
+  await world.create(things, "t", {}, { spec: { size: 1 } });
+  world.beforeCall = ({ subresource, verb }) => {
+    if (verb === "update" && subresource === "scale") throw badRequest("frozen");
+  };
+  const scaleTargetRef = { apiVersion: "example.com/v1", kind: "Thing", name: "t" };
+  await world.create(autoscalers, "a", {}, {
+    spec: { scaleTargetRef, minReplicas: 2, maxReplicas: 3 },
+  });
+  await world.clock.advance(1_000);
+  const { status } = await world.client.get(autoscalers, at("a"));
+  assert.equal(findCondition(status.conditions, "AbleToScale")?.reason, "FailedUpdateScale");
+  assert.equal(status.lastScaleTime, undefined);
+  world.beforeCall = () => {};
+  await world.clock.advance(15_000);
+  assert.equal((await world.client.get(things, at("t"))).spec.size, 2);
+});

@@ -18,7 +18,7 @@ import { PODS, schedulingTest } from "../../fakes/scheduling_world.ts";
 schedulingTest(
   "pods are evicted from a device with a NoExecute taint, and no others are placed on it",
   async (world) => {
-    const ours = ["device-taint-eviction-controller"];
+    const ours = ["device-taint-eviction-controller", "garbage-collector-controller"];
     const disabled = controllerRows({}).map(({ name }) => name).filter((it) => !ours.includes(it));
     const { client, clock } = world;
     const controllers = runControllerManager({ client, clock, config: { disabled } });

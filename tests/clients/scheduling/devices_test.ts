@@ -156,7 +156,11 @@ schedulingTest("a gang that can't get all its devices reserves none", async (wor
 schedulingTest(
   "claims are created from templates, and their devices are reused by later pods",
   async (world) => {
-    const ours = ["resource-claim-controller", "resource-claim-release-controller"];
+    const ours = [
+      "resource-claim-controller",
+      "resource-claim-release-controller",
+      "garbage-collector-controller",
+    ];
     const disabled = controllerRows({}).map(({ name }) => name).filter((it) => !ours.includes(it));
     const { client, clock } = world;
     const controllers = runControllerManager({ client, clock, config: { disabled } });

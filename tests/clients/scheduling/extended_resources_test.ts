@@ -77,7 +77,7 @@ schedulingTest(
 schedulingTest(
   "a pod that can't be bound leaves no ResourceClaim, and a terminated one releases it",
   async (world) => {
-    const ours = ["resource-claim-release-controller"];
+    const ours = ["resource-claim-release-controller", "garbage-collector-controller"];
     const disabled = controllerRows({}).map(({ name }) => name).filter((it) => !ours.includes(it));
     const { client, clock } = world;
     const controllers = runControllerManager({ client, clock, config: { disabled } });
