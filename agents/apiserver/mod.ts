@@ -84,6 +84,7 @@ export { ADDRESS_TYPES, DEFAULT_KUBELET_CLIENT } from "./kubelets/remote_kubelet
 export type { Capacity, SizedWrite } from "./storage/capacity.ts";
 export type * from "./interfaces.ts";
 export { randomFrom } from "./interfaces.ts";
+import { writeAtStart } from "../client/write_at_start.ts";
 
 export interface ApiServerPorts {
   readonly store: Store;
@@ -349,17 +350,22 @@ async function begin(
   serviceCidrs: readonly string[],
 ): Promise<{ readonly aggregation: Aggregation; readonly stopChecks: () => void }> {
   const registration = new Registration(deps);
-  await Promise.all([
-    bootstrapFlow(deps),
-    publishServiceRange(deps, serviceCidrs),
+  const writeOwn = () =>
+    Promise.all([
+      bootstrapFlow(deps),
+      publishServiceRange(deps, serviceCidrs),
+      bootstrap(deps).then(() => publishAuthorities(deps, pki)),
+    ]);
+  const [stopWriting] = await Promise.all([
+    writeAtStart(deps, "write the API server's own objects", writeOwn),
     applyDefinitions(deps).then(() => registration.sync()),
-    bootstrap(deps).then(() => publishAuthorities(deps, pki)),
   ]);
   followClusterRoles(deps);
   followDefinitions(deps);
   followPolicies(deps);
   const aggregation = new Aggregation(deps, pki.frontProxy.client);
-  return { aggregation, stopChecks: followApiServices(deps, aggregation, registration) };
+  const stops = [stopWriting, followApiServices(deps, aggregation, registration)];
+  return { aggregation, stopChecks: () => stops.forEach((stop) => stop()) };
 }
 
 /** Returns the function that reads a node's resource usage from its kubelet. */

@@ -7,6 +7,7 @@ import { ApiError } from "../api/status.ts";
 import { isPublishable, publishApiService } from "./bootstrap/bootstrap.ts";
 import { decodeKey, encodeKey, encodePrefixEnd } from "./registry.ts";
 import type { WriteDependencies } from "./dependencies.ts";
+import { writeAtStart } from "../client/write_at_start.ts";
 
 /** Outside the prefix that the caches watch. */
 const ROOT = "/balsa/apiservers/";
@@ -26,6 +27,7 @@ export class ServerRecords {
   readonly #port: number;
   /** Of the record; 0 before the first. */
   #lease = 0n;
+  #stopRetrying: () => void = () => {};
   #stopRenewing: () => void = () => {};
 
   /** @param listener this server's listener, for its port */
@@ -38,8 +40,9 @@ export class ServerRecords {
   /** Publishes this server. Errors: rejects with ApiError when the store can't write. */
   async start(): Promise<void> {
     const { address } = this.#place;
-    if (!isPublishable(address)) return await this.#publish([]);
-    await this.#renew();
+    const publish = () => isPublishable(address) ? this.#renew() : this.#publish([]);
+    this.#stopRetrying = await writeAtStart(this.#deps, "publish the Service kubernetes", publish);
+    if (!isPublishable(address)) return;
     this.#stopRenewing = this.#deps.clock.every(RENEW_MILLIS, () => {
       this.#renew().catch((error) =>
         this.#deps.log("warn", "failed to renew this API server's endpoint", {
@@ -51,6 +54,7 @@ export class ServerRecords {
 
   /** Removes this server's record. */
   async stop(): Promise<void> {
+    this.#stopRetrying();
     this.#stopRenewing();
     if (!isPublishable(this.#place.address)) return;
     try {

@@ -32,6 +32,7 @@ import { StaticPods } from "./static_pods/static_pods.ts";
 import { readMachineUsage } from "./usage/machine_usage.ts";
 import { UserNamespaces } from "./user_namespaces/user_namespaces.ts";
 import { ClaimedVolumes } from "./volumes/claimed_volumes.ts";
+import { writeAtStart } from "../client/write_at_start.ts";
 
 const RELIST_MILLIS = 1_000;
 const CLEAN_MILLIS = 10_000;
@@ -80,6 +81,7 @@ class Kubelet implements RunningKubelet {
   readonly #shutdown: NodeShutdown;
   #stopPodsApi: (() => Promise<void>) | void = undefined;
   #isStopped = false;
+  #stopRegistering = () => {};
 
   constructor(config: CompleteConfig, metrics: WorkMetrics) {
     this.#config = config;
@@ -202,7 +204,8 @@ class Kubelet implements RunningKubelet {
       await deviceClaims.start().catch(warn("failed to restore the prepared ResourceClaims"));
       await devices.start().catch(warn("failed to restore or serve device plugins"));
     }
-    await this.#node.register();
+    const register = () => this.#node.register();
+    this.#stopRegistering = await writeAtStart(this.#config, "register the node", register);
     await this.#sync.start();
     const repeat = (failure: string, millis: number, work: () => Promise<void>) =>
       tasks.repeat(`failed to ${failure}`, millis, work);
@@ -237,6 +240,7 @@ class Kubelet implements RunningKubelet {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#stopRegistering();
     await this.#shutdown.stop();
     this.#parts.tasks.stop();
     if (this.#stopPodsApi) await this.#stopPodsApi();

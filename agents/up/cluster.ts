@@ -60,6 +60,7 @@ import { showServer } from "./server_pods/run_server_pods.ts";
 import { serveLogs } from "./server_pods/serve_logs.ts";
 import { refuseLostStore } from "./datastore/store_presence.ts";
 import { markRunning } from "../machine/turns/watchdog.ts";
+import { writeAtStart } from "../client/write_at_start.ts";
 
 const RUN_ONCE = "run on the leading server";
 const PAUSED = "paused while another process holds its Lease";
@@ -144,10 +145,10 @@ export async function bringUp(
     await startPrograms(starting, server);
     const own = config.candidate ?? Deno.hostname().toLowerCase();
     const showing = { client: server.clientOf("control-plane"), clock: systemClock, log };
-    await renewGrants(showing.client).catch(({ message }: Error) =>
-      log("warn", "failed to update the permissions of agents for this release", {
-        reason: message,
-      })
+    const renewal = "update the permissions of agents for this release";
+    await writeAtStart(showing, renewal, () => renewGrants(showing.client)).then(
+      (stop) => parts.push({ name: "permissions", stop }),
+      ({ message }: Error) => log("warn", `failed to ${renewal}`, { reason: message }),
     );
     parts.push(
       { name: "label", stop: labelControlPlane(own, showing) },
@@ -219,7 +220,9 @@ async function startPrograms(
   context: NodesContext,
 ): Promise<void> {
   if (localPrograms.length === 0) {
-    return await removeLocalPrograms(dataDir, context.clientOf("local-programs"));
+    const remove = () => removeLocalPrograms(dataDir, context.clientOf("local-programs"));
+    const stop = await writeAtStart(context, "remove the node of local programs", remove);
+    return void parts.push({ name: "programs", stop });
   }
   const start = () => startLocalPrograms(localPrograms, dataDir, context);
   parts.push({ name: "programs", stop: (await progress.step("programs", start)).value });

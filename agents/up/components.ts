@@ -19,6 +19,7 @@ import { addonControllers, ADDONS, runHelmCharts } from "./addons/control_plane.
 import { provideLocalPath } from "../controller_manager/storage/local_path_class.ts";
 import type { LoadedSchedulerConfig } from "./files/scheduler_file.ts";
 import type { Work } from "./server/leading.ts";
+import { writeAtStart } from "../client/write_at_start.ts";
 
 /** Common dependencies of the components. */
 export interface ControlPlane {
@@ -103,9 +104,14 @@ async function startControllers(
     onFailure: (where, failure) => log("warn", `${where}: ${failure.message}`),
   });
   await manager.ready;
-  if (isWanted("local-path-provisioner", controllers)) {
-    await provideLocalPath(clientOf("kube-controller-manager"));
-  }
+  const provide = () => provideLocalPath(clientOf("kube-controller-manager"));
+  const stopProviding = !isWanted("local-path-provisioner", controllers)
+    ? null
+    : await writeAtStart(
+      { clock: systemClock, log },
+      "create the StorageClass local-path",
+      provide,
+    );
   const stopCharts = !isWanted("helm-controller", controllers) ? null : runHelmCharts({
     client: clientOf("helm-charts"),
     clock: systemClock,
@@ -117,6 +123,7 @@ async function startControllers(
     detail: describeControllers(controllers),
     metrics: () => manager.metrics(),
     async stop() {
+      stopProviding?.();
       await stopCharts?.();
       await manager.stop();
     },

@@ -4,7 +4,7 @@
  */
 import type { Block } from "../../api/ip.ts";
 import type { Client } from "../../client/client.ts";
-import type { Clock } from "../../machine/clock.ts";
+import { type Clock, within } from "../../machine/clock.ts";
 import { InformerSet, resourceName } from "../../client/informer_set.ts";
 import type { Log } from "../../machine/log.ts";
 import { Certificates, type PemPair } from "./certificates.ts";
@@ -25,6 +25,9 @@ import { Proxy } from "./proxy.ts";
 import { Reports } from "./reports.ts";
 import { NO_ROUTES } from "./routes.ts";
 import { StreamPorts } from "./streams/stream_ports.ts";
+
+/** The conversion webhook of a kind of Gateway API might run only after the start. */
+const GATEWAY_WAIT_MILLIS = 5_000;
 
 export interface IngressOptions {
   readonly client: Client;
@@ -105,7 +108,7 @@ export async function runIngress(options: IngressOptions): Promise<RunningIngres
   let isReady = false;
   const ready = informers.whenSynced().then(async () => {
     // The kinds of Gateway API are available if their CRDs exist.
-    await informers.whenSynced();
+    await within(clock, informers.whenSynced(), GATEWAY_WAIT_MILLIS);
     following.plan();
     isReady = true;
   });

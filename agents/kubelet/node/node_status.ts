@@ -1,8 +1,11 @@
 /** Registers this machine as a node, and keeps its Node object and its Lease up to date. */
 import type { KubeObject } from "../../api/meta.ts";
+import { nodes } from "../../api/resources.ts";
+import { ApiError } from "../../api/status.ts";
 import type { CompleteConfig } from "../config.ts";
 import { newNode, registerNode, renewLease, type ReportContext, reportNode } from "./node.ts";
 import type { RuntimeCondition, RuntimeVersion } from "../runtime_port.ts";
+import { isAdmissionFailure } from "../../client/write_at_start.ts";
 
 /** Longest interval between status updates of an unchanged node. */
 const QUIET_MILLIS = 300_000;
@@ -32,7 +35,18 @@ export class NodeStatus {
 
   async register(): Promise<void> {
     const { client, facts, identity, volumesDirectory } = this.#config;
-    await registerNode(client, newNode({ ...identity, volumesDirectory }, facts));
+    const draft = newNode({ ...identity, volumesDirectory }, facts);
+    try {
+      this.#object = await registerNode(client, draft);
+    } catch (error) {
+      if (!isAdmissionFailure(error)) throw error;
+      // The node's pods start nevertheless, and are checked against its labels and resources.
+      this.#object = await client.get(nodes, { name: identity.name }).catch((failure) => {
+        if (failure instanceof ApiError && failure.code === 404) return draft;
+        throw failure;
+      });
+      throw error;
+    }
     await this.report(0);
     await this.renewLease();
   }

@@ -8,6 +8,7 @@ import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import type { NodesContext } from "./nodes.ts";
 import type { Step } from "../progress.ts";
+import { writeAtStart } from "../../client/write_at_start.ts";
 
 const DIRECTORY = "local-programs";
 
@@ -26,7 +27,8 @@ export async function startLocalPrograms(
   { apiUrl, clientAs, clientOf, clock, kubelets, log }: NodesContext,
 ): Promise<Step<() => Promise<void>>> {
   const { runLocalPrograms } = await import("../../kubelet/programs/run.ts");
-  await deleteMisplaced(clientOf(DIRECTORY), programs);
+  const replace = () => deleteMisplaced(clientOf(DIRECTORY), programs);
+  const cancel = await writeAtStart({ clock, log }, "replace the pods of local programs", replace);
   const { hostname, port } = new URL(apiUrl);
   const { kubelet, stop } = await runLocalPrograms({
     ...{ programs, clock, log },
@@ -37,7 +39,10 @@ export async function startLocalPrograms(
   });
   kubelets.add(LOCAL_NODE, kubelet);
   const names = new Set(programs.map(({ deployment, namespace }) => `${namespace}/${deployment}`));
-  return { value: stop, detail: `node ${LOCAL_NODE} runs ${[...names].join(", ")}` };
+  return {
+    value: () => (cancel(), stop()),
+    detail: `node ${LOCAL_NODE} runs ${[...names].join(", ")}`,
+  };
 }
 
 /** Without this, the Deployments would keep their pods on a node that nothing runs. */

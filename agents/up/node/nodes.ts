@@ -31,6 +31,7 @@ import type { Log } from "../../machine/log.ts";
 import { findRuntime, recordedSocket } from "./container_runtime.ts";
 import type { MachineConfig, MachineContext } from "./machine_node.ts";
 import { chooseRoot } from "./node_directories.ts";
+import { isAdmissionFailure } from "../../client/write_at_start.ts";
 
 const HOLLOW_WITHOUT_RUNTIME = 3;
 
@@ -160,14 +161,20 @@ async function startHollow(
   config: Partial<HollowConfig>,
   { clientAs, clientOf, clock, log }: NodesContext,
 ): Promise<HollowNodes> {
+  const logFailure = logFleetFailures(log, clock);
+  const rejected = Promise.withResolvers<void>();
   const fleet = runHollowNodes({
     client: clientOf("hollow-nodes"),
     clientOf: (node) => clientAs(nodeUser(node, { isSimulated: true })),
     clock,
     config,
-    onFailure: logFleetFailures(log, clock),
+    onFailure(where, error) {
+      logFailure(where, error);
+      if (isAdmissionFailure(error)) rejected.resolve();
+    },
   });
-  await fleet.ready;
+  // The fleet keeps trying; the webhook can be a local program, which starts later.
+  await Promise.race([fleet.ready, rejected.promise]);
   return fleet;
 }
 

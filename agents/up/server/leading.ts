@@ -2,7 +2,8 @@
 import type { Client } from "../../client/client.ts";
 import { type Clock, sleep } from "../../machine/clock.ts";
 import { acquireLeadership, type Leadership } from "../../runtime/election/leader_election.ts";
-import type { Log } from "../../machine/log.ts";
+import { type Log, logOnce } from "../../machine/log.ts";
+import { isAdmissionFailure } from "../../client/write_at_start.ts";
 
 const REST_MILLIS = 1_000;
 
@@ -51,7 +52,9 @@ export function runWhileLeading(
   const loop = async () => {
     while (!giveUp.signal.aborted) {
       const onClocks = (message: string) => log("warn", `${name}: ${message}`);
-      const options = { ...candidate, namespace: "kube-system", onClocks };
+      const warn = logOnce((reason) => log("warn", `${name} can't write its Lease`, { reason }));
+      const onFailure = (error: Error) => isAdmissionFailure(error) && warn(error.message);
+      const options = { ...candidate, namespace: "kube-system", onClocks, onFailure };
       const leadership = await Promise.race([acquireLeadership(options, giveUp.signal), stopped]);
       if (leadership !== undefined) await lead(leadership);
     }

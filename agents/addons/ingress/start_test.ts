@@ -1,0 +1,34 @@
+/** Tests of the start of the ingress proxy. */
+import assert from "node:assert/strict";
+import { HOST, pairFor } from "../../../tests/fakes/ingress_world.ts";
+import { failure, MemoryApi } from "../../../tests/fakes/memory_api.ts";
+import { customResourceDefinitions } from "../../api/resources.ts";
+import { ManualClock } from "../../machine/manual_clock.ts";
+import { runIngress } from "./run.ts";
+
+Deno.test("the start does not wait long for a kind of Gateway API that can't be listed", async () => {
+  const clock = new ManualClock();
+  const api = new MemoryApi(clock);
+  const client = api.client();
+  await client.create(customResourceDefinitions, {
+    metadata: { name: "httproutes.gateway.networking.k8s.io" },
+    spec: { versions: [{ name: "v1", served: true }] },
+    status: { conditions: [{ type: "Established", status: "True" }] },
+  });
+  api.beforeCall = ({ resource }) => {
+    if (resource.kind === "HTTPRoute") throw failure(500, "InternalError", "conversion failed");
+  };
+  const ingress = await runIngress({
+    ...{ client, clock, log() {}, listenAddress: HOST, httpPort: 0, httpsPort: 0 },
+    ...{ publishedAddresses: [], trusted: [], isLeading: () => true },
+    fallback: await pairFor("ingress.invalid"),
+  });
+  try {
+    await clock.advance(1_000);
+    assert.equal(ingress.isReady(), false);
+    await clock.advance(5_000);
+    assert.equal(ingress.isReady(), true);
+  } finally {
+    await ingress.stop();
+  }
+});
