@@ -141,8 +141,11 @@ export class Extenders {
    */
   review(pod: PodRow, found: Preemption): Preemption | null {
     const state = this.#stateOf(pod);
-    if (state === null || !state.verbs.preempt || found.nodeName === "") return null;
+    if (state === null || !state.verbs.preempt) return null;
     const { reviewed } = state;
+    // A pod of a group can preempt again in the same attempt, such as in another domain.
+    state.reviewed = null;
+    if (found.nodeName === "") return null;
     const best = typeof reviewed === "string" ? null : this.#bestOf(reviewed ?? new Map());
     if (best === null) {
       const problem = typeof reviewed === "string" ? reviewed : "no candidate node for preemption";

@@ -10,10 +10,11 @@ import type { QueuedPod } from "../queue/queued_pod.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodTemplate } from "../rows/pod_row.ts";
 import { labelOf } from "../rows/selector.ts";
-import { GROUP_UNSCHEDULABLE, hold, placeGroup, release } from "./place_group.ts";
+import { hold, release } from "./draft.ts";
+import { GROUP_UNSCHEDULABLE, placeGroup } from "./place_group.ts";
 import { type GroupPlacement, type TriedPod, WAITS_FOR_PREEMPTION } from "./place_group.ts";
 import type { PodGroups } from "./pod_groups.ts";
-import { bestPlacements } from "./score_domains.ts";
+import { bestPlacements, byBestScore, type Domain, domainsOf } from "./score_domains.ts";
 
 export interface GroupAttempt {
   /** As of `placeGroup`; "error" = the group can't be tried as it is. */
@@ -21,6 +22,16 @@ export interface GroupAttempt {
   readonly tried: readonly TriedPod[];
   /** Message of the group's status; "" if it starts. */
   readonly message: string;
+}
+
+interface Search {
+  /** Nominated pods are first. */
+  readonly entries: readonly QueuedPod[];
+  readonly key: string;
+  readonly domains: readonly Domain[];
+  readonly placer: Placer;
+  /** As `placeGroup`. */
+  readonly placeIn: (domain: Domain, isProbe: boolean) => Generator<void, GroupPlacement>;
 }
 
 const MESSAGES = { starts: "", waits: WAITS_FOR_PREEMPTION, fails: GROUP_UNSCHEDULABLE } as const;
@@ -56,13 +67,16 @@ export function* tryGroup(
     const message = `cannot determine domain for already scheduled pods: ${required.fault}`;
     return unplaced("error", message, entries);
   }
-  const domains = required.domain === null ? domainsOf(placer.table, key) : [required.domain];
+  const domains = domainsOf(placer.table, key)
+    .filter(({ name }) => required.domain === null || name === required.domain);
   if (domains.length === 0) {
     // Only a new node or a new label helps, and these two plugins wait for those events.
     const rejectedBy = ["NodeAffinity", "NodeName"];
     return unplaced("fails", "no feasible placements found", entries, rejectedBy);
   }
-  return yield* tryDomains(entries, Math.max(1, missing), { key, domains }, placer);
+  const placeIn = ({ name }: Domain, isProbe: boolean) =>
+    placeGroup(entries, Math.max(1, missing), placer, bindTo(key, name, placer), isProbe);
+  return yield* tryDomains({ entries, key, domains, placer, placeIn });
 }
 
 function withMessage(placement: GroupPlacement): GroupAttempt {
@@ -81,16 +95,6 @@ function unplaced(
   const rejectedBy = new Set(plugins);
   const tried = entries.map((entry) => ({ entry, nodeName: "", victims: [], message, rejectedBy }));
   return { result, tried, message };
-}
-
-/** @returns the values of a label over all nodes, sorted */
-function domainsOf(table: NodeTable, key: string): string[] {
-  const domains = new Set<string>();
-  for (const node of table.nodes) {
-    const domain = node && labelOf(node.labels, key);
-    if (domain !== undefined) domains.add(domain);
-  }
-  return [...domains].sort();
 }
 
 /** @returns the domain of the pods that have a node, which the others must follow; null = none */
@@ -119,51 +123,62 @@ function domainOfPlaced(
 }
 
 /**
- * Tries each domain on its own, and chooses one of the best. The nominations of a group reserve
- * their domain: while that can take the group, it preempts in no other.
+ * A start without evictions is preferred. The nominations of a group reserve their domain: while
+ * that can take the group, it preempts in no other.
  */
-function* tryDomains(
-  entries: readonly QueuedPod[],
-  missing: number,
-  { key, domains }: { readonly key: string; readonly domains: readonly string[] },
-  placer: Placer,
-): Generator<void, GroupAttempt> {
-  const found = new Map<string, GroupPlacement>();
-  let first: GroupPlacement | null = null;
-  const { table } = placer;
-  const nominated = table.nodes[table.rowOf(entries[0].pod.nominatedNode)];
-  const reserved = nominated && labelOf(nominated.labels, key);
-  let mayPreempt = true;
-  for (
-    const domain of domains.toSorted((a, b) => Number(b === reserved) - Number(a === reserved))
-  ) {
-    if (first !== null) yield;
-    const bind = bindTo(key, domain, placer);
-    const placement: GroupPlacement = yield* placeGroup(entries, missing, placer, bind, mayPreempt);
+function* tryDomains(search: Search): Generator<void, GroupAttempt> {
+  const { entries, key, domains, placer: { table }, placeIn } = search;
+  const node = table.nodes[table.rowOf(entries[0].pod.nominatedNode)];
+  const reserved = node && domains.find(({ name }) => name === labelOf(node.labels, key));
+  const kept = reserved && (yield* placeIn(reserved, false));
+  if (kept?.result === "starts") return withMessage(kept);
+  const started = domains.length > 1 ? yield* startInBest(search) : undefined;
+  if (started !== undefined) return withMessage(started);
+  return kept?.result === "waits" ? withMessage(kept) : yield* preemptInBest(search);
+}
+
+/** @returns undefined if the group starts nowhere */
+function* startInBest(
+  { entries, domains, placer, placeIn }: Search,
+): Generator<void, GroupPlacement | undefined> {
+  const placedOf = ({ tried }: GroupPlacement) => tried.filter(({ nodeName }) => nodeName !== "");
+  const found = new Map<Domain, GroupPlacement>();
+  for (const domain of byBestScore(domains, entries, (count) => placer.pickRank(count))) {
+    const placement = yield* placeIn(domain, true);
+    const placed = placedOf(placement);
+    for (const { entry } of placed) release(placer, entry);
+    if (placement.result === "starts") found.set(domain, placement);
+    if (placed.length === entries.length) break;
+    yield;
+  }
+  if (found.size === 0) return undefined;
+  const chosen = pickBest(found, placer);
+  for (const { entry, nodeName } of placedOf(chosen)) hold(placer, entry, nodeName);
+  return chosen;
+}
+
+function* preemptInBest({ domains, placer, placeIn }: Search): Generator<void, GroupAttempt> {
+  const found = new Map<Domain, GroupPlacement>();
+  // An event can help in any domain.
+  const rejectedBy = new Set<string>();
+  let first: GroupPlacement | undefined;
+  for (const domain of domains) {
+    if (first !== undefined) yield;
+    const placement: GroupPlacement = yield* placeIn(domain, false);
+    if (placement.result === "starts") return withMessage(placement);
+    if (placement.result === "waits") found.set(domain, placement);
+    for (const pod of placement.tried) for (const name of pod.rejectedBy) rejectedBy.add(name);
     first ??= placement;
-    if (placement.result === "fails") continue;
-    if (placement.result === "starts" || domain === reserved) mayPreempt = false;
-    if (placement.result === "starts") {
-      if (domain === reserved) return withMessage(placement);
-      for (const { entry, nodeName } of placement.tried) {
-        if (nodeName !== "") release(placer, entry);
-      }
-    }
-    found.set(domain, placement);
   }
-  const best = bestPlacements(table, key, found);
-  if (best.length === 0) {
-    const message =
-      `0/${domains.length} placements are available, first placement status: ${GROUP_UNSCHEDULABLE}`;
-    return { ...first!, message };
-  }
-  const chosen = best[placer.pickRank(best.length)];
-  if (chosen.result === "starts") {
-    for (const { entry, nodeName } of chosen.tried) {
-      if (nodeName !== "") hold(placer, entry, nodeName);
-    }
-  }
-  return withMessage(chosen);
+  if (found.size > 0) return withMessage(pickBest(found, placer));
+  const message =
+    `0/${domains.length} placements are available, first placement status: ${GROUP_UNSCHEDULABLE}`;
+  return { result: "fails", tried: first!.tried.map((pod) => ({ ...pod, rejectedBy })), message };
+}
+
+function pickBest(found: ReadonlyMap<Domain, GroupPlacement>, placer: Placer): GroupPlacement {
+  const best = bestPlacements(found);
+  return best[placer.pickRank(best.length)];
 }
 
 /** @returns a function that limits a pod to a domain */

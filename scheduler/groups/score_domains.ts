@@ -4,59 +4,81 @@
  * Source: the placement scores of PodGroupPodsCount and NodeResourcesFit of Kubernetes v1.36.
  */
 
+import type { QueuedPod } from "../queue/queued_pod.ts";
+import { ABSENT } from "../rows/intern.ts";
 import type { NodeTable } from "../rows/node_table.ts";
-import { labelOf } from "../rows/selector.ts";
 import type { GroupPlacement } from "./place_group.ts";
 
 /** CPU and memory. */
-interface Load {
-  readonly requested: [number, number];
-  readonly allocatable: [number, number];
+type Amounts = [number, number];
+
+/** The nodes with one value of a label, without the pods of the group. */
+export interface Domain {
+  readonly name: string;
+  readonly requested: Amounts;
+  readonly allocatable: Amounts;
+}
+
+/** @returns the domains of a label, sorted by name */
+export function domainsOf(table: NodeTable, key: string): Domain[] {
+  const ids = table.labelIds(key);
+  const domains = new Map<number, Domain>();
+  for (let row = 0; row < table.rows; row++) {
+    const id = ids[row];
+    if (id === ABSENT) continue;
+    let domain = domains.get(id);
+    if (domain === undefined) {
+      domain = { name: table.labelValue(id)!, requested: [0, 0], allocatable: [0, 0] };
+      domains.set(id, domain);
+    }
+    domain.requested[0] += table.cpuNonzero[row];
+    domain.requested[1] += table.memoryNonzero[row];
+    domain.allocatable[0] += table.cpuAllocatable[row];
+    domain.allocatable[1] += table.memoryAllocatable[row];
+  }
+  return [...domains.values()].sort((a, b) => a.name < b.name ? -1 : 1);
+}
+
+function requestsOf(entries: readonly QueuedPod[]): Amounts {
+  const sums: Amounts = [0, 0];
+  for (const { pod: { template: { spec } } } of entries) {
+    sums[0] += spec.nonzeroCpuMilli;
+    sums[1] += spec.nonzeroMemoryBytes;
+  }
+  return sums;
+}
+
+/** @returns 0..100 */
+function fullnessOf({ requested, allocatable }: Domain, added: Amounts): number {
+  const percents = allocatable.flatMap((total, at) =>
+    total > 0 ? Math.floor(100 * Math.min(1, (requested[at] + added[at]) / total)) : []
+  );
+  return Math.floor(percents.reduce((a, b) => a + b, 0) / (percents.length || 1));
 }
 
 /**
- * @param found by domain; their pods are not in the table
- * @returns those with the highest score; none that needs evictions if another takes as many pods
+ * If a domain takes all the pods, none after it in this order has a higher score.
+ * @param pickRank chooses which of equal domains is first
  */
-export function bestPlacements(
-  table: NodeTable,
-  key: string,
-  found: ReadonlyMap<string, GroupPlacement>,
-): GroupPlacement[] {
-  if (found.size < 2) return [...found.values()];
-  const loads = loadsOf(table, key);
-  const all = [...found].map(([domain, placement]) => {
-    const { requested, allocatable } = loads.get(domain)!;
-    const placed = placement.tried.filter(({ nodeName }) => nodeName !== "");
-    for (const { entry: { pod: { template: { spec } } } } of placed) {
-      requested[0] += spec.nonzeroCpuMilli;
-      requested[1] += spec.nonzeroMemoryBytes;
-    }
-    const percents = allocatable.flatMap((total, at) =>
-      total > 0 ? Math.floor(100 * Math.min(1, requested[at] / total)) : []
-    );
-    const fullness = Math.floor(percents.reduce((a, b) => a + b, 0) / (percents.length || 1));
-    return { placement, count: placed.length, fullness, starts: placement.result === "starts" };
-  });
-  const mostOf = (some: typeof all) => some.reduce((most, it) => Math.max(most, it.count), 0);
-  const [most, mostStarting] = [mostOf(all), mostOf(all.filter(({ starts }) => starts))];
-  const scored = all.filter(({ starts, count }) => starts || count > mostStarting)
-    .map((it) => ({ ...it, score: Math.floor(100 * it.count / most) + it.fullness }));
-  const highest = scored.reduce((high, { score }) => Math.max(high, score), 0);
-  return scored.filter(({ score }) => score === highest).map(({ placement }) => placement);
+export function byBestScore(
+  domains: readonly Domain[],
+  entries: readonly QueuedPod[],
+  pickRank: (count: number) => number,
+): Domain[] {
+  const added = requestsOf(entries);
+  const levels = [...Map.groupBy(domains, (domain) => fullnessOf(domain, added))];
+  return levels.sort(([a], [b]) => b - a)
+    .flatMap(([, equals]) => [...equals.splice(pickRank(equals.length)), ...equals]);
 }
 
-function loadsOf(table: NodeTable, key: string): Map<string, Load> {
-  const loads = new Map<string, Load>();
-  table.nodes.forEach((node, row) => {
-    const domain = node && labelOf(node.labels, key);
-    if (domain === undefined) return;
-    if (!loads.has(domain)) loads.set(domain, { requested: [0, 0], allocatable: [0, 0] });
-    const { requested, allocatable } = loads.get(domain)!;
-    requested[0] += table.cpuNonzero[row];
-    requested[1] += table.memoryNonzero[row];
-    allocatable[0] += table.cpuAllocatable[row];
-    allocatable[1] += table.memoryAllocatable[row];
+/** @returns the placements with the highest score */
+export function bestPlacements(found: ReadonlyMap<Domain, GroupPlacement>): GroupPlacement[] {
+  const all = [...found].map(([domain, placement]) => {
+    const placed = placement.tried.flatMap(({ entry, nodeName }) => nodeName === "" ? [] : entry);
+    return { placement, count: placed.length, fullness: fullnessOf(domain, requestsOf(placed)) };
   });
-  return loads;
+  const most = all.reduce((most, { count }) => Math.max(most, count), 0);
+  const scores = all.map(({ count, fullness }) => Math.floor(100 * count / most) + fullness);
+  const highest = scores.reduce((a, b) => Math.max(a, b), 0);
+  return all.filter((_, at) => scores[at] === highest).map(({ placement }) => placement);
 }

@@ -13,6 +13,8 @@ export class Cheapest {
   #compared = 0;
   #best: Candidate | null = null;
   #bestAt = -1;
+  /** True if a row that is not compared yet might violate no budget. */
+  #hasHope = false;
 
   constructor(tried: TriedRows) {
     this.#tried = tried;
@@ -20,7 +22,14 @@ export class Cheapest {
 
   /** @returns how many rows were added */
   add(row: number): number {
+    const violations = this.#tried.boundOf(row)[0];
+    this.#hasHope ||= violations === 0;
     return this.#rows.push(row);
+  }
+
+  /** True if the best row so far violates no budget. */
+  keepsBudgets(): boolean {
+    return (this.#hasHope ? this.find() : this.#best)?.violations === 0;
   }
 
   /** @returns the best of all rows so far; null if there is none */
@@ -28,6 +37,7 @@ export class Cheapest {
     const [from, to] = [this.#compared, this.#rows.length];
     if (from === to) return this.#best;
     this.#compared = to;
+    this.#hasHope = false;
     let lowest = from;
     for (let at = from + 1; at < to; at++) {
       if (costsLess(this.#boundAt(at), this.#boundAt(lowest))) lowest = at;

@@ -123,7 +123,7 @@ function tryRows(input: PreemptInput): Preemption {
     if (row < 0 || (hasTurned && row >= first)) break;
     if (!tried.isCandidate(row)) continue;
     input.candidates?.push(tried.candidateOf(row));
-    if (cheapest.add(row) >= enough && cheapest.find()!.violations === 0) break;
+    if (cheapest.add(row) >= enough && cheapest.keepsBudgets()) break;
   }
   const best = cheapest.find();
   if (best === null) return withoutCandidates(input, tried);

@@ -67,6 +67,8 @@ export class Preemptor {
   }
 
   setBudget(key: string, budget: DisruptionBudget | null): void {
+    // Most updates of a status change only counts of pods.
+    if (JSON.stringify(budget) === JSON.stringify(this.#budgetByKey.get(key))) return;
     if (budget === null) this.#budgetByKey.delete(key);
     else this.#budgetByKey.set(key, budget);
     this.#budgets = [...this.#budgetByKey.values()];

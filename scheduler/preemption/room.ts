@@ -74,6 +74,25 @@ export function heldBy({ requests }: PodSpecRow, demand: Demand): number {
   }
 }
 
+/** The amounts of one resource that some pods hold. */
+export class Holdings {
+  #sum = 0;
+  #largest = 0;
+  #second = 0;
+
+  add(amount: number): void {
+    this.#sum += amount;
+    this.#second = Math.max(this.#second, Math.min(amount, this.#largest));
+    this.#largest = Math.max(this.#largest, amount);
+  }
+
+  /** @returns a lower bound of the pods that hold an amount together; Infinity = all hold less */
+  fewestFor(amount: number): number {
+    if (this.#sum < amount) return Infinity;
+    return this.#largest >= amount ? 1 : 1 + Math.ceil((amount - this.#largest) / this.#second);
+  }
+}
+
 /**
  * @param below pods with a lower priority than this can be evicted
  * @returns a lower bound of the victims that make room for a demand; Infinity = all are too few
@@ -87,16 +106,9 @@ export function fewestVictims(
   const lack = lackOf(table, row, demand);
   if (lack <= 0 || lack > MAX_EXACT_AMOUNT) return 0;
   if (below <= table.lowestPriority) return Infinity;
-  let sum = 0;
-  let largest = 0;
-  let second = 0;
+  const holdings = new Holdings();
   for (const { template: { spec } } of table.podsAt(row)) {
-    if (spec.priority >= below) continue;
-    const held = heldBy(spec, demand);
-    sum += held;
-    second = Math.max(second, Math.min(held, largest));
-    largest = Math.max(largest, held);
+    if (spec.priority < below) holdings.add(heldBy(spec, demand));
   }
-  if (sum < lack) return Infinity;
-  return largest >= lack ? 1 : 1 + Math.ceil((lack - largest) / second);
+  return holdings.fewestFor(lack);
 }

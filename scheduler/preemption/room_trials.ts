@@ -9,10 +9,10 @@ import { FEASIBLE, verdictOrdinal } from "../plugins/plugin.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { matchesLabels } from "../rows/selector.ts";
-import { isProtected } from "./budgets.ts";
+import { EvictableRows } from "./evictable.ts";
 import { type Demand, demandsOf, fewestVictims, fitOf, heldBy, lackOf } from "./room.ts";
 import { MAX_EXACT_AMOUNT } from "./room.ts";
-import { costsOfEquals, priorityOf, selectVictims, startOf } from "./trial.ts";
+import { costsOfEquals, priorityOf, selectVictims } from "./trial.ts";
 import { tryRow, WITHOUT_VICTIMS } from "./trial.ts";
 import type { Candidate, Trial, TrialInput, Tried } from "./trial.ts";
 
@@ -65,6 +65,7 @@ class SumTrial implements Trial {
 
 export class RoomTrials {
   readonly #input: TrialInput;
+  readonly #evictable: EvictableRows;
   readonly #fitOrdinal: number;
   readonly #demands: readonly Demand[];
   /** The filters that a row without room has not reached. */
@@ -76,6 +77,7 @@ export class RoomTrials {
   private constructor(input: TrialInput, fit: PreparedFilter, demands: readonly Demand[]) {
     const { filtering, table, pod } = input;
     this.#input = input;
+    this.#evictable = EvictableRows.of(table);
     this.#fitOrdinal = verdictOrdinal(fit.mark);
     this.#demands = demands;
     const filters = filtering.filters.slice(filtering.filters.indexOf(fit) + 1);
@@ -102,27 +104,38 @@ export class RoomTrials {
    */
   try(row: number, verdict: number, verdicts: Uint32Array): Tried | Clearable | null {
     if (verdictOrdinal(verdict) !== this.#fitOrdinal || !this.#isPlain(row)) return null;
-    const { table, pod } = this.#input;
+    const { table, pod, budgets } = this.#input;
     const below = priorityOf(pod);
-    if (!table.podsAt(row).some((other) => priorityOf(other) < below)) return WITHOUT_VICTIMS;
+    const evictable = this.#evictable.at(row, below);
+    if (evictable.pods.length === 0) return WITHOUT_VICTIMS;
     let unmet = 0;
     let fewest = 0;
     for (let i = 0; i < this.#demands.length; i++) {
-      if (lackOf(table, row, this.#demands[i]) > MAX_EXACT_AMOUNT) return null;
-      const count = fewestVictims(table, row, this.#demands[i], below);
+      const demand = this.#demands[i];
+      const lack = lackOf(table, row, demand);
+      if (lack > MAX_EXACT_AMOUNT) return null;
+      if (lack <= 0) continue;
+      const count = demand.kind === "cpu" || demand.kind === "memory"
+        ? evictable[demand.kind].fewestFor(lack)
+        : fewestVictims(table, row, demand, below);
       if (count === Infinity) unmet |= 1 << i;
       else if (count > fewest) fewest = count;
     }
     if (unmet !== 0) return this.#verdictOf(unmet, verdicts, row);
     filterRows(table, this.#later, verdicts, { from: row, to: row + 1 });
     if (verdicts[row] !== FEASIBLE || fewest === 0) return null;
-    return { victims: null, costs: this.#boundOf(row, fewest) };
+    const { lowestPriority: priority, lastStartMs: startMs } = evictable;
+    const violations = evictable.fewestViolations(fewest, budgets);
+    return {
+      victims: null,
+      costs: costsOfEquals({ count: fewest, violations, priority, startMs }),
+    };
   }
 
   /** Selects the victims of a row that `try` found clearable. */
   complete(row: number): Candidate {
     const { table, pod, budgets } = this.#input;
-    const potential = table.podsAt(row).filter((other) => priorityOf(other) < priorityOf(pod));
+    const potential = [...this.#evictable.at(row, priorityOf(pod)).pods];
     const trial = new SumTrial(table, row, this.#demands);
     for (const other of potential) trial.takeOff(other);
     return selectVictims(trial, potential, budgets, row);
@@ -146,25 +159,5 @@ export class RoomTrials {
       this.#verdictByUnmet.set(unmet, verdict = tryRow(this.#input, verdicts, row));
     }
     return verdict;
-  }
-
-  /** @returns costs that no choice of at least this many victims on the row is below */
-  #boundOf(row: number, victims: number): readonly number[] {
-    const { table, pod, budgets } = this.#input;
-    let lowest = Infinity;
-    let lastStart = 0;
-    let violations = victims;
-    for (const other of table.podsAt(row)) {
-      const priority = priorityOf(other);
-      if (violations > 0 && priority < priorityOf(pod) && !isProtected(other, budgets)) {
-        violations--;
-      }
-      // The start counts only if all victims have the lowest priority.
-      if (priority < lowest) lastStart = 0;
-      if (priority > lowest) continue;
-      lowest = priority;
-      lastStart = Math.max(lastStart, startOf(other));
-    }
-    return costsOfEquals({ count: victims, violations, priority: lowest, startMs: lastStart });
   }
 }

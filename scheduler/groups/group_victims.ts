@@ -1,0 +1,126 @@
+/**
+ * The victims of a group. Its pods preempt one after another, with the others in their places. A
+ * later victim can leave room for earlier pods, too, so each victim is then spared if possible.
+ */
+
+import type { Placer } from "../placer.ts";
+import { leavingFor, NO_PREEMPTION } from "../preemption/preempt.ts";
+import type { PodRow } from "../rows/pod_row.ts";
+import { type Draft, hold, release } from "./draft.ts";
+
+/** If filters depend on other nodes, all pods are placed again for each victim: a quadratic cost. */
+const MAX_COUPLED_PODS = 32;
+
+export class GroupVictims {
+  readonly #drafts: readonly Draft[];
+  readonly #placer: Placer;
+  /** The pods that were taken out of the table, by uid. */
+  readonly #removed = new Map<string, { readonly pod: PodRow; readonly nodeName: string }>();
+
+  constructor(drafts: readonly Draft[], placer: Placer) {
+    this.#drafts = drafts;
+    this.#placer = placer;
+  }
+
+  /**
+   * Sets nodes and victims of the drafts. Yields between decisions.
+   * @returns whether the lacking pods would fit
+   */
+  *find(lacking: number): Generator<void, boolean> {
+    // The room of earlier victims is used before any other pod is evicted.
+    for (const { entry } of this.#drafts) this.#takeOff(leavingFor(entry.pod, this.#placer.table));
+    let left = lacking;
+    for (const draft of this.#drafts) {
+      if (left > 0 && mayPreempt(draft) && (yield* this.#preempt(draft))) left--;
+    }
+    if (left === 0) yield* this.#spareVictims();
+    return left === 0;
+  }
+
+  /** Puts the victims back into the table. */
+  restore(): void {
+    for (const uid of this.#removed.keys()) this.#putBack(uid);
+  }
+
+  /** @returns whether the pod got a node */
+  *#preempt(draft: Draft): Generator<void, boolean> {
+    const placer = this.#placer;
+    do yield; while (placer.needsCall(draft.narrowed, true));
+    // The victims of earlier pods can have left room for this one.
+    const outcome = placer.decide(draft.narrowed);
+    const { decision } = outcome;
+    const { preemption: { nodeName, victims }, message } = decision.kind === "placed"
+      ? { preemption: { ...NO_PREEMPTION, nodeName: decision.nodeName }, message: "" }
+      : placer.preemptForGroup(draft.narrowed, outcome);
+    Object.assign(draft, { nodeName, victims, message });
+    if (nodeName === "") return false;
+    this.#takeOff(victims);
+    hold(placer, draft.entry, nodeName);
+    return true;
+  }
+
+  *#spareVictims(): Generator<void> {
+    const placed = this.#drafts.filter(({ nodeName }) => nodeName !== "");
+    const preemptors = placed.filter(({ victims }) => victims.length > 0);
+    const isLocal = placed.every(({ outcome }) =>
+      outcome.filtering.filters.every(({ run }) => run.local)
+    );
+    if (preemptors.length < 2 || (!isLocal && placed.length > MAX_COUPLED_PODS)) return;
+    // The cheapest victims were chosen first.
+    for (const draft of preemptors.reverse()) {
+      for (const victim of draft.victims) {
+        if (victim.terminating || this.#placer.groups.isEvictedTogether(victim.group)) continue;
+        const { nodeName } = this.#removed.get(victim.uid)!;
+        const affected = isLocal ? placed.filter((it) => it.nodeName === nodeName) : placed;
+        if (!(yield* this.#spare(victim, affected))) continue;
+        draft.victims = draft.victims.filter((other) => other !== victim);
+        draft.message = "";
+      }
+    }
+  }
+
+  /** Puts a victim back, if these pods then find nodes again. @returns whether they did */
+  *#spare(victim: PodRow, affected: readonly Draft[]): Generator<void, boolean> {
+    const placer = this.#placer;
+    for (const { entry } of affected) placer.unreserve(entry.pod.uid);
+    this.#putBack(victim.uid);
+    const nodeNames: string[] = [];
+    for (const { entry, narrowed } of affected) {
+      do yield; while (placer.needsCall(narrowed, false));
+      const { decision } = placer.decide(narrowed);
+      if (decision.kind !== "placed") break;
+      hold(placer, entry, decision.nodeName);
+      nodeNames.push(decision.nodeName);
+    }
+    if (nodeNames.length === affected.length) {
+      affected.forEach((draft, at) =>
+        Object.assign(draft, { nodeName: nodeNames[at], message: "" })
+      );
+      return true;
+    }
+    for (const { entry } of affected) release(placer, entry);
+    this.#takeOff([victim]);
+    for (const { entry, nodeName } of affected) hold(placer, entry, nodeName);
+    return false;
+  }
+
+  #takeOff(pods: readonly PodRow[]): void {
+    const { table } = this.#placer;
+    for (const { uid } of pods) {
+      this.#removed.set(uid, table.pod(uid)!);
+      table.removePod(uid);
+    }
+  }
+
+  #putBack(uid: string): void {
+    const { pod, nodeName } = this.#removed.get(uid)!;
+    this.#removed.delete(uid);
+    this.#placer.table.addPod(pod, nodeName);
+  }
+}
+
+function mayPreempt({ entry, narrowed, outcome }: Draft): boolean {
+  const { groupPreemption, domainPreemption = true } = entry.profile;
+  return outcome.decision.kind === "unschedulable" && groupPreemption &&
+    (narrowed === entry || domainPreemption);
+}

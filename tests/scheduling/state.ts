@@ -1,0 +1,65 @@
+/** Compares a scheduler at rest with a new one, which has read the same objects and planned once. */
+import { pods } from "../../agents/api/resources.ts";
+import type { PodRow, Scheduler } from "../../scheduler/mod.ts";
+import { type Cluster, nameOf } from "./cluster.ts";
+
+type State = Map<string, string>;
+
+/** The lists of free volumes are in the order of their arrival, so lists are compared as sets. */
+function textOf(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(textOf).sort()}]`;
+  if (typeof value !== "object" || value === null) return String(value);
+  return `{${Object.entries(value).map(([key, one]) => `${key}:${textOf(one)}`).sort()}}`;
+}
+
+function stateOf({ table, queue, placer: { groups } }: Scheduler): State {
+  const state: State = new Map();
+  const add = (name: string, fields: object) => {
+    for (const [key, value] of Object.entries(fields)) {
+      state.set(`${key} of ${name}`, textOf(value));
+    }
+  };
+  const addPod = ({ name, template: { spec }, nominatedNode: _, ...own }: PodRow, node: string) => {
+    const { labels, requests, priority, volumes, devices } = spec;
+    add(name, {
+      ...own,
+      node,
+      labels,
+      requests,
+      priority,
+      volumes,
+      ...(node === "" && { devices }),
+    });
+    add(own.group, { placed: [...groups.placed(own.group)], waiting: groups.waiting(own.group) });
+  };
+  for (const [row, node] of table.nodes.entries()) {
+    if (node === undefined) continue;
+    add(node.name, { ...node, requested: table.cpuRequested[row] });
+    for (const pod of table.podsAt(row)) addPod(pod, node.name);
+  }
+  for (const { pod } of queue.all()) addPod(pod, "");
+  add("the table", { pods: table.placedCount, namespaces: [...table.namespaceLabels] });
+  return state;
+}
+
+/** @returns the differences */
+export function compareSchedulers(old: Scheduler, fresh: Scheduler, cluster: Cluster): string[] {
+  const problems: string[] = [];
+  const nominations = [...old.nominations].flatMap(([node, rows]) =>
+    rows.map(({ name }) => `${name}@${node}`)
+  );
+  const published: string[] = [];
+  for (const pod of cluster.list(pods).filter(({ spec }) => !spec.nodeName)) {
+    const [name, uid] = [nameOf(pod), pod.metadata.uid!];
+    if (pod.status.nominatedNodeName) published.push(`${name}@${pod.status.nominatedNodeName}`);
+    if (old.table.pod(uid)) problems.push(`the binding of ${name} does not end`);
+    else if (fresh.table.pod(uid)) problems.push(`${name} waits, but a new scheduler binds it`);
+  }
+  if (problems.length > 0) return problems;
+  const [known, read] = [stateOf(old), stateOf(fresh)];
+  known.set("nominations", textOf(nominations));
+  read.set("nominations", textOf(published));
+  return [...new Set([...known.keys(), ...read.keys()])]
+    .filter((key) => known.get(key) !== read.get(key))
+    .map((key) => `${key} differs after a restart: ${known.get(key)} becomes ${read.get(key)}`);
+}
