@@ -11,6 +11,10 @@ export const GANG_SCHEDULING = "GangScheduling";
 export function createGangScheduling(): Plugin {
   return {
     name: GANG_SCHEDULING,
-    hint: (pod, event) => event.resource === "podGroup" && event.group === pod.group,
+    hint(pod, event) {
+      // The domains of a topology can have changed, or a nominated node is lost.
+      if (event.resource === "node") return event.change === "labels" || event.change === "delete";
+      return event.resource === "podGroup" && event.group === pod.group;
+    },
   };
 }

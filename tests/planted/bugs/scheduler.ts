@@ -119,8 +119,8 @@ export const SCHEDULER_BUGS: readonly PlantedBug[] = [
   {
     effect: "A pod with a zonal volume is not placed on a node without zone labels.",
     file: "scheduler/plugins/volumes.ts",
-    old: "            if (columns.every(({ ids }) => ids[row] === ABSENT)) continue;",
-    new: "",
+    old: "isAllowed || zoning.every((ids) => ids[row] === ABSENT)",
+    new: "isAllowed",
     testFile: "scheduler/model_test.ts",
     test: "random decisions equal those of the naive model",
   },
