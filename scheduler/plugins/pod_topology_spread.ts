@@ -304,6 +304,10 @@ function normaliseCrowding(
   }
 }
 
+function isCounted(pod: PodRow | null, { selector }: SpreadConstraint): boolean {
+  return pod !== null && !pod.terminating && matchesLabels(selector, pod.template.spec.labels);
+}
+
 export function createPodTopologySpread(args: SpreadArgs = {}): Plugin {
   const systemDefaulted = args.defaultConstraints === undefined;
   const defaults = args.defaultConstraints ?? SYSTEM_DEFAULTS;
@@ -329,11 +333,7 @@ export function createPodTopologySpread(args: SpreadArgs = {}): Plugin {
     }
     const involved = itself ||
       (event.assigned && (after ?? before)?.template.spec.namespace === spec.namespace);
-    return involved && constraints.some(({ selector }) => {
-      const counts = (row: PodRow | null) =>
-        row !== null && !row.terminating && matchesLabels(selector, row.template.spec.labels);
-      return counts(before) !== counts(after);
-    });
+    return involved && constraints.some((it) => isCounted(before, it) !== isCounted(after, it));
   }
 
   function nodeMatters(pod: PodRow, event: ClusterEvent & { resource: "node" }): boolean {

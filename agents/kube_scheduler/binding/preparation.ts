@@ -42,9 +42,32 @@ function checkIn(plugin: string, check: () => boolean): boolean {
   }
 }
 
-export function createPreparation(
-  { scheduler, clock, volumes, devices, lookUp, announceWait }: PreparationParts,
-): Preparation {
+function choicesOf({ entry: { pod } }: BindAction, { table }: Scheduler): Choices {
+  return new Map(
+    pod.template.spec.volumes.waitingClaims?.map(({ key }) => {
+      const choice = table.volumes.choices.get(key);
+      if (choice === undefined) throw new BindingFault(`pod ${pod.name} has lost its place`);
+      return [key, choice];
+    }),
+  );
+}
+
+async function bindClaims(
+  pod: PodRow,
+  bindings: readonly ClaimBinding[],
+  { scheduler, devices }: PreparationParts,
+): Promise<void> {
+  for (const binding of bindings) {
+    if (binding.extended === null) await devices.bind(pod, binding);
+    else {
+      const made = await devices.bindExtended(pod, binding);
+      scheduler.devices.confirmExtended(binding.key, made);
+    }
+  }
+}
+
+export function createPreparation(parts: PreparationParts): Preparation {
+  const { scheduler, clock, volumes, devices, lookUp, announceWait } = parts;
   const podOf = ({ entry: { pod } }: BindAction): Pod => {
     const object = lookUp(pod);
     if (object === undefined) throw new BindingFault(`pod ${pod.name} no longer exists`);
@@ -63,26 +86,6 @@ export function createPreparation(
     pod.template.spec.devices.claims.length > 0 ||
     scheduler.devices.bindingsOf(pod.uid).length > 0;
 
-  function choicesOf({ entry: { pod } }: BindAction): Choices {
-    return new Map(
-      pod.template.spec.volumes.waitingClaims?.map(({ key }) => {
-        const choice = scheduler.table.volumes.choices.get(key);
-        if (choice === undefined) throw new BindingFault(`pod ${pod.name} has lost its place`);
-        return [key, choice];
-      }),
-    );
-  }
-
-  async function bindClaims(pod: PodRow, bindings: readonly ClaimBinding[]): Promise<void> {
-    for (const binding of bindings) {
-      if (binding.extended === null) await devices.bind(pod, binding);
-      else {
-        const made = await devices.bindExtended(pod, binding);
-        scheduler.devices.confirmExtended(binding.key, made);
-      }
-    }
-  }
-
   const devicesReady = ({ entry: { pod, profile } }: BindAction): boolean =>
     checkIn(
       "DynamicResources",
@@ -93,13 +96,12 @@ export function createPreparation(
     needs: (action) => waitsForVolumes(action) || usesDevices(action),
     async start(action) {
       const { pod } = action.entry;
-      const { name } = nodeOf(action);
-      podOf(action);
-      const [choices, bindings] = [choicesOf(action), scheduler.devices.bindingsOf(pod.uid)];
+      const [{ name }, choices] = [nodeOf(action), choicesOf(action, scheduler)];
+      const bindings = scheduler.devices.bindingsOf(podOf(action).metadata.uid!);
       const release = scheduler.retain(pod.uid);
       try {
         await volumes.write(choices, name).catch((error) => failIn("VolumeBinding", error));
-        await bindClaims(pod, bindings).catch((error) => failIn("DynamicResources", error));
+        await bindClaims(pod, bindings, parts).catch((error) => failIn("DynamicResources", error));
       } finally {
         release(clock.nowMillis());
       }
@@ -107,7 +109,7 @@ export function createPreparation(
     },
     isComplete(action, waitedMillis) {
       const { bindTimeoutMs } = action.entry.profile;
-      const [pod, choices] = [podOf(action), choicesOf(action)];
+      const [pod, choices] = [podOf(action), choicesOf(action, scheduler)];
       const areBound = checkIn(
         "VolumeBinding",
         () => volumes.isComplete(pod, choices, nodeOf(action)),
