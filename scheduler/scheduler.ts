@@ -76,9 +76,7 @@ export class Scheduler {
   divert: ((entry: QueuedPod, nowMs: number) => boolean) | null = null;
   readonly #groups: PodGroups;
   readonly #cycles: GroupCycles;
-  readonly #evictions = new PendingEvictions((uid, hasFailed) =>
-    this.queue.release(uid, hasFailed)
-  );
+  readonly #evictions = new PendingEvictions((uid, hasFailed) => this.#endHold(uid, hasFailed));
   /** Nominated nodes that the API does not show yet, by uid; "" = the nomination has ended. */
   readonly #nominating = new Reservations<string>();
   /** Pods bound by `plan` that the API does not show as bound yet, by uid. */
@@ -273,6 +271,14 @@ export class Scheduler {
    */
   evicted(uid: string, isComplete: boolean): void {
     if (!isComplete) this.#evictions.release(uid);
+  }
+
+  /** After a failed eviction, only the second attempt is immediate: the rejection can last. */
+  #endHold(uid: string, hasFailed: boolean): void {
+    const entry = this.queue.find(uid)?.entry;
+    if (entry === undefined) return;
+    this.queue.release(uid, hasFailed && entry.attempts === 1);
+    if (hasFailed) this.queue.retry(uid, entry.sinceMs);
   }
 
   /** The status of a pod was not written. If the API lacks its nomination, it is tried again. */

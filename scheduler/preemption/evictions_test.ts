@@ -64,6 +64,15 @@ Deno.test("the preemptor is retried immediately after a failed eviction", () => 
   assert.deepEqual(action.victims.map(({ uid }) => uid), ["a"]);
 });
 
+Deno.test("the preemptor backs off if its evictions keep failing", () => {
+  const { scheduler } = machine();
+  const seconds = Array.from({ length: 30 }, (_, second) => second).filter((second) => {
+    scheduler.evicted("high", false);
+    return scheduler.plan(1000 * second, 10).length > 0;
+  });
+  assert.deepEqual(seconds, [0, 3, 8, 17, 28]);
+});
+
 Deno.test("a preemptor that is deleted during the evictions leaves no state", () => {
   const { scheduler } = machine();
   scheduler.removePod("high", 100);
