@@ -35,8 +35,11 @@ import { Snapshotter } from "./snapshotter.ts";
 const TURN_MILLIS = 8;
 /** Entries of one write. */
 const WRITE_BYTES = 4 * 1024 * 1024;
-/** Records that lagging watchers read in one turn. */
-const CATCH_UP_RECORDS = 8_000;
+/**
+ * Records that lagging watchers read in one turn. They must outpace writes; otherwise fewer are
+ * better, because a watcher in this process decodes them within the turn.
+ */
+const CATCH_UP_RECORDS = { busy: 8_000, idle: 1_000 } as const;
 /** Keys per slice of compaction; a quarter of this while writes are pending. */
 const COMPACT_KEYS = { idle: 2_000, busy: 500 } as const;
 
@@ -568,9 +571,10 @@ export class Member {
         this.#wake();
       }, (error) => this.fail(error));
     }
+    const load = this.isWriting ? "busy" : "idle";
     const lagging = machine.watches.laggingCount > 0 &&
-      machine.watches.catchUpStep(CATCH_UP_RECORDS);
-    const keys = COMPACT_KEYS[this.isWriting ? "busy" : "idle"];
+      machine.watches.catchUpStep(CATCH_UP_RECORDS[load]);
+    const keys = COMPACT_KEYS[load];
     if (this.#compacting) this.#compacting = machine.compactStep(keys);
     return this.#snapshotter.isRunning || lagging || this.#compacting;
   }

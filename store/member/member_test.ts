@@ -459,3 +459,15 @@ Deno.test("a snapshot of mostly large values waits for a compaction or for twice
   snapshotter.count(1, 500);
   ok(snapshotter.isDue(false, 1_900));
 });
+
+Deno.test("without writes, a watcher catches up in batches of 1,000 records", async () => {
+  const { store } = await open(new FakeDisk());
+  await Promise.all(Array.from({ length: 2_500 }, (_, i) => put(store, `k${i}`, "")));
+  const sizes: number[] = [];
+  store.watch({ key: bytes("k"), rangeEnd: bytes("l"), startRevision: 1 }, (notice) => {
+    if (notice.kind === "events") sizes.push(notice.events.length);
+  });
+  await settle();
+  deepEqual(sizes, [1_000, 1_000, 500]);
+  await store.close();
+});
