@@ -9,13 +9,18 @@ export const command = defineCommand({
   operands: ["FILE", "FOLDER"],
   sections: { "Flags": PASSPHRASE_FLAGS },
   async run({ passphraseFile }, [archive, directory]) {
-    const { extractSnapshot } = await import("../../operations/snapshots/restore.ts");
+    const { etcdRestoreFlags, extractSnapshot } = await import(
+      "../../operations/snapshots/restore.ts"
+    );
     const { askPassphrase } = await import("../../operations/snapshots/passphrase.ts");
     const { readArchiveHead } = await import("../../operations/snapshots/archive.ts");
-    await readArchiveHead(archive);
+    const { revision } = await readArchiveHead(archive);
     await extractSnapshot(archive, directory, () => askPassphrase(passphraseFile));
     console.log(
       `extracted to ${directory}; next: etcdutl snapshot status ${directory}/etcd-snapshot.db`,
+    );
+    console.log(
+      `to restore an etcd whose clients saw later writes, add ${etcdRestoreFlags(revision)}`,
     );
     return 0;
   },

@@ -3,7 +3,7 @@
  * directory must be empty; a failed restore leaves nothing that could be started.
  */
 import { dirname, join, relative } from "node:path";
-import { denoPorts, DigestError, restoreSnapshot } from "../../../store/mod.ts";
+import { denoPorts, DigestError, firstRevisionAfter, restoreSnapshot } from "../../../store/mod.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { isSystemError } from "../../machine/system_error.ts";
 import { readArchive } from "./archive.ts";
@@ -43,6 +43,11 @@ export function restoreStore(database: string, dataDir: string): Promise<Restore
   const store = { dataDirectory: join(dataDir, "store"), initialClusterToken: crypto.randomUUID() };
   // The store is raised to the cluster's storage version when the cluster starts.
   return restoreSnapshot(database, { ...store, storageVersion: 1 }, how);
+}
+
+/** Flags with which `etcdutl snapshot restore` begins a new history now, as `restoreStore` does. */
+export function etcdRestoreFlags(revision: number): string {
+  return `--bump-revision ${firstRevisionAfter(revision, Date.now()) - revision} --mark-compacted`;
 }
 
 /**

@@ -46,11 +46,13 @@ export async function saveSnapshot(request: SnapshotRequest): Promise<SavedSnaps
   const { dataDir, label, place } = request;
   const { draftDirectory } = place;
   return await withStore(dataDir, async (store, config) => {
-    await catchUp(store, request);
+    const needsLeader = await catchUp(store, request);
     const passphrases = await passphrasesOf(store, request);
     const cluster = await identifyCluster(dataDir, store);
     const ports = denoDeps({ logLevel: "error" });
-    const { revision, bytes } = await readSnapshot(config, ports).catch(throwStoreProblem);
+    const { revision, bytes } = await readSnapshot(config, ports, { needsLeader }).catch(
+      throwStoreProblem,
+    );
     const takenAt = new Date().toISOString();
     const file = formatSnapshotName(label, takenAt, cluster);
     const draft = join(draftDirectory, file);
@@ -85,14 +87,19 @@ async function passphrasesOf(
   return [own, ...shared];
 }
 
-/** After a linearizable read the member has every acknowledged write. */
-async function catchUp(store: Store, { allowsStale, warn }: SnapshotRequest): Promise<void> {
+/**
+ * After a linearizable read the member has every acknowledged write.
+ * @returns false without a quorum
+ */
+async function catchUp(store: Store, { allowsStale, warn }: SnapshotRequest): Promise<boolean> {
   const { kind } = await store.range({ kind: "range", key: Uint8Array.of(0), countOnly: true });
-  if (kind === "range") return;
+  if (kind === "range") return true;
   if (!allowsStale) throw unanswered(kind);
   warn(
-    `no quorum responds (${kind}): the snapshot has one member's data, which can lack the last writes`,
+    `no quorum responds (${kind}): the snapshot has the data of one member, ` +
+      "which can lack the last writes",
   );
+  return false;
 }
 
 function throwStoreProblem(error: unknown): never {

@@ -82,6 +82,9 @@ systemTest("a cluster can continue with the data of one server of three", [], as
       /2 of 3 servers do not respond, .*: one at .*, two at .*member reset --help/,
     );
     assert.doesNotMatch(three.printed(), /rejected a client connection/);
+    const saved = await balsa("snapshot", "save", "--data-dir", three.dataDir);
+    assert.equal(saved.code, 0, saved.stderr);
+    assert.match(saved.stderr, /no quorum responds .* can lack the last writes/);
     await group.stop(three);
     await group.run(three, "member", "reset");
     const alone = await group.start("three");
