@@ -9,6 +9,7 @@ import {
   randomFrom,
   validateConfig,
 } from "../apiserver/mod.ts";
+import { leaseNameOf } from "../apiserver/identity_lease.ts";
 import { isUnserved } from "../apiserver/runtime_config.ts";
 import {
   type ApiServerSettings,
@@ -23,6 +24,7 @@ import { type Log } from "../machine/log.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { Limits } from "../runtime/limits.ts";
 import { followAuthority, takeAuthority } from "../apiserver/shared_values/follow_authority.ts";
+import { followRelease } from "../apiserver/shared_values/follow_release.ts";
 import { ServerCapacity } from "../apiserver/capacity/capacity.ts";
 import type { Datastore } from "./datastore/datastore.ts";
 import { readKubeletClient } from "./files/kubelet_client_files.ts";
@@ -114,34 +116,55 @@ export async function prepareApiServer(
     port: "--port",
   });
   const host = isUnspecified(config.bind) ? advertiseAddress : config.bind;
-  return async (deps) => {
+  return (deps) => {
     const metrics = () => [...deps.metrics?.() ?? [], ...counters.lines()];
-    const { store } = deps.datastore;
-    const shared = { store, pkiDirectory: config.pkiDirectory, log };
-    const encryption = server.encryption ?? await followRing(shared);
-    const hadEncryptionFile = await hadOwnFile(store);
-    const authority = await takeAuthority(shared);
-    const api = await create({ ...server, encryption, hadEncryptionFile }, config.tokenAuthFile, {
-      ...deps,
-      metrics,
-    });
-    try {
-      await noteOwnFile(store, config.security.encryptionFile);
-      const url = `https://${formatHostPort(host, await api.listen())}`;
-      const listeners: (() => Promise<unknown>)[] = [];
-      const renew = async () => {
-        await api.renewPki();
-        for (const listener of listeners) await listener();
-      };
-      const stopFollowing = followAuthority(authority, renew, shared);
-      const onAuthority = (listener: () => Promise<unknown>) => void listeners.push(listener);
-      const value = { api: stoppingFirst(api, stopFollowing), url, onAuthority };
-      return { value, detail: url };
-    } catch (error) {
-      await api.close();
-      throw error;
-    }
+    return start({ config, server, host, log }, { ...deps, metrics });
   };
+}
+
+interface Prepared {
+  readonly config: ServingConfig;
+  readonly server: ApiServerConfig;
+  /** In the URL for clients. */
+  readonly host: string;
+  readonly log: Log;
+}
+
+/** Starts the server with the values that it shares with the others, and follows their changes. */
+async function start(
+  { config, host, log, server }: Prepared,
+  deps: ServingDeps,
+): Promise<Step<StartedServer>> {
+  const { releaseFiles, store } = deps.datastore;
+  const { advertiseAddress, hostname = advertiseAddress } = server;
+  const named = Promise.withResolvers<string>();
+  const shared = { store, pkiDirectory: config.pkiDirectory, leaseName: named.promise, log };
+  const encryption = server.encryption ?? await followRing(shared);
+  const hadEncryptionFile = await hadOwnFile(store);
+  const authority = await takeAuthority(shared);
+  const api = await create(
+    { ...server, encryption, hadEncryptionFile },
+    config.tokenAuthFile,
+    deps,
+  );
+  try {
+    await noteOwnFile(store, config.security.encryptionFile);
+    const port = await api.listen();
+    named.resolve(leaseNameOf({ hostname, address: formatHostPort(advertiseAddress, port) }));
+    const url = `https://${formatHostPort(host, port)}`;
+    const listeners: (() => Promise<unknown>)[] = [];
+    const renew = async () => {
+      await api.renewPki();
+      for (const listener of listeners) await listener();
+    };
+    const stops = [followAuthority(authority, renew, shared), followRelease(releaseFiles, shared)];
+    const stopFollowing = () => stops.forEach((stop) => stop());
+    const onAuthority = (listener: () => Promise<unknown>) => void listeners.push(listener);
+    return { value: { api: stoppingFirst(api, stopFollowing), url, onAuthority }, detail: url };
+  } catch (error) {
+    await api.close();
+    throw error;
+  }
 }
 
 /** @param stop stops the parts that must not outlive the server */

@@ -3,10 +3,8 @@
  * runs. Manual changes of the files are not reverted.
  */
 import { join } from "node:path";
-import type { Store } from "../../../store/mod.ts";
 import { writeSecret } from "../auth/ca.ts";
-import type { Log } from "../../machine/log.ts";
-import { followValue } from "./follow_value.ts";
+import { type FollowerDeps, followValue } from "./follow_value.ts";
 import { digestIn, openValue } from "./sealed_value.ts";
 import { AUTHORITY_KEY, readKey } from "./shared_keys.ts";
 import { type Authority, filesOf } from "./plan_authority.ts";
@@ -14,21 +12,18 @@ import { type Authority, filesOf } from "./plan_authority.ts";
 /** Contains the version of the store's value that the directory has. */
 const TAKEN = "ca-taken";
 
-interface Deps {
-  readonly store: Store;
+interface Deps extends FollowerDeps {
   readonly pkiDirectory: string;
-  readonly log: Log;
 }
 
 /**
  * Updates the directory before the server reads it: the server was stopped for some time, or is
  * new.
- * @returns the value in the store
+ * @returns the value in the store; null if there is none that this server can decrypt
  */
 export async function takeAuthority(deps: Deps): Promise<string | null> {
   const { text } = await readKey(deps.store, AUTHORITY_KEY);
-  if (text !== null) await writeFiles(text, deps);
-  return text;
+  return text !== null && await writeFiles(text, deps) ? text : null;
 }
 
 /**
@@ -41,23 +36,27 @@ export function followAuthority(
   deps: Deps,
 ): () => void {
   const take = async (stored: string) => {
-    await writeFiles(stored, deps);
+    if (!await writeFiles(stored, deps)) {
+      throw new Error(
+        `${deps.pkiDirectory}/sa.key is not that of the other servers: copy it from one`,
+      );
+    }
     await use();
   };
   return followValue({ ...deps, key: AUTHORITY_KEY, current, take });
 }
 
-async function writeFiles(stored: string, { log, pkiDirectory }: Deps): Promise<void> {
+/** @returns false if another key sealed the value */
+async function writeFiles(stored: string, { pkiDirectory }: Deps): Promise<boolean> {
   const marker = join(pkiDirectory, TAKEN);
   const digest = digestIn(stored);
-  if (await Deno.readTextFile(marker).catch(() => null) === digest) return;
+  if (await Deno.readTextFile(marker).catch(() => null) === digest) return true;
   const text = await openValue(stored, pkiDirectory);
-  if (text === null) {
-    return log("warn", `${pkiDirectory}/sa.key is not that of the other servers: copy it from one`);
-  }
+  if (text === null) return false;
   const files = filesOf(JSON.parse(text) as Authority);
   for (const [name, content] of Object.entries(files)) {
     await writeSecret(join(pkiDirectory, name), content);
   }
   await writeSecret(marker, digest);
+  return true;
 }

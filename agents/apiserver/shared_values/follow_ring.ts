@@ -5,30 +5,36 @@ import { writeSecret } from "../auth/ca.ts";
 import type { EncryptionRule } from "../encryption/config.ts";
 import defer * as encryptionConfig from "../encryption/config.ts";
 import type { Reloadable } from "../reloadable.ts";
-import type { Log } from "../../machine/log.ts";
+import { messageOf } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { followValue } from "./follow_value.ts";
+import { type FollowerDeps, followValue } from "./follow_value.ts";
 import { digestIn, digestOf, openValue } from "./sealed_value.ts";
 import { encode, ENCRYPTION_KEY, OWN_FILE_KEY, readKey } from "./shared_keys.ts";
 
-interface Deps {
-  readonly store: Store;
+interface Deps extends FollowerDeps {
   readonly pkiDirectory: string;
-  readonly log: Log;
 }
 
 /** Errors: rejects if the keys in the store can't be read. */
 export async function followRing(deps: Deps): Promise<Reloadable<readonly EncryptionRule[]>> {
   const { log, store } = deps;
   const { text: current } = await readKey(store, ENCRYPTION_KEY);
+  let problem: string | null = null;
   return {
+    problem: () => problem,
     initial: current === null ? [] : await take(current, deps),
     onReload(apply) {
       const use = async (stored: string) => {
-        await apply(await take(stored, deps));
+        try {
+          await apply(await take(stored, deps));
+          problem = null;
+        } catch (error) {
+          problem = `failed to load the encryption keys of Secrets: ${messageOf(error)}`;
+          throw error;
+        }
         log("info", "reloaded the encryption keys of Secrets");
       };
-      return followValue({ store, key: ENCRYPTION_KEY, current, take: use, log });
+      return followValue({ ...deps, key: ENCRYPTION_KEY, current, take: use });
     },
   };
 }
@@ -55,7 +61,9 @@ async function take(
   const text = await readRing(stored, pkiDirectory);
   const read = encryptionConfig.parseEncryption(text);
   if (read.kind === "malformed") throw new Error(read.problems.join("; "));
-  await writeSecret(ringFile(pkiDirectory), text);
+  const file = ringFile(pkiDirectory);
+  // A start on a full disk must not write.
+  if (await Deno.readTextFile(file).catch(() => null) !== text) await writeSecret(file, text);
   return read.rules;
 }
 

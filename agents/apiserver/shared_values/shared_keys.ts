@@ -13,11 +13,17 @@ export const OWN_FILE_KEY = "/balsa/encryption/file";
 export const AUTHORITY_KEY = "/balsa/authority";
 /** The passphrases of the cluster's snapshots. */
 export const PASSPHRASES_KEY = "/balsa/snapshot-passphrases";
+/** While it exists, each server removes the files of its store that contain compacted values. */
+export const RELEASE_KEY = "/balsa/release-files";
 
 /** Servers that are out of memory have an entry under `serversOf` this key. */
 export const SHORTAGE_KEY = "/balsa/memory";
 
-/** Prefix of entries with the version of a value that each server uses. */
+/**
+ * Prefix of entries with the version of a value that each server uses. Their names are
+ * `MEMBER/LEASE`: the hexadecimal ID of the store member, and the name of the API server's Lease.
+ * Up to 1.0.0 they are random.
+ */
 export function serversOf(key: string): { readonly prefix: string; readonly end: string } {
   return { prefix: `${key}/servers/`, end: `${key}/servers0` };
 }

@@ -19,7 +19,7 @@ import {
   firstFingerprint,
 } from "../../up/node/certificates/follow_authority.ts";
 import { openValue } from "../../apiserver/shared_values/sealed_value.ts";
-import { type Access, shareValue, withStore } from "./share_value.ts";
+import { type Access, type SharedValue, shareValue, withStore } from "./share_value.ts";
 import { AUTHORITY_KEY, readKey } from "../../apiserver/shared_values/shared_keys.ts";
 import { signingKeyProblem } from "../../apiserver/auth/certificate_der.ts";
 import {
@@ -45,7 +45,11 @@ export async function rotateAuthority(
   await withStore(dataDir, async (access) => {
     const current = await readCurrent(access);
     const cross = certifyAuthority(current, next.certificate);
-    await share(access, replaceAuthority(current, next, cross));
+    await share(access, replaceAuthority(current, next, cross), {
+      subject: "the new CA",
+      advice: "don't repeat this command: the server applies the CA when it returns, and " +
+        "--drop-old checks that",
+    });
   });
 }
 
@@ -56,6 +60,10 @@ export async function rotateAuthority(
 export function dropFormerAuthority(dataDir: string | null): Promise<boolean> {
   return withStore(dataDir, async (access) => {
     const current = await readCurrent(access);
+    // A server can have missed the rotation, or an earlier attempt to finish it.
+    if ((await readKey(access.store, AUTHORITY_KEY)).text !== null) {
+      await share(access, current, { subject: "the current CA" });
+    }
     if (current.former === "") return false;
     const { items } = await access.client.list(nodes);
     const names = nodesBehind(items, firstFingerprint(current.certificate));
@@ -66,7 +74,7 @@ export function dropFormerAuthority(dataDir: string | null): Promise<boolean> {
           "with kubectl delete node, then run this again",
       );
     }
-    await share(access, dropFormer(current));
+    await share(access, dropFormer(current), { subject: "the removal of the old CA" });
     return true;
   });
 }
@@ -81,8 +89,12 @@ export function nodesBehind(all: readonly KubeObject[], fingerprint: string): re
   ).map(({ metadata }) => metadata.name ?? "");
 }
 
-function share(access: Access, authority: Authority): Promise<void> {
-  return shareValue(access, AUTHORITY_KEY, JSON.stringify(authority));
+function share(
+  access: Access,
+  authority: Authority,
+  texts: Pick<SharedValue, "subject" | "advice">,
+): Promise<void> {
+  return shareValue(access, { ...texts, key: AUTHORITY_KEY, text: JSON.stringify(authority) });
 }
 
 async function readCurrent({ dataDir, store }: Access): Promise<Authority> {

@@ -1,5 +1,5 @@
 /**
- * Rotates the encryption key of Secrets in a running cluster, by the steps of `plan_rotation.ts`.
+ * Rotates the encryption key of Secrets in a running cluster, by the steps of `plan_encryption.ts`.
  * Every server can read every Secret at each step.
  */
 import { join } from "node:path";
@@ -8,6 +8,7 @@ import { secrets } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { removeEarlierValues } from "./earlier_values.ts";
 import { type Access, AGAIN, shareValue, unanswered, withStore } from "./share_value.ts";
 import {
   encode,
@@ -61,7 +62,7 @@ export function rotate(
   print: (line: string) => void,
 ): Promise<void> {
   return withStore(dataDir, async (access) => {
-    const { ownFile, ring, stale } = await readStatus(access);
+    const { ownFile, ring } = await readStatus(access);
     if (ownFile !== null) {
       throw new StartupError(
         `this cluster's keys are in ${ownFile} (--encryption-provider-config)`,
@@ -71,10 +72,13 @@ export function rotate(
     if (wanted === "rotate" && ring.keys.length === 0) {
       throw new StartupError("Secrets are not encrypted", "run balsa secrets-encrypt enable");
     }
-    if (nextStep(ring, stale.length).kind !== "done") {
+    // The last run can have ended because a server did not confirm these keys.
+    if (ring.keys.length > 0) await share(access, ring);
+    if (nextStep(ring, (await readStatus(access)).stale.length).kind !== "done") {
       print("completing the interrupted rotation");
     } else if (wanted === "enable" && ring.keys.length > 0) {
-      return print(`Secrets are already encrypted, with ${ring.keys[0].name}`);
+      print(`Secrets are already encrypted, with ${ring.keys[0].name}`);
+      return await removeEarlierValues(access, print);
     } else {
       const secret = crypto.getRandomValues(new Uint8Array(32)).toBase64();
       const next = beginRotation(ring, secret);
@@ -82,6 +86,7 @@ export function rotate(
       print(`created ${next.keys.at(-1)!.name}; every server has it`);
     }
     await finish(access, print);
+    await removeEarlierValues(access, print);
   });
 }
 
@@ -140,7 +145,8 @@ function cipherOf(value: Uint8Array): string {
 }
 
 function share(access: Access, ring: KeyRing): Promise<void> {
-  return shareValue(access, ENCRYPTION_KEY, formatRing(ring));
+  const subject = "the keys of Secrets";
+  return shareValue(access, { key: ENCRYPTION_KEY, text: formatRing(ring), subject });
 }
 
 /** An update without changes encrypts the Secret with the current key. */

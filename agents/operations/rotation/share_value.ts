@@ -6,12 +6,13 @@ import { leases } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { sharedDatastore } from "../../up/datastore/datastore_access.ts";
-import { administer, isFresh, listMembers } from "../administration.ts";
+import { administer, listMembers } from "../administration.ts";
 import { storeSocket } from "../../up/datastore/store_socket.ts";
 import { digestIn, sealValue } from "../../apiserver/shared_values/sealed_value.ts";
 import { encode, reasonOf, serversOf } from "../../apiserver/shared_values/shared_keys.ts";
+import { type ExpectedServer, unconfirmedServers } from "./plan_confirmation.ts";
 
-/** A server that does not respond in this time is down; it applies the value at its next start. */
+/** Three times the store's time limit for a request, so that an election fails no command. */
 const TIMEOUT_MILLIS = 15_000;
 const POLL_MILLIS = 100;
 export const AGAIN = "run this command again to resume it";
@@ -25,42 +26,86 @@ export interface Access {
   readonly isShared: boolean;
 }
 
-/** Errors: rejects with StartupError. */
+export interface SharedValue {
+  readonly key: string;
+  readonly text: string;
+  /** The change, for messages: "the new CA". */
+  readonly subject: string;
+  /** The user's next step when all servers are back. */
+  readonly advice?: string;
+  readonly timeoutMillis?: number;
+}
+
+/**
+ * A server that does not respond can still serve clients, so every one has to confirm. They confirm
+ * an unchanged value too.
+ * Errors: rejects with StartupError; the value stays, and the others apply it when they return.
+ */
 export async function shareValue(
-  { client, dataDir, isShared, store }: Access,
-  key: string,
-  text: string,
+  access: Access,
+  { advice = AGAIN, key, subject, text, timeoutMillis = TIMEOUT_MILLIS }: SharedValue,
 ): Promise<void> {
+  const { dataDir, isShared, store } = access;
   const value = await sealValue(text, join(dataDir, "pki"));
+  // Before the change: a new CA can end the client's access.
+  const servers = await listServers(access);
   const put = await store.put({ kind: "put", key: encode(key), value: encode(value) });
   if (put.kind !== "put") throw unanswered(reasonOf(put));
-  const members = isShared ? await countApiServers(client) : (await listMembers(dataDir)).length;
-  const deadline = performance.now() + TIMEOUT_MILLIS;
+  const deadline = performance.now() + timeoutMillis;
+  // Entries expire while a slow server is waited for.
+  const entries = new Set<string>();
   for (;;) {
-    const ready = await countServers(store, key, digestIn(value));
-    if (ready >= members) return;
+    for (const one of await readEntries(store, key, digestIn(value), put.revision)) {
+      entries.add(one);
+    }
+    const missing = unconfirmedServers(servers, [...entries]);
+    if (missing.length === 0) return;
     if (performance.now() > deadline) {
-      if (ready > 0) return;
-      throw new StartupError("no server has applied the change", `see its log; ${AGAIN}`);
+      const remove = isShared ? "kubectl -n kube-system delete lease" : "balsa member remove";
+      throw new StartupError(
+        `no confirmation of ${subject} within ${timeoutMillis / 1000} s from ${missing.join(", ")}`,
+        `start that server, or see its log; if it no longer exists: ${remove} NAME; ${advice}`,
+      );
     }
     await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));
   }
 }
 
-/** Servers that share an etcd are not store members; each renews a Lease. */
-async function countApiServers(client: Client): Promise<number> {
+/** Servers that share an etcd are not store members; each has a Lease until it stops cleanly. */
+async function listServers(
+  { client, dataDir, isShared }: Access,
+): Promise<readonly ExpectedServer[]> {
+  if (!isShared) {
+    return (await listMembers(dataDir)).map((member) => {
+      const id = BigInt.asUintN(64, member.id).toString(16);
+      return { id, name: `server ${member.name || id}` };
+    });
+  }
   const { items } = await client.list(leases, {
     namespace: "kube-system",
     labelSelector: "apiserver.kubernetes.io/identity=kube-apiserver",
   });
-  return Math.max(1, items.filter(isFresh).length);
+  return items.map(({ metadata: { labels, name } }) => ({
+    id: name!,
+    name: `the API server on ${labels?.["kubernetes.io/hostname"]} with the Lease ${name}`,
+  }));
 }
 
-async function countServers(store: Store, key: string, digest: string): Promise<number> {
+/** @returns names of the entries that confirm the digest after a revision */
+async function readEntries(
+  store: Store,
+  key: string,
+  digest: string,
+  revision: number,
+): Promise<readonly string[]> {
   const { end, prefix } = serversOf(key);
   const response = await store.range({ kind: "range", key: encode(prefix), rangeEnd: encode(end) });
   if (response.kind !== "range") throw unanswered(reasonOf(response));
-  return response.kvs.filter(({ value }) => new TextDecoder().decode(value) === digest).length;
+  const decoder = new TextDecoder();
+  return response.kvs.filter((kv) =>
+    kv.modRevision > revision && decoder.decode(kv.value) === digest
+  )
+    .map((kv) => decoder.decode(kv.key).slice(prefix.length));
 }
 
 export function unanswered(reason: string): StartupError {

@@ -11,6 +11,7 @@ import { sleep, systemClock } from "../../machine/clock.ts";
 import type { Log } from "../../machine/log.ts";
 import { readMemoryLimit } from "../../machine/memory_limit.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { nullIfMissing } from "../../machine/text_file.ts";
 import { isSystemError } from "../../machine/system_error.ts";
 import { planBudgets } from "../../apiserver/capacity/plan_budgets.ts";
 import { quotaShortage } from "../../apiserver/capacity/plan_shortage.ts";
@@ -144,6 +145,7 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
       detail: `one member in ${dataDirectory}${api}, revision ${store.revision}`,
       consistentReads: "applied",
       changeVersion: served.group.changeStorageVersion,
+      releaseFiles: served.group.releaseFiles,
       etcdPort: servedPort,
       failed: served.failed,
       close: () => store.close(),
@@ -188,6 +190,7 @@ async function inGroup(
       `revision ${store.revision}`,
     consistentReads: "quorum",
     changeVersion: served.group.changeStorageVersion,
+    releaseFiles: served.group.releaseFiles,
     isOnlyServer: () => served.group.list().length === 1,
     etcdPort: null,
     failed: served.failed,
@@ -219,7 +222,8 @@ async function openServed(
     : config.etcdPort === null
     ? await openServedStore(options, own, ports)
     : await openToClients(options, own, ports, { ...config, etcdPort: config.etcdPort });
-  if (socket !== null) await Deno.chmod(socket, 0o600);
+  // On a full disk the store creates the socket later, with this mode.
+  if (socket !== null) await Deno.chmod(socket, 0o600).catch(nullIfMissing);
   return served;
 }
 

@@ -23,6 +23,8 @@ export interface Datastore {
   readonly isOnlyServer?: () => boolean;
   /** Changes the storage version of the built-in store. */
   readonly changeVersion?: StoreGroup["changeStorageVersion"];
+  /** Removes the files of the built-in store that contain compacted values. */
+  readonly releaseFiles?: StoreGroup["releaseFiles"];
   /** Port of the etcd API on 127.0.0.1; null = none. */
   readonly etcdPort: number | null;
   /** Resolves if the built-in store fails permanently; only a new process can continue. */

@@ -51,10 +51,11 @@ systemTest(
         );
         assert.equal(shown[0], shown[1]);
         assert.notEqual(shown[0], old);
+        assert.match(await group.run(two, "secrets-encrypt", "enable"), /until etcdctl defrag/);
         const saved = await group.run(two, "snapshot", "save");
         assert.match(saved, /\(revision [1-9]/);
         const [, archive] = /^saved (\S+) /.exec(saved)!;
-        const passphrase = ["--passphrase-file", join(two.dataDir, "snapshot-passphrase")];
+        const passphrase = ["--passphrase-file", join(one.dataDir, "snapshot-passphrase")];
         await Promise.all([again, two].map((server) => group.stop(server)));
         const restored = await balsa(
           ...["snapshot", "restore", archive, ...passphrase],

@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import { secrets } from "../../../agents/api/resources.ts";
-import { clientOf } from "../../system/cluster.ts";
+import { balsa, clientOf, run } from "../../system/cluster.ts";
 import { systemTest } from "../../system/tools.ts";
 import { ServerGroup } from "../../system/servers/group.ts";
+import { untilPasses } from "../../until.ts";
 
 systemTest(
   "every server applies a new key for Secrets and a new CA",
@@ -36,5 +37,57 @@ systemTest(
     } finally {
       await group.close();
     }
+  },
+);
+
+systemTest(
+  "no change claims a paused server, and encryption leaves no plain text",
+  [],
+  async () => {
+    await using cleanup = new AsyncDisposableStack();
+    const group = cleanup.adopt(await ServerGroup.create(), (one) => one.close());
+    const one = await group.start("one");
+    const servers = [one, await group.join("two", one), await group.join("three", one)];
+    const client = cleanup.adopt(await clientOf(one), (one) => one.close());
+    const [metadata, word] = [{ name: "kept", namespace: "default" }, crypto.randomUUID()];
+    await client.create(secrets, { metadata, stringData: { word } } as KubeObject);
+    const filesWithWord = async () =>
+      (await run("grep", ["-rlaF", word, ...servers.map(({ dataDir }) => dataDir)])).stdout;
+    assert.match(await filesWithWord(), /\.wal/);
+
+    const leader = await group.leader();
+    const paused = servers.findLast((server) => server !== leader)!;
+    Deno.kill(paused.pid, "SIGSTOP");
+    const changes = [
+      "secrets-encrypt enable",
+      "certificate rotate-ca",
+      "storage-version 1 --timeout 5s",
+    ];
+    const results = await Promise.all(
+      changes.map((line) => balsa(...line.split(" "), "-d", one.dataDir)),
+    );
+    for (const { code, stderr, stdout } of results) {
+      assert.equal(code, 1, stdout);
+      assert.doesNotMatch(stdout, /every server/);
+      assert.match(stderr, RegExp(`s from .*server ${paused.name}`));
+    }
+    Deno.kill(paused.pid, "SIGCONT");
+    const returned = cleanup.adopt(await clientOf(paused), (one) => one.close());
+    await untilPasses(() => returned.get(secrets, metadata));
+
+    assert.match(
+      await group.run(one, "secrets-encrypt", "enable"),
+      /^completing .*on every server/s,
+    );
+    assert.equal(await filesWithWord(), "");
+    assert.equal(atob((await returned.get<KubeObject>(secrets, metadata)).data.word), word);
+    assert.match(
+      await group.run(one, "certificate", "rotate-ca", "--drop-old"),
+      /no longer trusted/,
+    );
+    const authorities = servers.map(({ dataDir }) =>
+      Deno.readTextFileSync(join(dataDir, "pki/ca.crt"))
+    );
+    assert.equal(new Set(authorities).size, 1);
   },
 );

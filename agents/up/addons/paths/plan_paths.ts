@@ -135,5 +135,6 @@ function betweenNodes(own: Node, node: Node, firewalls: FirewallFacts): string {
     `allow UDP port ${port} between this machine and ${from}, also in a cloud's firewall`,
     ...command === null ? [] : [`here, run \`${command}\``],
     `run balsa check on ${node.metadata.name} too`,
+    `if that machine no longer exists, run kubectl delete node ${node.metadata.name}`,
   ].join("; ");
 }

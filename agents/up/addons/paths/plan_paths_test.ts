@@ -52,6 +52,7 @@ Deno.test("the advice for a failed path depends on its cause", () => {
     [{ addresses: ["192.0.2.7"] }, 0, /no longer has that address/],
     [{}, 1, /\(late\): start that server, and allow TCP port 6443/],
     [{}, 4, /\(late\): allow UDP port 8472 between this machine and 192\.0\.2\.2/],
+    [{}, 4, /if that machine no longer exists, run kubectl delete node b$/],
     [{ own: wireguard }, 4, /\(late\): allow UDP port 5182 /],
     [{ own: nodeOf("a", "192.0.2.1", {}) }, 4, /--pod-network vxlan/],
     [{ chains }, 4, /insert rule inet filter forward oifname/],

@@ -1,0 +1,45 @@
+/** Removes the versions of Secrets from before their encryption, and reports the copies that remain. */
+import {
+  encode,
+  readKey,
+  reasonOf,
+  RELEASE_KEY,
+} from "../../apiserver/shared_values/shared_keys.ts";
+import { type Access, shareValue, unanswered } from "./share_value.ts";
+
+/** Each server writes all its data twice. */
+const RELEASE_MILLIS = 300_000;
+
+/** Errors: rejects with StartupError. */
+export async function removeEarlierValues(
+  access: Access,
+  print: (line: string) => void,
+): Promise<void> {
+  const { isShared, store } = access;
+  const compacted = await store.compact((await readKey(store, RELEASE_KEY)).revision);
+  if (compacted.kind !== "compactedTo" && compacted.kind !== "compacted") {
+    throw unanswered(reasonOf(compacted));
+  }
+  if (isShared) {
+    return print(
+      "their earlier versions remain in earlier snapshots, in the datastore's database until " +
+        "etcdctl defrag, and in its log until it replaces those files",
+    );
+  }
+  print(
+    "removing their earlier versions from the store's files; every server must run this release",
+  );
+  await shareValue(access, {
+    key: RELEASE_KEY,
+    text: crypto.randomUUID(),
+    subject: "the removal of earlier files",
+    advice: "then run balsa secrets-encrypt enable",
+    timeoutMillis: RELEASE_MILLIS,
+  });
+  const deleted = await store.deleteRange({ kind: "deleteRange", key: encode(RELEASE_KEY) });
+  if (deleted.kind !== "deleteRange") throw unanswered(reasonOf(deleted));
+  print(
+    "removed them on every server; copies remain in earlier snapshots, in store/before-* after a " +
+      "member reset, and in the disks' free blocks",
+  );
+}

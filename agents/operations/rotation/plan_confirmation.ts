@@ -1,0 +1,21 @@
+/** PURE. The servers that have not confirmed a shared value. */
+
+export interface ExpectedServer {
+  /** The hexadecimal ID of its store member; with an external datastore, the name of its Lease. */
+  readonly id: string;
+  /** For the user. */
+  readonly name: string;
+}
+
+/** @param entries names of the confirmations; see `serversOf` */
+export function unconfirmedServers(
+  servers: readonly ExpectedServer[],
+  entries: readonly string[],
+): readonly string[] {
+  if (servers.length === 0 && entries.length === 0) return ["any server"];
+  const ids = new Set(entries.flatMap((entry) => entry.split("/")));
+  const missing = servers.filter(({ id }) => !ids.has(id));
+  // Servers of earlier releases can only be counted.
+  const unnamed = entries.filter((entry) => !entry.includes("/")).length;
+  return missing.length <= unnamed ? [] : missing.map(({ name }) => name);
+}
