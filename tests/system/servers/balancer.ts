@@ -16,7 +16,11 @@ export class Balancer {
   /** Connections made to each backend. */
   readonly accepted: number[];
 
-  constructor(backends: readonly Backend[]) {
+  #waits: boolean;
+
+  /** @param options.waits holds connections while no backend is available, as HAProxy can */
+  constructor(backends: readonly Backend[], { waits = false } = {}) {
+    this.#waits = waits;
     this.#backends = backends;
     this.accepted = backends.map(() => 0);
     this.#listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
@@ -25,6 +29,7 @@ export class Balancer {
   }
 
   close(): void {
+    this.#waits = false;
     this.#listener.close();
     for (const connection of this.#connections) end(connection);
   }
@@ -34,7 +39,11 @@ export class Balancer {
   }
 
   async #serve(client: Deno.TcpConn): Promise<void> {
-    const backend = await this.#dial();
+    let backend = await this.#dial();
+    while (backend === null && this.#waits) {
+      await new Promise((resolve) => setTimeout(resolve, 100));
+      backend = await this.#dial();
+    }
     if (backend === null) return end(client);
     for (const one of [client, backend]) {
       one.setNoDelay(true);
