@@ -56,6 +56,10 @@ export async function writeLostState(client: Client): Promise<void> {
   assert.equal(await place(client, "witness", "lost"), "lost");
   await place(client, "lost", "agent");
   await assertRunning(["lost"]);
+  // A kubelet completes a deletion that it has begun, also in the recovered cluster.
+  await untilPasses(() =>
+    assert.rejects(client.get(pods, { namespace, name: "kept" }), { code: 404 })
+  );
 }
 
 /** @param round makes the names of pods unique */
