@@ -4,6 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { memoryView } from "../../../tests/fakes/memory_view.ts";
+import { placeholderOf } from "../../api/row.ts";
+import type { Action } from "../../runtime/controller.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { configMaps, namespaces, networkPolicies, pods } from "../../api/resources.ts";
 import { ServedKinds } from "../kinds/served_kinds.ts";
@@ -35,4 +37,23 @@ Deno.test("deleting a namespace deletes its pods first, then all other objects",
   // It is on its way out and still runs.
   assert.deepEqual(emptied([inNamespace("web", { deletionTimestamp })]), []);
   assert.deepEqual(emptied([]), ["configmaps", "networkpolicies"]);
+});
+
+Deno.test("objects that only a failed watch still shows don't hold a namespace", () => {
+  const names = { group: "example.com", version: "v1", kind: "Note", plural: "notes" };
+  const notes = placeholderOf({ ...names, scope: "Namespaced" });
+  const controller = namespaceController(new ServedKinds([notes]));
+  const withEmptyLists = (action: Action): Action[] =>
+    action.kind === "call" ? action.next([]).flatMap(withEmptyLists) : [action];
+  let namespace: KubeObject = {
+    metadata: { name: "n", deletionTimestamp },
+    spec: { finalizers: ["kubernetes"] },
+  };
+  for (const subresource of ["status", "finalize"]) {
+    const view = memoryView(controller, [[namespaces, [namespace]], [notes, [inNamespace("old")]]]);
+    const update = controller.plan("n", { view, nowMillis: 0 }).flatMap(withEmptyLists)
+      .find((action) => action.kind === "update");
+    assert.equal(update?.subresource, subresource);
+    namespace = update.object;
+  }
 });

@@ -77,14 +77,28 @@ function planNamespace(key: string, input: PlanInput, kinds: ServedKinds): Actio
   if (seen.some(({ resource }) => resource === pods)) {
     return [...clear(seen, key), ...conclude(context, seen)];
   }
-  // Informers can lag or fail, so only the API server can confirm that nothing is left.
-  const resources = seen.length === 0 ? content : content.filter((one) => !view.hasSynced(one));
-  const listing: Call<ContentRequest, readonly Content[]> = {
+  // The watch of a custom or aggregated kind can fail for any length of time.
+  const trusted = seen.filter(({ resource }) => !resource.isPlaceholder);
+  const doubtful = content.filter((one) =>
+    !view.hasSynced(one) || (one.isPlaceholder && seen.some(({ resource }) => resource === one))
+  );
+  const next = (listed: readonly Content[]): Action[] =>
+    trusted.length + listed.length > 0
+      ? conclude(context, [...trusted, ...listed])
+      // Informers lag, so only the API server can confirm that nothing is left.
+      : [listAndClear({ namespace: key, resources: content }, (left) => conclude(context, left))];
+  return [...clear(seen, key), listAndClear({ namespace: key, resources: doubtful }, next)];
+}
+
+function listAndClear(
+  request: ContentRequest,
+  next: (listed: readonly Content[]) => Action[],
+): Call<ContentRequest, readonly Content[]> {
+  return {
     kind: "call",
-    request: { namespace: key, resources },
-    next: (listed) => [...clear(listed, key), ...conclude(context, [...seen, ...listed])],
+    request,
+    next: (listed) => [...clear(listed, request.namespace), ...next(listed)],
   };
-  return [...clear(seen, key), listing];
 }
 
 function clear(left: readonly Content[], namespace: string): Action[] {
