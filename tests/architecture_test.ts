@@ -162,6 +162,19 @@ Deno.test("PURE files use no clock, random numbers, I/O or asynchronous code", (
   assert.deepEqual(trespasses, []);
 });
 
+// Deno would send the writes of any other caller twice when a reused connection closes.
+Deno.test("one file opens all requests of node:http and node:https", () => {
+  const canSend = (names: string) =>
+    !names.startsWith("{") || /(?<!type )\b(request|get|ClientRequest)\b/.test(names);
+  const senders = readSourceTree().filter(isShipped).map(({ path }) => path).filter((path) =>
+    Deno.readTextFileSync(join(projectRoot(), path))
+      .matchAll(/^import (?!type )([^;]+) from "node:https?";/gm).some(([, names]) =>
+        canSend(names)
+      )
+  );
+  assert.deepEqual(senders, ["store/base/deno/open_request.ts"]);
+});
+
 // A peer's GOAWAY after a long silence ends the whole process there (denoland/deno#36788).
 Deno.test("no shipped file uses node:http2", () => {
   const users = readSourceTree().filter(isShipped)

@@ -2,10 +2,10 @@
  * Checks whether a wrong clock explains a rejected certificate or token. The check sends no
  * credentials.
  */
-import { request } from "node:https";
 import { abandonRequest } from "../../store/base/deno/abandon_request.ts";
 import { formatAge } from "../api/time.ts";
 import { ApiError } from "../api/status.ts";
+import { openRequest } from "../../store/base/deno/open_request.ts";
 
 /**
  * Smaller differences are harmless: certificates and tokens are valid from five minutes before
@@ -37,7 +37,8 @@ export function describeClocks(
  */
 export function compareClocks(server: string): Promise<number | null> {
   return new Promise((resolve) => {
-    const call = request(new URL("/livez", server), { rejectUnauthorized: false }, (response) => {
+    const url = new URL("/livez", server);
+    const call = openRequest({ url, rejectUnauthorized: false }, (response) => {
       response.resume();
       resolve(aheadOf(response.headers.date));
     });

@@ -3,13 +3,12 @@
  * server. Redirects are not followed.
  * Errors: rejects with the server's response if it does not switch.
  */
-import { request } from "node:http";
-import { request as requestTls } from "node:https";
 import type { Duplex } from "node:stream";
 import type { TlsClient } from "../../store/base/tls/client.ts";
 import { httpsOptions } from "../../store/base/tls/https_agent.ts";
 import { socketLink } from "./links.ts";
 import { SpdySession } from "./session.ts";
+import { openRequest } from "../../store/base/deno/open_request.ts";
 
 const DIAL_TIMEOUT_MILLIS = 30_000;
 /** Maximum length of a quoted error response. */
@@ -44,7 +43,8 @@ export function dialSpdy(
   const { peer = "runtime" } = options;
   const isTls = url.startsWith("https:");
   return new Promise((resolve, reject) => {
-    const opening = (isTls ? requestTls : request)(url, {
+    const opening = openRequest({
+      url,
       ...(isTls && httpsOptions(tlsClientOf(options))),
       method: "POST",
       timeout: options.connectTimeoutMillis ?? DIAL_TIMEOUT_MILLIS,

@@ -5,7 +5,6 @@
  * (v1.36).
  */
 import type { ClientRequest, IncomingMessage } from "node:http";
-import { request as openRequest, type RequestOptions } from "node:https";
 import { HttpsAgent, httpsOptions } from "../../../store/base/tls/https_agent.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { PemPair } from "../auth/certificates.ts";
@@ -13,6 +12,7 @@ import type { ApiRequest, ApiResponse } from "../requests/message.ts";
 import { answeredHeaders, type Headers, passedHeaders } from "../outgoing/passed_headers.ts";
 import { sendBody, streamOf } from "../outgoing/bodies.ts";
 import { obeySignal } from "../../../store/base/deno/obey_signal.ts";
+import { openRequest, type OutgoingOptions } from "../../../store/base/deno/open_request.ts";
 
 /** Closes connections that are idle for 5 s. */
 const AGENT = new HttpsAgent({ keepAlive: true, timeout: 5_000 });
@@ -128,9 +128,10 @@ export function upgradeRemote(
 }
 
 /** Options of every connection to a server; the headers identify the user. */
-function optionsOf(remote: Remote, client: PemPair, request: RemoteRequest): RequestOptions {
+function optionsOf(remote: Remote, client: PemPair, request: RemoteRequest): OutgoingOptions {
   const { hostname, port, serverName, ca, isUnverified } = remote;
   return {
+    protocol: "https:",
     method: request.method,
     host: hostname,
     port,

@@ -3,7 +3,6 @@
  * without a kubelet port, such as hollow nodes, get no requests. Connections are not reused.
  * Source: pkg/kubelet/client, pkg/registry/core/pod/strategy.go (v1.36).
  */
-import { request as httpsRequest } from "node:https";
 import { httpsOptions } from "../../../store/base/tls/https_agent.ts";
 import type { IncomingMessage } from "node:http";
 import { type Duplex, Readable } from "node:stream";
@@ -23,6 +22,7 @@ import type {
   KubeletPort,
   KubeletRequest,
 } from "../interfaces.ts";
+import { openRequest } from "../../../store/base/deno/open_request.ts";
 
 /** Settings for connections to kubelets: certificates and address types. */
 export interface KubeletClientConfig {
@@ -234,7 +234,7 @@ export async function getStream(
 function get(url: URL, options: DialOptions, signal: AbortSignal): Promise<IncomingMessage> {
   const { connectTimeoutMillis = CONNECT_TIMEOUT_MILLIS, peer = "kubelet" } = options;
   return new Promise((resolve, reject) => {
-    const outgoing = httpsRequest(url, httpsOptions(tlsClientOf(options)));
+    const outgoing = openRequest({ url, ...httpsOptions(tlsClientOf(options)) });
     const timer = setTimeout(
       () => outgoing.destroy(new Error(`the ${peer} did not respond in time`)),
       connectTimeoutMillis,

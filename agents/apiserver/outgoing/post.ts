@@ -3,14 +3,14 @@
  * given, no other is trusted. Redirects are not followed, and the response size is limited.
  * Source: apiserver's util/webhook/client.go (v1.36).
  */
-import { Agent as PlainAgent, type IncomingMessage, request as plainRequest } from "node:http";
-import { request as tlsRequest } from "node:https";
+import { Agent as PlainAgent, type IncomingMessage } from "node:http";
 import { isCertificateError } from "../../../store/base/tls/client.ts";
 import { HttpsAgent, httpsOptions } from "../../../store/base/tls/https_agent.ts";
 import { proxyFromEnvironment } from "../../client/kubeconfig/environment_proxy.ts";
 import { openAgent } from "../../client/transport/http1.ts";
 import { hostOf } from "../../client/transport/proxy.ts";
 import { obeySignal } from "../../../store/base/deno/obey_signal.ts";
+import { openRequest } from "../../../store/base/deno/open_request.ts";
 
 /** Credentials with which this server authenticates to another one. */
 export interface Credentials {
@@ -33,6 +33,8 @@ export interface Post extends Credentials {
   readonly serverName?: string;
   readonly userAgent?: string;
   readonly body: string;
+  /** True if it has no side effects, and is sent again when a reused connection closes. */
+  readonly isRepeatable?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -70,7 +72,7 @@ export class Poster {
   }
 
   /** Errors: rejects with Deno's error. */
-  send(post: Post, mayRetry = true): Promise<PostResponse> {
+  send(post: Post): Promise<PostResponse> {
     const { promise, resolve, reject } = Promise.withResolvers<PostResponse>();
     const outgoing = this.#request(post, (incoming) => {
       readResponse(incoming, this.#limitBytes).then(
@@ -78,13 +80,7 @@ export class Poster {
         reject,
       );
     });
-    outgoing.on("error", (error: Error & { code?: string }) => {
-      // The server can have closed an idle connection while the request was being sent.
-      const isStale = mayRetry && !post.signal.aborted && outgoing.reusedSocket &&
-        error.code === "ECONNRESET";
-      if (isStale) this.send(post, false).then(resolve, reject);
-      else reject(error);
-    });
+    outgoing.on("error", reject);
     obeySignal(outgoing, post.signal, reject);
     outgoing.end(post.body);
     return promise;
@@ -95,7 +91,9 @@ export class Poster {
     const isPlain = url.protocol === "http:";
     const serverName = post.serverName ?? hostOf(url);
     const common = {
+      protocol: url.protocol,
       method: "POST",
+      isRepeatable: post.isRepeatable,
       host: address?.hostname ?? hostOf(url),
       port: address?.port ?? (Number(url.port) || (isPlain ? 80 : 443)),
       path: cleanPath(url.pathname) + url.search,
@@ -109,12 +107,12 @@ export class Poster {
       },
     };
     const proxied = this.#proxyAgent(post, serverName);
-    if (isPlain) return plainRequest({ ...common, agent: proxied ?? this.#plain }, onResponse);
+    if (isPlain) return openRequest({ ...common, agent: proxied ?? this.#plain }, onResponse);
     const tls = { ca, cert: certificate, key };
     const options = proxied === null
       ? httpsOptions({ ...tls, serverName }, this.#agent)
       : { ...tls, agent: proxied };
-    return tlsRequest({ ...common, ...options }, onResponse);
+    return openRequest({ ...common, ...options }, onResponse);
   }
 
   /** @returns null for a direct connection */

@@ -70,6 +70,7 @@ export class WebhookCaller {
       readonly body: string;
       readonly seconds: number;
       readonly plugin?: WebhookPlugin;
+      readonly hasSideEffects?: boolean;
     },
   ): Promise<CallOutcome> {
     const target = this.targetOf(context, config);
@@ -89,6 +90,7 @@ export class WebhookCaller {
         ...(config.caBundle ? { ca: atob(config.caBundle) } : {}),
         userAgent: USER_AGENT,
         body: parts.body,
+        isRepeatable: !parts.hasSideEffects,
         signal: abort.signal,
       });
       if (text === null) return fail(`the response is longer than ${RESPONSE_LIMIT_BYTES} bytes`);

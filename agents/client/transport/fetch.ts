@@ -2,11 +2,11 @@
  * `fetch` for servers with a CA of their own. Deno's trusts Mozilla's list in addition to the given
  * CA, rejects a self-signed certificate that is given as its own CA, and follows redirects to http.
  */
-import { request } from "node:https";
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
 import { proxyFromEnvironment } from "../kubeconfig/environment_proxy.ts";
 import { openAgent } from "./http1.ts";
+import { openRequest } from "../../../store/base/deno/open_request.ts";
 
 export interface FetchOptions {
   /** PEM of the only trusted CAs; null = those that Deno trusts. */
@@ -53,7 +53,10 @@ function send(url: URL, options: FetchOptions): Promise<IncomingMessage> {
   const agent = openAgent({ server: url.origin, ca, proxy }, { keepAlive: false });
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
   const length = body ? { "content-length": String(body.byteLength) } : {};
-  const outgoing = request(url, { agent, ca, method, headers: { ...headers, ...length } }, resolve);
+  const outgoing = openRequest(
+    { url, agent, ca, method, headers: { ...headers, ...length } },
+    resolve,
+  );
   outgoing.on("error", reject);
   const abort = () => {
     reject(signal?.reason);

@@ -3,10 +3,10 @@
  * that do not speak HTTP/2. Built on node:https, whose agents keep connections by the client
  * certificate they were opened with.
  */
-import * as http from "node:http";
-import * as https from "node:https";
+import { Agent, type AgentOptions, type ClientRequest, type IncomingMessage } from "node:http";
+import { Agent as TlsAgent } from "node:https";
 import type { Duplex } from "node:stream";
-import { abandonRequest, sendOnlyOnce } from "../../../store/base/deno/abandon_request.ts";
+import { abandonRequest } from "../../../store/base/deno/abandon_request.ts";
 import type { WatchStream } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { ApiError } from "../../api/status.ts";
@@ -32,16 +32,17 @@ import {
   type TransportRequest,
 } from "./transport.ts";
 import type { Trimmer } from "./trimming.ts";
+import { openRequest } from "../../../store/base/deno/open_request.ts";
 
-/** For the users of `openAgent` that keep connections. */
-export { abandonRequest, sendOnlyOnce };
+/** For the users of `openAgent`. */
+export { abandonRequest, openRequest };
 
 export class Http1Transport implements Transport {
   readonly #options: TransportOptions;
   readonly #base: URL;
   readonly #credentials: ShownCredentials;
-  readonly #requests: http.Agent;
-  readonly #watches: http.Agent;
+  readonly #requests: Agent;
+  readonly #watches: Agent;
 
   /** @param options.server an http or https URL */
   constructor(options: TransportOptions) {
@@ -109,9 +110,9 @@ export class Http1Transport implements Transport {
   #open(
     request: TransportRequest & { readonly body?: Uint8Array },
     { authorization, certificate, privateKey, ca }: Credentials,
-    agent: http.Agent,
-    onResponse: (response: http.IncomingMessage) => void,
-  ): http.ClientRequest {
+    agent: Agent,
+    onResponse: (response: IncomingMessage) => void,
+  ): ClientRequest {
     const { body } = request;
     const headers: Record<string, string | number | string[]> = {
       "user-agent": this.#options.userAgent ?? DEFAULT_USER_AGENT,
@@ -128,6 +129,7 @@ export class Http1Transport implements Transport {
     headers.accept ??= "application/json";
     const prefix = this.#base.pathname.replace(/\/$/, "");
     const settings = {
+      protocol: this.#base.protocol,
       method: request.method,
       hostname: hostOf(this.#base),
       port: portOf(this.#base),
@@ -135,9 +137,7 @@ export class Http1Transport implements Transport {
       headers,
       agent,
     };
-    return this.#base.protocol === "https:"
-      ? https.request({ ...settings, cert: certificate, key: privateKey, ca }, onResponse)
-      : http.request(settings, onResponse);
+    return openRequest({ ...settings, cert: certificate, key: privateKey, ca }, onResponse);
   }
 }
 
@@ -147,22 +147,22 @@ type Pair = Readonly<Record<"cert" | "key" | "ca", string | undefined>>;
 /** Creates an agent for requests to one server, through a proxy if one is set. */
 export function openAgent(
   options: Pick<TransportOptions, "server" | "ca" | "insecure" | "serverName" | "proxy">,
-  settings: http.AgentOptions,
-): http.Agent {
+  settings: AgentOptions,
+): Agent {
   const { server, proxy } = options;
   const { after } = systemClock;
   if (new URL(server).protocol === "https:") {
-    return withDial(new https.Agent(settings), ({ cert, key, ca }) => {
+    return withDial(new TlsAgent(settings), ({ cert, key, ca }) => {
       const shown = { certificate: cert, privateKey: key, ca };
       return dialTls(options, shown, ["http/1.1"], after);
     });
   }
-  const agent = new http.Agent(settings);
+  const agent = new Agent(settings);
   return proxy === undefined ? agent : withDial(agent, () => dialPlain(server, proxy, after));
 }
 
 /** Makes an agent open its connections with `dial`. */
-function withDial(agent: http.Agent, dial: (pair: Pair) => Promise<Duplex>): http.Agent {
+function withDial(agent: Agent, dial: (pair: Pair) => Promise<Duplex>): Agent {
   const connect = (request: Pair, connected: Connected) => {
     dial(request).then(
       (socket) => connected(null, socket),
@@ -175,7 +175,7 @@ function withDial(agent: http.Agent, dial: (pair: Pair) => Promise<Duplex>): htt
 }
 
 /** Errors: rejects with ApiError if the connection fails. */
-function readBody(response: http.IncomingMessage): Promise<BodyText> {
+function readBody(response: IncomingMessage): Promise<BodyText> {
   return new Promise((resolve, reject) => {
     const text = new BodyText();
     response.on("data", (chunk: Uint8Array) => text.push(chunk));
@@ -185,7 +185,7 @@ function readBody(response: http.IncomingMessage): Promise<BodyText> {
 }
 
 function readEvents<T extends KubeObject>(
-  response: http.IncomingMessage,
+  response: IncomingMessage,
   lines: EventLines<T>,
   destroy: () => void,
 ): WatchStream<T> {

@@ -2,11 +2,10 @@
  * HTTP to one extender: a POST of JSON for each verb, on kept-alive connections.
  * Source: makeTransport and send of pkg/scheduler/extender.go (v1.36).
  */
-import * as http from "node:http";
-import * as https from "node:https";
+import type { Agent, ClientRequest, IncomingMessage } from "node:http";
 import type * as z from "zod";
 import { proxyFromEnvironment } from "../../client/kubeconfig/environment_proxy.ts";
-import { abandonRequest, openAgent, sendOnlyOnce } from "../../client/transport/http1.ts";
+import { abandonRequest, openAgent, openRequest } from "../../client/transport/http1.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { type ExtenderConfig, withoutCredentials } from "./extender_config.ts";
 
@@ -27,8 +26,8 @@ export class ExtenderConnection {
   readonly name: string;
   readonly #config: ExtenderConfig;
   readonly #clock: Clock;
-  readonly #agent: http.Agent;
-  readonly #calls = new Set<http.ClientRequest>();
+  readonly #agent: Agent;
+  readonly #calls = new Set<ClientRequest>();
   #isClosed = false;
 
   /** @param config its TLS files have been read into the members for data */
@@ -86,7 +85,9 @@ export class ExtenderConnection {
     const { httpTimeout, tlsConfig: tls } = this.#config;
     const { promise, resolve, reject } = Promise.withResolvers<{ status: number; text: string }>();
     const bytes = new TextEncoder().encode(body);
-    const outgoing = (/^https:/i.test(url) ? https : http).request(url, {
+    const outgoing = openRequest({
+      url,
+      isRepeatable: !isOnce,
       method: "POST",
       agent: this.#agent,
       headers: { "content-type": "application/json", "content-length": bytes.length },
@@ -99,7 +100,6 @@ export class ExtenderConnection {
       abandonRequest(outgoing);
     });
     outgoing.on("error", reject);
-    if (isOnce) sendOnlyOnce(outgoing);
     this.#calls.add(outgoing);
     outgoing.end(bytes);
     return promise.finally(() => {
@@ -109,7 +109,7 @@ export class ExtenderConnection {
   }
 }
 
-async function readText(incoming: http.IncomingMessage): Promise<string> {
+async function readText(incoming: IncomingMessage): Promise<string> {
   const decoder = new TextDecoder();
   let text = "";
   let size = 0;

@@ -3,13 +3,13 @@
  * secret is sent to it.
  */
 import { X509Certificate } from "node:crypto";
-import { request } from "node:https";
 import { abandonRequest } from "../../../store/base/deno/abandon_request.ts";
 import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import { parseYaml } from "../../api/text/yaml.ts";
 import { aheadOf, CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { JoinToken } from "./join_token.ts";
+import { openRequest } from "../../../store/base/deno/open_request.ts";
 
 const PATH = "/api/v1/namespaces/kube-public/configmaps/cluster-info";
 const TIMEOUT_MILLIS = 10_000;
@@ -83,7 +83,8 @@ function ask(server: string): Promise<AuthorityResponse> {
           "check --server, and that its port is reachable from here",
         ),
       );
-    const call = request(new URL(PATH, server), { rejectUnauthorized: false }, (response) => {
+    const url = new URL(PATH, server);
+    const call = openRequest({ url, rejectUnauthorized: false }, (response) => {
       let text = "";
       const aheadMillis = aheadOf(response.headers.date);
       response.setEncoding("utf8");

@@ -9,8 +9,3 @@ export function abandonRequest(outgoing: ClientRequest, error?: Error): void {
   outgoing.reusedSocket = false;
   outgoing.destroy(error);
 }
-
-/** Makes a request fail with its connection: the server can have performed it. */
-export function sendOnlyOnce(outgoing: ClientRequest): void {
-  outgoing.once("socket", () => outgoing.reusedSocket = false);
-}

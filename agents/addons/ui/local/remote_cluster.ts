@@ -1,6 +1,5 @@
 /** Forwards the requests of pages with the credentials of a kubeconfig, which never reach a browser. */
-import http, { type IncomingMessage } from "node:http";
-import https from "node:https";
+import type { Agent, ClientRequest, IncomingMessage } from "node:http";
 // @ts-types="@types/ws"
 import { WebSocket } from "ws";
 import type { WatchStream } from "../../../api/call.ts";
@@ -21,7 +20,7 @@ import {
   upgradedResponse,
 } from "../../../apiserver/requests/message.ts";
 import type { Credentials } from "../../../client/transport/credentials.ts";
-import { openAgent } from "../../../client/transport/http1.ts";
+import { openAgent, openRequest } from "../../../client/transport/http1.ts";
 import { openTransport } from "../../../client/transport/https.ts";
 import {
   ShownCredentials,
@@ -37,7 +36,7 @@ export class RemoteCluster implements Backend {
   readonly prefix = "/";
   readonly #options: TransportOptions;
   readonly #credentials: ShownCredentials;
-  readonly #agent: http.Agent;
+  readonly #agent: Agent;
   /** The watches of all pages share its connection. */
   readonly #watches: Transport;
 
@@ -108,7 +107,7 @@ export class RemoteCluster implements Backend {
     };
   }
 
-  #open(request: ApiRequest, shown: Credentials, more: Headers): http.ClientRequest {
+  #open(request: ApiRequest, shown: Credentials, more: Headers): ClientRequest {
     const { method, path, query } = request;
     const base = new URL(this.#options.server);
     const headers: Headers = { ...passedHeaders(request), ...more, host: base.host };
@@ -116,7 +115,8 @@ export class RemoteCluster implements Backend {
     for (const name of Object.keys(headers)) {
       if (/^(origin|cookie|sec-fetch-)/.test(name)) delete headers[name];
     }
-    return (base.protocol === "https:" ? https : http).request({
+    return openRequest({
+      protocol: base.protocol,
       method,
       hostname: base.hostname.replace(/^\[|\]$/g, ""),
       port: base.port || (base.protocol === "https:" ? 443 : 80),

@@ -73,6 +73,7 @@ async function send(deps: WebhookDependencies, hook: Hook, parts: HookCall): Pro
   const outcome = await deps.webhooks.post(deps, config.clientConfig, {
     body: encodeReview(request, { shown, version, uid }),
     seconds: config.timeoutSeconds ?? DEFAULT_SECONDS,
+    hasSideEffects: config.sideEffects !== "None",
     plugin: mayPatch ? "MutatingAdmissionWebhook" : "ValidatingAdmissionWebhook",
   });
   if (outcome.kind === "failed") {

@@ -3,7 +3,7 @@
  * directions, including protocol upgrades.
  * Source: apimachinery's util/proxy/{upgradeaware,transport}.go (v1.36).
  */
-import { type ClientRequest, type IncomingMessage, request as openRequest } from "node:http";
+import type { ClientRequest, IncomingMessage } from "node:http";
 import { createGunzip, createInflate } from "node:zlib";
 import { serviceUnavailable } from "../../../api/status.ts";
 import { answeredHeaders, type Headers, passedHeaders } from "../../outgoing/passed_headers.ts";
@@ -22,6 +22,7 @@ import {
 import type { ResourceRoute } from "../route.ts";
 import { type Backend, findBackend } from "./backend.ts";
 import { PageLinks, type ProxiedPlace, throughProxy } from "./links.ts";
+import { openRequest } from "../../../../store/base/deno/open_request.ts";
 
 const HEAD_LIMIT_BYTES = 64 * 1024;
 const FORBIDDEN_RESPONSE = /^access-control-allow-(?:credentials|headers|methods|origin)$/;
@@ -102,6 +103,7 @@ async function open(
   const rest = path.slice(base.length) || "/";
   const connection = await backend.connect();
   return openRequest({
+    protocol: "http:",
     createConnection: () => connection,
     method,
     path: query === "" ? rest : `${rest}?${query}`,

@@ -3,14 +3,7 @@
  * busy or unreachable. Redirects are not followed.
  * Source: Amazon's S3 guide, "Retry requests for latency-sensitive applications".
  */
-import {
-  type Agent,
-  type IncomingHttpHeaders,
-  type IncomingMessage,
-  request as requestPlain,
-  type RequestOptions,
-} from "node:http";
-import { request as requestTls } from "node:https";
+import type { Agent, IncomingHttpHeaders, IncomingMessage } from "node:http";
 import type { Clock } from "../../../machine/clock.ts";
 import { proxyFromEnvironment } from "../../../client/kubeconfig/environment_proxy.ts";
 import { openAgent } from "../../../client/transport/http1.ts";
@@ -18,6 +11,7 @@ import { StartupError } from "../../../machine/startup_error.ts";
 import { parseRefusal } from "./bucket_name.ts";
 import type { Credentials } from "./credentials.ts";
 import { encodeStrictly, signRequest } from "./sign.ts";
+import { openRequest } from "../../../../store/base/deno/open_request.ts";
 
 const ATTEMPTS = 5;
 const FIRST_DELAY_MILLIS = 500;
@@ -142,15 +136,15 @@ export class S3Service {
       isoTime,
       region,
     });
-    const options: RequestOptions = {
+    return openRequest({
+      protocol: url.protocol,
       agent: this.#agent,
       method,
       hostname: url.hostname.replace(/^\[|\]$/g, ""),
       port: url.port || (url.protocol === "https:" ? 443 : 80),
       path: url.pathname + url.search,
       headers: { ...signed, host: url.host, "content-length": body?.length ?? 0 },
-    };
-    return url.protocol === "https:" ? requestTls(options) : requestPlain(options);
+    });
   }
 
   #unreachable(error: unknown): StartupError {
