@@ -2,7 +2,7 @@
  * Tokens of a YAML text, with quoted scalars as Go's parser reads them: their further lines need no
  * indentation, and `\'` is an escape in double quotes. Published CRDs rely on both.
  */
-import { type CST, Lexer, type LineCounter, Parser } from "yaml";
+import { CST, Lexer, type LineCounter, Parser } from "yaml";
 
 /** Private members of the library's lexer; it has no option for this. */
 interface QuoteLexer {
@@ -40,4 +40,13 @@ export function* yamlTokens(text: string, lines: LineCounter): Generator<CST.Tok
   lines.addNewLine(0);
   for (const lexeme of new GoLexer().lex(text)) yield* parser.next(lexeme);
   yield* parser.end();
+}
+
+/** Counts the tokens other than spaces, in constant memory. */
+export function countYamlTokens(text: string): number {
+  let count = 0;
+  for (const lexeme of new GoLexer().lex(text)) {
+    if (lexeme !== CST.SCALAR && lexeme[0] !== " ") count++;
+  }
+  return count;
 }

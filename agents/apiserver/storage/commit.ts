@@ -55,6 +55,8 @@ export interface PutParts {
   readonly before?: StoredObject;
   /** True if only the conversion to the storage version shows whether the object changes. */
   readonly mightBeSame?: boolean;
+  /** An apply depends on its managed fields; other writes drop them if the object is too large. */
+  readonly isApply?: boolean;
 }
 
 /**
@@ -155,7 +157,9 @@ function commitDraft(deps: CommitDependencies, parts: PutParts): Promise<StoredO
   const { before, draft, key, resource } = parts;
   const isProtobuf = deps.storesProtobuf() && canBeProtobuf(resource);
   const value = encodeStored(draft, isProtobuf, isProtobuf ? before?.version : undefined);
-  if (value.length > BODY_LIMIT_BYTES) throw requestEntityTooLarge(BODY_LIMIT_BYTES);
+  if (value.length > BODY_LIMIT_BYTES) {
+    return commitUntracked(deps, parts, requestEntityTooLarge(BODY_LIMIT_BYTES));
+  }
   refuseManyValues(parts, value.length);
   // Objects can differ in ways that protobuf does not, such as an empty list and an absent one.
   const isSame = isProtobuf && before?.size === value.length && !deps.isStale(key) &&
@@ -172,12 +176,28 @@ function commitDraft(deps: CommitDependencies, parts: PutParts): Promise<StoredO
   return deps.eventLeases.take().then((lease) => putBytes(deps, parts, value, lease));
 }
 
+/**
+ * Writes an object that is too large without its managed fields, which can double its size.
+ * Source: the handlers of create, update and patch in apiserver's endpoints (v1.36).
+ * Errors: throws `tooLarge` if it has none, or needs them.
+ */
+function commitUntracked(
+  deps: CommitDependencies,
+  parts: PutParts,
+  tooLarge: Error,
+): Promise<StoredObject | null> {
+  const { managedFields, ...metadata } = parts.draft.metadata;
+  if (parts.isApply || managedFields === undefined) throw tooLarge;
+  return commitDraft(deps, { ...parts, draft: { ...parts.draft, metadata } });
+}
+
 function putBytes(
-  deps: Pick<CommitDependencies, "store" | "watchCache" | "writeMetrics">,
-  { resource, key, draft, expectedRevision }: PutParts,
+  deps: CommitDependencies,
+  parts: PutParts,
   value: Uint8Array,
   lease: bigint,
 ): Promise<StoredObject | null> {
+  const { resource, key, draft, expectedRevision } = parts;
   const keyBytes = encodeKey(key);
   const cache = cacheOf(deps.watchCache, resource);
   const old = () => expectedRevision === 0 ? null : cache.get(key)?.object ?? null;
@@ -197,7 +217,11 @@ function putBytes(
         startMillis,
       );
       deps.watchCache.writes.remove(write);
-      if (response.kind !== "txn") throw storeError(response, groupResourceOf(resource), "write");
+      if (response.kind !== "txn") {
+        const error = storeError(response, groupResourceOf(resource), "write");
+        if (response.kind === "requestTooLarge") return commitUntracked(deps, parts, error);
+        throw error;
+      }
       if (!response.succeeded) return deps.watchCache.waitFor(response.revision).then(nothing);
       if (put.stored?.revision === response.revision) return put.stored;
       return new StoredObject(key, value, response.revision, draft);

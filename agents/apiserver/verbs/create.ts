@@ -113,7 +113,8 @@ async function createNamed(
     if (hasVersion) draft.metadata.resourceVersion = resourceVersion;
     return await dryRunResponse(deps, { resource, draft, created: true });
   }
-  const stored = await commitPut(deps, { resource, key, draft, expectedRevision: 0 });
+  const { isApply } = options;
+  const stored = await commitPut(deps, { resource, key, draft, expectedRevision: 0, isApply });
   return stored === null ? null : { kind: "stored", stored, created: true };
 }
 

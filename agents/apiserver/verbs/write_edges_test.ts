@@ -121,12 +121,46 @@ apiTest("create: a resourceVersion is rejected last, and not in a dry run", asyn
   assert.equal((await api.ask("GET", "/api/v1/namespaces/default/configmaps/a")).status, 404);
 });
 
-apiTest("create: the response to large YAML says that JSON works", async (api) => {
-  const body = new TextEncoder().encode(`metadata: {name: a}\ndata: {a: ${"x".repeat(300_000)}}`);
-  const headers = { "content-type": "application/yaml" };
-  const response = await api.ask("POST", "/api/v1/namespaces/default/configmaps", body, {
-    headers,
+apiTest("YAML has the size limit of JSON, and one for its tokens", async (api) => {
+  const path = "/api/v1/namespaces/default/configmaps/a";
+  const send = (method: string, type: string, body: string) =>
+    api.ask(method, `${path}?fieldManager=test`, body, {
+      headers: { "content-type": `application/${type}` },
+    });
+  const object = `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {a: ${
+    "x".repeat(900_000)
+  }}\n#`;
+  const apply = (bytes: number) => send("PATCH", "apply-patch+yaml", object.padEnd(bytes, "x"));
+  assert.equal((await apply(3 * 2 ** 20)).json.data.a.length, 900_000);
+  assert.equal((await apply(3 * 2 ** 20 + 1)).status, 413);
+  for (const method of ["PUT", "DELETE"]) {
+    const { json } = await send(method, "yaml", `a: [${"a,".repeat(330_000)}]`);
+    assert.match(`${json.code} ${json.message}`, /^413 .* more than \d+ tokens/);
+  }
+});
+
+apiTest("a write other than an apply drops managed fields that make it too large", async (api) => {
+  const txn = api.store.txn.bind(api.store);
+  api.store.txn = (request) =>
+    request.success.some((one) => one.kind === "put" && one.value.length > 15_000)
+      ? Promise.resolve({ kind: "requestTooLarge" })
+      : txn(request);
+  const path = "/api/v1/namespaces/default/configmaps";
+  const sized = (name: string, keys: number) => ({
+    ...{ apiVersion: "v1", kind: "ConfigMap", metadata: { name } },
+    data: Object.fromEntries(Array.from({ length: keys }, (_, i) => [`${i}`.padEnd(100, "k"), ""])),
   });
-  assert.equal(response.status, 413);
-  assert.match(response.json.message, /262144 for YAML; send the object as JSON/);
+  const write = async (method: string, name: string, keys: number, type = "json") => {
+    const url = `${path}${method === "POST" ? "" : `/${name}`}?fieldManager=test`;
+    const headers = { "content-type": `application/${type}` };
+    const { json, status } = await api.ask(method, url, sized(name, keys), { headers });
+    return [status, json.metadata.managedFields?.length];
+  };
+  for (const name of ["a", "b", "c"]) assert.deepEqual(await write("POST", name, 1), [201, 1]);
+  assert.deepEqual(await write("PUT", "a", 100), [200, undefined]);
+  assert.deepEqual(await write("PATCH", "b", 100, "merge-patch+json"), [200, undefined]);
+  assert.deepEqual(await write("PATCH", "c", 100, "apply-patch+yaml"), [413, undefined]);
+  assert.deepEqual(await write("PATCH", "d", 100, "apply-patch+yaml"), [413, undefined]);
+  assert.deepEqual(await write("POST", "d", 200), [413, undefined]);
+  assert.deepEqual(await write("POST", "d", 100), [201, undefined]);
 });

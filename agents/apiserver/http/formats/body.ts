@@ -251,6 +251,7 @@ export function decodePatch(
 export function decodeDeleteOptions(
   bytes: Uint8Array,
   contentType: string | undefined,
+  yaml?: ReadYaml,
 ): DeleteOptions {
   if (bytes.length === 0) return {};
   const { object } = decodeBody({
@@ -258,6 +259,7 @@ export function decodeDeleteOptions(
     contentType,
     type: DELETE_OPTIONS,
     validation: "Ignore",
+    yaml,
   });
   const options: DeleteOptions = {};
   const { gracePeriodSeconds, propagationPolicy, preconditions, dryRun, orphanDependents } =

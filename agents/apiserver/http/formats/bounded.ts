@@ -6,12 +6,7 @@
 import { parseExactJson } from "../../../api/large_integers.ts";
 import { MAX_NESTING, TOO_DEEP } from "../../../api/nesting.ts";
 import { findDuplicates } from "../../../api/schema/duplicates.ts";
-import { requestEntityTooLarge } from "../../../api/status.ts";
 import defer * as yaml from "../../../api/text/yaml.ts";
-import { BODY_LIMIT_BYTES } from "../../body_limit.ts";
-
-/** Parsing YAML takes a microsecond per byte; clients of Kubernetes send large objects as JSON. */
-export const YAML_LIMIT_BYTES = 256 * 1024;
 
 /** Errors: throws SyntaxError. */
 export function parseJson(text: string): unknown {
@@ -19,15 +14,10 @@ export function parseJson(text: string): unknown {
   return parseExactJson(text);
 }
 
-/** Errors: throws SyntaxError, or ApiError 413. */
+/** For short bodies; `yaml_thread.ts` reads the others. Errors: throws SyntaxError. */
 export function parseYamlBody(text: string): yaml.ParsedYaml {
   const json = readAsJson(text);
   if (json !== undefined) return { value: json, duplicates: [] };
-  if (text.length > YAML_LIMIT_BYTES) {
-    throw requestEntityTooLarge(
-      `limit is ${YAML_LIMIT_BYTES} for YAML; send the object as JSON, for which it is ${BODY_LIMIT_BYTES}`,
-    );
-  }
   return yaml.parseYaml(text);
 }
 

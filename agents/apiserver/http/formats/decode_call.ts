@@ -68,7 +68,7 @@ export function decodeCall(
     }
     case "delete":
     case "deletecollection": {
-      const body = decodeDeleteOptions(request.body, contentType);
+      const body = decodeDeleteOptions(request.body, contentType, yaml);
       const options = deleteOptions(query, body);
       if (verb === "delete") return { ...target, verb, options };
       return { ...target, verb, options, list: listOptions(query) };

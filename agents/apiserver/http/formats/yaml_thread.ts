@@ -7,7 +7,7 @@ import { requestEntityTooLarge } from "../../../api/status.ts";
 import { decodeText } from "../../../api/text/decode_text.ts";
 import type { ParsedYaml } from "../../../api/text/yaml.ts";
 import { BODY_LIMIT_BYTES } from "../../body_limit.ts";
-import { readAsJson, YAML_LIMIT_BYTES } from "./bounded.ts";
+import { readAsJson } from "./bounded.ts";
 import type { YamlResponse } from "./yaml_worker.ts";
 import { ThreadClient } from "../../../../store/base/threads/requests.ts";
 
@@ -28,7 +28,7 @@ interface Body {
 
 export function isLongYaml({ body, header }: Body): boolean {
   return body.length > LONG_BYTES &&
-    /^application\/(apply-patch\+)?yaml\b/i.test(header("content-type") ?? "");
+    /^\s*application\/(apply-patch\+)?yaml\b/i.test(header("content-type") ?? "");
 }
 
 /**
@@ -41,7 +41,7 @@ export function readLongYaml({ body, header }: Body): Promise<ReadYaml> | null {
   if (decoded.kind === "malformed") return null;
   const value = readAsJson(decoded.text);
   if (value !== undefined) return Promise.resolve(() => ({ value, duplicates: [] }));
-  return decoded.text.length > YAML_LIMIT_BYTES ? null : parseInThread(decoded.text);
+  return parseInThread(decoded.text);
 }
 
 async function parseInThread(text: string): Promise<ReadYaml> {
@@ -54,7 +54,7 @@ function contentOf(response: YamlResponse): ParsedYaml {
     case "value":
       return { value: parseExactJson(response.json), duplicates: response.duplicates };
     case "tooLarge":
-      throw requestEntityTooLarge(BODY_LIMIT_BYTES);
+      throw requestEntityTooLarge(response.limit);
     case "malformed":
       throw new SyntaxError(response.message);
   }
