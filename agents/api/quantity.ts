@@ -135,7 +135,8 @@ export function formatQuantity(quantity: Quantity): string {
       amount /= 1024n;
       power++;
     }
-    return `${sign}${amount}${BINARY_NAMES[power]}`;
+    // Without a suffix the text is read back as decimal: 62.5Ki is 64k, not 64000.
+    if (power > 0) return `${sign}${amount}${BINARY_NAMES[power]}`;
   }
   let amount = size;
   let step = 0;

@@ -62,14 +62,16 @@ export interface SubresourceRules {
  * mutable draft and are synchronous.
  */
 export interface Rules {
-  /** Fills defaults as upstream's defaulting functions do. */
+  /**
+   * Fills defaults as upstream's defaulting functions do. It also runs on each stored object that is
+   * decoded, which is fast only if it assigns nothing to an object that has its defaults.
+   */
   readonly setDefaults?: (draft: KubeObject) => void;
   /**
-   * Adds the defaults that earlier releases did not store, as upstream does when it reads an object.
-   * Otherwise the next writer would change the generation and own these fields.
-   * @returns a copy, or the same object if it has them.
+   * Completes a stored object (`stored_defaults.ts`). A kind lists only the fields that a write gets
+   * from other steps than its defaults; its row adds `setDefaults` and `setStatusDefaults`.
    */
-  readonly withNewDefaults?: (stored: KubeObject) => KubeObject;
+  readonly setReadDefaults?: (stored: KubeObject) => void;
   /** Defaults that also apply when only the status is written. */
   readonly setStatusDefaults?: (draft: KubeObject, old: KubeObject) => void;
   /** Clears fields that a client can't set on creation (status, generation…). */

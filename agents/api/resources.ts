@@ -365,15 +365,13 @@ export function findResource(group: string, version: string, plural: string): Re
 
 /**
  * Converts an object that an earlier release or kube-apiserver has stored in another version of its
- * kind, or with fewer defaults.
+ * kind.
  * @param row the resource of the stored version.
- * @returns the same object if it has the version and the defaults of the row.
+ * @returns the same object if it has the version of the row.
  */
 export function inStoredVersion(row: Resource, object: KubeObject): KubeObject {
   const version = object.apiVersion?.slice(row.group.length + 1);
-  if (row.group === "" || version === undefined || version === row.version) {
-    return row.rules.withNewDefaults?.(object) ?? object;
-  }
+  if (row.group === "" || version === undefined || version === row.version) return object;
   if (object.apiVersion === STORED_DEFINITION) return fromStoredDefinition(object);
   const apiVersion = readVersionOf(object);
   if (apiVersion !== object.apiVersion) return { ...object, apiVersion };

@@ -107,6 +107,12 @@ function droppingFields(rules: Rules, kind: string, typeName: string): Rules {
       dropDisabledFields(typeName, draft);
       rules.setStatusDefaults?.(draft, old);
     },
+    // A stored object keeps the disabled fields that it has.
+    setReadDefaults: (stored) => {
+      rules.setDefaults?.(stored);
+      rules.setStatusDefaults?.(stored, stored);
+      rules.setReadDefaults?.(stored);
+    },
   };
 }
 

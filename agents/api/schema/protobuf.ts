@@ -24,7 +24,7 @@ type Json = any;
 type Draft = Record<string, Json>;
 
 export type Decoded<T> =
-  | { readonly kind: "ok"; readonly value: T }
+  | { readonly kind: "ok"; readonly value: T; readonly hasUnknownFields?: true }
   | { readonly kind: "malformed"; readonly message: string };
 
 export interface Envelope {
@@ -61,6 +61,8 @@ export interface DecodeOptions {
   readonly managedFields: "decoded" | "bytes" | "text";
   /** Of embedded JSON. */
   readonly maxNesting: number;
+  /** True if the result for an object has `hasUnknownFields`, should any be skipped. */
+  readonly reportsUnknown?: boolean;
 }
 
 export const PLAIN: DecodeOptions = {
@@ -71,6 +73,8 @@ export const PLAIN: DecodeOptions = {
 };
 
 export class Reader extends ProtobufReader {
+  /** Skipped fields; only counted with `reportsUnknown`. */
+  unknownCount = 0;
   #text: string | null = null;
 
   constructor(bytes: Uint8Array, readonly options: DecodeOptions = PLAIN) {
@@ -105,9 +109,13 @@ export class Reader extends ProtobufReader {
   }
 }
 
-export function guarded<T>(read: () => T): Decoded<T> {
+/** @param reader the one that `read` uses, if its unknown fields are to be reported */
+export function guarded<T>(read: () => T, reader?: Reader): Decoded<T> {
   try {
-    return { kind: "ok", value: read() };
+    const value = read();
+    return reader?.unknownCount
+      ? { kind: "ok", value, hasUnknownFields: true }
+      : { kind: "ok", value };
   } catch (error) {
     if (error instanceof Malformed) return { kind: "malformed", message: error.message };
     throw error;
@@ -174,7 +182,8 @@ function decodeContent(
     return { kind: "malformed", message };
   }
   const plan = planOf(type.fullName);
-  return guarded(() => readFields(plan, new Reader(raw, options), { apiVersion, kind }, 0));
+  const reader = new Reader(raw, options);
+  return guarded(() => readFields(plan, reader, { apiVersion, kind }, 0), reader);
 }
 
 /** Like `decodeObject`, with the limits and versions of stored objects. */
@@ -218,8 +227,10 @@ export function readFields(
       const isNextItem = number === highest && table === null && slot?.container !== "one";
       if (!isNextItem) throw new Malformed("a field is out of order");
     }
-    if (slot === undefined) reader.skip(wire);
-    else if (table !== null && wire === DELIMITED) {
+    if (slot === undefined) {
+      reader.skip(wire);
+      if (reader.options.reportsUnknown) reader.unknownCount++;
+    } else if (table !== null && wire === DELIMITED) {
       const isLeft = depth === 1 && slot.name === "managedFields" &&
         reader.options.managedFields === "bytes";
       if (isLeft) reader.skipRun(tag);
@@ -274,6 +285,7 @@ function readShared(
   const known = table.find(key);
   if (known !== undefined) return known;
   reader.position = first;
+  const { unknownCount } = reader;
   const isMap = slot.container === "map";
   let value: Json = tag === 0 ? readValue(slot, reader, DELIMITED, depth) : isMap ? newMap() : null;
   for (let at = start; reader.position < end; at = reader.position) {
@@ -287,7 +299,8 @@ function readShared(
       else value.push(item);
     }
   }
-  if (key !== "") table.offer(key, value);
+  // The next object with these bytes has to report the unknown fields too.
+  if (key !== "" && reader.unknownCount === unknownCount) table.offer(key, value);
   return value;
 }
 

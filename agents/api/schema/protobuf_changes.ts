@@ -38,8 +38,12 @@ export function decodeChanges(
   if (apiVersion !== was.value.apiVersion || kind !== was.value.kind) {
     return decodeObject(bytes, options);
   }
-  const versions = new Versions(raw, was.value.raw, options);
-  return guarded(() => versions.read(planOf(typeName), before.object, { apiVersion, kind }, 0));
+  const reader = new Reader(raw, options);
+  const versions = new Versions(reader, raw, was.value.raw);
+  return guarded(
+    () => versions.read(planOf(typeName), before.object, { apiVersion, kind }, 0),
+    reader,
+  );
 }
 
 /** Two messages that are read side by side. */
@@ -49,8 +53,9 @@ class Versions {
   readonly #nowView: DataView;
   readonly #wasView: DataView;
 
-  constructor(now: Uint8Array, was: Uint8Array, options: DecodeOptions) {
-    this.#now = new Reader(now, options);
+  /** @param reader of `now` */
+  constructor(reader: Reader, now: Uint8Array, was: Uint8Array) {
+    this.#now = reader;
     this.#was = new ProtobufReader(was);
     this.#nowView = new DataView(now.buffer, now.byteOffset, now.length);
     this.#wasView = new DataView(was.buffer, was.byteOffset, was.length);

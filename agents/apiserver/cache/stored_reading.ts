@@ -25,6 +25,7 @@ import { parseExactJson } from "../../api/large_integers.ts";
 import { freezeStored, prefixOfKey, rowOfPrefix } from "../registry.ts";
 import { leanMetadata, metadataAt } from "./lean_metadata.ts";
 import { findVersionField, type StoredVersion } from "./stored_bytes.ts";
+import { withDefaults } from "../../api/stored_defaults.ts";
 
 const OBJECT_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
 
@@ -34,7 +35,7 @@ export interface ReadObject {
   readonly object: KubeObject;
   /** True if the bytes differ from the object: earlier releases omitted empty fields, or stored another version. */
   readonly isFilled: boolean;
-  /** True if the bytes have another version than writes use, or lack defaults of a later Kubernetes. */
+  /** True if the bytes have another version than writes use, lack defaults, or have unknown fields. */
   readonly isConverted: boolean;
 }
 
@@ -60,6 +61,7 @@ const SHARING: DecodeOptions = {
   textOf: latin1Of,
   managedFields: "bytes",
   maxNesting: MAX_STORED_NESTING,
+  reportsUnknown: true,
 };
 
 /** The last result for each of the values that several servers of this process read. */
@@ -102,8 +104,13 @@ function decodeStored(
 ): ReadObject | null {
   const row = rowOfPrefix(prefixOfKey(key) ?? "");
   try {
-    if (!hasMagic(value)) return decodeJson(row, value, revision);
-    return row === undefined ? null : decodeProtobuf(row, value, revision, before);
+    if (row === undefined) return hasMagic(value) ? null : decodeJson(row, value, revision);
+    const read = hasMagic(value)
+      ? decodeProtobuf(row, value, revision, before)
+      : decodeJson(row, value, revision);
+    if (read === null) return null;
+    const object = withDefaults(row, read.object);
+    return object === read.object ? read : { object, isFilled: true, isConverted: true };
   } catch (error) {
     // Nesting that is too deep for the stack causes a RangeError.
     if (error instanceof SyntaxError || error instanceof RangeError) return null;
@@ -131,10 +138,11 @@ function decodeProtobuf(
   const read = converted(row, parsed);
   if (read?.apiVersion !== apiVersionOf(row)) return null;
   if (read !== parsed) fillZeroValues(row.typeName, read);
-  const isConverted = hasOtherVersion(row, parsed, read);
+  const hasUnknown = isOrdered && decoded.hasUnknownFields === true;
+  const isConverted = hasUnknown || hasOtherVersion(row, parsed, read);
   return {
     object: freezeStored(read, revision),
-    isFilled: !isOrdered || read !== parsed,
+    isFilled: !isOrdered || hasUnknown || read !== parsed,
     isConverted,
   };
 }
@@ -156,15 +164,16 @@ function decodeJson(
   // metadata is checked here.
   const checked = row === undefined ? checkDecoded(OBJECT_META, read.metadata) : checkAs(row, read);
   if (checked.kind === "error") return null;
+  const hasUnknown = row !== undefined && checked.unknown.length > 0;
   const isFilled = row !== undefined && (fillZeroValues(row.typeName, read) || read !== parsed) ||
-    isFolded;
+    isFolded || hasUnknown;
   const isLean = read === parsed && !isFolded && read.metadata.managedFields !== undefined &&
     !Object.hasOwn(read.metadata, "__proto__");
   // They would take the longest to compare.
   if (isLean) read.metadata.managedFields = undefined;
   if (row !== undefined && !isDefinition) STORED_PARTS.share(planOf(row.typeName), read);
   if (isLean) read.metadata = leanMetadata(read.metadata, value, revision);
-  const isConverted = row !== undefined && hasOtherVersion(row, parsed, read);
+  const isConverted = hasUnknown || (row !== undefined && hasOtherVersion(row, parsed, read));
   return { object: freezeStored(read, revision), isFilled, isConverted };
 }
 

@@ -11,6 +11,8 @@ import { ResourceCache } from "./resource_cache.ts";
 import { encodeStored } from "./stored_bytes.ts";
 import { StoredObject } from "./stored_object.ts";
 import { readStored, shareReading } from "./stored_reading.ts";
+import { prepared } from "../../../tests/support/kinds.ts";
+import { pods } from "../../api/resources.ts";
 
 const FIELDS = { "f:spec": { 'k:{"name":"c"}': { ".": {} } } };
 const POD = {
@@ -24,7 +26,7 @@ const POD = {
     managedFields: [{ manager: "kubectl", operation: "Apply" as const, fieldsV1: FIELDS }],
     generation: 2,
   },
-  spec: { containers: [{ name: "c", image: "c:1", resources: {} }] },
+  spec: prepared(pods, { spec: { containers: [{ name: "c", image: "c:1" }] } }).spec,
   status: {},
 };
 

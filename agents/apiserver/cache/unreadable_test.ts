@@ -8,6 +8,7 @@ import { createInProcessClient } from "../../client/in_process.ts";
 import { configMaps, pods } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import { encodeKey } from "../registry.ts";
+import { prepared } from "../../../tests/support/kinds.ts";
 
 const GARBAGE = [
   ...["not json", "{", "1", "null", "[]", "", '{"kind":"Pod"}', '{"metadata":1}'],
@@ -77,13 +78,13 @@ Deno.test("undecodable value: ends watches, and none can resume from before it",
   await api.close();
 });
 
-Deno.test("stored object: a missing spec is read as an empty one", async () => {
+Deno.test("stored object: a missing spec is read as an empty one with its defaults", async () => {
   const api = await startFakeApi({});
   const value = new TextEncoder().encode('{"kind":"Pod","metadata":{"name":"bare"}}');
   const key = encodeKey("/registry/pods/default/bare");
   await api.store.put({ kind: "put", key, value, lease: 0n });
   const client = createInProcessClient({ port: api.server.port, user: ADMIN });
   const { spec } = await client.get(pods, { namespace: "default", name: "bare" });
-  assert.deepEqual(spec, { containers: [] });
+  assert.deepEqual(spec, prepared(pods, { spec: { containers: [] } }).spec);
   await api.close();
 });

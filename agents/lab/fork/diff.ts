@@ -1,6 +1,6 @@
 /** PURE. The differences between two states of a cluster. */
 import { findCondition } from "../../api/conditions.ts";
-import { equalJson } from "../../api/json_values.ts";
+import { deepFreeze, equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { events, leases, pods } from "../../api/resources.ts";
 import type { Pod } from "../../api/types.ts";
@@ -19,6 +19,7 @@ import {
   workloadChanges,
   workloadSection,
 } from "./workload_changes.ts";
+import { withDefaults } from "../../api/stored_defaults.ts";
 
 const POD_PREFIX = storagePrefix(pods);
 const EVENT_PREFIX = storagePrefix(events);
@@ -175,7 +176,7 @@ function objectChange({ before, after }: Pair<KubeObject>): ObjectChange[] {
     // Any write adds the defaults that the original's release does not have, and can convert it.
     const resource = resourceOf(stored);
     const current = resource?.storedAs?.toStored(stored) ??
-      resource?.rules.withNewDefaults?.(stored) ?? stored;
+      (resource ? withDefaults(resource, deepFreeze(stored)) : stored);
     const { status: _status, metadata, ...rest } = current;
     const { labels, annotations, deletionTimestamp } = metadata;
     return { ...rest, metadata: { labels, annotations, deletionTimestamp } };

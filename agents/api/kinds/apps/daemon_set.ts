@@ -38,15 +38,17 @@ function setDefaults(draft: KubeObject): void {
 const TEMPLATE_GENERATION = "deprecated.daemonset.template.generation";
 
 function templateGenerationOf({ metadata }: KubeObject): number {
-  return Math.max(1, Number.parseInt(metadata.annotations?.[TEMPLATE_GENERATION] ?? "") || 1);
+  return Number.parseInt(metadata.annotations?.[TEMPLATE_GENERATION] ?? "") || 0;
 }
 
 function setTemplateGeneration({ metadata }: KubeObject, generation: number): void {
+  if (metadata.annotations?.[TEMPLATE_GENERATION] === String(generation)) return;
   metadata.annotations = { ...metadata.annotations, [TEMPLATE_GENERATION]: String(generation) };
 }
 
 function prepareForCreate(draft: KubeObject): void {
   draft.status = {};
+  setTemplateGeneration(draft, Math.max(1, templateGenerationOf(draft)));
 }
 
 function prepareForUpdate(draft: KubeObject, old: KubeObject): void {

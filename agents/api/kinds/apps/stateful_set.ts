@@ -35,14 +35,14 @@ function setDefaults(draft: KubeObject): void {
     spec.updateStrategy.rollingUpdate.partition ??= 0;
     spec.updateStrategy.rollingUpdate.maxUnavailable ??= 1;
   }
-  spec.persistentVolumeClaimRetentionPolicy = {
-    whenDeleted: spec.persistentVolumeClaimRetentionPolicy?.whenDeleted ?? "Retain",
-    whenScaled: spec.persistentVolumeClaimRetentionPolicy?.whenScaled ?? "Retain",
-  };
+  const retention = spec.persistentVolumeClaimRetentionPolicy ??= {};
+  retention.whenDeleted ??= "Retain";
+  retention.whenScaled ??= "Retain";
   spec.replicas ??= 1;
   spec.revisionHistoryLimit ??= 10;
   setPodTemplateDefaults(spec.template ??= {});
   for (const claim of spec.volumeClaimTemplates ?? []) {
+    // Protobuf has the apiVersion and kind of an object only in its envelope.
     claim.apiVersion = "v1";
     claim.kind = "PersistentVolumeClaim";
     setClaimDefaults(claim);
@@ -145,28 +145,8 @@ const COUNTS: ReplicaCounts = {
   bounded: ["readyReplicas", "currentReplicas", "updatedReplicas", "availableReplicas"],
 };
 
-function withNewDefaults(read: KubeObject): KubeObject {
-  const stored = withClaimKinds(read);
-  const strategy = (stored as StatefulSet).spec?.updateStrategy;
-  const rolling = strategy?.rollingUpdate;
-  if (rolling?.partition === undefined || rolling.maxUnavailable !== undefined) return stored;
-  const updateStrategy = { ...strategy, rollingUpdate: { ...rolling, maxUnavailable: 1 } };
-  return { ...stored, spec: { ...stored.spec, updateStrategy } };
-}
-
-/** Protobuf has the apiVersion and kind of an object only in its envelope. */
-function withClaimKinds(stored: KubeObject): KubeObject {
-  const claims = (stored as StatefulSet).spec?.volumeClaimTemplates ?? [];
-  if (claims.every(({ kind }) => kind !== undefined)) return stored;
-  const volumeClaimTemplates = claims.map((claim) => (
-    { apiVersion: "v1", kind: "PersistentVolumeClaim", ...claim }
-  ));
-  return { ...stored, spec: { ...stored.spec, volumeClaimTemplates } };
-}
-
 export const statefulSetRules: Rules = {
   setDefaults,
-  withNewDefaults,
   ...ownStatus(),
   validateStatusUpdate: (draft, old) => validateReplicaCounts(draft, COUNTS, old),
   validate,

@@ -230,16 +230,8 @@ function durationCell(object: KubeObject, nowMillis: number): string {
   return formatAge(end - parseMillis(startTime));
 }
 
-/** kube-apiserver stores a new job without the labels that it gets from its template. */
-function withNewDefaults(stored: KubeObject): KubeObject {
-  const labels = stored.spec?.template?.metadata?.labels;
-  if (labels === undefined || stored.metadata.labels !== undefined) return stored;
-  return { ...stored, metadata: { ...stored.metadata, labels } };
-}
-
 export const jobRules: Rules = {
   setDefaults,
-  withNewDefaults,
   setStatusDefaults: (draft, old) => labelLikeTemplate(draft, old as Job),
   ...ownStatus(),
   prepareForCreate,

@@ -53,7 +53,7 @@ export const namespaceRules: Rules = {
   isHeld: ({ spec }) => (spec?.finalizers?.length ?? 0) > 0,
   setDefaults: labelName,
   setStatusDefaults: (draft) => {
-    draft.status = { ...draft.status, phase: draft.status?.phase || "Active" };
+    if (!draft.status?.phase) draft.status = { ...draft.status, phase: "Active" };
   },
   prepareForCreate,
   prepareForUpdate,

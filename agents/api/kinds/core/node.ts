@@ -23,7 +23,7 @@ function setDefaults(draft: KubeObject): void {
   const spec = node.spec ??= {};
   // Two fields with the same meaning; the older one has precedence.
   if (spec.podCIDR && spec.podCIDR !== spec.podCIDRs?.[0]) spec.podCIDRs = [spec.podCIDR];
-  else if (spec.podCIDRs?.[0]) spec.podCIDR = spec.podCIDRs[0];
+  else if (spec.podCIDRs?.[0]) spec.podCIDR ||= spec.podCIDRs[0];
   setStatusDefaults(draft);
 }
 

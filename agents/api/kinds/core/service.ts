@@ -19,6 +19,7 @@ import { validateAddressChange, validateAddresses } from "./service_addresses.ts
 import { setLoadBalancerDefaults, validateServiceStatus } from "./load_balancer_status.ts";
 import { followChange, statusAfter, validateKeptValues } from "./service_change.ts";
 import { isReachableFromOutside, validateTraffic } from "./service_traffic.ts";
+import { setStoredFamilies } from "./service_families.ts";
 
 const TYPES = ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
 const PROTOCOLS = ["SCTP", "TCP", "UDP"];
@@ -33,10 +34,7 @@ function setDefaults(draft: KubeObject): void {
   spec.sessionAffinity ??= "None";
   if (spec.sessionAffinity === "None") delete spec.sessionAffinityConfig;
   if (spec.sessionAffinity === "ClientIP") {
-    const timeoutSeconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds;
-    spec.sessionAffinityConfig = {
-      clientIP: { timeoutSeconds: timeoutSeconds ?? AFFINITY_SECONDS },
-    };
+    ((spec.sessionAffinityConfig ??= {}).clientIP ??= {}).timeoutSeconds ??= AFFINITY_SECONDS;
   }
   spec.type ??= "ClusterIP";
   for (const port of spec.ports ?? []) {
@@ -223,6 +221,7 @@ export const serviceRules: Rules = {
   returnDeletedObject: true,
   setDefaults,
   setStatusDefaults: setLoadBalancerDefaults,
+  setReadDefaults: (stored) => setStoredFamilies(stored.spec),
   prepareForCreate: (draft) => {
     draft.status = {};
   },

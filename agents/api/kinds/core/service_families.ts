@@ -52,6 +52,15 @@ export function initFamilies(problems: Problems, { now, before, configured }: Fa
   now.ipFamilies = families;
 }
 
+/** Completes a service from before dual stack. The first range of a cluster is always IPv4. */
+export function setStoredFamilies(spec: ServiceSpec): void {
+  if (spec.clusterIP && !spec.clusterIPs?.length) spec.clusterIPs = [spec.clusterIP];
+  if (spec.type === "ExternalName" || spec.ipFamilies?.length || !spec.clusterIPs?.length) return;
+  if (spec.clusterIP !== "None") spec.ipFamilies = spec.clusterIPs.map(familyOf);
+  else spec.ipFamilies = Object.keys(spec.selector ?? {}).length > 0 ? ["IPv4"] : ["IPv4", "IPv6"];
+  spec.ipFamilyPolicy = spec.ipFamilies.length === 1 ? "SingleStack" : "RequireDualStack";
+}
+
 /**
  * With the policy SingleStack, an update drops the second address and family; two new ones require
  * another policy.

@@ -204,6 +204,11 @@ function unchangedSpec(draft: KubeObject, old: KubeObject): FieldError[] {
 export const resourceClaimRules: Rules = {
   returnDeletedObject: true,
   setDefaults: (draft) => setClaimDefaults((draft as ResourceClaim).spec),
+  setStatusDefaults: (draft) => {
+    for (const result of (draft as ResourceClaim).status?.allocation?.devices?.results ?? []) {
+      for (const toleration of result.tolerations ?? []) toleration.operator ||= "Equal";
+    }
+  },
   ...ownStatus(),
   // An update can't change the spec.
   validateCreate: (draft) => {

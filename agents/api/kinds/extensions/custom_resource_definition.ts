@@ -60,7 +60,7 @@ function setDefaults(draft: KubeObject): void {
   const definition = draft as CustomResourceDefinition;
   const spec = definition.spec ??= {} as CustomResourceDefinition["spec"];
   const names = spec.names ??= {} as CustomResourceDefinitionNames;
-  names.singular ||= (names.kind ?? "").toLowerCase();
+  if (names.kind) names.singular ||= names.kind.toLowerCase();
   if (names.kind) names.listKind ||= `${names.kind}List`;
   spec.conversion ??= { strategy: "None" };
   const { webhook } = spec.conversion;
@@ -420,6 +420,13 @@ export const CLEANUP_FINALIZER = "customresourcecleanup.apiextensions.k8s.io";
 export const customResourceDefinitionRules: Rules = {
   allowUnconditionalUpdate: false,
   setDefaults,
+  setReadDefaults: (stored) => {
+    const { spec, status } = stored as CustomResourceDefinition;
+    const name = spec.versions?.find(({ storage }) => storage)?.name;
+    if (name && !status?.storedVersions?.length) {
+      stored.status = { ...status, storedVersions: [name] };
+    }
+  },
   columns: definitionColumns,
   deletionFinalizers: [CLEANUP_FINALIZER],
   markDeleted: (draft, nowMillis) => {

@@ -1,5 +1,5 @@
 /**
- * The defaults of a container or volume, which depend on nothing around it. Frozen ones have them.
+ * The defaults of a container or volume, which depend on nothing around it. Parts have them.
  * Source: pkg/apis/core/v1/defaults.go and the generated defaulters (v1.36).
  */
 import type {
@@ -10,6 +10,7 @@ import type {
   Volume,
 } from "../../schema/generated/core_v1.ts";
 import { setSourceDefaults } from "../storage/volume_sources.ts";
+import { partOf } from "../../parts.ts";
 
 const FILE_MODE = 0o644;
 const TOKEN_SECONDS = 3600;
@@ -33,7 +34,7 @@ export function imageTag(image: string): string {
 }
 
 export function setContainerDefaults(container: AnyContainer): void {
-  if (!Object.isExtensible(container)) return;
+  if (partOf(container) !== undefined) return;
   container.imagePullPolicy ??= imageTag(container.image ?? "") === "latest"
     ? "Always"
     : "IfNotPresent";
@@ -43,6 +44,8 @@ export function setContainerDefaults(container: AnyContainer): void {
   for (const variable of container.env ?? []) {
     const fieldRef = variable.valueFrom?.fieldRef;
     if (fieldRef !== undefined) fieldRef.apiVersion ??= "v1";
+    const fileKeyRef = variable.valueFrom?.fileKeyRef;
+    if (fileKeyRef !== undefined) fileKeyRef.optional ??= false;
   }
   const { livenessProbe, readinessProbe, startupProbe, lifecycle } = container;
   for (const probe of [livenessProbe, readinessProbe, startupProbe]) {
@@ -76,7 +79,7 @@ function setProbeDefaults(probe: Probe): void {
 }
 
 export function setVolumeDefaults(volume: Volume): void {
-  if (!Object.isExtensible(volume)) return;
+  if (partOf(volume) !== undefined) return;
   if (Object.keys(volume).every((key) => key === "name")) volume.emptyDir = {};
   if (volume.secret) volume.secret.defaultMode ??= FILE_MODE;
   if (volume.configMap) volume.configMap.defaultMode ??= FILE_MODE;

@@ -38,10 +38,10 @@ export function setPodDefaults(pod: Pod): void {
   const spec = pod.spec;
   setPodSpecDefaults(spec);
   const isOnHost = spec.hostNetwork === true;
-  if (spec.containers) spec.containers = deriveItems(asInPod, spec.containers, isOnHost);
-  if (spec.initContainers) {
-    spec.initContainers = deriveItems(asInPod, spec.initContainers, isOnHost);
-  }
+  const containers = spec.containers && deriveItems(asInPod, spec.containers, isOnHost);
+  if (containers !== spec.containers) spec.containers = containers;
+  const init = spec.initContainers && deriveItems(asInPod, spec.initContainers, isOnHost);
+  if (init !== spec.initContainers) spec.initContainers = init;
   spec.enableServiceLinks ??= true;
   if ((spec.terminationGracePeriodSeconds ?? 0) < 0) spec.terminationGracePeriodSeconds = 1;
 }
@@ -85,7 +85,7 @@ export function setPodSpecDefaults(spec: PodSpec): void {
   // The two fields for the service account always have the same value.
   if (spec.serviceAccountName === undefined && spec.serviceAccount !== undefined) {
     spec.serviceAccountName = spec.serviceAccount;
-  } else if (spec.serviceAccountName !== undefined) {
+  } else if (spec.serviceAccountName !== spec.serviceAccount) {
     spec.serviceAccount = spec.serviceAccountName;
   }
   spec.volumes?.forEach(setVolumeDefaults);

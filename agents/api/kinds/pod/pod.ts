@@ -54,7 +54,7 @@ function matchAddresses(pod: Pod): void {
   const { podIP, podIPs } = pod.status ?? {};
   if (podIP === podIPs?.[0]?.ip) return;
   if (podIP) pod.status = { ...pod.status, podIPs: [{ ip: podIP }] };
-  else if (podIPs?.[0] !== undefined) pod.status = { ...pod.status, podIP: podIPs[0].ip };
+  else if (podIPs?.[0]?.ip) pod.status = { ...pod.status, podIP: podIPs[0].ip };
 }
 
 /** Fields of the status that older kubelets leave out. */
@@ -98,6 +98,7 @@ export const podRules: Rules = {
   returnDeletedObject: true,
   isEvaluatedBySpec: true,
   setDefaults: (draft) => setPodDefaults(draft as Pod),
+  setReadDefaults: (stored) => matchAddresses(stored as Pod),
   prepareForCreate,
   prepareForUpdate,
   prepareForStatusUpdate,

@@ -23,6 +23,7 @@ import { Problems } from "../problems.ts";
 import { checkNonNegative } from "../quantities.ts";
 import { validateInlineSpec } from "./persistent_volume.ts";
 import { validateDriverName } from "./volume_sources.ts";
+import { setSourceDefaults } from "./volume_sources.ts";
 
 const NODE_ID_LIMIT = 256;
 const METADATA_BYTES = 256 * 1024;
@@ -111,11 +112,6 @@ export const csiDriverRules: Rules = {
   allowUnconditionalUpdate: false,
   returnDeletedObject: true,
   setDefaults: setDriverDefaults,
-  withNewDefaults: (stored) => {
-    const { attachRequired, preventPodSchedulingIfMissing } = (stored as CSIDriver).spec ?? {};
-    if (attachRequired === undefined || preventPodSchedulingIfMissing !== undefined) return stored;
-    return { ...stored, spec: { ...stored.spec, preventPodSchedulingIfMissing: false } };
-  },
   // It has no generation until the first change.
   generationFields: [],
   isNewGeneration: (draft, old) => !semanticEqual(draft.spec, old.spec),
@@ -297,7 +293,7 @@ export const volumeAttachmentRules: Rules = {
     attachment.spec ??= {} as VolumeAttachment["spec"];
     attachment.spec.source ??= {};
     const inline = attachment.spec.source.inlineVolumeSpec;
-    if (inline !== undefined) inline.volumeMode ??= "Filesystem";
+    if (inline !== undefined) setSourceDefaults(inline);
   },
   ...ownStatus(),
   statusKeeps: OWNERS_METADATA,

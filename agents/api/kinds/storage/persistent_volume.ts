@@ -91,7 +91,7 @@ function setDefaults(draft: KubeObject): void {
 }
 
 function setStatusDefaults(draft: KubeObject): void {
-  draft.status = { ...draft.status, phase: draft.status?.phase || "Pending" };
+  if (!draft.status?.phase) draft.status = { ...draft.status, phase: "Pending" };
 }
 
 function prepareForCreate(draft: KubeObject, context: RuleContext): void {

@@ -58,6 +58,10 @@ function normalizeDataSources(spec: PersistentVolumeClaimSpec, old?: KubeObject)
   if (spec.dataSource !== undefined && spec.dataSourceRef === undefined) {
     if (!isOldStyleSource(spec.dataSource)) delete spec.dataSource;
   }
+  mirrorDataSources(spec);
+}
+
+function mirrorDataSources(spec: PersistentVolumeClaimSpec): void {
   const crossesNamespaces = Boolean(spec.dataSourceRef?.namespace);
   if (spec.dataSource !== undefined && spec.dataSourceRef === undefined) {
     spec.dataSourceRef = { ...spec.dataSource };
@@ -241,12 +245,11 @@ const whenBound = (read: (claim: PersistentVolumeClaim) => string) => (object: K
 export const persistentVolumeClaimRules: Rules = {
   returnDeletedObject: true,
   setStatusDefaults: (draft) => {
-    draft.status = { ...draft.status, phase: draft.status?.phase || "Pending" };
+    if (!draft.status?.phase) draft.status = { ...draft.status, phase: "Pending" };
   },
   setDefaults: (draft) => setClaimDefaults(draft as PersistentVolumeClaim),
   // kube-apiserver stores a new claim without a phase.
-  withNewDefaults: (stored) =>
-    stored.status?.phase ? stored : { ...stored, status: { ...stored.status, phase: "Pending" } },
+  setReadDefaults: (stored) => mirrorDataSources(stored.spec),
   prepareForCreate: (draft) => {
     draft.status = { phase: "Pending" };
     normalizeDataSources((draft as PersistentVolumeClaim).spec);
