@@ -79,6 +79,7 @@ export interface WritesOptions extends WritesScale {
 /** One run of a row: the values of each side, by step. This tree is the first side. */
 type Sample = readonly Readonly<Record<string, number>>[];
 
+const QUICK: WritesScale = { size: 4, warmUp: 1, turns: 1, pods: 12 };
 const PODS_PER_NODE = 100;
 const SUM = "sum";
 
@@ -243,20 +244,24 @@ async function treeOf(stack: AsyncDisposableStack, against: string): Promise<str
 }
 
 async function main(): Promise<void> {
-  const { against, json, peer, ...values } = readFlags("writes", {
+  const { against, cores, json, peer, quick, ...values } = readFlags("writes", {
     "only": onlyFlag(WRITE_ROWS),
     "against": [optional(text), "", "also measure this commit, or the tree at this absolute path"],
     "peer": [boolean, "false", "also measure a pod's life on kube-apiserver with etcd"],
     "samples against-runs": [integer(1), "1", "times that each row is measured; the median counts"],
-    "size": [integer(1), "500", "objects per turn"],
+    "size requests": [integer(1), "500", "objects per turn"],
     "warm-up": [integer(1), "6", "turns before the measurement"],
     "turns": [integer(1), "6", "turns that are measured"],
     "pods": [integer(1), "20000", "pods of the row that measures memory"],
+    "quick": [boolean, "false", "use the smallest sizes instead, which show that the bench works"],
+    "cores": [optional(integer(1)), "", "has no effect"],
     "json": JSON_FLAG,
   }, WRITE_ROWS);
+  if (cores !== null) console.log("--cores has no effect: the API server has no workers");
   await using stack = new AsyncDisposableStack();
   const items = await benchWrites({
     ...values,
+    ...quick && QUICK,
     earlier: against === null ? undefined : { name: against, root: await treeOf(stack, against) },
     peer: peer ? testKubernetes() : undefined,
     say: console.log,

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { COMMANDS } from "../../agents/commands/list.ts";
 import { type FlagSections, parseFlags } from "../../store/base/flags/flag_table.ts";
 import { SERVER_SECTIONS } from "../../store/server_flags.ts";
+import { benchCommand } from "../system/bench_results.ts";
 
 const API_SERVER = `
 --bind 127.0.0.1 --port 6443 --kubeconfig k --token-auth-file t.csv
@@ -78,4 +79,15 @@ Deno.test("every flag of the first release is still accepted with its values", a
   }
   const store = parse(SERVER_SECTIONS, STORE);
   assert.equal(store.kind, "values", JSON.stringify(store));
+});
+
+Deno.test("the benches cores and threads accept their flags", async () => {
+  // The unknown commit ends the bench before it measures anything.
+  const end = ["--against", "no-such-commit"];
+  const cores = await benchCommand("cores", "--requests", "10", "--quick", ...end);
+  const threads = await benchCommand("threads", "--cores", "8", ...end);
+  for (const { stderr } of [cores, threads]) {
+    assert.match(stderr, /^bench writes: .*no-such-commit/);
+  }
+  assert.match(threads.stdout, /--cores has no effect/);
 });
