@@ -105,6 +105,8 @@ export interface ApiServerPorts {
   readonly capacity?: Capacity;
   /** Serves the routes of forks and advice to administrators; absent = they are not served. */
   readonly forks?: Handler;
+  /** Called when renewed certificates are in use; again at the next check if it rejects. */
+  readonly onRenewal?: () => Promise<void>;
   /** Longest wait of a request for a revision or a service account; absent = as in Kubernetes. */
   readonly waitMillis?: number;
   /** Wraps the handler of the listener's requests once, e.g. to measure them. */
@@ -161,7 +163,7 @@ export async function createApiServer(
   const records = await openRecords(config, ports);
   const deps = await openDependencies(config, { ...ports, ...own, manifests, records, version });
   const stopBookmarks = ports.clock.every(BOOKMARK_MILLIS, () => sendBookmarks(deps));
-  const { aggregation, stopChecks } = await begin(deps, pki, serviceCidrs);
+  const { aggregation, stopChecks } = await begin(deps, () => pki, serviceCidrs);
   const stopReloading = manifests.follow();
   let listener: Listener | null = null;
   let renewal: PkiFollower | null = null;
@@ -194,7 +196,7 @@ export async function createApiServer(
     async listen() {
       const listening = await listen(listenerOptions(config, ports, { ...pki, pipeline }));
       listener = listening;
-      const use = (next: Pki) => showPki(pki = next, listening, deps);
+      const use = (next: Pki) => showPki(pki = next, listening, deps).then(ports.onRenewal);
       renewal = followPki(pkiOptions, pki, { clock, log, use });
       retire = await introduce(deps, config, { clusterIp, port: listening.port, version });
       return listening.port;
@@ -346,7 +348,7 @@ function publishAuthorities(deps: WriteDependencies, { ca, frontProxy }: Pki): P
 /** Creates the initial objects of a new cluster, and starts the controllers that reconcile them. */
 async function begin(
   deps: WriteDependencies,
-  pki: Pki,
+  pki: () => Pki,
   serviceCidrs: readonly string[],
 ): Promise<{ readonly aggregation: Aggregation; readonly stopChecks: () => void }> {
   const registration = new Registration(deps);
@@ -354,7 +356,7 @@ async function begin(
     Promise.all([
       bootstrapFlow(deps),
       publishServiceRange(deps, serviceCidrs),
-      bootstrap(deps).then(() => publishAuthorities(deps, pki)),
+      bootstrap(deps).then(() => publishAuthorities(deps, pki())),
     ]);
   const [stopWriting] = await Promise.all([
     writeAtStart(deps, "write the API server's own objects", writeOwn),
@@ -363,7 +365,7 @@ async function begin(
   followClusterRoles(deps);
   followDefinitions(deps);
   followPolicies(deps);
-  const aggregation = new Aggregation(deps, pki.frontProxy.client);
+  const aggregation = new Aggregation(deps, () => pki().frontProxy.client);
   const stops = [stopWriting, followApiServices(deps, aggregation, registration)];
   return { aggregation, stopChecks: () => stops.forEach((stop) => stop()) };
 }

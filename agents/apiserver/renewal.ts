@@ -1,12 +1,15 @@
 /**
- * Renews this server's certificate while it runs, and reloads keys and CA that another process has
+ * Renews this server's certificates while it runs, and reloads keys and CA that another process has
  * renewed. New connections get the new certificate; existing ones continue.
  */
 import { join } from "node:path";
 import { openPki, type Pki, type PkiOptions } from "./auth/ca.ts";
 import type { Clock, Log } from "./interfaces.ts";
+import { everyByCalendar } from "../machine/calendar_timer.ts";
+import { equalJson } from "../api/json_values.ts";
 
-const POLL_MILLIS = 60_000;
+/** With the delay of its timer, a change of the files takes effect within a minute. */
+export const RENEWAL_POLL_MILLIS = 50_000;
 /** All certificates and tokens depend on them. */
 const AUTHORITY_FILES = ["ca.crt", "ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.key"];
 
@@ -35,22 +38,29 @@ export function followPki(
     // create new ones.
     for (const name of AUTHORITY_FILES) await Deno.stat(join(options.directory, name));
     const next = await openPki({ ...options, nowMillis: clock.nowMillis() });
-    const isSame = next.server.certificate === current.server.certificate &&
-      next.ca.certificate === current.ca.certificate;
-    if (isSame) return;
+    if (equalJson(next, current)) return;
     await use(next);
     current = next;
     log("info", "new connections get a renewed certificate");
   };
   let last = Promise.resolve();
-  const stopPolling = clock.every(POLL_MILLIS, () => {
-    last = last.then(look).catch((error) =>
-      log("warn", "failed to renew the serving certificate", { error: String(error) })
-    );
-  });
+  // Two checks at the same time could write an older certificate into a copy last.
+  const lookNext = () => {
+    const result = last.then(look);
+    last = result.catch(() => {});
+    return result;
+  };
+  const stopPolling = everyByCalendar(
+    clock,
+    RENEWAL_POLL_MILLIS,
+    () =>
+      lookNext().catch((error) =>
+        log("warn", "failed to renew the server's certificates", { error: String(error) })
+      ),
+  );
   const stop = () => {
     stopPolling();
     return last;
   };
-  return { look, stop };
+  return { look: lookNext, stop };
 }

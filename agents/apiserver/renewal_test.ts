@@ -3,6 +3,10 @@ import assert from "node:assert/strict";
 import { openPki, type Pki, renewLeaves } from "./auth/ca.ts";
 import { readCertificate } from "./auth/certificates.ts";
 import { followPki } from "./renewal.ts";
+import { registrationOf, startAggregatedServer } from "../../tests/fakes/aggregated_server.ts";
+import { withApi } from "../../tests/fakes/api_server.ts";
+import { until } from "../../tests/until.ts";
+import { servingPair } from "../up/files/serving_pair.ts";
 
 const DAY_MILLIS = 86_400_000;
 
@@ -27,6 +31,7 @@ Deno.test("certificate renewal: a certificate that expires soon or was reissued 
   const follower = followPki(options, first, { clock, log: () => {}, use });
 
   await renewLeaves(directory, nowMillis);
+  nowMillis += 60_000;
   look();
   const rotated = await next.promise;
   assert.notEqual(rotated, first.server.certificate);
@@ -68,5 +73,31 @@ Deno.test("certificate renewal: a running server creates no new CA if its direct
   await Deno.rename(`${directory}.away`, directory);
   await follower.look();
   await follower.stop();
+  await Deno.remove(directory, { recursive: true });
+});
+
+Deno.test("certificate renewal: aggregated servers get the new one, also beside a given serving certificate", async () => {
+  const server = await servingPair({ tlsCertFile: null, tlsPrivateKeyFile: null }, ["a"]);
+  const startMillis = Date.now() - 400 * DAY_MILLIS;
+  await withApi(async (api) => {
+    await api.server.listen();
+    api.clock.nowMillis = Date.now;
+    await api.server.renewPki();
+    await using stack = new AsyncDisposableStack();
+    const remote = await startAggregatedServer(api.server.pki.frontProxy.ca.certificate);
+    stack.defer(() => remote.close());
+    const [service, registration] = registrationOf(remote);
+    await api.ask("POST", "/api/v1/namespaces/default/services", service);
+    await api.ask("POST", "/apis/apiregistration.k8s.io/v1/apiservices", registration);
+    await until(() => remote.seen.length > 0);
+  }, { startMillis, port: 0, readGivenPki: () => Promise.resolve({ server }) });
+});
+
+Deno.test("certificate renewal: one that ends with its CA is not reissued at each check", async () => {
+  const directory = await Deno.makeTempDir({ prefix: "balsa-pki-" });
+  const onDay = (day: number) =>
+    openPki({ directory, serverNames: [], nowMillis: Date.now() + day * DAY_MILLIS });
+  await onDay(0);
+  assert.deepEqual(await onDay(3600), await onDay(3601));
   await Deno.remove(directory, { recursive: true });
 });

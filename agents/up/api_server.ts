@@ -75,6 +75,8 @@ export interface StartedServer {
   readonly url: string;
   /** Registers a function that is called when the cluster's CA is replaced. */
   readonly onAuthority: (listener: () => Promise<unknown>) => void;
+  /** Registers a function that is called when any certificate is replaced, also the CA. */
+  readonly onRenewal: (listener: () => Promise<unknown>) => void;
 }
 
 /**
@@ -142,25 +144,28 @@ async function start(
   const encryption = server.encryption ?? await followRing(shared);
   const hadEncryptionFile = await hadOwnFile(store);
   const authority = await takeAuthority(shared);
-  const api = await create(
-    { ...server, encryption, hadEncryptionFile },
-    config.tokenAuthFile,
-    deps,
-  );
+  const copies: (() => Promise<unknown>)[] = [];
+  const onRenewal = (listener: () => Promise<unknown>) => void copies.push(listener);
+  const api = await create({ ...server, encryption, hadEncryptionFile }, config.tokenAuthFile, {
+    ...deps,
+    onRenewal: async () => void await Promise.all(copies.map((update) => update())),
+  });
   try {
     await noteOwnFile(store, config.security.encryptionFile);
     const port = await api.listen();
     named.resolve(leaseNameOf({ hostname, address: formatHostPort(advertiseAddress, port) }));
     const url = `https://${formatHostPort(host, port)}`;
     const listeners: (() => Promise<unknown>)[] = [];
-    const renew = async () => {
-      await api.renewPki();
-      for (const listener of listeners) await listener();
-    };
+    // A kubeconfig that can't be written must not keep the signers on the old CA.
+    const renew = () =>
+      api.renewPki().finally(async () => {
+        for (const listener of listeners) await listener();
+      });
     const stops = [followAuthority(authority, renew, shared), followRelease(releaseFiles, shared)];
     const stopFollowing = () => stops.forEach((stop) => stop());
     const onAuthority = (listener: () => Promise<unknown>) => void listeners.push(listener);
-    return { value: { api: stoppingFirst(api, stopFollowing), url, onAuthority }, detail: url };
+    const value = { api: stoppingFirst(api, stopFollowing), url, onAuthority, onRenewal };
+    return { value, detail: url };
   } catch (error) {
     await api.close();
     throw error;
@@ -204,7 +209,9 @@ export function checkConfig(server: ApiServerConfig, log: Log): void {
 async function create(
   config: ApiServerConfig,
   tokenAuthFile: string | null,
-  { datastore, kubelets, components, forks, metrics, log }: ServingDeps,
+  { datastore, kubelets, components, forks, metrics, log, onRenewal }:
+    & ServingDeps
+    & Pick<ApiServerPorts, "onRenewal">,
 ): Promise<ApiServer> {
   const { every } = systemClock;
   const tokenFile = tokenAuthFile === null
@@ -234,6 +241,7 @@ async function create(
     ...(components === undefined ? {} : { components }),
     ...(metrics === undefined ? {} : { metrics }),
     forks,
+    onRenewal,
     log,
     limits,
     capacity,

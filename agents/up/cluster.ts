@@ -128,7 +128,7 @@ export async function bringUp(
     // A server's output is usually a log, which must not contain the code.
     if (config.candidate === null) links.push(["browser", server.signInLink()]);
     const { context: entry, isCurrent } = await writeAccess(config, server.access());
-    server.onAuthority(() => writeAccess(config, server.access()));
+    server.onRenewal(() => writeAccess(config, server.access()));
     const choice = isCurrent ? "" : ` --context ${shellWord(entry)}`;
     commands.push(
       `export KUBECONFIG=${shellWord(resolve(config.kubeconfig))}`,
@@ -233,7 +233,7 @@ async function startControlPlane(
   { config, prepared, parts, progress, log, logs }: Starting,
 ): Promise<
   & NodesContext
-  & Pick<StartedServer, "onAuthority">
+  & Pick<StartedServer, "onRenewal">
   & {
     readonly access: () => KubeconfigOptions;
     readonly etcdPort: number | null;
@@ -267,7 +267,7 @@ async function startControlPlane(
       forks: config.candidate === null ? (request) => forks.handle(request) : undefined,
       log: serverLog,
     }));
-  const { api, onAuthority, url } = server.value;
+  const { api, onAuthority, onRenewal, url } = server.value;
   serverLog("info", `serving at ${url}`);
   const proxied = new ComponentMetrics();
   Object.assign(kubelets, { serverLogs: serveLogs(logs, server.value) }, proxied.serve(url));
@@ -305,7 +305,7 @@ async function startControlPlane(
   const addMetrics = (lines: () => readonly string[]) => void metrics.push(lines);
   const clock = systemClock;
   const context = { ...clients, clock, kubelets, apiUrl: url, log, addMetrics };
-  return { ...context, access, onAuthority, etcdPort, signInLink };
+  return { ...context, access, onRenewal, etcdPort, signInLink };
 }
 
 /**

@@ -41,9 +41,13 @@ export class Aggregation {
 
   constructor(
     readonly deps: Pick<Dependencies, "clock" | "watchCache" | "webhooks">,
-    readonly client: PemPair,
+    private readonly currentClient: () => PemPair,
   ) {
     this.documents = new RemoteDocuments(() => this.all());
+  }
+
+  get client(): PemPair {
+    return this.currentClient();
   }
 
   /** The APIService of a path; undefined if this server serves it. */

@@ -122,7 +122,7 @@ async function readOrMake(options: PkiOptions): Promise<Pki> {
     };
   const isGood = (wanted: readonly string[]) => async (pair: PemPair) => {
     const facts = readCertificate(pair.certificate);
-    if (!isLasting(facts, nowMillis)) return false;
+    if (!isLasting(facts, ca, nowMillis)) return false;
     const have = new Set(facts.names.map(canonicalName));
     const isSame = have.size === wanted.length &&
       wanted.every((name) => have.has(canonicalName(name)));
@@ -156,11 +156,12 @@ async function readOrMake(options: PkiOptions): Promise<Pki> {
 
 /**
  * Also checks the start of the validity: the certificate may have been created while the clock was
- * wrong.
+ * wrong. One that ends with its CA can't be extended.
  */
-function isLasting(facts: CertificateFacts, nowMillis: number): boolean {
+function isLasting(facts: CertificateFacts, ca: PemPair, nowMillis: number): boolean {
   return facts.notBeforeMillis <= nowMillis &&
-    facts.notAfterMillis - nowMillis >= RENEW_BEFORE_MILLIS;
+    (facts.notAfterMillis - nowMillis >= RENEW_BEFORE_MILLIS ||
+      facts.notAfterMillis === readCertificate(ca.certificate).notAfterMillis);
 }
 
 /** A separate CA: its clients can act as any user. */
@@ -174,7 +175,7 @@ async function keepFrontProxy(directory: string, nowMillis: number): Promise<Pki
   );
   const isGood = async (pair: PemPair) => {
     const facts = readCertificate(pair.certificate);
-    return isLasting(facts, nowMillis) && await facts.isSignedBy(ca);
+    return isLasting(facts, ca, nowMillis) && await facts.isSignedBy(ca);
   };
   const client = await keep(
     directory,
@@ -210,7 +211,7 @@ export async function openEtcdPki(
   const isGood = (names: readonly string[]) => async ({ certificate }: PemPair) => {
     const facts = readCertificate(certificate);
     const have = new Set(facts.names.map(canonicalName));
-    return isLasting(facts, nowMillis) &&
+    return isLasting(facts, ca, nowMillis) &&
       names.every((name) => have.has(canonicalName(name))) && await facts.isSignedBy(ca);
   };
   const issue = (usage: "server" | "client" | "peer", names: readonly string[]) => {

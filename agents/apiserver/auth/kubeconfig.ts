@@ -2,6 +2,7 @@
  * Writes the file that kubectl reads to reach this cluster. An existing file is not merged.
  * Source: client-go's clientcmd/api/v1 Config.
  */
+import { createPrivateKey } from "node:crypto";
 import defer * as yaml from "../../api/text/yaml.ts";
 import { writeSecret } from "./ca.ts";
 import type { PemPair } from "./certificates.ts";
@@ -14,6 +15,13 @@ export interface KubeconfigOptions {
   readonly client: PemPair;
   readonly clusterName?: string;
   readonly userName?: string;
+}
+
+/** An EC key in the form of SEC 1: Java's client fabric8 reads every key in PKCS #8 as RSA. */
+export function portableKey(pem: string): string {
+  if (!pem.includes("BEGIN PRIVATE KEY")) return pem;
+  const key = createPrivateKey(pem);
+  return key.asymmetricKeyType === "ec" ? String(key.export({ type: "sec1", format: "pem" })) : pem;
 }
 
 /** The kubeconfig as YAML. */
@@ -32,7 +40,7 @@ export function formatKubeconfig(options: KubeconfigOptions): string {
       name: user,
       user: {
         "client-certificate-data": btoa(options.client.certificate),
-        "client-key-data": btoa(options.client.key),
+        "client-key-data": btoa(portableKey(options.client.key)),
       },
     }],
     contexts: [{ name: context, context: { cluster, user } }],

@@ -11,7 +11,7 @@ import { bearer } from "../transport/credentials.ts";
 import { KubeconfigError } from "./document.ts";
 
 /** Kubelets renew tokens, which live at least ten minutes, at 80 % of their lifetime. */
-const REREAD_MILLIS = 50_000;
+export const REREAD_MILLIS = 50_000;
 
 /** Path of each credential. Credentials without a file are in `fixed`. */
 export interface CredentialFiles {

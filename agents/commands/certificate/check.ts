@@ -7,9 +7,9 @@ const DAY_MILLIS = 86_400_000;
 
 export const command = defineCommand({
   description:
-    "Lists a server's certificates, sorted by expiry. Exit code 1 if one has expired or will expire\n" +
-    "within 30 days. Certificates are valid for a year, CAs for ten; a server renews its own\n" +
-    "certificates 90 days before they expire.",
+    "Lists the certificates of a server or agent, including that of its kubeconfig, sorted by\n" +
+    "expiry. Exit code 1 if one has expired or will expire within 30 days. Certificates are valid\n" +
+    "for a year, CAs for ten; a server renews its own certificates 90 days before they expire.",
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir }) {
     const { findDataDirectory } = await import("../../operations/data_directory.ts");

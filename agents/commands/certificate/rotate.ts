@@ -5,8 +5,7 @@ import { ADMIN_FLAGS } from "../../flags/server_flags.ts";
 export const command = defineCommand({
   description:
     "Reissues every certificate of this server and keeps the CAs, so that kubeconfigs and nodes\n" +
-    "remain valid. A running server presents new serving certificates within a minute; it uses its\n" +
-    "new client certificates from its next start.",
+    "remain valid. A running server uses them within a minute, and updates its kubeconfig.",
   sections: { "Flags": ADMIN_FLAGS },
   async run({ dataDir }) {
     const { findDataDirectory } = await import("../../operations/data_directory.ts");

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { renewLeaves } from "../../apiserver/mod.ts";
 import { readCertificate } from "../../apiserver/auth/certificates.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { loadKubeconfig } from "../../client/kubeconfig.ts";
 
 export interface FoundCertificate {
   /** Path below the data directory. */
@@ -24,6 +25,9 @@ export async function readCertificates(dataDir: string): Promise<readonly FoundC
       found.push({ name, expiresMillis: readCertificate(pem).notAfterMillis });
     }
   }
+  const access = await loadKubeconfig({ path: join(dataDir, "kubeconfig") });
+  const own = access.kind === "ok" ? access.options.certificate : undefined;
+  if (own) found.push({ name: "kubeconfig", expiresMillis: readCertificate(own).notAfterMillis });
   if (found.length > 0) return found.sort((a, b) => a.expiresMillis - b.expiresMillis);
   throw new StartupError(
     `${dataDir} contains no certificates`,
@@ -33,7 +37,14 @@ export async function readCertificates(dataDir: string): Promise<readonly FoundC
 
 /** @returns number of issued certificates */
 export async function rotateCertificates(dataDir: string): Promise<number> {
-  const before = await readCertificates(dataDir);
+  const before = (await readCertificates(dataDir)).filter(({ name }) => name.startsWith("pki/"));
+  if (before.length === 0) {
+    throw new StartupError(
+      `${dataDir} contains no CA`,
+      "set --data-dir to that of a server. A running agent renews its certificate itself; " +
+        "with an expired one, start it with a new token",
+    );
+  }
   await renewLeaves(join(dataDir, "pki"), Date.now());
   return before.filter(({ name }) => !/ca\.crt$/.test(name)).length;
 }

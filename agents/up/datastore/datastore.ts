@@ -123,8 +123,8 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
   const ports = { ...denoDeps(), log };
   try {
     const served = await openServed(options, ports, config);
+    const etcdPki = join(config.dataDir, "pki", "etcd");
     if (config.group !== null) {
-      const etcdPki = join(config.dataDir, "pki", "etcd");
       const datastore = await inGroup(served, { group: config.group, etcdPki, log });
       await waitForSpace(served.store, log);
       await recordStore(config.dataDir, "started");
@@ -140,6 +140,9 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
     const api = servedPort === null
       ? ""
       : `, etcd API at ${schemes[0]}://127.0.0.1:${servedPort}${schemes[1]}`;
+    const stopRenewing = etcdPort === null
+      ? null
+      : renewStoreCertificates(served, { etcdPki, host: "127.0.0.1", log });
     return {
       store,
       detail: `one member in ${dataDirectory}${api}, revision ${store.revision}`,
@@ -148,7 +151,10 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
       releaseFiles: served.group.releaseFiles,
       etcdPort: servedPort,
       failed: served.failed,
-      close: () => store.close(),
+      close: () => {
+        stopRenewing?.();
+        return store.close();
+      },
     };
   } catch (error) {
     throw storeProblem(error, config);

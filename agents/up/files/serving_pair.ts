@@ -9,8 +9,12 @@ import {
   type PemPair,
 } from "../../apiserver/auth/certificates.ts";
 import { readNamed, refused } from "../../machine/named_file.ts";
+import type { Cancel, Clock } from "../../machine/clock.ts";
+import type { Log } from "../../machine/log.ts";
+import { RENEWAL_POLL_MILLIS } from "../../apiserver/renewal.ts";
 
-const LIFETIME_MILLIS = 365 * 86_400_000;
+/** It is never renewed, and its key ends with the process. */
+const LIFETIME_MILLIS = 3650 * 86_400_000;
 
 export interface ServingFiles {
   /** null = a self-signed certificate is created. */
@@ -44,6 +48,31 @@ export async function servingPair(
     nowMillis,
     lifetimeMillis,
   });
+}
+
+/**
+ * Presents the certificate of the flags again when another program has renewed its files.
+ * @returns stops it
+ */
+export function followServingFiles(
+  files: ServingFiles,
+  { certificate }: PemPair,
+  listener: { present(pair: PemPair): void },
+  { clock, log }: { readonly clock: Clock; readonly log: Log },
+): Cancel {
+  if (files.tlsCertFile === null || files.tlsPrivateKeyFile === null) return () => {};
+  const reload = async () => {
+    const next = await servingPair(files, []);
+    if (next.certificate !== certificate) listener.present(next);
+    certificate = next.certificate;
+  };
+  return clock.every(
+    RENEWAL_POLL_MILLIS,
+    () =>
+      reload().catch(({ message }: Error) =>
+        log("warn", "the previous serving certificate stays in use", { error: message })
+      ),
+  );
 }
 
 /**

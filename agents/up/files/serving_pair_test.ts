@@ -5,7 +5,8 @@ import { X509Certificate } from "node:crypto";
 import type { Client } from "../../client/client.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { openClientCa } from "./client_ca.ts";
-import { servingPair } from "./serving_pair.ts";
+import { followServingFiles, servingPair } from "./serving_pair.ts";
+import { ManualClock } from "../../machine/manual_clock.ts";
 
 Deno.test("a certificate must match its key, and a CA file must contain a certificate", async () => {
   const none = { tlsCertFile: null, tlsPrivateKeyFile: null };
@@ -49,4 +50,23 @@ Deno.test("a certificate must match its key, and a CA file must contain a certif
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
+});
+
+Deno.test("a renewed serving certificate is presented once its key matches", async () => {
+  const none = { tlsCertFile: null, tlsPrivateKeyFile: null };
+  const [first, next] = await Promise.all([servingPair(none, ["a"]), servingPair(none, ["b"])]);
+  await using stack = new AsyncDisposableStack();
+  const path = stack.adopt(await Deno.makeTempFile(), Deno.remove);
+  const [warned, shown] = [Promise.withResolvers(), Promise.withResolvers()];
+  const clock = new ManualClock();
+  const files = { tlsCertFile: path, tlsPrivateKeyFile: path };
+  stack.defer(
+    followServingFiles(files, first, { present: shown.resolve }, { clock, log: warned.resolve }),
+  );
+  await Deno.writeTextFile(path, next.certificate + first.key);
+  await clock.advance(60_000);
+  assert.equal(await Promise.race([warned.promise, shown.promise]), "warn");
+  await Deno.writeTextFile(path, next.certificate + next.key);
+  await clock.advance(60_000);
+  assert.deepEqual(await shown.promise, next);
 });

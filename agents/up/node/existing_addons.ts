@@ -7,6 +7,9 @@ import type { NodeSettings } from "../../flags/node_settings.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 
 export const ADDONS_MAP = { namespace: "kube-system", name: "balsa-existing-addons" } as const;
+/** An annotation of the ConfigMap, because agents of 1.0.0 reject entries that they don't know. */
+export const DOMAIN_ANNOTATION = "balsa.dev/cluster-domain";
+export const DEFAULT_DOMAIN = "cluster.local";
 const SWITCHES = ["service-proxy", "pod-network", "network-policy"] as const;
 
 /** The data of the ConfigMap: values for the flags of nodes that are `auto`. */
@@ -25,7 +28,7 @@ export async function leaveExistingAddons(
   settings: NodeSettings,
   client: Client,
   print: (line: string) => void,
-): Promise<NodeAddons> {
+): Promise<NodeAddons & { readonly clusterDomain: string }> {
   const { name, namespace } = ADDONS_MAP;
   const options = { namespace, fieldSelector: `metadata.name=${name}` };
   const found = await client.list(configMaps, options).catch((error) => {
@@ -35,7 +38,8 @@ export async function leaveExistingAddons(
   });
   const { applied, ...addons } = planNodeAddons(settings, found?.items[0]?.data ?? {});
   if (applied.length > 0) print(`the cluster's add-ons stay in charge: ${applied.join(", ")}`);
-  return addons;
+  const domain = found?.items[0]?.metadata.annotations?.[DOMAIN_ANNOTATION];
+  return { ...addons, clusterDomain: domain || DEFAULT_DOMAIN };
 }
 
 /** PURE. Errors: throws StartupError for an unknown entry. */

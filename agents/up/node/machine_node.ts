@@ -56,7 +56,7 @@ export async function startMachine(
     root,
     runtime,
     dnsServers: addons.dnsServers,
-    clusterDomain: "cluster.local",
+    clusterDomain: addons.clusterDomain,
     cgroups: USUAL_CGROUPS,
     podLogsDir: null,
     serve: (kubelet) => context.kubelets.add(name, kubelet),

@@ -8,6 +8,7 @@ import type {
   GivenPkiFlags,
   TestFlags,
 } from "../../flags/apiserver_command_flags.ts";
+import type { Pki } from "../../apiserver/mod.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { prepareApiServer, type ServingConfig } from "../api_server.ts";
 import { readDatastoreTls } from "../datastore/datastore_tls.ts";
@@ -58,22 +59,27 @@ export async function bringUpApiServer(
       return { value, detail: value.detail };
     });
     parts.push({ name: "datastore", stop: () => datastore.close() });
-    const { value: { api, url } } = await progress.step(
+    const { value: { api, onRenewal, url } } = await progress.step(
       "API server",
       () => startServer({ datastore, log }),
     );
     parts.push({ name: "API server", stop: () => api.close() });
-    const { admin, ca } = api.pki;
     // The CA of a given certificate is unknown, and the CAs of clients must not vouch for servers.
-    const [ownCa] = pemBlocks(ca.certificate, "certificate");
-    const caPem = given.server?.certificate ?? (given.clientCa ? ownCa : ca.certificate);
-    if (config.kubeconfig !== null) {
-      await addToKubeconfig(config.kubeconfig, { server: url, ca: caPem, client: admin });
+    const trusted = ({ ca, server }: Pki) => {
+      if (given.server !== undefined) return server.certificate;
+      return given.clientCa ? pemBlocks(ca.certificate, "certificate")[0] : ca.certificate;
+    };
+    const { kubeconfig } = config;
+    if (kubeconfig !== null) {
+      const write = () =>
+        addToKubeconfig(kubeconfig, { server: url, ca: trusted(api.pki), client: api.pki.admin });
+      await write();
+      onRenewal(write);
     }
     if (controllers.length === 0) return;
     await progress.step("controllers", async () => {
       const { runOwnControllers } = await import("./api_server_controllers.ts");
-      const manager = runOwnControllers(api, { controllers, caPem }, log);
+      const manager = runOwnControllers(api, { controllers, caPem: trusted(api.pki) }, log);
       parts.push({ name: "controllers", stop: () => manager.stop() });
       return { value: await manager.ready, detail: [...new Set(controllers)].join(", ") };
     });

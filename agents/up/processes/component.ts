@@ -9,6 +9,7 @@ import { StartupError } from "../../machine/startup_error.ts";
 import { createCountedClient } from "../../runtime/serving/client_metrics.ts";
 import { type Part, Progress, type RunningCluster, runParts } from "../progress.ts";
 import { type Probe, reachServer } from "./reach_server.ts";
+import { followEmbedded } from "../../client/kubeconfig/embedded_certificate.ts";
 
 const DEFAULT_KUBECONFIG = ".balsa/kubeconfig";
 
@@ -80,9 +81,14 @@ export function serveHealth(
  * Errors: rejects with StartupError.
  */
 export async function readKubeconfig(path: string | null): Promise<HttpsClientOptions> {
-  const connection = await loadKubeconfig(
-    path === null ? { files: [DEFAULT_KUBECONFIG] } : { path },
+  const choice = path === null ? { files: [DEFAULT_KUBECONFIG] } : { path };
+  const connection = await loadKubeconfig(choice);
+  if (connection.kind !== "ok") throw new StartupError(connection.message);
+  const { context, options } = connection;
+  // A pipe, as of `--kubeconfig <(…)`, can be read only once.
+  const isFile = await Deno.stat(path ?? DEFAULT_KUBECONFIG).then(
+    ({ isFile }) => isFile,
+    () => false,
   );
-  if (connection.kind === "ok") return connection.options;
-  throw new StartupError(connection.message);
+  return isFile ? followEmbedded(options, () => loadKubeconfig({ ...choice, context })) : options;
 }

@@ -14,7 +14,8 @@ import { delegateAccess } from "../../runtime/serving/delegated_access.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { openClientCa } from "../files/client_ca.ts";
 import { checkAddress } from "../listen_address.ts";
-import { servingPair } from "../files/serving_pair.ts";
+import { followServingFiles, servingPair } from "../files/serving_pair.ts";
+import { systemClock } from "../../machine/clock.ts";
 
 export interface ServingComponent {
   /** Used if the flags set no port. */
@@ -56,10 +57,12 @@ export async function serveComponent(
     },
   );
   const unfollow = clientCa.onReload(listener.trust);
+  const stopReloading = followServingFiles(config, pair, listener, { clock: systemClock, log });
   return {
     port: listener.port,
     close() {
       unfollow();
+      stopReloading();
       return listener.close();
     },
   };

@@ -34,14 +34,17 @@ import type { Operation, RunningCluster } from "../progress.ts";
 import { openClientCa } from "../files/client_ca.ts";
 import type { Reloadable } from "../../apiserver/reloadable.ts";
 import { refusalOf, type ServerAdvice } from "./reach_server.ts";
-import { servingPair } from "../files/serving_pair.ts";
+import { followServingFiles, servingPair } from "../files/serving_pair.ts";
 import type { StartingNode } from "../node/starting_node.ts";
+import { DEFAULT_DOMAIN } from "../node/existing_addons.ts";
 
 const ACTION = "register nodes";
 
 /** Settings that depend on the cluster. */
 export interface NodeServices extends Pick<StartingNode, "dnsServers"> {
   readonly settings: NodeSettings;
+  /** Replaces the default of `--cluster-domain`. */
+  readonly clusterDomain?: string;
   /** The API server's address for pods; absent = the server that the kubelet connected to first. */
   readonly apiServer?: StartingNode["apiServer"];
 }
@@ -104,6 +107,7 @@ export async function bringUpKubelet(
       const listener = await listen(config, pair, { client, name, ca: clientCa.initial });
       parts.push({ name: "client CA", stop: clientCa.onReload(listener.trust) });
       parts.push({ name: "server", stop: () => listener.close() });
+      parts.push({ name: "TLS files", stop: followServingFiles(config, pair, listener, context) });
       const metrics = new CertificateMetrics();
       const present = isRotated ? listener.present : null;
       const kept = { name, names, client, root, own, present, followsAuthority, metrics };
@@ -116,7 +120,7 @@ export async function bringUpKubelet(
         facts,
         root,
         runtime: found.runtime,
-        clusterDomain: config.clusterDomain,
+        clusterDomain: domainOf(config, services),
         cgroups: config,
         images: await openNodeImages(config, found, { ...context, root }),
         podLogsDir: config.podLogsDir,
@@ -131,17 +135,20 @@ export async function bringUpKubelet(
         throw error instanceof ApiError ? refusalOf(error, ACTION, advice) : error;
       });
       for (const operation of operations) {
-        const stop = await operation.start({
-          name,
-          clientOf: () => context.client,
-          log: context.log,
-        });
-        context.parts.push({ name: operation.name, stop });
+        const stop = await operation.start({ name, clientOf: () => client, log });
+        parts.push({ name: operation.name, stop });
       }
       return `${name} listens on port ${listener.port}`;
     },
     stop: `${howToStop()}; containers keep running`,
   }, print);
+}
+
+function domainOf(
+  { clusterDomain }: KubeletFlags,
+  found: Pick<NodeServices, "clusterDomain">,
+): string {
+  return clusterDomain === DEFAULT_DOMAIN ? found.clusterDomain ?? clusterDomain : clusterDomain;
 }
 
 function servicesOf(config: KubeletFlags): NodeServices {

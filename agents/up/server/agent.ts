@@ -28,11 +28,12 @@ import { CONTAINERS_REMAIN, type Operation, type RunningCluster } from "../progr
 import { findAgentServices } from "./agent_services.ts";
 import { fetchAuthority, hashCertificate } from "./authority.ts";
 import { readJoinToken } from "./join_group.ts";
-import { digestOf, JOINED_FILE, type JoinFlags, readJoining } from "./joining.ts";
+import { digestOf, JOINED_FILE, type JoinFlags, NOT_JOINED, readJoining } from "./joining.ts";
 import type { JoinToken } from "./join_token.ts";
 import { KnownServers, SERVERS_FILE } from "./known_servers.ts";
 import { findMovedServer } from "./moved_server.ts";
 import { type Invitation, type Membership, planJoin } from "./plan_join.ts";
+import { describeExpiry, REJOIN_ADVICE } from "../node/certificates/keep_certificate.ts";
 
 const ADVICE: ServerAdvice = {
   unreachable: "start a server of the cluster; if it has another address now, change --server here",
@@ -74,7 +75,9 @@ export async function bringUpAgent(
   const runtime = await chooseSocket(config, print);
   await makeDataDirectory(dataDir);
   const kubeconfig = join(dataDir, "kubeconfig");
-  const hasJoined = await joinWhereNeeded(kubeconfig, config, print);
+  const hasJoined = await joinWhereNeeded(kubeconfig, config, print).catch((error) =>
+    explainExpiry(error, kubeconfig)
+  );
   const start = () => startAgent(config, { hasJoined, kubeconfig, runtime }, print);
   return await start().catch(async (error) => {
     const isUnreachable = error instanceof StartupError && error.advice === ADVICE.unreachable;
@@ -139,6 +142,15 @@ async function startAgent(
   );
   const beforeStop = isService ? keepStandby(standby, stderrLog("warn")) : undefined;
   return { ...running, beforeStop, remains: CONTAINERS_REMAIN };
+}
+
+/** Errors: always rejects; names the reason if a former member had to join again. */
+async function explainExpiry(error: Error, kubeconfig: string): Promise<never> {
+  const own = await readKubeconfig(kubeconfig).catch(() => null);
+  const expiry = describeExpiry(own?.certificate, Date.now());
+  if (expiry === null) throw error;
+  const reason = error.message === NOT_JOINED ? "" : `, and it can't join again: ${error.message}`;
+  throw new StartupError(expiry + reason, `if this machine's clock is right, ${REJOIN_ADVICE}`);
 }
 
 /** Errors: rejects with StartupError if a new node finds no runtime. */

@@ -19,8 +19,8 @@ export async function findAgentServices(
   { client, print }: ComponentContext,
 ): Promise<NodeServices> {
   const apiServer = given.serviceProxy !== "none" ? await apiService(client) : undefined;
-  const { dnsServers, settings } = await leaveExistingAddons(given, client, print);
-  const all = { settings, dnsServers, ...apiServer && { apiServer } };
+  const { clusterDomain, dnsServers, settings } = await leaveExistingAddons(given, client, print);
+  const all = { settings, clusterDomain, dnsServers, ...apiServer && { apiServer } };
   const refusal = await refusalFor(client);
   if (refusal === null) return all;
   print(`pods can't resolve names of Services, and NetworkPolicies are not enforced: ${refusal}`);

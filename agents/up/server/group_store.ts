@@ -9,9 +9,12 @@ import { formatHostPort } from "../../api/ip.ts";
 import { type EtcdPki, openEtcdPki } from "../../apiserver/mod.ts";
 import type { Log } from "../../machine/log.ts";
 import type { StoreThread } from "../datastore/open_on_thread.ts";
+import { everyByCalendar } from "../../machine/calendar_timer.ts";
+import { systemClock } from "../../machine/clock.ts";
+import { RENEWAL_POLL_MILLIS } from "../../apiserver/renewal.ts";
+import { equalJson } from "../../api/json_values.ts";
 
 const POLL_MILLIS = 200;
-const RENEW_MILLIS = 10 * 60_000;
 const NOTICE_MILLIS = 10_000;
 /**
  * Without heartbeats of the leader for this time, or up to twice as long, a member starts an
@@ -101,11 +104,17 @@ export function renewStoreCertificates(
     readonly log: Log;
   },
 ): () => void {
-  const look = async () => served.setTls(tlsOf(await openEtcdPki(etcdPki, Date.now(), [host])));
-  const timer = setInterval(() => {
+  let current: EtcdPki | null = null;
+  const look = async () => {
+    // Opening a directory without it would create a new CA.
+    await Deno.stat(join(etcdPki, "ca.key"));
+    const next = await openEtcdPki(etcdPki, Date.now(), [host]);
+    if (!equalJson(next, current)) await served.setTls(tlsOf(next));
+    current = next;
+  };
+  return everyByCalendar(systemClock, RENEWAL_POLL_MILLIS, () => {
     look().catch((error) => log("warn", `failed to renew the store's certificates: ${error}`));
-  }, RENEW_MILLIS);
-  return () => clearInterval(timer);
+  });
 }
 
 /** Resolves when this member votes and there is a leader, without a time limit. */

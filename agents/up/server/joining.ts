@@ -17,6 +17,8 @@ export interface Joining {
 /** File in an agent's data directory with the digest of its last successful joining. */
 export const JOINED_FILE = "joined-with";
 
+export const NOT_JOINED = "this machine has not joined a cluster yet";
+
 export function digestOf({ server, token }: Joining): string {
   return createHash("sha256").update(`${server}\n${token.trim()}`).digest("hex");
 }
@@ -28,7 +30,7 @@ export async function readJoining(
   const text = token ?? (tokenFile === null ? null : await readTextFile(tokenFile));
   if (server !== null && text !== null) return { server, token: text };
   throw new StartupError(
-    "this machine has not joined a cluster yet",
+    NOT_JOINED,
     "set --server and --token; balsa token create on a server prints both",
   );
 }

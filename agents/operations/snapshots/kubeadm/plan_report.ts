@@ -6,7 +6,7 @@ import * as rows from "../../../api/resources.ts";
 import { MANAGED, ON_START } from "../../../apiserver/aggregation/plan_register.ts";
 import { prefixOfKey, rowOfPrefix, storagePrefix } from "../../../apiserver/registry.ts";
 import { type ApiSwitch, planServed } from "../../../apiserver/runtime_config.ts";
-import type { ExistingAddons } from "../../../up/node/existing_addons.ts";
+import { DEFAULT_DOMAIN, type ExistingAddons } from "../../../up/node/existing_addons.ts";
 import type { Contents } from "./contents.ts";
 
 /** kube-apiserver's own records, which are not objects of the API. */
@@ -15,6 +15,7 @@ const CONTROL_PLANE_LABEL = "node-role.kubernetes.io/control-plane";
 /** Directories that the DaemonSet of a pod network writes to. */
 const CNI_DIRECTORY = /^\/etc\/cni(\/|$)/;
 const DNS = "/registry/services/specs/kube-system/kube-dns";
+const KUBEADM_CONFIG = "/registry/configmaps/kube-system/kubeadm-config";
 const PROXY = "/registry/daemonsets/kube-system/kube-proxy";
 
 /** Without kube-proxy or a DaemonSet of the pod network, another program does their work. */
@@ -26,6 +27,13 @@ export function planAddons({ objects }: Contents): ExistingAddons {
     "pod-network": "none",
     "network-policy": "none",
   };
+}
+
+/** @returns kubeadm's `networking.dnsDomain`, unless it is the default */
+export function planDomain({ objects }: Contents): string | undefined {
+  const text = objects.get(KUBEADM_CONFIG)?.data?.ClusterConfiguration ?? "";
+  const domain = /^ +dnsDomain: *["']?([\w.-]+)/m.exec(text)?.[1];
+  return domain === DEFAULT_DOMAIN ? undefined : domain;
 }
 
 /**
@@ -86,6 +94,7 @@ function unservedKeys({ objects, otherKeys }: Contents, switches: readonly ApiSw
 
 function describeAddons(contents: Contents): readonly string[] {
   const dns = planAddons(contents)["cluster-dns"];
+  const domain = planDomain(contents);
   const networks = objectsOf(contents, rows.daemonSets).filter(({ spec }) =>
     spec.template.spec.volumes?.some((one: KubeObject) => CNI_DIRECTORY.test(one.hostPath?.path))
   ).map(({ metadata }) => `DaemonSet ${metadata.namespace}/${metadata.name}`);
@@ -94,6 +103,7 @@ function describeAddons(contents: Contents): readonly string[] {
     : "the program that replaces kube-proxy";
   return [
     ...dns === undefined ? [] : [`DNS: Service kube-system/kube-dns at ${dns}`],
+    ...domain === undefined ? [] : [`DNS domain: ${domain}, also for the pods of balsa agent`],
     `Services: ${proxy}`,
     `pod network and NetworkPolicies: ${networks.join(", ") || "the CNI plugins of the nodes"}`,
   ];

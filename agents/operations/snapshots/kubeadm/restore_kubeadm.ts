@@ -9,12 +9,12 @@ import * as registry from "../../../apiserver/registry.ts";
 import { expectKind } from "../../../apiserver/storage/follow_key.ts";
 import { KUBEADM_SETTINGS } from "../../../flags/named_files.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { ADDONS_MAP } from "../../../up/node/existing_addons.ts";
+import { ADDONS_MAP, DOMAIN_ANNOTATION } from "../../../up/node/existing_addons.ts";
 import { type RestoredCluster, restoreStaged, restoreStore } from "../restore.ts";
 import { checkSettings } from "./check_settings.ts";
 import { type Contents, openTransformers, readContents } from "./contents.ts";
 import { readEncryption, readKeys } from "./keys.ts";
-import { planAddons, planReport } from "./plan_report.ts";
+import { planAddons, planDomain, planReport } from "./plan_report.ts";
 import { formatSettings, planSettings } from "./plan_settings.ts";
 import { pathInCopy, readControlPlane } from "./static_pods.ts";
 
@@ -100,7 +100,9 @@ function changesOf(contents: Contents, transformers: ValueTransformers): readonl
     key.startsWith(systemLeases) && OLD_LEASE.test(key.slice(systemLeases.length))
   );
   const created = { uid: crypto.randomUUID(), creationTimestamp: formatTime(Date.now()) };
-  const metadata = { name, namespace, ...created };
+  const domain = planDomain(contents);
+  const annotations = domain === undefined ? undefined : { [DOMAIN_ANNOTATION]: domain };
+  const metadata = { name, namespace, ...created, annotations };
   const addons = { apiVersion: "v1", kind: "ConfigMap", metadata, data: planAddons(contents) };
   const key = encodeKey(storageKey(storagePrefix(configMaps), namespace, name));
   return [

@@ -13,6 +13,13 @@ import { describeFailure } from "../../../commands/failure.ts";
 import { COMMANDS } from "../../../commands/list.ts";
 import { openTransformers } from "./contents.ts";
 import { examineKubeadm } from "./restore_kubeadm.ts";
+import { parseFlags } from "../../../../store/base/flags/flag_table.ts";
+import { ADMIN, withApi } from "../../../../tests/fakes/api_server.ts";
+import { createInProcessClient } from "../../../client/in_process.ts";
+import { nodeSettingsOf } from "../../../flags/node_settings.ts";
+import { AGENT_SECTIONS } from "../../../flags/server_flags.ts";
+import { systemClock } from "../../../machine/clock.ts";
+import { findAgentServices } from "../../../up/server/agent_services.ts";
 
 const KEY = "k".repeat(32);
 const API_SERVER = [
@@ -248,4 +255,30 @@ Deno.test("keys that don't fit together, and missing files, are rejected", async
   await source.assertRejected(/is not a pod with the container kube-scheduler/);
   await Deno.remove(join(source.directory, "manifests"), { recursive: true });
   await source.assertRejected(/kube-apiserver\.yaml: no such file; name a copy of/);
+});
+
+Deno.test("kubeadm's DNS domain is reported, and agents use it", async () => {
+  await using source = await Source.create();
+  const data = { ClusterConfiguration: "networking:\n  dnsDomain: corp.example\n" };
+  await source.setValues([
+    ...VALUES,
+    stored("configmaps/kube-system/kubeadm-config", "v1", "ConfigMap", { data }),
+  ]);
+  const { report, restore } = await source.examine();
+  assert.match(report.join("\n"), /DNS domain: corp\.example,/);
+  await restore(source.dataDir);
+  const options = { dataDirectory: join(source.dataDir, "store") };
+  const store = await openStore(options, denoPorts({ logLevel: "error" }));
+  const key = encodeKey("/registry/configmaps/kube-system/balsa-existing-addons");
+  const found = await store.range({ kind: "range", key });
+  await store.close();
+  const flags = parseFlags(AGENT_SECTIONS, ["--service-proxy=none"]);
+  assert(found.kind === "range" && flags.kind === "values");
+  await withApi(async ({ server: { port }, store }) => {
+    await store.put({ kind: "put", key, value: found.kvs[0].value });
+    const client = createInProcessClient({ port, user: ADMIN });
+    const context = { client, clock: systemClock, parts: [], log: () => {}, print: () => {} };
+    const { clusterDomain } = await findAgentServices(nodeSettingsOf(flags.values), context);
+    assert.equal(clusterDomain, "corp.example");
+  });
 });

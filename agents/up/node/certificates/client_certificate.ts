@@ -8,6 +8,7 @@ import type { PemPair } from "../../../apiserver/auth/certificates.ts";
 import type { HttpsClientOptions } from "../../../client/https.ts";
 import { readTextFile } from "../../../machine/text_file.ts";
 import { type CertificateKeeping, keepCertificate } from "./keep_certificate.ts";
+import { portableKey } from "../../../apiserver/auth/kubeconfig.ts";
 
 export interface NodeCredentials {
   /** Options for a client that always uses the current certificate. */
@@ -36,7 +37,8 @@ export async function nodeCredentials(
   const isHeld = [certificate, key].every((pem) => text.includes(btoa(pem)));
   if (!isHeld || !subject.includes(`CN=system:node:${name}`)) return null;
   let current: PemPair = { certificate, key };
-  const use = async (next: PemPair) => {
+  const use = async (issued: PemPair) => {
+    const next = { ...issued, key: portableKey(issued.key) };
     const before = await readTextFile(path);
     const after = before.replace(btoa(current.certificate), btoa(next.certificate))
       .replace(btoa(current.key), btoa(next.key));

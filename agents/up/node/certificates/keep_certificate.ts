@@ -8,6 +8,8 @@ import { type PemPair, readCertificate } from "../../../apiserver/auth/certifica
 import type { Clock } from "../../../machine/clock.ts";
 import type { Log } from "../../../machine/log.ts";
 import type { CertificateMetrics, CertificatePurpose } from "./certificate_metrics.ts";
+import { everyByCalendar } from "../../../machine/calendar_timer.ts";
+import { formatTime } from "../../../api/time.ts";
 
 const EARLIEST_SHARE = 0.7;
 const SPREAD = 0.2;
@@ -50,6 +52,20 @@ export function renewalMillis(
   return facts.notBeforeMillis + lifeMillis * (EARLIEST_SHARE + SPREAD * chance);
 }
 
+/** An expired certificate can't authenticate the request for the next one. */
+export const REJOIN_ADVICE =
+  "run balsa token create on a server, and start this node with the new token; it keeps its name and data";
+
+/** PURE. @returns null unless a node's client certificate has expired */
+export function describeExpiry(certificate: string | undefined, nowMillis: number): string | null {
+  const endMillis = certificate === undefined
+    ? Infinity
+    : readCertificate(certificate).notAfterMillis;
+  return endMillis > nowMillis
+    ? null
+    : `this node's certificate expired at ${formatTime(endMillis)}`;
+}
+
 /** @returns stops it */
 export function keepCertificate(keeping: CertificateKeeping): () => void {
   const { clock, log, metrics, names, purpose, request, use } = keeping;
@@ -63,11 +79,19 @@ export function keepCertificate(keeping: CertificateKeeping): () => void {
       ? 0
       : renewalMillis(certificate, names, clock.random());
     const pause = Math.max(leastMillis, dueMillis - clock.nowMillis());
-    // A timer can fire early, because long delays are limited.
-    cancel = clock.after(pause, () => {
-      if (dueMillis > clock.nowMillis()) wait(certificate);
-      else void renew();
+    const stopTimer = clock.after(pause, () => {
+      // The clock can have been set back.
+      if (dueMillis <= clock.nowMillis()) return void renew();
+      cancel();
+      wait(certificate);
     });
+    const stopChecks = everyByCalendar(clock, MAX_PAUSE_MILLIS, () => {
+      if (dueMillis <= clock.nowMillis()) void renew();
+    });
+    cancel = () => {
+      stopTimer();
+      stopChecks();
+    };
   };
   let renewal: Promise<void> | null = null;
   const renew = () => {
@@ -88,7 +112,11 @@ export function keepCertificate(keeping: CertificateKeeping): () => void {
       if (isOver) return;
       metrics.failed(purpose);
       const reason = (error as Error).message;
-      log("warn", `failed to renew the ${purpose} certificate; trying again`, { error: reason });
+      const expiry = purpose === "client" ? describeExpiry(certificate, clock.nowMillis()) : null;
+      const message = expiry === null
+        ? `failed to renew the ${purpose} certificate; trying again`
+        : `${expiry}; ${REJOIN_ADVICE}`;
+      log("warn", message, { error: reason });
       wait(certificate, Math.min(MAX_PAUSE_MILLIS, LEAST_PAUSE_MILLIS * 2 ** failures++));
     }
   };

@@ -7,10 +7,10 @@ import {
   makeAuthority,
   type PemPair,
 } from "../../../apiserver/auth/certificates.ts";
-import { formatKubeconfig } from "../../../apiserver/auth/kubeconfig.ts";
+import { formatKubeconfig, portableKey } from "../../../apiserver/auth/kubeconfig.ts";
 import { CertificateMetrics } from "./certificate_metrics.ts";
 import { nodeCredentials } from "./client_certificate.ts";
-import { renewalMillis } from "./keep_certificate.ts";
+import { keepCertificate, renewalMillis } from "./keep_certificate.ts";
 import { keepServingCertificate, storedServingPair } from "./serving_certificate.ts";
 import { until } from "../../../../tests/until.ts";
 
@@ -90,7 +90,7 @@ Deno.test("a node's client certificate is renewed in its kubeconfig; an admin's 
   const server = "https://192.0.2.9:6443";
   const text = `# mine\n${formatKubeconfig({ server, ca: first.certificate, client: first })}`;
   await Deno.writeTextFile(path, text);
-  const options = { server, certificate: first.certificate, privateKey: first.key };
+  const options = { server, certificate: first.certificate, privateKey: portableKey(first.key) };
   const own = await nodeCredentials(path, "n1", options);
   assert(own !== null);
   const next = await issue();
@@ -102,11 +102,35 @@ Deno.test("a node's client certificate is renewed in its kubeconfig; an admin's 
   stop();
   const after = await Deno.readTextFile(path);
   assert.match(after, /^# mine\n/);
-  assert(after.includes(btoa(next.certificate)) && after.includes(btoa(next.key)));
-  assert(!after.includes(btoa(first.key)));
+  assert(after.includes(btoa(next.certificate)) && after.includes(btoa(portableKey(next.key))));
+  assert(!after.includes(btoa(options.privateKey)));
+  // Java's client fabric8 reads no other form of an EC key.
+  for (const written of [text, after]) {
+    assert.match(
+      atob(/client-key-data: "?([^"\s]+)/.exec(written)![1]),
+      /^-----BEGIN EC PRIVATE KEY/,
+    );
+  }
   assert.equal(await nodeCredentials(path, "n2", options), null);
   const admin = await (await issuer(clock, "kubernetes-admin"))();
   const { certificate, key: privateKey } = admin;
   assert.equal(await nodeCredentials(path, "n1", { server, certificate, privateKey }), null);
   await Deno.remove(path);
+});
+
+Deno.test("a node that was suspended beyond the end of its certificate logs how to join again", async () => {
+  const clock = new ManualClock();
+  const lines: string[] = [];
+  const stop = keepCertificate({
+    ...{ clock, names: [], purpose: "client", metrics: new CertificateMetrics() },
+    current: await (await issuer(clock))(),
+    request: () => Promise.reject(new Error("Unauthorized")),
+    use: () => assert.fail("nothing was issued"),
+    log: (_, message) => void lines.push(message),
+  });
+  const awakeMillis = clock.nowMillis.bind(clock);
+  clock.nowMillis = () => awakeMillis() + 11 * HOUR;
+  await clock.advance(10_000);
+  stop();
+  assert.match(lines[0], /^this node's certificate expired at .*balsa token create/);
 });

@@ -1,0 +1,163 @@
+/**
+ * Servers, an agent and a separate scheduler run through more than three years without a restart.
+ * libfaketime starts their wall clock in the past, and moves it to today, where the real tools can
+ * verify the certificates.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { readCertificates } from "../../../agents/operations/install/certificates.ts";
+import { BALSA, balsaBy, HOLLOW, NO_NETWORK, run, startBalsa } from "../../system/cluster.ts";
+import { RUNTIME_NEEDS } from "../../system/runtime/start.ts";
+import { requireTool, systemTest } from "../../system/tools.ts";
+import {
+  inside,
+  kubectlOn,
+  type Machines,
+  runOn,
+  withMachines,
+} from "../../system/two_machines.ts";
+import { untilPasses } from "../../until.ts";
+
+const NEEDS = [...["root", "faketime", "kubectl-1.36", "etcdctl-3.5"] as const, ...RUNTIME_NEEDS];
+const DAY_MILLIS = 86_400_000;
+/** After each step all renewals are due, and no certificate has expired yet. */
+const [STEP_DAYS, STEPS] = [340, 4];
+
+/** Commands of Balsa with a common clock. */
+async function movedWorld({ dataDir, running, runtime }: Machines) {
+  const at = (...names: string[]) => join(dataDir, ...names);
+  const library = await run(requireTool("faketime"), ["-m", "now", "printenv", "LD_PRELOAD"]);
+  const env = {
+    LD_PRELOAD: library.stdout.trim(),
+    FAKETIME_TIMESTAMP_FILE: at("clock"),
+    FAKETIME_CACHE_DURATION: "1",
+    FAKETIME_DONT_FAKE_MONOTONIC: "1",
+    NO_FAKE_STAT: "1",
+  };
+  const way = { ...BALSA, env };
+  const start = async (...args: string[]) => {
+    const started = await startBalsa(args, inside(args[0] === "agent" ? "node" : "client"), way);
+    running.push({ stop: () => started.kill().then(() => 0) });
+    return started;
+  };
+  const command = (name: string, ...args: string[]) =>
+    balsaBy(way, inside("client"), [...args, "--data-dir", at(name)]);
+  return {
+    ...{ at, start, command },
+    async setDaysAgo(days: number) {
+      await Deno.writeTextFile(at("clock.new"), `-${days}d\n`);
+      await Deno.rename(at("clock.new"), at("clock"));
+    },
+    async token(role: string) {
+      const { code, stderr, stdout } = await command("one", "token", "create", "--role", role);
+      assert.equal(code, 0, stderr);
+      return stdout.trim().split(/\s+/).slice(2);
+    },
+    server: (name: string, port: number, ...joining: string[]) =>
+      start(
+        ...[
+          "server",
+          "--data-dir",
+          at(name),
+          "--node-name",
+          name,
+          "--disable-scheduler",
+          ...joining,
+        ],
+        ...[`--port=${port}`, `--peer-port=${port + 1}`, `--etcd-port=${port + 2}`],
+      ),
+    agent: (name: string, ...joining: string[]) =>
+      start(
+        ...["agent", "--data-dir", at(name), "--node-name", name, ...NO_NETWORK, ...joining],
+        ...["--root-dir", at(name, "kubelet"), "--cri", runtime.socket],
+      ),
+  };
+}
+
+systemTest(
+  "renewed certificates reach every copy in use for three years",
+  NEEDS,
+  (t) =>
+    withMachines(async (machines) => {
+      const { agent, at, command, server, setDaysAgo, start, token } = await movedWorld(machines);
+      await setDaysAgo(STEPS * STEP_DAYS);
+      await server("one", 7000);
+      const two = await server("two", 7010, ...await token("server"));
+      const firstToken = await token("agent");
+      await (await agent("off", ...firstToken)).stop();
+      const on = await agent("on", ...firstToken);
+      await start("scheduler", "--kubeconfig", at("one/kubeconfig"), "--leader-elect=false");
+      await start(
+        ...[
+          "up",
+          "--data-dir",
+          at("up"),
+          "--port=7020",
+          "--etcd-port=7022",
+          ...HOLLOW,
+          ...NO_NETWORK,
+        ],
+        ...["--write-kubeconfig", at("merged")],
+      );
+      for (let days = (STEPS - 1) * STEP_DAYS; days >= 0; days -= STEP_DAYS) {
+        await setDaysAgo(days);
+        const nextMillis = Date.now() + (STEP_DAYS - days) * DAY_MILLIS;
+        for (const name of ["one", "two", "up", "on"]) {
+          await untilPasses(async () => {
+            const [first] = await readCertificates(at(name));
+            assert(first.expiresMillis > nextMillis, `${days} days ago: ${name}/${first.name}`);
+          }, 500);
+        }
+      }
+      const kubectl = kubectlOn("client", at("one/kubeconfig"));
+      const reachKubelet = (name: string) =>
+        untilPasses(
+          async () =>
+            assert.match(await kubectl(`get --raw /api/v1/nodes/${name}/proxy/pods`), /PodList/),
+          500,
+        );
+      await t.step("the administrator reaches each server, the store and the kubelet", async () => {
+        for (const file of ["two/kubeconfig", "up/kubeconfig", "merged"]) {
+          await untilPasses(() => kubectlOn("client", at(file))("get namespaces"), 500);
+        }
+        for (const [name, port] of [["one", 7002], ["up", 7022]] as const) {
+          const pki = at(name, "pki/etcd");
+          await runOn("client", [
+            ...[requireTool("etcdctl-3.5"), `--endpoints=https://127.0.0.1:${port}`, "get", "a"],
+            ...[`--cacert=${pki}/ca.crt`, `--cert=${pki}/client.crt`, `--key=${pki}/client.key`],
+            ...["--dial-timeout=30s", "--command-timeout=30s"],
+          ]);
+        }
+        await reachKubelet("on");
+        assert.match(
+          (await command("one", "certificate", "check")).stdout,
+          /^kubeconfig .* 36\d days/m,
+        );
+      });
+      await t.step("the separate scheduler still writes", async () => {
+        await kubectl('run a --image=a --overrides={"spec":{"nodeSelector":{"no":"node"}}}');
+        await untilPasses(
+          async () => assert.match(await kubectl("get pod a -o yaml"), /Unschedulable/),
+          500,
+        );
+      });
+      await t.step("a restarted server connects to the member that kept running", async () => {
+        await two.stop();
+        await server("two", 7010);
+      });
+      await t.step("a node that was off is told to join again, and is the same Node", async () => {
+        await on.stop();
+        const uid = () => kubectl("get node off -o jsonpath={.metadata.uid}");
+        const before = await uid();
+        const { code, stdout } = await command("off", "certificate", "check");
+        assert.match(`${code} ${stdout}`, /^1 kubeconfig .* expired/);
+        await assert.rejects(
+          agent("off", ...firstToken),
+          /certificate expired at .*balsa token create/s,
+        );
+        await agent("off", ...await token("agent"));
+        await reachKubelet("off");
+        assert.equal(await uid(), before);
+      });
+    }),
+);
