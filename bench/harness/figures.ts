@@ -25,6 +25,8 @@ const MEASURES: readonly (readonly [key: string, name: string, unit: string])[] 
   ["HalfLoadPerc50", "p50 at half load", "ms"],
   ["HalfLoadPerc99", "p99 at half load", "ms"],
   ["SameLoadPerc99", "p99 at the peer's half load", "ms"],
+  ["EqualRatePerc50", "p50 at equal rates", "ms"],
+  ["EqualRatePerc99", "p99 at equal rates", "ms"],
   ["OneClientPerc50", "p50 with one client", "ms"],
   ["OneClientPerc99", "p99 with one client", "ms"],
 ];

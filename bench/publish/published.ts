@@ -23,7 +23,13 @@ export const PUBLISHED: readonly Published[] = [
     quick: "--samples 1 --replicas 20 --idle-seconds 1",
     minutes: 2,
   },
-  { id: "store_kubernetes", subject: "store", flags: "--samples 1", quick: "--quick", minutes: 4 },
+  {
+    id: "store_kubernetes",
+    subject: "store",
+    flags: "",
+    quick: "--quick --samples 1",
+    minutes: 20,
+  },
   {
     id: "store",
     subject: "store, tiny values",

@@ -22,10 +22,15 @@ import { PAGE_KEYS, Pods, PodWatch } from "./kubernetes_pods.ts";
 import { FULL_STORE_PODS, measureFullStore, SIZE_FIGURES } from "./kubernetes_size.ts";
 import { balsaSide, etcdSide, etcdVersion, Servers, type Side } from "../harness/store_servers.ts";
 
-/** Requests of a row: before the measurement, at the maximum load, at half of it, one at a time. */
-export type Phases = readonly [warmUp: number, most: number, half: number, oneClient: number];
+/**
+ * Requests of a row: before the measurement, at the maximum load, at each fixed rate, one at a time.
+ */
+export type Phases = readonly [warmUp: number, most: number, fixed: number, oneClient: number];
 
-const FULL: Phases = [3_000, 16_000, 5_000, 1_000];
+/** V8 has compiled the store after about 30,000 requests, which are only 1,000 batches. */
+const FULL: Phases = [30_000, 16_000, 8_000, 1_000];
+/** Too few requests per second for batches, so waking and syncing dominate on both sides. */
+const LOW_RATE = 2_000;
 /** Small enough for a test. */
 export const QUICK: Phases = [100, 400, 100, 20];
 export const QUICK_PODS = 1_000;
@@ -41,14 +46,28 @@ interface Row {
   readonly isWatched?: boolean;
   /** Its write calls are those to files: etcd's include the responses, which are short here. */
   readonly countsWrites?: boolean;
+  /** It is followed by a row with its CPU time and latencies at `LOW_RATE`. */
+  readonly hasLowRate?: boolean;
   /** Default 1. */
   readonly members?: number;
 }
 
 /** In the order in which they run; the first of a group of members creates the others' keys. */
 const ROWS: readonly Row[] = [
-  { id: "create", name: "create a pod", requestsOf: (pods) => pods.create(), countsWrites: true },
-  { id: "get", name: "get a pod", requestsOf: (pods) => pods.get(), repeats: 1.5 },
+  {
+    id: "create",
+    name: "create a pod",
+    requestsOf: (pods) => pods.create(),
+    countsWrites: true,
+    hasLowRate: true,
+  },
+  {
+    id: "get",
+    name: "get a pod",
+    requestsOf: (pods) => pods.get(),
+    repeats: 1.5,
+    hasLowRate: true,
+  },
   {
     id: "list",
     name: `list a page of ${PAGE_KEYS} pods`,
@@ -110,7 +129,7 @@ export async function benchStoreKubernetes(options: KubernetesBenchOptions): Pro
     if (!rows.some(({ id }) => isChosen(id))) continue;
     const needed = rows.filter(({ id }, i) => i === 0 || isChosen(id));
     const found = await measureRows(run, members, needed);
-    items.push(...found.filter((_, i) => isChosen(needed[i].id)));
+    items.push(...found.filter((_, i) => isChosen(needed[i].id)).flat());
   }
   if (isChosen("size")) items.push(...await measureSize(run));
   const peer = sides.length > 1 ? { Peer: await etcdVersion(sides[1].command[0]) } : undefined;
@@ -120,7 +139,7 @@ export async function benchStoreKubernetes(options: KubernetesBenchOptions): Pro
 
 type Run = KubernetesBenchOptions & { readonly files: CertificateFiles };
 
-/** Measures new members of each side alternately. @returns the samples by side */
+/** Measures new members of each side alternately, the peer first. @returns the samples by side */
 async function sampleSides<T>(
   { files, samples, say, sides }: Run,
   members: number,
@@ -130,7 +149,7 @@ async function sampleSides<T>(
   const flags = ["--client-cert-auth"];
   const found = sides.map((): T[] => []);
   for (let sample = 1; sample <= samples; sample++) {
-    for (const [i, side] of sides.entries()) {
+    for (const [i, side] of [...sides.entries()].reverse()) {
       say(`${side.name}: sample ${sample} of ${samples}`);
       const servers = await Servers.start(side, { tls: files, flags, members });
       try {
@@ -144,23 +163,32 @@ async function sampleSides<T>(
   return found;
 }
 
-async function measureRows(run: Run, members: number, rows: readonly Row[]): Promise<DataItem[]> {
+/** @returns the results of each row */
+async function measureRows(run: Run, members: number, rows: readonly Row[]): Promise<DataItem[][]> {
   const { phases, say } = run;
+  const [warmUp, most, fixed, oneClient] = phases;
+  const equalRates = new Map<Row, number>();
   const found = await sampleSides(run, members, async (servers, endpoint) => {
-    const pods = new Pods(phases.reduce((sum, count) => sum + count));
-    const samples: Sample[] = [];
+    const pods = new Pods(warmUp + most + (rows[0].hasLowRate ? 2 : 1) * fixed + oneClient);
+    const samples: RowSample[] = [];
     for (const row of rows) {
-      samples.push(await measureRow(row, { servers, endpoint, pods, phases }));
+      samples.push(await measureRow(row, { servers, endpoint, pods, phases, equalRates }));
     }
     return samples;
   });
   return rows.map((row, at) => {
-    const [ours, theirs = []] = found.map((samples) => samples.map((sample) => sample[at]));
-    const data = combineSamples("Rate", ours, theirs);
+    const combine = (main: string, part: keyof RowSample) => {
+      const [ours, theirs = []] = found.map((samples) => samples.map((one) => one[at][part]!));
+      return combineSamples(main, ours, theirs);
+    };
+    const data = combine("Rate", "full");
     const busy = `${Math.round(data.LoadBusy * 100)} %`;
     const warning = data.LoadBusy > BUSY_SHARE ? ", and might have limited the rate" : "";
     say(`${row.name}: with Balsa the load generator used ${busy} of a core${warning}`);
-    return { data, unit: "requests/s", labels: { Name: row.name } };
+    const item = { data, unit: "requests/s", labels: { Name: row.name } };
+    if (!row.hasLowRate) return [item];
+    const Name = `${row.name} at ${LOW_RATE.toLocaleString("en")}/s: CPU time`;
+    return [item, { data: combine("Value", "low"), unit: "µs per request", labels: { Name } }];
   });
 }
 
@@ -178,12 +206,25 @@ async function measureSize(run: Run): Promise<DataItem[]> {
   });
 }
 
-async function measureRow(
-  { requestsOf, repeats = 1, inProgress = FULL_LOAD.inProgress, isWatched, countsWrites }: Row,
-  parts: { servers: Servers; endpoint: Endpoint; pods: Pods; phases: Phases },
-): Promise<Sample> {
-  const { servers, endpoint, pods, phases } = parts;
-  const [warmUp, most, half, oneClient] = phases.map((count) =>
+interface RowSample {
+  readonly full: Sample;
+  readonly low?: Sample;
+}
+
+interface RowParts {
+  readonly servers: Servers;
+  readonly endpoint: Endpoint;
+  readonly pods: Pods;
+  readonly phases: Phases;
+  /** Requests per second at which latencies are compared: half of the first sample's maximum. */
+  readonly equalRates: Map<Row, number>;
+}
+
+async function measureRow(row: Row, parts: RowParts): Promise<RowSample> {
+  const { requestsOf, repeats = 1, inProgress = FULL_LOAD.inProgress, isWatched, countsWrites } =
+    row;
+  const { servers, endpoint, equalRates, pods, phases } = parts;
+  const [warmUp, most, fixed, oneClient] = phases.map((count) =>
     Math.max(20, Math.round(count * repeats))
   );
   using watch = isWatched ? await PodWatch.start(endpoint) : null;
@@ -197,19 +238,28 @@ async function measureRow(
   await untilIdle(servers);
   const written = servers.sum("io", "wchar");
   const [meter, own, started] = [new CpuMeter(servers), cpuUsage(), performance.now()];
-  await run(most, { ...FULL_LOAD, inProgress });
+  const latencies = await run(most, { ...FULL_LOAD, inProgress });
   const [micros, { user, system }] = [(performance.now() - started) * 1000, cpuUsage(own)];
   await untilIdle(servers);
   const [ThreadMicros, CpuMicros] = meter.per(most);
   const Rate = most / micros * 1e6;
   const WrittenKb = (servers.sum("io", "wchar") - written) / most / 1000;
   const ResidentMb = servers.sum("status", "VmRSS") / 1000;
-  return {
+  const EqualRate = equalRates.get(row) ?? Rate / 2;
+  equalRates.set(row, EqualRate);
+  const full = {
     ...{ Rate, ThreadMicros, CpuMicros, ResidentMb, LoadBusy: (user + system) / micros },
     ...countsWrites ? { WrittenKb } : {},
-    ...percentiles("HalfLoad", await run(half, { perSecond: Rate / 2 })),
+    ...{ EqualRate, LatencyPerc99: summarize(latencies).Perc99 },
+    ...percentiles("EqualRate", await run(fixed, { perSecond: EqualRate })),
     ...percentiles("OneClient", await run(oneClient, { connections: 1, inProgress: 1 })),
   };
+  if (!row.hasLowRate) return { full };
+  await untilIdle(servers);
+  const lowMeter = new CpuMeter(servers);
+  const low = percentiles("EqualRate", await run(fixed, { perSecond: LOW_RATE }));
+  await untilIdle(servers);
+  return { full, low: { Value: lowMeter.per(fixed)[1], ...low } };
 }
 
 function percentiles(name: string, latencies: readonly number[]): Sample {
@@ -219,7 +269,7 @@ function percentiles(name: string, latencies: readonly number[]): Sample {
 
 if (import.meta.main) {
   const values = readFlags("store_kubernetes", {
-    "peer": [file, "", "etcd program, 3.5.8 or later (default: the tests' etcd 3.5)"],
+    "peer": [file, "", "etcd program, 3.5.8 or later (default: Debian's newest)"],
     "alone": [boolean, "false", "measure no peer"],
     "only": onlyFlag(CHOICES),
     "pods": [integer(1_000), String(FULL_STORE_PODS), "pods of 6 kB on average in the row size"],
@@ -228,7 +278,7 @@ if (import.meta.main) {
     "json": JSON_FLAG,
   }, CHOICES);
   const { only, quick, samples } = values;
-  const peers = values.alone ? [] : [etcdSide(values.peer ?? requireTool("etcd-3.5"))];
+  const peers = values.alone ? [] : [etcdSide(values.peer ?? requireTool("etcd-newest"))];
   const [phases, sides] = [quick ? QUICK : FULL, [balsaSide(), ...peers]];
   const pods = quick ? QUICK_PODS : values.pods;
   const options = { phases, pods, samples, sides, only, say: console.log };

@@ -55,10 +55,16 @@ systemTest("bench charts: fails if a scheduler ignores taints", ["go-client"], a
   });
 });
 
-systemTest("bench store_kubernetes", ["etcd-3.5"], async () => {
+systemTest("bench store_kubernetes", ["etcd-newest"], async () => {
   const { items } = await runBench("store_kubernetes --quick --samples 1");
-  checkResults(items.slice(0, 12), 12);
-  for (const { data } of items.slice(0, 7)) {
+  checkResults(items.slice(0, 14), 14);
+  const [low, full] = ["µs per request", "requests/s"].map((one) =>
+    items.filter(({ unit }) => unit === one)
+  );
+  assert.deepEqual([low.length, full.length], [2, 7]);
+  for (const { data } of [...low, ...full]) assert(data.PeerEqualRatePerc99 > 0);
+  for (const { data } of full) {
+    assert(data.EqualRate > 0 && data.EqualRate === data.PeerEqualRate);
     assert(data.PeerCpuMicros > 0 && data.PeerOneClientPerc99 > 0);
   }
   assert(items[0].data.WrittenKb > 5 && items[0].data.PeerWrittenKb > 5);

@@ -116,6 +116,7 @@ export const TOOLS = {
   "etcd-3.5": unpacked("clients", ETCD, "usr/bin/etcd"),
   "etcdctl-3.5": unpacked("clients", ETCD, "usr/bin/etcdctl"),
   "etcdutl-3.5": unpacked("clients", ETCD, "usr/bin/etcdutl"),
+  "etcd-newest": unpacked("clients", debian("etcd-newest", "sid", "etcd-server"), "usr/bin/etcd"),
   "etcd-3.4": unpacked("clients", OLD_ETCD, "usr/bin/etcd"),
   "etcdctl-3.4": unpacked("clients", OLD_ETCD, "usr/bin/etcdctl"),
   "go-src": unpacked("clients", GO_SOURCES, "usr/share/gocode/src/k8s.io"),
