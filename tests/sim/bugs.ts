@@ -83,6 +83,16 @@ function killVoters(world: World): void {
   };
 }
 
+/** Members restart soon after their disk was full, before a snapshot hides what their log lacks. */
+function killAfterFullDisk(world: World): void {
+  const full = world.inUse.filter(({ disk }) => disk.faults.capacityBytes < Infinity);
+  world.queue.after(300, () => {
+    if (world.operator.isClosing) return;
+    for (const machine of full) if (machine.disk.faults.capacityBytes === Infinity) machine.kill();
+    killAfterFullDisk(world);
+  });
+}
+
 /** Most leaders are cut off as soon as they are elected. */
 function isolateNewLeaders(world: World): void {
   const random = world.random("leaders");
@@ -249,13 +259,20 @@ const DISK_BUGS: readonly Bug[] = [
     patch: () => wrap(Wal.prototype, "noteEnd", () => () => Promise.resolve()),
   },
   {
-    name: "a release of files does not wait for the log's segments",
+    name: "a release of files keeps the log's segments",
     faults: ["release"],
-    patch: () => wrap(Wal.prototype, "reachesBackTo", () => () => false),
+    patch: () => {
+      const undos = [
+        wrap(Wal.prototype, "reachesBackTo", () => () => false),
+        wrap(Wal.prototype, "release", () => () => Promise.resolve()),
+      ];
+      return () => undos.forEach((undo) => undo());
+    },
   },
   {
     name: "a write that finds a copying disk full counts as done",
-    faults: ["full", ...CRASHES],
+    faults: ["full"],
+    prepare: killAfterFullDisk,
     patch: () =>
       wrap(Reserve.prototype, "spendOn", () => async (write) => {
         try {
