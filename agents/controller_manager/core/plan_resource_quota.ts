@@ -31,6 +31,7 @@ import type { Action, Call, PlanInput, View, Watch } from "../../runtime/control
 import { statusWrite } from "../../runtime/status_write.ts";
 import { hasVerbs, type KindsController, type ServedKinds } from "../kinds/served_kinds.ts";
 import { PENDING_MILLIS, QuotaLedger } from "./quota_ledger.ts";
+import { type Content, type ContentRequest, listContent } from "./namespace_content.ts";
 
 /** Pods that are overdue stop counting without any change. */
 export const RESYNC_MILLIS = 5 * 60_000;
@@ -49,11 +50,6 @@ interface Tracked {
   /** When those were last measured, and when the objects were last listed. */
   measuredMillis: number;
   listedMillis: number;
-}
-
-interface Listing {
-  readonly resources: readonly Resource[];
-  readonly namespace: string | undefined;
 }
 
 export function resourceQuotaController(kinds: ServedKinds): KindsController {
@@ -90,8 +86,7 @@ export function resourceQuotaController(kinds: ServedKinds): KindsController {
       return keys;
     },
     plan: (key, input) => quotas.plan(key, input),
-    call: ({ resources, namespace }: Listing, client) =>
-      Promise.all(resources.map((resource) => client.list(resource, { namespace }))),
+    call: listContent,
   };
 }
 
@@ -191,18 +186,22 @@ class Quotas {
     const { ledger, measures } = tracked;
     const key = objectKey(tracked.quota);
     const resources = [...measures.keys()].filter((one) => names.some(measures.get(one)!.counts));
-    const call: Call<Listing, readonly { readonly items: readonly KubeObject[] }[]> = {
+    const call: Call<ContentRequest, readonly Content[]> = {
       kind: "call",
-      request: { resources, namespace: tracked.quota.metadata.namespace },
+      request: { resources, namespace: tracked.quota.metadata.namespace! },
       next: (lists) => {
         if (this.#tracked.get(key) !== tracked) return [];
-        let unseen: QuotaAmounts = Object.fromEntries(names.map((name) => [name, "0"]));
-        for (const [at, resource] of resources.entries()) {
-          for (const object of lists[at].items) {
+        const failed = lists.filter(({ problem }) => problem !== undefined);
+        const listed = names.filter((name) =>
+          !failed.some(({ resource }) => measures.get(resource)!.counts(name))
+        );
+        let unseen: QuotaAmounts = Object.fromEntries(listed.map((name) => [name, "0"]));
+        for (const { objects, resource } of lists) {
+          for (const object of objects) {
             const { namespace, name = "", uid = "", resourceVersion } = object.metadata;
             const seen = input.view.get(resource, { namespace, name });
             if (seen?.metadata.resourceVersion === resourceVersion) continue;
-            const usage = only(this.#usage(tracked, resource, object, input) ?? {}, names);
+            const usage = only(this.#usage(tracked, resource, object, input) ?? {}, listed);
             unseen = addAll(unseen, beyond(usage, ledger.usageOf(uid) ?? {}));
           }
         }

@@ -8,6 +8,9 @@
  *     freed     objects that were deleted or have ended    subtracted immediately
  *     pending   recent charges                             kept
  *     lost      older charges, whose write has failed      subtracted once a list confirms it
+ *
+ * A charge does not name its object. So under a steady flow, lost charges remain up to the sum of
+ * the recent ones: an object that has arrived can belong to any of them.
  */
 import { formatQuantity, parseQuantity, type Quantity } from "../../api/quantity.ts";
 import type { QuotaAmounts } from "../../api/quota/amounts.ts";

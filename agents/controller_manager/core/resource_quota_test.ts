@@ -65,9 +65,14 @@ Deno.test("a charge is lowered only if it is old, and a list lacks its object", 
   }
   const call = planned(controller, charged, 2_000);
   assert.deepEqual(call.request, { resources: [configMaps], namespace: "n" });
+  assert.deepEqual(call.next([{ resource: configMaps, objects: [], problem: "no webhook" }]), []);
   const late = { metadata: { ...map("late").metadata, resourceVersion: "9" } };
-  assert.deepEqual(call.next([{ items: [map("a"), map("b"), late] }]), []);
-  assert.equal(call.next([{ items: [map("a"), map("b")] }])[0].object.status.used.configmaps, "2");
+  assert.deepEqual(call.next([{ resource: configMaps, objects: [map("a"), map("b"), late] }]), []);
+  assert.equal(
+    call.next([{ resource: configMaps, objects: [map("a"), map("b")] }])[0].object.status.used
+      .configmaps,
+    "2",
+  );
 });
 
 Deno.test("a deletion is subtracted once, and a pending charge is kept", () => {

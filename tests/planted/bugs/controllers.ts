@@ -242,8 +242,8 @@ export const CONTROLLER_BUGS: readonly PlantedBug[] = [
   {
     effect: "A controller sends hundreds of requests although the first pod was rejected.",
     file: "agents/runtime/perform.ts",
-    old: "slowStart ? 1 : widest",
-    new: "widest",
+    old: "slowStart ? 1 : BATCH_WIDTH",
+    new: "BATCH_WIDTH",
     testFile: "agents/runtime/perform_test.ts",
     test: "a batch with a slow start ends with its first write if that fails",
   },
