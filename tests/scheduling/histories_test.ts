@@ -3,9 +3,15 @@ import assert from "node:assert/strict";
 import { scaled } from "../scale.ts";
 import { formatFailure, runHistory } from "./run.ts";
 
+/** Seeds beyond the first ones that reach a rare situation. */
+const RARE = [
+  // A policy stops a pod that repels the next one from all nodes of its zone.
+  334,
+];
+
 Deno.test("the scheduler is right through histories with faults and restarts", async () => {
   let checkedVictims = 0;
-  for (let seed = 1; seed <= scaled(300); seed++) {
+  for (const seed of [...Array.from({ length: scaled(300) }, (_, at) => at + 1), ...RARE]) {
     const { problems, counts } = await runHistory(seed);
     assert.ok(problems.length === 0, formatFailure(seed, problems));
     checkedVictims += counts.checkedVictims;

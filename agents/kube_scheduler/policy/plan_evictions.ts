@@ -2,7 +2,7 @@
  * The pods that a queue policy has stopped. For the policy they leave their nodes immediately and
  * wait again; in a cluster they terminate, and their controllers create other pods.
  */
-import type { PodRow } from "../../../scheduler/mod.ts";
+import { matchesLabels, type PodRow, type PodTerm } from "../../../scheduler/mod.ts";
 import type { Pod } from "../../api/types.ts";
 
 /** Time beyond its grace period for a pod to terminate. */
@@ -12,6 +12,7 @@ const REPLACEMENT_MILLIS = 120_000;
 /** A Job delays the replacement of a failed pod by up to this time. */
 const JOB_BACKOFF_MILLIS = 600_000;
 const COMPLETION_INDEX = "batch.kubernetes.io/job-completion-index";
+const HOST = "kubernetes.io/hostname";
 
 export interface Terminating {
   readonly row: PodRow;
@@ -36,9 +37,29 @@ export function replacementKeyOf({ metadata, spec }: Pod): string {
   return `${owner.uid} ${spec.schedulingGroup?.podGroupName ?? ""} ${index ?? ""}`;
 }
 
+/** @returns the terms with which a pod repels pods on other nodes */
+function wideTermsOf({ template }: PodRow): readonly PodTerm[] {
+  return template.spec.requiredAntiAffinity.filter(({ topologyKey }) => topologyKey !== HOST);
+}
+
+function reachesOtherNodes(pod: PodRow): boolean {
+  return wideTermsOf(pod).length + pod.template.spec.volumes.exclusiveClaims.length > 0;
+}
+
+/** True if a stopped pod might keep another from a node. Domains and namespaces are not compared. */
+export function isInTheWay(stopped: Terminating, pod: PodRow, nodeName: string): boolean {
+  const claimsOf = ({ template }: PodRow) => template.spec.volumes.exclusiveClaims;
+  const repels = (one: PodRow, { template }: PodRow) =>
+    wideTermsOf(one).some(({ selector }) => matchesLabels(selector, template.spec.labels));
+  return stopped.nodeName === nodeName || repels(stopped.row, pod) || repels(pod, stopped.row) ||
+    claimsOf(pod).some((claim) => claimsOf(stopped.row).includes(claim));
+}
+
 /** Pods are identified by uid. */
 export class Evictions {
   readonly #terminating = new Map<string, Terminating>();
+  /** Those that can be in the way of any pod on another node. */
+  readonly #reaching = new Map<string, Terminating>();
   readonly #countByNode = new Map<string, number>();
   /** Pods that have no replacement yet. */
   readonly #vacancies = new Map<string, Vacancy>();
@@ -47,7 +68,9 @@ export class Evictions {
   add(pod: Pod, row: PodRow, nodeName: string, nowMillis: number): void {
     const graceMillis = Number(pod.spec.terminationGracePeriodSeconds ?? 30) * 1000;
     const dueMillis = nowMillis + graceMillis + TERMINATION_MILLIS;
-    this.#terminating.set(row.uid, { row, nodeName, dueMillis });
+    const stopped = { row, nodeName, dueMillis };
+    this.#terminating.set(row.uid, stopped);
+    if (reachesOtherNodes(row)) this.#reaching.set(row.uid, stopped);
     this.#countByNode.set(nodeName, (this.#countByNode.get(nodeName) ?? 0) + 1);
     const key = replacementKeyOf(pod);
     // The replacement of a pod that is terminating already has arrived as another job.
@@ -66,9 +89,11 @@ export class Evictions {
     return this.#vacancies.has(uid);
   }
 
-  /** True if a stopped pod still uses resources of the node. */
-  occupies(nodeName: string): boolean {
-    return this.#countByNode.has(nodeName);
+  /** True if a binding has to wait for a stopped pod. */
+  blocks(pod: PodRow, nodeName: string): boolean {
+    if (this.#countByNode.has(nodeName)) return true;
+    const others = reachesOtherNodes(pod) ? this.#terminating : this.#reaching;
+    return others.values().some((stopped) => isInTheWay(stopped, pod, nodeName));
   }
 
   /** The pod has terminated, or is not waited for any longer. */
@@ -76,6 +101,7 @@ export class Evictions {
     const ended = this.#terminating.get(uid);
     if (ended === undefined) return undefined;
     this.#terminating.delete(uid);
+    this.#reaching.delete(uid);
     const count = this.#countByNode.get(ended.nodeName)! - 1;
     if (count === 0) this.#countByNode.delete(ended.nodeName);
     else this.#countByNode.set(ended.nodeName, count);

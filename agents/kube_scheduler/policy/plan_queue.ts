@@ -20,7 +20,7 @@ import {
 import type { Pod } from "../../api/types.ts";
 import { estimateMillisOf } from "./job_attributes.ts";
 import { Arrivals, createdMillisOf, isExempt } from "./plan_arrivals.ts";
-import { Evictions, replacementKeyOf } from "./plan_evictions.ts";
+import { Evictions, isInTheWay, replacementKeyOf } from "./plan_evictions.ts";
 
 /** Interval at which the reasons of pending pods are updated, and the pods of one update. */
 const REPORT_MILLIS = 10_000;
@@ -151,7 +151,7 @@ export class PolicyQueue {
     return false;
   }
 
-  /** A stopped pod stays on its node. Jobs that were to start there arrive again. */
+  /** A stopped pod stays on its node. Jobs that waited for it arrive again. */
   stays(uid: string, nowMillis: number): void {
     const stopped = this.#evictions.end(uid, nowMillis);
     if (stopped === undefined) return;
@@ -161,7 +161,7 @@ export class PolicyQueue {
     if (own !== undefined) this.#remove(own, nowMillis);
     for (const job of [...this.#starting]) {
       const waiting = [...this.#membersOf.get(job)!].filter(({ isBound }) => !isBound);
-      if (waiting.some(({ place }) => place?.nodeName === nodeName)) {
+      if (waiting.some(({ place }) => place && isInTheWay(stopped, place.pod, place.nodeName))) {
         for (const member of waiting) this.#remove(member, nowMillis);
       }
     }
@@ -193,7 +193,8 @@ export class PolicyQueue {
     const evictions: Eviction[] = [];
     const problem = this.#step(nowMillis, evictions);
     const all = [...this.#delayed, ...planned];
-    const waits = (it: Action) => it.kind === "bind" && this.#evictions.occupies(it.nodeName);
+    const waits = (it: Action) =>
+      it.kind === "bind" && this.#evictions.blocks(it.entry.pod, it.nodeName);
     this.#delayed = all.filter(waits);
     const actions = all.filter((it) => !waits(it)).concat(this.#bindReady(nowMillis));
     const reports = problem === "" ? this.#report(nowMillis) : [];
@@ -257,7 +258,7 @@ export class PolicyQueue {
       const members = [...this.#membersOf.get(job)!];
       const placed = members.filter((it) => it.place && !it.isBound);
       const waits = ({ row, place }: Member) =>
-        this.#evictions.isVacant(row.uid) || this.#evictions.occupies(place!.nodeName);
+        this.#evictions.isVacant(row.uid) || this.#evictions.blocks(row, place!.nodeName);
       const isWaiting = placed.some(waits);
       this.#driver.setPaused(job, isWaiting && !members.some((it) => it.isBound), nowMillis);
       if (isWaiting) continue;
