@@ -3,8 +3,15 @@ import type { Json } from "./patch/outcome.ts";
 import type { Resource } from "./resource.ts";
 
 const MAX_VALUES = 50_000;
-/** A definition of 1 MB without descriptions has about 60,000. */
-const MAX_DEFINITION_VALUES = 100_000;
+/** The kinds of which ordinary objects can have more. */
+const MAX_VALUES_OF: Readonly<Record<string, number>> = {
+  // A definition of 1 MB without descriptions has about 60,000.
+  CustomResourceDefinition: 100_000,
+  // Lists of address blocks. With 75,000 values in selectors, a node's plan takes over 0.5 s.
+  NetworkPolicy: 60_000,
+  // Ranges of ports, as for RTP; a port has five or six values.
+  Service: 75_000,
+};
 /** One for each ten bytes that the store accepts. */
 export const MAX_CUSTOM_VALUES = 160_000;
 /** The work for a character of a string, in values. */
@@ -20,11 +27,7 @@ export function tooManyValues(
   bytes: number,
 ): string | null {
   if (bytes <= 2 * MAX_VALUES) return null;
-  const most = custom !== undefined
-    ? MAX_CUSTOM_VALUES
-    : kind === "CustomResourceDefinition"
-    ? MAX_DEFINITION_VALUES
-    : MAX_VALUES;
+  const most = custom !== undefined ? MAX_CUSTOM_VALUES : MAX_VALUES_OF[kind] ?? MAX_VALUES;
   const count = countValues(content);
   if (count <= most) return null;
   return `the ${kind} has ${count} values (fields, items and entries), and the limit is ${most}`;

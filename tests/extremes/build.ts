@@ -11,6 +11,8 @@ const FULL_BYTES = 1_400_000;
 /** Just below the API server's limits of values in an object; 49,000 for other kinds. */
 const FULL_VALUES: Readonly<Record<string, number>> = {
   CustomResourceDefinition: 99_000,
+  NetworkPolicy: 59_000,
+  Service: 74_000,
   Widget: 159_000,
 };
 

@@ -110,12 +110,6 @@ const SERVICE_LIMITS: readonly SizeLimit[] = [{
     Math.max(1, balancersOf(service)),
 }];
 
-function countPolicyRules(spec: Spec): number {
-  const count = ({ from, to, ports }: Spec) =>
-    Math.max(1, sizeOf(ports)) * sum(from ?? to, ({ ipBlock }) => 1 + sizeOf(ipBlock?.except));
-  return sum(spec?.ingress, count) + sum(spec?.egress, count);
-}
-
 export function countRangeAmounts(items: readonly Spec[] | undefined): number {
   const fields = ["min", "max", "default", "defaultRequest", "maxLimitRequestRatio"];
   return sum(items, (item) => Math.max(1, sum(fields, (field) => keysOf(item[field]).length)));
@@ -200,7 +194,6 @@ const LIMITS: Readonly<Record<string, readonly SizeLimit[]>> = {
       (endpoints) => sum(endpoints, ({ addresses }) => sizeOf(addresses)),
     ),
   ],
-  NetworkPolicy: [limit("spec", 50_000, "pairs of a peer and a port", countPolicyRules)],
   Ingress: [
     limit(
       "spec",

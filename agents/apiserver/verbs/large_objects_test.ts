@@ -5,7 +5,13 @@ import { encodeTxn } from "../../../store/mvcc/request_codec.ts";
 import { type ApiInMemory, openApi } from "../../../tests/control_plane/api_in_memory.ts";
 import { sizeError } from "../../api/kinds/size_limits.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { configMaps, pods, serviceAccounts } from "../../api/resources.ts";
+import {
+  configMaps,
+  networkPolicies,
+  pods,
+  serviceAccounts,
+  services,
+} from "../../api/resources.ts";
 import { invalid } from "../../api/status.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 
@@ -41,6 +47,29 @@ Deno.test("an object can't get more than 50,000 values, in one request or in sev
       user.patch(configMaps, PLACE, { type: MERGE, body: { data: entries("b", 20_000) } }),
       /the ConfigMap has 500\d\d values \(fields, items and entries\), and the limit is 50000/,
     );
+  }));
+
+Deno.test("a Service can have ports 10000 to 20000, and a policy 17,000 blocks with ten ports", () =>
+  withApi(async ({ client }) => {
+    const user = client("user");
+    const ports = Array.from(
+      { length: 10_001 },
+      (_, at) => ({ port: 10_000 + at, protocol: "UDP" }),
+    );
+    const service = await user.create<KubeObject>(services, {
+      metadata: PLACE,
+      spec: { ports: ports.map((one) => ({ ...one, name: `rtp-${one.port}` })) },
+    });
+    assert.equal(service.spec.ports.length, ports.length);
+    const from = Array.from(
+      { length: 17_000 },
+      (_, at) => ({ ipBlock: { cidr: `198.18.${at >> 8}.${at & 255}/32` } }),
+    );
+    const policy = await user.create<KubeObject>(networkPolicies, {
+      metadata: PLACE,
+      spec: { podSelector: {}, ingress: [{ from, ports: ports.slice(0, 10) }] },
+    });
+    assert.equal(policy.spec.ingress[0].from.length, from.length);
   }));
 
 Deno.test("an object above a limit of a list can be changed, unless the list grows", () => {
