@@ -12,9 +12,8 @@ import type {
   WatchNotice,
 } from "../../../store/mod.ts";
 import type { Clock, Log } from "../interfaces.ts";
-import { isEncrypted } from "../registry.ts";
+import { encodeKey, isEncrypted } from "../registry.ts";
 import { type Reloadable, reloadable } from "../reloadable.ts";
-import { expectKind, readValue } from "../storage/follow_key.ts";
 import type { EncryptionRule } from "./config.ts";
 import type { KmsTransformer } from "./kms/transformer.ts";
 import { openProvider } from "./transformer.ts";
@@ -252,7 +251,9 @@ async function rewrite(
   transformers: ValueTransformers,
   key: string,
 ): Promise<boolean> {
-  const { kv: found } = await readValue(store, key);
+  const response = await store.range({ kind: "range", key: encodeKey(key) });
+  if (response.kind !== "range") throw new Error(`can't read ${key}: ${response.kind}`);
+  const [found] = response.kvs;
   if (found === undefined) return false;
   const { key: at, value, lease, modRevision } = await transformers.decrypt(found);
   if (transformers.unreadable.has(key)) return false;
@@ -263,7 +264,8 @@ async function rewrite(
     : { kind: "put", key: at, value: found.value, lease };
   const compare = [{ key: at, target: "mod", result: "equal", value: modRevision }] as const;
   const written = await store.txn({ kind: "txn", compare, success: [put], failure: [] });
-  return expectKind(written, "txn").succeeded;
+  if (written.kind !== "txn") throw new Error(`can't write ${key}: ${written.kind}`);
+  return written.succeeded;
 }
 
 /** @returns null while the KMS plugin is unhealthy; the stored value remains readable */
