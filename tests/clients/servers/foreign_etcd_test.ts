@@ -42,6 +42,11 @@ systemTest(
         await one.kill();
         await writers[1].more(20);
         const written = (await Promise.all(writers.map((writer) => writer.stop()))).flat();
+        const refused = await balsa("secrets-encrypt", "enable", "--data-dir", two.dataDir);
+        assert.match(
+          refused.stderr,
+          /no confirmation .* from the API server on \S+ with the Lease [\w-]+;/,
+        );
         const again = await group.start("one");
         for (const server of [again, two]) await assertHolds(server, written);
         const old = await Deno.readTextFile(join(two.dataDir, "pki/ca.crt"));

@@ -3,6 +3,8 @@
  */
 import assert from "node:assert/strict";
 import { LEAVES_SERVER_PODS } from "../../../agents/api/kinds/pod/server_pods.ts";
+import type { SnapshotPlace } from "../../../agents/operations/snapshots/contract.ts";
+import { saveSnapshot } from "../../../agents/operations/snapshots/save.ts";
 import { balsa, Kubectl } from "../../system/cluster.ts";
 import { systemTest } from "../../system/tools.ts";
 import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
@@ -82,7 +84,13 @@ systemTest("a cluster can continue with the data of one server of three", [], as
       /2 of 3 servers do not respond, .*: one at .*, two at .*member reset --help/,
     );
     assert.doesNotMatch(three.printed(), /rejected a client connection/);
-    const saved = await balsa("snapshot", "save", "--data-dir", three.dataDir);
+    const { dataDir } = three;
+    const place = { draftDirectory: dataDir } as SnapshotPlace;
+    const scheduled = { dataDir, place, label: "scheduled", passphrase: null, warn: assert.fail };
+    const [saved] = await Promise.all([
+      balsa("snapshot", "save", "--data-dir", dataDir),
+      assert.rejects(saveSnapshot(scheduled), /the store does not respond/),
+    ]);
     assert.equal(saved.code, 0, saved.stderr);
     assert.match(saved.stderr, /no quorum responds .* can lack the last writes/);
     await group.stop(three);
