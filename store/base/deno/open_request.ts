@@ -7,7 +7,7 @@ import * as https from "node:https";
 
 export type OutgoingOptions =
   & https.RequestOptions
-  & ({ readonly url: string | URL } | { readonly url?: never; readonly protocol: string })
+  & ({ readonly url: string | URL } | { readonly url?: never; readonly protocol: string | null })
   & {
     /**
      * True if the request changes nothing, so that it need not fail when the server has just closed
