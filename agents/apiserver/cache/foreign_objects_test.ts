@@ -94,3 +94,28 @@ apiTest("the writing server serves a quantity as the others read it", async (api
   const { object } = readStored("/registry/pods/default/a", encodeStored(json, true), 1)!;
   assert.deepEqual(structuredClone(object.spec), json.spec);
 });
+
+// Otherwise the writing server, which serves its draft, would differ from the others.
+apiTest(
+  "a create, and an update of the status, store all defaults that a read adds",
+  async (api) => {
+    const incomplete: string[] = [];
+    let checked = 0;
+    for (const { object, row } of await leastObjects()) {
+      if (row.storedAs !== undefined) continue;
+      const root = `/${row.group === "" ? "api" : "apis"}/${object.apiVersion}`;
+      const path = `${root}${row.namespaced ? "/namespaces/default" : ""}/${row.plural}`;
+      const created = await api.ask("POST", path, object);
+      const { name, resourceVersion } = created.json.metadata;
+      const bare = { ...created.json, metadata: { name, resourceVersion }, status: {} };
+      const updated = await api.ask("PUT", `${path}/${name}/status`, bare);
+      await api.ask("DELETE", `${path}/${name}`);
+      for (const { json, status } of [created, updated].filter(({ status }) => status < 300)) {
+        checked++;
+        if (withDefaults(row, deepFreeze(json)) !== json) incomplete.push(`${row.kind} ${status}`);
+      }
+    }
+    assert.deepEqual(incomplete, []);
+    assert(checked > 60, `only ${checked} writes have succeeded`);
+  },
+);

@@ -109,6 +109,7 @@ const COUNTS: ReplicaCounts = {
 
 export const daemonSetRules: Rules = {
   setDefaults,
+  setStatusDefaults: (draft, old) => setTemplateGeneration(draft, templateGenerationOf(old)),
   prepareForCreate,
   prepareForUpdate,
   prepareForStatusUpdate: (draft, old) => {

@@ -53,6 +53,7 @@ export const namespaceRules: Rules = {
   isHeld: ({ spec }) => (spec?.finalizers?.length ?? 0) > 0,
   setDefaults: labelName,
   setStatusDefaults: (draft) => {
+    labelName(draft);
     if (!draft.status?.phase) draft.status = { ...draft.status, phase: "Active" };
   },
   prepareForCreate,
