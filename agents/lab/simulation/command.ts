@@ -122,8 +122,8 @@ async function resume(path: string, experiment: WorkloadExperiment): Promise<Kep
   const kept = await KeptResults.open(path, experiment);
   if (kept.outdated > 0) {
     console.error(
-      `note: ${path} has runs of an earlier release (${kept.outdated}); they lack newer metrics, ` +
-        "and are repeated",
+      `note: ${path} has runs of an earlier release (${kept.outdated}); they lack newer metrics ` +
+        "or preempted by other rules, and are repeated",
     );
   }
   return kept;

@@ -8,16 +8,21 @@ import type { Task, WorkloadExperiment } from "./experiment.ts";
 import type { RunResult } from "./run.ts";
 import { describeTrace } from "./trace_command/describe.ts";
 
+/** In each line. Runs without it chose their victims regardless of start times. */
+const METHOD = 2;
+
+type KeptRun = RunResult & { readonly method?: number };
+
 export class KeptResults {
-  /** The number of runs that are repeated because they lack metrics of this release. */
+  /** The number of runs that are repeated because this release can give other results. */
   readonly outdated: number;
   readonly #path: string;
   readonly #results: ReadonlyMap<string, RunResult>;
 
-  private constructor(path: string, results: readonly RunResult[], hasJobs: boolean) {
+  private constructor(path: string, results: readonly KeptRun[], hasJobs: boolean) {
     this.#path = path;
-    const complete = results.filter((result) => isComplete(result, hasJobs));
-    this.#results = new Map(complete.map((result) => [keyOf(result), result]));
+    const current = results.filter((result) => isCurrent(result, hasJobs));
+    this.#results = new Map(current.map(({ method: _, ...result }) => [keyOf(result), result]));
     this.outdated = new Set(results.map(keyOf)).size - this.#results.size;
   }
 
@@ -49,12 +54,14 @@ export class KeptResults {
   }
 
   async add(result: RunResult): Promise<void> {
-    await Deno.writeTextFile(this.#path, `${JSON.stringify(result)}\n`, { append: true });
+    const line = JSON.stringify({ ...result, method: METHOD });
+    await Deno.writeTextFile(this.#path, `${line}\n`, { append: true });
   }
 }
 
-/** False for a run of an earlier release, which lacks these metrics and all that are as new. */
-function isComplete({ means, jobs }: RunResult, hasJobs: boolean): boolean {
+/** False for a run of an earlier release that preempted, or that lacks newer metrics. */
+function isCurrent({ means, jobs, method, preemptions }: KeptRun, hasJobs: boolean): boolean {
+  if (method === undefined && preemptions > 0) return false;
   return means.gpuFragmented !== undefined && (jobs !== undefined || !hasJobs);
 }
 

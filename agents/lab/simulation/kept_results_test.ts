@@ -30,6 +30,16 @@ Deno.test("results are saved, and the task of an incomplete line runs again", as
     assert.equal(kept.find({ policy, seed: 3 }), undefined);
     assert.deepEqual(await runAll(), results);
     assert.equal(await Deno.readTextFile(path), text);
+    const preempted = text.replace('"preemptions":0', '"preemptions":1');
+    for (
+      const [saved, outdated] of [[preempted, 0], [
+        preempted.replaceAll(',"method":2', ""),
+        1,
+      ]] as const
+    ) {
+      await Deno.writeTextFile(path, saved);
+      assert.equal((await KeptResults.open(path, EXPERIMENT)).outdated, outdated);
+    }
     await assert.rejects(KeptResults.open(path, { ...EXPERIMENT, scale: 2 }), /another experiment/);
   } finally {
     await Deno.remove(path);

@@ -167,3 +167,17 @@ Deno.test("a pod counts once, also if its ReplicaSet and Deployment are in the m
     readManifests([{ name: "dump.yaml", text: objects.slice(0, count).join("\n---\n") }]).pods;
   assert.deepEqual([1, 2, 3].map((count) => podsOfFirst(count).length), [3, 2, 1]);
 });
+
+Deno.test("preemption evicts the pod that started last, on a node and among nodes", () => {
+  for (const nodes of [[node("a", 4000)], [..."abcd"].map((name) => node(name, 1000))]) {
+    for (const first of [0, -100, 5000]) {
+      const low = [..."zxwy"].map((name, at) => pod(name, 1000, first + 100 * at, 9000));
+      const pods = [...low, pod("urgent", 1000, first + 660, 60, { priority: 10 })];
+      for (const policy of ["default", "best-fit"]) {
+        const { jobs } = runWith({ nodes, pods, isPreemptive: true }, policy);
+        assert.deepEqual([...jobs!.pods!.stops], [0, 0, 0, 1, 0]);
+        assert.equal(jobs!.lostCpuHours, 0.1);
+      }
+    }
+  }
+});

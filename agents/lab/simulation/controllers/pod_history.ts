@@ -1,16 +1,27 @@
-/** PURE. The history of pods that controllers created: creation, binding and end. */
+/**
+ * PURE. The history of pods that controllers created: creation, binding and end. As in a run without
+ * controllers, a preempted pod and its replacement count as one pod that starts over.
+ */
 import type { Pod } from "../../../api/types.ts";
 import { isEvicted, isFinished } from "../../../kube_scheduler/encode.ts";
 
-interface Past {
+/** The part of a history that a replacement continues. */
+interface Times {
   readonly arrivalMillis: number;
+  /** The arrival, or the last preemption. */
+  readonly pendingMillis: number;
+  /** Its index in `waitedMillis`; absent = it has never started. */
+  waitedAt?: number;
+}
+
+interface Past extends Times {
   isPlaced: boolean;
   isOver: boolean;
   isEvicted: boolean;
 }
 
 export class PodHistory {
-  /** From each pod's arrival to its binding. */
+  /** From each pod's arrival to its binding, and from each preemption to the next binding. */
   readonly waitedMillis: number[] = [];
   /** From the arrival of a pod to its end, for those that completed. */
   readonly completedMillis: number[] = [];
@@ -21,27 +32,35 @@ export class PodHistory {
   /** Number of pending pods. */
   unplaced = 0;
   readonly #pods = new Map<string, Past>();
+  /** Preempted pods without a replacement, by the uid of their controller. */
+  readonly #preempted = new Map<string, Times[]>();
 
   /** @returns whether anything changed */
   observe(pod: Pod, nowMillis: number): boolean {
     const uid = pod.metadata.uid!;
+    const owner = pod.metadata.ownerReferences?.find(({ controller }) => controller)?.uid ?? "";
     let past = this.#pods.get(uid);
     const isNew = past === undefined;
     if (past === undefined) {
-      past = { arrivalMillis: nowMillis, isPlaced: false, isOver: false, isEvicted: false };
+      const replaced = this.#preempted.get(owner)?.shift();
+      const times = replaced ?? { arrivalMillis: nowMillis, pendingMillis: nowMillis };
+      past = { ...times, isPlaced: false, isOver: false, isEvicted: false };
       this.#pods.set(uid, past);
-      this.count++;
+      if (replaced === undefined) this.count++;
       this.unplaced++;
     }
     const before = { ...past };
     if (!past.isPlaced && pod.spec.nodeName) {
       past.isPlaced = true;
       this.unplaced--;
-      this.waitedMillis.push(nowMillis - past.arrivalMillis);
+      past.waitedAt ??= this.waitedMillis.push(0) - 1;
+      this.waitedMillis[past.waitedAt] += nowMillis - past.pendingMillis;
     }
     if (!past.isEvicted && isEvicted(pod)) {
       past.isEvicted = true;
       this.preemptions++;
+      if (owner !== "" && !this.#preempted.has(owner)) this.#preempted.set(owner, []);
+      this.#preempted.get(owner)?.push({ ...past, pendingMillis: nowMillis });
     }
     if (!past.isOver && isFinished(pod)) {
       past.isOver = true;

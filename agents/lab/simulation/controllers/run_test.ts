@@ -150,7 +150,8 @@ const CASES: readonly Case[] = [
       },
     ],
     hours: 1,
-    counts: [6, 0, 1, 1],
+    // The victim and its replacement count as one pod.
+    counts: [5, 0, 1, 1],
   },
   {
     title: "an autoscaler scales by the usage in annotations",

@@ -49,9 +49,10 @@ export class PlacementDispatcher implements Dispatcher {
   }
 
   schedule(nowMillis: number): string {
-    this.#backlog.schedule((pods) =>
-      this.#needsQueue(pods) ? this.#attempt(pods, nowMillis) : this.#place(pods, nowMillis)
-    );
+    this.#backlog.schedule((waiting) => {
+      const pods = this.#startingAt(waiting, nowMillis);
+      return this.#needsQueue(pods) ? this.#attempt(pods, nowMillis) : this.#place(pods, nowMillis);
+    });
     return "";
   }
 
@@ -66,6 +67,15 @@ export class PlacementDispatcher implements Dispatcher {
 
   heads(): Iterable<readonly PodRow[]> {
     return this.#backlog.heads();
+  }
+
+  /** Preemption spares the pods that started earlier. A pod starts when it is placed. */
+  #startingAt(pods: readonly PodRow[], now: number): readonly PodRow[] {
+    const { profile: { preemption, groupPreemption }, workload } = this.#run;
+    if (!preemption && !groupPreemption) return pods;
+    // From 1, because 0 means that a pod has not started.
+    const startMs = 1 + now - workload.pods[0].arrivalMillis;
+    return pods.map((pod) => ({ ...pod, startMs }));
   }
 
   /** Gates and preemption are the work of the scheduler's queue. */
