@@ -46,7 +46,11 @@ export const WORKLOAD_FLAGS = {
     "",
     "nodes of a trace: CSV as in Alibaba's openb trace; also for the pods of --manifests or --trace",
   ],
-  "pods": [file, "", "pods of a trace: CSV as in Alibaba's openb trace"],
+  "pods": [
+    file,
+    "",
+    "CSV of jobs (arrival, duration, gpus), or of pods as in Alibaba's openb trace",
+  ],
   ...CLUSTER_SOURCE_FLAGS,
   "cluster": [boolean, "false", "read the running cluster of the default kubeconfig"],
 } as const;

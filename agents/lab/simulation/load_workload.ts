@@ -147,7 +147,7 @@ function readOpenb(
   files: ReadonlyMap<string, readonly string[]>,
   builder: WorkloadBuilder,
 ): Promise<void> {
-  return openb.read({ files, builder, machines: null, workload: null });
+  return openb.read({ files, builder, machines: null, workload: null, ownNodes: builder.nodes });
 }
 
 async function readNodes(path: string, builder: WorkloadBuilder): Promise<void> {

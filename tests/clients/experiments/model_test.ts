@@ -41,6 +41,7 @@ export default {
 const PYTHON_MODEL = `boot_millis = 20000
 maximize = ["in_time"]
 def speed(job, nodes):
+    assert job.gpus == [[]] and job.nodes == [nodes[0].name]
     return float(nodes[0].labels["speed"]) / len(nodes[0].jobs)
 def cost(run):
     hours = lambda node: sum(it.to_millis - it.from_millis for it in node.intervals) / 1000

@@ -1,5 +1,5 @@
 /** A model as a run uses it, in any language. */
-import type { ModelJob, RunHistory, UsedNode } from "./workload_model.ts";
+import type { RunHistory, RunningJob, UsedNode } from "./workload_model.ts";
 
 type Direction = "higher" | "lower";
 
@@ -16,7 +16,7 @@ export interface ModelSource {
 }
 
 export interface JobPlacement {
-  readonly job: ModelJob;
+  readonly job: RunningJob;
   readonly nodes: readonly UsedNode[];
 }
 

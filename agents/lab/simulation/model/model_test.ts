@@ -272,3 +272,20 @@ Deno.test("the values of a parameter are read as they were written", () => {
   }));
   for (const text of ["limit", "limit=", "=1", "a=1,"]) assert("problem" in parseParameter(text));
 });
+
+Deno.test("a speed can depend on the GPUs that a job has", async () => {
+  const workload = await ownWorkload(["sn,cpu_milli,gpu,speeds", "a,4000,3,1|2|4"], [
+    `${TIMES},num_gpu`,
+    "p,0,400,1",
+    "q,0,400,1",
+  ]);
+  const model = `speed: (job, [node]) => Number(node.labels.speeds.split("|")[job.gpus[0][0]])`;
+  for (const policy of ["default", "fifo"]) {
+    assert.deepEqual(endsOf(await simulate(workload, policy, model)), [400, 200], policy);
+  }
+  const fastest = `schedule(c) {
+    if (c.nowMillis === 0) c.bind(c.job(0), "a", [2]), c.bind(c.job(1), "a", [0]);
+    if (c.nowMillis === 100_000) c.migrate(c.job(1), "a", [2]);
+  }`;
+  assert.deepEqual(endsOf(await simulate(workload, fastest, model)), [100, 100 + 300 / 4]);
+});

@@ -2,7 +2,7 @@
 import { type Dispatcher, indexOf, type RunState, uidOf } from "../engine/dispatcher.ts";
 import type { LoadedModel } from "./loaded_model.ts";
 import { checkedNumber, modelJobOf, modelNodeOf } from "./views.ts";
-import type { ModelJob, UsedNode } from "./workload_model.ts";
+import type { RunningJob, UsedNode } from "./workload_model.ts";
 
 /** A gang's name, or the index of a pod that is in none. */
 type JobKey = string | number;
@@ -53,12 +53,12 @@ export class Speeds {
   }
 
   /** One object for each job and node, as they are now. */
-  #views(): { jobOf: (at: number) => ModelJob; nodeOf: (name: string) => UsedNode } {
-    const { workload: { pods }, scheduler: { table } } = this.#run;
-    const [jobs, nodes] = [new Map<JobKey, ModelJob>(), new Map<string, UsedNode>()];
+  #views(): { jobOf: (at: number) => RunningJob; nodeOf: (name: string) => UsedNode } {
+    const { table } = this.#run.scheduler;
+    const [jobs, nodes] = [new Map<JobKey, RunningJob>(), new Map<string, UsedNode>()];
     const jobOf = (at: number) => {
       const key = this.#keyOf(at);
-      if (!jobs.has(key)) jobs.set(key, modelJobOf(this.#run.jobOf(at).map((it) => pods[it])));
+      if (!jobs.has(key)) jobs.set(key, this.#runningJobOf(at));
       return jobs.get(key)!;
     };
     const nodeOf = (name: string) => {
@@ -69,6 +69,16 @@ export class Speeds {
       return node;
     };
     return { jobOf, nodeOf };
+  }
+
+  #runningJobOf(at: number): RunningJob {
+    const { workload: { pods }, scheduler: { table } } = this.#run;
+    const job = this.#run.jobOf(at);
+    const placed = job.flatMap((it) => table.pod(uidOf(it)) ?? []);
+    return Object.assign(modelJobOf(job.map((it) => pods[it])), {
+      nodes: placed.map(({ nodeName }) => nodeName),
+      gpus: placed.map(({ pod }) => [...table.gpus.givenTo(pod)]),
+    });
   }
 
   #podsOn(name: string): number[] {

@@ -17,6 +17,13 @@ export interface ModelJob {
   readonly durationMillis: number;
 }
 
+export interface RunningJob extends ModelJob {
+  /** For each running pod, the name of its node. */
+  readonly nodes: readonly string[];
+  /** For each running pod, the indexes of its GPUs on that node. */
+  readonly gpus: readonly (readonly number[])[];
+}
+
 export interface ModelNode {
   readonly name: string;
   readonly labels: Labels;
@@ -26,7 +33,7 @@ export interface ModelNode {
 
 export interface UsedNode extends ModelNode {
   /** Jobs with a pod on it. */
-  readonly jobs: readonly ModelJob[];
+  readonly jobs: readonly RunningJob[];
 }
 
 export interface Interval {
@@ -78,7 +85,7 @@ export interface WorkloadModel {
    * on one of the job's nodes. Default: `nodes.length / job.pods`.
    * @param nodes one for each running pod
    */
-  readonly speed?: (job: ModelJob, nodes: readonly UsedNode[]) => number;
+  readonly speed?: (job: RunningJob, nodes: readonly UsedNode[]) => number;
   /** Further metrics by name. Each is called at the end of a run. */
   readonly metrics?: Readonly<Record<string, (run: RunHistory) => number>>;
   /** The names of those for which higher is better. */

@@ -27,6 +27,7 @@ const IDLE = /^(pending|standby|succeeded|failed)$/i;
 
 export const alibabaAsi: TraceFormat = {
   title: "Alibaba's GPU trace of 2026 (ASI)",
+  hasWorkloads: true,
   tables: [SERVERS, PODS],
   assumptions: [
     "the ASI trace observes pods hourly: each runs for the part of its first and last hour in which " +

@@ -2,12 +2,12 @@
  * The openb trace: a production cluster's GPU nodes and pods.
  * Source: Alibaba's cluster-trace-gpu-v2023; hkust-adsl/kubernetes-scheduler-simulator, data/.
  */
-import { basename } from "node:path";
-import { GPU_MILLI, type Labels, type ScalarAmount } from "../../../../scheduler/mod.ts";
-import { parseAfter } from "../engine/dependencies.ts";
-import { type Row, type TableLayout, tableWithHeader, Unreadable } from "./table.ts";
+import { GPU_MILLI, type GpuDemand, type ScalarAmount } from "../../../../scheduler/mod.ts";
+import { jobReader, JOBS } from "./job_table.ts";
+import { ATTRIBUTES, attributesOf, gpuModelsOf, labelReader } from "./own_columns.ts";
+import { type Row, type TableLayout, tableWithHeader } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
-import { MEBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";
+import { type Amounts, MEBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";
 
 const MIG_COLUMN = "nvidia_com_mig_";
 
@@ -27,67 +27,76 @@ const PUBLISHED_COLUMNS = [
   "deletion_time",
   "scheduled_time",
 ];
-/** Users can add these. */
-const ADDED_COLUMNS = ["after", "estimate", "gang", "min_pods", "priority", "spot", "tenant"];
+/** Each of these is read if a table lacks the published column; otherwise it is a label. */
+const TIME_COLUMNS = { arrival: "creation_time", duration: "deletion_time" };
 
-export const OPENB_PODS = tableWithHeader("openb_pod_list", [
-  "name",
-  "cpu_milli",
-  "memory_mib",
-  "num_gpu",
-  "gpu_milli",
-], [...PUBLISHED_COLUMNS, ...ADDED_COLUMNS]);
+export const OPENB_PODS: TableLayout = {
+  ...tableWithHeader(
+    "openb_pod_list",
+    ["name", "cpu_milli", "memory_mib", "num_gpu", "gpu_milli"],
+    [
+      ...PUBLISHED_COLUMNS,
+      ...ATTRIBUTES,
+    ],
+  ),
+  alternative: JOBS,
+  advice: "a table of jobs needs only arrival and duration, in seconds, and gpus",
+};
 
 export const openb: TraceFormat = {
   title: "Alibaba's GPU trace of 2023 (openb)",
   tables: [OPENB_NODES, OPENB_PODS],
   async read(input) {
-    const { builder } = input;
-    await eachCheckedRow(input, OPENB_NODES, (row, labels) => {
-      const count = row.whole("gpu");
-      builder.addNode(nodeOf(
-        row.name("sn"),
-        {
-          cpuMilli: row.whole("cpu_milli"),
-          memoryBytes: row.whole("memory_mib") * MEBIBYTE,
-          scalars: migAmounts(row),
-        },
-        { labels, ...count > 0 && { gpus: { count, model: row.text("model") } } },
-      ));
-    });
-    await eachCheckedRow(input, OPENB_PODS, (row, labels) => {
-      const pod = podOf(row, labels);
-      if (pod.durationMillis !== null && pod.durationMillis < 0) {
-        builder.notes.add("pods that are deleted before they start have a duration of 0");
-      }
-      builder.addPod({
-        ...pod,
-        durationMillis: pod.durationMillis && Math.max(0, pod.durationMillis),
+    for (const [table, readerOf] of [[OPENB_NODES, nodeReader], [OPENB_PODS, podReader]] as const) {
+      const readers = new Map<string, (row: Row) => void>();
+      await eachRow(input, table, (row, path) => {
+        if (!readers.has(path)) readers.set(path, readerOf(input, row, path));
+        readers.get(path)!(row);
       });
-      if (pod.priority !== undefined) builder.preempt();
-    });
+    }
   },
 };
 
-/** Other columns become labels. A note names them, as one can be a misspelled known column. */
-function eachCheckedRow(
-  input: TraceInput,
-  table: TableLayout,
-  onRow: (row: Row, labels: Labels | undefined) => void,
-): Promise<void> {
-  let checked = "";
-  let own: string[] = [];
-  return eachRow(input, table, (row, path) => {
-    if (path !== checked) {
-      own = row.columnsBeyond(table).filter((name) => !name.startsWith(MIG_COLUMN));
-      const note = `${basename(path)}: read as labels: ${own.join(", ")}; the known columns ` +
-        `are ${table.columns.join(", ")}`;
-      if (own.length > 0) input.builder.notes.add(note);
-    }
-    checked = path;
-    const cells = own.map((name) => [name, row.text(name)]).filter(([, text]) => text !== "");
-    onRow(row, cells.length === 0 ? undefined : Object.fromEntries(cells));
-  });
+function ownColumnsOf(row: Row, table: TableLayout): string[] {
+  return row.columnsBeyond(table).filter((name) => !name.startsWith(MIG_COLUMN));
+}
+
+function nodeReader({ builder }: TraceInput, first: Row, path: string): (row: Row) => void {
+  const own = ownColumnsOf(first, OPENB_NODES);
+  const labelsOf = labelReader(path, { own, known: OPENB_NODES.columns }, builder.notes);
+  return (row) => {
+    const count = row.whole("gpu");
+    const gpus = count > 0 && { gpus: { count, model: row.text("model") } };
+    builder.addNode(nodeOf(row.name("sn"), amountsOf(row), { labels: labelsOf(row), ...gpus }));
+  };
+}
+
+function podReader(input: TraceInput, first: Row, path: string): (row: Row) => void {
+  if (!OPENB_PODS.required.every((it) => first.has(it))) return jobReader(input, first, path);
+  const { builder, builder: { notes } } = input;
+  const times = Object.entries(TIME_COLUMNS).flatMap(([name, it]) => first.has(it) ? [] : name);
+  const own = ownColumnsOf(first, OPENB_PODS).filter((name) => !times.includes(name));
+  const labelsOf = labelReader(path, { own, known: OPENB_PODS.columns }, notes);
+  return (row) => {
+    const pod = {
+      name: row.name("name"),
+      gpu: gpuOf(row, notes),
+      jobLabels: labelsOf(row),
+      ...amountsOf(row),
+      ...timesOf(row, notes),
+      ...attributesOf(row),
+    };
+    builder.addPod(pod);
+    if (pod.priority !== undefined) builder.preempt();
+  };
+}
+
+function amountsOf(row: Row): Amounts {
+  return {
+    cpuMilli: row.whole("cpu_milli"),
+    memoryBytes: row.whole("memory_mib") * MEBIBYTE,
+    scalars: migAmounts(row),
+  };
 }
 
 /** Columns such as `nvidia.com/mig-1g.5gb`, which users can add to the trace's. */
@@ -99,35 +108,32 @@ function migAmounts(row: Row): readonly ScalarAmount[] {
   });
 }
 
-function isSpot(text: string): boolean {
-  if (/^(|0|false|no)$/i.test(text)) return false;
-  if (/^(1|true|yes)$/i.test(text)) return true;
-  throw new Unreadable(`spot is ${JSON.stringify(text)}, not true or false`);
+function gpuOf(row: Row, notes: Set<string>): GpuDemand | undefined {
+  const [count, given] = [row.whole("num_gpu"), row.whole("gpu_milli")];
+  const milli = Math.min(given || GPU_MILLI, GPU_MILLI);
+  if (count === 0) {
+    if (milli < GPU_MILLI) notes.add("pods with num_gpu 0 get no GPU, whatever their gpu_milli");
+    return undefined;
+  }
+  if (milli !== given) {
+    notes.add(
+      `gpu_milli is the share of each GPU, from 1 to ${GPU_MILLI}; pods with another value get whole GPUs`,
+    );
+  }
+  return { count, milli, models: gpuModelsOf(row) };
 }
 
-function podOf(row: Row, jobLabels: Labels | undefined): TracedPod {
-  const count = row.whole("num_gpu");
-  const milli = Math.min(row.whole("gpu_milli"), GPU_MILLI);
-  const models = row.text("gpu_spec").split("|").filter((model) => model !== "");
-  const arrivalSeconds = row.optionalNumber("creation_time") ?? 0;
-  const endSeconds = row.optionalNumber("deletion_time");
-  const startSeconds = row.optionalNumber("scheduled_time") ?? arrivalSeconds;
-  const estimateSeconds = row.optionalNumber("estimate");
-  return {
-    name: row.name("name"),
-    cpuMilli: row.whole("cpu_milli"),
-    memoryBytes: row.whole("memory_mib") * MEBIBYTE,
-    scalars: migAmounts(row),
-    ...(count > 0 && milli > 0 && { gpu: { count, milli, models } }),
-    jobLabels,
-    after: parseAfter(row.text("after")),
-    gang: row.text("gang"),
-    minPods: row.optionalWhole("min_pods") ?? undefined,
-    estimateMillis: estimateSeconds === null ? undefined : Math.round(estimateSeconds * 1000),
-    tenant: row.text("tenant"),
-    priority: row.optionalWhole("priority") ?? undefined,
-    isSpot: isSpot(row.text("spot")),
-    arrivalMillis: arrivalSeconds * 1000,
-    durationMillis: endSeconds === null ? null : (endSeconds - startSeconds) * 1000,
-  };
+function timesOf(
+  row: Row,
+  notes: Set<string>,
+): Pick<TracedPod, "arrivalMillis" | "durationMillis"> {
+  const arrival = row.optionalNumber(row.has("creation_time") ? "creation_time" : "arrival") ?? 0;
+  const start = row.optionalNumber("scheduled_time") ?? arrival;
+  const end = row.optionalNumber("deletion_time");
+  const untilEnd = end === null ? null : end - start;
+  const seconds = row.has("deletion_time") ? untilEnd : row.optionalNumber("duration");
+  if (seconds !== null && seconds < 0) {
+    notes.add("pods that are deleted before they start have a duration of 0");
+  }
+  return { arrivalMillis: arrival * 1000, durationMillis: seconds && Math.max(0, seconds * 1000) };
 }

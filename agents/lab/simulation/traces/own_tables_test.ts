@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { loadWorkload } from "../load_workload.ts";
-import type { SkippedRow } from "../workload.ts";
+import { gpuMilliOf, type SkippedRow } from "../workload.ts";
 import { readQuotas } from "./quotas.ts";
 import { readTrace } from "./read_trace.ts";
 
@@ -25,9 +25,9 @@ function traceWith(columns: string, cells: string) {
 }
 
 Deno.test("unknown columns of a table of pods are named, with the known ones", async () => {
-  const { assumptions = [] } = await traceWith("arrival,Duration", "5,60");
+  const { assumptions = [] } = await traceWith("arival,Length", "5,60");
   assert.equal(assumptions.length, 1);
-  assert.match(assumptions[0], /^pods\.csv: read as labels: arrival, duration; .*creation_time/);
+  assert.match(assumptions[0], /^pods\.csv: read as labels: arival, length; .*creation_time/);
   const [nodes, pods] = ["nodes.csv", "pods.csv"].map((name) => join(directory, name));
   const { workload } = await loadWorkload({ kind: "tables", nodes, pods });
   assert.deepEqual(workload.assumptions, assumptions);
@@ -46,4 +46,99 @@ Deno.test("a table of quotas that would limit less than it says is rejected", as
   assert.deepEqual(skipped.map(({ reason }) => reason), [
     'gpus is "NaN"; leave it empty for no limit',
   ]);
+});
+
+/** On two nodes with four T4 and one with two V100. */
+async function load(...lines: string[]) {
+  const nodes = pathOf(
+    "nodes.csv",
+    "sn,cpu_milli,memory_mib,gpu,model\na,8,8,4,T4\nb,8,8,4,T4\nc,8,8,2,V100\n",
+  );
+  const pods = pathOf("pods.csv", lines.join("\n"));
+  const { workload, skipped } = await loadWorkload({ kind: "tables", nodes, pods });
+  return {
+    pods: workload.pods,
+    notes: workload.assumptions?.join("\n") ?? "",
+    reasons: skipped.map((it) => it.reason),
+  };
+}
+
+const POD = "name,cpu_milli,memory_mib,num_gpu,gpu_milli";
+
+Deno.test("numbers in own columns are read like those in known ones", async () => {
+  const cells = { "1500,5": "1500.5", "-0,5": "-0.5", "1.500,5": "1500.5", "12 000": "12000" };
+  const texts = ["1.5", "007", "a,b", "1,2,3", "10.0.0.1", "192.168.100.200"];
+  const rows = [...Object.keys(cells), ...texts].map((cell) => `p;1;1;0;0;${cell}`);
+  const { pods, notes } = await load(`${POD.replaceAll(",", ";")};deadline`, ...rows);
+  assert.deepEqual(pods.map(({ labels }) => labels!.deadline), [...Object.values(cells), ...texts]);
+  assert.match(notes, /deadline has numbers such as "1500,5", which is read as 1500\.5/);
+});
+
+Deno.test("GPUs without a share are whole, and a share without GPUs is reported", async () => {
+  const { pods, notes } = await load(POD, "a,1,1,4,0", "b,1,1,0,500");
+  assert.deepEqual(pods.map(({ spec }) => spec.gpu), [
+    { count: 4, milli: 1000, models: [] },
+    undefined,
+  ]);
+  assert.match(notes, /get whole GPUs\n.*num_gpu 0 get no GPU/);
+});
+
+Deno.test("arrival and duration are the times of pods, unless the table has openb's", async () => {
+  const timesOf = async (...lines: string[]) =>
+    (await load(...lines)).pods.flatMap((it) => [it.arrivalMillis, it.durationMillis, it.labels]);
+  assert.deepEqual(await timesOf(`${POD},arrival,duration`, "p,1,1,0,0,5,60"), [
+    5000,
+    60_000,
+    undefined,
+  ]);
+  assert.deepEqual(
+    await timesOf(`${POD},arrival,duration,creation_time,deletion_time`, "p,1,1,0,0,5,long,1,3"),
+    [1000, 2000, { arrival: "5", duration: "long" }],
+  );
+});
+
+Deno.test("a table of jobs becomes pods and gangs that fit the nodes", async () => {
+  const { pods, notes, reasons } = await load(
+    "job_id,num_gpus,Submit time (s),duration,cpus,pods,model",
+    ...[
+      "one,4,0,60.5,,,bert",
+      "wide,6,1,10,3",
+      "split,2,2,10,1,2",
+      "share,0.5,1970-01-01 00:00:03,",
+    ],
+    ...["odd,1.5,4,10", "uneven,5,4,10,,2", "none,1,4,10,,0", "late,1,soon,10"],
+  );
+  assert.deepEqual(
+    pods.map((it) =>
+      [
+        it.name,
+        it.gang,
+        gpuMilliOf(it),
+        it.spec.requests.cpuMilli,
+        it.arrivalMillis,
+        it.durationMillis,
+      ].join()
+    ),
+    [
+      ...[
+        "one,,4000,0,0,60500",
+        "wide-0,wide,4000,2000,1000,10000",
+        "wide-1,wide,2000,1000,1000,10000",
+      ],
+      ...[
+        "split-0,split,1000,500,2000,10000",
+        "split-1,split,1000,500,2000,10000",
+        "share,,500,0,3000,",
+      ],
+    ],
+  );
+  assert.deepEqual(pods[0].labels, { model: "bert" });
+  assert.match(notes, /labels: model;.*\n.*fills whole nodes.*\n.*never end$/);
+  assert.deepEqual(reasons.map((it) => it.split(/[;,]/)[0]), [
+    "gpus is 1.5",
+    "gpus is 5 and pods is 2",
+    "gpus is 1 and pods is 0",
+    'arrival is "soon"',
+  ]);
+  await assert.rejects(load("arrival,duration_h,gpus", "0,1,1"), /a table of jobs needs only/);
 });

@@ -1,6 +1,6 @@
 /** Logs whose machine is one pool of processors: on one node, or on the user's nodes. */
 import { StartupError } from "../../../machine/startup_error.ts";
-import { checkedSize } from "./batch_jobs.ts";
+import { wholeNodeSplitter } from "./batch_jobs.ts";
 import type { TraceInput } from "./trace_format.ts";
 import { nodeOf, type TracedPod, UNPUBLISHED_MEMORY_BYTES } from "./workload_builder.ts";
 
@@ -10,8 +10,7 @@ export class ProcessorPool {
   /** Processors of the largest job; 0 = there is none. */
   largest = 0;
   readonly #input: TraceInput;
-  /** Each number of CPUs that a node has, the highest first, with the pods of that size that fit. */
-  readonly #sizes: readonly { readonly cpus: number; readonly slots: number }[];
+  readonly #split: (processors: number) => number[];
 
   /** Errors: throws StartupError. */
   constructor(input: TraceInput) {
@@ -28,25 +27,21 @@ export class ProcessorPool {
     );
     const all = (ownNodes ?? []).map(({ allocatable }) => Math.floor(allocatable.cpuMilli / 1000));
     this.#input = input;
-    this.#sizes = [...new Set(all)].filter(Boolean).sort((a, b) => b - a).map((cpus) => ({
-      cpus,
-      slots: all.reduce((sum, own) => sum + Math.floor(own / cpus), 0),
-    }));
+    this.#split = wholeNodeSplitter(all);
   }
 
   /** Errors: throws Unreadable. */
   addJob({ processors, name, ...job }: PoolJob): void {
     const { builder } = this.#input;
     this.largest = Math.max(this.largest, processors);
-    const { cpus = processors } = this.#sizes.find((it) => it.cpus * it.slots >= processors) ?? {};
-    const count = checkedSize("the number of nodes", Math.ceil(processors / cpus));
-    const gang = count > 1 ? builder.newGang(name) : undefined;
-    for (let at = 0; at < count; at++) {
+    const sizes = this.#split(processors);
+    const gang = sizes.length > 1 ? builder.newGang(name) : undefined;
+    for (const [at, cpus] of sizes.entries()) {
       builder.addPod({
         ...job,
         name: gang === undefined ? name : `${name}-${at}`,
         gang,
-        cpuMilli: 1000 * Math.min(cpus, processors - at * cpus),
+        cpuMilli: 1000 * cpus,
         memoryBytes: 0,
       });
     }

@@ -64,6 +64,9 @@ export async function readTrace(
 ): Promise<LoadedTrace> {
   const { format, files } = await findTrace(paths);
   const builder = new WorkloadBuilder(options);
+  if (workload !== null && !format.hasWorkloads) {
+    builder.notes.add(`--workload ${workload} is ignored: this format has only one workload`);
+  }
   await format.read({ files, builder, machines, workload, ownNodes });
   const assumptions = [...format.assumptions ?? [], ...builder.notes];
   return { ...builder.finish(), ...(assumptions.length > 0 && { assumptions }) };
@@ -106,7 +109,7 @@ export async function findTrace(
 
 const KNOWN = `files are recognised by their names: ${
   FORMATS.flatMap(({ tables }) => tables.map(({ name }) => name)).join(", ")
-}`;
+}; pass your own tables as --nodes and --pods`;
 
 /** Subdirectories that are read too: those of partitioned tables. */
 const PARTITION = /^(asi_opensource_\w+_hourly|day=\d+|hour=\d+)$/;

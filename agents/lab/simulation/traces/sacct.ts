@@ -32,6 +32,7 @@ const JOBS: TableLayout = {
 
 export const sacct: TraceFormat = {
   title: "Slurm's sacct",
+  hasWorkloads: true,
   tables: [JOBS],
   assumptions: [
     "a job of several nodes is a gang of equal pods, which can share a node; job steps, " +

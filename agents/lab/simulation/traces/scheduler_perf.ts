@@ -19,6 +19,7 @@ const MAX_NAMED = 8;
 
 export const schedulerPerf: TraceFormat = {
   title: "kube-scheduler's benchmarks (scheduler_perf)",
+  hasWorkloads: true,
   tables: [CONFIG],
   async read(input) {
     const files = input.files.get(CONFIG.name) ?? [];

@@ -23,6 +23,10 @@ export interface TableLayout {
   readonly freeText?: readonly string[];
   /** How to get a file with these columns; it is part of the error for other files. */
   readonly advice?: string;
+  /** Other names of columns in a header. The first one counts if the column itself is missing. */
+  readonly synonyms?: Readonly<Record<string, readonly string[]>>;
+  /** Applies to a CSV file whose header lacks a required column. */
+  readonly alternative?: TableLayout;
 }
 
 /** A table whose file starts with the names of its columns. */
@@ -82,6 +86,15 @@ export class Row {
     return this.#fields[this.#columns.get(column) ?? -1]?.trim() ?? "";
   }
 
+  /** Like `text`, but a number with a decimal comma or thousands separators becomes a plain one. */
+  plainText(column: string): string {
+    const text = this.text(column);
+    // With only digits and points, it is plain already, or can be a version or an address.
+    if (!/^[+-]?\p{Nd}/u.test(text) || /^[\d.]+$/.test(text)) return text;
+    const plain = plainNumber(text, this.#hasDecimalCommas);
+    return Number.isNaN(Number(plain)) ? text : plain;
+  }
+
   name(column: string): string {
     return this.text(column) || fail(`${column} is empty`);
   }
@@ -95,7 +108,7 @@ export class Row {
     const text = this.text(column);
     if (text === "") return null;
     let number = Number(this.#hasDecimalCommas ? text.replace(",", ".") : text);
-    if (Number.isNaN(number)) number = Number(withoutGroups(text, this.#hasDecimalCommas));
+    if (Number.isNaN(number)) number = Number(plainNumber(text, this.#hasDecimalCommas));
     if (!(number >= 0 && number < Infinity)) {
       if (/^(null|none|nan)$/i.test(text)) return null;
       throw new Unreadable(`${column} is ${JSON.stringify(text)}, not a number from 0 up`);
@@ -139,13 +152,15 @@ const THOUSANDS = /^[1-9]\d{0,2}[.,]\d{3}$/;
 
 /**
  * Removes unambiguous thousands separators, as in `1 000` and `1.000.000`, and converts full-width
- * digits.
- * @returns the text unchanged if there are none
+ * digits and a decimal comma.
  */
-function withoutGroups(text: string, hasDecimalCommas: boolean): string {
+function plainNumber(text: string, hasDecimalCommas: boolean): string {
   const plain = text.normalize("NFKC").replace(/(?<=\d)[\s'’](?=\d{3}(?!\d))/g, "");
-  const groups = hasDecimalCommas ? /^\d{1,3}(?:\.\d{3}){2,}$/ : /^\d{1,3}(?:,\d{3})+$/;
-  return groups.test(plain) ? plain.replace(/[.,]/g, "") : plain;
+  const groups = hasDecimalCommas
+    ? /^-?\d{1,3}(?:\.\d{3})+(?:\.\d{3}|,\d+)$/
+    : /^-?[1-9]\d{0,2}(?:,\d{3})+(?:\.\d+)?$/;
+  const joined = groups.test(plain) ? plain.replaceAll(hasDecimalCommas ? "." : ",", "") : plain;
+  return hasDecimalCommas ? joined.replace(",", ".") : joined;
 }
 
 function fail(message: string): never {
@@ -256,7 +271,7 @@ function findHeader(lines: readonly string[], layout: TableLayout): Dialect | nu
   const { required, freeText } = layout;
   for (const [at, line] of lines.slice(0, MAX_TITLES).entries()) {
     for (const separator of SEPARATORS) {
-      const columns = namesIn(line, separator);
+      const columns = withSynonyms(namesIn(line, separator), layout);
       if (missing(required, columns).length > 0) continue;
       const split = freeText !== undefined && separator === "|" && !line.includes('"')
         ? unquotedSplitter(line.split("|").map(columnName), layout)
@@ -298,9 +313,9 @@ function unquotedSplitter(names: readonly string[], layout: TableLayout): Dialec
 }
 
 function findDialect(file: string, layout: TableLayout, lines: readonly string[]): Dialect {
-  const { required, hasHeader, advice } = layout;
-  const header = findHeader(lines, layout);
-  if (header !== null) return header;
+  const { required, hasHeader, advice, alternative } = layout;
+  const header = findHeader(lines, layout) ?? (alternative && findHeader(lines, alternative));
+  if (header) return header;
   const start = lines.findIndex((line) => line.trim() !== "");
   if (hasHeader) {
     const best = SEPARATORS.map((separator) => namesIn(lines[start], separator)).reduce((a, b) =>
@@ -323,6 +338,19 @@ function namesIn(line: string, separator: string): ReadonlyMap<string, number> {
   } catch {
     return new Map();
   }
+}
+
+function withSynonyms(
+  names: ReadonlyMap<string, number>,
+  { synonyms = {} }: TableLayout,
+): ReadonlyMap<string, number> {
+  const columns = new Map(names);
+  for (const [column, others] of Object.entries(synonyms)) {
+    const other = others.find((name) => names.has(name));
+    if (other === undefined || names.has(column)) continue;
+    columns.set(column, names.get(other)!).delete(other);
+  }
+  return columns;
 }
 
 function missing(required: readonly string[], names: ReadonlyMap<string, number>): string[] {

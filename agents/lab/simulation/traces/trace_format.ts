@@ -10,6 +10,8 @@ export interface TraceFormat {
   readonly tables: readonly TableLayout[];
   /** See `Workload`. */
   readonly assumptions?: readonly string[];
+  /** True if `workload` of its input selects a part. */
+  readonly hasWorkloads?: true;
   /** Errors: rejects with StartupError, TextFileError, SyntaxError. */
   readonly read: (input: TraceInput) => Promise<void>;
 }

@@ -88,6 +88,11 @@ export class WorkloadBuilder {
   /** Input that is ignored, in addition to the format's assumptions. */
   readonly notes = new Set<string>();
 
+  /** Those that exist from the start. */
+  get nodes(): readonly NodeRow[] {
+    return this.#nodes;
+  }
+
   /** True if only a part of the nodes and pods is kept. */
   get isPartial(): boolean {
     return this.#options.part < 1;
