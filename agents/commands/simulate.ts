@@ -57,9 +57,11 @@ async function run(
   flags: FlagValues<typeof EXPERIMENT_FLAGS> & Pick<SimulateOptions, "demand" | "source">,
 ): Promise<ExitCode> {
   const { simulate } = await import("../lab/simulation/command.ts");
+  const { filesIn } = await import("../lab/simulation/report/write_results.ts");
   const command = ["balsa", ...Deno.args].join(" ");
   return await simulate({
     ...flags,
+    ...flags.out !== null && filesIn(flags.out, flags),
     moved: flags.moved || null,
     seeds: flags.seeds.flat(),
     command,

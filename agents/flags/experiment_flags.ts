@@ -124,6 +124,11 @@ export const EXPERIMENT_FLAGS = {
       "show all metrics, and the size of each difference",
       "isFull",
     ],
+    "out": [
+      file,
+      "",
+      "write the report, its tables and figures, and results.json to this directory",
+    ],
     "json": [file, "", "write all results to this file"],
     "csv": [file, "", "write one line per run to this file"],
     "pods-csv": [file, "", "write one line per pod and run to this file, with its times and node"],

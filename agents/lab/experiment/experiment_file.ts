@@ -51,6 +51,8 @@ const WORKLOAD = z.strictObject({
   name: z.string().regex(/^\w[\w.-]{0,62}$/, "must be up to 63 letters, digits, `_`, `.` and `-`"),
   origin: text.optional(),
   trace: paths.optional(),
+  sample: z.number().positive().max(100).optional(),
+  /** An alias of `sample`. */
   part: z.number().positive().max(100).optional(),
   machines: z.int().min(1).max(1_000_000).optional(),
   workload: text.optional(),
@@ -74,9 +76,12 @@ const WORKLOAD = z.strictObject({
   const sources = [it.trace, it.pods, it.manifests].filter(Boolean);
   return sources.length === 1 && (!it.pods || it.nodes);
 }, "needs one of trace, nodes with pods, and manifests")
-  .refine((it) => it.trace || !(it.part ?? it.machines ?? it.workload), {
-    error: "part, machines and workload need a trace",
-  }).refine((it) => it.trace || !it.period, "period needs a trace")
+  .refine((it) => it.trace || !(it.sample ?? it.part ?? it.machines ?? it.workload), {
+    error: "sample, part, machines and workload need a trace",
+  }).refine((it) => !it.sample || !it.part, "part is an alias of sample; set only one").refine(
+    (it) => it.trace || !it.period,
+    "period needs a trace",
+  )
   .refine((it) => !it.demand || !it.scale, "demand and scale can't be combined")
   .refine((it) => !it.demand || !(it.load ?? it.estimates), {
     error: "load and estimates can't be combined with demand, which has no times",
@@ -190,13 +195,21 @@ export function mapPaths(
 }
 
 export function sourceOf(entry: ExperimentWorkload): WorkloadSource {
-  const { trace, part = 100, machines = null, workload = null, nodes, pods, manifests } = entry;
+  const {
+    trace,
+    sample = entry.part ?? 100,
+    machines = null,
+    workload = null,
+    nodes,
+    pods,
+    manifests,
+  } = entry;
   if (trace !== undefined) {
     const period = valueOf(parsePeriod, entry.period);
     return {
       kind: "trace",
       paths: trace,
-      options: { part: part / 100, seed: 1, machines, workload, period },
+      options: { part: sample / 100, seed: 1, machines, workload, period },
       nodes,
     };
   }

@@ -1,7 +1,7 @@
 /** Tests of the reading of experiment files. */
 import assert from "node:assert/strict";
 import { ownFile } from "../../../tests/support/own_tables.ts";
-import { readExperiment } from "./experiment_file.ts";
+import { checkExperiment, readExperiment, sourceOf } from "./experiment_file.ts";
 
 Deno.test("parameters can be named n or have the values on and off", async () => {
   const text = "parameters: {n: [1, 2], mode: [on, off], isStrict: true}\n" +
@@ -9,4 +9,16 @@ Deno.test("parameters can be named n or have the values on and off", async () =>
   const { parameters, workloads } = await readExperiment(ownFile("e.yaml", text), null);
   assert.deepEqual(parameters, { n: [1, 2], mode: ["on", "off"], isStrict: [true] });
   assert.deepEqual([workloads[0].name, workloads[0].heldOut], ["no", true]);
+});
+
+Deno.test("sample has the name of its flag, and part is an alias", () => {
+  const shareOf = (fields: object) => {
+    const { workloads } = checkExperiment("e", {
+      workloads: [{ name: "w", trace: "t", ...fields }],
+    });
+    const source = sourceOf(workloads[0]);
+    return source.kind === "trace" && source.options.part;
+  };
+  assert.deepEqual([{ sample: 10 }, { part: 10 }, {}].map(shareOf), [0.1, 0.1, 1]);
+  assert.throws(() => shareOf({ sample: 10, part: 20 }), /set only one/);
 });

@@ -32,6 +32,7 @@ import {
   deviationTable,
   paperFigures,
 } from "./fragmentation/paper_report.ts";
+import { overallTable } from "./overall.ts";
 import { type ExperimentResults, formatLines, type Manifest, RUNS_FILE } from "./parts.ts";
 import { formatReversals, rankingsOf, rankingTable } from "./ranking.ts";
 
@@ -67,6 +68,9 @@ export function reportOf({ manifest, runs }: ExperimentResults): ExperimentRepor
   const tables = new Map([["comparison", metricTable(compared, metric)]]);
   const rankings = rankingsOf(workloads, metric);
   const policies = headsOf([...compared.values()]);
+  const measured = [...compared.values()].map(({ figures }) => figures[0])
+    .filter(({ figure }) => figure === metric);
+  if (measured.length > 1) tables.set("overall", overallTable(measured, policies));
   if (rankings.length > 1 && policies.length > 1) {
     tables.set("ranking", rankingTable(rankings, policies, manifest.seeds.length));
     const lines = rankings.map((
@@ -124,7 +128,8 @@ function compareWorkloads(
 }
 
 function metricTable(compared: Compared, metric: Figure): Table {
-  const comparisons = [...compared.values()];
+  const comparisons = [...compared.values()]
+    .map((all) => ({ ...all, figures: all.figures.filter((it) => it.figure === metric) }));
   const head = ["workload", ...headsOf(comparisons), "bound"];
   return {
     caption: `${nameOf(metric)}, ${metric.better} is better. ${legendOf(comparisons)}`,

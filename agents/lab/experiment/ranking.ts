@@ -1,6 +1,6 @@
 /** PURE. Checks whether the ranking of policies on the first workload holds on the others. */
 import { differ } from "../simulation/analysis/compare.ts";
-import { type Figure, ignoredPods, validRuns } from "../simulation/analysis/figures.ts";
+import { type Figure, ignoredPods, isRated, validRuns } from "../simulation/analysis/figures.ts";
 import type { Table } from "../simulation/report/tables.ts";
 import type { RunResult } from "../simulation/run.ts";
 import { ALPHA, holm } from "../simulation/analysis/significance.ts";
@@ -10,7 +10,7 @@ export interface Ranking {
   readonly workload: string;
   /**
    * One per policy; 1 = the best; null = it failed, or left more pods without a node than
-   * another one. Policies with equal means share a rank.
+   * another one, or the metric is not rated. Policies with equal means share a rank.
    */
   readonly ranks: readonly (number | null)[];
   /** Kendall's tau-b with the first workload: 1 = the same order; null = all policies are equal. */
@@ -31,8 +31,9 @@ export function rankingsOf(
       const sign = better === "higher" ? 1 : -1;
       const valid = [...byPolicy.values()].map(validRuns);
       const ignored = valid.map((runs) => runs.length > 0 ? ignoredPods(figure, runs) : Infinity);
+      const hasRanks = isRated(figure, runs);
       const scores = valid.map((runs, at) =>
-        ignored[at] > Math.min(...ignored) ? [] : runs.map((run) => sign * of(run)!)
+        !hasRanks || ignored[at] > Math.min(...ignored) ? [] : runs.map((run) => sign * of(run)!)
       );
       const means = scores.map((it) => it.length === 0 ? -Infinity : meanOf(it));
       const ranks = means.map((mean) =>
@@ -79,15 +80,16 @@ export function rankingTable(
   seeds: number,
 ): Table {
   const [first, ...others] = rankings;
-  const holding = others.filter(({ reversals }) => reversals.length === 0).length;
+  const ranked = others.filter((it) => [first, it].every(({ ranks }) => ranks.some(Boolean)));
+  const holding = ranked.filter(({ reversals }) => reversals.length === 0).length;
   return {
     caption: `Ranks of the policies, and Kendall's tau with the ranking on ${first.workload}. ` +
       (rankings.some(({ ranks }) => ranks.includes(null))
-        ? "A dash: the policy failed, or left more pods without a node than another one. "
+        ? "A dash: the policy failed, or left more pods without a node than another one, or the metric is not rated. "
         : "") +
       (seeds < 2
         ? "With one seed, reversals can't be tested."
-        : `That ranking holds on ${holding} of ${others.length} other workloads: no pair is significantly reversed ` +
+        : `That ranking holds on ${holding} of ${ranked.length} other workloads: no pair is significantly reversed ` +
           "(paired t-tests, Holm's correction, 5 %)."),
     head: ["workload", ...policies, "tau", "reversed pairs"],
     rows: rankings.map((it) => [

@@ -13,6 +13,8 @@ import { reportOf } from "./experiment_report.ts";
 import { filesBelow } from "../sources/files_below.ts";
 
 const MAX_LISTED = 10;
+/** They have the values of the runs, without an analysis. */
+const RAW_FILES = [RUNS_FILE, "tables/runs.csv"];
 
 /**
  * @param part null = repeat all runs
@@ -38,11 +40,18 @@ export async function verifyCommand(
   const loaded = await loadExperiment(await readExperiment(join(pack, PACK.experiment), null));
   const { manifest } = stored;
   const { program, experiment } = manifest;
-  if (loaded.manifest.program.sha256 !== program.sha256) {
-    console.error(`note: this is not the packed version of Balsa, which ${pack}/balsa starts`);
+  const isPacked = loaded.manifest.program.sha256 === program.sha256;
+  if (!isPacked) {
+    console.error(
+      `note: this is not the packed version of Balsa, which ${pack}/balsa starts; ` +
+        "only that version can check the report, its comparisons and its figures",
+    );
   }
+  // Other versions have other notes about the same inputs.
+  const textOf = (it: object) =>
+    JSON.stringify(it, (key, value) => key === "assumptions" && !isPacked ? undefined : value);
   const current = { ...loaded.manifest, program, experiment };
-  if (JSON.stringify(current) !== JSON.stringify(manifest)) {
+  if (textOf(current) !== textOf(manifest)) {
     throw new StartupError(`${results} is not from the inputs, policies and seeds of ${pack}`);
   }
   const runs = await runExperiment(
@@ -58,13 +67,15 @@ export async function verifyCommand(
     `${runs.length} of ${total} runs were repeated, with identical results`,
     changed.map((run) => `${describeRun(run)}: the result differs`),
   );
-  const { files } = reportOf(stored);
+  const files = [...reportOf(stored).files].filter(([path]) =>
+    isPacked || RAW_FILES.includes(path)
+  );
   const stale: string[] = [];
   for (const [path, text] of files) {
     const packed = await Deno.readTextFile(join(results, path)).catch(() => null);
     if (packed !== text) stale.push(`${join(results, path)} does not follow from the runs`);
   }
-  const areFilesEqual = report(`${files.size} files of results follow from the runs`, stale);
+  const areFilesEqual = report(`${files.length} files of results follow from the runs`, stale);
   return areRunsEqual && areFilesEqual ? 0 : 1;
 }
 

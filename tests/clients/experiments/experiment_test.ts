@@ -29,6 +29,7 @@ Deno.test("an experiment gives the same files at once, in parts, and from a pack
     await test.step("the report has provenance, definitions, bounds and the ranking", () => {
       assert.match(printed, /^shares +\d\d\.\d\d ±.* 100$/m);
       assert.match(printed, /Kendall's tau with the ranking on shares/);
+      assert.match(printed, /^ratio to fgd, geometric mean +1\.000 /m);
       const parts = [
         sha256(PODS),
         "export const sum",
@@ -88,9 +89,27 @@ Deno.test("an experiment gives the same files at once, in parts, and from a pack
       assert.match(stdout, /24 of 24 runs were repeated, with identical results/);
     });
 
+    await test.step("another version verifies the runs of a pack, but not its report", () =>
+      checkOtherVersion(at("moved pack")));
+
     await test.step("verify finds a changed result, also if its digest was updated", () =>
       checkForgery(at("moved pack")));
   }));
+
+async function checkOtherVersion(pack: string): Promise<void> {
+  const read = (name: string) => Deno.readTextFileSync(join(pack, name));
+  const [runs, digests] = ["results/runs.jsonl", "SHA256SUMS"].map(read);
+  // The report names the version, so it no longer follows from these runs.
+  const other = runs.replace(JSON.parse(runs.split("\n")[0]).program.sha256, sha256("other"));
+  await writeFiles(pack, {
+    "results/runs.jsonl": other,
+    "SHA256SUMS": digests.replace(sha256(runs), sha256(other)),
+  });
+  const { code, stderr } = await balsa("experiment", "verify", pack, "--part", "1/24");
+  assert.equal(code, 0, stderr);
+  assert.match(stderr, /only that version can check the report/);
+  await writeFiles(pack, { "results/runs.jsonl": runs, "SHA256SUMS": digests });
+}
 
 async function checkForgery(pack: string): Promise<void> {
   const [runs, digests] = ["results/runs.jsonl", "SHA256SUMS"].map((it) =>

@@ -2,7 +2,7 @@
  * Compares policies with the first one. Runs of one seed have the same workload, so they are
  * compared in pairs, which cancels the variation between seeds.
  */
-import { type Figure, figuresOf, ignoredPods, problemOf } from "./figures.ts";
+import { type Figure, figuresOf, ignoredPods, isRated, problemOf } from "./figures.ts";
 import type { RunResult } from "../run.ts";
 import { ALPHA, holm, pValueOf } from "./significance.ts";
 import { deviationOf, type Estimate, estimate, meanOf } from "../statistics.ts";
@@ -23,6 +23,8 @@ export interface Difference {
   readonly isUntested?: true;
   /** Set if it favours the policy that left more pods without a node; it is not tested then. */
   readonly isIncomplete?: true;
+  /** Set if wasted work can improve the metric; it is not tested then. */
+  readonly isUnrated?: true;
   /** "same" unless the corrected p-value is significant. */
   readonly verdict: "better" | "worse" | "same";
 }
@@ -65,8 +67,8 @@ export function compareAll(
     .flatMap(({ figure, differences }) =>
       differences.flatMap((it) => it ? [[figure, it] as const] : [])
     )
-    .filter(([, { estimate, isUntested, isIncomplete }]) =>
-      !isUntested && !isIncomplete && (estimate.low !== 0 || estimate.high !== 0)
+    .filter(([, { estimate, isUntested, isIncomplete, isUnrated }]) =>
+      !isUntested && !isIncomplete && !isUnrated && (estimate.low !== 0 || estimate.high !== 0)
     );
   holm(tests.map(([, { pValue }]) => pValue)).forEach((adjustedPValue, at) => {
     const [{ better }, difference] = tests[at];
@@ -99,6 +101,7 @@ function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Compari
         differences: others.map((values, at) => {
           if (first === null || values === null) return null;
           const difference = differ(first, values, !isSampled);
+          if (!isRated(figure, runs)) return { ...difference, isUnrated: true };
           const gain = difference.estimate.mean * (figure.better === "higher" ? 1 : -1);
           const more = ignored[at + 1] - ignored[0];
           return gain * more > 0 ? { ...difference, isIncomplete: true } : difference;

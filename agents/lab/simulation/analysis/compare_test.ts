@@ -35,7 +35,7 @@ function runsOf(policy: string, chance: number, more: number): RunResult[] {
       unschedulable: 0,
       preemptions: 0,
       waitingSeconds: waiting,
-      completionSeconds: waiting,
+      completionSeconds: spreadOf([]),
       means,
       mostNodesUsed: 9,
       energyKwh: 1,
@@ -150,4 +150,23 @@ Deno.test("a policy's name is not evaluated as a formula in spreadsheets", () =>
   for (const name of ["=1+1", "@SUM(1)", "+1", "-1"]) {
     assert.equal(formatCsv(runsOf(name, 1, 0)).split("\n")[1].split(",")[0], `'${name}`);
   }
+});
+
+Deno.test("if pods end, a higher allocation wins no verdict and no rank", () => {
+  const runs = [...runsOf("a", 1, 0), ...runsOf("restarts", 2, 5)]
+    .map((run) => ({ ...run, completionSeconds: spreadOf([1, 2]) }));
+  assert.equal(allocated(compare(runs)).verdict, "same");
+  assert.match(formatTable(compare(runs)), /^GPU allocated .* n\.r\.$[^]*^n\.r\. = not rated/m);
+  assert.equal(comparisonLines(compare(runs))[1].at(-2), "not rated");
+  assert.deepEqual(rankingsOf(new Map([["w", runs]]), FIGURES[0])[0].ranks, [null, null]);
+});
+
+Deno.test("a page does not show a difference that is not significant as equality", () => {
+  const html = formatHtml({ runs: [...runsOf("a", 1, 0), ...runsOf("b", 51, 0)], command: "" });
+  assert.match(html, /GPU allocated %<\/td><td>[^<]+<\/td><td>[^<]+ n\.s\.</);
+});
+
+Deno.test("a metric of a model is shown also if it is 0", () => {
+  const metrics = { in_time: { value: 0, better: "higher" } } as const;
+  assert.match(formatTable(compare([{ ...runsOf("a", 1, 0)[0], metrics }])), /^in_time +0$/m);
 });

@@ -17,6 +17,10 @@ export interface Figure {
   readonly isOptional?: true;
   /** True if a policy can't improve it by leaving pods without a node. */
   readonly countsAllPods?: true;
+  /** True if restarts and slow placements raise it, as pods then hold their nodes for longer. */
+  readonly growsWithWaste?: true;
+  /** True if the user's model defines it. */
+  readonly isOwn?: true;
   /** The best value if a run has no `bounds` for it; null = unknown. Default: 0, or 100 % if higher is better. */
   readonly bound?: number | null;
   /** Absent if the metric doesn't apply to a run, such as GPUs without GPU nodes. */
@@ -41,6 +45,7 @@ function ofGangs(of: (jobs: JobResult) => number): Figure["of"] {
 export const FIGURES: readonly Figure[] = [
   {
     name: "gpu_allocated_percent",
+    growsWithWaste: true,
     countsAllPods: true,
     title: "GPU allocated",
     definition: "Requested GPU capacity of the pods on nodes, divided by the capacity of all " +
@@ -70,6 +75,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "cpu_allocated_percent",
+    growsWithWaste: true,
     countsAllPods: true,
     title: "CPU allocated",
     definition: "CPU requests of the pods on nodes, divided by the allocatable CPUs of all nodes." +
@@ -80,6 +86,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "memory_allocated_percent",
+    growsWithWaste: true,
     countsAllPods: true,
     title: "memory allocated",
     definition: "The same as CPU allocated, for memory.",
@@ -315,6 +322,7 @@ export function figuresOf(runs: readonly RunResult[]): Figure[] {
       definition: "Defined by the model of the workload.",
       unit: "",
       better,
+      isOwn: true,
       // A model sees the jobs that never started, and sets their price.
       countsAllPods: true,
       bound: null,
@@ -349,6 +357,15 @@ export function ignoredPods({ countsAllPods }: Figure, runs: readonly RunResult[
   if (countsAllPods || runs.every((run) => run.isUntimed && run.isSampled)) return 0;
   return runs.reduce((sum, { unschedulable, rejected = 0 }) => sum + unschedulable + rejected, 0);
 }
+
+/** False if a better value can be the result of wasted work. */
+export function isRated({ growsWithWaste }: Figure, runs: readonly RunResult[]): boolean {
+  return !growsWithWaste || runs.every((run) => run.isUntimed || run.completionSeconds.count === 0);
+}
+
+/** The reason for `isRated`. */
+export const WASTE_RAISES_ALLOCATION = "if pods end, restarts and slow placements raise the " +
+  "allocation; compare completion times and the makespan";
 
 /** @returns the runs of the policies that failed in none of them */
 export function validRuns(runs: readonly RunResult[]): RunResult[] {

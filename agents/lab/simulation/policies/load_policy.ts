@@ -99,9 +99,9 @@ export function withParameters(source: PolicySource, parameters: PolicyParameter
 
 /** Like `findPolicySource`, but runs no code of a module. */
 export async function locatePolicy(text: string): Promise<PolicySource> {
-  if (POLICIES.some(({ name }) => name === text)) {
-    return { kind: "builtIn", name: text, policy: text };
-  }
+  // `balsa benchmark` has this name for the default scheduler.
+  const policy = text === "balsa" ? "default" : text;
+  if (POLICIES.some(({ name }) => name === policy)) return { kind: "builtIn", name: text, policy };
   const extension = extname(text).toLowerCase();
   const name = basename(text, extname(text));
   if (/^\.(ts|js|mjs|py)$/.test(extension)) {

@@ -69,12 +69,14 @@ export function comparisonLines({ figures, policies, problems, seeds }: Comparis
       const start = [figure.name, policies[at], ...rangeOf(own), bound ?? ""];
       const difference = differences[at - 1];
       if (!difference) return [...start, ...Array(8).fill(""), problems[at]];
-      const { estimate, effect, pValue, adjustedPValue, verdict, isIncomplete, isUntested } =
-        difference;
+      const { estimate, effect, pValue, adjustedPValue, verdict } = difference;
+      const { isIncomplete, isUnrated, isUntested } = difference;
       const gap = bound === null ? 0 : bound - estimates[0]!.mean;
-      const closed = isIncomplete || Math.abs(gap) < 1e-9 ? "" : 100 * estimate.mean / gap;
-      const test = isUntested || isIncomplete
-        ? ["", "", "", isIncomplete ? "not comparable" : "not tested"]
+      const closed = isIncomplete || isUnrated || Math.abs(gap) < 1e-9
+        ? ""
+        : 100 * estimate.mean / gap;
+      const test = isUntested || isIncomplete || isUnrated
+        ? ["", "", "", isUnrated ? "not rated" : isIncomplete ? "not comparable" : "not tested"]
         : seeds > 1
         ? [effect ?? "", pValue, adjustedPValue, VERDICTS[verdict]]
         : ["", "", "", ""];

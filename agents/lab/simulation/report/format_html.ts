@@ -17,13 +17,13 @@ th:first-child,td:first-child,.text{text-align:left}tr+tr{border-top:1px solid #
 svg{width:100%;max-width:720px;display:block;margin:2rem 0}code{white-space:pre-wrap}
 pre{overflow-x:auto}p{overflow-wrap:anywhere}td{white-space:nowrap}dt{font-weight:600}`;
 
-const MARKS = { better: "▲", worse: "▼", same: "=" } as const;
+const MARKS = { better: "▲", worse: "▼" } as const;
 
 function formatMark(difference: Difference | null): string {
   if (difference === null) return "";
-  if (difference.isUntested || difference.isIncomplete) return ` ${markOf(difference)}`;
   const { effect, verdict } = difference;
-  const size = effect === null || verdict === "same" ? "" : ` ${Math.abs(effect).toFixed(1)}`;
+  if (verdict === "same") return ` ${markOf(difference)}`;
+  const size = effect === null ? "" : ` ${Math.abs(effect).toFixed(1)}`;
   return ` <span class="${verdict}">${MARKS[verdict]}${size}</span>`;
 }
 
@@ -44,7 +44,7 @@ export function formatHtml(
   const legend = seeds > 1 && policies.length > 1 && problems[0] === ""
     ? `<p>Means over ${seeds} seeds with their 95 % range. ▲ better, ▼ worse than ${
       escapeXml(policies[0])
-    }, by how many standard deviations of the difference from seed to seed; = no significant difference (paired t-tests, Holm's correction). No policy can be better than the bound.${
+    }, by how many standard deviations of the difference from seed to seed; n.s. = no significant difference (paired t-tests, Holm's correction). No policy can be better than the bound.${
       isSampled ? "" : ` Note: ${SAME_WORKLOAD}.`
     }</p>`
     : "";

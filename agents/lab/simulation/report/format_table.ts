@@ -5,7 +5,7 @@ import {
   type Difference,
   digitsOf,
 } from "../analysis/compare.ts";
-import { type Figure, FIGURES } from "../analysis/figures.ts";
+import { type Figure, FIGURES, WASTE_RAISES_ALLOCATION } from "../analysis/figures.ts";
 import type { Estimate } from "../statistics.ts";
 
 /**
@@ -72,8 +72,9 @@ const NOT_COMPARABLE = "n.c. = not comparable: the policy with the better value 
 export function withoutVerdicts(comparisons: readonly Pick<Comparison, "figures">[]): string[] {
   const all = comparisons.flatMap(({ figures }) => figures.flatMap((it) => it.differences));
   return [
-    ...all.some((it) => it?.isUntested && !it.isIncomplete) ? [NOT_TESTED] : [],
+    ...all.some((it) => it?.isUntested && !it.isIncomplete && !it.isUnrated) ? [NOT_TESTED] : [],
     ...all.some((it) => it?.isIncomplete) ? [NOT_COMPARABLE] : [],
+    ...all.some((it) => it?.isUnrated) ? [`n.r. = not rated: ${WASTE_RAISES_ALLOCATION}`] : [],
   ];
 }
 
@@ -88,7 +89,8 @@ function formatEffect(difference: Difference): string {
   return markOf(difference) + (effect === null ? "" : ` ${Math.abs(effect).toFixed(1)}`);
 }
 
-export function markOf({ verdict, isIncomplete, isUntested }: Difference): string {
+export function markOf({ verdict, isIncomplete, isUnrated, isUntested }: Difference): string {
+  if (isUnrated) return "n.r.";
   return isIncomplete ? "n.c." : isUntested ? "n.t." : MARKS[verdict];
 }
 
@@ -107,9 +109,9 @@ export function formatBound(bound: number | null): string {
   return bound === null ? "-" : formatEstimate({ mean: bound, low: bound, high: bound });
 }
 
-/** True if any policy has a value other than 0. */
-export function isTelling({ estimates }: ComparedFigure): boolean {
-  return estimates.some((it) => it !== null && (it.low !== 0 || it.high !== 0));
+/** True if any policy has a value other than 0, or the user has defined the metric. */
+export function isTelling({ estimates, figure }: ComparedFigure): boolean {
+  return figure.isOwn || estimates.some((it) => it !== null && (it.low !== 0 || it.high !== 0));
 }
 
 /** `95.39 ±0.06`: the mean, and half the width of the range; a dash for a failed policy. */

@@ -23,6 +23,17 @@ export interface ResultFiles {
   readonly svg: string | null;
 }
 
+/** Adds the paths that are not set, with the names that experiments and benchmarks use. */
+export function filesIn(directory: string, files: ResultFiles): ResultFiles {
+  return {
+    json: files.json ?? join(directory, "results.json"),
+    csv: files.csv ?? join(directory, "tables/runs.csv"),
+    latex: files.latex ?? join(directory, "tables/comparison.tex"),
+    html: files.html ?? join(directory, "report.html"),
+    svg: files.svg ?? join(directory, "figures"),
+  };
+}
+
 /** Errors: rejects with StartupError. */
 export async function writeResults(files: ResultFiles, results: Results): Promise<void> {
   const { runs } = results;

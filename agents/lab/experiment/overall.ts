@@ -1,0 +1,52 @@
+/** PURE. The ranking metric of an experiment over all its workloads. */
+import type { ComparedFigure } from "../simulation/analysis/compare.ts";
+import { formatBound, nameOf } from "../simulation/report/format_table.ts";
+import type { Table } from "../simulation/report/tables.ts";
+import { meanOf } from "../simulation/statistics.ts";
+
+/** @param workloads the same metric of each */
+export function overallTable(
+  workloads: readonly ComparedFigure[],
+  policies: readonly string[],
+): Table {
+  const columns = policies.map((_, at) => {
+    const values = workloads.map(({ estimates }) => estimates[at]?.mean ?? NaN);
+    if (values.some(Number.isNaN)) return ["-", "-"];
+    const ratios = workloads.map(({ estimates: [first] }, index) =>
+      values[index] === first?.mean ? 1 : values[index] / (first?.mean ?? NaN)
+    );
+    const hasRatio = ratios.every((ratio) => ratio > 0 && ratio < Infinity);
+    const differences = workloads.map(({ differences }) => differences[at - 1]);
+    const mark = differences.some((it) => it?.isUnrated)
+      ? " n.r."
+      : differences.some((it) => it?.isIncomplete)
+      ? " n.c."
+      : "";
+    return [
+      formatBound(meanOf(values)) + mark,
+      hasRatio ? geometricMeanOf(ratios).toFixed(3) + mark : "-",
+    ];
+  });
+  return {
+    caption:
+      `${nameOf(workloads[0].figure)}, over ${workloads.length} workloads of equal weight; ` +
+      "not tested." +
+      (columns.flat().includes("-")
+        ? " A dash: a policy failed, or a ratio has a value of 0."
+        : ""),
+    head: ["all workloads", ...policies],
+    rows: ["mean", `ratio to ${policies[0]}, geometric mean`]
+      .map((title, row) => [title, ...columns.map((cells) => cells[row])]),
+  };
+}
+
+/** By bisection: `Math.log` and `**` can differ between platforms. @param values above 0 */
+function geometricMeanOf(values: readonly number[]): number {
+  let [low, high] = [Math.min(...values), Math.max(...values)];
+  for (;;) {
+    const middle = (low + high) / 2;
+    if (middle === low || middle === high) return middle;
+    if (values.reduce((product, value) => product * value / middle, 1) > 1) low = middle;
+    else high = middle;
+  }
+}
