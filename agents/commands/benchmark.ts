@@ -47,7 +47,7 @@ const sections = {
     "print-profile": [optional(name), "", "print a built-in profile as YAML, as the start of your own"],
   },
   "Workloads": {
-    "workload": [list(text), "", "workloads, or cases with all their sizes (default: SchedulingBasic/5000Nodes_3000Pods)", "workloads"],
+    "workload": [list(text), "", "workloads, or cases with all their sizes; with --trace, also a part of it, as in balsa simulate (default: SchedulingBasic/5000Nodes_3000Pods)", "workloads"],
     "config": [file, "", "take the workloads from this performance-config.yaml of scheduler_perf"],
     "set": [list(parameter), "", "change parameters of the workloads, e.g. initNodes=200", "parameters"],
     "rate": [optional(positive), "", "create this many measured pods or Jobs per second (default: as many as possible)"],
@@ -74,10 +74,10 @@ const sections = {
     "cluster-pids": [list(integer(1)), "", "processes of that API server and its store, to measure their CPU time"],
   },
   "Gate for CI": {
-    "check": [boolean, "false", "exit with 1 if a scheduler violates a constraint, leaves a pod unbound, or misses a threshold of --config"],
+    "check": [boolean, "false", "exit with 1 if a scheduler violates a constraint, leaves a pod unbound, evicts a pod needlessly, or misses a threshold of --config"],
     "threshold": [list(threshold), "", "as --check, and the means must be within these limits, e.g. 'pods_per_second>=500,latency_p99_ms<=80'", "thresholds"],
     "baseline": [file, "", "as --check, and fail on a regression against this earlier --out or results.json, or against one of the schedulers, by its name"],
-    "metric": [list(name), "", "metrics to compare with --baseline (default: pods_per_second; in virtual time, latency_mean_s)", "metrics"],
+    "metric": [list(name), "", "metrics to compare with --baseline (default: pods_per_second; in virtual time, waiting_mean_seconds)", "metrics"],
     "tolerance": [optional(percent), "", "a regression is worse than --baseline by more than this, and significantly (default: 10%)"],
   },
   "Results": {
@@ -99,7 +99,8 @@ function traceOf(flags: Flags): WorkloadSource | null {
 
 function check(flags: Flags): string[] {
   const { config, kubeconfig, machines, parameters, rate, sample, speed, workloads } = flags;
-  const hasCases = workloads.length > 0 || config !== null || !hasTrace(flags);
+  const isPart = flags.time === "virtual" && flags.trace.length > 0 && workloads.length === 1;
+  const hasCases = workloads.length > 0 && !isPart || config !== null || !hasTrace(flags);
   return [
     hasTrace(flags) && traceOf(flags) === null &&
     "name one trace: --trace, --nodes with --pods, or --recording",
@@ -109,7 +110,7 @@ function check(flags: Flags): string[] {
     !hasCases && (rate !== null || parameters.length > 0) &&
     "--rate and --set don't apply to a trace; --speed does",
     flags.time === "virtual" && (hasCases || kubeconfig !== null || speed !== 1) &&
-    "--time virtual needs a trace, and excludes --workload, --config, --speed and --kubeconfig",
+    "--time virtual needs a trace, and excludes other workloads, --config, --speed and --kubeconfig",
     !hasTrace(flags) && (flags.load ?? flags.estimates ?? flags.quotas) !== null &&
     "--load, --estimates and --quotas need a trace",
     flags.baseline === null && (flags.metrics.length > 0 || flags.tolerance !== null) &&

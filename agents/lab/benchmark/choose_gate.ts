@@ -11,6 +11,7 @@ import {
   sampleOf,
   type Threshold,
 } from "./report/gate.ts";
+import { resolveAlias } from "./report/metrics.ts";
 import { METHOD, type Results } from "./report/results.ts";
 import { parseSaved, type SavedResults } from "./saved_results.ts";
 
@@ -29,7 +30,7 @@ export type Setup = Pick<Results, "cluster" | "machine" | "qps" | "time" | "work
   readonly schedulers: readonly { readonly label: string }[];
 };
 
-const DEFAULT_METRICS = { real: ["pods_per_second"], virtual: ["latency_mean_s"] } as const;
+const DEFAULT_METRICS = { real: ["pods_per_second"], virtual: ["waiting_mean_seconds"] } as const;
 const DEFAULT_TOLERANCE_PERCENT = 10;
 
 /**
@@ -38,10 +39,13 @@ const DEFAULT_TOLERANCE_PERCENT = 10;
  * Errors: rejects with StartupError, TextFileError.
  */
 export async function chooseGate(
-  { baseline, check, metrics, thresholds, tolerance }: GateFlags,
+  flags: GateFlags,
   setup: Setup,
   warn: (text: string) => void,
 ): Promise<Gate | null> {
+  const { baseline, check, tolerance } = flags;
+  const metrics = flags.metrics.map(resolveAlias);
+  const thresholds = flags.thresholds.map((it) => ({ ...it, metric: resolveAlias(it.metric) }));
   if (!check && baseline === null && thresholds.length === 0) return null;
   const named = [
     ...metrics.map((name) => ["--metric", name] as const),
@@ -124,7 +128,7 @@ function savedSample({ runs }: SavedResults, workload: string, label: string): S
   const found = all.size === 1 ? [...all.values()][0] : all.get(label);
   if (found === undefined) throw new Mismatch(`has no runs of ${label} on ${workload}`);
   return found.map(({ metrics, scheduler }) => {
-    if (metrics !== undefined && !metrics.violations && !metrics.unbound_pods) return metrics;
+    if (metrics !== undefined && !metrics.violations && !metrics.unschedulable_pods) return metrics;
     throw new Mismatch(`has a failed, invalid or incomplete run of ${scheduler} on ${workload}`);
   });
 }

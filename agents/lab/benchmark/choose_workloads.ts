@@ -48,8 +48,9 @@ const MILLIS_PER_HOUR = 3_600_000;
 
 /** Errors: rejects with StartupError, TextFileError. */
 export async function chooseWorkloads(flags: WorkloadFlags): Promise<ChosenWorkload[]> {
-  const { config, parameters, rate, source, workloads } = flags;
+  const { config, parameters, rate } = flags;
   const cases = await casesOf(config);
+  const { source, workloads } = withPartOfTrace(flags, cases);
   const otherwise = config !== null
     ? cases.map(({ name }) => name)
     : source
@@ -79,6 +80,18 @@ export async function chooseWorkloads(flags: WorkloadFlags): Promise<ChosenWorkl
     return { selected, threshold: workload.threshold, assumptions, inputs };
   });
   return source === null ? chosen : [...chosen, await loadTrace(source, flags)];
+}
+
+/** As in `balsa simulate`, `--workload` selects a part of a trace, unless it names a case. */
+function withPartOfTrace(
+  { config, rate, source, time, workloads }: WorkloadFlags,
+  cases: readonly TestCase[],
+): Pick<WorkloadFlags, "source" | "workloads"> {
+  const [workload] = workloads;
+  const isPart = source?.kind === "trace" && workloads.length === 1 && (config ?? rate) === null &&
+    (time === "virtual" || selectWorkloads(cases, workload).length === 0);
+  if (!isPart) return { source, workloads };
+  return { source: { ...source, options: { ...source.options, workload } }, workloads: [] };
 }
 
 /** The cases that can be measured; the others are reported. */
@@ -131,9 +144,12 @@ async function loadTrace(
   const factors = estimates && { estimatesFrom: estimates.low, estimatesTo: estimates.high };
   const workload = { name: "trace", params: { speed, ...load && { load }, ...factors } };
   const files = [...(await inputsOf(source)).files, ...quotas === null ? [] : [quotas]];
+  // A baseline is found by this name, so that of another part does not match.
+  const part = source.kind === "trace" ? source.options.workload : null;
+  const name = part === null ? "trace" : `trace/${part}`;
   const operations = [{ opcode: "replay", trace, speed }] as const;
   return {
-    selected: { name: "trace", workload, testCase: { name: "trace", operations, workloads: [] } },
+    selected: { name, workload, testCase: { name: "trace", operations, workloads: [] } },
     assumptions: exact === "" ? assumptions : [...assumptions, exact],
     inputs: await Promise.all(files.map((path) => describeFile(path))),
   };

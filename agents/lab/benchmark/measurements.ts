@@ -58,6 +58,13 @@ export interface Violation {
   readonly example: string;
 }
 
+/** Evicted pods whose room no pod with a higher priority needed. */
+export interface NeedlessVictims {
+  readonly count: number;
+  /** The first one; "" = none. */
+  readonly example: string;
+}
+
 /** Means over the measured phase if pods end in it, otherwise the state at its end. */
 export interface Placement {
   readonly usedNodes: number;
@@ -87,6 +94,8 @@ export interface Measurements {
   readonly usage: Usage;
   readonly placement: Placement;
   readonly violations: readonly Violation[];
+  /** Absent if the scheduler does not evict by priority. */
+  readonly needlessVictims?: NeedlessVictims;
   /** Facts that limit the result, such as an end with waiting pods. */
   readonly notes: readonly string[];
 }

@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { z } from "zod";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
+import { resolveAlias } from "./report/metrics.ts";
 import { fileNameOf } from "./report/results.ts";
 
 /** The fields that every released version writes, and later ones. */
@@ -24,7 +25,9 @@ const SAVED = z.object({
     scheduler: z.string(),
     repeat: z.number(),
     /** Absent if the run has failed. */
-    metrics: z.record(z.string(), z.number().nullable()).optional(),
+    metrics: z.record(z.string(), z.number().nullable()).transform((values) =>
+      Object.fromEntries(Object.entries(values).map(([name, value]) => [resolveAlias(name), value]))
+    ).optional(),
   })),
 });
 

@@ -47,9 +47,8 @@ async function assertAsSimulated(directory: string, flags: string[], policy: str
   ) => [it.pod, [it.start, it.end].map(Number)]);
   assert.deepEqual(Object.fromEntries(found), Object.fromEntries(expected));
   const [figures] = readRows(metrics);
-  const own = { ...run.metrics, waiting_mean_seconds: run.metrics.latency_mean_s };
   for (const name of ["waiting_mean_seconds", "makespan_seconds", "fairness_percent"] as const) {
-    assert(Math.abs(own[name as keyof typeof own] - Number(figures[name])) < 0.01, name);
+    assert(Math.abs(run.metrics[name] - Number(figures[name])) < 0.01, name);
   }
   return run.metrics;
 }
@@ -287,5 +286,37 @@ systemTest(
       );
       assert.equal(code, 0, stderr);
       assert.equal(requests.kinds.find(({ kind }) => kind === "patch groups")?.count, 10);
+    }),
+);
+
+systemTest(
+  "benchmark: needless victims fail the gate",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const rows = ["a,2000,0,900", "b,2000,1,901", "c,4000,2,902", "urgent,2000,10,20,,10"];
+      const { code, runs: [{ metrics }], stderr } = await benchmark(
+        directory,
+        ...trace(directory, 2, rows),
+        ...["--time", "virtual", "--check", "--scheduler", faulty(directory, "rash", "evict=1")],
+      );
+      assert.deepEqual([code, metrics.preemptions, metrics.needless_victims], [1, 3, 2]);
+      assert.match(stderr, /^gate failed: trace, rash: it evicted 2 pods needlessly/m);
+    }),
+);
+
+systemTest(
+  "benchmark: --workload selects a part of a trace, as simulated",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const log = "job_id,user,vc,gpu_num,submit_time,duration\na,u,red,8,0,50\nb,u,blue,8,1,70\n";
+      const flags = ["--trace", write(directory, "cluster_log.csv", log), "--machines", "1"];
+      const metrics = await assertAsSimulated(
+        directory,
+        [...flags, "--workload", "blue"],
+        "default",
+      );
+      assert.equal(metrics.makespan_seconds, 70);
     }),
 );

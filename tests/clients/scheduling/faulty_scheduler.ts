@@ -3,6 +3,7 @@
  * `millis=N` takes that long for each pod, `blind=1` ignores the nodes' capacity, `small=N` leaves
  * pods with more CPUs pending, and `block=N` fills one node after the other with that many pods.
  * `drop=1` deletes all pods but the first instead of binding them.
+ * `evict=1` deletes all other pods when one with a priority arrives.
  * With `groups=N` it behaves like Volcano: each pod owns a Group, which is updated N ms after the
  * binding, and reserves room until it is deleted.
  */
@@ -17,7 +18,15 @@ import { sleep, systemClock } from "../../../agents/machine/clock.ts";
 const GROUPS = placeholderOf(
   { group: "example.com", version: "v1", kind: "Group", plural: "groups", scope: "Namespaced" },
 );
-const { millis = 0, blind = 0, drop = 0, groups = 0, small = Infinity, block = Infinity } = Object
+const {
+  millis = 0,
+  blind = 0,
+  drop = 0,
+  evict = 0,
+  groups = 0,
+  small = Infinity,
+  block = Infinity,
+} = Object
   .fromEntries(
     Deno.args.map((it) => it.split("=")).map(([name, value]) => [name, Number(value)]),
   );
@@ -56,6 +65,11 @@ for await (const batch of await client.watch(pods)) {
   for (const { type, object } of batch) {
     if (type === "BOOKMARK") continue;
     if (groups > 0 && type === "DELETED") await untilGroupIsGone(object);
+    if (evict === 1 && type === "ADDED" && object.spec.priority > 0) {
+      for (const { metadata: { namespace, name = "" } } of known.values()) {
+        await client.delete(pods, { namespace, name });
+      }
+    }
     const isGone = type === "DELETED" || object.status?.phase === "Succeeded";
     if (isGone) known.delete(object.metadata.uid!);
     else known.set(object.metadata.uid!, object);

@@ -24,9 +24,19 @@ export type HistoryEvent =
     | { readonly kind: "ended" | "deleted"; readonly pod: Pod }
   );
 
+/** The time for which a pod was pending. */
+export interface Wait {
+  readonly priority: number;
+  readonly fromMicros: number;
+  /** Its binding or deletion; Infinity = it still waits. */
+  toMicros: number;
+}
+
 export class History {
   readonly events: HistoryEvent[] = [];
-  /** By the uid of a pod or a Job. */
+  /** By the uid of a pod, in the order of creation. */
+  readonly waits = new Map<string, Wait>();
+  /** By the uid of a Job. */
   readonly #createdMicros = new Map<string, number>();
 
   constructor(informers: InformerSet, nowMicros: () => number) {
@@ -51,7 +61,15 @@ export class History {
 
   #recordPod({ type, object: pod, old }: Change<Pod>, atMicros: number): void {
     const { uid, ownerReferences } = pod.metadata;
-    if (type === "add") this.#createdMicros.set(uid!, atMicros);
+    if (!this.waits.has(uid!)) {
+      this.waits.set(uid!, {
+        priority: pod.spec.priority ?? 0,
+        fromMicros: atMicros,
+        toMicros: Infinity,
+      });
+    }
+    const wait = this.waits.get(uid!)!;
+    if (pod.spec.nodeName || type === "delete") wait.toMicros = Math.min(wait.toMicros, atMicros);
     if (!pod.spec.nodeName || isProgramNode(pod.spec.nodeName)) return;
     if (type === "delete") {
       if (!isFinished(pod)) this.events.push({ kind: "deleted", pod, atMicros });
@@ -59,7 +77,7 @@ export class History {
     }
     if (!old?.spec.nodeName) {
       const ofJob = this.#createdMicros.get(ownerReferences?.[0]?.uid ?? "");
-      const createdMicros = ofJob ?? this.#createdMicros.get(uid!)!;
+      const createdMicros = ofJob ?? wait.fromMicros;
       this.events.push({ kind: "bound", pod, createdMicros, atMicros });
     } else if (
       old.metadata.generation !== pod.metadata.generation ||

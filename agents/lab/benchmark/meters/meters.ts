@@ -4,6 +4,7 @@
  * and none of earlier operations: the scheduler is at rest at both ends.
  */
 import { deviceClasses, namespaces } from "../../../api/resources.ts";
+import type { Pod } from "../../../api/types.ts";
 import type { Client } from "../../../client/client.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import type { Measurements, PodTimes, Usage } from "../measurements.ts";
@@ -111,7 +112,7 @@ export class Meters {
 
   /** Errors: rejects with ApiError, StartupError. */
   async read(client: Client): Promise<Omit<Measurements, "nodes" | "readyMillis">> {
-    const { driven, history: { events }, plan, requests } = this.#deps;
+    const { driven, history: { events, waits }, plan, requests } = this.#deps;
     const wallMicros = this.#wallMicros;
     const { fromMicros } = this.#spans[0];
     const { pods: bound, lastMicros } = this.#pods();
@@ -125,7 +126,11 @@ export class Meters {
           "creates pods of its own, set gang.placeholderAnnotation in its profile",
       );
     }
-    const { placement, violations } = audit({
+    const deletesPods = plan.workload.testCase.operations
+      .some(({ opcode }) => opcode === "deletePods" || opcode === "churn");
+    const { needlessVictims, placement, violations } = audit({
+      waits: waits.values(),
+      isVictim: (pod) => !deletesPods || isDisrupted(pod),
       events: this.#withEnds(events),
       deviceResources: usesDevices(plan.workload.testCase)
         ? await deviceResourcesOf(client)
@@ -152,6 +157,7 @@ export class Meters {
       usage: this.#readUsage(),
       placement: { ...placement, preemptions: replayed?.preemptions ?? placement.preemptions },
       violations,
+      ...plan.scheduler.profile.evictsByPriority !== false && { needlessVictims },
       notes: this.#notes,
     };
   }
@@ -213,6 +219,10 @@ export class Meters {
     });
     return { pods, lastMicros };
   }
+}
+
+function isDisrupted({ status }: Pod): boolean {
+  return status?.conditions?.some(({ type }) => type === "DisruptionTarget") ?? false;
 }
 
 async function deviceResourcesOf(client: Client): Promise<Set<string>> {

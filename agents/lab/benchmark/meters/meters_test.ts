@@ -5,7 +5,7 @@ import type { ApiRequest, ApiResponse } from "../../../apiserver/requests/messag
 import type { Client } from "../../../client/client.ts";
 import { SeededRandom } from "../../simulation/random.ts";
 import { REAL_TIME } from "../pace.ts";
-import type { HistoryEvent } from "./history.ts";
+import type { HistoryEvent, Wait } from "./history.ts";
 import { type MeterDeps, Meters } from "./meters.ts";
 import { audit } from "./plan_audit.ts";
 import { steadyRateOf } from "./plan_steady_rate.ts";
@@ -44,9 +44,12 @@ function auditOf(
   events: readonly HistoryEvent[],
   isTimed = false,
   reorderMicros: number | null = 10,
+  waits: readonly Wait[] = [],
 ) {
   return audit({
     events: [node("a"), node("b"), ...events],
+    waits,
+    isVictim: () => true,
     namespaces: new Map([["default", {}]]),
     ...{ fromMicros: 0, toMicros: 100, isTimed, reorderMicros, isPlaceholder: () => false },
   });
@@ -98,7 +101,10 @@ Deno.test("the time between two measured operations does not count", async () =>
   const second = { ...bound(pod("q", "a"), 5_007), createdMicros: 5_001 };
   const meters = new Meters({
     plan: PLAN,
-    ...{ history: { events: [node("a"), bound(pod("p", "a"), 9), second] }, requests: null },
+    ...{
+      history: { events: [node("a"), bound(pod("p", "a"), 9), second], waits: new Map() },
+      requests: null,
+    },
     pace: { ...REAL_TIME, nowMicros: ((times) => () => times.shift())([0, 10, 5_000, 5_010]) },
     driven: { pids: () => [], isIgnored: () => false },
   } as unknown as MeterDeps);
@@ -157,7 +163,7 @@ Deno.test("a phase includes the writes after its last binding, and a gang waits 
   const send = () => handle({ method: "POST", path, query: "", user: { name: "a" } } as ApiRequest);
   const events = [node("a"), ...[3, 8].map((at) => bound(pod(`p${at}`, "a", { gang: "g/2" }), at))];
   const meters = new Meters({
-    ...{ plan: PLAN, history: { events } },
+    ...{ plan: PLAN, history: { events, waits: new Map() } },
     pace: { ...REAL_TIME, nowMicros: ((times) => () => times.shift())([0, 10]) },
     ...{ requests, driven: { pids: () => [], isIgnored: () => false } },
   } as unknown as MeterDeps);
@@ -249,11 +255,46 @@ Deno.test("a token bucket is recognised after its burst, but not cycles or a var
 Deno.test("a run fails if more pods were bound than its workload has", async () => {
   const events = on("ab");
   const meters = new Meters({
-    ...{ plan: PLAN, history: { events }, requests: null },
+    ...{ plan: PLAN, history: { events, waits: new Map() }, requests: null },
     pace: { ...REAL_TIME, nowMicros: ((times) => () => times.shift())([0, 2]) },
     driven: { pids: () => [], isIgnored: () => false },
   } as unknown as MeterDeps);
   await meters.observe({ namespaces: ["default"], pods: 1, isMeasured: true }, async () => {});
   const client = { list: () => Promise.resolve({ items: [] }) } as unknown as Client;
   await assert.rejects(meters.read(client), /2 pods were bound, but the workload has 1/);
+});
+
+Deno.test("a victim is needless if no pod with a higher priority needed its room", () => {
+  const low = (name: string, gang?: string) => pod(name, name[0], { requests: { cpu: "2" }, gang });
+  const left = (kind: "deleted" | "ended", name: string, gang?: string): HistoryEvent => ({
+    kind,
+    pod: low(name, gang),
+    atMicros: 10,
+  });
+  const evicted = (...names: string[]) => names.map((name) => left("deleted", name));
+  const urgent = (name: string, cpu = "2", atMicros = 20, more = {}) =>
+    bound(pod(name, name[0], { requests: { cpu }, priority: 5, ...more }), atMicros);
+  const countOf = (events: HistoryEvent[], toMicros = 20, priority = 5) => {
+    const full = ["a1", "a2", "b1", "b2"].map((name) => bound(low(name)));
+    return auditOf([...full, ...events], true, 0, [{ priority, fromMicros: 5, toMicros }])
+      .needlessVictims.count;
+  };
+  assert.equal(countOf([...evicted("a1", "a2"), urgent("a", "4")]), 0);
+  assert.equal(countOf([...evicted("a1", "a2"), urgent("a")]), 1, "too many on the node");
+  assert.equal(countOf([...evicted("a1", "a2"), urgent("a"), urgent("a3")]), 0);
+  const both = evicted("a1", "b1");
+  assert.equal(
+    countOf([...both, bound(low("b3"), 15), urgent("a")]),
+    1,
+    "a replacement has the room",
+  );
+  assert.equal(countOf([...both, urgent("a"), urgent("b", "2", 50)]), 1, "a later pod has it");
+  assert.equal(countOf([...both, urgent("a")], Infinity), 0, "a preemptor still waits");
+  assert.equal(countOf(both, 20, 0), 0, "there are no priorities");
+  assert.equal(countOf([...evicted("a1"), left("ended", "b1"), urgent("b")]), 0, "a later change");
+  assert.equal(countOf([{ kind: "nodeGone", name: "b", atMicros: 9 }, ...both, urgent("a")]), 0);
+  const gang = ["a1", "b1"].map((name) => left("deleted", name, "g/2"));
+  assert.deepEqual([countOf([...gang, urgent("a")]), countOf(gang)], [0, 2]);
+  const volumes = [{ name: "v", persistentVolumeClaim: { claimName: "v" } }];
+  assert.equal(countOf([...evicted("a1", "a2"), urgent("a", "2", 20, { volumes })]), 0);
 });

@@ -14,13 +14,17 @@ import type { Pod } from "../../../api/types.ts";
 import { encodeNode } from "../../../kube_scheduler/encode.ts";
 import { PodEncoder } from "../../../kube_scheduler/pod_encoder.ts";
 import { ClusterMeter } from "../../simulation/engine/cluster_meter.ts";
-import type { Placement, Violation } from "../measurements.ts";
+import type { NeedlessVictims, Placement, Violation } from "../measurements.ts";
 import { gangOf } from "../profiles/addressing.ts";
 import { GPU } from "../workloads/trace_objects.ts";
-import type { HistoryEvent } from "./history.ts";
+import type { HistoryEvent, Wait } from "./history.ts";
 import { GangAudit, type Move } from "./plan_gang_audit.ts";
+import { VictimAudit } from "./plan_victim_audit.ts";
 
 export interface AuditInput {
+  readonly waits: Iterable<Wait>;
+  /** False if the workload can have deleted this pod. */
+  readonly isVictim: (pod: Pod) => boolean;
   readonly events: readonly HistoryEvent[];
   readonly namespaces: ReadonlyMap<string, Labels>;
   /** The measured phase; later events are ignored. */
@@ -45,7 +49,9 @@ const NOTHING = {
   claims: () => undefined,
 };
 
-export function audit(input: AuditInput): { placement: Placement; violations: Violation[] } {
+export function audit(
+  input: AuditInput,
+): { placement: Placement; violations: Violation[]; needlessVictims: NeedlessVictims } {
   const replay = new Replay(input);
   for (const event of input.events) if (event.atMicros <= input.toMicros) replay.apply(event);
   return replay.finish();
@@ -59,6 +65,7 @@ class Replay {
   /** All that existed at any time of the run. */
   readonly #nodeNames: ReadonlySet<string | undefined>;
   readonly #gangs = new GangAudit((example) => this.#report("Gang", example));
+  readonly #victims: VictimAudit;
   readonly #suspects: {
     readonly uid: string;
     readonly rule: string;
@@ -74,6 +81,7 @@ class Replay {
 
   constructor(input: AuditInput) {
     this.#input = input;
+    this.#victims = new VictimAudit(input.waits);
     this.#nodeNames = new Set(
       input.events.flatMap((it) => it.kind === "node" ? [it.node.metadata.name] : []),
     );
@@ -88,6 +96,7 @@ class Replay {
     switch (event.kind) {
       case "node": {
         const row = encodeNode(event.node);
+        if (table.rowOf(row.name) < 0) this.#victims.free(row.name, event.atMicros);
         table.setNode(row);
         return this.#offer(row.name, gpusOf(row.allocatable));
       }
@@ -95,12 +104,12 @@ class Replay {
         table.removeNode(event.name);
         return this.#offer(event.name, 0);
       case "bound":
-        return this.#bind(event.pod, event.atMicros);
+        return this.#bind(event.pod, event.atMicros, event.createdMicros);
       case "changed":
         return this.#change(event.pod);
       case "ended":
       case "deleted":
-        return this.#remove(event.pod, event.kind === "deleted");
+        return this.#remove(event.pod, event.kind === "deleted", event.atMicros);
     }
   }
 
@@ -125,6 +134,7 @@ class Replay {
         preemptions: this.#preemptions,
       },
       violations: [...this.#violations.values()],
+      needlessVictims: this.#victims.finish(toMicros),
     };
   }
 
@@ -144,7 +154,7 @@ class Replay {
     this.#meter?.reset();
   }
 
-  #bind(pod: Pod, atMicros: number): void {
+  #bind(pod: Pod, atMicros: number, createdMicros: number): void {
     const { isPlaceholder, reorderMicros } = this.#input;
     const nodeName = pod.spec.nodeName!;
     const row = this.#rowOf(pod);
@@ -158,6 +168,11 @@ class Replay {
     if (gang !== undefined) {
       this.#gangs.bind(gang, row.uid, nodeName, (undone) => this.#hadRoom(row, nodeName, undone));
     }
+    this.#victims.bind(
+      { row, node: nodeName, gang: gang?.name, atMicros },
+      createdMicros,
+      (victims) => !this.#hasUncheckedNeeds(pod) && this.#fitsBeside(row, nodeName, victims),
+    );
     this.#scheduler.table.addPod(row, nodeName);
     this.#gpus.used += gpusOf(row.template.spec.requests);
     if (!isPlaceholder(pod)) this.#gangs.record(nodeName, { row, isAdded: true });
@@ -187,7 +202,20 @@ class Replay {
     return hadRoom;
   }
 
-  #remove(pod: Pod, isDeleted: boolean): void {
+  #hasUncheckedNeeds({ spec: { resourceClaims = [], volumes = [] } }: Pod): boolean {
+    return resourceClaims.length > 0 || Boolean(this.#input.deviceResources?.size) ||
+      volumes.some((it) => it.persistentVolumeClaim ?? it.ephemeral);
+  }
+
+  #fitsBeside(pod: PodRow, nodeName: string, others: readonly PodRow[]): boolean {
+    const { table } = this.#scheduler;
+    for (const row of others) table.addPod(row, nodeName);
+    const fits = this.#rejections(pod, nodeName).size === 0;
+    for (const { uid } of others) table.removePod(uid);
+    return fits;
+  }
+
+  #remove(pod: Pod, isDeleted: boolean, atMicros: number): void {
     const { table } = this.#scheduler;
     const placed = table.pod(pod.metadata.uid!);
     if (placed === undefined) return;
@@ -202,6 +230,11 @@ class Replay {
     }
     const gang = gangOf(pod);
     if (gang !== undefined) this.#gangs.remove(gang, placed.pod.uid, isDeleted);
+    const { pod: row, nodeName: node } = placed;
+    const { fromMicros, isPlaceholder, isVictim } = this.#input;
+    if (isDeleted && atMicros >= fromMicros && !isPlaceholder(pod) && isVictim(pod)) {
+      this.#victims.evict({ row, node, gang: gang?.name, atMicros }, table.rowOf(node) < 0);
+    } else this.#victims.free(node, atMicros);
   }
 
   #checkSuspects(nowMicros: number): void {

@@ -55,7 +55,12 @@ export function policyProfile(name: string, path: string, isQueue: boolean): Pro
     ...BALSA,
     name,
     description: `Balsa's scheduler with the policy ${path}`,
-    ...isQueue && { settings: "the policy's clock is the machine's", needsOwners: true },
+    ...isQueue &&
+      {
+        settings: "the policy's clock is the machine's",
+        needsOwners: true,
+        evictsByPriority: false,
+      },
     programs: [withPolicy(BALSA_SCHEDULER)],
     virtualTime: { ...virtual, idleness, programs: virtual.programs.map(withPolicy) },
   };

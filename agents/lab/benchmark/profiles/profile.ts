@@ -54,6 +54,8 @@ const PROFILE = z.strictObject({
   job: fields.default({}),
   /** True = it evicts only pods that have a controller, so the pods of a trace get one. */
   needsOwners: z.boolean().optional(),
+  /** False = it also evicts for other reasons, so needless victims are not counted. */
+  evictsByPriority: z.boolean().optional(),
   /** It rests after this long without a write; longer than its cycles. Absent = 250. */
   restMillis: z.number().min(0).max(60_000).optional(),
   /** Merge patch for this profile with `--time virtual`, e.g. to switch off timers. */

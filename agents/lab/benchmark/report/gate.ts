@@ -2,8 +2,8 @@
 import { closest } from "../../../../store/base/flags/flag_table.ts";
 import { ALPHA, studentTail } from "../../simulation/analysis/significance.ts";
 import { deviationOf, meanOf } from "../../simulation/statistics.ts";
-import { type Metric, metricsOf } from "./metrics.ts";
-import { faultOf, type Results, seriesOf } from "./results.ts";
+import { growsWithWaste, type Metric, metricsOf } from "./metrics.ts";
+import { faultOf, type Results, type Series, seriesOf } from "./results.ts";
 
 export interface Threshold {
   readonly metric: string;
@@ -68,11 +68,20 @@ export function evaluateGate(results: Results, gate: Gate): Finding[] {
         : [];
       return [
         { outcome: "passed", text: "all pods were bound, without violations" } as const,
+        ...checkVictims(series, gate),
         ...[...own, ...gate.thresholds].map((it) => checkThreshold(runs, it)),
         ...baseline === null ? [] : compared.map((it) => checkChange(it, runs, baseline, gate)),
       ].map(named);
     })
   );
+}
+
+/** A threshold replaces this check. */
+function checkVictims({ runs }: Series, { thresholds }: Gate): Finding[] {
+  const most = Math.max(...runs.map(({ needlessVictims }) => needlessVictims?.count ?? 0));
+  if (most === 0 || thresholds.some(({ metric }) => metric === "needless_victims")) return [];
+  const text = `it evicted ${most} pods needlessly; --threshold 'needless_victims<=N' allows some`;
+  return [{ outcome: "failed", text }];
 }
 
 /** @returns null unless every run has it */
@@ -113,6 +122,9 @@ function checkChange(
   const text = `${name} is ${shown(mean)}, against ${
     shown(reference)
   } of ${baseline.name}${change}`;
+  if (growsWithWaste(name) && [...runs, ...baseline.runs].some((run) => run.preemptions)) {
+    return { outcome: "undecided", text: `${name} includes repeated work; set another --metric` };
+  }
   if (loss <= tolerance * Math.abs(reference)) return { outcome: "passed", text };
   if (oneSidedPValueOf(now, before) <= ALPHA) return { outcome: "failed", text };
   return { outcome: "undecided", text: `${text}, but the runs vary too much; raise --repeat` };

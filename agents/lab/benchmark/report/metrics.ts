@@ -1,4 +1,5 @@
 /** PURE. The metrics of a report, with their definitions. A new one is a row here. */
+import { FIGURES } from "../../simulation/analysis/figures.ts";
 import { type Spread, spreadOf } from "../../simulation/statistics.ts";
 import type { Measurements, PodTimes, RequestCount } from "../measurements.ts";
 import type { RunPlan } from "../run_plan.ts";
@@ -17,6 +18,30 @@ export interface Metric {
 }
 
 type Row = readonly [Metric["name"], Metric["title"], Metric["better"], string, Metric["of"]];
+
+/** Flags and saved results can have these names, and files repeat the metrics under them. */
+const ALIASES: ReadonlyMap<string, string> = new Map([
+  ["latency_mean_s", "waiting_mean_seconds"],
+  ["latency_p50_s", "waiting_p50_seconds"],
+  ["latency_p99_s", "waiting_p99_seconds"],
+  ["unbound_pods", "unschedulable_pods"],
+]);
+
+export function resolveAlias(name: string): string {
+  return ALIASES.get(name) ?? name;
+}
+
+export function withAliases(metrics: readonly Metric[]): Metric[] {
+  const repeated = [...ALIASES].flatMap(([alias, name]) =>
+    metrics.filter((it) => it.name === name).map((it) => ({ ...it, name: alias }))
+  );
+  return [...metrics, ...repeated];
+}
+
+/** See `Figure`. */
+export function growsWithWaste(name: string): boolean {
+  return FIGURES.some((it) => it.name === name && it.growsWithWaste);
+}
 
 const latencies = new WeakMap<Measurements, Spread>();
 
@@ -63,8 +88,8 @@ export const LATENCY_UNITS = {
 function latencyRows(time: RunPlan["time"]): Row[] {
   const { name: unit, micros } = LATENCY_UNITS[time];
   const row = (key: keyof Spread, name: string, definition: string): Row => [
-    `latency_${name}_${unit}`,
-    `latency ${name}, ${unit}`,
+    time === "real" ? `latency_${name}_${unit}` : `waiting_${name}_seconds`,
+    `${time === "real" ? "latency" : "waiting,"} ${name}, ${unit}`,
     "lower",
     definition,
     (run) => run.pods.length === 0 ? null : latencyOf(run)[key] / micros,
@@ -87,18 +112,19 @@ const THROUGHPUT: Row = ["pods_per_second", "throughput, pods/s", "higher", "Bou
 
 // deno-fmt-ignore
 const ROWS: readonly Row[] = [
-  ["unbound_pods", "pods not bound", "lower", "Measured pods without a node at the end of the run.", (run) => run.unboundPods],
+  ["unschedulable_pods", "unschedulable pods", "lower", "Measured pods without a node at the end of the run.", (run) => run.unboundPods],
   ["requests_per_pod", "requests per pod", "lower", "All requests of the scheduler's programs in the measured phase, and after it until they are at rest, which includes the Events of the last pods.", (run) => ratio(sumOf(run, "count"), run.pods.length)],
   ["conflicts_per_pod", "conflicts per pod", "lower", "Those with status 409.", (run) => ratio(sumOf(run, "conflicts"), run.pods.length)],
   ["scheduler_cpu_micros", "scheduler CPU, µs/pod", "lower", "User and system time of the scheduler's programs and their children in the same time.", (run) => ratio(run.usage.schedulerCpuSeconds, run.pods.length, 1e6)],
   ["scheduler_cpu_seconds", "scheduler CPU, s", "lower", "The same in total, for a workload that measures no pods.", (run) => hasPods(run) ? null : run.usage.schedulerCpuSeconds],
   ["scheduler_peak_mib", "scheduler memory, MiB", "lower", "The sum of their peak resident memory; memory that they share after a fork counts once.", (run) => ratio(run.usage.schedulerPeakBytes, 2 ** 20)],
   ["nodes_used", "nodes used", null, "Nodes with a pod. Like the next four: at the last binding, or the mean over the measured phase if pods end in it.", (run) => run.placement.usedNodes],
-  ["cpu_allocated_percent", "CPU allocated, %", "higher", "Requests of bound pods, of the capacity of all nodes.", (run) => run.placement.cpuPercent],
+  ["cpu_allocated_percent", "CPU allocated, %", "higher", "Requests of bound pods, of the capacity of all nodes. It has no verdict, because repeated work raises it.", (run) => run.placement.cpuPercent],
   ["memory_allocated_percent", "memory allocated, %", "higher", "The same for memory.", (run) => run.placement.memoryPercent],
   ["gpu_allocated_percent", "GPU allocated, %", "higher", "The same for nvidia.com/gpu.", (run) => run.placement.gpuPercent],
   ["imbalance_percent", "imbalance, points", null, "Standard deviation of the nodes' allocated shares of CPU; low = spread, high = packed.", (run) => run.placement.imbalancePercent],
   ["preemptions", "preemptions", "lower", "Bound pods that were deleted before their end, by the scheduler or by the workload.", (run) => run.placement.preemptions],
+  ["needless_victims", "needless victims", "lower", "Evicted pods whose room no pod with a higher priority needed: until all those that were waiting had a node, none was bound to the victim's node, or the only one would have fitted beside the victim. Doubtful cases are not counted.", (run) => run.needlessVictims?.count ?? null],
   ["violations", "violated constraints", "lower", "Bindings to a node that never existed, bindings that a filter of Balsa's scheduler rejects (resources, ports, taints, affinity, spreading; not volumes and devices), and gangs that were only partly bound when their first pod or the run ended, or whose other pods had to wait for room.", (run) => run.violations.reduce((sum, { count }) => sum + count, 0)],
   ["control_plane_cpu_micros", "control plane CPU, µs/pod", null, "API server, store, Job controller, simulated nodes, and the creation of the pods.", (run) => ratio(run.usage.controlPlaneCpuSeconds, run.pods.length, 1e6)],
   ["control_plane_percent", "control plane's share, %", null, "Its part of the CPU time of control plane and scheduler together.", controlPlaneShareOf],

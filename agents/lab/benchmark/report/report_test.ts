@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
+import { ownFile } from "../../../../tests/support/own_tables.ts";
 import { writeFile } from "../../simulation/report/write_results.ts";
 import { chooseGate, type GateFlags } from "../choose_gate.ts";
 import { rotated } from "../command.ts";
@@ -83,7 +84,7 @@ Deno.test("the metrics of a run follow from its measurements", () => {
     ...{ cpu_allocated_percent: 50, memory_allocated_percent: 25, gpu_allocated_percent: null },
     ...{ imbalance_percent: 0, preemptions: 0, violations: 0, control_plane_cpu_micros: 2500 },
     ...{ control_plane_percent: 25, server_busy_percent: 10, binding_server_micros: 200 },
-    ready_seconds: 1.5,
+    ...{ unschedulable_pods: 0, needless_victims: null, ready_seconds: 1.5 },
   });
   assert.equal(files.get("tables/pods.csv")!.split("\n")[1], "A/b,a,1,0,20000,p0,n,20000,");
   assert.deepEqual(ratesOf(measured(2), 5e6), [{ x: 0, y: 50 }, { x: 2, y: 50 }]);
@@ -251,4 +252,38 @@ Deno.test("the progress line has the time of the last binding, and the pods that
     describeRun({ ...measured(2), wallMicros: 7e6, unboundPods: 4 }, "real"),
     "5 nodes ready in 1.5 s, 100 pods bound in 2.0 s, 50 pods/s; 4 pods not bound",
   );
+});
+
+Deno.test("metrics have the names of simulations, and aliases in flags and baselines", async () => {
+  const inVirtualTime = (seconds: number): Results => ({
+    ...resultsOf({ a: runsOf(seconds) }),
+    time: "virtual",
+  });
+  const saved = JSON.parse(reportOf(inVirtualTime(2)).files.get("results.json")!);
+  const { latency_mean_s, waiting_mean_seconds } = saved.runs[0].metrics;
+  assert.deepEqual([latency_mean_s, waiting_mean_seconds], [1.01, 1.01]);
+  saved.runs[0].metrics = { latency_mean_s, unbound_pods: 0 };
+  const baseline = ownFile("results.json", JSON.stringify(saved));
+  for (const metric of ["waiting_mean_seconds", "latency_mean_s"]) {
+    const thresholds = [{ metric, isMinimum: false, value: 1.1 }];
+    for (const flags of [{ thresholds }, { baseline, metrics: [metric] }]) {
+      assert.deepEqual(await gateOf(inVirtualTime(2), flags), ["passed"]);
+      assert.deepEqual(await gateOf(inVirtualTime(3), flags), ["failed"]);
+    }
+  }
+});
+
+Deno.test("needless victims fail the gate, and their allocation wins no verdict", async () => {
+  const wasteful = runsOf(2, 2).map((run) => ({
+    ...run,
+    placement: { ...run.placement, cpuPercent: 70, preemptions: 9 },
+    needlessVictims: { count: 5, example: "p" },
+  }));
+  const results = resultsOf({ careful: runsOf(2, 2), wasteful });
+  assert.match(reportOf(results).summary, /^CPU allocated, % +50 +70$/m);
+  assert.deepEqual(await gateOf(results, { check: true }), ["passed", "failed"]);
+  const thresholds = [{ metric: "needless_victims", isMinimum: false, value: 5 }];
+  assert.deepEqual(await gateOf(resultsOf({ wasteful }), { thresholds }), ["passed"]);
+  const flags = { baseline: "wasteful", metrics: ["cpu_allocated_percent"] };
+  assert.equal((await gateOf(results, flags))[0], "undecided");
 });

@@ -20,11 +20,15 @@ const OTHERS_SHARE = 0.2;
 export function warningsOf(run: Measurements, settings: Pick<Results, "qps" | "time">): Warning[] {
   const failures = sumOf(run, "failures");
   const failed = run.requests?.kinds.filter((it) => it.failures > 0).map(({ kind }) => kind);
+  const { count: victims = 0, example: victim } = run.needlessVictims ?? {};
   return [
     ...run.notes.map((text) => ({ kind: text.replace(/\d+/g, ""), text })),
     ...run.violations.map(({ rule, count, example }) => (
       { kind: rule, text: `${count} violations of ${rule}, such as ${example}` }
     )),
+    ...victims > 0
+      ? [{ kind: "victims", text: `${victims} needless victims, such as ${victim}` }]
+      : [],
     ...failures
       ? [{ kind: "failures", text: `${failures} requests failed: ${failed!.join(", ")}` }]
       : [],
