@@ -6,7 +6,8 @@ import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom
 import { customResourceDefinitions, events, pods } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
 import type { InformerSet } from "../../client/informer_set.ts";
-import { customResourcesOf } from "../../controller_manager/added_resources.ts";
+import { definedResources } from "../../controller_manager/kinds/read_kinds.ts";
+import { ServedKinds } from "../../controller_manager/kinds/served_kinds.ts";
 import { garbageCollector } from "../../controller_manager/garbage/plan_garbage_collector.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { ControlLoop } from "../../runtime/control_loop.ts";
@@ -17,9 +18,9 @@ export async function collectGarbage(
   informers: InformerSet,
 ): Promise<Pick<ControlLoop, "stop"> | null> {
   const { items } = await client.list<CustomResourceDefinition>(customResourceDefinitions);
-  const custom = customResourcesOf(items);
+  const custom = items.flatMap(definedResources);
   if (custom.length === 0) return null;
-  const controller = garbageCollector([pods, ...custom]);
+  const controller = garbageCollector(new ServedKinds([pods, ...custom]));
   const loop = new ControlLoop({ client, clock: systemClock, informers, events, controller });
   await informers.whenSynced();
   loop.start();

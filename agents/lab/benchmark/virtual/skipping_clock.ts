@@ -1,6 +1,7 @@
 /** A clock that runs in real time, except while it is held: then it moves only by `skip`. */
-import { type Cancel, type Clock, systemClock } from "../../../machine/clock.ts";
+import { type Cancel, type Clock, systemClock, turnsOf } from "../../../machine/clock.ts";
 import { ManualClock } from "../../../machine/manual_clock.ts";
+import type { Turns } from "../../../machine/turns/budget.ts";
 
 interface Timer {
   dueMillis: number;
@@ -34,6 +35,11 @@ export class SkippingClock implements Clock {
       };
     },
   };
+
+  /** Work does not pause while the clock is held. */
+  get turns(): Turns {
+    return turnsOf(this.#held ?? systemClock);
+  }
 
   nowMillis(): number {
     return this.#held?.nowMillis() ?? realMillis() + this.#aheadMillis;
