@@ -195,6 +195,8 @@ Deno.test("the volumes of claims are listed with their state", async () => {
     await of([claim({}, chosen)]),
     /waits for csi\.example\.com to provision a volume for n1/,
   );
+  const local = { ...late, provisioner: "kubernetes.io/no-provisioner" };
+  assert.match(await of([claim({}, chosen)], local), /gets a volume of class x/);
   assert.match(await of([claim({ volumeName: "pv" })]), /is bound to pv\./);
   assert.match(
     await of([claim({ volumeName: "gone" })]),

@@ -37,7 +37,7 @@ function stateOf(claim: PersistentVolumeClaim, lookup: VolumeLookup): string {
     return `waits for a volume of class ${className}, whatever the pod's node`;
   }
   const selected = metadata.annotations?.[SELECTED_NODE];
-  return selected === undefined
+  return selected === undefined || provisioner === "kubernetes.io/no-provisioner"
     ? `gets a volume of class ${className} (${provisioner}) when the pod has a node`
     : `waits for ${provisioner} to provision a volume for ${selected}`;
 }
