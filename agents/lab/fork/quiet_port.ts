@@ -2,7 +2,7 @@
 import type { ApiPort, CallTarget, PodReport } from "../../api/call.ts";
 import { findCondition } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { replicaSets } from "../../api/resources.ts";
+import { events, eventsV1, replicaSets } from "../../api/resources.ts";
 import { parseMillis } from "../../api/time.ts";
 import { portWith } from "../cluster/components.ts";
 import { controllerOf } from "./copy/copied_objects.ts";
@@ -25,7 +25,8 @@ export function quietPort(
       .map(([{ metadata }]) => [metadata.uid, metadata.generation]),
   );
   const isUnread = ({ resource, subresource, object }: CallTarget & { object: KubeObject }) =>
-    resource.kind === "Event" || (subresource === "status" && resource.kind === replicaSets.kind &&
+    resource === events || resource === eventsV1 ||
+    (subresource === "status" && resource === replicaSets &&
       steady.get(object.metadata.uid) === object.metadata.generation &&
       (object.status.conditions ?? []).length === 0);
   const isNeeded = (report: PodReport) => {

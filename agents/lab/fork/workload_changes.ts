@@ -1,6 +1,7 @@
 /** PURE. The differences between two states of a cluster by workload and cause, worst first. */
 import { isConditionTrue } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import { builtInKindOf } from "../sources/built_in_kind.ts";
 import { faultsOf, replicasOf, shortReasons } from "../../api/workload_problems.ts";
 import { listed, section } from "./format_report.ts";
 import { nameOf } from "./image.ts";
@@ -23,7 +24,9 @@ export function workloadChanges(
   const objects = new Map<string, Pair<KubeObject>>();
   for (const pair of pairs) {
     const object = (pair.after ?? pair.before)!;
-    if (KINDS.includes(object.kind!)) objects.set(`${object.kind} ${nameOf(object)}`, pair);
+    if (KINDS.includes(builtInKindOf(object))) {
+      objects.set(`${object.kind} ${nameOf(object)}`, pair);
+    }
   }
   const podsOf = Map.groupBy(pods, ({ workload }) => workload);
   return [...new Set([...objects.keys(), ...podsOf.keys()])].sort()

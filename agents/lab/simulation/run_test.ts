@@ -181,3 +181,11 @@ Deno.test("preemption evicts the pod that started last, on a node and among node
     }
   }
 });
+
+Deno.test("custom kinds with the names of built-in ones are skipped in manifests", () => {
+  const text = "apiVersion: longhorn.io/v1beta2\nkind: Node\nmetadata: {name: a}\n---\n" +
+    "apiVersion: batch.volcano.sh/v1alpha1\nkind: Job\n";
+  const { nodes, pods, skipped } = readManifests([{ name: "all.yaml", text }]);
+  assert.deepEqual([nodes, pods, skipped.length], [[], [], 2]);
+  assert.match(skipped[0].reason, /^a Node of longhorn.io/);
+});

@@ -10,6 +10,7 @@ import {
   withNodes,
   type WorkloadSource,
 } from "../load_workload.ts";
+import { builtInKindOf } from "../../sources/built_in_kind.ts";
 import { named, readManifestFiles } from "../../sources/files.ts";
 import { listAll } from "../../sources/list_all.ts";
 import { readCluster } from "../../sources/read_cluster.ts";
@@ -79,8 +80,10 @@ function hasDependencies(object: KubeObject): boolean {
 
 /** One run of a CronJob represents all of them. */
 function asOneJob(object: KubeObject): KubeObject {
-  const { kind, metadata, spec } = object;
-  return kind === "CronJob" ? { kind: "Job", metadata, spec: spec?.jobTemplate?.spec } : object;
+  const { metadata, spec } = object;
+  return builtInKindOf(object) === "CronJob"
+    ? { kind: "Job", metadata, spec: spec?.jobTemplate?.spec }
+    : object;
 }
 
 /** Lists all relevant objects of a cluster. */

@@ -10,6 +10,7 @@ import { findKind } from "../../../api/resources.ts";
 import { isFinished as isFinishedJob } from "../../../controller_manager/batch/job_pods.ts";
 import { isFinished } from "../../../kube_scheduler/encode.ts";
 import type { Job, Pod } from "../../../api/types.ts";
+import { builtInKindOf } from "../../sources/built_in_kind.ts";
 import { readTimes } from "../traces/times.ts";
 
 /** An object to apply: it is created, or updated if it exists. */
@@ -66,7 +67,7 @@ export function toTimeline(
   const timeline: TimedObject[] = [];
   for (const object of objects) {
     const { kind } = object;
-    if (kind === "Node" || isRecreated(object) || isOver(object)) continue;
+    if (builtInKindOf(object) === "Node" || isRecreated(object) || isOver(object)) continue;
     if (!TAKEN.has(kind ?? "")) {
       skip(object, `a ${kind ?? "document without kind"} has no part in scheduling`);
     } else if (resourceOf(object) === undefined) {

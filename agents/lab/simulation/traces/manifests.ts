@@ -9,6 +9,7 @@ import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import { encodeGroup, encodeNode, encodeSpec } from "../../../kube_scheduler/encode.ts";
 import { estimateMillisOf } from "../../../kube_scheduler/policy/job_attributes.ts";
 import type { GroupPolicy, NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
+import { builtInKindOf } from "../../sources/built_in_kind.ts";
 import { AFTER, parseAfter } from "../engine/dependencies.ts";
 import type { NodeChange, SkippedRow, Workload } from "../workload.ts";
 import { type GroupedPod, withGangs } from "./pod_groups.ts";
@@ -62,7 +63,8 @@ export function objectsOf(
 
 /** Decodes an object like the API server. Unknown kinds are returned unchanged. */
 function decode(object: KubeObject): KubeObject | { readonly reason: string } {
-  const resource = resources.find(({ kind }) => kind === object.kind);
+  const kind = builtInKindOf(object);
+  const resource = resources.find((it) => it.kind === kind);
   if (resource === undefined) return object;
   const checked = checkAs(resource, object);
   if (checked.kind === "error") return { reason: checked.message };
@@ -91,7 +93,9 @@ export function toWorkload(
   const owners = ownersIn(objects);
   for (const { object, file, line } of objects) {
     const skip = (reason: string) => skipped.push({ file, line, reason });
-    if (object.kind === "Node") addNode(object as Node, { nodes, nodeChanges, skip });
+    if (object.kind && builtInKindOf(object) === "") {
+      skip(`a ${object.kind} of ${object.apiVersion} has no part in scheduling`);
+    } else if (object.kind === "Node") addNode(object as Node, { nodes, nodeChanges, skip });
     else if (object.kind === "Pod") addPods(pods, object as Pod, ONE, specs, skip);
     else if (object.kind === "PodGroup") {
       const { namespace = "default", name } = object.metadata;
@@ -113,7 +117,8 @@ export function toWorkload(
 
 /** The places of the owners of all pods and controllers. */
 function ownersIn(objects: readonly ManifestObject[]): ReadonlySet<string> {
-  return new Set(objects.flatMap(({ object: { kind, metadata } }) => {
+  return new Set(objects.flatMap(({ object }) => {
+    const [kind, { metadata }] = [builtInKindOf(object), object];
     const owners = kind === "Pod" || isController(kind) ? metadata.ownerReferences ?? [] : [];
     return owners.map((owner) => placeOf(metadata.namespace, owner.kind, owner.name));
   }));
