@@ -19,7 +19,7 @@ import {
   kindKeyOf,
   kindKeysOf,
   type KindsController,
-  ServedKinds,
+  type ServedKinds,
 } from "../kinds/served_kinds.ts";
 
 export const FOREGROUND = "foregroundDeletion";
@@ -40,8 +40,7 @@ const RECHECK: Action = { kind: "requeue", afterMillis: 1_000 };
 const GONE_LIMIT = 10_000;
 
 /** The row of run.ts. */
-export function garbageCollector(given: ServedKinds | Resource[]): KindsController {
-  const kinds = Array.isArray(given) ? new ServedKinds(given) : given;
+export function garbageCollector(kinds: ServedKinds): KindsController {
   const collector = new GarbageCollector(kinds);
   const watchOf = (resource: Resource): Watch | undefined =>
     !isCollected(resource) ? undefined : {
