@@ -22,7 +22,7 @@ import type { QueuedPod } from "./queue/queued_pod.ts";
 import { TemplateTable } from "./rows/intern.ts";
 import { NodeTable } from "./rows/node_table.ts";
 import { NominatedPods } from "./rows/nominations.ts";
-import type { PodRow } from "./rows/pod_row.ts";
+import { NO_VOLUMES, type PodRow } from "./rows/pod_row.ts";
 import type { SchedulerConfig } from "./scheduler_config.ts";
 
 const NO_RESULT: PostFilterResult = { message: "", idleClaim: "" };
@@ -100,6 +100,21 @@ export class Placer {
     const placed = this.reserveInPlugins(pod, profile, nodeName);
     this.table.addPod(placed, nodeName);
     return placed;
+  }
+
+  /**
+   * Reserves again for a pod in the table whose claims have changed; it stays there in any case.
+   * @returns false if it no longer fits on its node
+   */
+  renew(uid: string, profile: Profile): boolean {
+    const { pod, nodeName } = this.table.pod(uid)!;
+    if (pod.template.spec.volumes === NO_VOLUMES && !this.devices.isAskedBy(pod)) return true;
+    this.unreserve(uid);
+    const { decision } = this.decide({ pod: { ...pod, nominatedNode: nodeName }, profile });
+    const fits = decision.kind === "placed" && decision.nodeName === nodeName;
+    if (fits) this.reserveInPlugins(pod, profile, nodeName);
+    this.table.addPod(pod, nodeName);
+    return fits;
   }
 
   /** The part of `reserve` that precedes the change of the table. */

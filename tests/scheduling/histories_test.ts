@@ -7,6 +7,12 @@ import { formatFailure, runHistory } from "./run.ts";
 const RARE = [
   // A policy stops a pod that repels the next one from all nodes of its zone.
   334,
+  // The replacement of a stopped pod inherits a node, and needs a device there.
+  451,
+  // A policy stops a pod during its binding, and the eviction fails.
+  502,
+  // A pod is tried again before the cache shows that it has left `reservedFor`.
+  724,
 ];
 
 Deno.test("the scheduler is right through histories with faults and restarts", async () => {

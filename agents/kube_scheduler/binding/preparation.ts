@@ -53,10 +53,14 @@ function choicesOf({ entry: { pod } }: BindAction, { table }: Scheduler): Choice
 }
 
 async function bindClaims(
-  pod: PodRow,
+  { entry: { pod, profile } }: BindAction,
   bindings: readonly ClaimBinding[],
   { scheduler, devices }: PreparationParts,
 ): Promise<void> {
+  const isEnabled = profile.filters.some(({ name }) => name === "DynamicResources");
+  if (isEnabled && bindings.length < pod.template.spec.devices.claims.length) {
+    throw new BindingFault(`pod ${pod.name} has lost its devices`);
+  }
   for (const binding of bindings) {
     if (binding.extended === null) await devices.bind(pod, binding);
     else {
@@ -101,7 +105,9 @@ export function createPreparation(parts: PreparationParts): Preparation {
       const release = scheduler.retain(pod.uid);
       try {
         await volumes.write(choices, name).catch((error) => failIn("VolumeBinding", error));
-        await bindClaims(pod, bindings, parts).catch((error) => failIn("DynamicResources", error));
+        await bindClaims(action, bindings, parts).catch((error) =>
+          failIn("DynamicResources", error)
+        );
       } finally {
         release(clock.nowMillis());
       }

@@ -171,8 +171,11 @@ export class DeviceBinder {
     if (reservedFor.some((consumer) => consumer.uid === pod.uid)) return;
     const consumer = { resource: "pods", name: pod.name, uid: pod.uid };
     const status = { ...current.status, allocation, reservedFor: [...reservedFor, consumer] };
-    const writing = this.#client
-      .update(resourceClaims, { ...current, status }, { subresource: "status" });
+    await this.#writeStatus(key, { ...current, status });
+  }
+
+  async #writeStatus(key: string, claim: ResourceClaim): Promise<void> {
+    const writing = this.#client.update(resourceClaims, claim, { subresource: "status" });
     await this.#visible.of(resourceClaims, targetOf(key), writing);
   }
 
@@ -218,8 +221,9 @@ export class DeviceBinder {
         status: { reservedFor: [{ $patch: "delete", uid: pod.uid }] },
       };
       const target = { ...targetOf(key), subresource: "status" };
-      await this.#client.patch(resourceClaims, target, { type: STRATEGIC, body })
-        .catch(ignoreStale);
+      const writing = this.#client.patch(resourceClaims, target, { type: STRATEGIC, body });
+      // The pod's next attempt must not find its reservation in the cache.
+      await this.#visible.of(resourceClaims, targetOf(key), writing).catch(ignoreStale);
     });
   }
 
@@ -233,8 +237,7 @@ export class DeviceBinder {
       if (claim?.metadata.annotations?.[FOR_EXTENDED] === "true") return this.#remove(key);
       if (claim?.status?.allocation === undefined) return;
       const { allocation: _, reservedFor: __, devices: ___, ...status } = claim.status;
-      await this.#client.update(resourceClaims, { ...claim, status }, { subresource: "status" })
-        .catch(ignoreStale);
+      await this.#writeStatus(key, { ...claim, status }).catch(ignoreStale);
     });
   }
 }

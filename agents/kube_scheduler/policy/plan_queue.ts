@@ -18,9 +18,10 @@ import {
   type Scheduler,
 } from "../../../scheduler/mod.ts";
 import type { Pod } from "../../api/types.ts";
+import { encodePod } from "../encode.ts";
 import { estimateMillisOf } from "./job_attributes.ts";
 import { Arrivals, createdMillisOf, isExempt } from "./plan_arrivals.ts";
-import { Evictions, isInTheWay, replacementKeyOf } from "./plan_evictions.ts";
+import { Evictions, isInTheWay, replacementKeyOf, type Terminating } from "./plan_evictions.ts";
 
 /** Interval at which the reasons of pending pods are updated, and the pods of one update. */
 const REPORT_MILLIS = 10_000;
@@ -79,8 +80,10 @@ export class PolicyQueue {
   readonly #absent = new Set<Job>();
   /** Pods that are not bound, the one with the oldest report first. */
   readonly #pending = new Set<Member>();
-  /** Pending pods whose objects have changed. */
+  /** Pending pods that have changed, or have replaced a stopped one. */
   readonly #updated = new Set<Member>();
+  /** Stopped pods whose bindings were rejected afterwards. */
+  readonly #refused = new Set<string>();
   /** Bindings of exempt pods, to nodes that a stopped pod still uses. */
   #delayed: Action[] = [];
   #unreported: Member[] = [];
@@ -123,6 +126,7 @@ export class PolicyQueue {
     // The table has a stopped pod where its replacement will run, or not at all.
     if (this.#evictions.isTerminating(uid) || this.#evictions.isVacant(uid)) {
       if (isGone && this.#evictions.end(uid, nowMillis)) {
+        this.#refused.delete(uid);
         this.#driver.settleStop(uid, true);
         this.#hasChanged = true;
         this.#scheduler.notify({ resource: "any", label: "PolicyEviction" }, nowMillis);
@@ -145,6 +149,7 @@ export class PolicyQueue {
    * @returns true if the scheduler must not see it, as the policy has stopped the pod since
    */
   refused(uid: string, nowMillis: number): boolean {
+    if (this.#evictions.isTerminating(uid)) this.#refused.add(uid);
     if (this.#evictions.isVacant(uid)) return true;
     const member = this.#members.get(uid);
     if (member !== undefined) this.#remove(member, nowMillis);
@@ -155,8 +160,8 @@ export class PolicyQueue {
   stays(uid: string, nowMillis: number): void {
     const stopped = this.#evictions.end(uid, nowMillis);
     if (stopped === undefined) return;
-    const { row, nodeName } = stopped;
     this.#driver.settleStop(uid, false);
+    this.#evictions.fill(uid);
     const own = this.#members.get(uid);
     if (own !== undefined) this.#remove(own, nowMillis);
     for (const job of [...this.#starting]) {
@@ -165,8 +170,22 @@ export class PolicyQueue {
         for (const member of waiting) this.#remove(member, nowMillis);
       }
     }
-    const terminating = this.#options.lookUp(row)?.metadata.deletionTimestamp !== undefined;
-    this.#scheduler.setAssigned({ ...row, terminating }, nodeName, nowMillis);
+    this.#restore(stopped, own !== undefined, nowMillis);
+  }
+
+  /**
+   * Gives a stopped pod back to the scheduler. It can have been stopped before its binding ended.
+   * @param isKnown false if the scheduler has dropped it for a replacement
+   */
+  #restore({ row, nodeName }: Terminating, isKnown: boolean, nowMillis: number): void {
+    const [scheduler, pod] = [this.#scheduler, this.#options.lookUp(row)];
+    const isBinding = !this.#refused.delete(row.uid) && isKnown && pod && !pod.spec.nodeName;
+    if (isBinding) return scheduler.table.addPod(row, nodeName);
+    scheduler.removePod(row.uid, nowMillis);
+    if (pod === undefined) return;
+    const current = encodePod(pod, row.template);
+    if (pod.spec.nodeName) scheduler.setAssigned(current, pod.spec.nodeName, nowMillis);
+    else scheduler.setPending(current, schedulerNameOf(pod), nowMillis);
   }
 
   /** Hands all pods back to the scheduler. @returns bindings that were delayed */
@@ -187,7 +206,7 @@ export class PolicyQueue {
     for (const member of unreplaced.map((uid) => this.#members.get(uid))) {
       if (member !== undefined) this.#remove(member, nowMillis);
     }
-    this.#replaceUpdated();
+    this.#replaceUpdated(nowMillis);
     this.#returnReplaced();
     this.#submitArrivals(nowMillis);
     const evictions: Eviction[] = [];
@@ -315,6 +334,7 @@ export class PolicyQueue {
       this.#members.set(row.uid, Object.assign(stopped, { row, pod, message: "" }));
       this.#scheduler.removePod(uid, nowMillis);
       this.#unreported.push(stopped);
+      this.#updated.add(stopped);
     }
     return true;
   }
@@ -325,12 +345,18 @@ export class PolicyQueue {
     return !isExempt(pod, row) && groups.topologyOf(row.group) === "" && groups.faultOf(row) === "";
   }
 
-  #replaceUpdated(): void {
+  #replaceUpdated(nowMillis: number): void {
+    const { queue, placer } = this.#scheduler;
     for (const member of this.#updated) {
-      const row = this.#scheduler.queue.find(member.row.uid)?.entry.pod;
-      if (!row || !this.#pending.has(member) || row.template === member.row.template) continue;
-      this.#driver.replacePod(row.uid, member.row = row);
-      this.#hasChanged = true;
+      const entry = queue.find(member.row.uid)?.entry;
+      if (!entry || !this.#pending.has(member)) continue;
+      const { pod: row, profile } = entry;
+      if (row.template !== member.row.template) {
+        this.#driver.replacePod(row.uid, member.row = row);
+        this.#hasChanged = true;
+      }
+      // Its node can have been chosen for other volumes and devices.
+      if (member.place && !placer.renew(row.uid, profile)) this.#remove(member, nowMillis);
     }
     this.#updated.clear();
   }
