@@ -438,6 +438,7 @@ class Runner implements RunningKubeScheduler {
       if (victims.length > 0) this.scheduler.evicted(pod.uid, false);
       if (idleClaim !== "") this.scheduler.queue.retry(pod.uid, nowMillis);
       for (const { uid } of [pod, ...displaced]) this.scheduler.unreported(uid, nowMillis);
+      this.#queue?.current?.unreported(pod.uid, nowMillis);
       this.#wake(0);
       throw error;
     }

@@ -13,6 +13,8 @@ const RARE = [
   502,
   // A pod is tried again before the cache shows that it has left `reservedFor`.
   724,
+  // Under a policy, the reports that clear a nomination fail.
+  1112,
 ];
 
 Deno.test("the scheduler is right through histories with faults and restarts", async () => {

@@ -156,6 +156,14 @@ export class PolicyQueue {
     return false;
   }
 
+  /** The status of a pod was not written; the next update of the reasons includes it. */
+  unreported(uid: string, nowMillis: number): void {
+    const member = this.#members.get(uid);
+    if (member === undefined) return;
+    member.message = "";
+    this.#reportMillis = Math.min(this.#reportMillis, nowMillis + REPORT_MILLIS);
+  }
+
   /** A stopped pod stays on its node. Jobs that waited for it arrive again. */
   stays(uid: string, nowMillis: number): void {
     const stopped = this.#evictions.end(uid, nowMillis);
@@ -311,7 +319,7 @@ export class PolicyQueue {
         ? "its job runs with fewer pods"
         : this.#driver.describe(member.job);
       const message = `policy ${this.#options.name}: ${reason}`;
-      if (message === member.message) return [];
+      if (message === member.message && entry.pod.nominatedNode === "") return [];
       member.message = message;
       return { kind: "reject", entry, message, nominatedNode: "", victims: [] };
     });
