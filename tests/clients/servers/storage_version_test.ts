@@ -15,6 +15,7 @@ import { connect, withDirectory } from "../../system/store/member_process.ts";
 import { COMMITS, unpackCommit } from "../../system/releases.ts";
 import { systemTest } from "../../system/tools.ts";
 import { TIMEOUT, untilPasses } from "../../until.ts";
+import { withStore } from "../../../agents/operations/snapshots/store_access.ts";
 
 class Cluster {
   readonly #writers: Writer[];
@@ -94,7 +95,9 @@ class Cluster {
 
   /** By which the cluster finds its snapshots. */
   id(): Promise<string> {
-    return withDirectory((empty) => identifyCluster(empty, { endpoints: [this.#socket] }));
+    return withDirectory((empty) =>
+      withStore(this.servers[0].dataDir, (store) => identifyCluster(empty, store))
+    );
   }
 
   async stored() {
