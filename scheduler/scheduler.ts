@@ -281,9 +281,17 @@ export class Scheduler {
     if (hasFailed) this.queue.retry(uid, entry.sinceMs);
   }
 
-  /** The status of a pod was not written. If the API lacks its nomination, it is tried again. */
-  unreported(uid: string, nowMs: number): void {
-    if (this.#nominating.isHolder(uid)) this.queue.retry(uid, nowMs);
+  /**
+   * The status of a pod was not written. If the API lacks its nomination, it is tried again. Behind a
+   * gate it can't be, so the API's nomination counts again.
+   * @param nominatedNode as the API shows it
+   */
+  unreported(uid: string, nominatedNode: string, nowMs: number): void {
+    const entry = this.queue.find(uid)?.entry;
+    if (entry === undefined || !this.#nominating.isHolder(uid)) return;
+    if (entry.gatedBy === "") return this.queue.retry(uid, nowMs);
+    this.#nominating.release(uid);
+    this.setPending({ ...entry.pod, nominatedNode }, entry.profile.schedulerName, nowMs);
   }
 
   /** Anything else that may help waiting pods. */

@@ -437,7 +437,10 @@ class Runner implements RunningKubeScheduler {
       const nowMillis = this.#clock.nowMillis();
       if (victims.length > 0) this.scheduler.evicted(pod.uid, false);
       if (idleClaim !== "") this.scheduler.queue.retry(pod.uid, nowMillis);
-      for (const { uid } of [pod, ...displaced]) this.scheduler.unreported(uid, nowMillis);
+      for (const one of [pod, ...displaced]) {
+        const shown = this.#reporter.lookUp(one)?.status?.nominatedNodeName ?? "";
+        this.scheduler.unreported(one.uid, shown, nowMillis);
+      }
       this.#queue?.current?.unreported(pod.uid, nowMillis);
       this.#wake(0);
       throw error;

@@ -13,7 +13,7 @@ const RARE = [
   502,
   // A pod is tried again before the cache shows that it has left `reservedFor`.
   724,
-  // Under a policy, the reports that clear a nomination fail.
+  // The report that clears a nomination fails, and the gang has become too small for an attempt.
   1112,
 ];
 
