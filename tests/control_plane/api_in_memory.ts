@@ -16,6 +16,8 @@ import { MemoryStore } from "../../store/memory_store.ts";
 
 export interface ApiInMemory {
   readonly server: ApiServer;
+  /** Forwards to the current server. */
+  readonly port: ApiPort;
   readonly store: MemoryStore;
   /** The source of nodes' usage metrics. */
   readonly kubelets: KubeletDirectory;
@@ -23,6 +25,8 @@ export interface ApiInMemory {
   readonly writes: string[];
   /** @param port middleware between the component and the server; absent = none */
   client(name: string, port?: ApiPort): Client;
+  /** Replaces the server by a new one on the same store. Watches end; clients keep working. */
+  restart(): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -34,13 +38,30 @@ export async function openApi(
   const pkiDirectory = await Deno.makeTempDir();
   const [store, kubelets] = [new MemoryStore(), new KubeletDirectory()];
   const deps = { store, kubelets, clock, random: randomFrom(seededFill(seed)), log: () => {} };
-  const server = await createApiServer({ ...DEFAULT_CONFIG, ...config, pkiDirectory }, deps);
+  const start = () => createApiServer({ ...DEFAULT_CONFIG, ...config, pkiDirectory }, deps);
+  let server = await start();
+  let restarting: Promise<void> | undefined;
+  const whenUp = <T>(send: () => Promise<T>) => restarting?.then(send) ?? send();
+  const current: ApiPort = {
+    call: (...args) => whenUp(() => server.port.call(...args)),
+    watch: (...args) => whenUp(() => server.port.watch(...args)),
+    bindMany: (...args) => whenUp(() => server.port.bindMany(...args)),
+    reportMany: (...args) => whenUp(() => server.port.reportMany(...args)),
+  };
   return {
-    ...{ server, store, kubelets, writes: recordWrites(store) },
-    client(name, port = server.port) {
+    get server() {
+      return server;
+    },
+    ...{ port: current, store, kubelets, writes: recordWrites(store) },
+    client(name, port = current) {
       const user = { name: `system:${name}`, groups: ["system:masters", "system:authenticated"] };
       return createInProcessClient({ port, user });
     },
+    restart: () =>
+      restarting = server.close().then(async () => {
+        server = await start();
+        restarting = undefined;
+      }),
     async close() {
       await server.close();
       await Deno.remove(pkiDirectory, { recursive: true });

@@ -5,8 +5,10 @@ import { ApiError } from "../../../agents/api/status.ts";
 import type { Client } from "../../../agents/client/client.ts";
 import { pause } from "../../system/store/member_process.ts";
 import type { SimRandom } from "../../sim/world/random.ts";
+import { type Site, type Task, Tenant } from "../../control_plane/scenarios/tenant.ts";
 import { describe } from "../describe.ts";
 import { type ClusterView, isAvailable, type Place } from "./cluster_view.ts";
+import type { Downtime } from "./downtime.ts";
 import type { Reaction } from "./reaction.ts";
 import { persist } from "./persist.ts";
 import { isObserved, isSettled } from "./settled.ts";
@@ -15,6 +17,9 @@ import type { PodPlayer } from "./pod_player.ts";
 const POLL_MILLIS = 100;
 const LONGEST_REST_MILLIS = 240_000;
 const DELETED_MILLIS = 120_000;
+/** kube-controller-manager finds a new kind within 30 s, and waits as long for a broken one. */
+const TASK_MILLIS = 120_000;
+const TASK_POLL_MILLIS = 1_000;
 const STRATEGIC = "application/strategic-merge-patch+json";
 const MERGE = "application/merge-patch+json";
 
@@ -50,6 +55,8 @@ export interface Cluster {
   readonly view: ClusterView;
   readonly player: PodPlayer;
   readonly reaction: Reaction;
+  readonly downtime: Downtime;
+  readonly site: Site;
 }
 
 /** The user of one cluster, in the namespace of one history. */
@@ -60,10 +67,19 @@ export class Actor {
 
   readonly client: Client;
   readonly player: PodPlayer;
+  readonly tenant: Tenant;
+  /** True while new pods or Jobs are rejected. */
+  isRejected = false;
+  readonly #downtime: Downtime;
   readonly #view: ClusterView;
   readonly #reaction: Reaction;
 
-  constructor({ client, view, player, reaction }: Cluster, readonly namespace: string) {
+  constructor(
+    { client, view, player, reaction, downtime, site }: Cluster,
+    readonly namespace: string,
+  ) {
+    this.tenant = new Tenant(site, namespace);
+    this.#downtime = downtime;
     this.client = client;
     this.player = player;
     this.#view = view;
@@ -103,6 +119,17 @@ export class Actor {
     }
   }
 
+  /** Errors: rejects if the result of the task is missing for too long. */
+  async perform({ label, run, isDone = () => true, waitsSeconds = 0 }: Task): Promise<void> {
+    await persist(async () => await run?.(this.tenant));
+    const limitMillis = TASK_MILLIS + waitsSeconds * 1_000;
+    const end = performance.now() + limitMillis;
+    while (!await persist(async () => await isDone(this.tenant))) {
+      if (performance.now() > end) throw new Error(`not within ${limitMillis / 1_000} s: ${label}`);
+      await pause(TASK_POLL_MILLIS);
+    }
+  }
+
   /** The watch can show a change later than the response to the request. */
   #expect({ kind, namespaced }: Resource, object: KubeObject | undefined): void {
     if (object === undefined || !namespaced) return;
@@ -137,9 +164,10 @@ export class Actor {
     const end = performance.now() + LONGEST_REST_MILLIS;
     const start = performance.now();
     while (performance.now() < end) {
-      const since = Math.max(start, this.place.changedMillis);
+      const since = Math.max(start, this.place.changedMillis, this.#downtime.endMillis);
       const wait = quietMillis + 2 * this.#reaction.millis;
-      if (performance.now() - since >= wait && this.#isUpToDate() && isSettled(this.place)) return;
+      const isQuiet = performance.now() - since >= wait;
+      if (isQuiet && this.#isUpToDate() && isSettled(this.place, this.isRejected)) return;
       await pause(POLL_MILLIS);
     }
   }
@@ -154,6 +182,7 @@ export class Actor {
 
   /** Deletes the objects of the history and waits until their dependents are deleted too. */
   async cleanUp(): Promise<void> {
+    await this.tenant.cleanUp();
     // A step may have deleted an object already.
     for (const undo of this.#undo.splice(0).reverse()) await persist(undo).catch(() => {});
     const end = performance.now() + DELETED_MILLIS;
@@ -182,7 +211,9 @@ export async function playHistory(
     }
     await actor.rest(quietMillis);
     const { place } = actor;
-    rests.push({ label, leastAvailable: place.leastAvailable, lines: linesOf(place) });
+    // A recording is from another namespace.
+    const lines = linesOf(place).map((line) => line.replaceAll(actor.namespace, "NAMESPACE"));
+    rests.push({ label, leastAvailable: place.leastAvailable, lines });
     place.leastAvailable = place.available;
     label = "";
   }
@@ -204,6 +235,8 @@ const CHANCE =
 const NEWER = /^HorizontalPodAutoscaler\S+ \.status\.conditions\[(ScaledToZero|\w+\]\.observedGen)/;
 /** Go omits these from a status. */
 const ZERO = / \.status\S* (0|false|""|null|\[\]|\{\})$/;
+/** Balsa names no URL if a webhook's Service has no address. */
+const WEBHOOK_URL = /(?<=failed to call webhook: )Post \S+ /;
 
 function linesOf({ objects }: Place): string[] {
   const all = [...objects.values()].map(({ apiVersion: _same, ...object }) => {
@@ -214,5 +247,6 @@ function linesOf({ objects }: Place): string[] {
     const status = { ...object.status, startTime: undefined };
     return (isSuspended ? { ...object, status } : object) as KubeObject;
   });
-  return describe(all, []).filter((line) => ![CHANCE, NEWER, ZERO].some((one) => one.test(line)));
+  return describe(all, []).filter((line) => ![CHANCE, NEWER, ZERO].some((one) => one.test(line)))
+    .map((line) => line.replace(WEBHOOK_URL, ""));
 }

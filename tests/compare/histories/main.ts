@@ -7,7 +7,8 @@
  *
  * `serve` keeps both clusters running and prints the directory for `--servers`. With `--recording
  * FILE` the real Kubernetes plays only histories that the file lacks, or that differ. The exit code
- * is 1 if a history differs each time that it is played.
+ * is 1 if a history differs each time that it is played. `--restart SECONDS` restarts Balsa at this
+ * interval.
  */
 import { parseArgs } from "node:util";
 import { serve } from "../main.ts";
@@ -31,6 +32,7 @@ async function main(): Promise<number> {
       parallel: { type: "string", default: "40" },
       minutes: { type: "string", default: "1440" },
       repeats: { type: "string", default: "3" },
+      restart: { type: "string", default: "0" },
       recording: { type: "string" },
       servers: { type: "string" },
     },
@@ -44,6 +46,10 @@ async function main(): Promise<number> {
     console.error(`unknown kind: ${unknown.join(", ")}; known: ${KINDS.join(", ")}`);
     return 2;
   }
+  if (values.servers && values.restart !== "0") {
+    console.error("--restart can't restart the cluster of another process; omit --servers");
+    return 2;
+  }
   const clusters = await (values.servers ? joinClusters(values.servers) : startClusters(OPTIONS));
   const seed = Number(values.seed);
   const count = Number(values.count);
@@ -55,6 +61,8 @@ async function main(): Promise<number> {
       parallel: Number(values.parallel),
       minutes: Number(values.minutes),
       repeats: Number(values.repeats),
+      restartSeconds: Number(values.restart),
+      restartBalsa: clusters.restartBalsa,
       recording: new Recording(values.recording),
       onDifference: (name, play) => console.error(`${name}: ${describePlay(play).join("\n")}`),
     });

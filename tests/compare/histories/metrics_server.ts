@@ -1,6 +1,6 @@
 /**
  * An API server for `metrics.k8s.io` and `external.metrics.k8s.io` that reports the same usage in
- * both clusters: histories set how much each of their pods uses.
+ * both clusters: histories set how much each of their pods uses. It also serves the Notes of scenarios.
  */
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
@@ -10,6 +10,8 @@ import { matchesLabels, parseLabelSelector } from "../../../agents/api/selector.
 import { formatTime } from "../../../agents/api/time.ts";
 import { issueCertificate, makeAuthority } from "../../../agents/apiserver/auth/certificates.ts";
 import type { Client } from "../../../agents/client/client.ts";
+import type { NotesApi } from "../../control_plane/scenarios/notes_api.ts";
+import type { ServiceReference } from "../../control_plane/scenarios/obstacles.ts";
 import type { ClusterView } from "./cluster_view.ts";
 
 const SERVICE = { namespace: "kube-system", name: "histories-metrics" };
@@ -28,6 +30,7 @@ export interface Load {
 export type Loads = ReadonlyMap<string, Load>;
 
 export interface MetricsServer {
+  readonly service: ServiceReference;
   close(): Promise<void>;
 }
 
@@ -36,6 +39,7 @@ export async function startMetricsServer(
   client: Client,
   view: ClusterView,
   loads: Loads,
+  notes: NotesApi,
 ): Promise<MetricsServer> {
   const nowMillis = Date.now();
   const life = { nowMillis, lifetimeMillis: LIFETIME_MILLIS };
@@ -47,6 +51,7 @@ export async function startMetricsServer(
     ...life,
   });
   const server = createServer({ cert, key }, (request, response) => {
+    if (!request.url?.includes("metrics.k8s.io")) return notes.handle(request, response);
     const body = answer(new URL(request.url ?? "/", "https://x"), view, loads);
     response.writeHead(body === null ? 404 : 200, { "content-type": "application/json" });
     response.end(JSON.stringify(body ?? { kind: "Status", status: "Failure", code: 404 }));
@@ -69,6 +74,7 @@ export async function startMetricsServer(
     });
   }
   return {
+    service: { ...SERVICE, port },
     close: async () => {
       await unregister(client);
       await new Promise<void>((resolve) => {

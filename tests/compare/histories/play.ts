@@ -2,14 +2,19 @@
 import { namespaces, nodes, serviceAccounts } from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
 import { systemClock } from "../../../agents/machine/clock.ts";
+import { NotesApi } from "../../control_plane/scenarios/notes_api.ts";
+import { ABSENT_SERVICE } from "../../control_plane/scenarios/obstacles.ts";
 import { clientOf } from "../../system/cluster.ts";
 import { pause } from "../../system/store/member_process.ts";
 import type { Peers } from "../peer.ts";
 import { ClusterView } from "./cluster_view.ts";
-import { Actor, playHistory, type Rest } from "./history.ts";
+import { Downtime } from "./downtime.ts";
+import { Actor, type Cluster, playHistory, type Rest } from "./history.ts";
 import type { NamedHistory } from "./kinds/all.ts";
+import { template } from "./kinds/steps.ts";
 import { type Load, startMetricsServer } from "./metrics_server.ts";
 import { nodeOf, NodePlayer } from "./node_player.ts";
+import { persist } from "./persist.ts";
 import { NODE, PodPlayer } from "./pod_player.ts";
 import { Reaction } from "./reaction.ts";
 import type { Recording } from "./recording.ts";
@@ -45,16 +50,15 @@ export interface PlayOptions {
   readonly repeats: number;
   /** Spares the real Kubernetes the first play of histories that it has. */
   readonly recording: Recording;
+  /** Time between restarts of Balsa, which must change no result. 0 = none. */
+  readonly restartSeconds: number;
+  readonly restartBalsa: () => Promise<void>;
   /** Receives each play that differs, while others continue. */
   readonly onDifference: (name: string, play: Play) => void;
 }
 
-interface Side {
+interface Side extends Cluster {
   readonly name: string;
-  readonly client: Client;
-  readonly view: ClusterView;
-  readonly player: PodPlayer;
-  readonly reaction: Reaction;
   /** Each cluster reaches a step at another moment. */
   readonly loads: Map<string, Load>;
   readonly stop: () => Promise<void>;
@@ -72,7 +76,8 @@ export async function playAll(
   );
   const stage = new Stage(sides, run, options);
   const cancelReport = systemClock.every(PROGRESS_MILLIS, () => console.error(stage.progress()));
-  try {
+  const restarts = restartRepeatedly(sides[1].downtime, options);
+  const play = async () => {
     const { parallel, minutes, repeats } = options;
     const end = performance.now() + minutes * 60_000;
     await stage.playSome(histories, { width: parallel, end, isFirst: true });
@@ -83,10 +88,34 @@ export async function playAll(
       await stage.playSome(begun.filter(isDifferent), { width, end: Infinity, isFirst: false });
     }
     return begun.map(({ name }) => ({ name, plays: stage.plays.get(name)! }));
+  };
+  try {
+    return await Promise.race([play(), restarts.failed]);
   } finally {
     cancelReport();
+    await restarts.stop();
     for (const side of sides) await side.stop();
   }
+}
+
+/** `failed` rejects if Balsa does not start again. */
+function restartRepeatedly(
+  downtime: Downtime,
+  { restartSeconds, restartBalsa }: PlayOptions,
+): { readonly failed: Promise<never>; readonly stop: () => Promise<void> } {
+  const { promise: failed, reject } = Promise.withResolvers<never>();
+  let restarted = Promise.resolve();
+  const restart = () => {
+    if (downtime.endMillis === Infinity) return;
+    console.error("Balsa restarts");
+    restarted = downtime.during(restartBalsa).catch(reject);
+  };
+  const cancel = restartSeconds > 0 ? systemClock.every(restartSeconds * 1_000, restart) : null;
+  const stop = () => {
+    cancel?.();
+    return restarted;
+  };
+  return { failed, stop };
 }
 
 class Stage {
@@ -95,6 +124,7 @@ class Stage {
   readonly #run: string;
   readonly #options: PlayOptions;
   #turn = Promise.resolve();
+  #namespaces = 0;
 
   constructor(sides: readonly Side[], run: string, options: PlayOptions) {
     this.#sides = sides;
@@ -120,23 +150,21 @@ class Stage {
     },
   ): Promise<void> {
     const waiting = [...some];
-    const play = async (slot: number) => {
-      const namespace = `${this.#run}-${slot}`;
-      await this.#admit();
-      await Promise.all(this.#sides.map(({ client }) => furnish(client, namespace)));
+    const play = async () => {
       while (waiting.length > 0 && performance.now() < end) {
         await this.#admit();
         const one = waiting.shift();
         if (one === undefined || performance.now() > end) return;
         const plays = this.plays.get(one.name) ?? [];
         this.plays.set(one.name, plays);
+        const namespace = `${this.#run}-${this.#namespaces++}`;
         const played = isFirst
           ? await this.#playFirst(one, namespace)
           : await this.#playBoth(one, namespace);
         if (played !== null) plays.push(played);
       }
     };
-    await Promise.all(Array.from({ length: Math.min(width, some.length) }, (_, at) => play(at)));
+    await Promise.all(Array.from({ length: Math.min(width, some.length) }, play));
   }
 
   /** Histories begin one after the other, and only while controllers react. */
@@ -188,6 +216,7 @@ async function playOn(
   const actor = new Actor(cluster, namespace);
   const rests: Rest[] = [];
   try {
+    await furnish(cluster.client, namespace);
     rests.push(...await playHistory(actor, make(namespace, loads)));
   } catch (error) {
     // Never the same on both sides, so that it counts as a difference.
@@ -202,10 +231,14 @@ async function startSide(
   peer: { readonly name: string; readonly kubeconfig: string },
   reactionNamespace: string,
 ): Promise<Side> {
-  const client = await clientOf(peer);
+  const connection = await clientOf(peer);
+  const downtime = new Downtime();
+  const client = downtime.guard(connection);
   const player: PodPlayer = new PodPlayer(
     client,
-    (name) => performance.now() - view.place(name).changedMillis > START_MILLIS + reaction.millis,
+    (name) =>
+      performance.now() - Math.max(view.place(name).changedMillis, downtime.endMillis) >
+        START_MILLIS + reaction.millis,
   );
   const view: ClusterView = new ClusterView(client, (pod) => player.see(pod));
   const reaction = new Reaction(client, view, reactionNamespace);
@@ -217,23 +250,26 @@ async function startSide(
   await furnish(client, reactionNamespace);
   await reaction.start();
   const loads = new Map<string, Load>();
-  const metrics = await startMetricsServer(client, view, loads);
+  const notes = new NotesApi();
+  const metrics = await startMetricsServer(client, view, loads, notes);
+  const services = { notesService: metrics.service, deadService: ABSENT_SERVICE };
+  const site = { client, notes, ...services, podSpec: template("ready-0").spec };
   return {
-    ...{ name: peer.name, client, view, player, reaction, loads },
+    ...{ name: peer.name, client, view, player, reaction, downtime, site, loads },
     stop: async () => {
       reaction.stop();
       player.stop();
       nodePlayer.stop();
       view.stop();
       await metrics.close();
-      client.close();
+      connection.close();
     },
   };
 }
 
-/** Creates a namespace, unless this run already did, and waits for the account of its pods. */
+/** Creates a namespace, and waits for the account of its pods. */
 async function furnish(client: Client, namespace: string): Promise<void> {
-  await client.create(namespaces, { metadata: { name: namespace } }).catch(() => {});
+  await persist(() => client.create(namespaces, { metadata: { name: namespace } }));
   const isThere = () =>
     client.get(serviceAccounts, { namespace, name: "default" }).then(() => true, () => false);
   while (!await isThere()) await pause(POLL_MILLIS);

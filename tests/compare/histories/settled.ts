@@ -13,7 +13,8 @@ export function isObserved({ kind = "", metadata, status }: KubeObject): boolean
     (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
 }
 
-export function isSettled({ objects }: Place): boolean {
+/** @param isRejected true if new pods are rejected, so that workloads can remain incomplete */
+export function isSettled({ objects }: Place, isRejected = false): boolean {
   const all = [...objects.values()];
   // While a pod is not available, a rollout may wait for it forever.
   const isWhole = all.every((object) => object.kind !== "Pod" || isAvailable(object));
@@ -27,6 +28,7 @@ export function isSettled({ objects }: Place): boolean {
     if (object.kind === "Pod") return !isStarting(object);
     const counted = readyOf(object);
     if (counted !== undefined && counted !== (ready.get(object.metadata.uid!) ?? 0)) return false;
+    if (isRejected) return true;
     if (object.kind === "Job") return hasItsPods(object);
     if (object.kind === "HorizontalPodAutoscaler") return hasItsMetrics(object);
     return !isWhole || isRolledOut(object);

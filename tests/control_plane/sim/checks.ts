@@ -62,7 +62,7 @@ export function findProblems(objects: Objects): string[] {
   }
   for (const pod of of("pods")) {
     expect(pod, "is kept by", pod.metadata.finalizers, undefined);
-    const phase = pod.metadata.labels!.app.startsWith("job-") ? "Succeeded" : "Running";
+    const phase = pod.metadata.labels?.app?.startsWith("job-") ? "Succeeded" : "Running";
     expect(pod, "is", pod.status.phase, phase);
   }
   for (const slice of of("endpointslices")) {
@@ -82,7 +82,7 @@ export function findProblems(objects: Objects): string[] {
     const used = of("pods").filter(({ metadata, status }) =>
       metadata.namespace === namespace && status.phase !== "Succeeded"
     );
-    expect(quota, "counts", quota.status.used?.pods, String(used.length));
+    expect(quota, "counts", quota.status?.used?.pods, String(used.length));
   }
   return [...problems, ...findLeftovers(objects)];
 }

@@ -1,4 +1,4 @@
-/** Simulates control planes with faults, seed by seed; exit code 1 if one does not converge. */
+/** Simulates control planes with faults, seed by seed; exit code 1 if one fails. */
 import { type FlagTable, formatFlags, parseFlags } from "../../../store/base/flags/flag_table.ts";
 import { boolean, integer } from "../../../store/base/flags/flag_types.ts";
 import { DEFAULT_SECONDS, formatFailure, runSeed } from "./run.ts";

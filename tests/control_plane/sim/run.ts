@@ -1,9 +1,16 @@
 /**
- * One seeded run of the whole control plane: minutes of faults and changes, and then none, until
- * the cluster must have reached the specified state without further writes.
+ * One seeded run of the whole control plane. First only single objects and kinds are in trouble,
+ * and all other work must be prompt. Then the components have faults too. Finally all trouble ends,
+ * and the cluster must reach the specified state without further writes.
  */
 import type { KubeObject } from "../../../agents/api/meta.ts";
-import { deployments, namespaces, resources, services } from "../../../agents/api/resources.ts";
+import {
+  deployments,
+  leases,
+  namespaces,
+  resources,
+  services,
+} from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
 import {
   type ControllerManagerConfig,
@@ -13,12 +20,24 @@ import { runKubeScheduler } from "../../../agents/kube_scheduler/run.ts";
 import { runHollowNodes } from "../../../agents/kubelet/hollow/run.ts";
 import { provideLocalPath } from "../../../agents/controller_manager/storage/local_path_class.ts";
 import { ManualClock } from "../../../agents/machine/manual_clock.ts";
+import { UNLIMITED_TURNS } from "../../../agents/machine/turns/budget.ts";
 import { type ApiInMemory, openApi } from "../api_in_memory.ts";
+import { countedTurns } from "../../fakes/turns.ts";
+import { SimRandom } from "../../sim/world/random.ts";
+import { anyScenario } from "../scenarios/all.ts";
+import { NotesApi } from "../scenarios/notes_api.ts";
+import { ABSENT_SERVICE } from "../scenarios/obstacles.ts";
+import { deleteNamespace, ordinaryWork } from "../scenarios/ordinary.ts";
+import { ignoreNotFound } from "../scenarios/tenant.ts";
+import { Administrator } from "./administrator.ts";
 import { findProblems, type Objects } from "./checks.ts";
 import { Component, type ComponentOptions } from "./component.ts";
+import { Flow } from "./flow.ts";
 import { PEACE } from "./link.ts";
+import { HANGING_SERVICE, NOTES_SERVICE, simulateNetwork } from "./network.ts";
 import { NAMESPACES, template } from "./objects.ts";
 import { People } from "./people.ts";
+import { type Stage, Tenants } from "./tenants.ts";
 
 export interface RunOptions {
   readonly seed: number;
@@ -39,7 +58,12 @@ export interface RunOutcome {
 
 export const DEFAULT_SECONDS = 60;
 const START_MILLIS = Date.UTC(2026, 0, 1);
-const STEP_MILLIS = 1_000;
+/** Before the faults of components; enough for the longest scenario. */
+const HEALTHY_SECONDS = 40;
+const FLOW_MILLIS = 500;
+/** Until the components have started, and lead. */
+const RESTART_MILLIS = 2_000;
+const [MANAGER_LEASE, SCHEDULER_LEASE] = ["kube-controller-manager", "kube-scheduler"];
 /** Retries wait up to as long as the faults lasted, and longer. */
 const PEACE_MILLIS = 10 * 60_000;
 /** Longer than keys wait that failed for a minute. */
@@ -55,9 +79,11 @@ export async function runSeed(options: RunOptions): Promise<RunOutcome> {
   const { seed, seconds = DEFAULT_SECONDS, settings = {}, say = () => {} } = options;
   const clock = new ManualClock(START_MILLIS, seed);
   const api = await openApi(clock, { seed });
-  const world = new World(api, clock, (line) => say(`${clock.nowMillis() - START_MILLIS} ${line}`));
+  const sayWithTime = (line: string) => say(`${clock.nowMillis() - START_MILLIS} ${line}`);
+  const world = new World(api, clock, SimRandom.stream(seed, "users"), sayWithTime);
   try {
     await world.begin(settings);
+    for (let at = 0; at < HEALTHY_SECONDS; at++) await world.second();
     for (let at = 0; at < seconds; at++) await world.troubledSecond();
     const problems = await world.makePeace();
     // The CA's key is new in each run, and the name of its ClusterTrustBundle has its hash.
@@ -76,7 +102,7 @@ export function formatFailure(
 ): string {
   const command =
     `deno run -A tests/control_plane/sim/main.ts --seed ${seed} --seconds ${seconds} --trace`;
-  return `seed ${seed} did not converge:\n  ${problems.join("\n  ")}\nreplay: ${command}`;
+  return `seed ${seed} failed:\n  ${problems.join("\n  ")}\nreplay: ${command}`;
 }
 
 class World {
@@ -86,14 +112,52 @@ class World {
   readonly #client: Client;
   readonly #people: People;
   readonly #components: Component[] = [];
-  readonly #orphans = new Set<string>();
+  readonly #random: SimRandom;
+  readonly #tenants: Tenants;
+  readonly #flow: Flow;
+  readonly #administrator: Administrator;
+  readonly #restoreNetwork: () => void;
+  /** Invariants that were violated during the run. */
+  readonly #violations = new Set<string>();
+  /** Infinity from the first fault on, because retries outlast the faults. */
+  #healthySinceMillis = -Infinity;
 
-  constructor(api: ApiInMemory, clock: ManualClock, say: (line: string) => void) {
+  constructor(
+    api: ApiInMemory,
+    clock: ManualClock,
+    random: SimRandom,
+    say: (line: string) => void,
+  ) {
     this.#api = api;
     this.#clock = clock;
     this.#say = say;
     this.#client = api.client("people");
     this.#people = new People(this.#client, () => clock.random(), say);
+    this.#random = random;
+    const stage: Stage = {
+      clock,
+      say,
+      site: {
+        client: this.#client,
+        notes: new NotesApi(),
+        notesService: NOTES_SERVICE,
+        deadService: random.pick([ABSENT_SERVICE, HANGING_SERVICE]),
+        // People can cordon all nodes.
+        podSpec: template("app", 0, { tolerations: [{ operator: "Exists" }] }).spec,
+      },
+      healthyMillis: () => Math.max(0, clock.nowMillis() - this.#healthySinceMillis),
+      report: (problem) => this.#report(problem),
+    };
+    say(`the Service of dead webhooks is ${stage.site.deadService.name}`);
+    this.#tenants = new Tenants(stage);
+    this.#flow = new Flow(stage);
+    this.#administrator = new Administrator(stage);
+    this.#restoreNetwork = simulateNetwork(stage.site.notes);
+  }
+
+  #report(problem: string): void {
+    if (!this.#violations.has(problem)) this.#say(`PROBLEM ${problem}`);
+    this.#violations.add(problem);
   }
 
   async begin(settings: ControllerManagerConfig): Promise<void> {
@@ -102,14 +166,14 @@ class World {
     for (const name of ["manager-a", "manager-b"]) {
       this.#add({
         name,
-        lease: "kube-controller-manager",
+        lease: MANAGER_LEASE,
         start: (client) => runControllerManager({ client, clock, config: { ...settings, caPem } }),
       });
     }
     for (const name of ["scheduler-a", "scheduler-b"]) {
       this.#add({
         name,
-        lease: "kube-scheduler",
+        lease: SCHEDULER_LEASE,
         start: (client) => runKubeScheduler({ client, clock }),
       });
     }
@@ -123,20 +187,80 @@ class World {
     await clock.advance(2_000);
     await provideLocalPath(this.#client);
     await this.#people.restore();
+    await this.#flow.begin();
+    for (const metadata of [NOTES_SERVICE, HANGING_SERVICE]) {
+      const spec = { type: "ExternalName", externalName: "localhost" };
+      await this.#client.create<KubeObject>(services, { metadata, spec });
+    }
     await clock.advance(10_000);
+    await this.#administrator.act(this.#random);
+    for (let count = 0; count < 2; count++) this.#tenants.start(anyScenario(this.#random));
+    this.#maybeLimitTurns();
   }
 
   #add(options: Pick<ComponentOptions, "name" | "lease" | "start">): void {
     const clientOver = (port: ApiInMemory["server"]["port"]) =>
       this.#api.client(options.name, port);
-    const { port } = this.#api.server;
+    const { port } = this.#api;
     const shared = { clock: this.#clock, port, clientOver, say: this.#say };
     this.#components.push(new Component({ ...options, ...shared }));
   }
 
+  /** One second of all users. */
+  async second(): Promise<void> {
+    const random = this.#random;
+    if (random.chance(0.4)) await this.#finish(this.#people.act());
+    if (random.chance(0.04)) await this.#finish(this.#administrator.act(random));
+    if (random.chance(0.03)) this.#tenants.start(anyScenario(random));
+    if (random.chance(0.03)) this.#tenants.start([...ordinaryWork(random), deleteNamespace]);
+    for (let millis = 0; millis < 1_000; millis += FLOW_MILLIS) {
+      await this.#finish(this.#flow.step());
+      await this.#clock.advance(FLOW_MILLIS);
+    }
+    await this.#finish(this.#findOrphans());
+    if (random.chance(0.01)) await this.#restart();
+  }
+
+  /** Advances the clock while requests wait for their turn. */
+  async #finish(work: Promise<void>): Promise<void> {
+    let isDone = false;
+    void work.catch((error) => this.#report(`a request failed: ${error}`))
+      .then(() => isDone = true);
+    await this.#clock.advance(0);
+    while (!isDone) await this.#clock.tick();
+  }
+
+  /** Lets writes and workers pause between their stages, as on a busy server. */
+  #maybeLimitTurns(): void {
+    if (!this.#random.chance(0.3)) return;
+    const checks = 3 + this.#random.nextInt(48);
+    this.#say(`a turn ends after ${checks} checks of its budget`);
+    this.#clock.turns = countedTurns(this.#clock, checks);
+  }
+
+  /** Afterwards requests complete while the clock stands still. */
+  async #unlimitTurns(): Promise<void> {
+    this.#clock.turns = UNLIMITED_TURNS;
+    await this.#clock.advance(FLOW_MILLIS);
+  }
+
+  /** As `balsa up` does: only the store's data remains, and no component waits for a Lease. */
+  async #restart(): Promise<void> {
+    this.#say("the API server and all components restart");
+    for (const component of this.#components) component.crash();
+    await this.#unlimitTurns();
+    await this.#api.restart();
+    for (const name of [MANAGER_LEASE, SCHEDULER_LEASE]) {
+      await this.#client.delete(leases, { namespace: "kube-system", name }).catch(ignoreNotFound);
+    }
+    const startedMillis = this.#clock.nowMillis() + RESTART_MILLIS;
+    this.#healthySinceMillis = Math.max(this.#healthySinceMillis, startedMillis);
+    this.#maybeLimitTurns();
+  }
+
   async troubledSecond(): Promise<void> {
     const random = () => this.#clock.random();
-    if (random() < 0.5) await this.#people.act();
+    this.#healthySinceMillis = Infinity;
     const component = this.#components[Math.floor(random() * this.#components.length)];
     const { name } = component;
     switch (Math.floor(random() * 20)) {
@@ -169,8 +293,7 @@ class World {
         this.#say(`${name} loses its watches`);
         component.endWatches();
     }
-    await this.#clock.advance(STEP_MILLIS);
-    await this.#findOrphans();
+    await this.second();
   }
 
   /** Checked during the run, because a deleted namespace is soon created again. */
@@ -179,7 +302,7 @@ class World {
     for (const namespace of NAMESPACES) {
       if (existing.some(({ metadata }) => metadata.name === namespace)) continue;
       for (const { metadata } of (await this.#client.list(services, { namespace })).items) {
-        this.#orphans.add(`Service ${namespace}/${metadata.name} outlived its namespace`);
+        this.#report(`Service ${namespace}/${metadata.name} outlived its namespace`);
       }
     }
   }
@@ -188,15 +311,19 @@ class World {
   async makePeace(): Promise<readonly string[]> {
     this.#say("the faults stop");
     for (const component of this.#components) component.trouble = PEACE;
+    await this.#unlimitTurns();
+    await this.#administrator.liftAll();
+    await this.#flow.end();
     const until = this.#clock.nowMillis() + PEACE_MILLIS;
     let problems: readonly string[] = [];
     do {
       await this.#people.restore();
       await this.#clock.advance(30_000);
       await this.#findOrphans();
-      problems = findProblems(await this.#check());
+      problems = this.#tenants.unfinished;
+      if (problems.length === 0) problems = findProblems(await this.#check());
     } while (problems.length > 0 && this.#clock.nowMillis() < until);
-    problems = [...this.#orphans, ...problems];
+    problems = [...this.#violations, ...problems];
     if (problems.length > 0) return problems;
     this.#say("all is as it should be");
     return [...await this.#scaleUp(), ...await this.#rollOut(), ...await this.#rest()];
@@ -249,5 +376,6 @@ class World {
 
   async end(): Promise<void> {
     await Promise.all(this.#components.map((component) => component.stop()));
+    this.#restoreNetwork();
   }
 }

@@ -1,4 +1,4 @@
-/** The histories of all kinds, by the plural name of the kind. */
+/** The histories of all kinds, by the plural name of a workload or of a sort of trouble. */
 import { SimRandom } from "../../../sim/world/random.ts";
 import type { History, Life } from "../history.ts";
 import type { Load } from "../metrics_server.ts";
@@ -8,6 +8,7 @@ import { daemonSetLife } from "./daemon_set.ts";
 import { deploymentLife } from "./deployment.ts";
 import { jobLife } from "./job.ts";
 import { statefulSetLife } from "./stateful_set.ts";
+import { flowLife, rejectedLife, scenarioLife } from "./trouble.ts";
 
 type LoadedLife = (...args: [...Parameters<Life>, loads: Map<string, Load>]) => History;
 
@@ -18,6 +19,9 @@ const LIVES: Readonly<Record<string, LoadedLife>> = {
   jobs: jobLife,
   cronjobs: cronJobLife,
   horizontalpodautoscalers: autoscalerLife,
+  rejections: rejectedLife,
+  scenarios: scenarioLife,
+  flows: flowLife,
 };
 
 export const KINDS: readonly string[] = Object.keys(LIVES);
