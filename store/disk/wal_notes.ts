@@ -6,7 +6,8 @@ import type { Disk } from "../interfaces.ts";
 import { isDiskFull } from "./disk_full.ts";
 
 export const ZEROS_NOTE = "zeros";
-export const END_NOTE = "end";
+/** Sorts before the segments, so that an interrupted copy in the order of names has it. */
+export const END_NOTE = "0000000000000000.end";
 /** A note has a fixed length within one sector, so it is rewritten atomically and in place. */
 const BYTES = 40;
 

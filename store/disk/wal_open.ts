@@ -123,7 +123,8 @@ function findLostEnd(disk: Disk, directory: string, scan: SegmentScan): WalOpene
     : `the file had acknowledged writes up to offset ${end.position}: copy it again`;
   const paths = witnesses.map((name) => `${directory}/${name}`).join(" and ");
   const detail = `${problem} (if no copy, snapshot or other member exists, moving ${paths} away ` +
-    "allows a start without those writes)";
+    "drops those writes; then run `balsa member reset` before the next start, or their " +
+    "revisions are used again)";
   const path = `${directory}/${segmentName(segment)}`;
   return { kind: "damaged", path, offset: scan.position, detail };
 }

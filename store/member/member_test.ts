@@ -196,7 +196,7 @@ Deno.test("after a clean stop, a lost end of the log is not taken for an unfinis
     await rejects(open(copy), /1\.wal at offset \d+: the file had acknowledged writes up to/);
   }
   for (const path of disk.paths()) if (/\.(wal|snap)$/.test(path)) disk.remove(path);
-  await rejects(open(disk), /\/data\/log has no segment, yet its file end names one/);
+  await rejects(open(disk), /\/data\/log has no segment, yet its file 0+\.end names one/);
 });
 
 Deno.test("files of a later release are called intact, and the advice keeps them", async () => {

@@ -53,7 +53,10 @@ systemTest(
           }
         }
         const names = current.denoDeps().disk.list(join(dataDirectory, "log"));
-        assert.deepEqual([names.includes("end"), names.includes("reserve-0")], [true, isCopying]);
+        assert.deepEqual([names.includes("0000000000000000.end"), names.includes("reserve-0")], [
+          true,
+          isCopying,
+        ]);
       }
     }),
 );
