@@ -4,6 +4,7 @@
  * Source: pkg/controller ComputeHash (32-bit FNV-1a, encoded in letters that spell no words); the
  * text that is hashed is Balsa's own.
  */
+import { canonicalQuantity } from "../../api/quantity.ts";
 import { fnv1a } from "../../api/text/fnv.ts";
 import type { PodTemplateSpec } from "../../api/types.ts";
 
@@ -19,6 +20,7 @@ const PLAIN_MAPS = new Set([
   "limits",
   "requests",
 ]);
+const QUANTITY_PARENTS = new Set(["limits", "requests", "overhead", "emptyDir"]);
 
 /** Objects of the API are frozen, so a text once made stays true. */
 const texts = new WeakMap<PodTemplateSpec, string>();
@@ -63,9 +65,24 @@ function canonical(value: unknown): unknown {
     if (PLAIN_MAPS.has(key) && Object.keys(field).length === 0) continue;
     // No divisor, as an older server left it.
     if (key === "divisor" && field === "0") continue;
-    sorted[key] = canonical(field);
+    sorted[key] = canonical(typeof field === "object" ? upgraded(key, field as object) : field);
   }
   return sorted;
+}
+
+/**
+ * A field as the API server writes it now. A ControllerRevision is opaque to the server, and keeps
+ * the quantities and defaults of the release that created it.
+ */
+function upgraded(key: string, field: object): object {
+  if (key === "fileKeyRef") return { optional: false, ...field };
+  if (!QUANTITY_PARENTS.has(key)) return field;
+  return Object.fromEntries(
+    Object.entries(field).map(([name, value]) => [
+      name,
+      typeof value === "string" ? canonicalQuantity(value) ?? value : value,
+    ]),
+  );
 }
 
 function safeEncode(digits: string): string {
