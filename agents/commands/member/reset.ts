@@ -12,8 +12,10 @@ export const command = defineCommand({
   async run({ dataDir: given }) {
     const { findDataDirectory } = await import("../../operations/data_directory.ts");
     const { resetMember } = await import("../../operations/reset_member.ts");
+    const { forgetCluster } = await import("../../operations/snapshots/identify_cluster.ts");
     const dataDir = await findDataDirectory(given);
     const { keyCount, previous } = await resetMember(join(dataDir, "store"));
+    await forgetCluster(dataDir);
     console.log(`reset the cluster to this server, with ${keyCount} keys; start it again`);
     console.log(`its old log is in ${previous}: delete it when the cluster works`);
     return 0;

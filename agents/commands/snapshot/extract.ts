@@ -22,6 +22,10 @@ export const command = defineCommand({
     console.log(
       `to restore an etcd whose clients saw later writes, add ${etcdRestoreFlags(revision)}`,
     );
+    console.log(
+      "these flags are for all members of one restore: extract again for another restore, " +
+        "or if the old etcd still runs",
+    );
     return 0;
   },
 });

@@ -13,7 +13,10 @@ export const command = defineCommand({
     const { readArchiveHead } = await import("../../operations/snapshots/archive.ts");
     const { knownCluster } = await import("../../operations/snapshots/identify_cluster.ts");
     const dataDir = await findDataDirectory(given).catch((error) => {
-      if (given !== null || snapshotDir === null) throw error;
+      if (snapshotDir === null) throw error;
+      if (given !== null) {
+        console.error(`${given} contains no cluster's data: listing all snapshots`);
+      }
       return null;
     });
     const place = await openPlace(dataDir ?? "", snapshotDir, s3);

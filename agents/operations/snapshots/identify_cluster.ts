@@ -1,6 +1,6 @@
 /**
  * The id by which a cluster finds its snapshots among those of others. All its servers have the same
- * one. A restored cluster has another one, so that a copy never removes snapshots of the original.
+ * one. A restore or reset changes it, so that a copy never removes snapshots of the original.
  */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
@@ -41,6 +41,11 @@ export async function identifyCluster(dataDir: string, store: Store): Promise<st
 export async function knownCluster(dataDir: string): Promise<string> {
   return await notedCluster(dataDir) ??
     await withStore(dataDir, (store) => identifyCluster(dataDir, store));
+}
+
+/** Removes the recorded ID, so that the next command reads it from the store. */
+export async function forgetCluster(dataDir: string): Promise<void> {
+  await Deno.remove(join(dataDir, FILE)).catch(nullIfMissing);
 }
 
 async function notedCluster(dataDir: string): Promise<string | null> {

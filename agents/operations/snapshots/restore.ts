@@ -45,9 +45,13 @@ export function restoreStore(database: string, dataDir: string): Promise<Restore
   return restoreSnapshot(database, { ...store, storageVersion: 1 }, how);
 }
 
-/** Flags with which `etcdutl snapshot restore` begins a new history now, as `restoreStore` does. */
+/**
+ * Flags with which `etcdutl snapshot restore` begins a new history now, as `restoreStore` does. All
+ * members need the same values, so the shell can't compute them from its clock.
+ */
 export function etcdRestoreFlags(revision: number): string {
-  return `--bump-revision ${firstRevisionAfter(revision, Date.now()) - revision} --mark-compacted`;
+  const bump = firstRevisionAfter(revision, Date.now()) - revision;
+  return `--bump-revision ${bump} --mark-compacted --initial-cluster-token ${crypto.randomUUID()}`;
 }
 
 /**

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describeFailure } from "../../commands/failure.ts";
 import { writeArchive } from "./archive.ts";
-import { extractSnapshot, refuseUsed } from "./restore.ts";
+import { etcdRestoreFlags, extractSnapshot, refuseUsed } from "./restore.ts";
 
 Deno.test("a used directory is rejected with advice to choose another one", async () => {
   const directory = await Deno.makeTempDir();
@@ -39,4 +39,9 @@ Deno.test("an archive can't write outside of the directory, or files that others
     assert.equal((await Deno.stat(`${parent}/${path}`)).mode! & 0o077, 0, path);
   }
   await Deno.remove(parent, { recursive: true });
+});
+
+Deno.test("each extraction gives the restored etcd another cluster ID", () => {
+  const token = () => /--initial-cluster-token (\S+)/.exec(etcdRestoreFlags(7))?.[1];
+  assert.notEqual(token(), token());
 });

@@ -273,7 +273,7 @@ export function formatStatus(status: ClusterStatus): readonly string[] {
   ];
   // Not a problem: the user can have that file, and then nothing is left to repair.
   for (const file of status.lockedSnapshots ?? []) {
-    const advice = "keep that of the server that saved it";
+    const advice = "keep the passphrase that its server had when it was saved";
     rows.push(["passphrase", `${file} does not open with this server's file: ${advice}`]);
   }
   // Not a problem: the exit code must allow a script to check the cluster before it confirms.

@@ -1,6 +1,8 @@
 /** Tests of two clusters that store their snapshots in one directory. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { knownCluster } from "../../../agents/operations/snapshots/identify_cluster.ts";
+import { denoDeps, openServedStore } from "../../../store/mod.ts";
 import { parseSchedule } from "../../../agents/api/cron/schedule.ts";
 import { ManualClock } from "../../../agents/machine/manual_clock.ts";
 import { startSnapshots } from "../../../agents/operations/snapshots/schedule.ts";
@@ -139,4 +141,24 @@ systemTest("a path that begins with s3: is never a local directory", [], async (
   assert.match(restored.stderr, /s3:\/bucket\/ does not name a bucket/);
   assert.deepEqual(Array.from(Deno.readDirSync(directory)), []);
   await Deno.remove(directory);
+});
+
+systemTest("snapshots are listed before the data directory exists", [], async () => {
+  const shared = await makeDataDir();
+  await Deno.writeTextFile(join(shared, "a-20260101T000000Z_aa.balsa"), "");
+  assert.match(
+    await run("list", "-d", join(shared, "new"), "--snapshot-dir", shared),
+    /_aa\.balsa/,
+  );
+  await Deno.remove(shared, { recursive: true });
+});
+
+systemTest("a reset server no longer uses the id that it recorded before", [], async () => {
+  const dataDir = await makeDataDir();
+  const options = { dataDirectory: join(dataDir, "store") };
+  await (await openServedStore(options, [], denoDeps({ logLevel: "error" }))).store.close();
+  await Deno.writeTextFile(join(dataDir, "cluster-id"), "aa\n");
+  assert.equal((await balsa("member", "reset", "-d", dataDir)).code, 0);
+  assert.notEqual(await knownCluster(dataDir), "aa");
+  await Deno.remove(dataDir, { recursive: true });
 });
