@@ -15,6 +15,7 @@ import { PodGroups } from "./groups/pod_groups.ts";
 import type { Plugin, PostFilterResult } from "./plugins/plugin.ts";
 import { buildProfile } from "./plugins/profile.ts";
 import type { Profile } from "./plugins/profile.ts";
+import type { Budgets } from "./preemption/budgets.ts";
 import { NO_PREEMPTION } from "./preemption/preempt.ts";
 import { Preemptor, withMessage } from "./preemption/preemptor.ts";
 import type { RefusedPod, TriedPreemption } from "./preemption/preemptor.ts";
@@ -68,15 +69,16 @@ export class Placer {
 
   /**
    * @param mayPreempt true if a preemption follows if the pod fits nowhere
+   * @param budgets as of `RefusedPod`
    * @returns true if the decision has to wait for `extenders.request`
    */
-  needsCall(entry: QueuedPod, mayPreempt: boolean): boolean {
-    return this.extenders !== null && this.#needsCall(entry, mayPreempt);
+  needsCall(entry: QueuedPod, mayPreempt: boolean, budgets?: Budgets): boolean {
+    return this.extenders !== null && this.#needsCall(entry, mayPreempt, budgets);
   }
 
-  #needsCall(entry: QueuedPod, mayPreempt: boolean): boolean {
+  #needsCall(entry: QueuedPod, mayPreempt: boolean, budgets?: Budgets): boolean {
     const candidatesOf = (outcome: Outcome) =>
-      this.preemptor.findCandidates(this.#refused(entry, outcome, ""));
+      this.preemptor.findCandidates(this.#refused(entry, outcome, "", budgets));
     return this.extenders!.needsCall(this.#inputOf(entry), mayPreempt ? candidatesOf : null);
   }
 
@@ -160,28 +162,34 @@ export class Placer {
       const preemption = { ...NO_PREEMPTION, isLocal: true };
       return { preemption, message: explain(decision.diagnosis, message) };
     }
-    return this.#findVictims(entry, outcome, message);
+    return this.#findVictims(this.#refused(entry, outcome, message));
   }
 
   /** As `preempt`, for a pod whose group does not fit; no PostFilter plugin runs before. */
-  preemptForGroup(entry: QueuedPod, outcome: Outcome): TriedPreemption {
-    return this.#findVictims(entry, outcome, "");
+  preemptForGroup(entry: QueuedPod, outcome: Outcome, budgets: Budgets): TriedPreemption {
+    return this.#findVictims(this.#refused(entry, outcome, "", budgets));
   }
 
-  #findVictims(entry: QueuedPod, outcome: Outcome, message: string): TriedPreemption {
-    const tried = this.preemptor.findPreemption(this.#refused(entry, outcome, message));
-    const reviewed = this.extenders?.review(entry.pod, tried.preemption);
-    const { decision } = outcome;
+  #findVictims(refused: RefusedPod): TriedPreemption {
+    const { pod, outcome: { decision }, message } = refused;
+    const tried = this.preemptor.findPreemption(refused);
+    const reviewed = this.extenders?.review(pod, tried.preemption);
     if (!reviewed || decision.kind !== "unschedulable") return tried;
     return withMessage(reviewed, decision.diagnosis, message);
   }
 
-  #refused({ pod, profile }: QueuedPod, outcome: Outcome, message: string): RefusedPod {
+  #refused(
+    { pod, profile }: QueuedPod,
+    outcome: Outcome,
+    message: string,
+    budgets?: Budgets,
+  ): RefusedPod {
     return {
       pod,
       profile,
       outcome,
       nominations: this.nominated.byNode,
+      budgets,
       seed: this.#seed,
       message,
     };

@@ -14,7 +14,8 @@ import { hold, release } from "./draft.ts";
 import { GROUP_UNSCHEDULABLE, placeGroup } from "./place_group.ts";
 import { type GroupPlacement, type TriedPod, WAITS_FOR_PREEMPTION } from "./place_group.ts";
 import type { PodGroups } from "./pod_groups.ts";
-import { bestPlacements, byBestScore, type Domain, domainsOf } from "./score_domains.ts";
+import { bestPlacements, byBestScore, cheapestPlacements } from "./score_domains.ts";
+import { type Domain, domainsOf } from "./score_domains.ts";
 
 export interface GroupAttempt {
   /** As of `placeGroup`; "error" = the group can't be tried as it is. */
@@ -170,7 +171,9 @@ function* preemptInBest({ domains, placer, placeIn }: Search): Generator<void, G
     for (const pod of placement.tried) for (const name of pod.rejectedBy) rejectedBy.add(name);
     first ??= placement;
   }
-  if (found.size > 0) return withMessage(pickBest(found, placer));
+  if (found.size > 0) {
+    return withMessage(pickBest(cheapestPlacements(found, placer.preemptor.budgets), placer));
+  }
   const message =
     `0/${domains.length} placements are available, first placement status: ${GROUP_UNSCHEDULABLE}`;
   return { result: "fails", tried: first!.tried.map((pod) => ({ ...pod, rejectedBy })), message };

@@ -232,3 +232,60 @@ Deno.test("of the domains that take the whole group, the fullest one is chosen",
     assert.equal(racksOf(scheduler.plan(0, 100)), fuller + fuller);
   }
 });
+
+/** Racks of two nodes, each with a pod of its name. @param priorities of those pods, by rack */
+function fullRacks(priorities: Readonly<Record<string, number>>, seed: number): Scheduler {
+  const scheduler = new Scheduler({ seed });
+  for (const [rack, priority] of Object.entries(priorities)) {
+    for (const name of [`${rack}0`, `${rack}1`]) {
+      addNode(scheduler, name, rack, 0);
+      scheduler.setAssigned(pod(scheduler, name, { priority, labels: { rack } }, ""), name, 0);
+    }
+  }
+  return scheduler;
+}
+
+function victimsOf(actions: readonly Action[]): PodRow[] {
+  return actions.flatMap((it) => it.kind === "reject" ? it.victims : []);
+}
+
+Deno.test("preempts in the domain that keeps budgets, then in that with the lowest priority", () => {
+  for (let seed = 1; seed <= 8; seed++) {
+    for (const [disruptionsAllowed, expected] of ["cc", "cc", "bb"].entries()) {
+      const scheduler = fullRacks({ a: 20, b: 0, c: 10 }, seed);
+      scheduler.setBudget("b", {
+        namespace: EMPTY_SPEC.namespace,
+        selector: [{ key: "rack", operator: "In", values: ["b"] }],
+        disruptionsAllowed,
+        disruptedPods: [],
+      });
+      ask(scheduler, 2);
+      wait(scheduler, "xy", { priority: 30 });
+      assert.equal(victimsOf(scheduler.plan(0, 100)).map(({ uid }) => uid[0]).join(""), expected);
+    }
+  }
+});
+
+Deno.test("a gang that loses its domain moves to one whose pods are already terminating", () => {
+  for (let seed = 1; seed <= 8; seed++) {
+    const scheduler = fullRacks({ a: 0, b: 0, c: 0, d: 0 }, seed);
+    const [ofHigh, ofLow] = [20, 10].map((priority) => {
+      const group = `default/g${priority}`;
+      scheduler.setGroup(group, { minCount: 2, topologyKey: "rack" }, 0);
+      for (const name of "xy") {
+        scheduler.setPending(pod(scheduler, name + priority, { priority }, group), PROFILE, 0);
+      }
+      const victims = victimsOf(scheduler.plan(0, 100));
+      for (const victim of victims) {
+        scheduler.setAssigned({ ...victim, terminating: true, evicted: true }, victim.name, 0);
+      }
+      return victims;
+    });
+    for (const [victims, nowMs] of [[ofLow, 20_000], [ofHigh, 40_000]] as const) {
+      for (const { uid } of victims) scheduler.removePod(uid, nowMs);
+      const actions = scheduler.plan(nowMs, 100);
+      assert.equal(racksOf(actions), victims[0].name[0].repeat(2));
+      assert.deepEqual(victimsOf(actions).filter(({ terminating }) => !terminating), []);
+    }
+  }
+});

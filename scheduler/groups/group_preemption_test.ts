@@ -122,3 +122,18 @@ Deno.test("a gang that does not fit starts when its minCount is lowered", () => 
   };
   assert.deepEqual([3, 2, 1].map(kindsWith), ["", "reject,reject", "bind,reject"]);
 });
+
+Deno.test("the earlier victims of a gang count against a budget", () => {
+  for (const [disruptionsAllowed, expected] of ["c,d", "a,c", "a,b"].entries()) {
+    const cluster = new Cluster(4);
+    [..."abcd"].forEach((uid, at) => cluster.add(uid, at, "", `n${at}`));
+    cluster.scheduler.setBudget("ab", {
+      namespace: EMPTY_SPEC.namespace,
+      selector: [{ key: "uid", operator: "In", values: ["a", "b"] }],
+      disruptionsAllowed,
+      disruptedPods: [],
+    });
+    cluster.scheduler.setGroup(TEAM, { minCount: 2 }, 0);
+    assert.equal(victimsOf(cluster.add("x", 9, TEAM).add("y", 9, TEAM).plan()), expected);
+  }
+});

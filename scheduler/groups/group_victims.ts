@@ -4,6 +4,7 @@
  */
 
 import type { Placer } from "../placer.ts";
+import { type Budgets, budgetsAfter } from "../preemption/budgets.ts";
 import { leavingFor, NO_PREEMPTION } from "../preemption/preempt.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { type Draft, hold, release } from "./draft.ts";
@@ -30,8 +31,10 @@ export class GroupVictims {
     // The room of earlier victims is used before any other pod is evicted.
     for (const { entry } of this.#drafts) this.#takeOff(leavingFor(entry.pod, this.#placer.table));
     let left = lacking;
+    let { budgets } = this.#placer.preemptor;
     for (const draft of this.#drafts) {
-      if (left > 0 && mayPreempt(draft) && (yield* this.#preempt(draft))) left--;
+      if (left > 0 && mayPreempt(draft) && (yield* this.#preempt(draft, budgets))) left--;
+      budgets = budgetsAfter(draft.victims, budgets);
     }
     if (left === 0) yield* this.#spareVictims();
     return left === 0;
@@ -43,15 +46,15 @@ export class GroupVictims {
   }
 
   /** @returns whether the pod got a node */
-  *#preempt(draft: Draft): Generator<void, boolean> {
+  *#preempt(draft: Draft, budgets: Budgets): Generator<void, boolean> {
     const placer = this.#placer;
-    do yield; while (placer.needsCall(draft.narrowed, true));
+    do yield; while (placer.needsCall(draft.narrowed, true, budgets));
     // The victims of earlier pods can have left room for this one.
     const outcome = placer.decide(draft.narrowed);
     const { decision } = outcome;
     const { preemption: { nodeName, victims }, message } = decision.kind === "placed"
       ? { preemption: { ...NO_PREEMPTION, nodeName: decision.nodeName }, message: "" }
-      : placer.preemptForGroup(draft.narrowed, outcome);
+      : placer.preemptForGroup(draft.narrowed, outcome, budgets);
     Object.assign(draft, { nodeName, victims, message });
     if (nodeName === "") return false;
     this.#takeOff(victims);

@@ -1,9 +1,11 @@
 /**
  * Scores the domains that can take a group: by the number of its pods that they take, and by how
- * full they are afterwards.
+ * full they are afterwards. If the group has to preempt, the costs of its victims come first.
  * Source: the placement scores of PodGroupPodsCount and NodeResourcesFit of Kubernetes v1.36.
  */
 
+import { type Budgets, splitByBudget } from "../preemption/budgets.ts";
+import { costsLess, costsOf, priorityOf } from "../preemption/trial.ts";
 import type { QueuedPod } from "../queue/queued_pod.ts";
 import { ABSENT } from "../rows/intern.ts";
 import type { NodeTable } from "../rows/node_table.ts";
@@ -81,4 +83,22 @@ export function bestPlacements(found: ReadonlyMap<Domain, GroupPlacement>): Grou
   const scores = all.map(({ count, fullness }) => Math.floor(100 * count / most) + fullness);
   const highest = scores.reduce((a, b) => Math.max(a, b), 0);
   return all.filter((_, at) => scores[at] === highest).map(({ placement }) => placement);
+}
+
+/** @returns the placements whose victims cost least, by the criteria of preemption for nodes */
+export function cheapestPlacements(
+  found: ReadonlyMap<Domain, GroupPlacement>,
+  budgets: Budgets,
+): Map<Domain, GroupPlacement> {
+  const costs = [...found.values()].map((placement) => evictionCosts(placement, budgets));
+  const lowest = costs.reduce((a, b) => costsLess(b, a) ? b : a);
+  return new Map([...found].filter((_, at) => !costsLess(lowest, costs[at])));
+}
+
+/** Pods that are already terminating cost nothing. */
+function evictionCosts({ tried }: GroupPlacement, budgets: Budgets): readonly number[] {
+  const victims = tried.flatMap((pod) => pod.victims).filter(({ terminating }) => !terminating)
+    .sort((a, b) => priorityOf(b) - priorityOf(a));
+  if (victims.length === 0) return [-Infinity];
+  return costsOf(victims, splitByBudget(victims, budgets).violating.length);
 }

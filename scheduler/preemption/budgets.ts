@@ -14,7 +14,7 @@ export interface DisruptionBudget {
   readonly disruptedPods: readonly string[];
 }
 
-type Budgets = readonly DisruptionBudget[];
+export type Budgets = readonly DisruptionBudget[];
 
 /** Finds the budgets of a pod; it reads only the namespaces that it is asked for. */
 class BudgetIndex {
@@ -85,4 +85,21 @@ export function splitByBudget(
     (violates ? violating : free).push(pod);
   }
   return { violating, free };
+}
+
+/**
+ * Counts evictions against budgets, whose status already accounts for terminating pods.
+ * @returns the same array if no budget changes, so that cached trials stay valid
+ */
+export function budgetsAfter(victims: readonly PodRow[], budgets: Budgets): Budgets {
+  const changed = new Map<DisruptionBudget, DisruptionBudget>();
+  for (const { name, template, terminating } of victims) {
+    if (terminating) continue;
+    for (const budget of indexOf(budgets).of(template.spec)) {
+      const { disruptionsAllowed, disruptedPods } = changed.get(budget) ?? budget;
+      if (disruptionsAllowed <= 0 || disruptedPods.includes(name)) continue;
+      changed.set(budget, { ...budget, disruptionsAllowed: disruptionsAllowed - 1 });
+    }
+  }
+  return changed.size === 0 ? budgets : budgets.map((budget) => changed.get(budget) ?? budget);
 }

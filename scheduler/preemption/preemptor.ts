@@ -28,6 +28,8 @@ export interface RefusedPod {
   readonly profile: Profile;
   readonly outcome: Outcome;
   readonly nominations: Nominations;
+  /** What the earlier victims of the pod's group leave of the budgets; absent = all. */
+  readonly budgets?: readonly DisruptionBudget[] | undefined;
   /** Where among the nodes the search starts; any 32-bit number. */
   readonly seed: number;
   /** Message of the plugin that ran before, "" = none. */
@@ -109,7 +111,7 @@ export class Preemptor {
       verdicts: outcome.verdicts(),
       pod,
       nominations,
-      budgets: this.#budgets,
+      budgets: refused.budgets ?? this.#budgets,
       groups,
       // The victims of a row can then depend on other rows.
       memory: groups === undefined ? this.#trials : undefined,
