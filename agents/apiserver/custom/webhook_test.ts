@@ -177,3 +177,20 @@ Deno.test("conversion webhook: a failure or an invalid response fails the reques
     });
   }
 });
+
+Deno.test("conversion webhook: an unconvertible object does not affect other namespaces", async () => {
+  await withWebhook((response) => ({ ...response, convertedObjects: [] }), async (api, hook) => {
+    assert.equal((await api.ask("POST", WIDGETS, widget({ size: "large" }))).status, 201);
+    const other = NEWER.replace("/default/", "/kube-public/");
+    for (const method of ["GET", "DELETE"]) {
+      assert.deepEqual((await api.ask(method, other)).json.items, []);
+    }
+    assert.equal((await api.ask("GET", `${other}/w`)).status, 404);
+    const { response } = await api.ask("GET", `${other}?watch=1&labelSelector=a&timeoutSeconds=1`);
+    assert(response.body.kind === "stream");
+    api.clock.advance(1_000);
+    for await (const chunk of response.body.stream) assert.equal(chunk.length, 0);
+    assert.equal(hook.seen.length, 0);
+    assert.equal((await api.ask("GET", NEWER)).status, 500);
+  });
+});

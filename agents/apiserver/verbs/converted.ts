@@ -2,11 +2,11 @@
  * Verbs on resources whose versions a webhook converts.
  * Source: apiextensions' conversion (v1.36).
  */
-import type { ApiCall } from "../../api/call.ts";
-import type { Resource } from "../../api/resource.ts";
+import type { ApiCall, CallTarget } from "../../api/call.ts";
 import { type ConversionDependencies, convertStored } from "../custom/webhook.ts";
 import type { VerbResponse } from "../storage/responses.ts";
-import { cacheOf, prefixOf } from "../cache/lookup.ts";
+import { cacheOf } from "../cache/lookup.ts";
+import { selectionOf, type SelectorTexts } from "./selection.ts";
 
 /** Converts the objects that a verb reads, and those that it returns. */
 export async function performConverted(
@@ -14,8 +14,9 @@ export async function performConverted(
   call: ApiCall,
   run: () => Promise<VerbResponse>,
 ): Promise<VerbResponse> {
-  const { resource, verb } = call;
-  if (verb === "list" || verb === "deletecollection") await convertState(deps, resource);
+  const { resource } = call;
+  if (call.verb === "list") await convertState(deps, call, call.options);
+  else if (call.verb === "deletecollection") await convertState(deps, call, call.list);
   const response = await run();
   if (response.kind === "stored") await convertStored(deps, resource, [response.stored.object]);
   else if (response.kind === "list") {
@@ -24,11 +25,14 @@ export async function performConverted(
   return response;
 }
 
-/** Converts all that is stored of a resource. */
+/** Converts the objects that selectors are compared with; those of other namespaces are not. */
 async function convertState(
   deps: ConversionDependencies,
-  resource: Resource,
+  target: CallTarget,
+  selectors: SelectorTexts = {},
 ): Promise<void> {
-  const state = cacheOf(deps.watchCache, resource).select({ keyPrefix: prefixOf(resource) });
+  const { resource } = target;
+  const { keyPrefix } = selectionOf(target, selectors);
+  const state = cacheOf(deps.watchCache, resource).select({ keyPrefix });
   await convertStored(deps, resource, state.map(({ object }) => object));
 }
