@@ -2,7 +2,7 @@
  * Records Event objects about other objects, in the background. It does not block or fail its
  * caller; if the queue is full, events are dropped. Events of different objects are
  * written at the same time, so that they share a sync of the store; those of one object keep their
- * order.
+ * order. A namespace with slow writes, as with a webhook, delays the others only briefly.
  * Source: client-go's tools/record (12 tries, 10 s apart).
  */
 import type { KubeObject } from "../api/meta.ts";
@@ -10,7 +10,7 @@ import type { Resource } from "../api/resource.ts";
 import { ApiError } from "../api/status.ts";
 import { formatMicroTime, formatTime } from "../api/time.ts";
 import type { Client } from "../client/client.ts";
-import { type Clock, sleep } from "../machine/clock.ts";
+import { type Clock, sleep, within } from "../machine/clock.ts";
 import { EventCorrelator, type Occurrence, type Series } from "./event_correlator.ts";
 
 export interface EventNote extends Occurrence {
@@ -43,23 +43,38 @@ interface Queued {
   readonly series: Series;
 }
 
+/** The events of one namespace in a batch. */
+interface Writing {
+  /** Number of objects whose events are not written yet. */
+  objects: number;
+  readonly events: Queued[];
+  /** Events of later batches; they return to the queue when these are written. */
+  readonly held: Queued[];
+}
+
 /** Memory of the queue, with an estimate for an event without its message. */
 const [QUEUE_BYTES, EVENT_BYTES] = [32 * 1024 * 1024, 1024];
 const FULL_QUEUE = "dropping new Events, because 32 MiB of them wait for the API server";
-/** Maximum number of events that are being written. */
+/** Maximum number of events whose writes start together. */
 const BATCH_EVENTS = 512;
+/** After this time, the next batch starts without the namespaces that are still being written. */
+const BATCH_MILLIS = 1_000;
 const TRIES = 12;
 const RETRY_MILLIS = 10_000;
 
 export class EventRecorder {
   readonly #options: EventRecorderOptions;
   readonly #correlator = new EventCorrelator();
-  readonly #queue: Queued[] = [];
+  #queue: Queued[] = [];
+  /** By namespace. */
+  readonly #writing = new Map<string, Writing>();
   /** Callers of `whenWritten`, by the last event that they wait for. */
   readonly #waits = new Map<Queued, PromiseWithResolvers<void>>();
   #queuedBytes = 0;
-  #last: Queued | undefined;
-  #sending: Promise<void> | undefined;
+  /** The last event of each namespace, until it is written. */
+  readonly #last = new Map<string, Queued>();
+  #isSending = false;
+  #endBatch: () => void = () => {};
   #sequence = 0;
   #stopped = false;
   #hasWarned = false;
@@ -81,22 +96,31 @@ export class EventRecorder {
     const isNew = series.name === null;
     const queued = { event: this.#build(note, series, nowMillis), isNew, series };
     this.#queue.push(queued);
-    this.#last = queued;
+    this.#last.set(namespaceOf(queued), queued);
     this.#queuedBytes += bytesOf(queued);
-    this.#sending ??= this.#send();
+    if (!this.#isSending) void this.#send();
   }
 
-  /** Resolves when the events that were recorded so far are written or dropped. */
-  whenWritten(): Promise<void> {
-    if (this.#last === undefined || this.#stopped) return Promise.resolve();
-    const wait = this.#waits.get(this.#last) ?? Promise.withResolvers();
-    this.#waits.set(this.#last, wait);
+  /**
+   * Resolves when the events that were recorded so far are written or dropped.
+   * @param namespace absent = all
+   */
+  whenWritten(namespace?: string): Promise<void> {
+    if (namespace === undefined) {
+      const waits = Array.from(this.#last.keys(), (one) => this.whenWritten(one));
+      return Promise.all(waits).then(() => {});
+    }
+    const last = this.#last.get(namespace);
+    if (last === undefined || this.#stopped) return Promise.resolve();
+    const wait = this.#waits.get(last) ?? Promise.withResolvers<void>();
+    this.#waits.set(last, wait);
     return wait.promise;
   }
 
   stop(): void {
     this.#stopped = true;
     this.#queue.length = 0;
+    this.#endBatch();
     for (const { resolve } of this.#waits.values()) resolve();
   }
 
@@ -134,20 +158,40 @@ export class EventRecorder {
   }
 
   async #send(): Promise<void> {
-    while (this.#queue.length > 0) {
-      const batch = this.#queue.splice(0, BATCH_EVENTS);
-      const byObject = groupByObject(batch);
-      await Promise.all(Array.from(byObject, (events) => this.#sendInOrder(events)));
-      for (const sent of this.#waits.size === 0 ? [] : batch) {
-        this.#waits.get(sent)?.resolve();
-        this.#waits.delete(sent);
+    this.#isSending = true;
+    while (this.#queue.length > 0 && !this.#stopped) {
+      const batch: Queued[] = [];
+      for (const next of this.#queue.splice(0, BATCH_EVENTS)) {
+        (this.#writing.get(namespaceOf(next))?.held ?? batch).push(next);
       }
+      if (batch.length === 0) continue;
+      const { promise, resolve } = Promise.withResolvers<void>();
+      this.#endBatch = resolve;
+      const writes = Array.from(groupByObject(batch), (events) => this.#sendOfObject(events));
+      Promise.all(writes).then(() => resolve());
+      await within(this.#options.clock, promise, BATCH_MILLIS);
     }
-    this.#last = undefined;
-    this.#hasWarned = false;
-    // Reset synchronously; otherwise an event that is recorded before the callers continue would
-    // wait for the next one.
-    this.#sending = undefined;
+    this.#isSending = false;
+  }
+
+  async #sendOfObject(events: readonly Queued[]): Promise<void> {
+    const namespace = namespaceOf(events[0]);
+    const writing: Writing = this.#writing.get(namespace) ?? { objects: 0, events: [], held: [] };
+    this.#writing.set(namespace, writing);
+    writing.objects++;
+    writing.events.push(...events);
+    await this.#sendInOrder(events);
+    if (--writing.objects > 0) return;
+    this.#writing.delete(namespace);
+    for (const sent of writing.events) {
+      this.#waits.get(sent)?.resolve();
+      this.#waits.delete(sent);
+      if (this.#last.get(namespace) === sent) this.#last.delete(namespace);
+    }
+    if (this.#last.size === 0) this.#hasWarned = false;
+    if (writing.held.length === 0) return;
+    this.#queue = writing.held.concat(this.#queue);
+    if (!this.#isSending) void this.#send();
   }
 
   async #sendInOrder(events: readonly Queued[]): Promise<void> {
@@ -202,6 +246,10 @@ function groupByObject(batch: readonly Queued[]): Iterable<Queued[]> {
     last = about;
     return key;
   }).values();
+}
+
+function namespaceOf({ event }: Queued): string {
+  return event.metadata.namespace!;
 }
 
 function bytesOf({ event }: Queued): number {

@@ -430,7 +430,7 @@ Deno.test("hollow: a pod is Running after its Started Event is written, or after
   const api = new MemoryApi(clock);
   const direct = api.client();
   await direct.create(namespaces, { metadata: { name: "kube-node-lease" } });
-  const delays: Record<string, number> = { slow: 1_000, stuck: 60_000 };
+  const delays: Record<string, number> = { slow: 1_000, stuck: 60_000, other: 10 };
   const create: Client["create"] = async (resource, object, options) => {
     const about = (object as KubeObject).involvedObject?.name;
     if (about !== undefined) await sleep(clock, delays[about]);
@@ -453,6 +453,12 @@ Deno.test("hollow: a pod is Running after its Started Event is written, or after
   await direct.create(pods, pod("stuck", {}, { nodeName: "hollow-0" }));
   assert.deepEqual(await after(9_000), [3, 1]);
   assert.deepEqual(await after(2_000), [3, 2]);
+  await direct.create(
+    pods,
+    pod("other", { namespace: "kube-node-lease" }, { nodeName: "hollow-0" }),
+  );
+  assert.deepEqual(await after(100), [6, 3], "another namespace does not wait");
+  assert.deepEqual(await after(180_000), [9, 3]);
   await hollow.stop();
 });
 

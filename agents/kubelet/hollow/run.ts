@@ -97,7 +97,8 @@ class Fleet {
   readonly #announced = new Set<string>();
   /** The time of that report, by uid. */
   readonly #startedMillis = new Map<string, number>();
-  #eventsWritten: Promise<void> | null = null;
+  /** By namespace. */
+  readonly #eventsWritten = new Map<string, Promise<void>>();
   #stopWorkers: () => Promise<void> = () => Promise.resolve();
   #stopped = false;
 
@@ -386,14 +387,17 @@ class Fleet {
     }
     // kube-burner blocks its only handler of pods while a Ready pod has no Started Event, and
     // omits the pods that are left when its job ends.
-    await (this.#eventsWritten ??= this.#waitForEvents());
+    const namespace = pod.metadata.namespace!;
+    const written = this.#eventsWritten.get(namespace) ?? this.#waitForEvents(namespace);
+    this.#eventsWritten.set(namespace, written);
+    await written;
   }
 
-  /** Pods that start together share the wait and its timer. */
-  async #waitForEvents(): Promise<void> {
+  /** Pods of a namespace that start together share the wait and its timer. */
+  async #waitForEvents(namespace: string): Promise<void> {
     await null;
-    this.#eventsWritten = null;
-    await within(this.#clock, this.#recorder.whenWritten(), EVENT_WAIT_MILLIS);
+    this.#eventsWritten.delete(namespace);
+    await within(this.#clock, this.#recorder.whenWritten(namespace), EVENT_WAIT_MILLIS);
   }
 }
 
