@@ -36,6 +36,9 @@ export interface Dependencies extends RuleContext, CallDependencies {
   /** Longest wait for a service account; absent = as in Kubernetes. */
   readonly waitMillis?: number | undefined;
   readonly log: Log;
+  /** For failures that each request can repeat: once a minute, with their number. */
+  readonly limitedLog: Log;
+  readonly isCallingWebhook: () => boolean;
   /** Receives the limits that the server reaches. */
   readonly limits: Limits;
   readonly admission: AdmissionChain;
@@ -67,7 +70,7 @@ export type PolicyDependencies = Pick<Dependencies, "authorizer" | "served" | "w
 export type WebhookDependencies =
   & PolicyDependencies
   & ConversionDependencies
-  & Pick<Dependencies, "log">;
+  & Pick<Dependencies, "limitedLog">;
 
 /** The context of a request for a kind's rules. */
 export function ruleContextOf(

@@ -8,6 +8,7 @@ import type { KubeObject } from "../api/meta.ts";
 import { leases } from "../api/resources.ts";
 import { ApiError } from "../api/status.ts";
 import { formatMicroTime } from "../api/time.ts";
+import { waitAtStart } from "../client/write_at_start.ts";
 import { within } from "../machine/clock.ts";
 import { atNextTick } from "../machine/shared_tick.ts";
 import { APISERVER } from "./auth/authorize.ts";
@@ -66,11 +67,15 @@ export async function showServer(
       deps.log("warn", `failed to ${what}`, { lease: name, error: String(error) });
     }
   };
-  const renew = () =>
-    attempt("renew this API server's Lease", () => write(deps, name, holder, identity));
+  // A webhook can delay a renewal beyond the next one, with which it would conflict.
+  let renewal: Promise<void> | null = null;
+  const renew = (): Promise<void> =>
+    renewal ??= attempt("renew this API server's Lease", () => write(deps, name, holder, identity))
+      .finally(() => {
+        renewal = null;
+      });
   const removeEnded = () => attempt("remove Leases of ended API servers", () => removeOld(deps));
-  await renew();
-  await removeEnded();
+  await waitAtStart(deps, renew().then(removeEnded));
   // It shares a sync with the Leases of a single server's components.
   const renewLater = () =>
     atNextTick(deps.clock, RENEW_MILLIS, () => {

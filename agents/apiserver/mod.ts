@@ -84,7 +84,8 @@ export { ADDRESS_TYPES, DEFAULT_KUBELET_CLIENT } from "./kubelets/remote_kubelet
 export type { Capacity, SizedWrite } from "./storage/capacity.ts";
 export type * from "./interfaces.ts";
 export { randomFrom } from "./interfaces.ts";
-import { writeAtStart } from "../client/write_at_start.ts";
+import { limitLog } from "../../store/base/log_limit.ts";
+import { waitAtStart, writeAtStart } from "../client/write_at_start.ts";
 
 export interface ApiServerPorts {
   readonly store: Store;
@@ -126,6 +127,8 @@ export interface ApiServer {
   createSignInCode(): string;
   /** Discards the measurements of CPU and memory, which are not in the store. */
   forgetUsage(): void;
+  /** True while a request waits for an admission webhook. */
+  isCallingWebhook(): boolean;
   /** Serves HTTPS on the configured address. @returns the bound port */
   listen(): Promise<number>;
   /** Ends watches and the listener; the store stays open. */
@@ -171,8 +174,7 @@ export async function createApiServer(
   let isClosing = false;
   const guards = await openGuards(config, deps, records);
   const steps = createPipeline({
-    ...{ deps, aggregation, forks: ports.forks },
-    ...guards,
+    ...{ deps, aggregation, forks: ports.forks, ...guards },
     pages: { has: isPage, answer: (request) => servePage(request, signIn, issuers) },
     paths: createPaths({
       ...{ deps, aggregation, archivesDirectory: config.archivesDirectory },
@@ -192,6 +194,7 @@ export async function createApiServer(
     },
     createSignInCode: () => signIn.createCode(ADMINISTRATOR),
     forgetUsage: () => deps.usage.forget(),
+    isCallingWebhook: deps.isCallingWebhook,
     renewPki: async () => await renewal?.look(),
     async listen() {
       const listening = await listen(listenerOptions(config, ports, { ...pki, pipeline }));
@@ -360,7 +363,7 @@ async function begin(
     ]);
   const [stopWriting] = await Promise.all([
     writeAtStart(deps, "write the API server's own objects", writeOwn),
-    applyDefinitions(deps).then(() => registration.sync()),
+    waitAtStart(deps, applyDefinitions(deps).then(() => registration.sync())),
   ]);
   followClusterRoles(deps);
   followDefinitions(deps);
@@ -434,9 +437,9 @@ async function openDependencies(
     served: new ServedResources(definitions, config.runtimeConfig),
     store,
     watchCache,
-    clock,
-    random,
-    log,
+    ...{ clock, random, log },
+    limitedLog: limitLog(log, () => clock.nowMillis()),
+    isCallingWebhook: () => deps.webhooks.isAdmitting,
     ...{ capacity, limits, retries: new RetryQueue(clock), writeMetrics: new WriteMetrics() },
     admission: openAdmission({ ...config, admission: switchesOf(config) }, {
       authorizer,

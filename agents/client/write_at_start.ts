@@ -1,6 +1,7 @@
 /**
- * Writes of a start that admission can reject. A webhook's pod might run only after the start, and
- * users need the API to remove a webhook or a policy, so the start continues without these writes.
+ * Writes of a start that admission can reject or delay. A webhook's pod might run only after the
+ * start, and users need the API to remove a webhook or a policy, so the start continues without
+ * these writes.
  */
 import { ApiError } from "../api/status.ts";
 import type { Cancel, Clock } from "../machine/clock.ts";
@@ -11,22 +12,55 @@ const [FIRST_RETRY_MILLIS, LONGEST_RETRY_MILLIS] = [1_000, 10_000];
 /** Webhooks and policies choose the code and the reason, so only Kubernetes' message is reliable. */
 const BY_ADMISSION = /failed calling webhook "|admission webhook "|[pP]olicy .* denied request: /;
 
+/** Short, because several steps of a start can each wait this long. */
+const WEBHOOK_WAIT_MILLIS = 500;
+
+export interface StartContext {
+  readonly clock: Pick<Clock, "after">;
+  readonly log: Log;
+  /** True while the API server waits for an admission webhook; absent = it is another process. */
+  readonly isCallingWebhook?: (() => boolean) | undefined;
+}
+
+/**
+ * Waits for writes however long they take, unless a webhook delays them; then they continue in the
+ * background.
+ * Errors: rejects if they fail during the wait; a later failure is logged.
+ */
+export function waitAtStart(
+  { clock, isCallingWebhook, log }: StartContext,
+  writes: Promise<unknown>,
+): Promise<unknown> {
+  if (isCallingWebhook === undefined) return writes;
+  const delayed = Promise.withResolvers<void>();
+  const check = (): void => {
+    if (isCallingWebhook()) {
+      writes.catch((error) => log("warn", `a write of the start failed: ${messageOf(error)}`));
+      delayed.resolve();
+    } else cancel = clock.after(WEBHOOK_WAIT_MILLIS, check);
+  };
+  let cancel: Cancel = clock.after(WEBHOOK_WAIT_MILLIS, check);
+  return Promise.race([writes, delayed.promise]).finally(() => cancel());
+}
+
 /** True if a webhook could not be called, or a webhook or an admission policy denied the request. */
 export function isAdmissionFailure(error: unknown): boolean {
   return error instanceof ApiError && BY_ADMISSION.test(error.message);
 }
 
 /**
- * Waits for one attempt; after an admission failure, further ones follow until one succeeds.
+ * Waits for one attempt, as `waitAtStart`. After an admission failure, or any failure after the
+ * wait, further ones follow until one succeeds.
  * @param action for the log, such as `register the node`
  * @returns cancels these attempts
  * Errors: rejects if the first attempt fails for another reason.
  */
 export async function writeAtStart(
-  { clock, log }: { readonly clock: Pick<Clock, "after">; readonly log: Log },
+  context: StartContext,
   action: string,
   write: () => Promise<unknown>,
 ): Promise<Cancel> {
+  const { clock, log } = context;
   const warn = logOnce((reason) => log("warn", `failed to ${action}; trying again`, { reason }));
   let isCancelled = false;
   let cancelTimer: Cancel | undefined;
@@ -36,10 +70,13 @@ export async function writeAtStart(
     const nextMillis = Math.min(2 * millis, LONGEST_RETRY_MILLIS);
     cancelTimer = clock.after(millis, () => write().catch((error) => retry(error, nextMillis)));
   };
-  await write().catch((error) => {
-    if (!isAdmissionFailure(error)) throw error;
+  let isWaiting = true;
+  const first = write().catch((error) => {
+    if (isWaiting && !isAdmissionFailure(error)) throw error;
     retry(error, FIRST_RETRY_MILLIS);
   });
+  await waitAtStart(context, first);
+  isWaiting = false;
   return () => {
     isCancelled = true;
     cancelTimer?.();

@@ -55,6 +55,8 @@ export interface KubeletConfig extends Pick<VolumeContext, "mountForFiles"> {
   /** Further lines of /metrics. */
   readonly metrics?: () => readonly string[];
   readonly log: Log;
+  /** True while the API server of this process waits for an admission webhook. */
+  readonly isCallingWebhook?: (() => boolean) | undefined;
 }
 
 /** With defaults. */

@@ -206,6 +206,7 @@ class Kubelet implements RunningKubelet {
     }
     const register = () => this.#node.register();
     this.#stopRegistering = await writeAtStart(this.#config, "register the node", register);
+    await this.#node.readUnlessRegistered();
     await this.#sync.start();
     const repeat = (failure: string, millis: number, work: () => Promise<void>) =>
       tasks.repeat(`failed to ${failure}`, millis, work);

@@ -183,6 +183,7 @@ function stoppingFirst(api: ApiServer, stop: () => void): ApiServer {
     renewPki: () => api.renewPki(),
     createSignInCode: () => api.createSignInCode(),
     forgetUsage: () => api.forgetUsage(),
+    isCallingWebhook: () => api.isCallingWebhook(),
     listen: () => api.listen(),
     async close() {
       stop();

@@ -146,7 +146,7 @@ export async function bringUp(
     const own = config.candidate ?? Deno.hostname().toLowerCase();
     const showing = { client: server.clientOf("control-plane"), clock: systemClock, log };
     const renewal = "update the permissions of agents for this release";
-    await writeAtStart(showing, renewal, () => renewGrants(showing.client)).then(
+    await writeAtStart(server, renewal, () => renewGrants(showing.client)).then(
       (stop) => parts.push({ name: "permissions", stop }),
       ({ message }: Error) => log("warn", `failed to ${renewal}`, { reason: message }),
     );
@@ -326,11 +326,17 @@ async function inTurn(
 }
 
 /** Components of this process are trusted because the machine's administrator started them. */
-function clientsOf({ api, url }: StartedServer): Pick<ControlPlane, "clientAs" | "clientOf"> {
+function clientsOf(
+  { api, url }: StartedServer,
+): Pick<ControlPlane, "clientAs" | "clientOf" | "isCallingWebhook"> {
   const { host } = new URL(url);
   const clientAs = (user: UserInfo): Client =>
     countRequests(createInProcessClient({ port: api.port, user }), host);
-  return { clientAs, clientOf: (name) => clientAs(componentUser(name)) };
+  return {
+    clientAs,
+    clientOf: (name) => clientAs(componentUser(name)),
+    isCallingWebhook: () => api.isCallingWebhook(),
+  };
 }
 
 /** Upstream's components have upstream's users; the others act as administrators. */

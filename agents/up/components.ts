@@ -35,6 +35,7 @@ export interface ControlPlane {
   /** The scheduler's parsed files. */
   readonly scheduler: LoadedSchedulerConfig & { readonly policy: string | null };
   readonly api: Pick<ApiServer, "pki">;
+  readonly isCallingWebhook?: () => boolean;
   readonly url: string;
   readonly clientOf: (component: string) => Client;
   readonly clientAs: (user: UserInfo) => Client;
@@ -82,7 +83,7 @@ export const COMPONENTS: readonly Component[] = [
 ];
 
 async function startControllers(
-  { api, clientAs, clientOf, config, log, url }: ControlPlane,
+  { api, clientAs, clientOf, config, isCallingWebhook, log, url }: ControlPlane,
 ): Promise<Started> {
   const caPem = api.pki.ca.certificate;
   const { controllers } = config;
@@ -108,7 +109,7 @@ async function startControllers(
   const stopProviding = !isWanted("local-path-provisioner", controllers)
     ? null
     : await writeAtStart(
-      { clock: systemClock, log },
+      { clock: systemClock, isCallingWebhook, log },
       "create the StorageClass local-path",
       provide,
     );

@@ -52,11 +52,17 @@ export class WebhookCaller {
   readonly #credentialsFor: CredentialsFor;
   readonly #hasLocalPrograms: boolean;
   #nextEndpoint = 0;
+  #admissionCalls = 0;
 
   /** @param hasLocalPrograms true if pods can be programs of this machine */
   constructor(credentialsFor: CredentialsFor = () => NO_CREDENTIALS, hasLocalPrograms = false) {
     this.#credentialsFor = credentialsFor;
     this.#hasLocalPrograms = hasLocalPrograms;
+  }
+
+  /** True while a request waits for an admission webhook. */
+  get isAdmitting(): boolean {
+    return this.#admissionCalls > 0;
   }
 
   /**
@@ -83,6 +89,7 @@ export class WebhookCaller {
     });
     const abort = new AbortController();
     const stop = context.clock.after(parts.seconds * 1000, () => abort.abort());
+    if (parts.plugin !== undefined) this.#admissionCalls++;
     try {
       const { status, text } = await this.#poster.send({
         ...this.#credentials(target, parts.plugin),
@@ -99,6 +106,7 @@ export class WebhookCaller {
     } catch (error) {
       return fail(abort.signal.aborted ? "context deadline exceeded" : messageOf(error));
     } finally {
+      if (parts.plugin !== undefined) this.#admissionCalls--;
       stop();
     }
   }

@@ -5,7 +5,6 @@ import { ApiError } from "../../api/status.ts";
 import type { CompleteConfig } from "../config.ts";
 import { newNode, registerNode, renewLease, type ReportContext, reportNode } from "./node.ts";
 import type { RuntimeCondition, RuntimeVersion } from "../runtime_port.ts";
-import { isAdmissionFailure } from "../../client/write_at_start.ts";
 
 /** Longest interval between status updates of an unchanged node. */
 const QUIET_MILLIS = 300_000;
@@ -34,21 +33,26 @@ export class NodeStatus {
   }
 
   async register(): Promise<void> {
-    const { client, facts, identity, volumesDirectory } = this.#config;
-    const draft = newNode({ ...identity, volumesDirectory }, facts);
-    try {
-      this.#object = await registerNode(client, draft);
-    } catch (error) {
-      if (!isAdmissionFailure(error)) throw error;
-      // The node's pods start nevertheless, and are checked against its labels and resources.
-      this.#object = await client.get(nodes, { name: identity.name }).catch((failure) => {
-        if (failure instanceof ApiError && failure.code === 404) return draft;
-        throw failure;
-      });
-      throw error;
-    }
+    this.#object = await registerNode(this.#config.client, this.#draft());
     await this.report(0);
     await this.renewLease();
+  }
+
+  /** Pods start also while admission prevents the registration, and are checked against the Node. */
+  async readUnlessRegistered(): Promise<void> {
+    const before = this.#object;
+    if (before.metadata.name !== undefined) return;
+    const { client, identity: { name } } = this.#config;
+    const found = await client.get<KubeObject>(nodes, { name }).catch((error) => {
+      if (error instanceof ApiError && error.code === 404) return this.#draft();
+      throw error;
+    });
+    if (this.#object === before) this.#object = found;
+  }
+
+  #draft(): KubeObject {
+    const { facts, identity, volumesDirectory } = this.#config;
+    return newNode({ ...identity, volumesDirectory }, facts);
   }
 
   async report(quietMillis = QUIET_MILLIS): Promise<void> {

@@ -16,7 +16,7 @@ import { ProgramRuntime, type ProgramRuntimeOptions } from "./program_runtime.ts
 import { checkSandbox } from "./sandboxed_process.ts";
 
 export interface LocalProgramsOptions
-  extends Pick<KubeletConfig, "apiServer" | "client" | "clock" | "log"> {
+  extends Pick<KubeletConfig, "apiServer" | "client" | "clock" | "isCallingWebhook" | "log"> {
   /** The result of `checkPrograms`. */
   readonly programs: readonly LocalProgram[];
   /** For volumes and logs. */
@@ -53,7 +53,7 @@ export async function checkPrograms(programs: readonly LocalProgram[]): Promise<
 
 /** Registers the node, and runs the pods that are bound to it. */
 export async function runLocalPrograms(options: LocalProgramsOptions): Promise<RunningPrograms> {
-  const { apiServer, client, clock, log, programs } = options;
+  const { apiServer, client, clock, isCallingWebhook, log, programs } = options;
   // Other users of this machine can reach neither Secrets nor files that a program creates.
   await Deno.mkdir(options.directory, { recursive: true, mode: 0o700 });
   const root = await Deno.realPath(options.directory);
@@ -67,7 +67,7 @@ export async function runLocalPrograms(options: LocalProgramsOptions): Promise<R
       (await started.promise).pods().find(({ metadata }) => metadata.uid === uid),
   });
   const kubelet = await runKubelet({
-    ...{ apiServer, client, clock, log, programs, root, runtime },
+    ...{ apiServer, client, clock, isCallingWebhook, log, programs, root, runtime },
     identity: {
       name: options.nodeName ?? LOCAL_NODE,
       runtime: await runtime.version(),

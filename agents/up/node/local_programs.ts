@@ -24,14 +24,16 @@ export async function checkLocalPrograms(
 export async function startLocalPrograms(
   programs: readonly LocalProgram[],
   dataDir: string,
-  { apiUrl, clientAs, clientOf, clock, kubelets, log }: NodesContext,
+  { apiUrl, clientAs, clientOf, clock, isCallingWebhook, kubelets, log }: NodesContext,
 ): Promise<Step<() => Promise<void>>> {
   const { runLocalPrograms } = await import("../../kubelet/programs/run.ts");
   const replace = () => deleteMisplaced(clientOf(DIRECTORY), programs);
-  const cancel = await writeAtStart({ clock, log }, "replace the pods of local programs", replace);
+  const context = { clock, isCallingWebhook, log };
+  const cancel = await writeAtStart(context, "replace the pods of local programs", replace);
   const { hostname, port } = new URL(apiUrl);
   const { kubelet, stop } = await runLocalPrograms({
-    ...{ programs, clock, log },
+    ...context,
+    programs,
     client: clientAs(nodeUser(LOCAL_NODE)),
     revisionOf: (pod) => revisionOf(clientOf(DIRECTORY), pod),
     directory: join(dataDir, DIRECTORY),

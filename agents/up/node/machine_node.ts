@@ -19,7 +19,7 @@ export interface MachineConfig extends NodeSettings {
 }
 
 export interface MachineContext
-  extends Pick<StartingNode, "addMetrics" | "clientOf" | "clock" | "log"> {
+  extends Pick<StartingNode, "addMetrics" | "clientOf" | "clock" | "isCallingWebhook" | "log"> {
   /** Registry of kubelets for the API server. */
   readonly kubelets: { add(nodeName: string, kubelet: RunningKubelet): void };
   /** URL of the API server for pods of this machine. */

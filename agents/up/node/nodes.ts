@@ -31,7 +31,7 @@ import type { Log } from "../../machine/log.ts";
 import { findRuntime, recordedSocket } from "./container_runtime.ts";
 import type { MachineConfig, MachineContext } from "./machine_node.ts";
 import { chooseRoot } from "./node_directories.ts";
-import { isAdmissionFailure } from "../../client/write_at_start.ts";
+import { isAdmissionFailure, waitAtStart } from "../../client/write_at_start.ts";
 
 const HOLLOW_WITHOUT_RUNTIME = 3;
 
@@ -159,8 +159,9 @@ async function readKwokObjects(
 
 async function startHollow(
   config: Partial<HollowConfig>,
-  { clientAs, clientOf, clock, log }: NodesContext,
+  context: NodesContext,
 ): Promise<HollowNodes> {
+  const { clientAs, clientOf, clock, log } = context;
   const logFailure = logFleetFailures(log, clock);
   const rejected = Promise.withResolvers<void>();
   const fleet = runHollowNodes({
@@ -174,7 +175,7 @@ async function startHollow(
     },
   });
   // The fleet keeps trying; the webhook can be a local program, which starts later.
-  await Promise.race([fleet.ready, rejected.promise]);
+  await waitAtStart(context, Promise.race([fleet.ready, rejected.promise]));
   return fleet;
 }
 

@@ -4,7 +4,6 @@
  */
 import { ApiError, badRequest, internalError, type StatusReason } from "../../../api/status.ts";
 import { formatLabels } from "../../../runtime/metrics/metrics_text.ts";
-import type { Log } from "../../interfaces.ts";
 import type { WebhookDependencies } from "../../dependencies.ts";
 import { annotate, warn } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
@@ -67,7 +66,7 @@ async function send(deps: WebhookDependencies, hook: Hook, parts: HookCall): Pro
   if (version === undefined) {
     const message = "could not create admission objects: webhook does not accept known " +
       "AdmissionReview versions (v1, v1beta1)";
-    return failedHook(deps.log, hook, message);
+    return failedHook(deps, hook, message);
   }
   const uid = deps.random.uuid();
   const outcome = await deps.webhooks.post(deps, config.clientConfig, {
@@ -77,11 +76,11 @@ async function send(deps: WebhookDependencies, hook: Hook, parts: HookCall): Pro
     plugin: mayPatch ? "MutatingAdmissionWebhook" : "ValidatingAdmissionWebhook",
   });
   if (outcome.kind === "failed") {
-    return failedHook(deps.log, hook, `failed to call webhook: ${outcome.message}`);
+    return failedHook(deps, hook, `failed to call webhook: ${outcome.message}`);
   }
   const verdict = readVerdict(outcome.text, { version, uid, mayPatch });
   if (verdict.kind === "malformed") {
-    return failedHook(deps.log, hook, `received invalid webhook response: ${verdict.message}`);
+    return failedHook(deps, hook, `received invalid webhook response: ${verdict.message}`);
   }
   for (const [key, value] of Object.entries(verdict.notes.auditAnnotations)) {
     annotate(request, `${name}/${key}`, value);
@@ -92,15 +91,19 @@ async function send(deps: WebhookDependencies, hook: Hook, parts: HookCall): Pro
 }
 
 /** Errors: throws ApiError 500 unless the failure policy is Ignore. */
-export function failedHook(log: Log, hook: Hook, reason: string): HookOutcome {
+export function failedHook(deps: WebhookDependencies, hook: Hook, reason: string): HookOutcome {
   const { name, config } = hook;
   if (config.failurePolicy !== "Ignore") {
     throw internalError(`failed calling webhook ${JSON.stringify(name)}: ${reason}`);
   }
-  log("warn", "admission webhook failed; its failurePolicy Ignore lets the request pass", {
-    webhook: name,
-    reason,
-  });
+  deps.limitedLog(
+    "warn",
+    "admission webhook failed; its failurePolicy Ignore lets the request pass",
+    {
+      webhook: name,
+      reason,
+    },
+  );
   return { kind: "ignored" };
 }
 

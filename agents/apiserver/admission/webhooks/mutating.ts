@@ -9,7 +9,6 @@ import type { KubeObject } from "../../../api/meta.ts";
 import { applyJsonPatch } from "../../../api/patch/json_patch.ts";
 import { mutatingWebhookConfigurations } from "../../../api/resources.ts";
 import { badRequest, internalError } from "../../../api/status.ts";
-import type { Log } from "../../interfaces.ts";
 import type { WebhookDependencies } from "../../dependencies.ts";
 import { type AdmissionPlugin, annotate, beginTurn, endTurn, reinvoke } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
@@ -74,7 +73,7 @@ async function callOne(
     annotate(request, MUTATION + at, JSON.stringify({ configuration, webhook, mutated: false }));
     return false;
   }
-  const patched = outcome.patch !== "" && await patch(deps.log, hook, { ...parts, outcome });
+  const patched = outcome.patch !== "" && await patch(deps, hook, { ...parts, outcome });
   if (patched) {
     const { patch: text, patchType } = outcome;
     const patchNote = { configuration, webhook, patch: parseExactJson(text), patchType };
@@ -86,7 +85,7 @@ async function callOne(
 
 /** Errors: rejects with ApiError 500 for a patch that can't be applied. */
 async function patch(
-  log: Log,
+  deps: WebhookDependencies,
   hook: Hook,
   parts: {
     readonly versions: ShownRequest;
@@ -102,7 +101,7 @@ async function patch(
     operations = null;
   }
   if (!Array.isArray(operations)) {
-    failedHook(log, hook, "received undecodable patch in webhook response: it is not a list");
+    failedHook(deps, hook, "received undecodable patch in webhook response: it is not a list");
     return false;
   }
   if (operations.length === 0) return false;
@@ -113,7 +112,7 @@ async function patch(
     );
   }
   if (verdict.patchType !== "JSONPatch") {
-    failedHook(log, hook, `unsupported patch type ${JSON.stringify(verdict.patchType)}`);
+    failedHook(deps, hook, `unsupported patch type ${JSON.stringify(verdict.patchType)}`);
     return false;
   }
   const outcome = applyJsonPatch(object, operations);

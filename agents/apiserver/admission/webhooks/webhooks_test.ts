@@ -604,3 +604,47 @@ Deno.test("a webhook can write the object of a retry, even if its own write has 
   api.clock.after = (millis, action) => (millis < 100 ? systemClock.after : after)(millis, action);
   assert.deepEqual((await add("a")).json.data, { a: "", b: "", c: "", d: "" });
 });
+
+Deno.test("ignored failures of a webhook are logged once a minute, with their number", async () => {
+  const hook = await startWebhookServer(() => ({ status: 500, text: "" }), ["hook.default.svc"]);
+  const counts: unknown[] = [];
+  const api = await startFakeApi({
+    log(_level, message, fields) {
+      if (message.includes("Ignore")) counts.push(fields?.repeated);
+    },
+  });
+  try {
+    await configure(api, hook, { kind: "validating", hooks: [{ failurePolicy: "Ignore" }] });
+    for (const name of ["a", "b", "c"]) await create(api, name);
+    api.clock.advance(60_000);
+    await create(api, "d");
+    assert.deepEqual(counts, [undefined, 2]);
+  } finally {
+    await api.close();
+    await hook.close();
+  }
+});
+
+Deno.test("a silent webhook does not delay the start, and renewals don't overlap", async () => {
+  const hook = await startWebhookServer(() => "silence", ["hook.default.svc"]);
+  const api = await startFakeApi({ port: 0 });
+  try {
+    const onLeases = { operations: ["CREATE"], apiGroups: ["*"], resources: ["leases"] };
+    const hooks = [{ rules: [{ ...ON_MAPS, ...onLeases }, ON_MAPS], timeoutSeconds: 30 }];
+    await configure(api, hook, { kind: "validating", hooks });
+    assert.equal(api.server.isCallingWebhook(), false);
+    const listening = api.server.listen();
+    await until(() => hook.seen.length === 1);
+    api.clock.advance(500);
+    await listening;
+    api.clock.advance(25_000);
+    const later = create(api, "later");
+    await until(() => hook.seen.some(({ request }) => request.name === "later"));
+    assert.deepEqual(hook.seen.map(({ request }) => request.kind.kind), ["Lease", "ConfigMap"]);
+    api.clock.advance(30_000);
+    await later;
+  } finally {
+    await api.close();
+    await hook.close();
+  }
+});
