@@ -9,6 +9,7 @@ import { pods, resourceQuotas } from "../../api/resources.ts";
 import type { QuotaCause } from "../../api/status.ts";
 import type { Action, Controller, PlanInput, Watch } from "../../runtime/controller.ts";
 import { controllerOf } from "./copy/copied_objects.ts";
+import { namespaceOfKey } from "../../runtime/fair_keys.ts";
 
 /** The kinds of the keys of the controllers that create pods. */
 const KINDS: Readonly<Record<string, string>> = {
@@ -18,6 +19,8 @@ const KINDS: Readonly<Record<string, string>> = {
   "replication-controller": "ReplicationController",
   "statefulset-controller": "StatefulSet",
 };
+/** By then, each of these controllers has tried to replace a deleted pod. */
+const FREE_MILLIS = 1_000;
 
 interface Waiter {
   readonly kind: string;
@@ -57,6 +60,7 @@ export class RejectedPods {
 
   /** Makes a controller that creates pods take its turn; returns others as they are. */
   adapt(controller: Controller): Controller {
+    if (controller.name === "resourcequota-controller") return freeingLate(controller);
     const kind = KINDS[controller.name];
     if (kind === undefined) return controller;
     const freed: Watch = {
@@ -68,7 +72,7 @@ export class RejectedPods {
       // One millisecond for each workload that is ahead.
       settleMillis: (key) => {
         const rank = this.#rankOf(kind, key);
-        return this.#isLatestFirst() ? this.#in(namespaceOf(key)).length - 1 - rank : rank;
+        return this.#isLatestFirst() ? this.#in(namespaceOfKey(key)).length - 1 - rank : rank;
       },
     };
     return {
@@ -90,7 +94,7 @@ export class RejectedPods {
     const retried = failure ? actions.flatMap(writesOf).filter(isPodCreation).length : 0;
     this.#update(kind, key, failure?.quota?.isExceeded ? retried : 0);
     if (retried === 0) return;
-    const rival = this.#in(namespaceOf(key))[this.#rankOf(kind, key)]?.rival ?? "";
+    const rival = this.#in(namespaceOfKey(key))[this.#rankOf(kind, key)]?.rival ?? "";
     const { message, quota } = failure!;
     const note = rival && `; ${rival} competes for the quota, and can be first`;
     this.#onRejection({ workload: `${kind} ${key}`, message: message + note, quota, rival });
@@ -98,7 +102,7 @@ export class RejectedPods {
 
   /** A workload that has lost another pod goes to the end of the queue. */
   #update(kind: string, key: string, missing: number): void {
-    const namespace = namespaceOf(key);
+    const namespace = namespaceOfKey(key);
     const known: Waiter | undefined = this.#in(namespace)[this.#rankOf(kind, key)];
     if (missing > 0 && missing <= (known?.missing ?? 0)) return void (known.missing = missing);
     const waiters = this.#in(namespace).filter((it) => it !== known);
@@ -121,12 +125,16 @@ export class RejectedPods {
 
   /** -1 = it does not wait. */
   #rankOf(kind: string, key: string): number {
-    return this.#in(namespaceOf(key)).findIndex((it) => it.kind === kind && it.key === key);
+    return this.#in(namespaceOfKey(key)).findIndex((it) => it.kind === kind && it.key === key);
   }
 }
 
-function namespaceOf(key: string): string {
-  return key.slice(0, key.indexOf("/"));
+/** Otherwise the owner of a deleted pod could win the race for its quota without being ranked. */
+function freeingLate(controller: Controller): Controller {
+  const watches = controller.watches.map((watch) =>
+    watch.resource === pods ? { ...watch, settleMillis: FREE_MILLIS } : watch
+  );
+  return { ...controller, watches };
 }
 
 /** True if less is used, or a limit was raised or removed. */
