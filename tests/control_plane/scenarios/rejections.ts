@@ -6,6 +6,8 @@ import { formatObstacle, type Obstacle } from "./obstacles.ts";
 import { deleteNamespace, deploy } from "./ordinary.ts";
 import { rejectionOf, type Task, type Tenant } from "./tenant.ts";
 
+/** The status of a namespace covers all kinds, so it waits for a conversion webhook's timeout. */
+const LIST_SECONDS = 30;
 const REJECTED = /exceeded quota|denied request|failed calling webhook/;
 
 export function jobDeadline(random: SimRandom): Task[] {
@@ -35,7 +37,7 @@ export function protectedObject(random: SimRandom): Task[] {
     deploy((tenant) => tenant.create(configMaps, { metadata: { name: "probe" } })),
     imposition({ by, operation: "DELETE", resource: configMaps }),
     deleteNamespace,
-    { label: "the namespace reports the rejection", isDone: hasFailed },
+    { label: "the namespace reports the rejection", isDone: hasFailed, waitsSeconds: LIST_SECONDS },
   ];
 }
 

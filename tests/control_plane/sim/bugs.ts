@@ -71,7 +71,7 @@ function replace<T extends object, K extends keyof T>(prototype: T, name: K, met
 export const BUGS: readonly Bug[] = [
   {
     name: "a controller plans before it sees what it wrote",
-    seed: 12,
+    seed: 13,
     problem: /^three more replicas made \d+ pods/,
     patch: () => replace(Expectations.prototype, "isSettled", () => true),
   },
@@ -90,7 +90,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "an old replica set keeps its pods",
-    seed: 4,
+    seed: 5,
     problem: /^Deployment \S+: runs .*"web:[0-8]".*, wanted \["web:9"/,
     controller: "deployment-controller",
     change: without((write) => write.kind === "update" && write.object.spec?.replicas === 0),
@@ -104,7 +104,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "a job's pod is let go before it is counted",
-    seed: 5,
+    seed: 8,
     problem: /^Job \S+: left out pods/,
     controller: "job-controller",
     change: (controller) => ({
@@ -156,7 +156,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "an endpoint slice forgets no pod",
-    seed: 19,
+    seed: 25,
     problem: /^EndpointSlice \S+: leads to /,
     controller: "endpoint-slice-controller",
     change: without((write) => write.kind === "update" && write.object.endpoints?.length < 3),

@@ -78,6 +78,7 @@ export function findProblems(objects: Objects): string[] {
     expect(budget, "counts", budget.status.currentHealthy, podsOf(budget, "web").length);
   }
   for (const quota of of("resourcequotas")) {
+    if (quota.spec.hard.pods === undefined) continue;
     const { namespace } = quota.metadata;
     const used = of("pods").filter(({ metadata, status }) =>
       metadata.namespace === namespace && status.phase !== "Succeeded"

@@ -221,8 +221,8 @@ class World {
     if (random.chance(0.01)) await this.#restart();
   }
 
-  /** Advances the clock while requests wait for their turn. */
-  async #finish(work: Promise<void>): Promise<void> {
+  /** Advances the clock while requests wait for their turn, or for a timeout. */
+  async #finish(work: Promise<unknown>): Promise<void> {
     let isDone = false;
     void work.catch((error) => this.#report(`a request failed: ${error}`))
       .then(() => isDone = true);
@@ -320,8 +320,7 @@ class World {
       await this.#people.restore();
       await this.#clock.advance(30_000);
       await this.#findOrphans();
-      problems = this.#tenants.unfinished;
-      if (problems.length === 0) problems = findProblems(await this.#check());
+      problems = [...this.#tenants.unfinished, ...findProblems(await this.#check())];
     } while (problems.length > 0 && this.#clock.nowMillis() < until);
     problems = [...this.#violations, ...problems];
     if (problems.length > 0) return problems;
@@ -375,7 +374,7 @@ class World {
   }
 
   async end(): Promise<void> {
-    await Promise.all(this.#components.map((component) => component.stop()));
+    await this.#finish(Promise.all(this.#components.map((component) => component.stop())));
     this.#restoreNetwork();
   }
 }
