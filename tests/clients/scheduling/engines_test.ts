@@ -91,7 +91,7 @@ async function assertOneAnswer(directory: string, gpus: readonly number[], jobs:
       Math.abs(value - parseFloat(simulated[name])) <= tolerance,
       `${name} is ${value}, but simulated ${simulated[name]}`,
     );
-  for (const name of [...METRICS, "lost_cpu_hours", "makespan_seconds"]) {
+  for (const name of [...METRICS, "lost_cpu_hours", "lost_gpu_hours", "makespan_seconds"]) {
     assertNear(name, metrics[name], 0.01);
   }
   // With controllers, a preemptor can spend a second in backoff.
@@ -135,3 +135,13 @@ for (let seed = 1; seed <= scaled(10); seed++) {
     );
   }
 }
+
+systemTest(
+  "the engines agree that the pods of a gang end together",
+  [],
+  () =>
+    withDirectory(async (directory) => {
+      const jobs: Job[] = [[0, 500, 3, 2], [10, 1000, 0, 1], [20, 100, 3, 2]];
+      assert.equal((await assertOneAnswer(directory, [1, 1, 1], jobs)).preemptions, 0);
+    }),
+);

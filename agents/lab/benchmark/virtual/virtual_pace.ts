@@ -8,6 +8,7 @@ import { StartupError } from "../../../machine/startup_error.ts";
 import { ForkStore } from "../../cluster/fork_store.ts";
 import type { Driven, Pace } from "../pace.ts";
 import { discardEvents } from "./discard_events.ts";
+import { HeldWatches } from "./held_watches.ts";
 import { OpenRoom } from "./open_room.ts";
 import { ProcessActivity } from "./process_activity.ts";
 import { SkippingClock } from "./skipping_clock.ts";
@@ -48,6 +49,7 @@ export class VirtualPace implements Pace {
   /** Synchronous, so that no write is in progress when the event loop has nothing to do. */
   readonly store = new ForkStore({ entries: new Map(), revision: 1, nowMillis: 0 }, Date.now);
   readonly #limits: Required<VirtualLimits>;
+  readonly #watches = new HeldWatches();
   #started = 0;
   #ended = 0;
   /** Waits of `patienceMillis` that ended with a binding, and those that did not. */
@@ -66,7 +68,7 @@ export class VirtualPace implements Pace {
     return async (request) => {
       this.#started++;
       try {
-        return await handle(request);
+        return this.#watches.wrap(request.path, await handle(request));
       } finally {
         this.#ended++;
       }
@@ -93,12 +95,23 @@ export class VirtualPace implements Pace {
       await this.#untilDecided(probes, room);
       const { nextMillis } = this.clock;
       if (state === "failed" || (state === "done" && nextMillis === Infinity)) break;
-      this.clock.skip(
+      await this.#skip(
+        probes,
         nextMillis === Infinity ? this.clock.nowMillis() + EMPTY_STEP_MILLIS : nextMillis,
       );
     }
     this.#notes(room).forEach(onNote);
     await performed;
+  }
+
+  /** The scheduler sees the changes of pods when the due timers have written all of them. */
+  async #skip({ turns }: Probes, toMillis: number): Promise<void> {
+    using _held = this.#watches.hold();
+    this.clock.skip(toMillis);
+    for (let revision = -1; revision !== this.store.revision;) {
+      revision = this.store.revision;
+      await turns.next();
+    }
   }
 
   async #untilDecided(probes: Probes, room: OpenRoom): Promise<void> {

@@ -4,6 +4,7 @@ import type { KubeObject } from "../../../api/meta.ts";
 import type { ApiRequest, ApiResponse } from "../../../apiserver/requests/message.ts";
 import type { Change, Informer } from "../../../client/informer.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
+import { HeldWatches } from "./held_watches.ts";
 import { OpenRoom } from "./open_room.ts";
 import { ProcessActivity } from "./process_activity.ts";
 import { SkippingClock } from "./skipping_clock.ts";
@@ -183,4 +184,26 @@ Deno.test("only the Events that a scheduler writes are kept from the pipeline", 
   assert.equal(await statusOf("GET", events), 0);
   assert.equal(await statusOf("POST", events, ["system:unauthenticated"]), 0);
   assert.equal(await statusOf("POST", "/api/v1/namespaces/events/pods"), 0);
+});
+
+Deno.test("a held watch of pods sends its events in one piece, and later ones separately", async () => {
+  const watches = new HeldWatches();
+  const held = watches.hold();
+  async function* events(): AsyncIterator<Uint8Array> {
+    for (const event of [1, 2, 3, 4]) {
+      if (event === 3) held[Symbol.dispose]();
+      await sleep(systemClock, 1);
+      yield Uint8Array.of(event);
+    }
+  }
+  const stream = { close() {}, [Symbol.asyncIterator]: events };
+  const response: ApiResponse = {
+    status: 200,
+    contentType: "",
+    headers: [],
+    body: { kind: "stream", stream },
+  };
+  const { body } = watches.wrap("/api/v1/pods", response);
+  assert(body.kind === "stream");
+  assert.deepEqual(await Array.fromAsync(body.stream, (it) => [...it]), [[1, 2], [3], [4]]);
 });

@@ -2,6 +2,7 @@
 import { FIGURES } from "../../simulation/analysis/figures.ts";
 import { PodTimes as Recorder } from "../../simulation/engine/pod_times.ts";
 import type { RunResult } from "../../simulation/run.ts";
+import { gpuMilliOf } from "../../simulation/workload.ts";
 import type { PodTimes } from "../measurements.ts";
 import type { Replay } from "./workload.ts";
 
@@ -17,7 +18,7 @@ export interface ReplayResult {
 const NAMES: ReadonlySet<string> = new Set([
   ...["waiting_max_seconds", "completion_mean_seconds", "makespan_seconds", "lost_cpu_hours"],
   ...["job_waiting_mean_seconds", "job_completion_mean_seconds"],
-  ...["slowdown_mean", "slowdown_p99", "fairness_percent"],
+  ...["slowdown_mean", "slowdown_p99", "fairness_percent", "lost_gpu_hours"],
 ]);
 
 /** The metrics of `balsa simulate` that follow from the times of pods alone. */
@@ -72,6 +73,10 @@ export class ReplayTimes {
     const micros = (millis: number) => Math.round(1000 * millis / speed);
     const since = (millis: number) => micros(millis - pods[0].arrivalMillis);
     const run = { ...times, pods: pods.length } as RunResult;
+    // Its figure detects GPUs by the samples of a simulation, which a replay lacks.
+    const lostGpuHours = pods.some((it) => gpuMilliOf(it) > 0)
+      ? times.jobs!.lostGpuHours
+      : undefined;
     return {
       pods: Array.from(this.#nodes, ([at, node]): PodTimes => ({
         ...{ name: pods[at].name, node, waitedMicros: micros(waitedMillis[at]) },
@@ -80,7 +85,7 @@ export class ReplayTimes {
       })).sort((a, b) => a.boundMicros - b.boundMicros),
       preemptions: this.preemptions,
       jobs: Object.fromEntries(JOB_FIGURES.flatMap(({ name, of }) => {
-        const value = of(run);
+        const value = name === "lost_gpu_hours" ? lostGpuHours : of(run);
         return value === undefined ? [] : [[name, value]];
       })),
     };
