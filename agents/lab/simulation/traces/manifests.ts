@@ -13,6 +13,7 @@ import { builtInKindOf } from "../../sources/built_in_kind.ts";
 import { AFTER, parseAfter } from "../engine/dependencies.ts";
 import type { NodeChange, SkippedRow, Workload } from "../workload.ts";
 import { type GroupedPod, withGangs } from "./pod_groups.ts";
+import { PriorityClasses } from "./priority_classes.ts";
 import { readTimes } from "./times.ts";
 
 export interface ManifestFile {
@@ -91,12 +92,13 @@ export function toWorkload(
   const skipped: SkippedRow[] = [];
   const specs = new SpecPool();
   const owners = ownersIn(objects);
+  const classes = new PriorityClasses(objects.map(({ object }) => object));
   for (const { object, file, line } of objects) {
     const skip = (reason: string) => skipped.push({ file, line, reason });
     if (object.kind && builtInKindOf(object) === "") {
       skip(`a ${object.kind} of ${object.apiVersion} has no part in scheduling`);
     } else if (object.kind === "Node") addNode(object as Node, { nodes, nodeChanges, skip });
-    else if (object.kind === "Pod") addPods(pods, object as Pod, ONE, specs, skip);
+    else if (object.kind === "Pod") addPods(pods, classes.admit(object as Pod), ONE, specs, skip);
     else if (object.kind === "PodGroup") {
       const { namespace = "default", name } = object.metadata;
       groups.set(`${namespace}/${name}`, encodeGroup(object as PodGroup));
@@ -106,13 +108,22 @@ export function toWorkload(
         continue;
       }
       const { pod, ...copies } = podsOf(object as Replicated);
-      addPods(pods, pod, copies, specs, skip);
-    } else skip(`a ${object.kind ?? "document without kind"} has no part in scheduling`);
+      addPods(pods, classes.admit(pod), copies, specs, skip);
+    } else if (object.kind !== "PriorityClass") {
+      skip(`a ${object.kind ?? "document without kind"} has no part in scheduling`);
+    }
   }
   pods.sort((a, b) => a.pod.arrivalMillis - b.pod.arrivalMillis);
   nodeChanges.sort((a, b) => a.atMillis - b.atMillis);
   const ganged = withGangs(pods, (group) => groups.get(group));
-  return { nodes, ...(nodeChanges.length > 0 && { nodeChanges }), ...ganged, skipped };
+  const assumptions = [...ganged.assumptions ?? [], ...classes.notes];
+  return {
+    nodes,
+    ...(nodeChanges.length > 0 && { nodeChanges }),
+    pods: ganged.pods,
+    ...(assumptions.length > 0 && { assumptions }),
+    skipped,
+  };
 }
 
 /** The places of the owners of all pods and controllers. */
