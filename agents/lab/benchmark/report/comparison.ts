@@ -4,7 +4,7 @@ import { formatEstimate, MARKS } from "../../simulation/report/format_table.ts";
 import type { Table } from "../../simulation/report/tables.ts";
 import { ALPHA, holm, studentTail } from "../../simulation/analysis/significance.ts";
 import { type Estimate, estimate, meanOf } from "../../simulation/statistics.ts";
-import { growsWithWaste, type Metric } from "./metrics.ts";
+import { improvesWithWaste, type Metric } from "./metrics.ts";
 import { faultOf, type Series, titleOf } from "./results.ts";
 
 export interface Cell {
@@ -45,7 +45,7 @@ export function compareSeries(
       const cell: Cell = { estimate: own.length === 0 ? null : estimate(own) };
       const pairs = Math.min(own.length, values[0].length);
       if (at === 0 || pairs < 2 || metric.better === null) return cell;
-      if (!isValid[0] || !isValid[at] || growsWithWaste(metric.name)) return cell;
+      if (!isValid[0] || !isValid[at] || improvesWithWaste(metric.name)) return cell;
       const { effect, estimate: range, pValue } = differ(
         values[0].slice(0, pairs),
         own.slice(0, pairs),

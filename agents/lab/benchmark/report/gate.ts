@@ -2,7 +2,7 @@
 import { closest } from "../../../../store/base/flags/flag_table.ts";
 import { ALPHA, studentTail } from "../../simulation/analysis/significance.ts";
 import { deviationOf, meanOf } from "../../simulation/statistics.ts";
-import { growsWithWaste, type Metric, metricsOf } from "./metrics.ts";
+import { improvesWithWaste, type Metric, metricsOf } from "./metrics.ts";
 import { faultOf, type Results, type Series, seriesOf } from "./results.ts";
 
 export interface Threshold {
@@ -122,7 +122,7 @@ function checkChange(
   const text = `${name} is ${shown(mean)}, against ${
     shown(reference)
   } of ${baseline.name}${change}`;
-  if (growsWithWaste(name) && [...runs, ...baseline.runs].some((run) => run.preemptions)) {
+  if (improvesWithWaste(name) && [...runs, ...baseline.runs].some((run) => run.preemptions)) {
     return { outcome: "undecided", text: `${name} includes repeated work; set another --metric` };
   }
   if (loss <= tolerance * Math.abs(reference)) return { outcome: "passed", text };

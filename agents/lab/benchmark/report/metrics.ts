@@ -39,8 +39,8 @@ export function withAliases(metrics: readonly Metric[]): Metric[] {
 }
 
 /** See `Figure`. */
-export function growsWithWaste(name: string): boolean {
-  return FIGURES.some((it) => it.name === name && it.growsWithWaste);
+export function improvesWithWaste(name: string): boolean {
+  return FIGURES.some((it) => it.name === name && it.improvesWithWaste);
 }
 
 const latencies = new WeakMap<Measurements, Spread>();

@@ -2,7 +2,7 @@
 import type { PolicyParameters } from "../../../../scheduler/mod.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { TextFileError } from "../../../machine/text_file.ts";
-import { FIGURES, WASTE_RAISES_ALLOCATION } from "../../simulation/analysis/figures.ts";
+import { FIGURES, WASTE_IMPROVES_MEANS } from "../../simulation/analysis/figures.ts";
 import { locatePolicy, withParameters } from "../../simulation/policies/load_policy.ts";
 import type { Sampling } from "../../simulation/workloads/resample.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
@@ -110,8 +110,8 @@ async function loadWorkloads({ experiment, heldOut }: EvaluateOptions): Promise<
     }
     const sampling = await loadEntry(entry);
     const hasEnds = !entry.demand && sampling.trace.pods.some((it) => it.durationMillis !== null);
-    if (hasEnds && FIGURES.some((it) => it.name === experiment.metric && it.growsWithWaste)) {
-      console.error(`warning: workload ${entry.name}: ${WASTE_RAISES_ALLOCATION}`);
+    if (hasEnds && FIGURES.some((it) => it.name === experiment.metric && it.improvesWithWaste)) {
+      console.error(`warning: workload ${entry.name}: ${WASTE_IMPROVES_MEANS}`);
     }
     workloads.push({ name: entry.name, ...sampling });
   }

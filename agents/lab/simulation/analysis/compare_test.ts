@@ -9,6 +9,7 @@ import { comparisonLines, formatCsv } from "../report/format_csv.ts";
 import { formatHtml } from "../report/format_html.ts";
 import type { RunResult } from "../run.ts";
 import { estimate, spreadOf } from "../statistics.ts";
+import { withEstimates } from "../workloads/estimates.ts";
 
 const SEEDS = Array.from({ length: 10 }, (_, at) => at);
 
@@ -169,4 +170,19 @@ Deno.test("a page does not show a difference that is not significant as equality
 Deno.test("a metric of a model is shown also if it is 0", () => {
   const metrics = { in_time: { value: 0, better: "higher" } } as const;
   assert.match(formatTable(compare([{ ...runsOf("a", 1, 0)[0], metrics }])), /^in_time +0$/m);
+});
+
+Deno.test("estimates without an effect are one observation, and a slow run wins nothing by fewer nodes", () => {
+  const { isSampled } = withEstimates({ nodes: [], pods: [] }, { low: 1, high: 2 }, 1);
+  const runs = [1, 2].flatMap((length) =>
+    runsOf(`p${length}`, 1, 0).map((run) => ({
+      ...run,
+      isSampled,
+      completionSeconds: spreadOf([length]),
+      means: { ...run.means, nodesUsed: 8 / length },
+    }))
+  );
+  const table = formatTable(compare(runs), true);
+  assert.match(table, /^completion.* n\.t\./m);
+  assert.match(table, /^nodes used.* n\.r\./m);
 });

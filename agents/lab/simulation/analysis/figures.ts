@@ -17,8 +17,8 @@ export interface Figure {
   readonly isOptional?: true;
   /** True if a policy can't improve it by leaving pods without a node. */
   readonly countsAllPods?: true;
-  /** True if restarts and slow placements raise it, as pods then hold their nodes for longer. */
-  readonly growsWithWaste?: true;
+  /** True if it is a mean over time that restarts, slow placements or a longer run can improve. */
+  readonly improvesWithWaste?: true;
   /** True if the user's model defines it. */
   readonly isOwn?: true;
   /** The best value if a run has no `bounds` for it; null = unknown. Default: 0, or 100 % if higher is better. */
@@ -45,7 +45,7 @@ function ofGangs(of: (jobs: JobResult) => number): Figure["of"] {
 export const FIGURES: readonly Figure[] = [
   {
     name: "gpu_allocated_percent",
-    growsWithWaste: true,
+    improvesWithWaste: true,
     countsAllPods: true,
     title: "GPU allocated",
     definition: "Requested GPU capacity of the pods on nodes, divided by the capacity of all " +
@@ -60,6 +60,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "gpu_fragmented_percent",
+    improvesWithWaste: true,
     title: "GPU fragmented",
     definition: "Free GPU capacity that a typical pod can't use, averaged over typical pods by " +
       "their frequency, divided by the capacity of all GPUs. Of a node, a pod can't use" +
@@ -75,7 +76,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "cpu_allocated_percent",
-    growsWithWaste: true,
+    improvesWithWaste: true,
     countsAllPods: true,
     title: "CPU allocated",
     definition: "CPU requests of the pods on nodes, divided by the allocatable CPUs of all nodes." +
@@ -86,7 +87,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "memory_allocated_percent",
-    growsWithWaste: true,
+    improvesWithWaste: true,
     countsAllPods: true,
     title: "memory allocated",
     definition: "The same as CPU allocated, for memory.",
@@ -215,6 +216,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "nodes_used",
+    improvesWithWaste: true,
     title: "nodes used (mean)",
     definition: "Nodes with at least one pod. Mean over time; with a demand, the final value.",
     unit: "",
@@ -359,13 +361,14 @@ export function ignoredPods({ countsAllPods }: Figure, runs: readonly RunResult[
 }
 
 /** False if a better value can be the result of wasted work. */
-export function isRated({ growsWithWaste }: Figure, runs: readonly RunResult[]): boolean {
-  return !growsWithWaste || runs.every((run) => run.isUntimed || run.completionSeconds.count === 0);
+export function isRated({ improvesWithWaste }: Figure, runs: readonly RunResult[]): boolean {
+  return !improvesWithWaste ||
+    runs.every((run) => run.isUntimed || run.completionSeconds.count === 0);
 }
 
 /** The reason for `isRated`. */
-export const WASTE_RAISES_ALLOCATION = "if pods end, restarts and slow placements raise the " +
-  "allocation; compare completion times and the makespan";
+export const WASTE_IMPROVES_MEANS = "if pods end, restarts and longer runs can improve this " +
+  "mean over time; compare completion times and the makespan";
 
 /** @returns the runs of the policies that failed in none of them */
 export function validRuns(runs: readonly RunResult[]): RunResult[] {

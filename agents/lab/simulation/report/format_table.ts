@@ -5,7 +5,7 @@ import {
   type Difference,
   digitsOf,
 } from "../analysis/compare.ts";
-import { type Figure, FIGURES, WASTE_RAISES_ALLOCATION } from "../analysis/figures.ts";
+import { type Figure, FIGURES, WASTE_IMPROVES_MEANS } from "../analysis/figures.ts";
 import type { Estimate } from "../statistics.ts";
 
 /**
@@ -59,7 +59,7 @@ export function nameOf({ title, unit }: Figure): string {
 
 /** Without this note, the ranges could be mistaken for the uncertainty of the results. */
 export const SAME_WORKLOAD =
-  "all seeds run the same workload and only decide between equal nodes: " +
+  "all seeds run the same workload and only decide between equal nodes or draw estimates: " +
   "ranges do not show how results vary with the workload";
 
 const NOT_TESTED = "n.t. = not tested: every seed gave the same values, which count as " +
@@ -74,7 +74,7 @@ export function withoutVerdicts(comparisons: readonly Pick<Comparison, "figures"
   return [
     ...all.some((it) => it?.isUntested && !it.isIncomplete && !it.isUnrated) ? [NOT_TESTED] : [],
     ...all.some((it) => it?.isIncomplete) ? [NOT_COMPARABLE] : [],
-    ...all.some((it) => it?.isUnrated) ? [`n.r. = not rated: ${WASTE_RAISES_ALLOCATION}`] : [],
+    ...all.some((it) => it?.isUnrated) ? [`n.r. = not rated: ${WASTE_IMPROVES_MEANS}`] : [],
   ];
 }
 

@@ -39,7 +39,7 @@ export function withEstimates(
     if (gang) gangs.set(gang, factor);
     return { ...pod, estimateMillis: Math.round((durationMillis ?? Infinity) * factor) };
   });
-  return { ...workload, pods, isSampled: workload.isSampled || low < high };
+  return { ...workload, pods };
 }
 
 /** @returns a note if a queue policy is given true durations as estimates; "" = it is not */
