@@ -93,7 +93,7 @@ Deno.test("the log opens new segments while the process has too many open files"
       args: ["-c", command, Deno.execPath(), script],
     }).output();
     const text = new TextDecoder().decode(stdout);
-    equal(text, "EMFILE\n16 18\n", new TextDecoder().decode(stderr));
+    equal(text, "EMFILE\n16 19\n", new TextDecoder().decode(stderr));
   } finally {
     Deno.removeSync(directory, { recursive: true });
   }

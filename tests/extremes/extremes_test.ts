@@ -25,6 +25,7 @@ const INDEXED = [
   "Endpoints subsets.addresses subsets.ports",
   "EndpointSlice endpoints ports",
   "Ingress spec.tls spec.rules",
+  "NetworkPolicy spec.ingress.ports spec.ingress.from",
   "HorizontalPodAutoscaler status.conditions",
   "CertificateSigningRequest spec.usages",
   "CertificateSigningRequest status.conditions",
@@ -44,7 +45,6 @@ const REJECTED = [
   "Node spec.taints + Pod spec.tolerations",
   "StatefulSet spec.volumeClaimTemplates",
   "Service spec.ports spec.externalIPs",
-  "NetworkPolicy spec.ingress.ports spec.ingress.from",
   "ValidatingAdmissionPolicy spec.variables",
 ];
 

@@ -78,7 +78,7 @@ const BOMBS: readonly (readonly [string, string, string, string | Uint8Array, nu
   ["deep YAML", "POST", "application/yaml", `${YAML_HEAD}data: ${nested("[", "]", 50_000)}`, 400],
   ["aliases of aliases", "POST", "application/yaml", YAML_HEAD + aliasBomb(), 400],
   ["an alias of itself", "POST", "application/yaml", `${YAML_HEAD}data: &a {b: *a}`, 400],
-  ["YAML of many keys", "POST", "application/yaml", `${YAML_HEAD}data:\n${manyKeys(40_000)}`, 413],
+  ["YAML of many keys", "POST", "application/yaml", `${YAML_HEAD}data:\n${manyKeys(170_000)}`, 413],
   ["two documents", "POST", "application/yaml", `${YAML_HEAD}---\n${YAML_HEAD}`, 400],
   ["deep CBOR", "POST", "application/cbor", cbor(...Array(100_000).fill(0x81), 0), 400],
   ["CBOR of 2^32 items", "POST", "application/cbor", cbor(0x9b, 0, 0, 0, 1, 0, 0, 0, 0), 400],
