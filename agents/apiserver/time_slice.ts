@@ -17,7 +17,8 @@ export class TimeSlice {
   }
 
   get isOver(): boolean {
-    return turnsOf(this.#clock).isSpent;
+    const turns = turnsOf(this.#clock);
+    return turns.isSpentByLoop ?? turns.isSpent;
   }
 
   /** Resolves when this task's next time slice begins. */

@@ -25,8 +25,8 @@ export interface Clock {
 
 export type TurnClock = Pick<Clock, "sliceMillis" | "turns">;
 
-/** Well below the 10 ms for which a store member's thread may be blocked. */
-export const TURN_MILLIS = 5;
+/** The writes of a turn share a commit and the plans that follow, so short turns cost CPU time. */
+export const TURN_MILLIS = 20;
 const threadTurns = new TurnBudget(eventLoop, TURN_MILLIS);
 
 export function turnsOf(clock: TurnClock): Turns {

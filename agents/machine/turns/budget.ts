@@ -15,6 +15,8 @@ export interface Tenant {
 export interface Turns {
   /** True if further work has to wait for `next`. */
   readonly isSpent: boolean;
+  /** As `isSpent`, but ends the turn earlier: a long loop has no commit to share with others. */
+  readonly isSpentByLoop?: boolean;
   /**
    * Resolves when a step can run, after the tenant's earlier ones. Await it directly before the step:
    * the budget is checked, and the time is charged, for the code that it resumes.
@@ -35,6 +37,8 @@ interface Step {
   readonly resume: () => void;
 }
 
+/** Well below the 10 ms for which a list may block a store member's thread. */
+const LOOP_MILLIS = 5;
 const NOW = Promise.resolve();
 
 /** Steps alternate, but never wait for the event loop. */
@@ -48,7 +52,9 @@ export const UNLIMITED_TURNS: Turns = {
   },
 };
 
-const userOf = ({ tenant }: Step) => tenant.user.name;
+/** All nodes have one share: thousands of them would otherwise leave no time for a controller. */
+const NODES = "system:node:";
+const userOf = ({ tenant: { user: { name } } }: Step) => name.startsWith(NODES) ? NODES : name;
 const namespaceOf = ({ tenant }: Step) => tenant.namespace;
 const newFifo = () => new Fifo<Step>();
 
@@ -75,6 +81,14 @@ export class TurnBudget implements Turns {
 
   get isSpent(): boolean {
     return this.#isSpentAt(this.#loop.nowMillis());
+  }
+
+  get isSpentByLoop(): boolean {
+    const nowMillis = this.#loop.nowMillis();
+    if (this.#isSpentAt(nowMillis)) return true;
+    if (nowMillis < this.#untilMillis - this.#millis + LOOP_MILLIS) return false;
+    this.#untilMillis = nowMillis;
+    return true;
   }
 
   next(tenant: Tenant): Promise<void> {

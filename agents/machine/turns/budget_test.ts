@@ -21,7 +21,7 @@ function thread() {
     }
     return usedMillis - startMillis;
   };
-  return { clock, task, turns };
+  return { budget, clock, task, turns };
 }
 
 Deno.test("budget: a turn ends by time, whatever the number of its steps", async () => {
@@ -34,11 +34,18 @@ Deno.test("budget: a turn ends by time, whatever the number of its steps", async
   }
 });
 
-Deno.test("budget: short steps of several tenants run stage by stage", async () => {
+Deno.test("budget: the short steps of a tenant run together, stage by stage", async () => {
   const { task, turns } = thread();
-  const tenants = ["a/x", "b/x", "a/y", "b/x"];
-  await Promise.all(tenants.map((tenant) => task(tenant, 3, 0.1)));
-  assert.deepEqual(turns, [[0, 1, 2].flatMap((step) => tenants.map((one) => `${one} ${step}`))]);
+  await Promise.all(["a/x", "b/x", "a/y", "b/x"].map((tenant) => task(tenant, 2, 0.1)));
+  assert.deepEqual(turns.map(String), ["a/x 0,a/x 1,a/y 0,a/y 1,b/x 0,b/x 0,b/x 1,b/x 1"]);
+});
+
+Deno.test("budget: a loop ends its turn after 5 ms", async () => {
+  const { budget, task } = thread();
+  await task("a/x", 1, 4);
+  assert.equal(budget.isSpentByLoop, false);
+  await task("a/x", 1, 1);
+  assert.deepEqual([budget.isSpent, budget.isSpentByLoop, budget.isSpent], [false, true, true]);
 });
 
 for (
@@ -46,6 +53,7 @@ for (
     ["another user", () => "a/x", "b/x"],
     ["another namespace of its user", () => "a/x", "a/y"],
     ["a user with many namespaces", (copy: number) => `a/${copy}`, "b/y"],
+    ["many nodes", (copy: number) => `system:node:${copy}/x`, "b/y"],
   ] as const
 ) {
   Deno.test(`budget: a short task does not wait for the backlog of ${name}`, async () => {

@@ -7,7 +7,7 @@ const TIMER_MILLIS = 2;
 /** A timer of an idle thread is late by less than this. */
 const PUNCTUAL_MILLIS = 2;
 /** The total lateness of timers after which sockets must be polled. */
-const UNPOLLED_MILLIS = 20;
+const UNPOLLED_MILLIS = 15;
 /**
  * While an immediate is pending, as with a busy store, Deno polls sockets only in every 63rd turn,
  * even if timers fire. That many empty turns take less time than waiting for a new timer.

@@ -1,6 +1,7 @@
 /**
- * PURE. Queues that share time between their members, by deficit round-robin: members alternate
- * item by item, and one that has used its share of a round waits for a later round.
+ * PURE. Queues that share time between their members, by deficit round-robin: a member continues
+ * until it has used its share of a round, since its items run the same code, which stays in the
+ * processor's caches.
  */
 
 export interface Queue<T> {
@@ -72,19 +73,21 @@ export class FairQueue<T> implements Queue<T> {
   }
 
   take(): T {
-    if (this.#ready.size === 0) this.#startRound();
+    if (this.#taken === null && this.#ready.size === 0) this.#startRound();
     this.size--;
-    this.#taken = this.#ready.take();
+    this.#taken ??= this.#ready.take();
     return this.#taken.queue.take();
   }
 
   charge(millis: number): void {
     const member = this.#taken!;
-    this.#taken = null;
     member.usedMillis += millis;
     member.queue.charge(millis);
-    if (this.size === 0) this.#members.clear();
-    else this.#offer(member);
+    if (member.queue.size === 0 || member.usedMillis >= SHARE_MILLIS) this.#taken = null;
+    if (this.size > 0) return;
+    // The next item usually belongs to the same member.
+    if (this.#members.size === 1) member.usedMillis = 0;
+    else this.#members.clear();
   }
 
   #offer(member: Member<T>): void {
