@@ -254,6 +254,7 @@ export class Scheduler {
       waiting = this.queue.find(uid)?.entry.pod;
     }
     const pod = this.table.pod(uid)?.pod ?? waiting;
+    if (pod?.evicted) this.devices.abandon(pod);
     this.#assumed.delete(uid);
     this.#nominating.release(uid);
     this.#groups.remove(uid);

@@ -51,6 +51,11 @@ export type ClaimState =
   | { readonly kind: "underWay"; readonly claim: ClaimRow }
   | { readonly kind: "open"; readonly claim: ClaimRow };
 
+/** @returns "" if a claim is reserved for none or several */
+function onlyUserOf(claim: ClaimRow | null | undefined): string {
+  return claim?.reservedFor.length === 1 ? claim.reservedFor[0] : "";
+}
+
 export class DeviceLedger {
   readonly searches: SearchResults = new SearchResults();
   readonly #matches: DeviceMatcher;
@@ -65,6 +70,12 @@ export class DeviceLedger {
   /** Device ID -> number of claims with exclusive use; and the shares that claims hold. */
   readonly #taken = new Map<string, number>();
   readonly #shares = new Shares();
+  /** Uid of a pod -> the claims that are reserved for it alone; rows of bound pods name none. */
+  readonly #byOnlyUser = new Map<string, Set<string>>();
+  /** Claims that are still reserved for a victim that is gone. */
+  readonly #abandoned = new Set<string>();
+  /** Allocations that don't count while a group searches for victims, by claim. */
+  readonly #lifted = new Map<string, Allocation>();
   /** Group whose attempt is under way, "" = none. */
   group = "";
   /** Time of the decisions that are made, milliseconds. */
@@ -137,11 +148,13 @@ export class DeviceLedger {
 
   /** @returns whether devices became free. */
   setClaim(key: string, row: ClaimRow | null): boolean {
+    this.putBack(key);
     const before = this.#claims.get(key);
     if (before?.allocation) this.#count(before.allocation, -1);
     if (before !== undefined) this.#extended.delete(before.extendedFor);
     if (row === null) this.#claims.delete(key);
     else this.#claims.set(key, row);
+    this.#moveUser(key, onlyUserOf(before), onlyUserOf(row));
     if (row !== null && row.extendedFor !== "") this.#extended.set(row.extendedFor, key);
     if (row?.allocation) this.#count(row.allocation, 1);
     const pending = this.#pending.get(key);
@@ -151,6 +164,49 @@ export class DeviceLedger {
     // The pod of a claim that an earlier try made waits for its end, allocated or not.
     if (row === null) return before.allocation !== null || before.extendedFor !== "";
     return before.allocation !== null && row.allocation === null;
+  }
+
+  /** @returns the claims that are deallocated when a pod is gone */
+  freedBy({ uid }: PodRow): Iterable<string> {
+    return this.#byOnlyUser.get(uid) ?? [];
+  }
+
+  #moveUser(key: string, from: string, to: string): void {
+    if (from === to) return;
+    this.#abandoned.delete(key);
+    const keys = this.#byOnlyUser.get(from);
+    keys?.delete(key);
+    if (keys?.size === 0) this.#byOnlyUser.delete(from);
+    if (to === "") return;
+    this.#byOnlyUser.set(to, (this.#byOnlyUser.get(to) ?? new Set<string>()).add(key));
+  }
+
+  /** Notes that a victim is gone; the ResourceClaim controller deallocates its claims later. */
+  abandon(victim: PodRow): void {
+    for (const key of this.freedBy(victim)) this.#abandoned.add(key);
+  }
+
+  get abandoned(): Iterable<string> {
+    return this.#abandoned;
+  }
+
+  /** Treats the devices of a claim as free, until `putBack`. */
+  lift(key: string): void {
+    const allocation = this.#claims.get(key)?.allocation;
+    if (!allocation || this.#lifted.has(key)) return;
+    this.#lifted.set(key, allocation);
+    this.#count(allocation, -1);
+  }
+
+  putBack(key: string): void {
+    const allocation = this.#lifted.get(key);
+    if (allocation === undefined) return;
+    this.#lifted.delete(key);
+    this.#count(allocation, 1);
+  }
+
+  putAllBack(): void {
+    for (const key of this.#lifted.keys()) this.putBack(key);
   }
 
   stateOf(key: string, pod: PodRow): ClaimState {

@@ -30,6 +30,9 @@ export class GroupVictims {
   *find(lacking: number): Generator<void, boolean> {
     // The room of earlier victims is used before any other pod is evicted.
     for (const { entry } of this.#drafts) this.#takeOff(leavingFor(entry.pod, this.#placer.table));
+    if (this.#drafts.some(({ entry }) => entry.pod.nominatedNode !== "")) {
+      this.#liftClaims(this.#placer.devices.abandoned);
+    }
     let left = lacking;
     let { budgets } = this.#placer.preemptor;
     for (const draft of this.#drafts) {
@@ -43,6 +46,7 @@ export class GroupVictims {
   /** Puts the victims back into the table. */
   restore(): void {
     for (const uid of this.#removed.keys()) this.#putBack(uid);
+    this.#placer.devices.putAllBack();
   }
 
   /** @returns whether the pod got a node */
@@ -108,17 +112,28 @@ export class GroupVictims {
   }
 
   #takeOff(pods: readonly PodRow[]): void {
-    const { table } = this.#placer;
-    for (const { uid } of pods) {
-      this.#removed.set(uid, table.pod(uid)!);
-      table.removePod(uid);
+    const { table, devices } = this.#placer;
+    for (const pod of pods) {
+      this.#removed.set(pod.uid, table.pod(pod.uid)!);
+      table.removePod(pod.uid);
+      this.#liftClaims(devices.freedBy(pod));
+    }
+  }
+
+  /** The devices of victims become free, unless the group uses the same claims. */
+  #liftClaims(keys: Iterable<string>): void {
+    for (const key of keys) {
+      const isUser = ({ entry }: Draft) => entry.pod.template.spec.devices.claims.includes(key);
+      if (!this.#drafts.some(isUser)) this.#placer.devices.lift(key);
     }
   }
 
   #putBack(uid: string): void {
     const { pod, nodeName } = this.#removed.get(uid)!;
     this.#removed.delete(uid);
-    this.#placer.table.addPod(pod, nodeName);
+    const { table, devices } = this.#placer;
+    table.addPod(pod, nodeName);
+    for (const key of devices.freedBy(pod)) devices.putBack(key);
   }
 }
 

@@ -15,6 +15,8 @@ const RARE = [
   724,
   // The report that clears a nomination fails, and the gang has become too small for an attempt.
   1112,
+  // The victim of one pod of a gang frees a device for the next one, a moment after it is gone.
+  1939,
 ];
 
 Deno.test("the scheduler is right through histories with faults and restarts", async () => {
