@@ -33,6 +33,7 @@ Deno.test("the bundles are built from the current sources: deno run -A agents/ad
     const [built, committed] = await Promise.all(
       [directory, ASSETS].map((place) => Deno.readTextFile(join(place, name))),
     );
+    assert.ok(!/(from|import)"node:/.test(built), `${name} imports a module that browsers lack`);
     assert.ok(built === committed, `${name}: run deno run -A agents/addons/ui/build.ts`);
   }
   await Deno.remove(directory, { recursive: true });

@@ -1,5 +1,4 @@
-/** The turns of the real event loop. */
-import { setImmediate } from "node:timers";
+/** The turns of the real event loop. The web UI bundles this file, so it imports no `node:` module. */
 import type { EventLoop } from "./budget.ts";
 
 /** Shorter than the budget, so that the thread is not idle between two full turns. */
@@ -14,11 +13,13 @@ const UNPOLLED_MILLIS = 15;
  */
 const TURNS_PER_POLL = 64;
 
+declare const setImmediate: (action: () => void) => void;
+
 let unpolledMillis = 0;
 
 function afterEmptyTurns(count: number, action: () => void): void {
   if (count === 0) action();
-  else setImmediate(afterEmptyTurns, count - 1, action);
+  else setImmediate(() => afterEmptyTurns(count - 1, action));
 }
 
 export const eventLoop: EventLoop = {

@@ -63,7 +63,7 @@ async function explore(page: Page, waiting: number): Promise<void> {
   await click(page, "nav a::-p-text(Scheduler)");
   await shows(page, /Waiting pods 1\s+default\/picky/);
   await page.waitForFunction(() =>
-    /: [1-9]\d %/.test(document.querySelector(".heat")!.textContent)
+    /: [1-9]\d %/.test(document.querySelector(".heat")?.textContent ?? "")
   );
   await click(page, "a::-p-text(default/picky)");
   await shows(page, "0 of 3 nodes are feasible.");
