@@ -7,7 +7,7 @@
 export interface PassphraseFacts {
   /** In this server's file; null = it has none. */
   readonly own: string | null;
-  /** Whether the file has changed since it was last reconciled; `new` = it never was. */
+  /** State of the file since its last reconciliation; `new` = never reconciled. */
   readonly state: "new" | "unchanged" | "edited";
   /** In the store. */
   readonly shared: readonly string[];
