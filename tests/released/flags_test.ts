@@ -82,12 +82,12 @@ Deno.test("every flag of the first release is still accepted with its values", a
 });
 
 Deno.test("the benches cores and threads accept their flags", async () => {
-  // The unknown commit ends the bench before it measures anything.
+  // The unknown commit, or a missing git, ends the bench before it measures anything.
   const end = ["--against", "no-such-commit"];
   const cores = await benchCommand("cores", "--requests", "10", "--quick", ...end);
   const threads = await benchCommand("threads", "--cores", "8", ...end);
   for (const { stderr } of [cores, threads]) {
-    assert.match(stderr, /^bench writes: .*no-such-commit/);
+    assert.match(stderr, /^bench writes: (.*no-such-commit|--against needs git)/);
   }
   assert.match(threads.stdout, /--cores has no effect/);
 });
