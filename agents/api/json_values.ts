@@ -97,7 +97,11 @@ export function semanticEqual(a: Json, b: Json): boolean {
   if (a === b) return true;
   if (isEmpty(a) || isEmpty(b)) return isEmpty(a) && isEmpty(b);
   if (!isJsonTree(a) || !isJsonTree(b) || Array.isArray(a) !== Array.isArray(b)) return false;
-  if (Array.isArray(a) && a.length !== b.length) return false;
+  if (Array.isArray(a)) {
+    if (a.length !== b.length) return false;
+    for (let at = 0; at < a.length; at++) if (!semanticEqual(a[at], b[at])) return false;
+    return true;
+  }
   for (const name in a) {
     if (!semanticEqual(a[name], Object.hasOwn(b, name) ? b[name] : undefined)) return false;
   }

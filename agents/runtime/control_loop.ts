@@ -21,6 +21,7 @@ import { Retries } from "./retries.ts";
 import { ReplacementBackoff } from "./replacement_backoff.ts";
 import type { ApiError } from "../api/status.ts";
 import { FailureLog } from "./failure_log.ts";
+import { PlanMemory } from "./plan_memory.ts";
 
 export interface ControlLoopOptions {
   readonly client: Client;
@@ -41,7 +42,6 @@ const SETTLE_CHECK_MILLIS = 1_000;
 const HELD_LIMITS = { baseMillis: 200, maxMillis: 5_000, perSecond: Infinity };
 /** Namespaces that can use all their workers at a time; a slow webhook then holds only its own. */
 const BUSY_NAMESPACES = 8;
-const NO_PARTS: ReadonlySet<string> = new Set();
 
 /** Reads the informers that a controller declared. */
 export function viewOf(informers: InformerSet): View {
@@ -80,8 +80,7 @@ export class ControlLoop {
   readonly #holds = new Retries(HELD_LIMITS);
   readonly #replacements: ReplacementBackoff;
   readonly #failures = new Map<string, Failure>();
-  /** By key: the parts that have changed since its last plan. */
-  readonly #changed = new Map<string, Set<string>>();
+  readonly #memory = new PlanMemory();
   /** Keys that wait until the informers show their writes. */
   readonly #parked = new Set<string>();
   #cancelCheck: Cancel | null = null;
@@ -196,8 +195,9 @@ export class ControlLoop {
     // Consecutive objects usually have the same owner.
     let last: string | undefined;
     const queue = (object: KubeObject) => {
-      if (partsOf !== undefined) this.#noteParts(partsOf(object, this.#view));
+      partsOf?.(object, this.#view).forEach(([key, part]) => this.#memory.note(key, part));
       for (const key of keysOf(object, this.#view)) {
+        if (watch.namesParts) this.#memory.note(key, object.metadata.name!);
         if (key === last) continue;
         const delayMillis = typeof settleMillis === "number" ? settleMillis : settleMillis(key);
         this.#queue.addAfter(last = key, delayMillis);
@@ -216,12 +216,6 @@ export class ControlLoop {
       } catch (error) {
         this.#report(objectKey(change.object), error);
       }
-    }
-  }
-
-  #noteParts(parts: readonly (readonly [key: string, part: string])[]): void {
-    for (const [key, part] of parts) {
-      this.#changed.set(key, (this.#changed.get(key) ?? new Set<string>()).add(part));
     }
   }
 
@@ -266,13 +260,11 @@ export class ControlLoop {
     }
     this.#parked.delete(key);
     const failure = this.#failures.get(key);
-    const planned = controller.plan(key, {
-      view: this.#view,
-      nowMillis,
-      changed: this.#changed.get(key) ?? NO_PARTS,
-      ...(failure !== undefined && { failure }),
-    });
-    this.#changed.delete(key);
+    const planned = this.#memory.lend(
+      key,
+      ({ changed, recall }) =>
+        controller.plan(key, { view: this.#view, nowMillis, changed, recall, failure }),
+    );
     const actions = this.#replacements.limit(key, planned, nowMillis);
     this.#reportBackoff(key);
     if (!actions.some(needsServer)) {

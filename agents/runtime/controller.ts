@@ -56,6 +56,11 @@ export interface PlanInput {
   readonly failure?: Failure;
   /** The parts that watches have reported since the last plan of this key. Absent = unknown. */
   readonly changed?: ReadonlySet<string>;
+  /**
+   * Passes state from one plan of this key to the next. `update` receives the previous plan's result
+   * if that had an identical `basis`, and applies `changed` to it. Absent = no state is retained.
+   */
+  readonly recall?: <State>(basis: readonly unknown[], update: (last?: State) => State) => State;
 }
 
 export type Plan = (key: string, input: PlanInput) => readonly Action[];
@@ -196,6 +201,8 @@ export interface Watch {
     object: KubeObject,
     view: View,
   ) => readonly (readonly [key: string, part: string])[];
+  /** True if the name of a changed object is a part of each of its keys. */
+  readonly namesParts?: boolean;
   /** Updates the plan's memory with each change for which `keysOf` is called. */
   readonly onChange?: (change: Change, input: PlanInput) => void;
   /** Delay in milliseconds that combines many changes into one plan, also by key. Default 0. */

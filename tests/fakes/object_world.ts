@@ -5,6 +5,7 @@ import { resourceName } from "../../agents/client/informer_set.ts";
 import { ObjectStore } from "../../agents/client/lister.ts";
 import { viewOfListers } from "../../agents/runtime/control_loop.ts";
 import type { Action, Controller, View, Write } from "../../agents/runtime/controller.ts";
+import { PlanMemory } from "../../agents/runtime/plan_memory.ts";
 
 /** Thrown inside `run` to end a plan where a failing API server would. */
 class Refused extends Error {}
@@ -17,6 +18,7 @@ export class ObjectWorld {
   refuses: (write: Write) => boolean = () => false;
   readonly view: View;
   readonly #stores = new Map<string, ObjectStore>();
+  readonly #memories = new Map<Controller, PlanMemory>();
   #revision = 0;
   /** The actions of the last plan that failed or were cancelled. */
   readonly #refused = new Set<Action>();
@@ -56,12 +58,17 @@ export class ObjectWorld {
   }
 
   remove(resource: Resource, object: KubeObject): void {
-    this.#storeOf(resource).drop(object);
+    const old = this.#storeOf(resource).drop(object);
+    if (old !== undefined) this.#note(resource, old);
   }
 
   /** Plans a key once and performs its actions up to the first failure. */
   run(controller: Controller, key: string): readonly Action[] {
-    const actions = controller.plan(key, { view: this.view, nowMillis: this.nowMillis });
+    if (!this.#memories.has(controller)) this.#memories.set(controller, new PlanMemory());
+    const actions = this.#memories.get(controller)!.lend(
+      key,
+      (memory) => controller.plan(key, { view: this.view, nowMillis: this.nowMillis, ...memory }),
+    );
     this.#refused.clear();
     for (const action of actions) this.#attempt(action);
     return actions;
@@ -153,8 +160,22 @@ export class ObjectWorld {
   #put(resource: Resource, object: KubeObject): KubeObject {
     const resourceVersion = String(++this.#revision);
     const stored = Object.freeze({ ...object, metadata: { ...object.metadata, resourceVersion } });
-    this.#storeOf(resource).put(stored);
+    this.#note(resource, stored, this.#storeOf(resource).put(stored));
     return stored;
+  }
+
+  /** Reports the changed parts, as the control loop does. */
+  #note(resource: Resource, object: KubeObject, old?: KubeObject): void {
+    for (const [{ watches }, memory] of this.#memories) {
+      for (const watch of watches.filter((it) => it.resource === resource)) {
+        if (old !== undefined && watch.ignoreUpdate?.(object, old)) continue;
+        for (const one of old === undefined ? [object] : [object, old]) {
+          for (const [key, part] of watch.partsOf?.(one, this.view) ?? []) memory.note(key, part);
+          if (!watch.namesParts) continue;
+          for (const key of watch.keysOf!(one, this.view)) memory.note(key, one.metadata.name!);
+        }
+      }
+    }
   }
 
   #storeOf(resource: Resource): ObjectStore {

@@ -55,21 +55,20 @@ interface Sources {
   readonly view: View;
 }
 
-/** PURE. Continues a plan with the sum of the desired replicas of the pods' controllers. */
+/**
+ * PURE. Continues a plan with the sum of the desired replicas of the pods' controllers.
+ * @param selected one pod of each controller, and one without a controller
+ */
 export function withScale(
   selected: readonly Pod[],
   sources: Sources,
   next: (scale: Scale) => Action[],
 ): Action[] {
-  const byOwner = new Map<string, Replicas | ScaleRead>();
-  let unmanaged = false;
-  for (const pod of selected) {
-    const owner = controllerOf(pod);
-    if (owner === undefined) unmanaged = true;
-    else if (!byOwner.has(owner.uid)) byOwner.set(owner.uid, replicasOf(owner, pod, sources));
-  }
-  const known = [...byOwner.values()].filter((one) => one.kind !== "read");
-  const request = [...byOwner.values()].filter((one) => one.kind === "read");
+  const managed = selected.filter(controllerOf);
+  const unmanaged = managed.length < selected.length;
+  const found = managed.map((pod) => replicasOf(controllerOf(pod)!, pod, sources));
+  const known = found.filter((one) => one.kind !== "read");
+  const request = found.filter((one) => one.kind === "read");
   const conclude = (read: readonly Replicas[]): Action[] => {
     const scale = sum([...known, ...read], unmanaged);
     if (scale.kind === "scale" && request.length === 0) return next(scale);

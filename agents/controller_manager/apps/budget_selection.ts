@@ -19,8 +19,12 @@ export function budgetsOf(pod: KubeObject, view: View): readonly PodDisruptionBu
 
 /** Keys of the budgets that count the replicas of a controller of pods, or of a Deployment. */
 export function budgetsOfController(controller: KubeObject, view: View): string[] {
-  const budgets = [controller, ...ownedBy(controller, replicaSets, view)]
-    .flatMap((owner) => ownedBy(owner, pods, view))
+  const owned = [controller, ...ownedBy(controller, replicaSets, view)]
+    .flatMap((owner) => ownedBy(owner, pods, view));
+  // Replicas usually share one object with their labels.
+  const budgets = owned.filter((pod, at) =>
+    at === 0 || pod.metadata.labels !== owned[at - 1].metadata.labels
+  )
     .flatMap((pod) => budgetsOf(pod, view));
   return [...new Set(budgets)].map(objectKey);
 }

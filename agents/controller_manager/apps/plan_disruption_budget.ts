@@ -18,9 +18,15 @@ import { isReady } from "../pod_state.ts";
 import { type KindsController, scaledVersionOf, type ServedKinds } from "../kinds/served_kinds.ts";
 import { readScales, type Scale, type ScaleRead, withScale, WORKLOADS } from "./budget_scale.ts";
 import { budgetsOf, budgetsOfController, podsOf } from "./budget_selection.ts";
+import { PodCensus } from "../pod_census.ts";
 
 /** An eviction that was allowed counts as under way for this long. */
 const DELETION_TIMEOUT_MILLIS = 120_000;
+/** The groups of the census. */
+const SELECTED = "selected";
+const HEALTHY = "healthy";
+const OVERLAPPING = "overlapping";
+const OF_CONTROLLER = "controller ";
 
 /** The row of run.ts. */
 export function disruptionController(kinds: ServedKinds, workers = 1): KindsController {
@@ -30,7 +36,19 @@ export function disruptionController(kinds: ServedKinds, workers = 1): KindsCont
     watches: [
       { resource: disruptionBudgets, keysOf: (budget) => [objectKey(budget)] },
       {
+        resource: disruptionBudgets,
+        keysOf: () => [],
+        keysIn: disruptionBudgets,
+        // Its pods can start or cease to overlap.
+        partsOf: (budget, view) =>
+          podsOf(budget as PodDisruptionBudget, view).flatMap((pod) =>
+            budgetsOf(pod, view).map((other) => [objectKey(other), pod.metadata.name!] as const)
+          ),
+        ignoreUpdate: (budget, old) => budget.metadata.generation === old.metadata.generation,
+      },
+      {
         resource: pods,
+        namesParts: true,
         keysOf: (pod, view) => budgetsOf(pod, view).map(objectKey),
         keysIn: disruptionBudgets,
         ignoreUpdate: isSameHealth,
@@ -61,27 +79,38 @@ function planDisruptionBudget(key: string, input: PlanInput, kinds: ServedKinds)
   const { view } = input;
   const budget = view.get<PodDisruptionBudget>(disruptionBudgets, parseObjectKey(key));
   if (budget === undefined) return [];
-  const selected = podsOf(budget, view);
+  const selected = PodCensus.take(input, {
+    owner: budget,
+    basis: [budget.metadata.generation],
+    classify(pod) {
+      const budgets = budgetsOf(pod, view);
+      if (!budgets.includes(budget)) return undefined;
+      const isHealthy = pod.metadata.deletionTimestamp === undefined && isReady(pod);
+      const controller = OF_CONTROLLER + controllerOf(pod)?.uid;
+      return {
+        groups: [SELECTED, controller, isHealthy && HEALTHY, budgets.length > 1 && OVERLAPPING],
+      };
+    },
+  }, () => podsOf(budget, view));
+  const samples = selected.groups.filter((group) => group.startsWith(OF_CONTROLLER))
+    .flatMap((group) => selected.pods(group, 0, 1));
   const next = (scale: Scale) => planStatus(budget, selected, expectedPods(budget, scale), input);
   const { minAvailable, maxUnavailable } = budget.spec;
   return maxUnavailable === undefined && typeof minAvailable === "number"
-    ? next({ kind: "scale", total: selected.length, unmanaged: false })
-    : withScale(selected, { kinds, view }, next);
+    ? next({ kind: "scale", total: selected.count(SELECTED), unmanaged: false })
+    : withScale(samples, { kinds, view }, next);
 }
 
 function planStatus(
   budget: PodDisruptionBudget,
-  selected: readonly Pod[],
+  selected: PodCensus,
   expected: Expected,
   { view, nowMillis }: PlanInput,
 ): Action[] {
   if (expected.kind === "problem") return failSafe(budget, expected.message, nowMillis);
   const { disruptedPods, stuck, recheckMillis } = disruptedNow(budget, selected, nowMillis);
-  const currentHealthy =
-    selected.filter((pod) =>
-      pod.metadata.deletionTimestamp === undefined && isReady(pod) &&
-      disruptedPods[pod.metadata.name!] === undefined
-    ).length;
+  const currentHealthy = selected.count(HEALTHY) -
+    Object.keys(disruptedPods).filter((name) => isReady(selected.pod(name)!)).length;
   const { expectedPods: count, desiredHealthy } = expected;
   const disruptionsAllowed = count > 0 ? Math.max(0, currentHealthy - desiredHealthy) : 0;
   const allows = disruptionsAllowed > 0;
@@ -104,7 +133,7 @@ function planStatus(
   // Recorded only with a change of the status; otherwise each plan would write Events.
   const notes = update.length === 0
     ? []
-    : [...notesOf(budget, selected, expected.unmanaged), ...overlapsOf(budget, selected, view)];
+    : [...notesOf(budget, selected, expected.unmanaged), ...overlapsOf(selected, view)];
   const again: Action[] = recheckMillis === undefined
     ? []
     : [{ kind: "requeue", afterMillis: recheckMillis }];
@@ -144,18 +173,18 @@ interface Disrupted {
 
 function disruptedNow(
   budget: PodDisruptionBudget,
-  selected: readonly Pod[],
+  selected: PodCensus,
   nowMillis: number,
 ): Disrupted {
   const disruptedPods: Record<string, string> = {};
   const stuck: Action[] = [];
   let recheckMillis: number | undefined;
-  for (const pod of selected) {
-    const since = budget.status?.disruptedPods?.[pod.metadata.name!];
-    if (since === undefined || pod.metadata.deletionTimestamp !== undefined) continue;
+  for (const [evicted, since] of Object.entries(budget.status?.disruptedPods ?? {})) {
+    const pod = selected.pod(evicted);
+    if (pod === undefined || pod.metadata.deletionTimestamp !== undefined) continue;
     const leftMillis = parseMillis(since) + DELETION_TIMEOUT_MILLIS - nowMillis;
     if (leftMillis > 0) {
-      disruptedPods[pod.metadata.name!] = since;
+      disruptedPods[evicted] = since;
       recheckMillis = Math.min(recheckMillis ?? Infinity, leftMillis);
       continue;
     }
@@ -171,7 +200,7 @@ const UNMANAGED = "pods without a controller are selected and can't be counted; 
 
 function notesOf(
   budget: PodDisruptionBudget,
-  selected: readonly Pod[],
+  selected: PodCensus,
   unmanaged: boolean,
 ): Action[] {
   const note = (type: "Normal" | "Warning", reason: string, message: string): Action => ({
@@ -182,7 +211,7 @@ function notesOf(
     message,
   });
   return [
-    ...(selected.length === 0 ? [note("Normal", "NoPods", "No matching pods found")] : []),
+    ...(selected.count(SELECTED) === 0 ? [note("Normal", "NoPods", "No matching pods found")] : []),
     ...(unmanaged ? [note("Warning", "UnmanagedPods", UNMANAGED)] : []),
   ];
 }
@@ -191,20 +220,14 @@ function notesOf(
 const MAX_OVERLAP_EVENTS = 10;
 
 /** Warnings about pods that another budget selects too: the API server rejects their eviction. */
-function overlapsOf(budget: PodDisruptionBudget, selected: readonly Pod[], view: View): Action[] {
-  const { name } = budget.metadata;
-  const events: Action[] = [];
-  for (const pod of selected) {
-    const names = budgetsOf(pod, view).map((it) => it.metadata.name).filter((it) => it !== name);
-    if (names.length === 0) continue;
-    const message =
-      `Pod matches multiple PodDisruptionBudgets (${[name, ...names].sort().join(", ")}) ` +
+function overlapsOf(selected: PodCensus, view: View): Action[] {
+  return selected.pods(OVERLAPPING, 0, MAX_OVERLAP_EVENTS).map((pod) => {
+    const names = budgetsOf(pod, view).map((it) => it.metadata.name).sort();
+    const message = `Pod matches multiple PodDisruptionBudgets (${names.join(", ")}) ` +
       "and can't be evicted; change their selectors so that only one matches";
     const reason = "MultiplePodDisruptionBudgets";
-    events.push({ kind: "event", about: pod, type: "Warning", reason, message });
-    if (events.length === MAX_OVERLAP_EVENTS) break;
-  }
-  return events;
+    return { kind: "event", about: pod, type: "Warning", reason, message };
+  });
 }
 
 /** Allows no eviction until the count is known again. */

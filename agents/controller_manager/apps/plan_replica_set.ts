@@ -5,7 +5,7 @@
  */
 import { equalJson } from "../../api/json_values.ts";
 import { pods, replicaSets } from "../../api/resources.ts";
-import { fromLabelSelector, matchesLabels } from "../../api/selector.ts";
+import { fromLabelSelector } from "../../api/selector.ts";
 import { formatTime } from "../../api/time.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { KubeObject } from "../../api/meta.ts";
@@ -22,7 +22,6 @@ import { statusWrite, withoutZeros } from "../../runtime/status_write.ts";
 import type { Pod, ReplicaSet, ReplicaSetStatus, StatusCondition } from "../../api/types.ts";
 import {
   BY_CONTROLLER,
-  claim,
   controllerIndex,
   controllerOf,
   controllerReference,
@@ -34,7 +33,6 @@ import {
   isActive,
   isReady,
   isTerminal,
-  isTerminating,
   readySinceMillis,
   untilAvailableMillis,
   untilNextAvailable,
@@ -42,10 +40,17 @@ import {
 import { chooseVictims } from "./victims.ts";
 import { createsPod, deletesPod } from "../pod_writes.ts";
 import { after } from "../../runtime/in_order.ts";
+import { claimPods, type PodCensus, PROVISIONAL } from "../pod_census.ts";
 
 const BURST = 500;
 /** Pods often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 10;
+/** The groups of the census. */
+const ACTIVE = "active";
+const LABELED = "labeled";
+const READY = "ready";
+const AVAILABLE = "available";
+const TERMINATING = "terminating";
 
 /** A kind whose objects keep a number of equal pods. */
 export interface ReplicaKind {
@@ -81,6 +86,7 @@ export function replicaController(kind: ReplicaKind): Controller {
           name: "replica selector",
           of: (object) => kind.asReplicaSet(object).spec.selector,
         }),
+        namesParts: true,
         ignoreUpdate: (pod, old) => countsTheSame(pod as Pod, old as Pod),
         settleMillis: SETTLE_MILLIS,
         hasFailed: hasFailedOnNode,
@@ -90,7 +96,7 @@ export function replicaController(kind: ReplicaKind): Controller {
   };
 }
 
-/** True if an update of a pod changes no count; a plan takes time for each pod of the set. */
+/** True if an update of a pod changes no count. */
 function countsTheSame(pod: Pod, old: Pod): boolean {
   const [now, before] = [pod.metadata, old.metadata];
   return isReady(pod) === isReady(old) && isTerminal(pod) === isTerminal(old) &&
@@ -110,28 +116,34 @@ function planReplicas(kind: ReplicaKind, key: string, input: PlanInput): Action[
   const replicaSet = kind.asReplicaSet(stored);
   const selector = fromLabelSelector(replicaSet.spec.selector);
   if (selector === null) return [];
-  const { owned, writes } = claim({
+  const { minReadySeconds = 0, template } = replicaSet.spec;
+  const time = { minReadySeconds, nowMillis: input.nowMillis };
+  const labels = Object.entries(template.metadata?.labels ?? {});
+  const { census, writes } = claimPods(input, {
     owner: replicaSet,
     ownerResource: kind.resource,
     selector,
-    resource: pods,
-    view: input.view,
-    ignores: (pod: Pod) => !isActive(pod),
+    ignores: (pod) => !isActive(pod),
+    // Not the generation, which changes with each step of a rollout.
+    basis: [JSON.stringify([selector, labels, minReadySeconds])],
+    classify(pod) {
+      if (!isActive(pod)) return isTerminal(pod) ? undefined : { groups: [TERMINATING] };
+      const isLabeled = labels.every(([name, value]) => pod.metadata.labels?.[name] === value);
+      const wait = untilAvailableMillis(pod, time);
+      const availability = wait !== undefined && (wait > 0 ? PROVISIONAL : AVAILABLE);
+      return { groups: [ACTIVE, isLabeled && LABELED, isReady(pod) && READY, availability] };
+    },
   });
-  const terminating = ownedBy<Pod>(replicaSet, pods, input.view).filter((pod) =>
-    isTerminating(pod) && matchesLabels(selector, pod.metadata.labels)
-  );
-  const status = statusOf({ kind, replicaSet, active: owned, terminating, input });
+  const status = statusOf(kind, replicaSet, census, input);
   const actions: Action[] = [
     ...writes,
     ...after(writes, statusWrite(kind.resource, stored, status)),
   ];
-  const { minReadySeconds } = replicaSet.spec;
-  const wait = untilNextAvailable(owned, { minReadySeconds, nowMillis: input.nowMillis });
+  const wait = untilNextAvailable(census.pods(PROVISIONAL), time);
   if (wait !== undefined) actions.push({ kind: "requeue", afterMillis: wait });
   if (replicaSet.metadata.deletionTimestamp === undefined) {
-    // `owned` has the pods that `writes` adopt.
-    actions.push(...after(writes, planPods(kind, replicaSet, owned, input)));
+    // The census has the pods that `writes` adopt.
+    actions.push(...after(writes, planPods(kind, replicaSet, census, input)));
   }
   return actions;
 }
@@ -139,16 +151,17 @@ function planReplicas(kind: ReplicaKind, key: string, input: PlanInput): Action[
 function planPods(
   kind: ReplicaKind,
   replicaSet: ReplicaSet,
-  active: readonly Pod[],
+  census: PodCensus,
   input: PlanInput,
 ): Action[] {
-  const missing = (replicaSet.spec.replicas ?? 1) - active.length;
+  const missing = (replicaSet.spec.replicas ?? 1) - census.count(ACTIVE);
   if (missing > 0) {
     const create = createPod(kind, replicaSet);
     const writes = new Array<Write>(Math.min(missing, BURST)).fill(create);
     return [{ kind: "batch", writes, slowStart: true }];
   }
   if (missing === 0) return [];
+  const active = census.pods(ACTIVE);
   const victims = chooseVictims({
     pods: active,
     related: relatedPods(kind, replicaSet, active, input.view),
@@ -182,39 +195,22 @@ function createPod(kind: ReplicaKind, replicaSet: ReplicaSet): Write {
   });
 }
 
-interface StatusOptions {
-  readonly kind: ReplicaKind;
-  readonly replicaSet: ReplicaSet;
-  readonly active: readonly Pod[];
-  readonly terminating: readonly Pod[];
-  readonly input: PlanInput;
-}
-
-function statusOf(options: StatusOptions): ReplicaSetStatus {
-  const { kind, replicaSet, active, terminating, input } = options;
-  const { minReadySeconds = 0, template } = replicaSet.spec;
-  const templateLabels = Object.entries(template.metadata?.labels ?? {});
-  let fullyLabeled = 0;
-  let ready = 0;
-  let available = 0;
-  for (const pod of active) {
-    const labels = pod.metadata.labels ?? {};
-    if (templateLabels.every(([name, value]) => labels[name] === value)) fullyLabeled++;
-    if (!isReady(pod)) continue;
-    ready++;
-    const wait = untilAvailableMillis(pod, { minReadySeconds, nowMillis: input.nowMillis });
-    if (wait !== undefined && wait <= 0) available++;
-  }
-  const conditions = conditionsOf(replicaSet, active.length, input);
+function statusOf(
+  kind: ReplicaKind,
+  replicaSet: ReplicaSet,
+  census: PodCensus,
+  input: PlanInput,
+): ReplicaSetStatus {
+  const conditions = conditionsOf(replicaSet, census.count(ACTIVE), input);
   return {
-    replicas: active.length,
+    replicas: census.count(ACTIVE),
     ...withoutZeros({
-      fullyLabeledReplicas: fullyLabeled,
-      readyReplicas: ready,
-      availableReplicas: available,
+      fullyLabeledReplicas: census.count(LABELED),
+      readyReplicas: census.count(READY),
+      availableReplicas: census.count(AVAILABLE),
       observedGeneration: replicaSet.metadata.generation ?? 0,
     }),
-    ...(kind.countsTerminating ? { terminatingReplicas: terminating.length } : {}),
+    ...(kind.countsTerminating ? { terminatingReplicas: census.count(TERMINATING) } : {}),
     ...(conditions.length === 0 ? {} : { conditions }),
   };
 }

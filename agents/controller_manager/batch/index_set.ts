@@ -2,6 +2,7 @@
  * PURE. Sets of completion indexes, as a job's status lists them: `1,3-5,7`.
  * Source: pkg/controller/job/indexed_job_utils.go (v1.36).
  */
+import { firstPassed } from "../pod_census.ts";
 
 /** First and last index, both in it. */
 export type IndexRange = readonly [first: number, last: number];
@@ -45,13 +46,7 @@ export function countIndexes(set: IndexSet): number {
 }
 
 export function hasIndex(set: IndexSet, index: number): boolean {
-  let low = 0;
-  let high = set.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (set[middle][1] >= index) high = middle;
-    else low = middle + 1;
-  }
+  const low = firstPassed(set.length, (at) => set[at][1] >= index);
   return low < set.length && set[low][0] <= index;
 }
 

@@ -6,7 +6,7 @@ import { findCondition } from "../../api/conditions.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { Job, Pod } from "../../api/types.ts";
 import { countCommon, countIndexes, type IndexSet, parseIndexes } from "./index_set.ts";
-import { hasFailed } from "./job_pods.ts";
+import { hasFailed, restartsOf } from "./job_pods.ts";
 import type { JobState } from "./job_state.ts";
 import { evaluateFailure } from "./pod_failure_policy.ts";
 
@@ -76,14 +76,6 @@ function brokenLimit({ job, pods, failed }: JobState, nowMillis: number): Ending
   const wait = untilDeadline(job, nowMillis);
   if (wait === undefined || wait > 0) return undefined;
   return failure("DeadlineExceeded", "Job was active longer than specified deadline");
-}
-
-/** Restarts in pods that have not ended. */
-function restartsOf(pods: readonly Pod[]): number {
-  return pods.flatMap(({ status }) => {
-    if (status?.phase !== "Running" && status?.phase !== "Pending") return [];
-    return [...status.initContainerStatuses ?? [], ...status.containerStatuses ?? []];
-  }).reduce((sum, { restartCount }) => sum + restartCount, 0);
 }
 
 function failedIndexes({ job, indexes }: JobState): Ending | undefined {

@@ -87,3 +87,11 @@ export function endedMillis(pod: Pod): number {
   if (deletionTimestamp === undefined) return parseMillis(creationTimestamp);
   return parseMillis(deletionTimestamp) - durationMillis(deletionGracePeriodSeconds);
 }
+
+/** Restarts in pods that have not ended. */
+export function restartsOf(pods: readonly Pod[]): number {
+  return pods.flatMap(({ status }) => {
+    if (status?.phase !== "Running" && status?.phase !== "Pending") return [];
+    return [...status.initContainerStatuses ?? [], ...status.containerStatuses ?? []];
+  }).reduce((sum, { restartCount }) => sum + restartCount, 0);
+}

@@ -16,7 +16,7 @@ import {
   isTracked,
   TRACKING_FINALIZER,
 } from "./job_pods.ts";
-import type { JobState } from "./job_state.ts";
+import { activeIndexes, GROUPS, type JobState } from "./job_state.ts";
 import { createPod } from "./new_pod.ts";
 import { deletesPod } from "../pod_writes.ts";
 import { after } from "../../runtime/in_order.ts";
@@ -41,7 +41,8 @@ export interface ScaleTime {
 export const NOTHING: Scaling = { writes: [], created: 0, deleted: [] };
 
 /** Deletes all active pods; their finalizers stay until they are counted. */
-export function endPods({ job, active }: JobState): Scaling {
+export function endPods({ job, census }: JobState): Scaling {
+  const active = census.pods(GROUPS.active);
   return {
     writes: batchOf(active.map((pod) => deletesPod(job, pod))),
     created: 0,
@@ -53,7 +54,7 @@ export function scale(state: JobState, time: ScaleTime): Scaling {
   const { job, active } = state;
   const isSuspended = job.spec.suspend === true;
   const wanted = isSuspended ? 0 : wantedActive(state);
-  const extra = extraPods(state, { count: active.length - wanted, nowMillis: time.nowMillis });
+  const extra = extraPods(state, { count: active - wanted, nowMillis: time.nowMillis });
   if (extra.length > 0) {
     const deleted = isSuspended ? extra : extra.slice(0, BURST);
     // These neither succeed nor fail, so nothing may count them.
@@ -61,7 +62,7 @@ export function scale(state: JobState, time: ScaleTime): Scaling {
     const deletes = deleted.flatMap((pod, at) => after(releases[at], [deletesPod(job, pod)]));
     return { writes: [...batchOf(releases.flat()), ...batchOf(deletes)], created: 0, deleted };
   }
-  const missing = wanted - active.length - (awaitsEnd(job) ? state.terminating : 0);
+  const missing = wanted - active - (awaitsEnd(job) ? state.terminating : 0);
   return missing > 0 ? addPods(state, Math.min(missing, BURST), time) : NOTHING;
 }
 
@@ -83,15 +84,18 @@ export function batchOf(writes: readonly Write[]): Action[] {
 function wantedActive({ job, succeeded, active }: JobState): number {
   const { parallelism = 1, completions } = job.spec;
   // Without `completions`, pods that run after the first success are left to finish.
-  if (completions === undefined) return succeeded > 0 ? active.length : parallelism;
+  if (completions === undefined) return succeeded > 0 ? active : parallelism;
   return Math.max(0, Math.min(completions - succeeded, parallelism));
 }
 
 /** Pods to delete: those with an invalid or duplicate index, then the surplus. */
 function extraPods(
-  { job, active }: JobState,
+  { job, census }: JobState,
   { count, nowMillis }: { readonly count: number; readonly nowMillis: number },
 ): readonly Pod[] {
+  const isValid = (index: number, at: number, all: number[]) => index > (all[at - 1] ?? -1);
+  if (count <= 0 && (!isIndexed(job) || activeIndexes(census).every(isValid))) return [];
+  const active = census.pods(GROUPS.active);
   const choose = (some: readonly Pod[], most: number) =>
     chooseVictims({ pods: some, related: [], count: Math.max(0, most), nowMillis });
   if (!isIndexed(job)) return choose(active, count);
@@ -135,12 +139,13 @@ function creation(writes: readonly Write[]): Scaling {
 }
 
 /** The lowest indexes that neither ended nor have a pod. */
-function pendingIndexes({ job, pods, active, indexes }: JobState, count: number): number[] {
-  const busy = awaitsEnd(job) ? [...active, ...pods.filter(isTerminating)] : active;
+function pendingIndexes({ job, pods, census, indexes }: JobState, count: number): number[] {
+  const awaited = awaitsEnd(job) ? pods.filter(isTerminating) : [];
   const taken = union(
     indexes!.succeeded,
     indexes!.failed ?? [],
-    indexSetOf(busy.flatMap((pod) => completionIndex(pod, job) ?? [])),
+    indexSetOf(activeIndexes(census)),
+    indexSetOf(awaited.flatMap((pod) => completionIndex(pod, job) ?? [])),
   );
   return firstMissing(taken, { most: count, below: job.spec.completions ?? 0 });
 }

@@ -5,6 +5,7 @@
  * Source: pkg/controller/job/job_controller.go (v1.36).
  */
 import type { Job, JobStatus, Pod } from "../../api/types.ts";
+import type { Classification, PodCensus } from "../pod_census.ts";
 import { isActive, isReady, isTerminating } from "../pod_state.ts";
 import {
   countIndexes,
@@ -23,8 +24,20 @@ import {
   IGNORED_FAILURES_ANNOTATION,
   isIndexed,
   isTracked,
+  restartsOf,
 } from "./job_pods.ts";
 import { evaluateFailure } from "./pod_failure_policy.ts";
+
+/** The groups of a Job's pods, in the order of their indexes if they have some. */
+export const GROUPS = {
+  /** Succeeded and without the finalizer; in the order of their ends, and in no other group. */
+  done: "done",
+  open: "open",
+  active: "active",
+  ready: "ready",
+  /** Not active, or with restarted containers. */
+  notable: "notable",
+} as const;
 
 /** State of an Indexed job in addition to its counts. */
 export interface IndexState {
@@ -41,9 +54,11 @@ export interface IndexState {
 
 export interface JobState {
   readonly job: Job;
-  /** All pods that the job owns, in the order of their indexes if they have some. */
+  /** The value of a row is the pod's uid. */
+  readonly census: PodCensus<string>;
+  /** The notable pods, the last success, and active pods that are recorded as ended. */
   readonly pods: readonly Pod[];
-  readonly active: readonly Pod[];
+  readonly active: number;
   readonly ready: number;
   /** Terminating pods. */
   readonly terminating: number;
@@ -60,22 +75,52 @@ export interface JobState {
   readonly indexes?: IndexState;
 }
 
-export function stateOf(job: Job, owned: readonly Pod[]): JobState {
-  const indexOf = (pod: Pod) => completionIndex(pod, job) ?? -1;
-  const pods = isIndexed(job) ? owned.toSorted((a, b) => indexOf(a) - indexOf(b)) : owned;
-  const active = pods.filter(isActive);
+export function classifyPod(pod: Pod, job: Job): Classification<string> {
+  if (hasSucceeded(pod) && !isTracked(pod)) {
+    return { groups: [GROUPS.done], rank: endedMillis(pod) || 0 };
+  }
+  const active = isActive(pod);
+  const notable = !active || restartsOf([pod]) > 0;
+  return {
+    groups: [
+      GROUPS.open,
+      active && GROUPS.active,
+      active && isReady(pod) && GROUPS.ready,
+      notable && GROUPS.notable,
+    ],
+    rank: isIndexed(job) ? completionIndex(pod, job) ?? -1 : 0,
+    value: uidOf(pod),
+  };
+}
+
+/** The indexes of an Indexed job's active pods, in ascending order; -1 = invalid. */
+export function activeIndexes(census: PodCensus<string>): number[] {
+  return census.rows(GROUPS.active).map(({ rank }) => Number(rank));
+}
+
+/** @param failures uids of the pods in the memory of the back-off */
+export function stateOf(job: Job, census: PodCensus<string>, failures: Iterable<string>): JobState {
+  const { succeeded = [], failed = [] } = job.status?.uncountedTerminatedPods ?? {};
+  const ended = new Set([...succeeded, ...failed, ...failures]);
+  // Such a pod is active if the informer of pods lags, or after a restore of the store.
+  const revived = (ended.size === 0 ? [] : census.rows(GROUPS.active))
+    .filter(({ value }) => ended.has(value)).map(({ name }) => census.pod(name)!);
+  const pods = [
+    ...new Set([...census.pods(GROUPS.notable), ...census.pods(GROUPS.done, -1), ...revived]),
+  ];
   const { counted, uncounted } = countReleased(job.status ?? {}, pods);
   const isNew = (pod: Pod) =>
     isTracked(pod) && !uncounted.succeeded.has(uidOf(pod)) && !uncounted.failed.has(uidOf(pod)) &&
     (!isIndexed(job) || completionIndex(pod, job) !== undefined);
   const news = pods.filter(isNew);
   const newFailed = news.filter((pod) => hasFailed(pod, job) && evaluateFailure(job, pod).counts);
-  const indexes = isIndexed(job) ? indexStateOf(job, pods) : undefined;
+  const indexes = isIndexed(job) ? indexStateOf(job, pods, census) : undefined;
   return {
     job,
     pods,
-    active,
-    ready: active.filter(isReady).length,
+    census,
+    active: census.count(GROUPS.active),
+    ready: census.count(GROUPS.ready),
     terminating: pods.filter(isTerminating).length,
     counted,
     uncounted,
@@ -109,7 +154,7 @@ function countReleased(status: JobStatus, pods: readonly Pod[]) {
   return { counted, uncounted: left };
 }
 
-function indexStateOf(job: Job, pods: readonly Pod[]): IndexState {
+function indexStateOf(job: Job, pods: readonly Pod[], census: PodCensus<string>): IndexState {
   const { completions = 0, backoffLimitPerIndex } = job.spec;
   const counted = parseIndexes(job.status?.completedIndexes, completions);
   const indexesOf = (some: readonly Pod[]) =>
@@ -121,7 +166,7 @@ function indexStateOf(job: Job, pods: readonly Pod[]): IndexState {
     parseIndexes(job.status?.failedIndexes, completions),
     indexesOf(tracked.filter((pod) => isLastFailure(job, pod, backoffLimitPerIndex))),
   );
-  const settled = union(succeeded, failed, indexesOf(pods.filter(isActive)));
+  const settled = union(succeeded, failed, indexSetOf(activeIndexes(census)));
   return { succeeded, failed, replaceable: replaceableOf(job, tracked, settled) };
 }
 

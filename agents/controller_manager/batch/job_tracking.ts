@@ -9,7 +9,7 @@ import type { Job, JobCondition, JobStatus, Pod } from "../../api/types.ts";
 import { countIndexes, formatIndexes } from "./index_set.ts";
 import { CONDITIONS, type Ending } from "./job_ending.ts";
 import { completionIndex, hasFailed, isIndexed, isTracked } from "./job_pods.ts";
-import { hasSucceeded, type JobState, uidOf } from "./job_state.ts";
+import { GROUPS, hasSucceeded, type JobState, uidOf } from "./job_state.ts";
 import { evaluateFailure } from "./pod_failure_policy.ts";
 
 /** Keeps a status below some 20 kB. */
@@ -27,9 +27,10 @@ export function countPods(state: JobState, ending: Ending | undefined): Counting
   const succeeded = new Set(uncounted.succeeded);
   const failed = new Set(uncounted.failed);
   const released: Pod[] = [];
-  for (const pod of state.pods) {
+  const releasesAll = job.metadata.deletionTimestamp !== undefined || ending !== undefined;
+  for (const pod of releasesAll ? state.census.pods(GROUPS.open) : state.pods) {
     if (released.length >= MAX_UNCOUNTED) break;
-    if (!isTracked(pod) || !isReleasable(pod, state, ending)) continue;
+    if (!isTracked(pod) || !(releasesAll || isReleasable(pod, state))) continue;
     released.push(pod);
     const uid = uidOf(pod);
     if (hasSucceeded(pod) && !failed.has(uid)) {
@@ -42,8 +43,7 @@ export function countPods(state: JobState, ending: Ending | undefined): Counting
   return { succeeded: [...succeeded], failed: [...failed], released };
 }
 
-function isReleasable(pod: Pod, { job, indexes }: JobState, ending: Ending | undefined): boolean {
-  if (job.metadata.deletionTimestamp !== undefined || ending !== undefined) return true;
+function isReleasable(pod: Pod, { job, indexes }: JobState): boolean {
   if (hasSucceeded(pod)) return true;
   const index = completionIndex(pod, job);
   const isAwaited = index !== undefined && indexes?.replaceable.get(index) === pod;

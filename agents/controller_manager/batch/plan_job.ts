@@ -9,20 +9,21 @@ import { isConditionTrue, setCondition } from "../../api/conditions.ts";
 import { jobs, pods } from "../../api/resources.ts";
 import { fromLabelSelector } from "../../api/selector.ts";
 import { formatTime } from "../../api/time.ts";
-import type { Job, JobCondition, Pod } from "../../api/types.ts";
+import type { Job, JobCondition } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
-import { claim, owns } from "../ownership.ts";
+import { owns } from "../ownership.ts";
 import { isReady } from "../pod_state.ts";
 import type { FailureMemory } from "./backoff.ts";
 import { completionOf, type Ending, endingOf, untilDeadline } from "./job_ending.ts";
 import { isFinished, isManagedElsewhere, TRACKING_FINALIZER } from "./job_pods.ts";
 import { batchOf, endPods, NOTHING, releasePod, scale, type Scaling } from "./job_scale.ts";
-import { type JobState, stateOf } from "./job_state.ts";
+import { classifyPod, type JobState, stateOf } from "./job_state.ts";
 import { countPods, endingConditions, newCondition, statusOf } from "./job_tracking.ts";
 import { inOrder } from "../../runtime/in_order.ts";
 import type { RetryLimits } from "../../runtime/retries.ts";
+import { claimPods } from "../pod_census.ts";
 
 /** Pods often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 50;
@@ -42,7 +43,7 @@ export function jobController(): Controller {
     retries: JOB_RETRIES,
     watches: [
       { resource: jobs, keysOf: (job) => [objectKey(job)] },
-      { ...owns(jobs, pods), settleMillis: SETTLE_MILLIS },
+      { ...owns(jobs, pods), namesParts: true, settleMillis: SETTLE_MILLIS },
     ],
     plan: (key, input) => planJob(key, input, memory),
   };
@@ -57,17 +58,17 @@ export function planJob(key: string, input: PlanInput, memory: FailureMemory): r
   }
   const selector = fromLabelSelector(job.spec.selector);
   if (isManagedElsewhere(job) || selector === null) return [];
-  const { owned, writes } = claim<Pod>({
+  const { census, writes } = claimPods(input, {
     owner: job,
     ownerResource: jobs,
     selector,
-    resource: pods,
-    view: input.view,
+    basis: [job.metadata.generation],
+    classify: (pod) => classifyPod(pod, job),
     finalizer: TRACKING_FINALIZER,
   });
   // The informers deliver the result, which triggers a new plan.
   if (writes.length > 0) return writes;
-  const state = stateOf(job, owned);
+  const state = stateOf(job, census, memory.get(key)?.pods.keys() ?? []);
   const { nowMillis } = input;
   const ending = endingOf(state, nowMillis);
   const scaling = scalingOf(state, { ending, memory, nowMillis });
@@ -109,7 +110,7 @@ function reportActions(state: JobState, { scaling, nowMillis, ...report }: Repor
   const { job } = state;
   const { created, deleted } = scaling;
   const counts = {
-    active: state.active.length + created - deleted.length,
+    active: state.active + created - deleted.length,
     ready: state.ready - deleted.filter(isReady).length,
     terminating: state.terminating + deleted.length,
   };

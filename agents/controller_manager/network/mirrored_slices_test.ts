@@ -33,7 +33,9 @@ function plan(
     [services, of ? [of] : []],
     [endpointSlices, slices],
   ]);
-  return row.plan("n/db", { view, nowMillis: 0 });
+  return row.plan("n/db", { view, nowMillis: 0 }).flatMap((it): readonly Action[] =>
+    it.kind === "batch" ? it.writes : [it]
+  );
 }
 
 /** The slices after the writes of a plan. */

@@ -4,7 +4,7 @@
  */
 import { findCondition } from "../../api/conditions.ts";
 import { semanticEqual } from "../../api/json_values.ts";
-import { nodes, services } from "../../api/resources.ts";
+import { nodes, pods, services } from "../../api/resources.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Action, Controller, PlanInput, View } from "../../runtime/controller.ts";
@@ -15,20 +15,23 @@ import {
   addressesOf,
   BACKENDS,
   familiesOf,
-  type Family,
   hostnameOf,
+  isBackendOf,
   isReadyFor,
   isSelecting,
   labelsOfEndpoints,
+  perContainers,
   portsOf,
   selectedPods,
+  servicesOf,
   SETTLE_MILLIS,
 } from "./service_pods.ts";
 import {
   type Endpoint,
   type EndpointGroup,
-  EndpointGroups,
   endpointId,
+  groupId,
+  isUsable,
   MANAGED_BY,
   OwnSlices,
   planSlices,
@@ -36,6 +39,8 @@ import {
   type Slice,
 } from "./slices.ts";
 import { hintsNear, spread, wantsSpread, zoneShares } from "./topology_hints.ts";
+import { type Wanted, WantedEndpoints } from "./wanted_endpoints.ts";
+import { BY_NODE, nodeIndex } from "../nodes/plan_node_lifecycle.ts";
 
 const MANAGER = "endpointslice-controller.k8s.io";
 const OWN_SLICES = new OwnSlices(MANAGER);
@@ -62,12 +67,17 @@ export function endpointSliceController(capacity = CAPACITY): Controller {
         keysOf: (service) => [objectKey(service)],
         indexes: { [BY_SPREAD]: (service) => wantsSpread(service as Service) ? [SPREAD] : [] },
       },
-      OWN_SLICES.watch,
-      BACKENDS,
+      { ...OWN_SLICES.watch, settleMillis: SETTLE_MILLIS },
+      { ...BACKENDS, indexes: { [BY_NODE]: nodeIndex } },
       {
         resource: nodes,
         keysOf: (_node, view) =>
           view.byIndex(services, { index: BY_SPREAD, value: SPREAD }).map(objectKey),
+        keysIn: services,
+        partsOf: ({ metadata: { name = "" } }, view) =>
+          view.byIndex(pods, { index: BY_NODE, value: name }).flatMap((pod) =>
+            servicesOf(pod, view).map((key) => [key, pod.metadata.name!] as const)
+          ),
         ignoreUpdate: isSameShare,
         settleMillis: SETTLE_MILLIS,
       },
@@ -86,28 +96,31 @@ function isSameShare(node: KubeObject, old: KubeObject): boolean {
 }
 
 /** Plans one service. @param key `namespace/name`. */
-function planEndpointSlices(key: string, { view }: PlanInput, capacity: number): Action[] {
+function planEndpointSlices(key: string, input: PlanInput, capacity: number): Action[] {
+  const { view } = input;
   const service = view.get<Service>(services, parseObjectKey(key));
   // The garbage collector deletes the slices of a deleted Service.
   if (service === undefined || service.metadata.deletionTimestamp !== undefined) return [];
   if (!isSelecting(service)) return [];
   const slices = OWN_SLICES.of(key, view);
-  const members = selectedPods(service, view);
-  const isPlaced = ({ spec: { nodeName } }: Pod) =>
-    !nodeName || view.get(nodes, { name: nodeName }) !== undefined;
-  const placed = service.spec.publishNotReadyAddresses ? members : members.filter(isPlaced);
+  const { namespace, name, uid = "" } = service.metadata;
+  const update = (last?: WantedEndpoints) => wantedBy(service, input, last);
+  const wanted = input.recall?.([service], update) ?? update();
+  // A spread over zones depends on all endpoints.
+  const open = wanted.compare(wantsSpread(service) ? [] : slices.filter((it) => isUsable(it, uid)));
   const groups: EndpointGroup[] = [];
   const events: Action[] = [];
   for (const family of familiesOf(service)) {
-    const found = groupsOf(service, { family, members: placed, view });
+    const found = open.filter((group) => group.family === family);
+    if (found.length === 0) found.push({ family, ports: [], endpoints: [] });
     const hinted = spreadOverZones(service, found, { slices, view });
     groups.push(...hinted.groups);
     events.push(...hinted.events);
   }
-  const { namespace, name, uid = "" } = service.metadata;
   const actions = planSlices(groups, slices, {
     capacity,
     uid,
+    correct: wanted.correct,
     metadata: {
       generateName: `${name}-`,
       namespace,
@@ -119,40 +132,52 @@ function planEndpointSlices(key: string, { view }: PlanInput, capacity: number):
       ownerReferences: [controllerReference(services, service)],
     },
   });
-  if (placed.length < members.length) {
+  if (wanted.unplaced.size > 0) {
     actions.push({ kind: "requeue", afterMillis: NODE_WAIT_MILLIS });
   }
   return [...actions, ...events];
 }
 
-interface Members {
-  readonly family: Family;
-  readonly members: readonly Pod[];
-  readonly view: View;
-}
-
-/** The endpoints of one family; without any there is one empty group. */
-function groupsOf(service: Service, { family, members, view }: Members): readonly EndpointGroup[] {
-  const groups = new EndpointGroups();
-  for (const pod of members) {
-    const addresses = addressesOf(pod, family);
-    if (addresses.length === 0) continue;
+/** @param last of the previous plan; it is updated */
+function wantedBy(
+  service: Service,
+  { view, changed }: PlanInput,
+  last?: WantedEndpoints,
+): WantedEndpoints {
+  const wanted = last ?? new WantedEndpoints();
+  const kindsOf = perContainers((pod) => {
     const ports = portsOf(service, pod).map((port) => ({ ...port, name: port.name ?? "" }));
-    groups.of(family, ports).push(endpointOf(service, pod, { addresses, view }));
-  }
-  return groups.all.length === 0 ? [{ family, ports: [], endpoints: [] }] : groups.all;
+    return familiesOf(service).map((family) => ({ family, ports, id: groupId(family, ports) }));
+  });
+  const endpointsOf = (name: string): Wanted[] => {
+    wanted.unplaced.delete(name);
+    const pod = view.get<Pod>(pods, { namespace: service.metadata.namespace, name });
+    if (pod === undefined || !isBackendOf(service, pod)) return [];
+    const { nodeName } = pod.spec;
+    const node = nodeName ? view.get<Node>(nodes, { name: nodeName }) : undefined;
+    if (nodeName && node === undefined && !service.spec.publishNotReadyAddresses) {
+      wanted.unplaced.add(name);
+      return [];
+    }
+    return kindsOf(pod).map((kind) => {
+      const addresses = addressesOf(pod, kind.family);
+      return { kind, endpoint: endpointOf(service, pod, { addresses, node }), slice: null };
+    }).filter(({ endpoint }) => endpoint.addresses.length > 0);
+  };
+  const names = last ? changed! : selectedPods(service, view).map((pod) => pod.metadata.name!);
+  for (const name of names) wanted.set(name, endpointsOf(name));
+  return wanted;
 }
 
 function endpointOf(
   service: Service,
   pod: Pod,
-  at: { readonly addresses: readonly string[]; readonly view: View },
+  at: { readonly addresses: readonly string[]; readonly node: Node | undefined },
 ): Endpoint {
   const { namespace, name, uid } = pod.metadata;
   const { nodeName } = pod.spec;
   const hostname = hostnameOf(service, pod);
-  const node = nodeName ? at.view.get<Node>(nodes, { name: nodeName }) : undefined;
-  const zone = node?.metadata.labels?.[ZONE];
+  const zone = at.node?.metadata.labels?.[ZONE];
   const endpoint: Endpoint = {
     addresses: at.addresses,
     conditions: {
@@ -177,6 +202,7 @@ function spreadOverZones(
   groups: readonly EndpointGroup[],
   { slices, view }: { readonly slices: readonly Slice[]; readonly view: View },
 ): { readonly groups: readonly EndpointGroup[]; readonly events: readonly Action[] } {
+  if (!wantsSpread(service)) return { groups, events: [] };
   const [{ family }] = groups;
   const before = new Map(
     slices.filter(({ addressType }) => addressType === family)
@@ -186,7 +212,6 @@ function spreadOverZones(
         return zone === undefined ? [] : [[endpointId(one), zone]];
       }),
   );
-  if (!wantsSpread(service)) return { groups, events: [] };
   const eventOf = (type: "Normal" | "Warning", reason: string, message: string): Action[] => [{
     kind: "event",
     about: service,

@@ -60,7 +60,9 @@ function planSlices(
     [endpointSlices, slices],
     [nodes, all],
   ]);
-  return controller.plan(KEY, { view, nowMillis: 0 });
+  return controller.plan(KEY, { view, nowMillis: 0 }).flatMap((it): readonly Action[] =>
+    it.kind === "batch" ? it.writes : [it]
+  );
 }
 
 /** The slices after a plan. */

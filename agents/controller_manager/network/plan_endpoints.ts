@@ -15,18 +15,24 @@ import {
   BACKENDS,
   familiesOf,
   hostnameOf,
+  isBackendOf,
   isHeadless,
   isReadyFor,
   isSelecting,
   labelsOfEndpoints,
+  perContainers,
   portsOf,
   selectedPods,
+  SETTLE_MILLIS,
 } from "./service_pods.ts";
+import { PodCensus } from "../pod_census.ts";
 
 const MANAGED_BY = "endpoints.kubernetes.io/managed-by";
 const MANAGER = "endpoint-controller";
 const OVER_CAPACITY = "endpoints.kubernetes.io/over-capacity";
 const CAPACITY = 1_000;
+/** The name of a group of the census is one of these, and then its ports as JSON. */
+const [READY, WAITING] = ["+", "-"];
 
 /** The row of run.ts. */
 export const endpointsController: Controller = {
@@ -34,7 +40,11 @@ export const endpointsController: Controller = {
   workers: 4,
   watches: [
     { resource: services, keysOf: (service) => [objectKey(service)] },
-    { resource: endpoints, keysOf: (object) => isOurs(object) ? [objectKey(object)] : [] },
+    {
+      resource: endpoints,
+      keysOf: (object) => isOurs(object) ? [objectKey(object)] : [],
+      settleMillis: SETTLE_MILLIS,
+    },
     BACKENDS,
   ],
   plan: planEndpoints,
@@ -64,7 +74,7 @@ export function planEndpoints(key: string, input: PlanInput): Action[] {
       : [];
   }
   if (!isSelecting(service) || service.metadata.deletionTimestamp !== undefined) return [];
-  const { subsets, truncated } = truncate(subsetsOf(service, selectedPods(service, input.view)));
+  const { subsets, truncated } = truncate(subsetsOf(censusOf(service, input)));
   const labels = {
     ...labelsOfEndpoints(service),
     [MANAGED_BY]: MANAGER,
@@ -120,25 +130,36 @@ function byPort(groups: readonly Group[]): readonly Group[] {
   }));
 }
 
-/** Ports with the same addresses share a subset. */
-function subsetsOf(service: Service, members: readonly Pod[]): Subset[] {
+function censusOf(service: Service, input: PlanInput): PodCensus<Address> {
   const [family] = familiesOf(service);
-  const groups = new Map<string, Group>();
-  for (const pod of members) {
-    const leaving = pod.metadata.deletionTimestamp !== undefined;
-    if (leaving && service.spec.publishNotReadyAddresses !== true) continue;
-    const [ip] = addressesOf(pod, family);
-    if (ip === undefined) continue;
-    const ports = portsOf(service, pod);
-    const portless = (service.spec.ports ?? []).length === 0 && isHeadless(service);
-    if (ports.length === 0 && !portless) continue;
-    const id = JSON.stringify(ports);
-    let group = groups.get(id);
-    if (group === undefined) groups.set(id, group = { ports, ready: [], waiting: [] });
-    (isReadyFor(service, pod) ? group.ready : group.waiting).push(addressOf(service, pod, ip));
-  }
+  const isPortless = (service.spec.ports ?? []).length === 0 && isHeadless(service);
+  const portsTextOf = perContainers((pod) => JSON.stringify(portsOf(service, pod)));
+  return PodCensus.take(input, {
+    owner: service,
+    basis: [service],
+    classify(pod) {
+      const isLeaving = pod.metadata.deletionTimestamp !== undefined;
+      if (isLeaving && service.spec.publishNotReadyAddresses !== true) return undefined;
+      const [ip] = addressesOf(pod, family);
+      if (ip === undefined || !isBackendOf(service, pod)) return undefined;
+      const ports = portsTextOf(pod);
+      if (ports === "[]" && !isPortless) return undefined;
+      const group = (isReadyFor(service, pod) ? READY : WAITING) + ports;
+      return { groups: [group], rank: ip, value: addressOf(service, pod, ip) };
+    },
+  }, () => selectedPods(service, input.view));
+}
+
+/** Ports with the same addresses share a subset. Omits addresses far beyond the capacity. */
+function subsetsOf(census: PodCensus<Address>): Subset[] {
+  const addressesIn = (group: string) =>
+    census.rows(group).slice(0, CAPACITY + 1).map(({ value }) => value);
+  const sorted = [...new Set(census.groups.map((group) => group.slice(1)))].sort().map((ports) => ({
+    ports: JSON.parse(ports),
+    ready: addressesIn(READY + ports),
+    waiting: addressesIn(WAITING + ports),
+  }));
   const byIp = (left: Address, right: Address) => left.ip < right.ip ? -1 : 1;
-  const sorted = [...groups.keys()].sort().map((id) => groups.get(id)!);
   return byPort(sorted).map(({ ports, ready, waiting }) => {
     return {
       ...(ready.length === 0 ? {} : { addresses: ready.sort(byIp) }),

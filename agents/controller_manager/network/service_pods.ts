@@ -64,6 +64,26 @@ export function selectedPods({ metadata: { namespace }, spec }: Service, view: V
   return view.select<Pod>(pods, { namespace, selector }).filter(isBackend);
 }
 
+export function isBackendOf({ spec: { selector } }: Service, pod: Pod): boolean {
+  for (const key in selector) if (pod.metadata.labels?.[key] !== selector[key]) return false;
+  return isBackend(pod);
+}
+
+/** @returns `of`, which is not called again while pods share their containers, as replicas do */
+export function perContainers<T>(of: (pod: Pod) => T): (pod: Pod) => T {
+  let last: { readonly spec: Pod["spec"]; readonly value: T } | undefined;
+  return (pod) => {
+    const { spec } = pod;
+    if (
+      last === undefined || last.spec.containers !== spec.containers ||
+      last.spec.initContainers !== spec.initContainers
+    ) {
+      last = { spec, value: of(pod) };
+    }
+    return last.value;
+  };
+}
+
 export function addressesOf(pod: Pod, family: Family): string[] {
   const all = pod.status?.podIPs?.map((one) => one.ip) ??
     (pod.status?.podIP ? [pod.status.podIP] : []);
@@ -112,7 +132,7 @@ export function isReadyFor(service: Service, pod: Pod): boolean {
 }
 
 /** Keys of the Services of which a pod is a backend. */
-function servicesOf(pod: KubeObject, view: View): string[] {
+export function servicesOf(pod: KubeObject, view: View): string[] {
   return isBackend(pod as Pod) ? view.selecting(services, POD_SELECTOR, pod).map(objectKey) : [];
 }
 
@@ -130,6 +150,7 @@ function isSameBackend(pod: KubeObject, old: KubeObject): boolean {
 export const BACKENDS: Watch = {
   resource: pods,
   keysOf: servicesOf,
+  namesParts: true,
   keysIn: services,
   ignoreUpdate: isSameBackend,
   settleMillis: SETTLE_MILLIS,

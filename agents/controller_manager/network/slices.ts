@@ -5,7 +5,7 @@
 import { semanticEqual } from "../../api/json_values.ts";
 import type { KubeObject, ObjectMeta } from "../../api/meta.ts";
 import { endpointSlices } from "../../api/resources.ts";
-import type { Action, View, Watch } from "../../runtime/controller.ts";
+import type { Action, View, Watch, Write } from "../../runtime/controller.ts";
 import type { BackendPort, Family } from "./service_pods.ts";
 import { inOrder } from "../../runtime/in_order.ts";
 
@@ -52,6 +52,8 @@ export interface SliceOwner {
   readonly uid: string;
   /** Of a new slice. */
   readonly metadata: ObjectMeta;
+  /** Slices that retain their endpoints, which the groups omit. */
+  readonly correct?: { has(slice: Slice): boolean };
 }
 
 /** The slices that one controller keeps: how it watches them, and those of a service. */
@@ -96,7 +98,16 @@ export class EndpointGroups {
 
 /** Identity of an endpoint. A pod with a new address is a new endpoint. */
 export function endpointId({ targetRef, addresses }: Endpoint): string {
-  return [targetRef?.uid ?? "", ...addresses].join(" ");
+  return `${targetRef?.uid ?? ""} ${addresses.join(" ")}`;
+}
+
+/**
+ * Slices of an earlier object with the same name belong to the garbage collector, which can delete
+ * them at any time.
+ */
+export function isUsable({ metadata }: Slice, ownerUid: string): boolean {
+  return metadata.deletionTimestamp === undefined &&
+    (metadata.ownerReferences?.some(({ uid }) => uid === ownerUid) ?? false);
 }
 
 interface Changes {
@@ -115,10 +126,7 @@ export function planSlices(
   owner: SliceOwner,
 ): Action[] {
   const changes: Changes = { created: [], updated: [], unneeded: [] };
-  // Slices of an earlier object with the same name belong to the garbage collector, which can
-  // delete them at any time.
-  const isOwn = ({ metadata }: Slice) =>
-    metadata.ownerReferences?.some(({ uid }) => uid === owner.uid) ?? false;
+  const isOwn = (slice: Slice) => isUsable(slice, owner.uid);
   const left = new Set(slices.filter(({ metadata }) => metadata.deletionTimestamp === undefined));
   for (const group of groups) {
     const id = groupId(group.family, group.ports);
@@ -136,9 +144,8 @@ export function planSlices(
     if (at < 0) created.push(group);
     else updated.push({ ...withLabels(unneeded.splice(at, 1)[0], owner), ...contentOf(group) });
   }
-  // An unneeded slice can have endpoints that move to another.
-  return inOrder([
-    ...created.map((group): Action => ({
+  const writes = [
+    ...created.map((group): Write => ({
       kind: "create",
       resource: endpointSlices,
       object: {
@@ -149,8 +156,17 @@ export function planSlices(
         ...contentOf(group),
       },
     })),
-    ...updated.map((object): Action => ({ kind: "update", resource: endpointSlices, object })),
-  ], unneeded.map((object): Action => ({ kind: "delete", resource: endpointSlices, object })));
+    ...updated.map((object): Write => ({ kind: "update", resource: endpointSlices, object })),
+  ];
+  // One after the other, the slices of a large Service would take seconds on a busy server.
+  const together: Action[] = writes.length > 1
+    ? [{ kind: "batch", writes, slowStart: false }]
+    : writes;
+  // An unneeded slice can have endpoints that move to another.
+  return inOrder(
+    together,
+    unneeded.map((object): Action => ({ kind: "delete", resource: endpointSlices, object })),
+  );
 }
 
 function pack(
@@ -159,34 +175,37 @@ function pack(
   { owner, changes }: { readonly owner: SliceOwner; readonly changes: Changes },
 ): void {
   const wanted = new Map(group.endpoints.map((endpoint) => [endpointId(endpoint), endpoint]));
-  const kept = slices.map((slice) => ({
-    slice,
-    endpoints: (slice.endpoints ?? []).flatMap((endpoint) => {
+  const kept = slices.map((slice) => {
+    const stored = slice.endpoints ?? [];
+    if (owner.correct?.has(slice)) return { slice, endpoints: stored, isTouched: false };
+    const endpoints = stored.map((endpoint) => {
       const id = endpointId(endpoint);
       const next = wanted.get(id);
-      return wanted.delete(id) ? [next!] : [];
-    }),
-  }));
+      wanted.delete(id);
+      return next;
+    }).filter((next) => next !== undefined);
+    return { slice, endpoints, isTouched: !semanticEqual(stored, endpoints) };
+  });
   const remaining = [...wanted.values()];
   // Slices that are written anyway take newcomers first, then the fullest that has room.
-  const isTouched = (one: (typeof kept)[number]) =>
-    !semanticEqual(one.slice.endpoints ?? [], one.endpoints);
-  const order = [...kept].sort((left, right) =>
-    Number(isTouched(right)) - Number(isTouched(left)) ||
+  const order = kept.toSorted((left, right) =>
+    Number(right.isTouched) - Number(left.isTouched) ||
     right.endpoints.length - left.endpoints.length
   );
   for (const one of order) {
-    one.endpoints.push(...remaining.splice(0, Math.max(0, owner.capacity - one.endpoints.length)));
+    const added = remaining.splice(0, Math.max(0, owner.capacity - one.endpoints.length));
+    if (added.length > 0) one.endpoints = [...one.endpoints, ...added];
   }
   let filled = kept.filter((one) => one.endpoints.length > 0);
   if (filled.length === 0 && remaining.length === 0) filled = kept.slice(0, 1);
-  changes.unneeded.push(...kept.filter((one) => !filled.includes(one)).map(({ slice }) => slice));
+  const empty = kept.filter((one) => one.endpoints.length === 0 && one !== filled[0]);
+  changes.unneeded.push(...empty.map(({ slice }) => slice));
+  const { labels, annotations } = owner.metadata;
   for (const { slice, endpoints } of filled) {
-    const next = { ...withLabels(slice, owner), endpoints };
     const isKept = semanticEqual(slice.endpoints ?? [], endpoints) &&
-      semanticEqual(slice.metadata.labels, next.metadata.labels) &&
-      semanticEqual(slice.metadata.annotations ?? {}, next.metadata.annotations ?? {});
-    if (!isKept) changes.updated.push(next);
+      semanticEqual(slice.metadata.labels, labels) &&
+      (annotations === undefined || semanticEqual(slice.metadata.annotations ?? {}, annotations));
+    if (!isKept) changes.updated.push({ ...withLabels(slice, owner), endpoints });
   }
   const isFirst = filled.length === 0 && remaining.length === 0;
   do {

@@ -1,7 +1,7 @@
 /**
  * Validation of endpoint addresses that users write: loopback and link-local ones would reach the
  * nodes themselves.
- * Source: ValidateEndpointIP (v1.36): others would lead into the machines themselves.
+ * Source: ValidateEndpointIP (v1.36).
  */
 import { checkAddress, contains, parseAddress, parseBlock } from "../../ip.ts";
 import type { Problems } from "../problems.ts";
@@ -18,6 +18,10 @@ const REFUSED: readonly (readonly [blocks: readonly string[], detail: string])[]
   ],
 ];
 
+const BLOCKS = REFUSED.flatMap(([blocks, detail]) =>
+  blocks.map((text) => ({ block: parseBlock(text)!, detail }))
+);
+
 /** Validates the address of an endpoint, or an external IP of a service. */
 export function validateEndpointAddress(problems: Problems, path: string, text: string): void {
   const faults = checkAddress(text);
@@ -25,8 +29,7 @@ export function validateEndpointAddress(problems: Problems, path: string, text: 
   const address = parseAddress(text);
   if (faults.length > 0 || address === null) return;
   if (address.bits === 0n) problems.invalid(path, text, `may not be unspecified (${text})`);
-  for (const [blocks, detail] of REFUSED) {
-    const isRefused = blocks.some((block) => contains(parseBlock(block)!, address));
-    if (isRefused) problems.invalid(path, text, detail);
+  for (const { block, detail } of BLOCKS) {
+    if (contains(block, address)) problems.invalid(path, text, detail);
   }
 }

@@ -51,11 +51,15 @@ export class Census {
   /** The other nodes that have or need a pod. */
   readonly #open = new Map<string, Entry>();
 
-  /** @param last of the set's previous plan; it is updated if it is still valid */
-  static take(basis: Basis, { view, changed, nowMillis }: PlanInput, last?: Census): Census {
-    const isValid = last !== undefined && changed !== undefined && isSame(last.#basis, basis);
-    const census = isValid ? last : new Census(basis, view);
-    for (const name of isValid ? changed : []) {
+  static take(basis: Basis, input: PlanInput): Census {
+    const { set: { metadata: { uid, generation } }, hash } = basis;
+    const update = (last?: Census) => Census.#update(basis, input, last);
+    return input.recall?.([uid, generation, hash], update) ?? update();
+  }
+
+  static #update(basis: Basis, { view, changed, nowMillis }: PlanInput, last?: Census): Census {
+    const census = last ?? new Census(basis, view);
+    for (const name of last === undefined ? [] : changed!) {
       const at = { index: BY_PLACE, value: `${basis.set.metadata.uid} ${name}` };
       census.#enter(name, view.get<Node>(nodes, { name }), view.byIndex<Pod>(pods, at));
     }
@@ -113,11 +117,6 @@ export class Census {
       (untilAvailableMillis(pod, { minReadySeconds, nowMillis }) ?? Infinity) <= 0 &&
       matchesLabels(selector, pod.metadata.labels);
   }
-}
-
-function isSame({ set, hash }: Basis, other: Basis): boolean {
-  return set.metadata.uid === other.set.metadata.uid && hash === other.hash &&
-    set.metadata.generation === other.set.metadata.generation;
 }
 
 function daemonSetOf(pod: KubeObject): { readonly name: string; readonly uid: string } | undefined {

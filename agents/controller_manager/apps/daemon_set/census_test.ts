@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { ObjectWorld } from "../../../../tests/fakes/object_world.ts";
-import type { KubeObject } from "../../../api/meta.ts";
 import { daemonSets, nodes, pods } from "../../../api/resources.ts";
 import type { Pod } from "../../../api/types.ts";
 import type { Action, Controller } from "../../../runtime/controller.ts";
@@ -79,22 +78,14 @@ function sorted(actions: readonly Action[]): string[] {
     .map((it) => JSON.stringify(it)).sort();
 }
 
-/** Passes `changed` as the control loop does, and compares each plan with one without it. */
+/** Compares each plan with one without memory. */
 function compared(own: Controller): Controller {
   const whole = daemonSetController();
-  let seen = new Map<object, readonly KubeObject[]>();
   return {
     ...own,
     plan(key, input) {
-      const { view } = input;
-      const now = new Map(own.watches.map((watch) => [watch, view.list(watch.resource)]));
-      const parts = [...now].flatMap(([watch, objects]) =>
-        [...new Set(objects).symmetricDifference(new Set(seen.get(watch)))]
-          .flatMap((object) => watch.partsOf?.(object, view) ?? [])
-      );
-      seen = now;
-      const actions = own.plan(key, { ...input, changed: new Set(parts.map(([, part]) => part)) });
-      assert.deepEqual(sorted(actions), sorted(whole.plan(key, input)));
+      const actions = own.plan(key, input);
+      assert.deepEqual(sorted(actions), sorted(whole.plan(key, { ...input, recall: undefined })));
       return actions;
     },
   };

@@ -37,15 +37,9 @@ const BURST = 250;
 /** Pods and nodes often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 10;
 
-/** State of the plan, which only the plan writes; all of it is safe to lose. */
-interface Memory {
-  readonly backoff: FailureBackoff;
-  readonly censuses: Map<string, Census>;
-}
-
 /** Creates the controller's row for run.ts. */
 export function daemonSetController(): Controller {
-  const memory: Memory = { backoff: new FailureBackoff(), censuses: new Map() };
+  const backoff = new FailureBackoff();
   return {
     name: "daemonset-controller",
     workers: 2,
@@ -63,15 +57,12 @@ export function daemonSetController(): Controller {
       { resource: pods, indexes: { [BY_NODE]: nodeIndex, [BY_PLACE]: placeIndex } },
       revisionWatch(daemonSets),
     ],
-    plan: (key, input) => planDaemonSet(key, input, memory),
+    plan: (key, input) => planDaemonSet(key, input, backoff),
   };
 }
 
-function planDaemonSet(key: string, input: PlanInput, { backoff, censuses }: Memory): Action[] {
+function planDaemonSet(key: string, input: PlanInput, backoff: FailureBackoff): Action[] {
   const { view, nowMillis } = input;
-  // A plan that ends before it has read the changes must leave no census behind.
-  const last = censuses.get(key);
-  censuses.delete(key);
   const set = view.get<DaemonSet>(daemonSets, parseObjectKey(key));
   const selector = fromLabelSelector(set?.spec.selector);
   if (set === undefined || selector === null) {
@@ -92,8 +83,7 @@ function planDaemonSet(key: string, input: PlanInput, { backoff, censuses }: Mem
     view,
   });
   const hash = hashOf(history.latest);
-  const census = Census.take({ set, selector, hash }, input, last);
-  censuses.set(key, census);
+  const census = Census.take({ set, selector, hash }, input);
   const { places, strays, pods: controlled } = census.open();
   const members = claim<Pod>({ ...owner, resource: pods, view, controlled });
   // Adopted and released objects arrive as changes; the next plan continues from there.

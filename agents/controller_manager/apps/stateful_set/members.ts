@@ -9,14 +9,14 @@ import type { Action, View, Write } from "../../../runtime/controller.ts";
 import { isTerminal } from "../../pod_state.ts";
 import { REVISION_LABEL, templateOf } from "../controller_revisions.ts";
 import { isInRange, ordinalOf, replicasOf, startOrdinal, withIdentity } from "./identity.ts";
-import { isAvailable, isRunningAndReady } from "./status.ts";
+import { GROUPS, isAvailable, isRunningAndReady, nextMissing } from "./census.ts";
 import { StatefulWrites } from "./writes.ts";
 import { after } from "../../../runtime/in_order.ts";
+import type { PodCensus } from "../../pod_census.ts";
 
 export interface MembersInput {
   readonly set: StatefulSet;
-  /** All pods of the set, in any state. */
-  readonly members: readonly Pod[];
+  readonly census: PodCensus;
   readonly current: ControllerRevision;
   readonly latest: ControllerRevision;
   readonly view: View;
@@ -86,12 +86,13 @@ class Members {
    * @returns pods that are deleted because they are outdated
    */
   #decide(): number {
-    const { set, members } = this.#input;
-    const sorted = members.map((pod) => ({ pod, ordinal: ordinalOf(pod) }))
-      .sort((left, right) => left.ordinal - right.ordinal).map(({ pod }) => pod);
-    const wanted = sorted.filter((pod) => isInRange(set, ordinalOf(pod)));
-    if (!this.#keepAll(wanted)) return 0;
-    const surplus = sorted.filter((pod) => !isInRange(set, ordinalOf(pod))).reverse();
+    const { set, census } = this.#input;
+    const open = census.pods(GROUPS.open);
+    if (!this.#keepAll(open.filter((pod) => isInRange(set, ordinalOf(pod))))) return 0;
+    const surplus = highestFirst(
+      open.filter((pod) => !isInRange(set, ordinalOf(pod))),
+      census.pods(GROUPS.surplus, -1),
+    );
     for (const pod of surplus) {
       this.#claimUpdates.push(...this.#writes.ownClaims(ordinalOf(pod), pod));
     }
@@ -99,12 +100,12 @@ class Members {
       this.#shrink(surplus);
       if (this.#isOrdered) return 0;
     }
-    return this.#update(wanted);
+    return this.#update();
   }
 
   /**
-   * Visits the existing pods and a limited number of missing ones, however large `replicas` is.
-   * @param wanted the pods in the set's range, lowest ordinal first
+   * Visits the open pods and a limited number of missing ones, however large `replicas` is.
+   * @param wanted the open pods in the set's range, lowest ordinal first
    * @returns false if OrderedReady has to wait for a pod
    */
   #keepAll(wanted: readonly Pod[]): boolean {
@@ -119,9 +120,11 @@ class Members {
     return this.#fill(next, startOrdinal(set) + replicasOf(set));
   }
 
-  /** Creates the pods from `from` to below `to`. @returns false if OrderedReady has to wait */
+  /** Creates missing pods from `from` to below `to`. @returns false if OrderedReady has to wait */
   #fill(from: number, to: number): boolean {
-    for (let ordinal = from; ordinal < to && this.#creates < BURST; ordinal++) {
+    for (let ordinal = from; this.#creates < BURST; ordinal++) {
+      ordinal = nextMissing(this.#input.census, ordinal);
+      if (ordinal >= to) break;
       this.#create(ordinal);
       if (this.#isOrdered) return false;
     }
@@ -188,7 +191,7 @@ class Members {
     this.#touched.add(pod);
   }
 
-  /** @param surplus highest ordinal first */
+  /** @param surplus the highest ordinal, then the other open pods in descending order */
   #shrink(surplus: readonly Pod[]): void {
     const staying = surplus.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
     if (!this.#isOrdered) {
@@ -202,15 +205,15 @@ class Members {
     if (!this.#isUnavailable(highest) || lowestInTrouble === highest) this.#delete(highest);
   }
 
-  #update(wanted: readonly Pod[]): number {
+  #update(): number {
     const { set, current, ignoresMaxUnavailable } = this.#input;
     const { type, rollingUpdate } = set.spec.updateStrategy ?? {};
     if (type === "OnDelete") return 0;
     const lowest = startOrdinal(set) + (rollingUpdate?.partition ?? 0);
-    const open = wanted.filter((pod) => ordinalOf(pod) >= lowest).reverse();
-    const victims = rollingUpdate === undefined || ignoresMaxUnavailable
-      ? this.#highestOutdated(open)
-      : this.#outdatedWithin(rollingUpdate.maxUnavailable ?? 1, wanted, open);
+    const due = rollingUpdate === undefined || ignoresMaxUnavailable
+      ? this.#highestOutdated()
+      : this.#outdatedWithin(rollingUpdate.maxUnavailable ?? 1);
+    const victims = due.filter((pod) => ordinalOf(pod) >= lowest);
     for (const pod of victims) this.#delete(pod, this.#replacements);
     return victims.filter((pod) => revisionOf(pod) === current.metadata.name).length;
   }
@@ -219,24 +222,26 @@ class Members {
    * Without a partition, `#revisionFor` gives the latest revision only to the highest ordinals. Any
    * other outdated pod would come back outdated, and be deleted again without end.
    */
-  #highestOutdated(open: readonly Pod[]): Pod[] {
-    const { set } = this.#input;
-    const at = open.findIndex((pod) => this.#isOutdated(pod) || this.#isUnavailable(pod));
-    if (at < 0) return [];
-    const pod = open[at];
-    const hasAllHigher = ordinalOf(pod) + at + 1 === startOrdinal(set) + replicasOf(set);
+  #highestOutdated(): Pod[] {
+    const { set, census } = this.#input;
+    const groups = [GROUPS.outdatedReady, GROUPS.outdatedUnready, GROUPS.unavailable];
+    const [pod] = highestFirst(...groups.map((group) => census.pods(group, -1)));
+    if (pod === undefined) return [];
+    const hasAllHigher =
+      nextMissing(census, ordinalOf(pod)) === startOrdinal(set) + replicasOf(set);
     return hasAllHigher && !this.#touched.has(pod) && this.#isOutdated(pod) ? [pod] : [];
   }
 
   /** Outdated pods, as many as may be missing; those that are not ready cost nothing. */
-  #outdatedWithin(share: number | string, wanted: readonly Pod[], open: readonly Pod[]): Pod[] {
-    const total = replicasOf(this.#input.set);
+  #outdatedWithin(share: number | string): Pod[] {
+    const { set, census } = this.#input;
+    const total = replicasOf(set);
     const allowed = Math.max(1, resolveShare(share, { total, round: "down" }) ?? 1);
-    const available = wanted.filter((pod) => !this.#isUnavailable(pod)).length;
+    const available = census.count(GROUPS.wanted) - census.count(GROUPS.unavailable);
     let left = allowed - (total - available);
-    return open.filter((pod) =>
-      !this.#touched.has(pod) && this.#isOutdated(pod) && (!isRunningAndReady(pod) || left-- > 0)
-    );
+    const ready = left > 0 ? census.pods(GROUPS.outdatedReady, -left - this.#touched.size) : [];
+    return highestFirst(ready, census.pods(GROUPS.outdatedUnready))
+      .filter((pod) => !this.#touched.has(pod) && (!isRunningAndReady(pod) || left-- > 0));
   }
 
   #isOutdated(pod: Pod): boolean {
@@ -257,6 +262,10 @@ class Members {
     this.#touched.add(pod);
     among.push(this.#writes.deletePod(pod));
   }
+}
+
+function highestFirst(...lists: readonly Pod[][]): Pod[] {
+  return [...new Set(lists.flat())].sort((left, right) => ordinalOf(right) - ordinalOf(left));
 }
 
 function revisionOf(pod: Pod): string | undefined {

@@ -7,17 +7,16 @@
 import { persistentVolumeClaims, pods, statefulSets } from "../../../api/resources.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { fromLabelSelector } from "../../../api/selector.ts";
-import type { ControllerRevision, Pod, StatefulSet } from "../../../api/types.ts";
+import type { ControllerRevision, StatefulSet } from "../../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../../client/lister.ts";
 import type { Action, Controller, PlanInput, View } from "../../../runtime/controller.ts";
 import { statusWrite } from "../../../runtime/status_write.ts";
-import { BY_CONTROLLER, claim, controllerIndex, controllerOf } from "../../ownership.ts";
+import { BY_CONTROLLER, controllerIndex, controllerOf } from "../../ownership.ts";
 import { hasFailedOnNode, untilNextAvailable } from "../../pod_state.ts";
 import {
   claimRevisions,
   type History,
   historyOf,
-  REVISION_LABEL,
   revisionWatch,
   truncate,
 } from "../controller_revisions.ts";
@@ -25,6 +24,8 @@ import { identityOf } from "./identity.ts";
 import { planMembers } from "./members.ts";
 import { statusOf } from "./status.ts";
 import { after } from "../../../runtime/in_order.ts";
+import { claimPods, type PodCensus, PROVISIONAL } from "../../pod_census.ts";
+import { classifyMember, GROUPS } from "./census.ts";
 
 /** Index of StatefulSets: a claim's name without the ordinal. */
 const BY_CLAIM = "claim";
@@ -44,12 +45,18 @@ export const statefulSetController: Controller = {
     {
       resource: pods,
       keysOf: setOfPod,
+      namesParts: true,
       keysIn: statefulSets,
       settleMillis: SETTLE_MILLIS,
       hasFailed: hasFailedOnNode,
       indexes: { [BY_CONTROLLER]: controllerIndex },
     },
-    { resource: persistentVolumeClaims, keysOf: setsOfClaim, settleMillis: SETTLE_MILLIS },
+    {
+      resource: persistentVolumeClaims,
+      keysOf: setsOfClaim,
+      partsOf: podsOfClaim,
+      settleMillis: SETTLE_MILLIS,
+    },
     revisionWatch(statefulSets),
   ],
   plan: planStatefulSet,
@@ -74,15 +81,6 @@ export function planStatefulSet(
   if (selector === null) return [];
   const owner = { owner: set, ownerResource: statefulSets, selector };
   const revisions = claimRevisions({ ...owner, view });
-  const members = claim<Pod>({
-    ...owner,
-    resource: pods,
-    view,
-    isMember: (pod) => identityOf(pod.metadata.name!)?.parent === set.metadata.name,
-  });
-  // Adopted and released objects arrive as changes; the next plan continues from there.
-  const claims = [...revisions.writes, ...members.writes];
-  if (claims.length > 0) return claims;
   const history = historyOf({
     owner: set,
     ownerResource: statefulSets,
@@ -91,28 +89,38 @@ export function planStatefulSet(
     collisionCount: set.status?.collisionCount ?? 0,
     view,
   });
+  const latest = history.latest.metadata.name!;
+  const { census, writes } = claimPods(input, {
+    ...owner,
+    isMember: (pod) => identityOf(pod.metadata.name!)?.parent === set.metadata.name,
+    basis: [set.metadata.generation, latest],
+    classify: (pod) => classifyMember(pod, set, latest, input),
+  });
+  // Adopted and released objects arrive as changes; the next plan continues from there.
+  const claims = [...revisions.writes, ...writes];
+  if (claims.length > 0) return claims;
   const current =
     revisions.owned.find(({ metadata }) => metadata.name === set.status?.currentRevision) ??
       history.latest;
   const isLeaving = set.metadata.deletionTimestamp !== undefined;
   const work = isLeaving ? { actions: [], outdated: 0 } : planMembers({
     set,
-    members: members.owned,
+    census,
     current,
     latest: history.latest,
     view,
     nowMillis,
     ignoresMaxUnavailable,
   });
-  const status = statusOf({ set, members: members.owned, current, history, work, nowMillis });
+  const status = statusOf({ set, census, current, history, work });
   // The status and new pods name the latest revision.
   const revised = isLeaving ? [] : history.writes;
   const actions: Action[] = [...revised, ...after(revised, statusWrite(statefulSets, set, status))];
   const { minReadySeconds } = set.spec;
-  const wait = untilNextAvailable(members.owned, { minReadySeconds, nowMillis });
+  const wait = untilNextAvailable(census.pods(PROVISIONAL), { minReadySeconds, nowMillis });
   if (wait !== undefined) actions.push({ kind: "requeue", afterMillis: wait });
   actions.push(...after(revised, work.actions));
-  if (!isLeaving) actions.push(...forgetOld(set, { history, current, members: members.owned }));
+  if (!isLeaving) actions.push(...forgetOld(set, { history, current, census }));
   return actions;
 }
 
@@ -121,13 +129,14 @@ function forgetOld(
   of: {
     readonly history: History;
     readonly current: ControllerRevision;
-    readonly members: readonly Pod[];
+    readonly census: PodCensus;
   },
 ): Action[] {
-  const used = new Set(of.members.map(({ metadata }) => metadata.labels?.[REVISION_LABEL]));
-  used.add(of.current.metadata.name);
+  const isUsed = ({ metadata: { name } }: ControllerRevision) =>
+    name === of.current.metadata.name ||
+    of.census.count(GROUPS.staying(name)) + of.census.count(GROUPS.leaving(name)) > 0;
   const { duplicates, older } = of.history;
-  return truncate(set, [...duplicates, ...older], ({ metadata }) => used.has(metadata.name));
+  return truncate(set, [...duplicates, ...older], isUsed);
 }
 
 /**
@@ -156,4 +165,10 @@ function setsOfClaim({ metadata }: KubeObject, view: View): string[] {
   if (prefix === undefined) return [];
   return view.byIndex(statefulSets, { index: BY_CLAIM, value: `${metadata.namespace}/${prefix}` })
     .map(objectKey);
+}
+
+/** The keys of a claim's sets, each with the name of its pod. */
+function podsOfClaim(claim: KubeObject, view: View): [string, string][] {
+  const ordinal = identityOf(claim.metadata.name!)?.ordinal;
+  return setsOfClaim(claim, view).map((key) => [key, `${parseObjectKey(key).name}-${ordinal}`]);
 }

@@ -1,0 +1,195 @@
+/**
+ * PURE. The pods of one object in named, sorted groups, retained between plans. A plan classifies
+ * the pods that have changed, counts groups, and reads only the pods that it acts on.
+ */
+import type { KubeObject } from "../api/meta.ts";
+import { pods } from "../api/resources.ts";
+import { matchesLabels } from "../api/selector.ts";
+import type { Pod } from "../api/types.ts";
+import type { PlanInput, View, Write } from "../runtime/controller.ts";
+import { claim, type ClaimOptions, controllerOf, ownedBy } from "./ownership.ts";
+
+/** Pods of this group are classified for every plan, because time alone changes their groups. */
+export const PROVISIONAL = "provisional";
+/** Controlled pods that no longer match their owner. */
+const STRAY = "stray";
+
+export interface Classification<Value> {
+  /** `false` is no group. */
+  readonly groups: readonly (string | false)[];
+  /** Sorts a group; pods with equal ranks stay in the order of their arrival. Default 0. */
+  readonly rank?: number | string;
+  readonly value?: Value;
+}
+
+/** It has no `Pod`, which would be outdated after an ignored update. */
+export interface CensusRow<Value> {
+  readonly name: string;
+  readonly arrival: number;
+  readonly rank: number | string;
+  value: Value;
+  groups: readonly Group<Value>[];
+}
+
+interface Group<Value> {
+  readonly name: string;
+  readonly rows: CensusRow<Value>[];
+}
+
+export interface CensusRules<Value> {
+  readonly owner: KubeObject;
+  /** All that `classify` depends on, except for the pod and the parts that watches report. */
+  readonly basis: readonly unknown[];
+  /** @returns undefined for a pod that does not count */
+  classify(pod: Pod): Classification<Value> | undefined;
+}
+
+export class PodCensus<Value = undefined> {
+  readonly #view: View;
+  readonly #namespace: string | undefined;
+  readonly #rows = new Map<string, CensusRow<Value>>();
+  readonly #groups = new Map<string, Group<Value>>();
+  #arrivals = 0;
+  #isSorted = false;
+
+  /**
+   * The watch of pods needs `namesParts`.
+   * @param candidates of a new census
+   */
+  static take<Value = undefined>(
+    { view, changed = new Set(), recall }: PlanInput,
+    { owner: { metadata }, basis, classify }: CensusRules<Value>,
+    candidates: () => readonly Pod[],
+  ): PodCensus<Value> {
+    const update = (last?: PodCensus<Value>) => {
+      if (last === undefined) {
+        return new PodCensus(view, metadata.namespace, candidates(), classify);
+      }
+      for (const name of [...changed, ...last.rows(PROVISIONAL).map(({ name }) => name)]) {
+        const pod = last.#podNamed(name);
+        last.enter(name, pod && classify(pod));
+      }
+      return last;
+    };
+    return recall?.([metadata.uid, ...basis], update) ?? update();
+  }
+
+  private constructor(
+    view: View,
+    namespace: string | undefined,
+    candidates: readonly Pod[],
+    classify: CensusRules<Value>["classify"],
+  ) {
+    this.#view = view;
+    this.#namespace = namespace;
+    for (const pod of candidates) this.enter(pod.metadata.name!, classify(pod));
+    for (const { rows } of this.#groups.values()) rows.sort(compareRows);
+    this.#isSorted = true;
+  }
+
+  /** The names of the groups that have pods. */
+  get groups(): string[] {
+    return [...this.#groups.keys()];
+  }
+
+  rows(group: string): readonly CensusRow<Value>[] {
+    return this.#groups.get(group)?.rows ?? [];
+  }
+
+  count(group: string): number {
+    return this.rows(group).length;
+  }
+
+  /** @param start with `end`, as of `Array.slice` */
+  pods(group: string, start?: number, end?: number): Pod[] {
+    return this.rows(group).slice(start, end).map(({ name }) => this.#podNamed(name)!);
+  }
+
+  /** @returns the pod, if it counts */
+  pod(name: string): Pod | undefined {
+    return this.#rows.has(name) ? this.#podNamed(name) : undefined;
+  }
+
+  enter(name: string, next: Classification<Value> | undefined): void {
+    const { groups = [], rank = 0, value } = next ?? {};
+    let row = this.#rows.get(name);
+    for (const group of row?.groups ?? []) {
+      if (row!.rank === rank && groups.includes(group.name)) continue;
+      group.rows.splice(placeOf(row!, group.rows), 1);
+      if (group.rows.length === 0) this.#groups.delete(group.name);
+    }
+    if (next === undefined) return void this.#rows.delete(name);
+    if (row?.rank !== rank) {
+      row = { name, arrival: row?.arrival ?? this.#arrivals++, rank, value: value!, groups: [] };
+      this.#rows.set(name, row);
+    }
+    row.value = value!;
+    row.groups = groups.filter((group) => group !== false).map((group) => this.#join(row, group));
+  }
+
+  #join(row: CensusRow<Value>, name: string): Group<Value> {
+    let group = this.#groups.get(name);
+    if (group === undefined) this.#groups.set(name, group = { name, rows: [] });
+    if (row.groups.includes(group)) return group;
+    const { rows } = group;
+    rows.splice(this.#isSorted ? placeOf(row, rows) : rows.length, 0, row);
+    return group;
+  }
+
+  #podNamed(name: string): Pod | undefined {
+    return this.#view.get<Pod>(pods, { namespace: this.#namespace, name });
+  }
+}
+
+/**
+ * `claim` for pods.
+ * @returns the census of the pods that are owned already or will be, and the writes to perform
+ */
+export function claimPods<Value = undefined>(
+  input: PlanInput,
+  rules: CensusRules<Value> & Omit<ClaimOptions<Pod>, "resource" | "view" | "controlled">,
+): { readonly census: PodCensus<Value>; readonly writes: Write[] } {
+  const { view } = input;
+  const { owner, ownerResource, selector, isMember, basis } = rules;
+  const classify = (pod: Pod) => {
+    // The watch reports only the pods that name their owner correctly.
+    const { uid, name, kind } = controllerOf(pod) ?? {};
+    const isOwned = uid === owner.metadata.uid && name === owner.metadata.name &&
+      kind === ownerResource.kind;
+    if (!isOwned) return undefined;
+    const matches = matchesLabels(selector, pod.metadata.labels) && (isMember?.(pod) ?? true);
+    return matches ? rules.classify(pod) : { groups: [STRAY] };
+  };
+  const candidates = () =>
+    ownedBy<Pod>(owner, pods, view)
+      .filter((pod) => pod.metadata.namespace === owner.metadata.namespace);
+  const census = PodCensus.take<Value>(input, { owner, basis, classify }, candidates);
+  const controlled = census.pods(STRAY);
+  const { owned, writes } = claim({ ...rules, resource: pods, view, controlled });
+  for (const adopted of owned) {
+    const found = rules.classify(adopted);
+    const groups = [...new Set([...found?.groups ?? [], PROVISIONAL])];
+    census.enter(adopted.metadata.name!, { ...found, groups });
+  }
+  return { census, writes };
+}
+
+/** Binary search. @returns the first position below `end` that has passed, or else `end` */
+export function firstPassed(end: number, hasPassed: (at: number) => boolean): number {
+  let [low, high] = [0, end];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (hasPassed(middle)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+function placeOf<Value>(row: CensusRow<Value>, rows: readonly CensusRow<Value>[]): number {
+  return firstPassed(rows.length, (at) => compareRows(rows[at], row) >= 0);
+}
+
+function compareRows<Value>(left: CensusRow<Value>, right: CensusRow<Value>): number {
+  if (left.rank === right.rank) return left.arrival - right.arrival;
+  return left.rank < right.rank ? -1 : 1;
+}
