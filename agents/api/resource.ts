@@ -86,7 +86,8 @@ export interface Rules {
     old: KubeObject,
     context?: RuleContext,
   ) => void;
-  readonly validate?: (draft: KubeObject) => FieldError[];
+  /** @param old of an update; parts that `draft` shares with it can be skipped */
+  readonly validate?: (draft: KubeObject, old?: KubeObject) => FieldError[];
   /** Validation of names and annotations, which also runs if the rest is known to be valid. */
   readonly validateMeta?: (draft: KubeObject) => FieldError[];
   /** True if the metadata of a new object is validated only once the rest is valid. */
@@ -134,6 +135,8 @@ export interface Rules {
   readonly isEvaluatedBySpec?: boolean;
   /** True if managedFields are not recorded. */
   readonly isUntracked?: boolean;
+  /** Names of long lists whose items no rule changes, so that an update shares the stored ones. */
+  readonly sharedLists?: readonly string[];
   /** True if a PUT creates an object that does not exist. */
   readonly allowCreateOnUpdate?: boolean;
   /** True if a PUT can omit the resourceVersion. Default: true. */

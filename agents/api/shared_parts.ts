@@ -56,7 +56,8 @@ function shareMembers(object: Json, model: Json): boolean {
     if (member === known) continue;
     if (name === "fieldsV1" && areOtherDocuments(member, known)) isSame = false;
     else if (isEqual(member, known)) replace(object, name, known);
-    else isSame = false;
+    else if (Object.isExtensible(object)) isSame = false;
+    else return false;
   }
   if (!isSame) return false;
   for (const name in model) if (model[name] !== undefined) count--;
@@ -90,4 +91,18 @@ export function copyChanged(value: Json, before: Json): Json {
   const copy = newObject();
   for (const name in value) copy[name] = copyChanged(value[name], before[name]);
   return copy;
+}
+
+/** A private copy, apart from the frozen items of the lists with the given names. */
+export function copySharingItems(value: Json, lists: readonly string[] | undefined): Json {
+  if (lists === undefined || typeof value !== "object" || value === null) return copyJson(value);
+  if (Array.isArray(value)) return value.map((item) => copySharingItems(item, lists));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, member]) => [
+      name,
+      lists.includes(name) && Array.isArray(member)
+        ? member.map((item) => Object.isExtensible(item) ? copyJson(item) : item)
+        : copySharingItems(member, name === "metadata" ? undefined : lists),
+    ]),
+  );
 }

@@ -27,6 +27,7 @@ import { reportMany } from "./verbs/special/report.ts";
 import { watchObjects } from "./verbs/watch.ts";
 import { refuseSegments } from "./requests/request_info.ts";
 import { servedStream } from "./cache/served_stream.ts";
+import { copySharingItems } from "../api/shared_parts.ts";
 
 /**
  * Copies the parts that a write may change. In a status update, the other parts are replaced by the
@@ -35,7 +36,7 @@ import { servedStream } from "./cache/served_stream.ts";
 function ownCopy({ resource, subresource, verb }: ApiCall, object: KubeObject): KubeObject {
   if (verb === "create" && subresource === "") return copySharing(resource, object);
   if (subresource !== "status" || resource.rules.prepareForStatusUpdate !== undefined) {
-    return copyJson(object);
+    return copySharingItems(object, resource.rules.sharedLists);
   }
   const { metadata, status } = object;
   return { ...object, metadata: copyJson(metadata), ...(status && { status: copyJson(status) }) };

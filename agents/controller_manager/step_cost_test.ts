@@ -1,4 +1,4 @@
-/** Tests that the work of all controllers for one change does not grow with the namespace. */
+/** Tests that the work of all controllers for one change does not grow with namespace or owner. */
 import assert from "node:assert/strict";
 import { CrowdedNamespace, ROLES } from "../../tests/fakes/crowded_namespace.ts";
 import type { ApiPort } from "../api/call.ts";
@@ -34,12 +34,13 @@ function counting(port: ApiPort, onRead: () => void): ApiPort {
   };
 }
 
-async function costsWith(applications: number) {
+async function costsWith(applications: number, podsPerOwner?: number) {
   let reads = 0;
   await using world = await CrowdedNamespace.start(
     applications,
     (it) => counting(it, () => reads++),
   );
+  if (podsPerOwner !== undefined) await world.grow(podsPerOwner);
   const costs = new Map<string, { readonly reads: number; readonly writes: number }>();
   const measure = async (name: string, change: () => Promise<void>) => {
     const before = { reads, writes: world.api.log.length };
@@ -50,14 +51,14 @@ async function costsWith(applications: number) {
   for (const pass of [1, 2]) {
     for (const role of ROLES) await measure(`readiness of a ${role}`, () => world.flap(role));
     for (const role of ROLES) await measure(`deletion of a ${role}`, () => world.replace(role));
+    if (podsPerOwner !== undefined) continue;
     await measure("scaling", () => world.scale(3 + pass));
     await measure("new node", () => world.addNode(`new-${pass}`));
   }
   return costs;
 }
 
-Deno.test("with ten times the pods, Services, budgets and nodes, a change causes no more reads", async () => {
-  const [small, large] = [await costsWith(6), await costsWith(60)];
+function assertNoGrowth(...[small, large]: Awaited<ReturnType<typeof costsWith>>[]): void {
   const growing = [...small].flatMap(([name, { reads, writes }]) => {
     assert(writes > 2, `${name}: no controller has reacted`);
     return large.get(name)!.reads > 1.1 * reads
@@ -65,4 +66,12 @@ Deno.test("with ten times the pods, Services, budgets and nodes, a change causes
       : [];
   });
   assert.deepEqual(growing, []);
+}
+
+Deno.test("with ten times the pods, Services, budgets and nodes, a change causes no more reads", async () => {
+  assertNoGrowth(await costsWith(6), await costsWith(60));
+});
+
+Deno.test("with ten times the pods of each owner, a change of a pod causes no more reads", async () => {
+  assertNoGrowth(await costsWith(1, 8), await costsWith(1, 80));
 });

@@ -199,7 +199,9 @@ export class ControlLoop {
       for (const key of keysOf(object, this.#view)) {
         if (watch.namesParts) this.#memory.note(key, object.metadata.name!);
         if (key === last) continue;
-        const delayMillis = typeof settleMillis === "number" ? settleMillis : settleMillis(key);
+        const delayMillis = typeof settleMillis === "number"
+          ? settleMillis
+          : settleMillis(key, this.#view);
         this.#queue.addAfter(last = key, delayMillis);
       }
     };

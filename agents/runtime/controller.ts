@@ -206,7 +206,7 @@ export interface Watch {
   /** Updates the plan's memory with each change for which `keysOf` is called. */
   readonly onChange?: (change: Change, input: PlanInput) => void;
   /** Delay in milliseconds that combines many changes into one plan, also by key. Default 0. */
-  readonly settleMillis?: number | ((key: string) => number);
+  readonly settleMillis?: number | ((key: string, view: View) => number);
   /** True if new objects queue no keys. Default: false. */
   readonly ignoresNew?: boolean;
   /** Whether to ignore an update. Default: never. */

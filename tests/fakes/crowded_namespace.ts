@@ -108,6 +108,18 @@ export class CrowdedNamespace implements AsyncDisposable {
     await this.#settle();
   }
 
+  /** Sets the number of pods of the first application's Deployment, StatefulSet and Job. */
+  async grow(count: number): Promise<void> {
+    const patch = (resource: Resource, name: string, spec: object) =>
+      this.#client.patch(resource, { namespace, name }, { type: MERGE, body: { spec } });
+    await patch(resources.statefulSets, "member-0", { replicas: count });
+    await patch(resources.jobs, "worker-0", { parallelism: count, completions: count });
+    await this.scale(count);
+    await this.#settle(5_000);
+    const { size } = this.#pods.lister;
+    if (size < 3 * count) throw new Error(`only ${size} pods`);
+  }
+
   /** Adds a ready node, and waits for the checks that new nodes cause. */
   async addNode(name: string): Promise<void> {
     await this.#createNode(name);

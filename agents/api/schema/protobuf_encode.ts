@@ -168,7 +168,7 @@ function writeItem(slot: Slot, item: Json, base: number): void {
 }
 
 const reader = new ProtoReader();
-/** In longer lists, unchanged items are only found at their previous positions. */
+/** In longer lists, an unchanged item is only found this far after the one before it. */
 const SEARCHED_ITEMS = 32;
 
 function writeChanges(plan: Plan, now: Json, { object: was, bytes, start, end }: EncodedVersion) {
@@ -182,17 +182,19 @@ function writeChanges(plan: Plan, now: Json, { object: was, bytes, start, end }:
     if (!object || slot.container === "map" || slot.plan.isWrapped) writeSlot(slot, now, value, 0);
     else if (slot.container === "list") {
       writeChangedItems(slot, value, { object, bytes, start: from, end: done });
-    } else {
-      reader.open(bytes, from, done);
-      reader.next();
-      const length = reader.span();
-      const lengthBytes = length < 128 ? 1 : 2;
-      const opened = writer.open(slot.number, lengthBytes);
-      writeChanges(slot.plan, value, { object, bytes, start: done - length, end: done });
-      writer.close(opened, lengthBytes);
-    }
+    } else writeChangedMessage(slot, value, { object, bytes, start: from, end: done });
   }
   writer.copy(bytes, done, end);
+}
+
+function writeChangedMessage(slot: Slot, now: Json, { object, bytes, start, end }: EncodedVersion) {
+  reader.open(bytes, start, end);
+  reader.next();
+  const length = reader.span();
+  const lengthBytes = length < 128 ? 1 : 2;
+  const opened = writer.open(slot.number, lengthBytes);
+  writeChanges(slot.plan, now, { object, bytes, start: end - length, end });
+  writer.close(opened, lengthBytes);
 }
 
 function writeChangedItems(
@@ -202,10 +204,13 @@ function writeChangedItems(
 ) {
   const offsets = [start];
   for (reader.open(bytes, start, end); reader.next(); offsets.push(reader.position)) reader.skip();
-  for (let i = 0; i < list.length; i++) {
-    const at = old[i] === list[i] ? i : old.length <= SEARCHED_ITEMS ? old.indexOf(list[i]) : -1;
-    if (at < 0) writeItem(slot, list[i], 0);
-    else writer.copy(bytes, offsets[at], offsets[at + 1]);
+  for (let i = 0, next = 0; i < list.length; i++) {
+    let at = old[i] === list[i] ? i : old.length <= SEARCHED_ITEMS ? 0 : next;
+    const limit = Math.min(at + SEARCHED_ITEMS, old.length);
+    while (at < limit && old[at] !== list[i]) at++;
+    if (at < limit) writer.copy(bytes, offsets[at], offsets[next = at + 1]);
+    else if (old.length > 1 || list.length > 1 || !old[0] || !list[0]) writeItem(slot, list[i], 0);
+    else writeChangedMessage(slot, list[0], { object: old[0], bytes, start, end });
   }
 }
 

@@ -52,13 +52,9 @@ export function chooseVictims(options: VictimOptions): Pod[] {
 function rank(pod: Pod, colocated: number): Ranked {
   const cost = pod.metadata.annotations?.[DELETION_COST] ?? "0";
   const statuses = pod.status?.containerStatuses ?? [];
-  const sidecars = new Set(
-    (pod.spec.initContainers ?? [])
-      .filter((container) => container.restartPolicy === "Always")
-      .map((container) => container.name),
+  const sidecarStatuses = (pod.status?.initContainerStatuses ?? []).filter(({ name }) =>
+    pod.spec.initContainers?.some((one) => one.name === name && one.restartPolicy === "Always")
   );
-  const initStatuses: ContainerStatus[] = pod.status?.initContainerStatuses ?? [];
-  const sidecarStatuses = initStatuses.filter((status) => sidecars.has(status.name));
   return {
     pod,
     assigned: Boolean(pod.spec.nodeName),

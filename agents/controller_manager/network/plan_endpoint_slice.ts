@@ -3,7 +3,7 @@
  * Source: pkg/controller/endpointslice, k8s.io/endpointslice (v1.36).
  */
 import { findCondition } from "../../api/conditions.ts";
-import { semanticEqual } from "../../api/json_values.ts";
+import { deepFreeze, semanticEqual } from "../../api/json_values.ts";
 import { nodes, pods, services } from "../../api/resources.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { KubeObject } from "../../api/meta.ts";
@@ -25,6 +25,7 @@ import {
   selectedPods,
   servicesOf,
   SETTLE_MILLIS,
+  settleMillisOf,
 } from "./service_pods.ts";
 import {
   type Endpoint,
@@ -57,6 +58,8 @@ const SPREAD = "yes";
  * @param capacity most endpoints of a slice.
  */
 export function endpointSliceController(capacity = CAPACITY): Controller {
+  const settleMillis = (key: string, view: View) =>
+    settleMillisOf(OWN_SLICES.of(key, view).length * capacity);
   return {
     name: "endpoint-slice-controller",
     workers: 4,
@@ -67,8 +70,8 @@ export function endpointSliceController(capacity = CAPACITY): Controller {
         keysOf: (service) => [objectKey(service)],
         indexes: { [BY_SPREAD]: (service) => wantsSpread(service as Service) ? [SPREAD] : [] },
       },
-      { ...OWN_SLICES.watch, settleMillis: SETTLE_MILLIS },
-      { ...BACKENDS, indexes: { [BY_NODE]: nodeIndex } },
+      { ...OWN_SLICES.watch, settleMillis },
+      { ...BACKENDS, settleMillis, indexes: { [BY_NODE]: nodeIndex } },
       {
         resource: nodes,
         keysOf: (_node, view) =>
@@ -161,7 +164,8 @@ function wantedBy(
     }
     return kindsOf(pod).map((kind) => {
       const addresses = addressesOf(pod, kind.family);
-      return { kind, endpoint: endpointOf(service, pod, { addresses, node }), slice: null };
+      const endpoint = deepFreeze(endpointOf(service, pod, { addresses, node }));
+      return { kind, endpoint, slice: null };
     }).filter(({ endpoint }) => endpoint.addresses.length > 0);
   };
   const names = last ? changed! : selectedPods(service, view).map((pod) => pod.metadata.name!);

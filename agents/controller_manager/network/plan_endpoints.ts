@@ -3,11 +3,11 @@
  * changed.
  * Source: pkg/controller/endpoint (v1.36): 1,000 addresses at most.
  */
-import { semanticEqual } from "../../api/json_values.ts";
+import { deepFreeze, semanticEqual } from "../../api/json_values.ts";
 import { endpoints, services } from "../../api/resources.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
+import type { Action, Controller, PlanInput, View } from "../../runtime/controller.ts";
 import type { Pod, Service } from "../../api/types.ts";
 import {
   addressesOf,
@@ -23,7 +23,7 @@ import {
   perContainers,
   portsOf,
   selectedPods,
-  SETTLE_MILLIS,
+  settleMillisOf,
 } from "./service_pods.ts";
 import { PodCensus } from "../pod_census.ts";
 
@@ -43,12 +43,18 @@ export const endpointsController: Controller = {
     {
       resource: endpoints,
       keysOf: (object) => isOurs(object) ? [objectKey(object)] : [],
-      settleMillis: SETTLE_MILLIS,
+      settleMillis,
     },
-    BACKENDS,
+    { ...BACKENDS, settleMillis },
   ],
   plan: planEndpoints,
 };
+
+function settleMillis(key: string, view: View): number {
+  return settleMillisOf(
+    view.get(endpoints, parseObjectKey(key))?.subsets?.[0]?.addresses?.length ?? 0,
+  );
+}
 
 interface Address {
   readonly ip: string;
@@ -145,7 +151,8 @@ function censusOf(service: Service, input: PlanInput): PodCensus<Address> {
       const ports = portsTextOf(pod);
       if (ports === "[]" && !isPortless) return undefined;
       const group = (isReadyFor(service, pod) ? READY : WAITING) + ports;
-      return { groups: [group], rank: ip, value: addressOf(service, pod, ip) };
+      // The API server does not copy a frozen address, and recognises it in later updates.
+      return { groups: [group], rank: ip, value: deepFreeze(addressOf(service, pod, ip)) };
     },
   }, () => selectedPods(service, input.view));
 }

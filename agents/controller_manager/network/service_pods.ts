@@ -15,6 +15,14 @@ import { isReady, isTerminal } from "../pod_state.ts";
 /** Pods change in bursts; one plan covers a tenth of a second of changes. */
 export const SETTLE_MILLIS = 100;
 
+/**
+ * A large Service combines more changes, because each of its updates sends hundreds of unchanged
+ * addresses to every node. An unready pod still has to leave it within a second.
+ */
+export function settleMillisOf(addresses: number): number {
+  return addresses < 500 ? SETTLE_MILLIS : 4 * SETTLE_MILLIS;
+}
+
 export interface BackendPort {
   readonly name?: string;
   readonly port: number;
@@ -153,5 +161,4 @@ export const BACKENDS: Watch = {
   namesParts: true,
   keysIn: services,
   ignoreUpdate: isSameBackend,
-  settleMillis: SETTLE_MILLIS,
 };

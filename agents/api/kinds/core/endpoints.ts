@@ -35,7 +35,11 @@ function validateAddress(
   }
 }
 
-function validate(draft: KubeObject): FieldError[] {
+function validate(draft: KubeObject, old?: KubeObject): FieldError[] {
+  const stored = new Set<EndpointAddress>();
+  for (const { addresses, notReadyAddresses } of (old as Endpoints | undefined)?.subsets ?? []) {
+    for (const list of [addresses, notReadyAddresses]) list?.forEach((one) => stored.add(one));
+  }
   const problems = new Problems();
   ((draft as Endpoints).subsets ?? []).forEach((subset, index) => {
     const path = `subsets[${index}]`;
@@ -44,7 +48,9 @@ function validate(draft: KubeObject): FieldError[] {
       problems.required(path, "must specify `addresses` or `notReadyAddresses`");
     }
     for (const [field, list] of Object.entries({ addresses, notReadyAddresses })) {
-      list.forEach((address, at) => validateAddress(problems, `${path}.${field}[${at}]`, address));
+      list.forEach((address, at) =>
+        stored.has(address) || validateAddress(problems, `${path}.${field}[${at}]`, address)
+      );
     }
     const ports = subset.ports ?? [];
     ports.forEach((port, at) => {
@@ -84,6 +90,7 @@ function* endpointTexts(subsets: NonNullable<Endpoints["subsets"]>): Generator<s
 
 export const endpointsRules: Rules = {
   allowCreateOnUpdate: true,
+  sharedLists: ["addresses", "notReadyAddresses"],
   setDefaults,
   validate,
   generationFields: [],

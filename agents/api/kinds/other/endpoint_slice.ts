@@ -106,13 +106,15 @@ function validateHints(problems: Problems, path: string, hints: EndpointHints): 
   }
 }
 
-function validate(draft: KubeObject): FieldError[] {
+function validate(draft: KubeObject, old?: KubeObject): FieldError[] {
   const problems = new Problems();
   const slice = draft as EndpointSlice;
   problems.oneOf("addressType", slice.addressType, TYPES);
   const endpoints = slice.endpoints ?? [];
   tooMany(problems, "endpoints", endpoints.length, MAX_ENDPOINTS);
+  const stored = new Set(old?.addressType === slice.addressType ? old?.endpoints : []);
   endpoints.forEach((endpoint, index) =>
+    stored.has(endpoint) ||
     validateEndpoint(problems, `endpoints[${index}]`, endpoint, slice.addressType)
   );
   const ports = slice.ports ?? [];
@@ -137,6 +139,7 @@ function firstFew(list: readonly string[]): string {
 }
 
 export const endpointSliceRules: Rules = {
+  sharedLists: ["endpoints"],
   setDefaults,
   validate,
   validateUpdate: (draft, old) => {
