@@ -12,7 +12,16 @@ import { startWebhookServer } from "../../tests/fakes/webhook_server.ts";
 import { until } from "../../tests/until.ts";
 import { accountUser, nodeUser } from "../api/component_users.ts";
 import type { KubeObject, UserInfo } from "../api/meta.ts";
-import { configMaps, namespaces, nodes, pods, reviews, secrets } from "../api/resources.ts";
+import {
+  configMaps,
+  endpoints,
+  endpointSlices,
+  namespaces,
+  nodes,
+  pods,
+  reviews,
+  secrets,
+} from "../api/resources.ts";
 import { ApiError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import { createHttpsClient } from "../client/https.ts";
@@ -280,5 +289,33 @@ apiTest(
       "m",
       "kube-controller-manager",
     ]);
+  },
+);
+
+apiTest(
+  "in-process calls: an update shares stored addresses, and validates all others",
+  async (api) => {
+    const client = clientOf(api, ADMIN);
+    const kinds = [{
+      resource: endpoints,
+      item: (ip: string) => ({ ip }),
+      fields: (addresses: object[]) => ({ subsets: [{ addresses }] }),
+      itemsOf: (object: KubeObject) => object.subsets[0].addresses,
+    }, {
+      resource: endpointSlices,
+      item: (ip: string) => ({ addresses: [ip], conditions: {} }),
+      fields: (endpoints: object[]) => ({ addressType: "IPv4", endpoints }),
+      itemsOf: (object: KubeObject) => object.endpoints,
+    }];
+    for (const { resource, item, fields, itemsOf } of kinds) {
+      const metadata = { namespace: "default", name: "web" };
+      const [stored] = itemsOf(
+        await client.create(resource, { metadata, ...fields([item("10.0.0.2")]) }),
+      );
+      const prepend = (ip: string) =>
+        client.update(resource, { metadata, ...fields([Object.freeze(item(ip)), stored]) });
+      assert.equal(itemsOf(await prepend("10.0.0.1"))[1], stored);
+      await assert.rejects(prepend("127.0.0.1"), /loopback range/);
+    }
   },
 );

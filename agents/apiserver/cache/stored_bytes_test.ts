@@ -57,6 +57,33 @@ Deno.test("stored bytes: shared values are copied, also within a changed message
   assert.deepEqual(encodeProtobuf(next, before), encodeProtobuf(expected));
 });
 
+Deno.test("stored bytes: a long list equals its full encoding after items were added and removed", () => {
+  const endpoints = (addresses: object[]) => ({
+    apiVersion: "v1",
+    kind: "Endpoints",
+    metadata: {},
+    subsets: [{ addresses }],
+  });
+  let serial = 0;
+  const created = (length: number) => Array.from({ length }, () => ({ ip: `fd00::${serial++}` }));
+  fc.assert(
+    fc.property(
+      fc.nat(3_000),
+      fc.array(fc.tuple(fc.nat(200), fc.nat(50), fc.nat(50))),
+      (size, edits) => {
+        const object = endpoints(created(size));
+        const addresses = [...object.subsets[0].addresses];
+        for (const [at, removed, added] of edits) addresses.splice(at, removed, ...created(added));
+        const next = endpoints(addresses);
+        assert.deepEqual(
+          encodeProtobuf(next, { object, value: encodeProtobuf(object) }),
+          encodeProtobuf(next),
+        );
+      },
+    ),
+  );
+});
+
 Deno.test("stored bytes: every kind is read alike from JSON and protobuf, with and without shared values", () => {
   const plain = (bytes: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes));
   for (const resource of STORED) {
