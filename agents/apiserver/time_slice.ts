@@ -18,7 +18,7 @@ export class TimeSlice {
 
   get isOver(): boolean {
     const turns = turnsOf(this.#clock);
-    return turns.isSpentByLoop ?? turns.isSpent;
+    return turns.interruptsLoop?.() ?? turns.isSpent;
   }
 
   /** Resolves when this task's next time slice begins. */

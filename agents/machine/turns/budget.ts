@@ -16,7 +16,7 @@ export interface Turns {
   /** True if further work has to wait for `next`. */
   readonly isSpent: boolean;
   /** As `isSpent`, but ends the turn earlier: a long loop has no commit to share with others. */
-  readonly isSpentByLoop?: boolean;
+  interruptsLoop?(): boolean;
   /**
    * Resolves when a step can run, after the tenant's earlier ones. Await it directly before the step:
    * the budget is checked, and the time is charged, for the code that it resumes.
@@ -83,7 +83,7 @@ export class TurnBudget implements Turns {
     return this.#isSpentAt(this.#loop.nowMillis());
   }
 
-  get isSpentByLoop(): boolean {
+  interruptsLoop(): boolean {
     const nowMillis = this.#loop.nowMillis();
     if (this.#isSpentAt(nowMillis)) return true;
     if (nowMillis < this.#untilMillis - this.#millis + LOOP_MILLIS) return false;

@@ -43,9 +43,9 @@ Deno.test("budget: the short steps of a tenant run together, stage by stage", as
 Deno.test("budget: a loop ends its turn after 5 ms", async () => {
   const { budget, task } = thread();
   await task("a/x", 1, 4);
-  assert.equal(budget.isSpentByLoop, false);
+  assert.equal(budget.interruptsLoop(), false);
   await task("a/x", 1, 1);
-  assert.deepEqual([budget.isSpent, budget.isSpentByLoop, budget.isSpent], [false, true, true]);
+  assert.deepEqual([budget.isSpent, budget.interruptsLoop(), budget.isSpent], [false, true, true]);
 });
 
 for (
