@@ -24,6 +24,8 @@ const [START_GROUP, END_GROUP] = [3, 4];
 /** Higher field numbers are read as this one, which no message has. */
 const HIGHEST_NUMBER = 2 ** 28;
 
+/** V8 has so many kinds of strings that it would search for the method once per character. */
+const { charCodeAt } = String.prototype;
 const encoder = new TextEncoder();
 
 /** Up to this length, JavaScript converts ASCII faster than a native call. */
@@ -195,7 +197,7 @@ export class ProtobufWriter extends GrowingBytes {
     const { bytes, length } = this;
     let bits = 0;
     bytes[length] = count;
-    for (let at = 0; at < count; at++) bits |= bytes[length + 1 + at] = value.charCodeAt(at);
+    for (let at = 0; at < count; at++) bits |= bytes[length + 1 + at] = charCodeAt.call(value, at);
     this.length = bits < 0x80 ? length + 1 + count : start;
     if (bits >= 0x80) this.#encodedField(number, value);
   }

@@ -84,7 +84,7 @@ async function createNamed(
   prepareDraft(deps, resource, draft);
   await nextStage(deps, target);
   trackDraft(deps, { target, options, draft, old: null });
-  await nextStage(deps, target);
+  if (!resource.rules.isUntracked) await nextStage(deps, target);
   const request: AdmissionRequest = {
     ...target,
     operation: "CREATE",
