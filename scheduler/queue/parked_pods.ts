@@ -6,17 +6,21 @@
 import type { Plugin } from "../plugins/plugin.ts";
 import type { QueuedPod } from "./queued_pod.ts";
 
+export const FIT = "NodeResourcesFit";
+
 /** Pods with the same hints. */
 export interface Alike {
   readonly uids: ReadonlySet<string>;
   readonly first: QueuedPod;
   /** The plugins that rejected them. */
   readonly rejectors: readonly Plugin[];
+  /** True if `FIT` is one of them; every deletion checks this for every group. */
+  readonly isUnfit: boolean;
 }
 
 export function alikeOf(first: QueuedPod, uids = new Set([first.pod.uid])): Alike {
   const rejectors = [...first.rejectedBy].flatMap((name) => first.profile.byName.get(name) ?? []);
-  return { uids, first, rejectors };
+  return { uids, first, rejectors, isUnfit: first.rejectedBy.has(FIT) };
 }
 
 export class ParkedPods {

@@ -15,7 +15,7 @@ import type { Profile } from "../plugins/profile.ts";
 import { countEntities, countRejections, QueueCounts } from "./queue_counts.ts";
 import type { QueuedGroups, RejectionCount } from "./queue_counts.ts";
 import { KeyedHeap } from "../rows/heap.ts";
-import { type Alike, alikeOf, ParkedPods } from "./parked_pods.ts";
+import { type Alike, alikeOf, FIT, ParkedPods } from "./parked_pods.ts";
 import type { QueuedPod } from "./queued_pod.ts";
 import { RoomHint } from "./room_hint.ts";
 
@@ -57,8 +57,6 @@ export interface QueueSizes {
   readonly unschedulable: number;
   readonly gated: number;
 }
-
-const FIT = "NodeResourcesFit";
 
 export class SchedulingQueue {
   readonly #firstBackoffMs: number;
@@ -413,7 +411,7 @@ export class SchedulingQueue {
    * rejected for that, so the next deletion has to count.
    */
   #awaitRoom(alike: Alike, event: ClusterEvent): void {
-    if (alike.first.rejectedBy.has(FIT) || !this.#isWorthRetrying(alike, event)) return;
+    if (alike.isUnfit || !this.#isWorthRetrying(alike, event)) return;
     const rejectedBy = new Set([...alike.first.rejectedBy, FIT]);
     for (const uid of [...alike.uids]) {
       this.#parked.replace({ ...this.#parked.get(uid)!, rejectedBy });

@@ -37,7 +37,7 @@ export function listedRows<T extends object>(
   for (let at = 0, next = 0; at < items.length; at++) {
     const end = Math.min(next + MAX_GAP + 1, old.items.length);
     let found = next;
-    while (found < end && old.items[found] !== items[at]) found++;
+    while (found < end && !Object.is(old.items[found], items[at])) found++;
     if (found < end) next = found + 1;
     rows[at] = found < end ? old.rows[found] : rowOf(items[at]);
   }

@@ -90,7 +90,8 @@ class Offers<T extends object, Item, Terms> {
   of(objects: readonly T[], size: string): Offered<Item, Terms> {
     const old = this.#objects;
     for (let at = 0; at < Math.max(objects.length, old.length); at++) {
-      if (objects[at] !== old[at]) this.#set(at, objects[at]);
+      // Unlike `===`, `Object.is` does not load two identical objects from memory.
+      if (!Object.is(objects[at], old[at])) this.#set(at, objects[at]);
     }
     this.#objects = objects.slice();
     return kept(this.#bySize, size, () => this.#select(milliOf(size)));
@@ -141,7 +142,7 @@ class ClaimedVolumes {
   of(volumes: readonly PersistentVolume[], name: string): readonly PersistentVolume[] {
     const old = this.#volumes;
     for (let at = 0; at < Math.max(volumes.length, old.length); at++) {
-      if (volumes[at] === old[at]) continue;
+      if (Object.is(volumes[at], old[at])) continue;
       this.#change(old[at], (others) => others.toSpliced(others.indexOf(old[at]), 1));
       this.#change(volumes[at], (others) => [...others, volumes[at]]);
     }
