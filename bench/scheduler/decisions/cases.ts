@@ -5,6 +5,7 @@ import { ChartCluster, type ClusterSize, type ClusterTraits } from "./cluster.ts
 import { CEL_SELECTORS, gpuClaims, SELECTOR } from "./devices.ts";
 import { cpuMillis } from "./meters.ts";
 import { localVolumes, nodeCapacity, zonalVolumes } from "./storage.ts";
+import { collectGarbage } from "../../../agents/machine/collect_garbage.ts";
 
 type Step = (step: number) => void;
 
@@ -209,6 +210,8 @@ export function measureCase(one: Case, size: ClusterSize & { readonly percent: n
   const cluster = new ChartCluster(size, one.traits ?? {});
   const step = one.prepare?.(cluster) ?? (() => cluster.replace());
   const steps = Math.ceil(one.steps * size.percent / 100);
+  // Collecting the previous cluster takes longer than the steps of some cases.
+  collectGarbage();
   for (let i = 0; i < steps / 2; i++) step(i);
   cluster.counts = { bound: 0, rejected: 0, victims: 0 };
   const started = cpuMillis();
