@@ -20,7 +20,7 @@ export const SETTLE_MILLIS = 100;
  * addresses to every node. An unready pod still has to leave it within a second.
  */
 export function settleMillisOf(addresses: number): number {
-  return addresses < 500 ? SETTLE_MILLIS : 4 * SETTLE_MILLIS;
+  return addresses < 500 ? SETTLE_MILLIS : 2.5 * SETTLE_MILLIS;
 }
 
 export interface BackendPort {
