@@ -28,7 +28,7 @@ export interface RefusedPod {
   readonly profile: Profile;
   readonly outcome: Outcome;
   readonly nominations: Nominations;
-  /** What the earlier victims of the pod's group leave of the budgets; absent = all. */
+  /** The budgets that the earlier victims of the pod's group have left; absent = all. */
   readonly budgets?: readonly DisruptionBudget[] | undefined;
   /** Where among the nodes the search starts; any 32-bit number. */
   readonly seed: number;

@@ -174,7 +174,7 @@ function requestsLess(before: Resources, after: Resources): boolean {
   );
 }
 
-/** Whether a pod is already known with this state on this node, apart from its start time. */
+/** True if a pod is already known with this state on this node, apart from its start time. */
 export function isSamePlace(
   known: { readonly pod: PodRow; readonly nodeName: string } | undefined,
   pod: PodRow,

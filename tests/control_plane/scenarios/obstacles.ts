@@ -25,7 +25,7 @@ export interface Obstacle {
   readonly subresource?: string;
   /** Of a webhook. Default: `ABSENT_SERVICE`. */
   readonly service?: ServiceReference;
-  /** A user to whom a policy or a webhook does not apply. */
+  /** A user that is exempt from a policy or a webhook. */
   readonly exempt?: string;
 }
 

@@ -238,7 +238,7 @@ class World {
     this.#clock.turns = countedTurns(this.#clock, checks);
   }
 
-  /** Afterwards requests complete while the clock stands still. */
+  /** Afterwards requests complete while the clock is stopped. */
   async #unlimitTurns(): Promise<void> {
     this.#clock.turns = UNLIMITED_TURNS;
     await this.#clock.advance(FLOW_MILLIS);

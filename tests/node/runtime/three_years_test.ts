@@ -145,7 +145,7 @@ systemTest(
         await two.stop();
         await server("two", 7010);
       });
-      await t.step("a node that was off is told to join again, and is the same Node", async () => {
+      await t.step("a node that was off has to join again, and is the same Node", async () => {
         await on.stop();
         const uid = () => kubectl("get node off -o jsonpath={.metadata.uid}");
         const before = await uid();
