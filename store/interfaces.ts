@@ -53,6 +53,7 @@ export interface Disk {
 
 /** Sends to other members; delivery is not guaranteed, the order per peer is. */
 export interface Peers {
+  /** The data of their entries is valid only during the call. */
   send(messages: readonly Message[]): void;
   /** Transfers the snapshot that a `snapshot` message names; then `PeerHost.snapshotSent`. */
   sendSnapshot(message: Message): void;

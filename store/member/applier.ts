@@ -5,6 +5,7 @@
 import type { StateMachine } from "../mvcc/state_machine.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
 import type { Log, Timer } from "../interfaces.ts";
+import { free, FREED_BYTES } from "../base/free_buffer.ts";
 import { decodeConfChange } from "../raft/conf_change.ts";
 import type { Entry, RaftCore, SnapshotMeta } from "../raft/types.ts";
 import type { Membership } from "./membership.ts";
@@ -41,6 +42,8 @@ export class Applier {
   #membership: Membership;
   #entries: Entry[] = [];
   #head = 0;
+  /** Large applied entries that Raft might still have. */
+  readonly #applied: Entry[] = [];
   #index: number;
   #term: number;
   #servingTerm = 0;
@@ -105,11 +108,20 @@ export class Applier {
       if (isNewTerm) this.#parts.onTerm(entry.term);
       raft.appliedTo(entry.index);
       this.#parts.onApplied(entry.data.length);
+      if (entry.data.length >= FREED_BYTES) this.#applied.push(entry);
       if (timer.now() >= end) break;
     }
     if (this.#head === this.#entries.length && this.#head > 0) {
       this.#entries = [];
       this.#head = 0;
+    }
+  }
+
+  /** Frees the data of the entries that Raft has dropped. Call it when every Ready is sent. */
+  freeTrimmed(): void {
+    const applied = this.#applied;
+    while (applied.length > 0 && applied[0].index < this.#parts.raft.firstIndex) {
+      free(applied.shift()!.data);
     }
   }
 

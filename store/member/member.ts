@@ -403,6 +403,7 @@ export class Member {
       const round = this.#reads.nextRound(this.#timer.now());
       if (round !== null) this.#raft.readIndex(round);
       this.#drainReady();
+      this.#applier.freeTrimmed();
       this.#apply(end);
       this.#reads.answer(this.#applier.index);
       const more = this.#background();

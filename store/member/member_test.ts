@@ -2,7 +2,7 @@
  * Tests of one member through its public interface: durability, restarts, and a failing or full
  * disk.
  */
-import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { deepEqual, equal, match, ok, rejects, throws } from "node:assert/strict";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { FakeDisk } from "../../tests/fakes/disk.ts";
@@ -15,8 +15,12 @@ import type { Log } from "../interfaces.ts";
 import type { Store, StoreOptions } from "../mod.ts";
 import { openStore, withDefaults } from "../mod.ts";
 import { StateMachine } from "../mvcc/state_machine.ts";
+import { encodeMessages } from "../peer/codec.ts";
 import { bootstrap } from "./bootstrap.ts";
+import { LocalStore } from "./local_store.ts";
+import { openMember } from "./open.ts";
 import { confOf } from "./membership.ts";
+import { forwardedProposal } from "./raft_inputs.ts";
 import { Snapshotter } from "./snapshotter.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -469,5 +473,25 @@ Deno.test("without writes, a watcher catches up in batches of 1,000 records", as
   });
   await settle();
   deepEqual(sizes, [1_000, 1_000, 500]);
+});
+
+Deno.test("a large entry is freed once Raft drops it; its value stays, and it can't be sent", async () => {
+  const deps = portsOf(new FakeDisk());
+  const opened = await openMember({ dataDirectory: "/data" }, deps);
+  const [store, { machine }] = [new LocalStore(opened), opened.member];
+  const applied: Uint8Array[] = [];
+  const applyBatch = machine.applyBatch.bind(machine);
+  machine.applyBatch = (batch, onOutcome) => {
+    applied.push(batch);
+    return applyBatch(batch, onOutcome);
+  };
+  const values = ["small", "large".repeat(4_000)];
+  await Promise.all(values.map((value, i) => put(store, `k${i}`, value)));
+  await deps.timer.advance(100);
+  deepEqual(applied.map(({ length }) => length), [0]);
+  const found = await store.range({ kind: "range", key: bytes("k"), rangeEnd: bytes("l") });
+  deepEqual(found.kind === "range" && found.kvs.map(({ value }) => text(value)), values);
+  const message = forwardedProposal({ from: 1n, to: 2n, term: 1 }, applied[0]);
+  throws(() => encodeMessages([message]), /detached/);
   await store.close();
 });

@@ -176,7 +176,7 @@ export function decodeMessagesTo(memberId: bigint, bytes: Uint8Array): Message[]
   return messages?.filter(({ to, type }) => to === memberId && type !== "snapshot") ?? null;
 }
 
-/** @returns the messages, or null when the body is malformed; entry data are views of `bytes` */
+/** @returns the messages, or null when the body is malformed; entry data are copies */
 export function decodeMessages(bytes: Uint8Array): Message[] | null {
   if (bytes.length < 4) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -205,7 +205,7 @@ export function decodeMessages(bytes: Uint8Array): Message[] | null {
         term: readSafeInteger(view, at),
         index: readSafeInteger(view, at + 8),
         kind: bytes[at + 16] === 1 ? "confChange" : "normal",
-        data: bytes.subarray(at + ENTRY_BYTES, end),
+        data: bytes.slice(at + ENTRY_BYTES, end),
       });
       at = end;
     }

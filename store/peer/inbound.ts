@@ -5,6 +5,7 @@
 import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { PeerConnection } from "../interfaces.ts";
+import { free } from "../base/free_buffer.ts";
 import { HANDSHAKE_MILLIS } from "../base/node_server.ts";
 import type { Message } from "../raft/types.ts";
 import {
@@ -21,7 +22,7 @@ import {
   REMOVED,
 } from "./codec.ts";
 import { IncomingSnapshot } from "./snapshot_transfer.ts";
-import { free, writeFrame } from "./socket.ts";
+import { writeFrame } from "./socket.ts";
 
 /** Input before a peer has identified itself; later frames can have many megabytes. */
 const GREETING_BYTES = 4 * 1024;
@@ -81,6 +82,7 @@ export class Inbound {
         const { host } = this.#parts;
         const messages = decodeMessagesTo(host.memberId, body);
         if (messages === null) return this.#refuse("malformed messages");
+        free(body);
         host.receive(messages);
         return;
       }

@@ -3,6 +3,7 @@
  */
 import { connect as connectTcp, createServer as createTcpServer, type Socket } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
+import { free } from "../base/free_buffer.ts";
 import { setServerTls, verifyClients } from "../base/tls/client_certificate.ts";
 import { HANDSHAKE_LIMIT, keepAccepting, limitHandshakes } from "../base/node_server.ts";
 import type { TlsFiles } from "../member/config.ts";
@@ -19,17 +20,6 @@ export interface Endpoint {
 }
 
 const DEFAULT_PEER_PORT = 2380;
-/** Smaller buffers are left to V8. */
-const FREED_BYTES = 8 * 1024;
-
-/**
- * Frees a large buffer that has no other use. V8 would do so much later, and until then each new
- * buffer costs new pages of the kernel.
- */
-export function free(bytes: Uint8Array): void {
-  const buffer = bytes.buffer as ArrayBuffer;
-  if (bytes.length >= FREED_BYTES && bytes.length === buffer.byteLength) buffer.transfer(0);
-}
 
 /** Writes a frame that has no other use. */
 export function writeFrame(socket: Socket, frame: Uint8Array): void {

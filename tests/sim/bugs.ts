@@ -12,6 +12,7 @@ import { Proposals } from "../../store/member/proposals.ts";
 import { Reads } from "../../store/member/reads.ts";
 import { Snapshotter } from "../../store/member/snapshotter.ts";
 import { VERSION_BYTE } from "../../store/entry_version.ts";
+import { free } from "../../store/base/free_buffer.ts";
 import { isDiskFull } from "../../store/disk/disk_full.ts";
 import { Reserve } from "../../store/disk/reserve.ts";
 import { Wal } from "../../store/disk/wal.ts";
@@ -251,6 +252,17 @@ const DISK_BUGS: readonly Bug[] = [
         function (write) {
           const hardState = write.hardState && { ...write.hardState, term: 1 };
           return original.call(this, { ...write, hardState });
+        }),
+  },
+  {
+    name: "an entry is freed when it is applied, although a follower still needs it",
+    faults: ["slowsync", ...SPLITS],
+    patch: () =>
+      wrap(StateMachine.prototype, "applyBatch", (original) =>
+        function (batch, onOutcome) {
+          const failure = original.call(this, batch, onOutcome);
+          free(new Uint8Array(batch.buffer));
+          return failure;
         }),
   },
   {

@@ -45,34 +45,27 @@ export class FrameParser {
 
   /** Takes one read; the slice may be reused after the call. */
   receive(bytes: Uint8Array): void {
-    if (this.#carryLength === 0) {
-      const consumed = this.#parse(bytes, bytes.length);
-      if (consumed < bytes.length) this.#keep(bytes.subarray(consumed));
-      return;
-    }
-    const length = this.#carryLength + bytes.length;
-    if (this.#carry.length < length) {
-      const grown = new Uint8Array(Math.max(length, this.#carry.length * 2));
-      grown.set(this.#carry.subarray(0, this.#carryLength));
-      this.#carry = grown;
-    }
-    this.#carry.set(bytes, this.#carryLength);
-    const consumed = this.#parse(this.#carry, length);
-    this.#carry.copyWithin(0, consumed, length);
-    this.#carryLength = length - consumed;
-  }
-
-  #keep(rest: Uint8Array): void {
-    if (this.#carry.length < rest.length) {
-      this.#carry = new Uint8Array(Math.max(rest.length, DEFAULT_FRAME_SIZE));
-    }
-    this.#carry.set(rest);
-    this.#carryLength = rest.length;
-  }
-
-  /** @returns how many bytes were consumed */
-  #parse(bytes: Uint8Array, end: number): number {
     let at = 0;
+    // Completes the header of an unfinished frame, and then its payload.
+    while (this.#carryLength > 0 && at < bytes.length) {
+      const payload = this.#carryLength < FRAME_HEADER_BYTES ? 0 : readUint24(this.#carry, 0);
+      this.#keep(bytes.subarray(at, at += FRAME_HEADER_BYTES + payload - this.#carryLength));
+      if (this.#parse(this.#carry, 0, this.#carryLength) > 0) this.#carryLength = 0;
+    }
+    at = this.#parse(bytes, at, bytes.length);
+    if (at < bytes.length) this.#keep(bytes.subarray(at));
+  }
+
+  #keep(part: Uint8Array): void {
+    if (this.#carry.length === 0) {
+      this.#carry = new Uint8Array(FRAME_HEADER_BYTES + DEFAULT_FRAME_SIZE);
+    }
+    this.#carry.set(part, this.#carryLength);
+    this.#carryLength += part.length;
+  }
+
+  /** @returns the position of the first byte that was not consumed */
+  #parse(bytes: Uint8Array, at: number, end: number): number {
     while (this.#prefaceLeft > 0 && at < end) {
       if (bytes[at++] !== CLIENT_PREFACE[CLIENT_PREFACE.length - this.#prefaceLeft--]) {
         this.#events.onBadPreface();

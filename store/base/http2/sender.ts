@@ -143,8 +143,12 @@ export class Sender implements StreamHost {
   }
 
   sendCopy(stream: Http2Stream, bytes: Uint8Array, length: number): boolean {
-    const fits = stream.queuedBytes === 0 && this.#fits(stream, length);
-    if (!fits || length > this.maxFrameSize) return false;
+    if (stream.queuedBytes > 0 || !this.#fits(stream, length)) return false;
+    if (length > this.maxFrameSize) {
+      this.#writeData(stream, bytes.subarray(0, length), false);
+      this.touched();
+      return true;
+    }
     this.hasResponded = true;
     this.window -= length;
     stream.sendWindow -= length;

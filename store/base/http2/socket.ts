@@ -122,8 +122,9 @@ export function socketOfNet(
         ended = true;
         onEnd();
       };
-      socket.on("data", (chunk: Buffer) => {
-        const busy = onRead(chunk);
+      socket.on("data", ({ buffer, byteOffset, length }: Buffer) => {
+        // With `Buffer` as a second class of bytes, V8 would compile the parsers for both.
+        const busy = onRead(new Uint8Array(buffer, byteOffset, length));
         if (busy === undefined) return;
         socket.pause();
         busy.then(() => socket.resume());

@@ -90,6 +90,11 @@ export class EventBatch {
     return length;
   }
 
+  /** True after the first `encodeInto`. */
+  get wasWritten(): boolean {
+    return this.#wasWritten;
+  }
+
   /** Appends `encoded`. Most batches are sent once, so the first call makes no shared copy. */
   encodeInto(writer: ProtoWriter): void {
     if (this.#wasWritten) return writer.raw(this.encoded);

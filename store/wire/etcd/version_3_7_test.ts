@@ -1,6 +1,7 @@
 /** Tests of what etcd 3.7 added, on a real member behind a socket. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import { untilPasses } from "../../../tests/until.ts";
 import { openRemoteStore } from "../../client.ts";
 import { decodeChunk } from "../../client/range_stream.ts";
 import { denoDeps, openServedStore } from "../../mod.ts";
@@ -83,6 +84,40 @@ memberTest("long lists at the same time keep their own bytes in reused buffers",
     assert.deepEqual(found.map(keysOf), wanted.map(keysOf));
   }
 });
+
+memberTest(
+  "watches get only their own bytes from reused buffers, also beyond their windows",
+  async (served) => {
+    const { local, address } = served;
+    // From a part of a frame to many frames; together more than a stream's window.
+    const lengths = [900_000, 20, 17_000, 900_000, 3, 900_000, 40_000, 900_000, 900_000, 1];
+    const valuesOf = (n: number) =>
+      lengths.map((length, i) => new Uint8Array(length).fill(16 * n + i));
+    await using stack = new AsyncDisposableStack();
+    // Two of the clients share their events.
+    const watches = await Promise.all([1, 2, 2].map(async (n) => {
+      const remote = await openRemoteStore(
+        { endpoints: [address], requestTimeoutMillis: 60e3 },
+        deps,
+      ) as Store;
+      stack.defer(() => remote.close());
+      const seen: Uint8Array[] = [];
+      remote.watch({ key: keyOf(n), startRevision: 1 }, (notice) => {
+        if (notice.kind === "events") seen.push(...notice.events.map(({ kv }) => kv.value));
+      });
+      await local.put({ kind: "put", key: keyOf(n), value: new Uint8Array(0) });
+      await untilPasses(() => assert(seen.length > 0));
+      return { n, values: () => seen.filter(({ length }) => length > 0) };
+    }));
+    await Promise.all([1, 2].map(async (n) => {
+      for (const value of valuesOf(n)) await local.put({ kind: "put", key: keyOf(n), value });
+    }));
+    for (const { n, values } of watches) {
+      await untilPasses(() => assert.equal(values().length, lengths.length));
+      assert.deepEqual(values(), valuesOf(n));
+    }
+  },
+);
 
 memberTest("a page of large values is whole, also at an old revision", async (served) => {
   await fill(served.local, 200, 10_000);

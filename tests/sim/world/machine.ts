@@ -9,6 +9,7 @@ import type { RaftCore } from "../../../store/raft/types.ts";
 import { type User, Violation } from "../checks/history.ts";
 import type { Coverage } from "../coverage.ts";
 import type { EventQueue } from "./event_queue.ts";
+import { ownEntries } from "./own_entries.ts";
 import { SimClock, SimProcess } from "./process.ts";
 import { SimRandom } from "./random.ts";
 import { Release } from "./release.ts";
@@ -221,7 +222,7 @@ export class Machine {
     const ready = core.ready.bind(core);
     core.ready = () => {
       const handed = ready();
-      if (handed.committed.length > 0) invariants.applied(core.id, handed.committed);
+      if (handed.committed.length > 0) invariants.applied(core.id, ownEntries(handed.committed));
       this.release.applies(handed.committed);
       if (handed.soft?.role === "leader") coverage.elections++;
       if (handed.snapshot !== null) coverage.snapshotsInstalled++;

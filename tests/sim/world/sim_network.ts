@@ -8,6 +8,7 @@ import type { Disk } from "../../../store/interfaces.ts";
 import type { Message } from "../../../store/raft/types.ts";
 import { Violation } from "../checks/history.ts";
 import type { EventQueue } from "./event_queue.ts";
+import { withOwnEntries } from "./own_entries.ts";
 import type { SimProcess } from "./process.ts";
 import type { SimRandom } from "./random.ts";
 import { SnapshotCarrier } from "./snapshot_carrier.ts";
@@ -163,7 +164,7 @@ export class SimNetwork {
       // Some messages pass through the real encoding, so that no code relies on shared objects.
       const carried = this.#random.chance(0.1)
         ? decodeMessages(encodeMessages(messages)) ?? []
-        : messages;
+        : messages.map(withOwnEntries);
       this.#deliver(from, to, () => {
         const target = this.reach(from, to);
         if (target === null) return;

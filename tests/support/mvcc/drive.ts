@@ -52,7 +52,10 @@ export class Drive {
   send(kind: CommandName, body: Uint8Array = EMPTY_BYTES, identity?: Identity): ApplyOutcome {
     const header = { kind: COMMAND[kind], requestId: this.#requestId++ };
     const command = encodeCommand(identity === undefined ? header : { ...header, identity }, body);
-    return this.machine.apply(command);
+    const outcome = this.machine.apply(command);
+    // A member frees its entries, so neither the state nor an outcome can keep a view of one.
+    command.fill(0xee);
+    return outcome;
   }
 
   request(op: PutRequest | DeleteRangeRequest | TxnRequest, identity?: Identity): ApplyOutcome {
