@@ -29,6 +29,10 @@ export interface DiskFile {
 export interface Disk {
   /** Creates with mode 0600 when missing. `readOnly` opens files without write permission. */
   open(path: string, options: { create: boolean; readOnly?: boolean }): DiskFile;
+  /** As `DiskFile.readAt`, off the thread; absent = every read blocks the thread. */
+  readInBackground?(path: string, offset: number, into: Uint8Array): Promise<number>;
+  /** True while open files use descriptors that are reserved for the log; absent = false. */
+  lacksDescriptors?(): boolean;
   list(directory: string): string[];
   rename(from: string, to: string): void;
   remove(path: string): void;
@@ -40,7 +44,7 @@ export interface Disk {
   makeDirectory(path: string): void;
   /** fsync of a directory, after create, rename or remove. */
   syncDirectory(path: string): Promise<void>;
-  /** Bytes free for the store. */
+  /** Bytes free for the store; Infinity if that is unknown. */
   freeBytes(path: string): number;
   /** True if overwriting a file in this directory needs free space; absent = false. */
   copiesOnWrite?(directory: string): boolean;

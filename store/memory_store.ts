@@ -21,6 +21,7 @@ import type {
   WatchNotice,
   WatchRequest,
 } from "./mvcc/types.ts";
+import { lasting } from "./mvcc/watch/event_batch.ts";
 import type { Store, StoreStatus, WatchHandle } from "./store.ts";
 
 /** Small, as tests open many stores. */
@@ -63,7 +64,7 @@ export class MemoryStore implements Store {
   }
 
   watch(request: WatchRequest, onNotice: (notice: WatchNotice) => void): WatchHandle {
-    const watcher = this.#machine.watch(request, (notice) => void onNotice(notice));
+    const watcher = this.#machine.watch(request, (notice) => void onNotice(lasting(notice)));
     if ("kind" in watcher) throw new Error(`watch: ${watcher.kind}`);
     this.#catchUp();
     return {

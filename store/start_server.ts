@@ -1,4 +1,5 @@
 /** Opens a member and serves its clients, with the settings of the command. */
+import { constrainedMemory } from "node:process";
 import type { TlsServerConfig } from "./base/http2/server.ts";
 import { denoDeps } from "./deno_runtime.ts";
 import { withoutSync } from "./disk/unsynced_disk.ts";
@@ -47,7 +48,7 @@ export async function startServer(
   const { clientTls } = settings;
   const tls = clientTls === null ? null : clientTlsOf(clientTls);
   tryAddresses(settings);
-  const opened = await openMember(settings.store, deps);
+  const opened = await openMember({ memoryLimitBytes: readMemoryLimit(), ...settings.store }, deps);
   try {
     warnOfSharedDirectory(settings.store.dataDirectory, deps.log);
     const serving = await serveEtcd(
@@ -114,4 +115,11 @@ function tryAddresses({ store, listenClientUrls, listenMetricsUrls }: ServerSett
 function clientTlsOf(files: TlsFiles, contents = readTlsFiles(files)): TlsServerConfig {
   const { cert = "", key = "", ca } = contents;
   return { cert, key, ca, requireCert: files.clientCertAuth };
+}
+
+/** @returns the limit of the cgroup or the machine; Infinity without the permission to read it */
+function readMemoryLimit(): number {
+  const { state } = Deno.permissions.querySync({ name: "sys", kind: "systemMemoryInfo" });
+  if (state !== "granted") return Infinity;
+  return Math.min(constrainedMemory() || Infinity, Deno.systemMemoryInfo().total);
 }

@@ -34,7 +34,10 @@ const TABLE: readonly Row[] = [
   { from: "store/base/deno/", to: ["store/base/deno/"], packages: true },
   { from: "store/base/", to: SHARED, packages: true },
   { from: "store/raft/", to: ["store/raft/"] },
-  { from: "store/mvcc/", to: ["store/mvcc/", "store/crc32c.ts", "store/base/protobuf.ts"] },
+  {
+    from: "store/mvcc/",
+    to: ["store/mvcc/", "store/crc32c.ts", "store/base/protobuf.ts", "store/base/short_lived.ts"],
+  },
   { from: "store/disk/record.ts", to: ["store/disk/record.ts", "store/crc32c.ts"] },
   { from: "store/crc32c", to: ["store/crc32c"] },
   { from: "store/", to: ["store/"], packages: true },
@@ -66,7 +69,7 @@ const LAYERS = /<!-- layers -->\n\n((?: {4}.+\n)+)/;
 const PURE: readonly RegExp[] = [
   /^store\/raft\//,
   /^store\/mvcc\//,
-  /^store\/(disk\/record|crc32c(_fold)?|base\/protobuf)\.ts$/,
+  /^store\/(disk\/record|crc32c(_fold)?|base\/(protobuf|short_lived))\.ts$/,
   /^scheduler\/(?!kernels\/build\.ts)/,
   // call.ts holds the types of the asynchronous port, and only types.
   /^agents\/api\/(?!schema\/generate|call\.ts)/,

@@ -3,6 +3,7 @@
  * Source: k8s.io/apiserver/pkg/storage/etcd3, and package kubernetes of etcd's clientv3.
  */
 import { ProtoReader, ProtoWriter } from "../../store/base/protobuf.ts";
+import { encodeCompaction } from "../../store/mvcc/admin_codec.ts";
 import { encodeRange, encodeTxn } from "../../store/mvcc/request_codec.ts";
 import type { RequestOp } from "../../store/mvcc/types.ts";
 import type { Endpoint, Requests } from "./kubernetes_calls.ts";
@@ -87,6 +88,15 @@ export class Pods {
           ...rest,
         }),
       accept: (response) => countFields(response, 2) === PAGE_KEYS,
+    };
+  }
+
+  /** Removes all earlier versions. */
+  compact(): Requests {
+    return {
+      path: PATHS.compact,
+      encode: (writer) => writer.raw(encodeCompaction({ revision: this.#revision })),
+      accept: (response) => countFields(response, 1) === 1,
     };
   }
 

@@ -48,18 +48,27 @@ export async function measureFullStore(
   const RestartMemory = servers.sum("status", "RssAnon") / 1000;
   const RestartPeak = servers.sum("status", "VmHWM") / 1000;
   using updates = await Calls.open(endpoint, pods.update());
-  const latencies = await measureLatencies(servers, updates, count);
+  using compactions = await Calls.open(endpoint, pods.compact());
+  const latencies = await measureLatencies(servers, updates, compactions, count);
   return { FilledMemory, RestartCpu, RestartMemory, RestartPeak, ...latencies };
 }
 
-async function measureLatencies(servers: Servers, calls: Calls, pods: number): Promise<SizeSample> {
+async function measureLatencies(
+  servers: Servers,
+  calls: Calls,
+  compactions: Calls,
+  pods: number,
+): Promise<SizeSample> {
   const step = Math.min(STEP, Math.ceil(pods / 20));
   await calls.run(2 * step, FULL_LOAD);
   await untilIdle(servers);
   const QuietPerc99 = summarize(await calls.run(QUIET_STEPS * step, PACE)).Perc99;
   if (servers.side !== "Balsa") return { QuietPerc99 };
-  // A snapshot starts when the log has grown enough.
-  while (!servers.isWritingSnapshot && calls.sent < 4 * pods) await calls.run(step, FULL_LOAD);
+  // A snapshot starts when half of the files is garbage.
+  while (!servers.isWritingSnapshot && calls.sent < 4 * pods) {
+    await calls.run(step, FULL_LOAD);
+    await compactions.run(1, FULL_LOAD);
+  }
   const during: number[] = [];
   while (servers.isWritingSnapshot) during.push(...await calls.run(step, PACE));
   if (during.length === 0) return { QuietPerc99 };

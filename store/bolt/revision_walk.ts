@@ -6,6 +6,7 @@
  */
 import type { HistoryWalk } from "../mvcc/storage/history.ts";
 import type { Kv } from "../mvcc/storage/kv.ts";
+import { reusedMemory } from "../mvcc/storage/large_records.ts";
 import { RecordFields } from "../mvcc/storage/record.ts";
 import type { EntryWalk } from "./writer.ts";
 
@@ -111,6 +112,7 @@ class RevisionWalk implements EntryWalk {
   readonly #recent: HistoryWalk;
   readonly #fields = new RecordFields();
   readonly #key = new Uint8Array(REVISION_BYTES + 1);
+  readonly #memory = reusedMemory();
   #version = 0;
   #isDeleted = false;
 
@@ -146,8 +148,16 @@ class RevisionWalk implements EntryWalk {
     return this.#key.subarray(0, this.keyBytes);
   }
 
+  isReady(): boolean {
+    return this.#kv.history.isReady(this.#version);
+  }
+
   get value(): Uint8Array {
-    const { bytes, start, end, keyEnd } = this.#kv.history.read(this.#version, this.#fields);
+    const { bytes, start, end, keyEnd } = this.#kv.history.read(
+      this.#version,
+      this.#fields,
+      this.#memory,
+    );
     // For a deletion etcd stores only the key, which is the record's first field.
     return bytes.subarray(start, this.#isDeleted ? keyEnd : end);
   }

@@ -25,6 +25,8 @@ export interface EntryWalk {
   readonly valueBytes: number;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
+  /** @returns false if `value` must wait for the next slice; absent = never */
+  isReady?(): boolean;
 }
 
 export interface BucketSource {
@@ -60,6 +62,8 @@ export class BoltWriter {
   /** The rest of the budget of `measure`. */
   #left = 0;
   #nextPage = FIRST_BUCKET_PAGE;
+  /** The last page waits for a value. */
+  #isWaiting = false;
   readonly #out = new PageBuffer();
 
   /** @param buckets in any order; names differ */
@@ -134,11 +138,15 @@ export class BoltWriter {
 
   /**
    * @param budgetBytes about how much to write in this call
-   * @returns the next pages, valid until the next call, or undefined after the last
+   * @returns the next pages, valid until the next call, or undefined after the last; no bytes if a
+   *   value is not loaded yet
    */
   next(budgetBytes: number): Uint8Array | undefined {
-    this.#out.length = 0;
-    while (this.#out.length < budgetBytes && !this.#writing.next().done);
+    if (!this.#isWaiting) this.#out.length = 0;
+    while (!this.#writing.next().done) {
+      if (this.#isWaiting) return new Uint8Array(0);
+      if (this.#out.length >= budgetBytes) break;
+    }
     return this.#out.length === 0 ? undefined : this.#out.taken();
   }
 
@@ -151,6 +159,7 @@ export class BoltWriter {
         const page = new LeafPage(this.#out, { ...leaf, span: spanOf(leaf) });
         for (let i = 0; i < leaf.count; i++) {
           if (!walk.next()) throw new Error(`bucket ${source.name} shrank while it was written`);
+          while ((this.#isWaiting = walk.isReady?.() === false)) yield;
           page.add(walk.key, walk.value, 0);
         }
         yield;

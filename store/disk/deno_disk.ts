@@ -160,6 +160,8 @@ export function createDenoDisk(
       const file = spares.open(() => Deno.openSync(path, options));
       return new DenoFile(path, file, { pace, spares, syncsInBackground });
     },
+    readInBackground,
+    lacksDescriptors: () => spares.isInUse,
     list(directory) {
       const names = spares.open(() =>
         Array.from(Deno.readDirSync(directory), (entry) => entry.name).sort()
@@ -187,13 +189,12 @@ export function createDenoDisk(
       }
     },
     freeBytes(path) {
+      if (!canStatfs()) return Infinity;
       const { bavail, bsize } = statfsSync(path);
       return bavail * bsize;
     },
     copiesOnWrite(directory) {
-      // A program that uses the store as a library might have only the permissions for files.
-      const { state } = Deno.permissions.querySync({ name: "sys", kind: "statfs" });
-      return state === "granted" && COPYING_TYPES.includes(statfsSync(directory).type >>> 0);
+      return canStatfs() && COPYING_TYPES.includes(statfsSync(directory).type >>> 0);
     },
     lock(directory) {
       const unlock = lockDirectory(directory);
@@ -205,6 +206,18 @@ export function createDenoDisk(
       };
     },
   };
+}
+
+/** A program that uses the store as a library might have only the permissions for files. */
+function canStatfs(): boolean {
+  return Deno.permissions.querySync({ name: "sys", kind: "statfs" }).state === "granted";
+}
+
+/** Opens the file again, because a descriptor has only one position. */
+async function readInBackground(path: string, offset: number, into: Uint8Array): Promise<number> {
+  using file = await Deno.open(path);
+  file.seekSync(offset, Deno.SeekMode.Start);
+  return await file.read(into) ?? 0;
 }
 
 /** The kernel drops the lock with the process, so a crash leaves nothing to clean up. */

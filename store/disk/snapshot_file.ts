@@ -60,6 +60,7 @@ export async function removeOtherSnapshots(
   directory: string,
   keep: readonly SnapshotMarker[],
   unfinished: SnapshotMarker | null = null,
+  beforeRemoval?: (path: string) => void,
 ): Promise<void> {
   const newest = keep[0]?.index ?? 0;
   const replaced = listSnapshots(disk, directory).filter((marker) =>
@@ -71,6 +72,7 @@ export async function removeOtherSnapshots(
   const leftovers = disk.list(directory).filter((name) =>
     name.endsWith(".snap.tmp") && name !== written
   );
+  for (const name of replaced) beforeRemoval?.(`${directory}/${name}`);
   for (const name of [...replaced, ...leftovers]) await disk.removeLarge(`${directory}/${name}`);
   await disk.syncDirectory(directory);
 }
@@ -95,6 +97,11 @@ export class SnapshotWriter {
     this.#file = disk.open(`${directory}/${snapshotName(head)}.tmp`, { create: true });
     this.#file.truncate(0);
     this.write(encodeHead(head));
+  }
+
+  /** The offset that the next chunk will have. */
+  get chunkOffset(): number {
+    return this.#position + FRAME_HEADER_BYTES;
   }
 
   /** Bytes written so far. */
@@ -159,7 +166,7 @@ export class SnapshotWriter {
 }
 
 export type SnapshotRead =
-  | { readonly kind: "chunk"; readonly bytes: Uint8Array }
+  | { readonly kind: "chunk"; readonly bytes: Uint8Array; readonly offset: number }
   | { readonly kind: "end" }
   | { readonly kind: "damaged"; readonly offset: number; readonly detail: string };
 
@@ -167,6 +174,7 @@ export type SnapshotRead =
 export class SnapshotReader {
   readonly #file: DiskFile;
   readonly #header = new Uint8Array(FRAME_HEADER_BYTES);
+  #buffer = new Uint8Array(0);
   #position = 0;
   #sequence = 0;
 
@@ -179,7 +187,7 @@ export class SnapshotReader {
     return this.#file.path;
   }
 
-  /** @returns the next chunk, in memory of its own */
+  /** @returns the next chunk, valid until the next call */
   next(): SnapshotRead {
     const start = this.#position;
     const damaged = (detail: string): SnapshotRead => ({ kind: "damaged", offset: start, detail });
@@ -190,7 +198,9 @@ export class SnapshotReader {
     if (headerCrc !== view.getUint32(20, true) || length > MAX_CHUNK_BYTES) {
       return damaged("the frame header fails its checksum");
     }
-    const frame = new Uint8Array(alignFrame(FRAME_HEADER_BYTES + length));
+    const size = alignFrame(FRAME_HEADER_BYTES + length);
+    if (size > this.#buffer.length) this.#buffer = new Uint8Array(size + (size >> 2));
+    const frame = this.#buffer.subarray(0, size);
     if (!this.#fill(start, frame)) return damaged("a chunk is cut short");
     const read = readFrame(frame, 0, { sequence: this.#sequence, salt: 0 });
     if (read.kind !== "frame") {
@@ -199,7 +209,8 @@ export class SnapshotReader {
     this.#position += frame.length;
     this.#sequence++;
     if (length === 0) return { kind: "end" };
-    return { kind: "chunk", bytes: frame.subarray(read.payloadStart, read.payloadEnd) };
+    const bytes = frame.subarray(read.payloadStart, read.payloadEnd);
+    return { kind: "chunk", bytes, offset: start + read.payloadStart };
   }
 
   close(): void {

@@ -4,13 +4,17 @@
  * one step on the thread, so that no connection takes it in between.
  */
 
-/** A new segment, its directory, a snapshot of the member's own, and some that are sent to others. */
-const COUNT = 8;
+/** A new segment, its directory, own snapshots, some that are sent, and a segment that is read. */
+const COUNT = 11;
 const LIMIT_CODES: readonly string[] = ["EMFILE", "ENFILE"];
 
 export class SpareFiles {
   readonly #held: Deno.FsFile[] = [];
   #wanted = 0;
+
+  get isInUse(): boolean {
+    return this.#held.length < this.#wanted;
+  }
 
   /** From now on, `open` finds a free descriptor. */
   hold(): void {

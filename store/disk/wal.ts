@@ -17,6 +17,7 @@ import type { Entry, HardState } from "../raft/types.ts";
 import { isDiskFull } from "./disk_full.ts";
 import { DurationHistogram } from "./duration_histogram.ts";
 import { Reserve } from "./reserve.ts";
+import type { ValueFiles } from "./value_files.ts";
 import { writeEndNote, writeZerosNote, type ZerosState } from "./wal_notes.ts";
 import { BatchBuffer, type SegmentHead, type SnapshotMarker } from "./wal_record.ts";
 
@@ -47,6 +48,8 @@ export interface WalOptions {
   readonly newSalt: () => number;
   /** Clock for `Wal.syncs`, milliseconds; without one every sync takes no time. */
   readonly now?: () => number;
+  /** Receives the place of each entry. */
+  readonly files?: ValueFiles;
 }
 
 export interface WalIdentity {
@@ -110,6 +113,7 @@ export class Wal {
   #lastIndex: number;
   #hardState: HardState;
   #batch = new BatchBuffer(BUFFER_BYTES);
+  #batchEntries: { readonly index: number; readonly at: number }[] = [];
   #batchHasHardState = false;
   #batchVersion = 1;
   #spaceLow = false;
@@ -206,7 +210,10 @@ export class Wal {
     // Recovery reads in order: a leader's snapshot first, then the entries that continue it.
     const continues = marker !== null && entries.length > 0 && marker.index < entries[0].index;
     if (continues) this.#batch.marker(marker);
-    for (const entry of entries) this.#batch.entry(entry);
+    this.#batchEntries = entries.map((entry) => ({
+      index: entry.index,
+      at: this.#batch.entry(entry),
+    }));
     if (marker !== null && !continues) this.#batch.marker(marker);
     const last = entries.at(-1)?.index ?? this.#lastIndex;
     this.#lastIndex = Math.max(last, marker?.index ?? 0);
@@ -237,6 +244,7 @@ export class Wal {
       const segment = this.#closed.shift()!;
       removed.push(segment);
       this.#removing.add(segment);
+      this.#options.files?.beforeRemoval(segment.path);
       await this.#disk.removeLarge(segment.path);
     }
     if (removed.length > 0) await this.#disk.syncDirectory(this.#directory);
@@ -306,6 +314,9 @@ export class Wal {
     const started = this.#options.now?.() ?? 0;
     await syncOrFail(this.#current.file);
     this.syncs.observe(((this.#options.now?.() ?? 0) - started) / 1000);
+    for (const { index, at } of this.#batchEntries) {
+      this.#options.files?.noteEntry(index, this.#current.file.path, this.#position + at);
+    }
     this.#position = next;
     this.#sequence++;
     if (!this.#spaceLow) await this.#noteZeros(true);

@@ -31,6 +31,8 @@ import { findSkipped } from "./wal_skip.ts";
 const NO_DATA = new Uint8Array(0);
 /** Raft gets the entries of this many segments at the end, for followers that are behind. */
 const TAIL_SEGMENTS = 2;
+/** It gets at most this much of the committed ones. */
+const TAIL_BYTES = 8 * 1024 * 1024;
 
 /** The records of the segments that were read, replaced entries left out. */
 export interface WalContents {
@@ -92,6 +94,7 @@ export async function openWal(
     const isLast = following === 0;
     const bytes = buffer.read(disk, path);
     replay.segmentHead = null;
+    replay.onEntry = ({ index, data }) => options.files?.noteEntry(index, path, data.byteOffset);
     const scan = scanSegment(bytes, replay);
     const hasZeros = isLast && zeros?.areKept === true &&
       (scan.head?.segment ?? 0) >= zeros.segment;
@@ -100,7 +103,7 @@ export async function openWal(
     if (detail !== null) return { kind: "damaged", path, offset: scan.position, detail };
     const lost = isLast ? findLostEnd(disk, directory, scan) : null;
     if (lost !== null) return lost;
-    if (apply !== undefined && following >= TAIL_SEGMENTS) await replay.applyCommitted(apply);
+    if (apply) await replay.applyCommitted(apply, following < TAIL_SEGMENTS ? TAIL_BYTES : 0);
     replay.copyOutOf(bytes.buffer);
     if (isLast) return await resume({ disk, directory, options, closed, zeros }, scan, replay);
     closed.push({ path, lastIndex: replay.lastIndex, version: scan.head!.version });
@@ -316,6 +319,7 @@ function lastNonZero(bytes: Uint8Array, from: number): number {
 /** Applies records in order, as the member once did. */
 class Replay {
   segmentHead: SegmentHead | null = null;
+  onEntry: (entry: Entry) => void = () => {};
   /** Checks the invariants of an undamaged log. */
   problem: string | null = null;
   #identity: WalIdentity | null = null;
@@ -334,10 +338,11 @@ class Replay {
   }
 
   /** Passes on the committed entries, which no later record replaces, and drops their data. */
-  async applyCommitted(apply: ApplyEntries): Promise<void> {
+  async applyCommitted(apply: ApplyEntries, keptBytes: number): Promise<void> {
     const { commit } = this.#hardState;
     const first = this.#entries[0]?.index ?? 0;
     const committed = this.#entries.filter(({ index }) => index > this.applied && index <= commit);
+    while (keptBytes > 0 && committed.length > 0) keptBytes -= committed.pop()!.data.length;
     if (committed.length === 0) return;
     await apply(committed);
     for (const entry of committed) this.#entries[entry.index - first] = { ...entry, data: NO_DATA };
@@ -378,6 +383,7 @@ class Replay {
       }
       this.#entries.length = Math.min(this.#entries.length, entry.index - first);
     }
+    if (entry.index > this.applied) this.onEntry(entry);
     this.#entries.push(entry.index <= this.applied ? { ...entry, data: NO_DATA } : entry);
   }
 

@@ -92,13 +92,15 @@ export class BatchBuffer {
     writeSafeInteger(this.#view, at + 24, hardState.commit);
   }
 
-  entry(entry: Entry): void {
+  /** @returns the offset of its data in the frame */
+  entry(entry: Entry): number {
     const at = this.#reserve(ENTRY_BYTES + entry.data.length, RECORD_ENTRY);
     this.#bytes[at + 1] = entry.kind === "confChange" ? 1 : 0;
     this.#view.setUint32(at + 4, entry.data.length, true);
     writeSafeInteger(this.#view, at + 8, entry.term);
     writeSafeInteger(this.#view, at + 16, entry.index);
     this.#bytes.set(entry.data, at + ENTRY_BYTES);
+    return at + ENTRY_BYTES;
   }
 
   marker(marker: SnapshotMarker): void {

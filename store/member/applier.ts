@@ -6,10 +6,12 @@ import type { StateMachine } from "../mvcc/state_machine.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
 import type { Log, Timer } from "../interfaces.ts";
 import { free, FREED_BYTES } from "../base/free_buffer.ts";
+import type { ValueFiles } from "../disk/value_files.ts";
 import { decodeConfChange } from "../raft/conf_change.ts";
 import type { Entry, RaftCore, SnapshotMeta } from "../raft/types.ts";
 import type { Membership } from "./membership.ts";
 import { ENTRY_HEADER_BYTES, type Proposals } from "./proposals.ts";
+import { ReadTask, type ValueReads } from "./value_reads.ts";
 import { Waiters } from "./waiters.ts";
 
 /** The outcome of a proposed membership change. */
@@ -21,6 +23,8 @@ export type ConfChangeOutcome =
 export interface ApplierParts {
   readonly raft: RaftCore;
   readonly machine: StateMachine;
+  readonly files: ValueFiles;
+  readonly values: ValueReads;
   readonly proposals: Proposals;
   readonly timer: Timer;
   readonly log: Log;
@@ -28,6 +32,8 @@ export interface ApplierParts {
   readonly applied: { readonly index: number; readonly term: number };
   /** An entry was applied: its size in bytes. */
   readonly onApplied: (bytes: number) => void;
+  /** The values that an entry waited for are loaded. */
+  readonly onLoaded: () => void;
   /** The first entry of a term was applied. */
   readonly onTerm: (term: number) => void;
   /** The membership changed; `left` has the removed members. */
@@ -42,6 +48,7 @@ export class Applier {
   #membership: Membership;
   #entries: Entry[] = [];
   #head = 0;
+  readonly #task = new ReadTask();
   /** Large applied entries that Raft might still have. */
   readonly #applied: Entry[] = [];
   #index: number;
@@ -77,7 +84,7 @@ export class Applier {
   }
 
   get hasWork(): boolean {
-    return this.#head < this.#entries.length && !this.#installing;
+    return this.#head < this.#entries.length && !this.#installing && this.#task.loading === null;
   }
 
   /** Commands applied since the start. */
@@ -94,14 +101,19 @@ export class Applier {
     for (const entry of entries) this.#entries.push(entry);
   }
 
-  /** Applies until `end` of the timer, at least one entry. */
+  /** Applies until `end` of the timer, at least one entry, unless that waits for values. */
   apply(end: number): void {
-    const { raft, timer } = this.#parts;
+    const { files, raft, timer, values } = this.#parts;
     while (this.hasWork) {
       const entry = this.#entries[this.#head++];
       if (entry.index <= this.#index) continue;
       if (entry.kind === "confChange") this.#applyConfChange(entry);
-      else this.#applyBatch(entry);
+      else values.run(this.#task, () => this.#applyBatch(entry));
+      if (this.#task.loading !== null) {
+        this.#head--;
+        return void this.#task.loading.then(this.#parts.onLoaded);
+      }
+      files.forgetEntry(entry.index);
       this.#index = entry.index;
       const isNewTerm = entry.term > this.#term;
       this.#term = entry.term;
@@ -159,15 +171,23 @@ export class Applier {
   }
 
   #applyBatch(entry: Entry): void {
-    const { raft, machine, proposals } = this.#parts;
+    const { files, raft, machine, proposals } = this.#parts;
+    const batch = entry.data.subarray(ENTRY_HEADER_BYTES);
+    if (!machine.preloadBatch(batch)) return;
     if (raft.role === "leader" && entry.term === raft.term) this.#servingTerm = entry.term;
     if (entry.data.length < ENTRY_HEADER_BYTES) return;
     const dones = proposals.complete(entry.data)?.dones;
-    const batch = entry.data.subarray(ENTRY_HEADER_BYTES);
-    const failure = machine.applyBatch(batch, (requestId, outcome) => {
-      this.#commands++;
-      dones?.[requestId]?.(outcome);
-    });
+    const before = this.#commands;
+    let failure: StoreFailure | undefined;
+    try {
+      failure = machine.applyBatch(batch, (requestId, outcome) => {
+        this.#commands++;
+        dones?.[requestId]?.(outcome);
+      }, files.placeInEntry(entry.index, ENTRY_HEADER_BYTES));
+    } catch (error) {
+      for (const done of dones?.slice(this.#commands - before) ?? []) done({ kind: "stopped" });
+      throw error;
+    }
     // The batch may be in V8's old generation by now; clearing it keeps its waiters from being
     // promoted too.
     if (dones !== undefined) dones.length = 0;

@@ -7,9 +7,11 @@
 import {
   listSnapshots,
   openSnapshot,
+  snapshotName,
   type SnapshotReader,
   SnapshotWriter,
 } from "../disk/snapshot_file.ts";
+import type { ValueFiles } from "../disk/value_files.ts";
 import {
   createWal,
   segmentName,
@@ -42,6 +44,8 @@ export interface BootstrapParts {
   readonly timer: Timer;
   readonly log: Log;
   readonly machine: StateMachine;
+  /** Those that `machine` reads; absent if it has all values in memory. */
+  readonly files?: ValueFiles;
   readonly newSalt: () => number;
   /** The cluster that a member with `initialClusterState` "existing" joins, as its peers know. */
   readonly joined: WalIdentity | null;
@@ -85,6 +89,7 @@ export async function bootstrap(parts: BootstrapParts): Promise<BootstrapOutcome
   const options: WalOptions = {
     segmentBytes: config.segmentBytes,
     newSalt: parts.newSalt,
+    files: parts.files,
     now: () => parts.timer.now(),
   };
   const files = listSnapshots(disk, snapshotDirectory);
@@ -236,11 +241,12 @@ async function beginEmpty(
   const head = { ...FIRST, version, membership: membership.encode(conf) };
   const writer = new SnapshotWriter(parts.disk, snapshotDirectory, head);
   const reader = parts.machine.openSnapshot();
-  for (let chunk = reader.next(65536); chunk !== undefined; chunk = reader.next(65536)) {
-    writer.write(chunk);
-  }
-  reader.close();
+  const next = () => reader.view(65536, writer.chunkOffset);
+  for (let chunk = next(); chunk !== undefined; chunk = next()) writer.write(chunk);
   await writer.finish();
+  const place = parts.files?.addSnapshot(`${snapshotDirectory}/${snapshotName(FIRST)}`);
+  if (place !== undefined) reader.moveValues(place);
+  reader.close();
   const hardState = { term: FIRST.term, vote: 0n, commit: FIRST.index };
   if (await wal.append({ hardState, entries: [], marker: FIRST, version }) === "noSpace") {
     throw new MemberError(
@@ -349,7 +355,7 @@ export type LoadedSnapshot =
  * Errors: rejects with Deno's error when the file can't be read.
  */
 export async function loadSnapshot(
-  parts: Pick<BootstrapParts, "disk" | "timer" | "machine">,
+  parts: Pick<BootstrapParts, "disk" | "timer" | "machine" | "files">,
   directory: string,
   marker: SnapshotMarker,
 ): Promise<LoadedSnapshot> {
@@ -371,15 +377,18 @@ export async function loadSnapshot(
 }
 
 async function restore(
-  parts: Pick<BootstrapParts, "timer" | "machine">,
+  parts: Pick<BootstrapParts, "timer" | "machine" | "files">,
   reader: SnapshotReader,
 ): Promise<string | null> {
   const writer = parts.machine.openRestore();
+  const place = parts.files?.addSnapshot(reader.path) ?? 0;
   let sliceEnd = parts.timer.now() + SLICE_MILLIS;
   while (true) {
     const read = reader.next();
     if (read.kind === "damaged") return `${reader.path} at offset ${read.offset}: ${read.detail}`;
-    const failure = read.kind === "end" ? writer.finish() : writer.push(read.bytes);
+    const failure = read.kind === "end"
+      ? writer.finish()
+      : writer.push(read.bytes, place && place + read.offset);
     if (failure !== undefined) {
       return `${reader.path}: the content is not a snapshot (${failure.kind})`;
     }

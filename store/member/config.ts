@@ -51,6 +51,8 @@ export interface StoreConfig {
   readonly snapshotCount: number;
   /** Bytes of log between snapshots, default 256 MiB. */
   readonly snapshotLogBytes: number;
+  /** The memory that the process can use, for `deltaBudgetOf`; default no limit. */
+  readonly memoryLimitBytes?: number;
   /** Entries kept in memory for slow followers, at most 32 MiB of them; default 5,000. */
   readonly snapshotCatchUpEntries: number;
   /**
@@ -89,6 +91,14 @@ export interface StoreConfig {
 
 /** Every option but the data directory has a default. */
 export type StoreOptions = Partial<StoreConfig> & Pick<StoreConfig, "dataDirectory">;
+
+/**
+ * @returns the memory for the results of deltas, which no file has whole. Beyond it, the member
+ * proposes whole values.
+ */
+export function deltaBudgetOf({ memoryLimitBytes = Infinity }: Partial<StoreConfig>): number {
+  return Math.min(32 * 1024 * 1024, Math.floor(memoryLimitBytes / 32));
+}
 
 /** @returns the options with every default filled in */
 export function withDefaults(options: StoreOptions): StoreConfig {

@@ -2,6 +2,7 @@
  * Applies committed entries while a start is still reading the log, so that a long log is never in
  * memory as a whole. Raft gets only the entries after them.
  */
+import type { ValueFiles } from "../disk/value_files.ts";
 import type { StateMachine } from "../mvcc/state_machine.ts";
 import type { Timer } from "../interfaces.ts";
 import { assert } from "../raft/assert.ts";
@@ -22,16 +23,18 @@ export class EarlyReplay {
   bytes = 0;
   readonly #machine: StateMachine;
   readonly #timer: Timer;
+  readonly #files: ValueFiles | undefined;
 
   /** @param snapshot which the state machine has loaded, and its `membership` */
   constructor(
-    parts: { readonly machine: StateMachine; readonly timer: Timer },
+    parts: { readonly machine: StateMachine; readonly timer: Timer; readonly files?: ValueFiles },
     readonly snapshot: SnapshotMeta,
     readonly membership: Membership,
   ) {
     this.applied = snapshot;
     this.#machine = parts.machine;
     this.#timer = parts.timer;
+    this.#files = parts.files;
   }
 
   /** Ignores entries after a gap; the start then fails when it checks the log. */
@@ -48,6 +51,8 @@ export class EarlyReplay {
 
   #apply({ data, index, kind, term }: Entry): void {
     let { conf } = this.applied;
+    const place = this.#files?.placeInEntry(index, ENTRY_HEADER_BYTES);
+    this.#files?.forgetEntry(index);
     if (kind === "confChange") {
       const change = decodeConfChange(data);
       const outcome = applyToConf(conf, change);
@@ -55,7 +60,7 @@ export class EarlyReplay {
       conf = outcome.conf;
       this.membership.apply(change);
     } else {
-      this.#machine.applyBatch(data.subarray(ENTRY_HEADER_BYTES), () => {});
+      this.#machine.applyBatch(data.subarray(ENTRY_HEADER_BYTES), () => {}, place);
       this.#machine.compactStep(COMPACT_KEYS);
     }
     this.applied = { index, term, conf };

@@ -21,6 +21,7 @@ import type {
   WatchNotice,
   WatchRequest,
 } from "../mvcc/types.ts";
+import { lasting } from "../mvcc/watch/event_batch.ts";
 import type { Store, StoreStatus, WatchHandle } from "../store.ts";
 import type { Member } from "./member.ts";
 import type { OpenedMember } from "./open.ts";
@@ -48,10 +49,11 @@ export class LocalStore implements Store {
 
   range(request: RangeRequest): Promise<RangeResponse | StoreFailure> {
     const caller = this.#caller();
-    const { machine } = this.#member;
-    if (request.serializable) return Promise.resolve(machine.range(request, caller));
+    const { machine, values } = this.#member;
     return new Promise((resolve) => {
-      this.#member.readIndex((failure) => resolve(failure ?? machine.range(request, caller)));
+      const read = () => values.attempt(() => machine.range(request, caller), resolve);
+      if (request.serializable) read();
+      else this.#member.readIndex((failure) => failure === null ? read() : resolve(failure));
     });
   }
 
@@ -88,7 +90,7 @@ export class LocalStore implements Store {
   watch(request: WatchRequest, onNotice: (notice: WatchNotice) => void): WatchHandle {
     const watcher = this.#member.machine.watch(
       request,
-      (notice) => onNotice(notice),
+      (notice) => onNotice(lasting(notice)),
       this.#caller(),
     );
     if ("kind" in watcher) {

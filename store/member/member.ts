@@ -6,6 +6,7 @@
  * Source: Ongaro's thesis section 10.2; etcd's raftNode for the order of effects.
  */
 import type { DurationHistogram } from "../disk/duration_histogram.ts";
+import type { ValueFiles } from "../disk/value_files.ts";
 import type { StateMachine } from "../mvcc/state_machine.ts";
 import { isPut, someOp } from "../mvcc/request_check.ts";
 import { COMMAND, type CommandKind } from "../mvcc/command.ts";
@@ -19,7 +20,7 @@ import { createRaft } from "../raft/raft.ts";
 import type { ConfChange, Message, RaftCore, RaftStatus, Random, Ready } from "../raft/types.ts";
 import { Applier, type ConfChangeOutcome } from "./applier.ts";
 import { type Bootstrapped, loadSnapshot } from "./bootstrap.ts";
-import type { StoreConfig } from "./config.ts";
+import { deltaBudgetOf, type StoreConfig } from "./config.ts";
 import { Contacts } from "./contacts.ts";
 import { formatId } from "./identity.ts";
 import { LogWriter } from "./log_writer.ts";
@@ -30,6 +31,7 @@ import { type Done, encodeAlone, Proposals } from "./proposals.ts";
 import { confChangeRefusal, forwardedProposal, raftConfigOf } from "./raft_inputs.ts";
 import { type ReadDone, Reads } from "./reads.ts";
 import { Snapshotter } from "./snapshotter.ts";
+import { ReadTask, type ValueReads } from "./value_reads.ts";
 
 /** The thread yields after this long. */
 const TURN_MILLIS = 8;
@@ -55,6 +57,8 @@ export interface MemberParts {
   readonly log: Log;
   readonly random: Random;
   readonly machine: StateMachine;
+  readonly files: ValueFiles;
+  readonly values: ValueReads;
   readonly started: Bootstrapped;
 }
 
@@ -63,6 +67,8 @@ export class Member {
   readonly clusterId: bigint;
   readonly machine: StateMachine;
   readonly config: StoreConfig;
+  /** Every read of values for a client runs in it. */
+  readonly values: ValueReads;
   /** A member that wrote to this one while it was held, and that its first membership lacks. */
   unknownSender: bigint | null = null;
   readonly #parts: MemberParts;
@@ -74,6 +80,8 @@ export class Member {
   readonly #proposals: Proposals;
   readonly #reads: Reads;
   readonly #snapshotter: Snapshotter;
+  readonly #snapshotTask = new ReadTask();
+  readonly #catchUpTask = new ReadTask();
   readonly #tickers: (() => void)[] = [];
   #peers: Peers | null = null;
   /** A member without data doesn't participate until the others have confirmed that it is new. */
@@ -100,6 +108,8 @@ export class Member {
     this.machine = parts.machine;
     this.machine.watches.onLagging = () => this.#wake();
     this.config = config;
+    this.values = parts.values;
+    this.values.onFailure = (error) => this.fail(error);
     this.#timer = parts.timer;
     this.#log = parts.log;
     this.#writer = new LogWriter(started.wal, () => this.machine.storageVersion);
@@ -121,6 +131,8 @@ export class Member {
     this.#applier = new Applier({
       raft: this.#raft,
       machine: parts.machine,
+      files: parts.files,
+      values: parts.values,
       proposals: this.#proposals,
       timer: parts.timer,
       log: parts.log,
@@ -130,6 +142,7 @@ export class Member {
         this.#snapshotter.count(1, bytes, this.machine.takeRebuiltBytes());
         this.#compacting = true;
       },
+      onLoaded: () => this.#wake(),
       onTerm: (term) => {
         this.#proposals.proposeAgain(term);
         void this.#queryFormerLeaders(term);
@@ -254,7 +267,15 @@ export class Member {
     identity: Identity | undefined,
     done: Done,
   ): StoreFailure | null {
-    const short = kind === COMMAND.txn ? this.machine.shortenTxn(body) : null;
+    // A delta needs the old value now, and memory for its result.
+    const usesDelta = kind === COMMAND.txn && !this.values.isSlow &&
+      this.machine.state.kv.history.unfiledBytes < deltaBudgetOf(this.config);
+    let short: Uint8Array | null;
+    try {
+      short = usesDelta ? this.machine.shortenTxn(body) : null;
+    } catch (error) {
+      return this.values.fail(error);
+    }
     if (short === null) return this.#proposals.add(kind, body, identity, done);
     return this.#proposals.add(COMMAND.deltaTxn, short, identity, done);
   }
@@ -384,6 +405,7 @@ export class Member {
       this.#log("warn", "failed to record the end of the log", { reason: reasonOf(error) });
     }
     wal.close();
+    await this.values.close();
   }
 
   #wake(): void {
@@ -423,6 +445,10 @@ export class Member {
       this.#expire(this.#timer.now(), { kind: this.#knowsLeader() ? "timeout" : "noLeader" });
       this.#writer.probeSpace();
       this.#reportSpace();
+      this.#parts.files.sweep();
+      this.#snapshotter.checkSpace(this.machine.storedSizes(), this.#parts.started.wal)?.catch((
+        error,
+      ) => this.fail(error));
       for (const ticker of this.#tickers) ticker();
     } catch (error) {
       this.fail(error);
@@ -546,38 +572,56 @@ export class Member {
     this.#applier.beginInstall();
     this.#snapshotter.abort();
     const directory = this.#parts.started.snapshotDirectory;
+    const { kv } = this.machine.state;
     const loaded = await loadSnapshot(this.#parts, directory, snapshot);
     if (loaded.kind === "refused") throw new Error(loaded.problem);
+    this.#parts.files.replaceState(() => kv.pins > 0);
+    this.#snapshotter.installed(snapshot);
     this.#applier.installed(snapshot, loaded.membership);
     this.#addPeers();
   }
 
-  /** One slice each of snapshot, lagging watchers and reclaiming. @returns whether more waits */
+  /** One slice each of reclaiming, snapshot and lagging watchers. @returns whether more waits */
   #background(): boolean {
     const { machine } = this;
+    const load = this.isWriting ? "busy" : "idle";
+    if (this.#compacting) this.#compacting = machine.compactStep(COMPACT_KEYS[load]);
     // A snapshot would slow the replay of the log at a start, and hold back its compactions.
     const isReplayed = this.#applier.index >= this.#parts.started.initial.hardState.commit;
     const canStart = isReplayed && !this.#applier.isInstalling;
     const isWanted = this.#raft.wantsSnapshot || this.#replacesFiles();
-    if (canStart && this.#snapshotter.isDue(isWanted, machine.largeValueBytes)) {
+    // A snapshot pauses a compaction, and would copy the values that it is about to free.
+    const waits = this.#compacting && !isWanted;
+    if (canStart && !waits && this.#snapshotter.isDue(isWanted, machine.storedSizes())) {
       const { index, term } = this.#applier;
       const { conf } = this.#raft;
       const version = this.#snapshotVersion = machine.storageVersion;
       const head = { index, term, conf, version, membership: this.membership.encode(conf) };
       this.#snapshotter.start(head, machine.openSnapshot());
     }
-    if (this.#snapshotter.isRunning) {
-      this.#snapshotter.step(this.isWriting, this.#raft.wantsSnapshot)?.then((marker) => {
-        if (marker !== null) this.#writer.mark(marker, this.#snapshotVersion);
-        this.#wake();
-      }, (error) => this.fail(error));
-    }
-    const load = this.isWriting ? "busy" : "idle";
+    const snapshotting = this.#snapshotter.isRunning &&
+      this.#runSlice(this.#snapshotTask, () => this.#stepSnapshot());
     const lagging = machine.watches.laggingCount > 0 &&
-      machine.watches.catchUpStep(CATCH_UP_RECORDS[load]);
-    const keys = COMPACT_KEYS[load];
-    if (this.#compacting) this.#compacting = machine.compactStep(keys);
-    return this.#snapshotter.isRunning || lagging || this.#compacting;
+      this.#runSlice(this.#catchUpTask, () => machine.watches.catchUpStep(CATCH_UP_RECORDS[load]));
+    return snapshotting || lagging || this.#compacting;
+  }
+
+  /** @returns whether `slice` has more to do, and does not wait for values */
+  #runSlice(task: ReadTask, slice: () => boolean): boolean {
+    if (task.loading !== null) return false;
+    const hasMore = this.values.run(task, slice);
+    const { loading } = task as ReadTask;
+    void loading?.then(() => this.#wake());
+    return hasMore && loading === null;
+  }
+
+  /** @returns whether the next slice can follow */
+  #stepSnapshot(): boolean {
+    this.#snapshotter.step(this.isWriting, this.#raft.wantsSnapshot)?.then((marker) => {
+      if (marker !== null) this.#writer.mark(marker, this.#snapshotVersion);
+      this.scheduleWork();
+    }, (error) => this.fail(error));
+    return this.#snapshotter.isRunning;
   }
 
   /** True if a snapshot now is one of the two that replace retired files, or a higher version's. */

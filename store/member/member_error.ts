@@ -3,6 +3,7 @@
  * directory or flag at fault and what to do about it.
  */
 import { isDiskFull } from "../disk/disk_full.ts";
+import { ValueDamaged } from "../disk/value_files.ts";
 import { DeltaMismatch } from "../mvcc/delta_txn.ts";
 import { LogContradiction } from "../raft/contradiction.ts";
 import { reasonOf } from "../platform_error.ts";
@@ -47,6 +48,12 @@ export function memberErrorOf(error: unknown, dataDirectory: string): MemberErro
   }
   if (error instanceof DeltaMismatch) {
     const message = `the data in ${dataDirectory} differs from what was written: ${detail}; ` +
+      recoveryAdvice(dataDirectory);
+    return new MemberError("data", message, { cause: error });
+  }
+  if (error instanceof ValueDamaged) {
+    const message =
+      `${detail}; check the disk and start this member again. If it does not start: ` +
       recoveryAdvice(dataDirectory);
     return new MemberError("data", message, { cause: error });
   }

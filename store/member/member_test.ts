@@ -26,6 +26,8 @@ import { Snapshotter } from "./snapshotter.ts";
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (data: Uint8Array) => new TextDecoder().decode(data);
 
+const NO_DATA = new StateMachine().storedSizes();
+
 function portsOf(disk: FakeDisk, seed = 1) {
   return { disk, timer: new FakeTimer(), random: seededRandom(seed), log: () => {} };
 }
@@ -284,7 +286,7 @@ Deno.test("a full disk accepts deletes, also in transactions, and lease renewals
 Deno.test("a snapshot backs off for a second on a full disk, even if a follower waits", async () => {
   const disk = new FakeDisk();
   const timer = new FakeTimer();
-  const policy = { snapshotCount: 1_000, snapshotLogBytes: 1_000_000 };
+  const policy = { snapshotCount: 1_000, snapshotLogBytes: 1_000_000, segmentBytes: 1 };
   const deps = { disk, timer, log: () => {} };
   const snapshotter = new Snapshotter({ deps, directory: "/snapshots", policy, kept: [] });
   const voters = { voters: [1n], votersOutgoing: [], learners: [], learnersNext: [] };
@@ -293,19 +295,19 @@ Deno.test("a snapshot backs off for a second on a full disk, even if a follower 
   const attempt = async () => {
     const chunks = [bytes("state of the store")];
     const next = () => chunks.shift();
-    snapshotter.start(head, { revision: 7, next, view: next, close() {} });
+    snapshotter.start(head, { revision: 7, next, view: next, moveValues() {}, close() {} });
     let marker = null;
     while (snapshotter.isRunning) marker = await snapshotter.step(false);
     return marker;
   };
-  ok(snapshotter.isDue(true));
+  ok(snapshotter.isDue(true, NO_DATA));
   disk.capacityBytes = 100;
   equal(await attempt(), null);
-  ok(!snapshotter.isDue(true), "it is not started again at once");
+  ok(!snapshotter.isDue(true, NO_DATA), "it is not started again at once");
   await timer.advance(999);
-  ok(!snapshotter.isDue(true));
+  ok(!snapshotter.isDue(true, NO_DATA));
   await timer.advance(1);
-  ok(snapshotter.isDue(true));
+  ok(snapshotter.isDue(true, NO_DATA));
   disk.capacityBytes = Number.POSITIVE_INFINITY;
   deepEqual(await attempt(), { index: 7, term: 1 });
 });
@@ -316,7 +318,7 @@ Deno.test("a snapshot finishes before the log has grown by its size", () => {
   const snapshotter = new Snapshotter({
     deps: portsOf(disk),
     directory: "/snapshots",
-    policy: { snapshotCount: 1, snapshotLogBytes: 1 },
+    policy: { snapshotCount: 1, snapshotLogBytes: 1, segmentBytes: 1 },
     kept: [],
   });
   const drive = new Drive();
@@ -337,7 +339,7 @@ Deno.test("a snapshot rests while clients write, unless a follower waits for it"
   for (let i = 0; i < 100; i++) drive.put(`k${i}`, "x".repeat(10_000));
   const rests = async (entries: number, isAwaited: boolean) => {
     const deps = portsOf(new FakeDisk());
-    const policy = { snapshotCount: 1, snapshotLogBytes: 1 };
+    const policy = { snapshotCount: 1, snapshotLogBytes: 1, segmentBytes: 1 };
     const snapshotter = new Snapshotter({ deps, directory: "/snapshots", policy, kept: [] });
     const head = { index: 2, term: 1, conf: confOf([1n]), membership: bytes("m") };
     snapshotter.start(head, drive.machine.openSnapshot());
@@ -451,19 +453,6 @@ Deno.test("a start applies most of a long log before Raft gets the rest", async 
   await again.close();
 });
 
-Deno.test("a snapshot of mostly large values waits for a compaction or for twice the log's limit", () => {
-  const policy = { snapshotCount: 10, snapshotLogBytes: 1_000 };
-  const deps = portsOf(new FakeDisk());
-  const snapshotter = new Snapshotter({ deps, directory: "/snapshots", policy, kept: [] });
-  snapshotter.count(20, 1_500);
-  ok(snapshotter.isDue(false, 0), "small values");
-  ok(!snapshotter.isDue(false, 1_400));
-  ok(snapshotter.isDue(true, 1_400), "a follower waits");
-  ok(snapshotter.isDue(false, 700), "compacted");
-  snapshotter.count(1, 500);
-  ok(snapshotter.isDue(false, 1_900));
-});
-
 Deno.test("without writes, a watcher catches up in batches of 1,000 records", async () => {
   const { store } = await open(new FakeDisk());
   await Promise.all(Array.from({ length: 2_500 }, (_, i) => put(store, `k${i}`, "")));
@@ -473,6 +462,7 @@ Deno.test("without writes, a watcher catches up in batches of 1,000 records", as
   });
   await settle();
   deepEqual(sizes, [1_000, 1_000, 500]);
+  await store.close();
 });
 
 Deno.test("a large entry is freed once Raft drops it; its value stays, and it can't be sent", async () => {
@@ -481,9 +471,9 @@ Deno.test("a large entry is freed once Raft drops it; its value stays, and it ca
   const [store, { machine }] = [new LocalStore(opened), opened.member];
   const applied: Uint8Array[] = [];
   const applyBatch = machine.applyBatch.bind(machine);
-  machine.applyBatch = (batch, onOutcome) => {
+  machine.applyBatch = (batch, onOutcome, place) => {
     applied.push(batch);
-    return applyBatch(batch, onOutcome);
+    return applyBatch(batch, onOutcome, place);
   };
   const values = ["small", "large".repeat(4_000)];
   await Promise.all(values.map((value, i) => put(store, `k${i}`, value)));

@@ -3,6 +3,7 @@
  * a time can open a data directory.
  */
 import type { StoreDeps } from "../deno_runtime.ts";
+import { ValueFiles } from "../disk/value_files.ts";
 import type { WalIdentity } from "../disk/wal.ts";
 import { StateMachine } from "../mvcc/state_machine.ts";
 import { NEWEST_VERSION } from "../mvcc/storage_version.ts";
@@ -23,6 +24,7 @@ import { decodeObject, encodeObject, type PeerResponse } from "./peer_calls.ts";
 import { Pauses } from "./pauses.ts";
 import { releaseFiles, type ReleaseOutcome } from "./release_files.ts";
 import { startUpkeep } from "./upkeep.ts";
+import { ValueReads } from "./value_reads.ts";
 import { VersionChanges } from "./version_change.ts";
 
 /** A started member and its components. */
@@ -55,9 +57,11 @@ export async function openMember(options: StoreOptions, deps: StoreDeps): Promis
         "stop it, or give a second store its own --data-dir",
     );
   }
+  const files = new ValueFiles(deps.disk);
   try {
-    return await start(config, deps, release);
+    return await start(config, deps, files, release);
   } catch (error) {
+    files.close();
     release();
     throw openError(error, config.dataDirectory);
   }
@@ -84,8 +88,9 @@ function claimDirectory(directory: string, disk: Disk): (() => void) | null {
 }
 
 /** Loads or creates the member's data. */
-async function load(config: StoreConfig, deps: StoreDeps, isNew: boolean) {
-  const machine = new StateMachine();
+async function load(config: StoreConfig, deps: StoreDeps, files: ValueFiles, isNew: boolean) {
+  const values = new ValueReads(files, deps.timer);
+  const machine = new StateMachine({ values });
   const isJoining = config.initialClusterState === "existing";
   let etcdDatabase = findEtcdDatabase(deps.disk, config.dataDirectory);
   const fill = () => {
@@ -104,6 +109,7 @@ async function load(config: StoreConfig, deps: StoreDeps, isNew: boolean) {
     timer: deps.timer,
     log: deps.log,
     machine,
+    files,
     newSalt: () => deps.random.nextInt(2 ** 32),
     joined: described,
     fill,
@@ -111,17 +117,18 @@ async function load(config: StoreConfig, deps: StoreDeps, isNew: boolean) {
   if (outcome.kind === "refused") {
     throw new MemberError("data", `the store can't start: ${outcome.problem}`);
   }
-  return { machine, described, started: outcome.parts };
+  return { machine, values, described, started: outcome.parts };
 }
 
 async function start(
   config: StoreConfig,
   deps: StoreDeps,
+  files: ValueFiles,
   release: () => void,
 ): Promise<OpenedMember> {
   const isNew = !hasLog(deps.disk, config.dataDirectory);
-  const { described, machine, started } = await load(config, deps, isNew);
-  const member = new Member({ config, ...deps, machine, started });
+  const { described, machine, started, values } = await load(config, deps, files, isNew);
+  const member = new Member({ config, ...deps, machine, started, files, values });
   const pauses = new Pauses(member, deps.timer);
   const versions = new VersionChanges(member, deps, pauses);
   const leases = new Leases(member, deps);

@@ -1,5 +1,5 @@
 /**
- * Linearizable reads: many share one round that confirms the leader. They never read the disk.
+ * Linearizable reads: many share one round that confirms the leader.
  * Source: Ongaro's thesis section 6.4 (read-only queries).
  */
 import type { ReadState } from "../raft/types.ts";

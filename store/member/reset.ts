@@ -4,6 +4,7 @@
  * have been acknowledged. The lost members can have been further, so a new history begins.
  */
 import type { StoreDeps } from "../deno_runtime.ts";
+import { ValueFiles } from "../disk/value_files.ts";
 import { StateMachine } from "../mvcc/state_machine.ts";
 import { MemberError } from "./member_error.ts";
 import { bootstrap, hasLog } from "./bootstrap.ts";
@@ -11,6 +12,7 @@ import { type StoreOptions, validateConfig, withDefaults } from "./config.ts";
 import { beginNewHistory } from "./new_history.ts";
 import { ENTRY_HEADER_BYTES } from "./proposals.ts";
 import type { Restored } from "./restore.ts";
+import { ValueReads } from "./value_reads.ts";
 
 const PARTS = ["log", "snapshots"];
 
@@ -40,10 +42,11 @@ export async function resetCluster(
   if (release === null) {
     throw new MemberError("configuration", `${dataDirectory} is in use by another process`);
   }
+  const files = new ValueFiles(deps.disk);
   try {
-    const machine = new StateMachine();
+    const machine = new StateMachine({ values: new ValueReads(files, deps.timer) });
     const newSalt = () => deps.random.nextInt(2 ** 32);
-    const parts = { ...deps, machine, newSalt, joined: null };
+    const parts = { ...deps, machine, files, newSalt, joined: null };
     const old = await bootstrap({ ...parts, config });
     if (old.kind === "refused") throw new Error(`can't reset: ${old.problem}`);
     old.parts.wal.close();
@@ -79,6 +82,7 @@ export async function resetCluster(
     deps.disk.remove(draft);
     return { revision: machine.revision, keyCount: machine.size().keyCount, previous };
   } finally {
+    files.close();
     release();
   }
 }

@@ -10,11 +10,19 @@ import {
   snapshotName,
   SnapshotWriter,
 } from "../disk/snapshot_file.ts";
+import type { ValueFiles } from "../disk/value_files.ts";
 import type { Wal } from "../disk/wal.ts";
 import type { SnapshotMarker } from "../disk/wal_record.ts";
 import type { SnapshotViewer } from "../mvcc/snapshot.ts";
 import type { Disk, Log, Timer } from "../interfaces.ts";
+import type { StoredSizes } from "../mvcc/api.ts";
 import type { SnapshotMeta } from "../raft/types.ts";
+import {
+  isSnapshotDue,
+  isSpaceShort,
+  type LogGrowth,
+  type SnapshotPolicy,
+} from "./plan_snapshot.ts";
 
 /** Size of one slice; a quarter of this while writes are pending. */
 const SLICE_BYTES = 256 * 1024;
@@ -36,21 +44,14 @@ const WRITING_MILLIS = 100;
 /** Time between attempts on a full disk; each attempt costs a copy of small tables. */
 const FULL_DISK_REST_MILLIS = 1_000;
 
-/**
- * A start restores the values of deltas in the log, which takes time but no memory. It restores at
- * most this many times `snapshotLogBytes`, or the size of the snapshot.
- */
-const REBUILT_PER_LOG_BYTE = 4;
-
-export interface SnapshotPolicy {
-  readonly snapshotCount: number;
-  readonly snapshotLogBytes: number;
-}
+const SPACE_POLL_MILLIS = 1_000;
 
 interface Running {
   readonly head: SnapshotHead & SnapshotMeta;
   readonly reader: SnapshotViewer;
   readonly writer: SnapshotWriter;
+  /** The log that it replaces. */
+  readonly covered: LogGrowth;
 }
 
 export class Snapshotter {
@@ -60,9 +61,13 @@ export class Snapshotter {
   readonly #directory: string;
   readonly #policy: SnapshotPolicy;
   #kept: SnapshotMarker[];
-  #entries = 0;
-  #bytes = 0;
-  #rebuiltBytes = 0;
+  readonly #files: ValueFiles | undefined;
+  #growth: LogGrowth = { entries: 0, bytes: 0, rebuiltBytes: 0 };
+  #freeBytes = Infinity;
+  #spaceCheckAt = 0;
+  #isShortageLogged = false;
+  /** Removals run one after the other, so that a crash leaves no gap between segments. */
+  #removal: Promise<void> = Promise.resolve();
   #lastBytes = 0;
   #running: Running | null = null;
   /** A sync of the unfinished or the finished file is under way. */
@@ -80,20 +85,30 @@ export class Snapshotter {
 
   /** @param parts.kept snapshots whose markers the log holds, newest first */
   constructor(parts: {
-    readonly deps: { readonly disk: Disk; readonly timer: Timer; readonly log: Log };
+    readonly deps: {
+      readonly disk: Disk;
+      readonly timer: Timer;
+      readonly log: Log;
+      readonly files?: ValueFiles;
+    };
     readonly directory: string;
     readonly policy: SnapshotPolicy;
     readonly kept: readonly SnapshotMarker[];
   }) {
     this.#disk = parts.deps.disk;
+    this.#files = parts.deps.files;
     this.#timer = parts.deps.timer;
     this.#log = parts.deps.log;
     this.#directory = parts.directory;
     this.#policy = parts.policy;
     this.#kept = [...parts.kept];
-    if (this.newest === undefined) return;
-    const path = `${parts.directory}/${snapshotName(this.newest)}`;
-    const file = this.#disk.open(path, { create: false });
+    if (this.newest !== undefined) this.installed(this.newest);
+  }
+
+  /** The state machine was loaded from this snapshot. */
+  installed(marker: SnapshotMarker): void {
+    this.#growth = { entries: 0, bytes: 0, rebuiltBytes: 0 };
+    const file = this.#disk.open(`${this.#directory}/${snapshotName(marker)}`, { create: false });
     this.#lastBytes = file.size();
     file.close();
   }
@@ -115,40 +130,56 @@ export class Snapshotter {
 
   /** Counts the entries applied since the last snapshot, and the values of their deltas. */
   count(entries: number, bytes: number, rebuiltBytes = 0): void {
-    this.#rebuiltBytes += rebuiltBytes;
+    this.#growth.rebuiltBytes += rebuiltBytes;
     if (this.#running !== null) this.#entryMillis = this.#timer.now();
-    this.#entries += entries;
-    this.#bytes += bytes;
+    this.#growth.entries += entries;
+    this.#growth.bytes += bytes;
   }
 
   /**
-   * True if a snapshot should start. A snapshot waits until the log, or the values of its deltas,
-   * are larger than it, so snapshots write no more bytes than clients do.
+   * True if a snapshot should start. One that does not fit would only take the log's space.
    * @param isWanted a follower needs one, so it is written regardless of cost
-   * @param largeBytes the size of the large values in all retained versions
    */
-  isDue(isWanted: boolean, largeBytes = 0): boolean {
+  isDue(isWanted: boolean, sizes: StoredSizes): boolean {
     if (this.pendingIndex !== null || this.#timer.now() < this.#restsUntil) return false;
-    const { snapshotCount, snapshotLogBytes } = this.#policy;
-    const rebuiltLimit = Math.max(this.#lastBytes, REBUILT_PER_LOG_BYTE * snapshotLogBytes);
-    if (isWanted || this.#rebuiltBytes >= rebuiltLimit) return true;
-    if (this.#bytes < this.#lastBytes) return false;
-    // A start reads large values as fast from the log as from a snapshot. Copying them is only
-    // worthwhile after a compaction, when the snapshot is much smaller than the files it replaces.
-    const isMostlyCopy = 2 * largeBytes > this.#lastBytes + this.#bytes;
-    if (isMostlyCopy) return this.#bytes >= 2 * snapshotLogBytes;
-    return this.#entries >= snapshotCount || this.#bytes >= snapshotLogBytes;
+    if (isWanted) return true;
+    const freeBytes = this.#freeBytes;
+    const facts = { log: this.#growth, sizes, lastBytes: this.#lastBytes, freeBytes };
+    return freeBytes >= sizes.snapshotBytes && isSnapshotDue(facts, this.#policy);
+  }
+
+  /**
+   * Reads the free space from time to time. If it is short, removes the older snapshot and its log.
+   * @returns that removal
+   */
+  checkSpace(sizes: StoredSizes, wal: Wal): Promise<void> | null {
+    if (this.pendingIndex !== null || this.#timer.now() < this.#spaceCheckAt) return null;
+    const directory = this.#directory;
+    const freeBytes = this.#freeBytes = this.#disk.freeBytes(directory);
+    this.#spaceCheckAt = this.#timer.now() + SPACE_POLL_MILLIS;
+    if (!isSpaceShort(freeBytes, sizes, this.#policy)) this.#isShortageLogged = false;
+    else if (this.#kept.length > 1) {
+      this.#kept.length = 1;
+      return this.#removeUnkept(wal);
+    } else if (freeBytes < sizes.snapshotBytes && !this.#isShortageLogged) {
+      this.#isShortageLogged = true;
+      this.#log("warn", "no disk space for a snapshot, so the log can't be shortened", {
+        directory,
+        freeBytes,
+        neededBytes: sizes.snapshotBytes,
+        advice: "free space on that disk, or delete data and compact",
+      });
+    }
+    return null;
   }
 
   /** Starts writing; `reader` shows the state machine as of `head.index`. */
   start(head: SnapshotHead & SnapshotMeta, reader: SnapshotViewer): void {
     try {
       const writer = new SnapshotWriter(this.#disk, this.#directory, head);
-      this.#running = { head, reader, writer };
+      this.#running = { head, reader, writer, covered: this.#growth };
       this.#partMillis = this.#timer.now();
-      this.#entries = 0;
-      this.#bytes = 0;
-      this.#rebuiltBytes = 0;
+      this.#growth = { entries: 0, bytes: 0, rebuiltBytes: 0 };
     } catch (error) {
       reader.close();
       this.#giveUp(error);
@@ -167,23 +198,24 @@ export class Snapshotter {
   step(isBusy: boolean, isAwaited = false): Promise<SnapshotMarker | null> | null {
     const running = this.#running;
     if (running === null || this.#syncing) return null;
-    const behindBytes = CATCH_UP.factor * this.#bytes - running.writer.bytes;
+    const behindBytes = CATCH_UP.factor * this.#growth.bytes - running.writer.bytes;
     const isGentle = !isAwaited && behindBytes < 0 &&
       this.#timer.now() - this.#entryMillis < WRITING_MILLIS;
     try {
-      const chunk = running.reader.view(Math.max(
+      const sliceBytes = Math.max(
         isBusy || isGentle ? BUSY_SLICE_BYTES : SLICE_BYTES,
         Math.min(CATCH_UP.sliceBytes, behindBytes),
-      ));
+      );
+      const chunk = running.reader.view(sliceBytes, running.writer.chunkOffset);
       if (chunk === undefined) return this.#finish(running);
-      running.writer.write(chunk);
+      if (chunk.length > 0) running.writer.write(chunk);
       const flushBytes = isGentle ? GENTLE.flushBytes : FLUSH_BYTES;
       return running.writer.unflushed < flushBytes ? null : this.#flush(running, isGentle);
     } catch (error) {
       running.reader.close();
       running.writer.discard();
       this.#running = null;
-      this.#giveUp(error);
+      this.#giveUp(error, running);
       return Promise.resolve(null);
     }
   }
@@ -208,7 +240,7 @@ export class Snapshotter {
       running.reader.close();
       running.writer.discard();
       this.#running = null;
-      this.#giveUp(error);
+      this.#giveUp(error, running);
     } finally {
       this.#syncing = false;
     }
@@ -238,23 +270,38 @@ export class Snapshotter {
   async adopted(marker: SnapshotMarker, wal: Wal): Promise<SnapshotMeta | null> {
     this.#kept = [marker, ...this.#kept.filter((kept) => kept.index < marker.index)]
       .slice(0, KEPT_SNAPSHOTS);
-    const unfinished = this.#running?.head ?? null;
-    await removeOtherSnapshots(this.#disk, this.#directory, this.#kept, unfinished);
-    await wal.release(this.#kept[this.#kept.length - 1].index);
+    await this.#removeUnkept(wal);
     const own = this.#adopting;
     this.#adopting = null;
     return own?.index === marker.index && own.term === marker.term ? own : null;
   }
 
+  #removeUnkept(wal: Wal): Promise<void> {
+    return this.#removal = this.#removal.then(async () => {
+      const [kept, unfinished] = [[...this.#kept], this.#running?.head ?? null];
+      const beforeRemoval = (path: string) => this.#files?.beforeRemoval(path);
+      await removeOtherSnapshots(this.#disk, this.#directory, kept, unfinished, beforeRemoval);
+      await wal.release(kept[kept.length - 1].index);
+      this.#spaceCheckAt = 0;
+    });
+  }
+
   async #finish(running: Running): Promise<SnapshotMarker | null> {
     this.#syncing = true;
-    running.reader.close();
+    const path = `${this.#directory}/${snapshotName(running.head)}`;
+    let place = 0;
     try {
+      place = this.#files?.addSnapshot(path, `${path}.tmp`) ?? 0;
       await running.writer.finish();
+      if (this.#discarded) this.#files?.dropSnapshot(place);
+      else if (place !== 0) running.reader.moveValues(place);
     } catch (error) {
-      this.#giveUp(error);
+      this.#files?.dropSnapshot(place);
+      this.#discarded = false;
+      this.#giveUp(error, running);
       return null;
     } finally {
+      running.reader.close();
       this.#syncing = false;
       this.#running = null;
     }
@@ -269,8 +316,9 @@ export class Snapshotter {
     return { index, term };
   }
 
-  #giveUp(error: unknown): void {
+  #giveUp(error: unknown, { covered }: Partial<Running> = {}): void {
     if (!isDiskFull(error)) throw error;
+    if (covered !== undefined) this.count(covered.entries, covered.bytes, covered.rebuiltBytes);
     this.#restsUntil = this.#timer.now() + FULL_DISK_REST_MILLIS;
     this.#log("warn", "no disk space for a snapshot, trying again later", {});
   }

@@ -16,6 +16,7 @@ import {
 } from "./storage/checked_delta.ts";
 import { viewOf } from "./storage/delta.ts";
 import type { Kv } from "./storage/kv.ts";
+import { reusedMemory } from "./storage/large_records.ts";
 import { RecordFields } from "./storage/record.ts";
 
 const HEADER_BYTES = 8;
@@ -34,6 +35,7 @@ export class DeltaTxns {
   rebuiltBytes = 0;
   readonly #request = new ConditionalWriteReader();
   readonly #fields = new RecordFields();
+  readonly #memory = reusedMemory();
   readonly #short = new ProtoWriter();
   readonly #whole = new ProtoWriter();
 
@@ -62,6 +64,20 @@ export class DeltaTxns {
    * Errors: throws DeltaMismatch.
    */
   expand(body: Uint8Array, kv: Kv): Uint8Array | null {
+    const request = this.withoutValue(body);
+    const source = request && this.#sourceIn(kv);
+    if (request === null || source === null) return request;
+    const { put: { valueStart, valueEnd }, requiredRevision } = this.#request;
+    const delta = body.subarray(HEADER_BYTES, HEADER_BYTES + viewOf(body).getUint32(4, true));
+    if (!applyCheckedDelta(delta, source, request.subarray(valueStart, valueEnd))) {
+      throw new DeltaMismatch(requiredRevision);
+    }
+    this.rebuiltBytes += valueEnd - valueStart;
+    return request;
+  }
+
+  /** As `expand`, with arbitrary bytes in place of the value. */
+  withoutValue(body: Uint8Array): Uint8Array | null {
     if (body.length < HEADER_BYTES) return null;
     const header = viewOf(body);
     const valueStart = header.getUint32(0, true);
@@ -77,16 +93,9 @@ export class DeltaTxns {
     writer.raw(body.subarray(restStart + valueStart));
     const request = writer.view();
     const { put } = this.#request;
-    if (!this.#readsUpdate(request) || put.valueStart !== valueStart || put.valueEnd !== valueEnd) {
-      return null;
-    }
-    const source = this.#sourceIn(kv);
-    if (source === null) return request;
-    if (!applyCheckedDelta(delta, source, request.subarray(valueStart, valueEnd))) {
-      throw new DeltaMismatch(this.#request.requiredRevision);
-    }
-    this.rebuiltBytes += length;
-    return request;
+    const isValid = this.#readsUpdate(request) && put.valueStart === valueStart &&
+      put.valueEnd === valueEnd;
+    return isValid ? request : null;
   }
 
   /** True for a put that succeeds only if its key exists, at one revision. */
@@ -101,7 +110,7 @@ export class DeltaTxns {
     const version = kv.newestOf(put.keyBytes, put.keyStart, put.keyEnd);
     if (version === 0 || kv.versions.isTombstone(version)) return null;
     if (kv.versions.revisionOf(version) !== requiredRevision) return null;
-    const { bytes, valueStart, valueEnd } = kv.history.read(version, this.#fields);
+    const { bytes, valueStart, valueEnd } = kv.history.read(version, this.#fields, this.#memory);
     return bytes.subarray(valueStart, valueEnd);
   }
 }

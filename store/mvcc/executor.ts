@@ -170,8 +170,10 @@ export class Executor {
       // An absent key has no value, not an empty one; its numbers are zero.
       return compare.target !== "value" && decide(compare, sign(0, compare.value));
     }
+    const { history } = this.#kv;
+    const read = compare.target === "value" ? "read" : "readHead";
     return selected.versions.every((version) =>
-      decide(compare, this.#difference(compare, this.#kv.history.read(version, this.#fields)))
+      decide(compare, this.#difference(compare, history[read](version, this.#fields)))
     );
   }
 

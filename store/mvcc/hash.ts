@@ -7,6 +7,7 @@ import type { HashOutcome, HashReader } from "./api.ts";
 import { crc32c } from "../crc32c.ts";
 import { OrderCursor } from "./storage/key_order.ts";
 import type { Kv } from "./storage/kv.ts";
+import { reusedMemory } from "./storage/large_records.ts";
 import { checkRevision } from "./storage/range.ts";
 import type { StoreFailure } from "./types.ts";
 
@@ -20,6 +21,9 @@ class KvHash implements HashReader {
   readonly #revision: number;
   readonly #compactRevision: number;
   #after: Uint8Array = new Uint8Array(0);
+  /** The next version of the key `#after`; 0 if it has no more. */
+  #version = 0;
+  readonly #memory = reusedMemory();
   #crc = 0;
   #open = true;
 
@@ -39,32 +43,34 @@ class KvHash implements HashReader {
     let last = -1;
     let left = budgetRecords;
     while (left > 0) {
+      if (this.#version !== 0) {
+        if (!kv.history.isReady(this.#version)) break;
+        this.#addVersion(this.#version);
+        left--;
+        continue;
+      }
       const id = kv.order.next(cursor, end);
       if (id < 0) return this.#finish();
       const seen = last < 0 && kv.keys.compare(id, this.#after, 0, this.#after.length) === 0;
       last = id;
-      left -= seen ? 0 : 1 + this.#addKey(id);
+      if (seen) continue;
+      this.#version = kv.versions.at(kv.keys.newest(id), this.#revision);
+      left--;
     }
     if (last >= 0) this.#after = kv.keys.bytesOf(last);
     return undefined;
   }
 
-  /** Adds a key's versions, newest first, down to the one that compaction keeps. */
-  #addKey(id: number): number {
-    const { versions, history, keys } = this.#kv;
-    let added = 0;
-    let version = versions.at(keys.newest(id), this.#revision);
-    for (; version !== 0; version = versions.previousOf(version)) {
-      const old = versions.revisionOf(version) <= this.#compactRevision;
-      if (!old || !versions.isTombstone(version)) {
-        const sub = history.subOf(version);
-        this.#add(Uint8Array.of(sub, sub >>> 8, sub >>> 16, sub >>> 24));
-        this.#add(history.recordOf(version));
-        added++;
-      }
-      if (old) break;
+  /** A key's versions are added newest first, down to the one that compaction keeps. */
+  #addVersion(version: number): void {
+    const { versions, history } = this.#kv;
+    const old = versions.revisionOf(version) <= this.#compactRevision;
+    if (!old || !versions.isTombstone(version)) {
+      const sub = history.subOf(version);
+      this.#add(Uint8Array.of(sub, sub >>> 8, sub >>> 16, sub >>> 24));
+      this.#add(history.recordOf(version, this.#memory));
     }
-    return added;
+    this.#version = old ? 0 : versions.previousOf(version);
   }
 
   #add(bytes: Uint8Array): void {

@@ -15,7 +15,7 @@
  */
 import { encodePermission, readRole } from "./admin_codec.ts";
 import { AlarmSet } from "./alarm.ts";
-import type { SnapshotReader } from "./api.ts";
+import type { SnapshotReader, StateMachineOptions } from "./api.ts";
 import { Auth } from "./auth/auth.ts";
 import { malformed } from "./command.ts";
 import { restoreLease, writeLease } from "./lease/lease_codec.ts";
@@ -28,17 +28,26 @@ import { type RestoredRecord, restoreRecord } from "./storage/restore_record.ts"
 import { DELTAS_VERSION, isStorageVersion, type StorageVersion } from "./storage_version.ts";
 import type { StoreFailure } from "./types.ts";
 import type { MachineState } from "./machine_state.ts";
+import { reusedMemory } from "./storage/large_records.ts";
+import { RecordFields } from "./storage/record.ts";
 
 const MAGIC = new TextEncoder().encode("BALSAKV1");
 const FRAME = { meta: 1, lease: 2, user: 3, role: 4, alarm: 5, record: 6, end: 7, delta: 8 };
 const FRAME_HEADER = 5;
 const TOMBSTONE = 1;
 const BASE = 2;
+const MOVES_PER_PAGE = 1024;
 
 /** For callers that write each chunk immediately: copies would be garbage of the store's size. */
 export interface SnapshotViewer extends SnapshotReader {
-  /** Like `next`, but the chunk is valid only until the next call. */
-  view(budgetBytes: number): Uint8Array | undefined;
+  /**
+   * Like `next`, but the chunk is valid only until the next call. It is shorter, or empty, if a value
+   * is not loaded yet.
+   * @param offset that the chunk will have in its file
+   */
+  view(budgetBytes: number, offset?: number): Uint8Array | undefined;
+  /** Before `close`: values are read from the finished file, which begins at this place. */
+  moveValues(place: number): void;
 }
 
 /** @returns a reader of the state as it is now. */
@@ -57,12 +66,15 @@ class StateReader implements SnapshotViewer {
   #inBase = true;
   #ended = false;
   #open = true;
-  #rebuilt = new Uint8Array(0);
+  /** A version whose value was not loaded yet; 0 = none. */
+  #waiting = 0;
+  #offset = 0;
+  /** Version, offset in the file, length and checksum of each value that can be read from there. */
+  readonly #moves: Float64Array[] = [];
+  #moveCount = 0;
+  readonly #fields = new RecordFields();
   /** The encoder copies each record immediately, so one buffer serves all. */
-  readonly #reuse = (length: number): Uint8Array => {
-    if (this.#rebuilt.length < length) this.#rebuilt = new Uint8Array(length);
-    return this.#rebuilt.subarray(0, length);
-  };
+  readonly #memory = reusedMemory();
 
   constructor(state: MachineState) {
     const { kv, leases } = state;
@@ -83,19 +95,22 @@ class StateReader implements SnapshotViewer {
     return this.view(budgetBytes)?.slice();
   }
 
-  view(budgetBytes: number): Uint8Array | undefined {
+  view(budgetBytes: number, offset = 0): Uint8Array | undefined {
+    this.#offset = offset;
     const encoder = this.#encoder;
     if (this.#ended && encoder.length === 0) return undefined;
     while (!this.#ended && encoder.length < budgetBytes) {
       if (this.#lease < this.#leases.count) encoder.lease(this.#leases.at(this.#lease++));
       else this.#writeRecord();
+      if (this.#waiting !== 0) break;
     }
     return encoder.takeView();
   }
 
   #writeRecord(): void {
     const { versions, history } = this.#kv;
-    let version = this.#walk.next();
+    let version = this.#waiting || this.#walk.next();
+    this.#waiting = 0;
     if (version === 0 && this.#inBase) {
       this.#inBase = false;
       this.#walk = history.walkFrom(0);
@@ -112,10 +127,39 @@ class StateReader implements SnapshotViewer {
     const successor = this.#hasDeltas ? large.successorOf(version) : 0;
     // A version that was replaced after the snapshot began has its source outside of it.
     if (successor === 0 || versions.revisionOf(successor) > this.revision) {
-      return this.#encoder.record(history.recordOf(version, this.#reuse), sub, flags);
+      if (!history.isReady(version)) {
+        this.#waiting = version;
+        return;
+      }
+      const record = history.recordOf(version, this.#memory);
+      this.#encoder.record(record, sub, flags);
+      if (!history.isInArena(version)) this.#noteMove(version, record);
+      return;
     }
     const replaced = { length: large.lengthOf(version), delta: large.deltaOf(version)! };
     this.#encoder.record(history.headOf(version), sub, flags, replaced);
+  }
+
+  /** @param record was encoded last */
+  #noteMove(version: number, record: Uint8Array): void {
+    const { source } = this.#kv.history.filed;
+    if (source === null) return;
+    const { valueStart, valueEnd } = this.#fields.read(record, 0, record.length);
+    const at = 4 * (this.#moveCount++ % MOVES_PER_PAGE);
+    if (at === 0) this.#moves.push(new Float64Array(4 * MOVES_PER_PAGE));
+    const page = this.#moves[this.#moves.length - 1];
+    page[at] = version;
+    page[at + 1] = this.#offset + this.#encoder.length - record.length + valueStart;
+    page[at + 2] = valueEnd - valueStart;
+    page[at + 3] = source.checksum(record.subarray(valueStart, valueEnd));
+  }
+
+  moveValues(place: number): void {
+    for (const page of this.#moves) {
+      for (let at = 0; at < page.length && page[at] !== 0; at += 4) {
+        this.#kv.history.moveValue(page[at], place + page[at + 1], page[at + 2], page[at + 3]);
+      }
+    }
   }
 
   close(): void {
@@ -245,9 +289,9 @@ export class StateRestore {
   #broken = false;
   #meta = { revision: 1, compactRevision: -1, finishedRevision: -1 };
 
-  constructor(options: { minLeaseTtlSeconds: number; segmentBytes: number }) {
+  constructor(options: Required<StateMachineOptions>) {
     this.state = {
-      kv: new Kv(options.segmentBytes),
+      kv: new Kv(options.segmentBytes, options.values),
       leases: new LeaseTable(options.minLeaseTtlSeconds),
       auth: new Auth(),
       alarms: new AlarmSet(),
@@ -255,14 +299,17 @@ export class StateRestore {
     };
   }
 
-  push(chunk: Uint8Array): StoreFailure | undefined {
+  push(chunk: Uint8Array, place = 0): StoreFailure | undefined {
     let bytes = chunk;
     if (this.#rest.length > 0) {
       bytes = new Uint8Array(this.#rest.length + chunk.length);
       bytes.set(this.#rest);
       bytes.set(chunk, this.#rest.length);
     }
+    const { history } = this.state.kv;
+    history.beginOrigin(chunk, place);
     const used = this.#consume(bytes);
+    history.endOrigin();
     this.#rest = bytes.slice(used);
     return this.#broken ? malformed("snapshot") : undefined;
   }
@@ -298,7 +345,7 @@ export class StateRestore {
       case FRAME.user:
         return this.#readUser(payload);
       case FRAME.role:
-        return this.#readRole(payload);
+        return this.#readRole(payload.slice());
       case FRAME.alarm:
         return this.#readAlarm(payload);
       case FRAME.record:

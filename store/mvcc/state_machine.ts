@@ -13,6 +13,7 @@ import type {
   SizeStatus,
   SnapshotWriter,
   StateMachineOptions,
+  StoredSizes,
   WatchAccess,
   Watcher,
 } from "./api.ts";
@@ -34,6 +35,7 @@ import {
   type Identity,
 } from "./outcome.ts";
 import type { ProtoWriter } from "../base/protobuf.ts";
+import { BatchReads } from "./batch_reads.ts";
 import { PutReader } from "./put_reader.ts";
 import { RangeReader } from "./range_reader.ts";
 import {
@@ -80,15 +82,17 @@ export class StateMachine {
   #executor: Executor;
   #requestAuth: RequestAuth;
   #admin: AdminApplier;
+  #batchReads: BatchReads | null = null;
 
   constructor(options: StateMachineOptions = {}) {
     this.#options = {
       minLeaseTtlSeconds: options.minLeaseTtlSeconds ?? DEFAULT_MIN_LEASE_TTL_SECONDS,
       maxTxnOps: options.maxTxnOps ?? DEFAULT_MAX_TXN_OPS,
       segmentBytes: options.segmentBytes ?? DEFAULT_SEGMENT_BYTES,
+      values: options.values ?? null,
     };
     this.#state = {
-      kv: new Kv(this.#options.segmentBytes),
+      kv: new Kv(this.#options.segmentBytes, this.#options.values),
       leases: new LeaseTable(this.#options.minLeaseTtlSeconds),
       auth: new Auth(),
       alarms: new AlarmSet(),
@@ -176,11 +180,22 @@ export class StateMachine {
     return outcome;
   }
 
+  /** Loads the values that `applyBatch` will read. @returns false if it must not begin yet */
+  preloadBatch(batch: Uint8Array): boolean {
+    const { history } = this.#state.kv;
+    if (history.filed.bytes === 0) return true;
+    this.#batchReads ??= new BatchReads(this.#state, this.#hub, this.#options.maxTxnOps);
+    return history.preload(this.#batchReads.find(batch));
+  }
+
   /**
    * Applies the commands of one log entry, in order, and then notifies watchers.
+   * @param place of the batch in the log; 0 = none
    * @returns a failure when the framing is broken; commands before the break are applied.
    */
-  applyBatch(batch: Uint8Array, onOutcome: OutcomeListener): StoreFailure | undefined {
+  applyBatch(batch: Uint8Array, onOutcome: OutcomeListener, place = 0): StoreFailure | undefined {
+    const { history } = this.#state.kv;
+    history.beginOrigin(batch, place);
     const reader = new BatchReader(batch);
     const command = this.#command;
     while (reader.next()) {
@@ -189,6 +204,7 @@ export class StateMachine {
       onOutcome(requestId, this.#apply(batch, reader.end));
     }
     this.#finishEntry();
+    history.endOrigin();
     return reader.failed ? malformed("batch") : undefined;
   }
 
@@ -363,7 +379,7 @@ export class StateMachine {
   openRestore(): SnapshotWriter {
     const restore = new StateRestore(this.#options);
     return {
-      push: (chunk) => restore.push(chunk),
+      push: (chunk, place) => restore.push(chunk, place),
       finish: () => {
         const failure = restore.finish();
         if (failure === undefined) this.#replace(restore.state);
@@ -374,7 +390,9 @@ export class StateMachine {
 
   #replace(state: MachineState): void {
     const before = this.revision;
+    this.#state.kv.replacedBy = state.kv;
     this.#state = state;
+    this.#batchReads = null;
     this.#executor = new Executor(state.kv, state.leases);
     this.#requestAuth = new RequestAuth(state);
     this.#admin = new AdminApplier(state, this.#executor, this.#requestAuth);
@@ -385,10 +403,15 @@ export class StateMachine {
     return this.#state.alarms.list(type);
   }
 
-  /** The size of all retained versions with large values, as a snapshot has them. */
-  get largeValueBytes(): number {
-    const { large } = this.#state.kv.history;
-    return this.storageVersion < DELTAS_VERSION ? large.wholeBytes : large.storedBytes;
+  storedSizes(): StoredSizes {
+    const { arena, filed, large } = this.#state.kv.history;
+    const hasDeltas = this.storageVersion >= DELTAS_VERSION;
+    const valueBytes = filed.bytes + (hasDeltas ? large.storedBytes : large.wholeBytes);
+    return {
+      snapshotBytes: arena.liveBytes + valueBytes,
+      valueBytes,
+      bufferBytes: large.bufferBytes,
+    };
   }
 
   size(): SizeStatus {

@@ -12,10 +12,11 @@ import type { LocalStore } from "../member/local_store.ts";
 import type { Member } from "../member/member.ts";
 import { MemberError } from "../member/member_error.ts";
 import { openServedStore, type ServedStore } from "../mod.ts";
-import type { HubNotice, Watcher } from "../mvcc/api.ts";
+import type { Watcher } from "../mvcc/api.ts";
 import { COMMAND, type CommandKind } from "../mvcc/command.ts";
 import type { StorageVersion } from "../mvcc/storage_version.ts";
 import type { RangeRequest, WatchNotice, WatchRequest } from "../mvcc/types.ts";
+import { lasting } from "../mvcc/watch/event_batch.ts";
 import type { Store } from "../store.ts";
 import {
   type MemberState,
@@ -163,7 +164,7 @@ export class StoreHost {
         this.#paused.add(own);
         return false;
       }
-      this.#notify(id, noticeOf(notice));
+      this.#notify(id, lasting(notice));
       return true;
     });
     if (!("kind" in watcher)) return void this.#watchers.set(id, watcher);
@@ -221,11 +222,6 @@ function changesOf<T extends object>(now: T, before: Partial<T>): Partial<T> | n
 function isSame(a: unknown, b: unknown): boolean {
   if (!Array.isArray(a) || !Array.isArray(b)) return a === b;
   return a.length === b.length && a.every((item, at) => item === b[at]);
-}
-
-function noticeOf(notice: HubNotice): WatchNotice {
-  if (notice.kind !== "events") return notice;
-  return { kind: "events", revision: notice.revision, events: notice.events };
 }
 
 function sentErrorOf(error: unknown): SentError {

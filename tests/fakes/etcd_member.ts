@@ -68,9 +68,10 @@ export class FakeMember implements MemberApi {
   openRange: NonNullable<MemberApi["openRange"]> = (request, caller) =>
     Promise.resolve(this.failure ?? this.machine.openRange(request, caller ?? undefined));
 
-  nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.#later(resolve));
-  }
+  slices: MemberApi["slices"] = () => ({
+    run: (slice) => slice(),
+    next: () => new Promise((resolve) => this.#later(resolve)),
+  });
 
   submit(
     kind: WireCommand,

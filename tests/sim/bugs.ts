@@ -14,8 +14,11 @@ import { Snapshotter } from "../../store/member/snapshotter.ts";
 import { VERSION_BYTE } from "../../store/entry_version.ts";
 import { free } from "../../store/base/free_buffer.ts";
 import { isDiskFull } from "../../store/disk/disk_full.ts";
+import { ReadPace } from "../../store/disk/read_pace.ts";
 import { Reserve } from "../../store/disk/reserve.ts";
+import { ValueDamaged, ValueFiles } from "../../store/disk/value_files.ts";
 import { Wal } from "../../store/disk/wal.ts";
+import { ReadTask, ValueReads } from "../../store/member/value_reads.ts";
 import { encodeCompaction } from "../../store/mvcc/admin_codec.ts";
 import { AdminApplier } from "../../store/mvcc/admin_applier.ts";
 import { AlarmSet } from "../../store/mvcc/alarm.ts";
@@ -26,6 +29,7 @@ import { DeltaTxns } from "../../store/mvcc/delta_txn.ts";
 import { LargeRecords } from "../../store/mvcc/storage/large_records.ts";
 import { LeaseClock } from "../../store/mvcc/lease/lease_clock.ts";
 import { StateMachine } from "../../store/mvcc/state_machine.ts";
+import { History } from "../../store/mvcc/storage/history.ts";
 import { WatchHub } from "../../store/mvcc/watch/watch_hub.ts";
 import { RaftState } from "../../store/raft/state.ts";
 import type { Message } from "../../store/raft/types.ts";
@@ -259,8 +263,8 @@ const DISK_BUGS: readonly Bug[] = [
     faults: ["slowsync", ...SPLITS],
     patch: () =>
       wrap(StateMachine.prototype, "applyBatch", (original) =>
-        function (batch, onOutcome) {
-          const failure = original.call(this, batch, onOutcome);
+        function (batch, onOutcome, place) {
+          const failure = original.call(this, batch, onOutcome, place);
           free(new Uint8Array(batch.buffer));
           return failure;
         }),
@@ -411,12 +415,16 @@ const SNAPSHOT_BUGS: readonly Bug[] = [
     faults: CRASHES,
     patch: () => {
       const started = new WeakSet<object>();
-      return wrap(StateMachine.prototype, "applyBatch", (original) =>
-        function (batch, onOutcome) {
-          if (!started.has(this)) original.call(this, batch, () => {});
-          started.add(this);
-          return original.call(this, batch, onOutcome);
-        });
+      return wrap(
+        StateMachine.prototype,
+        "applyBatch",
+        (original) =>
+          function (batch, onOutcome, place) {
+            if (!started.has(this)) original.call(this, batch, () => {});
+            started.add(this);
+            return original.call(this, batch, onOutcome, place);
+          },
+      );
     },
   },
   {
@@ -689,6 +697,64 @@ const DELTA_BUGS: readonly Bug[] = [
   },
 ];
 
+const VALUE_BUGS: readonly Bug[] = [
+  {
+    name: "the place of a value in a snapshot is one byte off",
+    faults: [],
+    patch: () =>
+      wrap(History.prototype, "moveValue", (original) =>
+        function (version, place, ...rest) {
+          original.call(this, version, place + 1, ...rest);
+        }),
+  },
+  {
+    name: "values keep their places in files that a snapshot replaces",
+    faults: [],
+    patch: () => wrap(History.prototype, "moveValue", () => () => {}),
+  },
+  {
+    name: "an entry that replaces another one keeps its place",
+    faults: SPLITS,
+    patch: () =>
+      wrap(ValueFiles.prototype, "noteEntry", (original) =>
+        function (index, ...rest) {
+          if (this.placeInEntry(index, 0) === 0) original.call(this, index, ...rest);
+        }),
+  },
+  {
+    name: "the files of a replaced state are closed while it is read",
+    faults: SPLITS,
+    patch: () => wrap(ValueFiles.prototype, "replaceState", () => () => {}),
+  },
+  {
+    name: "a damaged value is served",
+    faults: ["badread"],
+    patch: () =>
+      wrap(ValueFiles.prototype, "read", (original) =>
+        function (...given) {
+          try {
+            original.apply(this, given);
+          } catch (error) {
+            if (!(error instanceof ValueDamaged)) throw error;
+          }
+        }),
+  },
+  {
+    name: "a response does not wait for its values",
+    faults: ["slowread"],
+    patch: () =>
+      wrap(ValueReads.prototype, "attempt", () =>
+        function (step, done) {
+          done(this.serve(new ReadTask(true), step));
+        }),
+  },
+  {
+    name: "a slow disk is read on the member's thread",
+    faults: ["slowread"],
+    patch: () => wrap(ReadPace.prototype, "isSlow", () => () => false),
+  },
+];
+
 /** Every bug there is. */
 export const BUGS: readonly Bug[] = [
   ...RAFT_BUGS,
@@ -700,4 +766,5 @@ export const BUGS: readonly Bug[] = [
   ...LEASE_BUGS,
   ...RULE_BUGS,
   ...DELTA_BUGS,
+  ...VALUE_BUGS,
 ];

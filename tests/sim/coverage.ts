@@ -31,6 +31,11 @@ export class Coverage {
   versionsLowered = 0;
   filesReleased = 0;
   tailsLost = 0;
+  readsFailed = 0;
+  readsDamaged = 0;
+  readsDelayed = 0;
+  /** Readers that continued after a leader's snapshot had replaced their state. */
+  replacedStatesRead = 0;
   /** Machines that returned to the earlier release. */
   downgrades = 0;
   /** Requests rejected by an alarm or by auth. */

@@ -74,6 +74,11 @@ Deno.test(`${SEEDS} seeds of a simulated minute hold, and exercise what they sho
   ok(total.versionsLowered > SEEDS / 20, `${total.versionsLowered} storage versions lowered`);
   ok(total.downgrades > SEEDS / 20, `${total.downgrades} downgrades`);
   ok(total.filesReleased > SEEDS / 4, `${total.filesReleased} releases of files`);
+  for (
+    const name of ["readsFailed", "readsDamaged", "readsDelayed", "replacedStatesRead"] as const
+  ) {
+    ok(total[name] > SEEDS / 4, `${total[name]} ${name}`);
+  }
   ok(total.tailsLost > SEEDS / 10, `${total.tailsLost} newest segments lost`);
   ok(total.refusedByRule > 20 * SEEDS, `${total.refusedByRule} refusals by alarms and auth`);
   ok(total.watchResumes > 5 * SEEDS, `${total.watchResumes} watches resumed`);

@@ -3,7 +3,7 @@
 const MIB = 1024 * 1024;
 
 export interface Budgets {
-  /** Default of `--quota-backend-bytes`. The store is in memory, with the decoded objects beside it. */
+  /** Default of `--quota-backend-bytes`. The caches have every object, encoded and decoded. */
   readonly quotaBytes: number;
   /** Bytes of writes that the store's history covers at most. */
   readonly historyBytes: number;

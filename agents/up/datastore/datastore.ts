@@ -90,7 +90,7 @@ async function openWithHistory(config: DatastoreConfig, log: Log): Promise<Datas
 const retentionMillisOf = ({ historyRetention }: DatastoreConfig) =>
   Math.round(1000 * (historyRetention ?? HISTORY_SECONDS));
 
-/** The store has the last five minutes in memory; earlier revisions are on disk. */
+/** The store has the last five minutes; earlier revisions are in the history's files. */
 async function addHistory(own: Datastore, config: DatastoreConfig, log: Log): Promise<Datastore> {
   const directory = join(config.dataDir, "history");
   const retentionMillis = retentionMillisOf(config);
@@ -110,13 +110,15 @@ async function addHistory(own: Datastore, config: DatastoreConfig, log: Log): Pr
 async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
   const dataDirectory = join(config.dataDir, "store");
   const { etcdPort } = config;
-  const budgets = planBudgets(readMemoryLimit().bytes);
+  const limitBytes = readMemoryLimit().bytes;
+  const budgets = planBudgets(limitBytes);
   const options = {
     dataDirectory,
     managesSpace: true,
     quotaBytes: config.quotaBackendBytes || budgets.quotaBytes,
     maxHistoryBytes: budgets.historyBytes,
     snapshotLogBytes: budgets.logBytes,
+    memoryLimitBytes: limitBytes,
     autoCompactionMode: "periodic",
     autoCompactionRetention: Math.min(retentionMillisOf(config), COMPACT_AFTER_MILLIS),
   } as const;

@@ -20,12 +20,14 @@ import type {
   MemberFailure,
   MemberList,
   MemberStatus,
+  Slices,
 } from "../../wire/etcd/member_api.ts";
 import type { ClusterRequest } from "../cluster.ts";
 import { EtcdAuth } from "./etcd_auth.ts";
 import type { Member } from "../member.ts";
 import { memberStatus } from "../local_store.ts";
 import type { OpenedMember } from "../open.ts";
+import { ReadTask } from "../value_reads.ts";
 import { watchForLeaderLoss } from "./leader_loss.ts";
 import { Pace } from "./pace.ts";
 import { RequestDurations } from "./request_durations.ts";
@@ -103,8 +105,14 @@ export class EtcdApi implements MemberApi {
   };
 
   readPoint(bytes: Uint8Array, writer: ProtoWriter): boolean {
-    const isRead = this.#member.canReadNow &&
-      this.#member.machine.encodePointInto(writer, bytes, this.#currentHeader());
+    const { canReadNow, machine, values } = this.#member;
+    if (!canReadNow || values.isSlow) return false;
+    let isRead = false;
+    try {
+      isRead = machine.encodePointInto(writer, bytes, this.#currentHeader());
+    } catch (error) {
+      values.fail(error);
+    }
     if (isRead) this.#durations.ranges.observe(0);
     return isRead;
   }
@@ -112,8 +120,8 @@ export class EtcdApi implements MemberApi {
   range: MemberApi["range"] = (bytes, caller, respond) => {
     const isNow = this.#member.canReadNow;
     const done = this.#durations.timed("range", respond);
-    // The bytes are a view of the read buffer, and a read index takes a while.
-    const request = decodeRange(isNow ? bytes : bytes.slice());
+    // The bytes are a view of the read buffer, and the response can take several turns.
+    const request = decodeRange(bytes.slice());
     if (request.kind !== "range") return done(request);
     if (isNow || request.serializable) return this.#serveRange(request, caller, done);
     this.#member.readIndex((failure) => {
@@ -130,15 +138,20 @@ export class EtcdApi implements MemberApi {
     return failure ?? this.#member.machine.openRange(request, caller ?? undefined);
   }
 
-  nextTurn(): Promise<void> {
-    return new Promise((resolve) => this.#timer.soon(resolve));
+  slices(): Slices {
+    const task = new ReadTask();
+    return {
+      run: (slice) => this.#member.values.serve(task, slice),
+      next: () => task.loading ?? new Promise((resolve) => this.#timer.soon(resolve)),
+    };
   }
 
   readTxn: MemberApi["readTxn"] = (request, { serializable, caller }, respond) => {
     const done = this.#durations.timed("readonlyTxn", respond);
-    const execute = () => this.#member.machine.readTxn(request, caller ?? undefined);
-    if (serializable) return done(execute());
-    this.#member.readIndex((failure) => done(failure ?? execute()));
+    const { machine, values } = this.#member;
+    const read = () => values.attempt(() => machine.readTxn(request, caller ?? undefined), done);
+    if (serializable) return read();
+    this.#member.readIndex((failure) => failure === null ? read() : done(failure));
   };
 
   newLeaseId(): bigint {
@@ -242,12 +255,10 @@ export class EtcdApi implements MemberApi {
     const reader = this.#member.machine.openHash(revision);
     if ("kind" in reader) return reader;
     try {
-      const pace = this.#newPace();
-      let outcome = reader.step(HASH_STEP_RECORDS);
-      while (outcome === undefined) {
-        await pace.step();
-        outcome = reader.step(HASH_STEP_RECORDS);
-      }
+      const [pace, task] = [this.#newPace(), new ReadTask()];
+      const step = () => this.#member.values.serve(task, () => reader.step(HASH_STEP_RECORDS));
+      let outcome = step();
+      for (; outcome === undefined; outcome = step()) await (task.loading ?? pace.step());
       if (outcome.kind !== "hash") return outcome;
       const { hash, compactRevision, hashRevision } = outcome;
       const result: HashResult = { kind: "hash", hash, compactRevision, revision: hashRevision };
@@ -278,8 +289,13 @@ export class EtcdApi implements MemberApi {
       kind: "snapshot",
       totalBytes: file.totalBytes,
       next: async () => {
-        await pace.step();
-        return file.next(SNAPSHOT_CHUNK_BYTES) ?? null;
+        for (const task = new ReadTask();;) {
+          await (task.loading ?? pace.step());
+          const chunk = member.values.serve(task, () => file.next(SNAPSHOT_CHUNK_BYTES));
+          if (chunk === undefined) return null;
+          if ("kind" in chunk) throw member.error ?? new Error("the store has stopped");
+          if (chunk.length > 0) return chunk;
+        }
       },
       close: () => file.close(),
     };
@@ -330,36 +346,49 @@ export class EtcdApi implements MemberApi {
   }
 
   #serveRange(request: RangeRequest, caller: Identity | null, done: RangeDone): void {
-    const { machine } = this.#member;
+    const { machine, values } = this.#member;
     const isLong = request.rangeEnd !== undefined && request.rangeEnd.length > 0 &&
       !request.countOnly && !(request.limit && request.limit <= SHORT_LIST_KEYS);
     if (isLong) {
-      const cursor = machine.openRange(request, caller ?? undefined);
-      return "kind" in cursor ? done(cursor) : this.#serveLongRange(cursor, done);
+      // An order by value reads them all, so a cursor can be dropped.
+      const open = () => {
+        const cursor = machine.openRange(request, caller ?? undefined);
+        if (!("kind" in cursor)) cursor.close();
+        return cursor;
+      };
+      return values.attempt(
+        open,
+        (cursor) => "kind" in cursor ? done(cursor) : this.#serveLongRange(cursor, done),
+      );
     }
-    const writer = this.#writer;
-    writer.reset();
-    const header = this.#currentHeader();
-    const failure = machine.encodeRangeInto(writer, request, header, caller ?? undefined);
-    done(failure ?? writer.view());
-    if (writer.bytes.length > KEPT_WRITER_BYTES) this.#writer = new ProtoWriter(16 * 1024);
+    values.attempt(() => {
+      const writer = this.#writer;
+      writer.reset();
+      const header = this.#currentHeader();
+      const failure = machine.encodeRangeInto(writer, request, header, caller ?? undefined);
+      if (writer.bytes.length > KEPT_WRITER_BYTES) this.#writer = new ProtoWriter(16 * 1024);
+      return failure ?? writer.view();
+    }, done);
   }
 
   /** Encodes a list in parts at one revision; writes continue between the parts. */
   #serveLongRange(cursor: RangeCursor, done: RangeDone): void {
+    const failure = cursor.reopen();
+    if (failure !== undefined) return done(failure);
     const parts: Uint8Array[] = [];
+    const slices = this.slices();
+    let writer = takePart();
+    this.#headers.encode(writer, this.#currentHeader(), cursor.revision);
     const step = () => {
-      const writer = takePart();
-      if (parts.length === 0) {
-        this.#headers.encode(writer, this.#currentHeader(), cursor.revision);
+      const written = slices.run(() => cursor.encodeInto(writer, Infinity, PART_BYTES));
+      const stopped = typeof written !== "number" || (!cursor.done && this.#member.stopped);
+      if (!cursor.done && !stopped) {
+        if (!cursor.isWaiting) {
+          parts.push(writer.view());
+          writer = takePart();
+        }
+        return void slices.next().then(step);
       }
-      cursor.encodeInto(writer, Infinity, PART_BYTES);
-      if (!cursor.done && !this.#member.stopped) {
-        parts.push(writer.view());
-        this.#timer.soon(step);
-        return;
-      }
-      const stopped = !cursor.done;
       writer.boolField(3, cursor.more);
       writer.int64Field(4, cursor.count);
       cursor.close();

@@ -25,6 +25,8 @@ export interface Segment {
   /** Revisions of the first and last record; kept by the value log alone. */
   firstRevision: number;
   lastRevision: number;
+  /** Positions for a search by revision, each with the revision before it; kept likewise. */
+  readonly starts: { readonly unit: number; readonly revision: number }[];
 }
 
 /** Segments in order of writing; records are appended to the last. */
@@ -83,6 +85,7 @@ export class Arena {
       live: 0,
       firstRevision: 0,
       lastRevision: 0,
+      starts: [],
     };
     this.#segments[id] = segment;
     this.allocatedBytes += buffer.byteLength;

@@ -5,6 +5,7 @@
 import { EMPTY_BYTES } from "../../base/protobuf.ts";
 import type { KeyValue } from "../types.ts";
 import { Compaction } from "./compaction.ts";
+import { FILE_VALUE_BYTES, type ValueSource } from "./file_values.ts";
 import { History } from "./history.ts";
 import { KeyOrder, type OrderCursor } from "./key_order.ts";
 import { hashKey, KeyTable } from "./key_table.ts";
@@ -43,12 +44,14 @@ export class Kv {
   readonly changes: number[] = [];
   /** Readers that need history to stay; compaction waits for zero. */
   pins = 0;
+  /** The map of a leader's snapshot. Without pins, this one's files can then be removed. */
+  replacedBy: Kv | null = null;
   #writing = false;
   readonly #previous = new RecordFields();
   readonly #numbers: PutNumbers = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
 
-  constructor(segmentBytes: number = DEFAULT_SEGMENT_BYTES) {
-    this.history = new History(this.versions, segmentBytes);
+  constructor(segmentBytes: number = DEFAULT_SEGMENT_BYTES, source: ValueSource | null = null) {
+    this.history = new History(this.versions, segmentBytes, source);
     this.keys = new KeyTable(this.versions, this.history);
     this.order = new KeyOrder(this.keys);
     this.compaction = new Compaction(this);
@@ -134,8 +137,8 @@ export class Kv {
       this.existingCount++;
     }
     const version = this.versions.allocate();
-    const isLarge = source.valueEnd - source.valueStart >= LARGE_VALUE_BYTES;
-    const head = isLarge ? this.#addLarge(source, version, newest) : source;
+    const isShort = source.valueEnd - source.valueStart < FILE_VALUE_BYTES;
+    const head = isShort ? source : this.#addValue(source, version, newest);
     const size = putSize(keyEnd - keyStart, head.valueEnd - head.valueStart, numbers);
     const address = this.history.append(size, version, this.changes.length, revision);
     const { arena } = this.history;
@@ -148,14 +151,19 @@ export class Kv {
     return existed ? newest : 0;
   }
 
-  /** Stores the record of a put with a large value. @returns the put without that value */
-  #addLarge(source: PutSource, version: number, previous: number): PutSource {
-    const { keyBytes, keyStart, keyEnd, valueStart, valueEnd } = source;
+  /** Stores a value that is in a file, or large. @returns the part of the put for the arena */
+  #addValue(source: PutSource, version: number, previous: number): PutSource {
+    const { keyBytes, keyStart, keyEnd, valueBytes, valueStart, valueEnd } = source;
+    const { filed, large } = this.history;
     const numbers = this.#numbers;
-    const record = new Uint8Array(putSize(keyEnd - keyStart, valueEnd - valueStart, numbers));
-    writePut(record, 0, source, numbers);
-    this.history.large.add(version, record);
-    this.history.large.noteReplaced(previous, version, numbers.version);
+    const isLarge = valueEnd - valueStart >= LARGE_VALUE_BYTES;
+    if (!filed.add(version, valueBytes, valueStart, valueEnd)) {
+      if (!isLarge) return source;
+      const record = new Uint8Array(putSize(keyEnd - keyStart, valueEnd - valueStart, numbers));
+      writePut(record, 0, source, numbers);
+      large.add(version, record);
+    }
+    if (isLarge) large.noteReplaced(previous, version, numbers.version);
     return { keyBytes, keyStart, keyEnd, valueBytes: EMPTY_BYTES, valueStart: 0, valueEnd: 0 };
   }
 
@@ -224,11 +232,15 @@ export class Kv {
    * also bounds the size of a backup.
    */
   get dbSizeBytes(): number {
-    return this.history.arena.allocatedBytes + this.history.large.wholeBytes + this.#indexBytes;
+    return this.history.arena.allocatedBytes + this.#valueBytes + this.#indexBytes;
   }
 
   get dbSizeInUseBytes(): number {
-    return this.history.arena.liveBytes + this.history.large.wholeBytes + this.#indexBytes;
+    return this.history.arena.liveBytes + this.#valueBytes + this.#indexBytes;
+  }
+
+  get #valueBytes(): number {
+    return this.history.large.wholeBytes + this.history.filed.bytes;
   }
 
   get #indexBytes(): number {

@@ -1,7 +1,7 @@
 /**
- * The records with large values, by version. A key's newest one has a buffer of its own, so a view
- * of it retains nothing else and never moves. A replaced one is stored as a delta from its successor,
- * which compaction always frees later.
+ * The records with large values that no file has whole, by version: results of deltas, and all of a
+ * store without files. A key's newest one has a buffer of its own, so a view of it retains nothing
+ * else. A replaced one is stored as a delta from its successor, which compaction always frees later.
  *
  *   stored delta := length of the record u32, delta (`delta.ts`); `extra` is the successor
  */
@@ -18,8 +18,23 @@ const PAGE_MASK = (1 << PAGE_BITS) - 1;
 /** A whole record, or the address of its delta. A view would double the objects that V8 marks. */
 type Stored = ArrayBufferLike | number;
 
-/** Returns memory of this length, for a record that is rebuilt from its delta. */
+/** Returns memory of this length, for a record that is read from a file or a delta. */
 export type Allocate = (length: number) => Uint8Array;
+
+/** @returns an `Allocate` whose memory is valid until its next call */
+export function reusedMemory(): Allocate {
+  let bytes = new Uint8Array(0);
+  return (length) => {
+    if (bytes.length < length) bytes = new Uint8Array(length);
+    return bytes.subarray(0, length);
+  };
+}
+
+/** All records, as a successor can be in a file. */
+interface Records {
+  lengthOf(version: number): number;
+  recordOf(version: number, allocate?: Allocate): Uint8Array;
+}
 
 const encoder = new DeltaEncoder();
 
@@ -28,7 +43,9 @@ export class LargeRecords {
   wholeBytes = 0;
   /** Restored deltas whose successor has not been restored yet. */
   unlinkedCount = 0;
-  #bufferBytes = 0;
+  /** The sum of the lengths of those that are not deltas. */
+  bufferBytes = 0;
+  readonly #records: Records;
   readonly #pages: ((Stored | undefined)[] | undefined)[] = [];
   readonly #deltas: Arena;
   /** About in the order of their successors, which is the order in which they are freed. */
@@ -36,15 +53,16 @@ export class LargeRecords {
   /** Pairs of a version and its successor that wait for `shrinkReplaced`. */
   readonly #replaced: number[] = [];
   /** Hold the versions between a delta and the next whole record, alternately. */
-  readonly #between = [new Uint8Array(0), new Uint8Array(0)];
+  readonly #between = [reusedMemory(), reusedMemory()];
 
-  constructor(segmentBytes: number) {
+  constructor(segmentBytes: number, records: Records) {
+    this.#records = records;
     this.#deltas = new Arena(segmentBytes);
   }
 
   /** Bytes of the whole records and the deltas. */
   get storedBytes(): number {
-    return this.#bufferBytes + this.#deltas.liveBytes;
+    return this.bufferBytes + this.#deltas.liveBytes;
   }
 
   has(version: number): boolean {
@@ -56,7 +74,7 @@ export class LargeRecords {
     this.#addPageOf(version);
     this.#set(version, record.buffer);
     this.wholeBytes += record.length;
-    this.#bufferBytes += record.length;
+    this.bufferBytes += record.length;
   }
 
   /** Restores a record of `length` bytes that is a delta. It can't be read before `link`. */
@@ -72,8 +90,7 @@ export class LargeRecords {
     const delta = this.deltaOf(version)!;
     this.#deltas.setExtra(this.#get(version) as number, successor);
     this.unlinkedCount--;
-    return this.has(successor) &&
-      isDeltaBetween(delta, this.lengthOf(successor), this.lengthOf(version));
+    return isDeltaBetween(delta, this.#records.lengthOf(successor), this.lengthOf(version));
   }
 
   /** @returns undefined unless the version's record is stored as a delta */
@@ -106,10 +123,11 @@ export class LargeRecords {
 
   #shrink(version: number, successor: number): void {
     const record = this.recordOf(version);
-    const delta = encoder.encode(record, this.recordOf(successor), record.length >>> 1);
+    const source = this.#records.recordOf(successor, this.#between[0]);
+    const delta = encoder.encode(record, source, record.length >>> 1);
     if (delta === null) return;
     this.#storeDelta(version, successor, record.length, delta);
-    this.#bufferBytes -= record.length;
+    this.bufferBytes -= record.length;
   }
 
   #storeDelta(version: number, successor: number, length: number, delta: Uint8Array): void {
@@ -148,11 +166,12 @@ export class LargeRecords {
   #rebuild(address: number, into: Uint8Array, side: number): void {
     const successor = this.#deltas.extraAt(address);
     const delta = this.#deltas.viewAt(address).subarray(4);
-    const source = this.#get(successor)!;
-    if (typeof source !== "number") return applyDelta(delta, new Uint8Array(source), into);
-    const length = this.lengthOf(successor);
-    if (this.#between[side].length < length) this.#between[side] = new Uint8Array(length);
-    const rebuilt = this.#between[side];
+    const source = this.#get(successor);
+    if (typeof source !== "number") {
+      const whole = this.#records.recordOf(successor, this.#between[side]);
+      return applyDelta(delta, whole, into);
+    }
+    const rebuilt = this.#between[side](this.lengthOf(successor));
     this.#rebuild(source, rebuilt, 1 - side);
     applyDelta(delta, rebuilt, into);
   }
@@ -164,7 +183,7 @@ export class LargeRecords {
     this.wholeBytes -= this.lengthOf(version);
     this.#set(version, undefined);
     if (typeof stored !== "number") {
-      this.#bufferBytes -= stored.byteLength;
+      this.bufferBytes -= stored.byteLength;
       return;
     }
     this.#deltas.free(stored);

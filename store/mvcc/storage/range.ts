@@ -5,8 +5,11 @@
  */
 import type { RangeRequest, StoreFailure } from "../types.ts";
 import { OrderCursor } from "./key_order.ts";
-import { compareBytes, type Kv } from "./kv.ts";
+import { compareBytes, isOpenEnd, type Kv } from "./kv.ts";
 import { RecordFields } from "./record.ts";
+
+/** They take about 2 ms. */
+const MAX_COUNTED_CHANGES = 10_000;
 
 export interface RangeSelection {
   readonly kind: "selection";
@@ -104,6 +107,35 @@ function scan(
   return { versions, count: versions.length + countVisible(kv, from, to, revision) };
 }
 
+/**
+ * Counts the keys of a range from their present number and the changes since a revision, as for the
+ * later pages of a list.
+ * @returns undefined if there are so many changes that counting key by key is better
+ */
+export function countByChanges(
+  kv: Kv,
+  key: Uint8Array,
+  rangeEnd: Uint8Array,
+  revision: number,
+): number | undefined {
+  const { history, keys, versions } = kv;
+  let count = countRange(kv, key, rangeEnd, kv.revision);
+  let left = Math.min(MAX_COUNTED_CHANGES, count / 2);
+  if (kv.revision - revision > left) return undefined;
+  const walk = history.walkFrom(revision + 1);
+  for (let version = walk.next(); version !== 0; version = walk.next()) {
+    if (--left < 0) return undefined;
+    const previous = versions.previousOf(version);
+    const existed = previous !== 0 && !versions.isTombstone(previous);
+    if (existed !== versions.isTombstone(version)) continue;
+    const id = versions.keyOf(version);
+    const isInRange = keys.compare(id, key, 0, key.length) >= 0 &&
+      (isOpenEnd(rangeEnd) || keys.compare(id, rangeEnd, 0, rangeEnd.length) < 0);
+    if (isInRange) count += existed ? 1 : -1;
+  }
+  return count;
+}
+
 /** Counts at an old revision, key by key. */
 export function countVisible(kv: Kv, from: OrderCursor, to: OrderCursor, revision: number): number {
   let count = 0;
@@ -169,6 +201,10 @@ function sort(kv: Kv, request: RangeRequest, versions: number[]): void {
     if (descend) versions.reverse();
     return;
   }
+  // Each value is read from its file once.
+  const values = new Map(
+    target === "value" ? versions.map((one) => [one, kv.keyValue(one).value]) : [],
+  );
   const left = new RecordFields();
   const right = new RecordFields();
   const compare = (a: number, b: number): number => {
@@ -182,12 +218,7 @@ function sort(kv: Kv, request: RangeRequest, versions: number[]): void {
       case "mod":
         return left.modRevision - right.modRevision;
       case "value":
-        kv.history.read(a, left);
-        kv.history.read(b, right);
-        return compareBytes(
-          left.bytes.subarray(left.valueStart, left.valueEnd),
-          right.bytes.subarray(right.valueStart, right.valueEnd),
-        );
+        return compareBytes(values.get(a)!, values.get(b)!);
     }
   };
   versions.sort(descend ? (a, b) => compare(b, a) : compare);

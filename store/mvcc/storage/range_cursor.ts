@@ -9,6 +9,7 @@ import { OrderCursor } from "./key_order.ts";
 import type { Kv } from "./kv.ts";
 import {
   checkRevision,
+  countByChanges,
   countRange,
   countVisible,
   hasFilters,
@@ -33,7 +34,8 @@ export function openRangeCursor(kv: Kv, request: RangeRequest): RangeCursor | St
 
 abstract class PinnedCursor {
   readonly revision: number;
-  protected readonly kv: Kv;
+  isWaiting = false;
+  protected kv: Kv;
   readonly #fields = new RecordFields();
   #open = true;
 
@@ -41,6 +43,10 @@ abstract class PinnedCursor {
     this.kv = kv;
     this.revision = kv.revision;
     kv.pins++;
+  }
+
+  protected waitsFor(version: number, keysOnly: boolean | undefined): boolean {
+    return this.isWaiting = !keysOnly && !this.kv.history.isReady(version);
   }
 
   protected write(writer: ProtoWriter, version: number, keysOnly: boolean): void {
@@ -55,6 +61,7 @@ abstract class PinnedCursor {
   }
 
   protected reopenAt(revision: number): StoreFailure | undefined {
+    while (!this.#open && this.kv.replacedBy !== null) this.kv = this.kv.replacedBy;
     const failure = checkRevision(this.kv, revision);
     if (failure !== undefined || this.#open) return failure;
     this.kv.pins++;
@@ -65,7 +72,8 @@ abstract class PinnedCursor {
 
 /** Serves a selection that is already complete: single keys, sorted and filtered ranges. */
 class SelectedCursor extends PinnedCursor implements RangeCursor {
-  readonly #versions: readonly number[];
+  readonly #request: RangeRequest;
+  #versions: readonly number[];
   readonly #keysOnly: boolean;
   readonly #readRevision: number;
   readonly count: number;
@@ -80,6 +88,7 @@ class SelectedCursor extends PinnedCursor implements RangeCursor {
     more: boolean,
   ) {
     super(kv);
+    this.#request = request;
     this.#versions = versions;
     this.#keysOnly = request.keysOnly === true;
     this.#readRevision = (request.revision ?? 0) > 0 ? request.revision! : kv.revision;
@@ -88,7 +97,13 @@ class SelectedCursor extends PinnedCursor implements RangeCursor {
   }
 
   reopen(): StoreFailure | undefined {
-    return this.reopenAt(this.#readRevision);
+    const [before, revision] = [this.kv, this.#readRevision];
+    const failure = this.reopenAt(revision);
+    if (failure !== undefined || this.kv === before) return failure;
+    const selected = selectRange(this.kv, { ...this.#request, revision });
+    if (selected.kind !== "selection") return selected;
+    this.#versions = selected.versions;
+    return undefined;
   }
 
   get done(): boolean {
@@ -99,6 +114,7 @@ class SelectedCursor extends PinnedCursor implements RangeCursor {
     const first = this.#at;
     const end = Math.min(this.#versions.length, first + budgetKeys);
     for (; this.#at < end && writer.length < fullBytes; this.#at++) {
+      if (this.waitsFor(this.#versions[this.#at], this.#keysOnly)) break;
       this.write(writer, this.#versions[this.#at], this.#keysOnly);
     }
     return this.#at - first;
@@ -111,7 +127,7 @@ class WalkingCursor extends PinnedCursor implements RangeCursor {
   readonly #rangeEnd: Uint8Array;
   readonly #at: number;
   readonly #limit: number;
-  /** Known from the start when reading the present; else counted on the way. */
+  /** Known from the start for the present or a recent revision; else counted on the way. */
   readonly #total: number | undefined;
   /** The last key read; the walk resumes after it. */
   #after: Uint8Array | undefined;
@@ -126,7 +142,9 @@ class WalkingCursor extends PinnedCursor implements RangeCursor {
     this.#rangeEnd = rangeEnd;
     this.#at = current ? kv.revision : request.revision!;
     this.#limit = request.countOnly ? 0 : (request.limit ?? 0) > 0 ? request.limit! : Infinity;
-    this.#total = current ? countRange(kv, request.key, rangeEnd, kv.revision) : undefined;
+    this.#total = current
+      ? countRange(kv, request.key, rangeEnd, kv.revision)
+      : countByChanges(kv, request.key, rangeEnd, this.#at);
   }
 
   reopen(): StoreFailure | undefined {
@@ -143,6 +161,7 @@ class WalkingCursor extends PinnedCursor implements RangeCursor {
     const to = new OrderCursor();
     kv.bounds(this.#after ?? this.#request.key, this.#rangeEnd, from, to);
     const before = this.#emitted;
+    this.isWaiting = false;
     let last = -1;
     for (let left = budgetKeys; left > 0 && !this.done && writer.length < fullBytes;) {
       const id = kv.order.next(from, to);
@@ -150,9 +169,10 @@ class WalkingCursor extends PinnedCursor implements RangeCursor {
       else {
         const seen = last < 0 && this.#after !== undefined &&
           kv.keys.compare(id, this.#after, 0, this.#after.length) === 0;
+        if (!seen) this.#visit(writer, id);
+        if (this.isWaiting) break;
         last = id;
         if (seen) continue;
-        this.#visit(writer, id);
         left--;
         if (left === Infinity && this.more && !this.done) {
           this.#counted += countVisible(kv, from, to, this.#at);
@@ -167,6 +187,7 @@ class WalkingCursor extends PinnedCursor implements RangeCursor {
   #visit(writer: ProtoWriter, id: number): void {
     const version = this.kv.visible(id, this.#at);
     if (version === 0) return;
+    if (this.#emitted < this.#limit && this.waitsFor(version, this.#request.keysOnly)) return;
     this.#counted++;
     if (this.#emitted < this.#limit) {
       this.#emitted++;

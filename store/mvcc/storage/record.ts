@@ -19,7 +19,7 @@ const TAG_KEY = 0x0a;
 const TAG_CREATE = 0x10;
 const TAG_MOD = 0x18;
 const TAG_VERSION = 0x20;
-const TAG_VALUE = 0x2a;
+export const TAG_VALUE = 0x2a;
 const TAG_LEASE = 0x30;
 
 /** @returns bytes of a lease id's varint; ten when negative. */

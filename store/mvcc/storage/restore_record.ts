@@ -35,22 +35,25 @@ export function restoreRecord(restored: RestoredRecord): boolean {
   const existed = newest !== 0 && !versions.isTombstone(newest);
   const version = versions.allocate();
   const isLarge = fields.valueEnd - fields.valueStart >= LARGE_VALUE_BYTES;
-  const { large } = history;
+  const { filed, large } = history;
+  const isFiled = replaced === undefined &&
+    filed.add(version, record, fields.valueStart, fields.valueEnd);
   if (replaced !== undefined) large.addDelta(version, replaced.length, replaced.delta);
-  else if (isLarge) large.add(version, new Uint8Array(record));
-  if (large.deltaOf(newest) !== undefined) {
-    if (!large.link(newest, version)) return false;
-  } else if (isLarge && replaced === undefined) {
-    large.noteReplaced(newest, version, fields.version);
-    large.shrinkReplaced();
-  }
-  const head = isLarge ? withoutValue(fields) : record;
+  else if (isLarge && !isFiled) large.add(version, new Uint8Array(record));
+  const head = isLarge || isFiled ? withoutValue(fields) : record;
+  const count = fields.version;
   const had = existed ? history.readHead(newest, fields).lease : 0n;
   const address = base
-    ? history.arena.append(history.base, head.length, version, restored.sub)
+    ? history.appendToBase(head.length, version, restored.sub)
     : history.append(head.length, version, restored.sub, modRevision);
   history.arena.bytesAt(address).set(head, history.arena.offsetOf(address));
   versions.set(version, id, hash, address, modRevision, newest, tombstone);
+  if (large.deltaOf(newest) !== undefined) {
+    if (history.isInArena(version) || !large.link(newest, version)) return false;
+  } else if (isLarge && replaced === undefined) {
+    large.noteReplaced(newest, version, count);
+    large.shrinkReplaced();
+  }
   keys.setNewest(id, version);
   if (isNew) order.insert(id, !tombstone, record, keyStart, keyEnd);
   else if (existed === tombstone) order.setExists(!tombstone, record, keyStart, keyEnd);
@@ -60,6 +63,7 @@ export function restoreRecord(restored: RestoredRecord): boolean {
 }
 
 function withoutValue({ bytes, valueTag, valueEnd }: RecordFields): Uint8Array {
+  if (valueEnd === bytes.length) return bytes.subarray(0, valueTag);
   const head = new Uint8Array(bytes.length - (valueEnd - valueTag));
   head.set(bytes.subarray(0, valueTag));
   head.set(bytes.subarray(valueEnd), valueTag);

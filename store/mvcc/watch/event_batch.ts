@@ -1,16 +1,16 @@
 /**
  * The events of one or several whole revisions, made once and shared by every watcher of a range.
- * It holds views of the records, which stay valid, so it doesn't read the map again.
+ * It reads the records when they are first used, which must be during the notice.
  * Source: etcd v3.6 kv.proto Event { type 1, kv 2, prev_kv 3 }; WatchResponse.events is field 11.
  */
 import { ProtoWriter, varintSize } from "../../base/protobuf.ts";
 import type { Kv } from "../storage/kv.ts";
 import { RecordFields } from "../storage/record.ts";
-import type { StoreEvent } from "../types.ts";
+import type { StoreEvent, WatchNotice } from "../types.ts";
 
 const EVENTS_FIELD = 11;
-/** A writer reserves this much for each varint. */
-const VARINT_ROOM = 10;
+/** A writer reserves this much for each field. */
+const VARINT_ROOM = 20;
 /** Most batches hold a single put, so they share their empty fields. */
 const NOTHING: never[] = [];
 
@@ -24,30 +24,34 @@ export class EventBatch {
   readonly kind = "events";
   /** The watcher has now seen everything up to here. */
   readonly revision: number;
-  readonly #records: Uint8Array[] = [];
+  readonly #history: Kv["history"];
+  /** Versions. */
+  readonly #records: number[] = [];
   /** As long as `#records` if previous values were requested, else empty. */
-  #previous: (Uint8Array | undefined)[] = NOTHING;
+  #previous: (number | undefined)[] = NOTHING;
   /** As long as `#records` when one of them is a deletion, else empty. */
   #deleted: boolean[] = NOTHING;
   #events: readonly StoreEvent[] | undefined;
   #encoded: Uint8Array | undefined;
   #ends: readonly number[] = [];
-  #wasWritten = false;
+  /** True after the first `encodeInto`. */
+  wasWritten = false;
 
   /** @param revision last revision the batch covers. */
   constructor(kv: Kv, versions: readonly number[], options: EventOptions, revision: number) {
     this.revision = revision;
+    this.#history = kv.history;
     for (const version of versions) {
       const deleted = kv.versions.isTombstone(version);
       if (deleted ? options.noDelete : options.noPut) continue;
       if (deleted || this.#deleted !== NOTHING) this.#noteDeleted(deleted);
-      this.#records.push(kv.history.recordOf(version));
+      this.#records.push(version);
       if (!options.prevKv) continue;
       const previous = kv.versions.previousOf(version);
       const shown = previous !== 0 && !kv.versions.isTombstone(previous) &&
         kv.versions.revisionOf(version) - 1 >= kv.compactRevision;
       if (this.#previous === NOTHING) this.#previous = [];
-      this.#previous.push(shown ? kv.history.recordOf(previous) : undefined);
+      this.#previous.push(shown ? previous : undefined);
     }
   }
 
@@ -61,13 +65,20 @@ export class EventBatch {
     return this.#records.length;
   }
 
+  /** @returns false if the notice must wait for values */
+  preload(): boolean {
+    return this.#history.preload(this.#records.concat(this.#previous.map((one) => one ?? 0)));
+  }
+
   /** The events as objects, made on first use and shared; not to be changed. */
   get events(): readonly StoreEvent[] {
     return this.#events ??= this.#records.map((record, i) => {
-      const kv = keyValueOf(record);
+      const kv = this.#keyValueOf(record);
       const previous = this.#previous[i];
       const type = this.#deleted[i] ? "delete" as const : "put" as const;
-      return previous === undefined ? { type, kv } : { type, kv, prevKv: keyValueOf(previous) };
+      return previous === undefined
+        ? { type, kv }
+        : { type, kv, prevKv: this.#keyValueOf(previous) };
     });
   }
 
@@ -90,15 +101,10 @@ export class EventBatch {
     return length;
   }
 
-  /** True after the first `encodeInto`. */
-  get wasWritten(): boolean {
-    return this.#wasWritten;
-  }
-
   /** Appends `encoded`. Most batches are sent once, so the first call makes no shared copy. */
   encodeInto(writer: ProtoWriter): void {
-    if (this.#wasWritten) return writer.raw(this.encoded);
-    this.#wasWritten = true;
+    if (this.wasWritten) return writer.raw(this.encoded);
+    this.wasWritten = true;
     for (let i = 0; i < this.#records.length; i++) this.#writeEvent(writer, i);
   }
 
@@ -115,14 +121,19 @@ export class EventBatch {
     writer.varint((EVENTS_FIELD << 3) | 2);
     writer.varint(this.#eventLength(i));
     if (this.#deleted[i]) writer.int64Field(1, 1);
-    writer.bytesFieldAlways(2, this.#records[i]);
-    writer.bytesField(3, this.#previous[i]);
+    this.#history.encodeInto(writer, 2, this.#records[i]);
+    const previous = this.#previous[i];
+    if (previous !== undefined) this.#history.encodeInto(writer, 3, previous);
   }
 
   #eventLength(i: number): number {
     const previous = this.#previous[i];
-    return (this.#deleted[i] ? 2 : 0) + fieldSize(this.#records[i].length) +
-      (previous === undefined ? 0 : fieldSize(previous.length));
+    return (this.#deleted[i] ? 2 : 0) + fieldSize(this.#history.lengthOf(this.#records[i])) +
+      (previous === undefined ? 0 : fieldSize(this.#history.lengthOf(previous)));
+  }
+
+  #keyValueOf(version: number): StoreEvent["kv"] {
+    return this.#history.read(version, fields).toKeyValue();
   }
 }
 
@@ -133,6 +144,8 @@ function fieldSize(length: number): number {
 
 const fields = new RecordFields();
 
-function keyValueOf(record: Uint8Array): StoreEvent["kv"] {
-  return fields.read(record, 0, record.length).toKeyValue();
+/** @returns a notice that stays valid after its listener has returned */
+export function lasting(notice: WatchNotice): WatchNotice {
+  if (notice.kind !== "events") return notice;
+  return { kind: "events", revision: notice.revision, events: notice.events };
 }

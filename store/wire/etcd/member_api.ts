@@ -193,8 +193,7 @@ export interface MemberApi {
 
   /** Starts to read a range in slices, after a read index unless the request is `serializable`. */
   openRange(request: RangeRequest, caller: Identity | null): Promise<RangeCursor | MemberFailure>;
-  /** Resolves after the member had a turn for other requests. */
-  nextTurn(): Promise<void>;
+  slices(): Slices;
 
   /**
    * Serves a read-only txn from the applied state, after a read index unless all its ranges are
@@ -264,4 +263,12 @@ export interface MemberApi {
   ): Promise<{ readonly kind: "downgrade"; readonly version: string } | MemberFailure>;
 
   readonly auth: AuthApi;
+}
+
+/** Runs the slices of one long read. */
+export interface Slices {
+  /** Errors: `stopped` if a value is unreadable; the slice's output must then be dropped. */
+  run<T>(slice: () => T): T | MemberFailure;
+  /** Resolves after the member had a turn for other requests, and has loaded the next value. */
+  next(): Promise<void>;
 }

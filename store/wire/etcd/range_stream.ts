@@ -45,13 +45,18 @@ async function sendRange(
   const cursor = await context.member.openRange(request, caller);
   if ("kind" in cursor) return call.fail(statusOf(cursor));
   const maxBytes = Math.min(MAX_CHUNK_BYTES, context.options.maxRequestBytes);
+  const slices = context.member.slices();
   let keysLeft = request.limit || Infinity;
   let lastKeys = EMPTY_BYTES;
   for (let keys = FIRST_CHUNK_KEYS; !call.over; keys = Math.min(2 * keys, MAX_CHUNK_KEYS)) {
     const writer = call.beginReply();
     const start = writer.beginMessage(1);
     const keysStart = writer.length;
-    const written = encodeChunk(writer, cursor, keys, maxBytes);
+    const written = slices.run(() => encodeChunk(writer, cursor, keys, maxBytes));
+    if (typeof written !== "number") {
+      call.fail(statusOf(written));
+      break;
+    }
     keysLeft -= written;
     // kube-apiserver rejects `more` in a chunk without keys, so the last ones wait for the count.
     const waits = keysLeft === 0 && !cursor.done;
@@ -69,7 +74,7 @@ async function sendRange(
     if (call.over) break;
     cursor.close();
     if (!hasRoom) await new Promise<void>((resolve) => call.onDrain = call.onCancel = resolve);
-    await context.member.nextTurn();
+    await slices.next();
     const failure = cursor.reopen();
     if (failure !== undefined) call.fail(statusOf(failure));
   }
@@ -89,6 +94,7 @@ function encodeChunk(
     const fitting = written === 0 ? 1 : (maxBytes - writer.length) * written / writer.length;
     const step = Math.min(left, MAX_STEP_KEYS, Math.ceil(fitting));
     written += cursor.encodeInto(writer, step);
+    if (cursor.isWaiting) break;
     left -= step;
   }
   return written;

@@ -156,7 +156,7 @@ memberTest(
   "RangeStream sends `more` and the count with the last keys of a page",
   async (served) => {
     await fill(served.local, 400);
-    for (const [revision, count] of [[0, 400], [391, 390]]) {
+    for (const [revision, count] of [[0, 400], [391, 390], [151, 150]]) {
       for (const sizes of [[1], [10], [10, 20], [10, 20, 5]]) {
         const request = { ...ALL, revision, limit: sizes.reduce((a, b) => a + b) };
         const { chunks } = await stream(served.channel, request);

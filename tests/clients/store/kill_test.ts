@@ -31,7 +31,8 @@ async function write(
 ): Promise<void> {
   for (let i = 0; !isOver(); i++) {
     const key = `${prefix}/${i % 40}`;
-    const value = `${prefix}-${i}`;
+    // The longer ones are read from the files.
+    const value = `${prefix}-${i}`.padEnd(i % 7 === 0 ? 400 : 0, "x");
     const response = await store.put({ kind: "put", key: bytes(key), value: bytes(value) });
     if (response.kind !== "put") return;
     acknowledged.push({ key, value, revision: response.revision });

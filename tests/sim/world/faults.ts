@@ -26,6 +26,9 @@ export const FAULTS = [
   "slowsync",
   "failsync",
   "ioerror",
+  "readerror",
+  "badread",
+  "slowread",
   "full",
   "bitflip",
   "misdirect",
@@ -86,6 +89,7 @@ export class Faults {
     });
     for (const machine of this.#world.inUse) {
       machine.process?.resume();
+      machine.disk.setReadFault(null);
       Object.assign(machine.disk.faults, {
         capacityBytes: Number.POSITIVE_INFINITY,
         syncDelayMillis: 0,
@@ -182,6 +186,15 @@ export class Faults {
       case "ioerror":
         disk.failsWrites = true;
         return this.#later(1_500, () => disk.failsWrites = false);
+      case "readerror":
+      case "badread":
+      case "slowread":
+        machine.disk.setReadFault({
+          process: machine.process!,
+          kind,
+          millis: random.between(1, 60),
+        });
+        return this.#later(4_000, () => machine.disk.setReadFault(null));
       case "full":
         disk.capacityBytes = machine.disk.usedBytes + random.nextInt(20_000);
         return this.#later(3_000, () => disk.capacityBytes = Number.POSITIVE_INFINITY);

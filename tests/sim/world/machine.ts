@@ -1,9 +1,11 @@
 /** One machine of the simulated cluster: a disk, a clock, and the member that runs on them. */
 import { type OpenedMember, openMember } from "../../../store/member/open.ts";
+import { ValueDamaged } from "../../../store/disk/value_files.ts";
 import { type MemberError, memberErrorOf } from "../../../store/member/member_error.ts";
 import { LocalStore } from "../../../store/member/local_store.ts";
 import type { StoreOptions } from "../../../store/member/config.ts";
 import type { LogLevel, PeerNetwork } from "../../../store/interfaces.ts";
+import { ReadTask } from "../../../store/member/value_reads.ts";
 import type { InvariantChecker } from "../../support/raft/invariants.ts";
 import type { RaftCore } from "../../../store/raft/types.ts";
 import { type User, Violation } from "../checks/history.ts";
@@ -13,10 +15,13 @@ import { ownEntries } from "./own_entries.ts";
 import { SimClock, SimProcess } from "./process.ts";
 import { SimRandom } from "./random.ts";
 import { Release } from "./release.ts";
-import { SimDisk } from "./sim_disk.ts";
+import { type ReadFault, SimDisk } from "./sim_disk.ts";
 import type { SimNetwork } from "./sim_network.ts";
 
 const DATA_DIRECTORY = "/data";
+const HEARTBEAT_MILLIS = 100;
+/** Long enough for two snapshots. */
+const BACKUP_MILLIS = 10_000;
 const DEFAULT_QUOTA_BYTES = 2 ** 31;
 
 export interface MachineParts {
@@ -54,6 +59,8 @@ export class Machine {
   #store: LocalStore | null = null;
   #guestStore: LocalStore | null = null;
   #starts = 0;
+  /** The last process that has read wrong bytes. */
+  #misled: SimProcess | null = null;
   /** The state that the invariants checked last. */
   readonly #checked = { term: -1, commit: 0, applied: 0, lastIndex: 0, lastTerm: 0, role: "" };
   /** Why the last start failed. */
@@ -80,6 +87,7 @@ export class Machine {
       SimRandom.stream(parts.seed, `disk ${parts.name}`),
       this.#random.chance(1 / 3),
     );
+    this.disk.onFaultyRead = (fault, blockedMillis) => this.#faultyRead(fault, blockedMillis);
     this.clock = new SimClock(parts.queue);
     this.release = new Release(this.name, this.disk, parts);
   }
@@ -195,6 +203,8 @@ export class Machine {
       advertisePeerUrls: [this.url],
       listenPeerUrls: [this.url],
       advertiseClientUrls: [`http://${this.name}:2379`],
+      // A small limit leaves room for the results of only a few deltas.
+      memoryLimitBytes: this.#random.chance(0.5) ? Infinity : 32 * this.#random.nextInt(20_000),
       snapshotCount: 150,
       snapshotCatchUpEntries: 40,
       segmentBytes: 32 * 1024,
@@ -225,12 +235,43 @@ export class Machine {
       if (handed.committed.length > 0) invariants.applied(core.id, ownEntries(handed.committed));
       this.release.applies(handed.committed);
       if (handed.soft?.role === "leader") coverage.elections++;
-      if (handed.snapshot !== null) coverage.snapshotsInstalled++;
+      if (handed.snapshot !== null) {
+        coverage.snapshotsInstalled++;
+        void this.#readReplacedState().catch(this.#parts.onViolation);
+      }
       for (const entry of handed.committed) {
         if (entry.kind === "confChange") coverage.confChanges.add(entry.index);
       }
       return handed;
     };
+  }
+
+  /** As a slow backup does. A file that is lost meanwhile ends the member with an internal error. */
+  async #readReplacedState(): Promise<void> {
+    const { opened, process } = this;
+    if (opened === null || process === null) return;
+    const reader = opened.member.machine.openHash(0);
+    if ("kind" in reader) return;
+    await new Promise<void>((resolve) => process.after(BACKUP_MILLIS, resolve));
+    const task = new ReadTask();
+    while (opened.member.values.serve(task, () => reader.step(1e9)) === undefined) {
+      await task.loading;
+    }
+    reader.close();
+    this.#parts.coverage.replacedStatesRead++;
+  }
+
+  #faultyRead({ kind, process }: ReadFault, blockedMillis: number): void {
+    const counters = {
+      readerror: "readsFailed",
+      badread: "readsDamaged",
+      slowread: "readsDelayed",
+    } as const;
+    this.#parts.coverage[counters[kind]]++;
+    if (kind === "badread") this.#misled = process;
+    if (kind === "slowread" && blockedMillis > HEARTBEAT_MILLIS) {
+      this.#violates(`blocks its thread with reads for ${Math.round(blockedMillis)} ms`);
+    }
   }
 
   #check(): void {
@@ -312,8 +353,9 @@ export class Machine {
   /** A process whose member can't continue exits, as the server's does. */
   #failed(process: SimProcess, error: MemberError): void {
     if (!process.alive) return;
-    if (error.kind === "data") this.refusal = error;
-    const isExpected = error.kind === "disk" || error.kind === "removed" ||
+    const isMisled = this.#misled === process && error.cause instanceof ValueDamaged;
+    if (error.kind === "data" && !isMisled) this.refusal = error;
+    const isExpected = isMisled || error.kind === "disk" || error.kind === "removed" ||
       (error.kind === "data" && this.damaged);
     if (!isExpected) this.#parts.onViolation(error.kind === "internal" ? error.cause : error);
     process.schedule(5, () => process.kill());

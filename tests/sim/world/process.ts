@@ -51,6 +51,9 @@ export class SimProcess implements Timer {
   readonly #random: SimRandom;
   #alive = true;
   #paused = false;
+  /** World time until which a system call holds the thread. */
+  #blockedUntil = 0;
+  readonly #blocked: { readonly work: () => void; readonly lane: Lane }[] = [];
   #deferred: { readonly work: () => void; readonly lane: Lane }[] = [];
   /** Called once, by the call that kills. */
   onDeath: () => void = () => {};
@@ -78,6 +81,16 @@ export class SimProcess implements Timer {
     this.onDeath();
   }
 
+  /** A system call takes this long. @returns for how long the thread is now blocked */
+  block(millis: number): number {
+    this.#blockedUntil = Math.max(this.#blockedUntil, this.#queue.now) + millis;
+    return this.#blockedMillis;
+  }
+
+  get #blockedMillis(): number {
+    return Math.max(0, this.#blockedUntil - this.#queue.now);
+  }
+
   pause(): void {
     this.#paused = true;
   }
@@ -103,7 +116,7 @@ export class SimProcess implements Timer {
   }
 
   now(): number {
-    return this.#clock.now();
+    return this.#clock.now() + this.#blockedMillis * this.#clock.rate;
   }
 
   wallNow(): number {
@@ -137,7 +150,22 @@ export class SimProcess implements Timer {
       this.#deferred.push({ work, lane });
       return;
     }
+    if (this.#blockedMillis > 0 || this.#blocked.length > 0) {
+      if (this.#blocked.push({ work, lane }) === 1) this.#unblockLater();
+      return;
+    }
     work();
     this.onStep();
+  }
+
+  /** Work that arrived meanwhile runs in order, each piece as an event of its own. */
+  #unblockLater(): void {
+    this.#queue.after(this.#blockedMillis + 0.001, () => {
+      if (this.#blockedMillis > 0) return this.#unblockLater();
+      const [{ work, lane }, ...rest] = this.#blocked.splice(0);
+      this.run(work, lane);
+      const isScheduled = this.#blocked.length > 0;
+      if (this.#blocked.unshift(...rest) > 0 && !isScheduled) this.#unblockLater();
+    });
   }
 }

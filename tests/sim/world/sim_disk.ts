@@ -23,6 +23,9 @@ interface Inode {
   durableSize: number;
   /** Written and not yet covered by a finished sync. */
   dirty: Span[];
+  /** End of the last write, and of the bytes that the page cache lacks. */
+  writtenEnd: number;
+  coldEnd: number;
 }
 
 /** One change of a name, in the order of the file system's journal. */
@@ -61,7 +64,18 @@ export interface DiskFaults {
   lies: boolean;
 }
 
+/** A fault of the reads of values; it ends with its process. */
+export interface ReadFault {
+  readonly process: SimProcess;
+  readonly kind: "readerror" | "badread" | "slowread";
+  /** Of a slow read. */
+  readonly millis: number;
+}
+
 export class SimDisk {
+  /** Called for each read that a fault affects. @param blockedMillis of the thread, in a row */
+  onFaultyRead: (fault: ReadFault, blockedMillis: number) => void = () => {};
+  #readFault: ReadFault | null = null;
   readonly faults: DiskFaults = {
     capacityBytes: Number.POSITIVE_INFINITY,
     syncDelayMillis: 0,
@@ -95,10 +109,16 @@ export class SimDisk {
     return this.#names.get(path)?.bytes[offset];
   }
 
+  /** It affects the bytes that are written so far, which leave the page cache. */
+  setReadFault(fault: ReadFault | null): void {
+    this.#readFault = fault;
+    for (const inode of this.#names.values()) inode.coldEnd = inode.writtenEnd;
+  }
+
   /** The port as `process` sees it. */
   attach(process: SimProcess): Disk {
     return {
-      open: (path, { create }) => {
+      open: (path, { create, readOnly }) => {
         let inode = this.#names.get(path);
         if (inode === undefined) {
           if (!create) throw new Error(`no such file: ${path}`);
@@ -106,7 +126,16 @@ export class SimDisk {
           inode = newInode();
           this.#setName(path, inode);
         }
-        return this.#file(process, path, inode);
+        return readOnly ? this.#valueFile(process, path, inode) : this.#file(process, path, inode);
+      },
+      readInBackground: async (path, offset, into) => {
+        const inode = this.#names.get(path);
+        const fault = inode === undefined ? null : this.#faultAt(process, inode, offset);
+        await new Promise<void>((resolve) => process.schedule(fault?.millis ?? 0.1, resolve));
+        if (inode === undefined) throw new Error(`no such file: ${path}`);
+        const count = this.#file(process, path, inode).readAt(offset, into);
+        if (fault !== null) this.#strikeRead(fault, into, 0);
+        return count;
       },
       list: (directory) => {
         requireAlive(process);
@@ -217,6 +246,30 @@ export class SimDisk {
   #keepName({ path, inode }: NameChange): void {
     if (inode === null) this.#durableNames.delete(path);
     else this.#durableNames.set(path, inode);
+  }
+
+  #valueFile(process: SimProcess, path: string, inode: Inode): DiskFile {
+    const file = this.#file(process, path, inode);
+    let isOpen = true;
+    const readAt = (offset: number, into: Uint8Array) => {
+      if (!isOpen) throw new Error(`${path} is closed`);
+      const count = file.readAt(offset, into);
+      const fault = this.#faultAt(process, inode, offset);
+      if (fault !== null) this.#strikeRead(fault, into, process.block(fault.millis));
+      return count;
+    };
+    return { ...file, readAt, close: () => isOpen = false };
+  }
+
+  #faultAt(process: SimProcess, inode: Inode, offset: number): ReadFault | null {
+    return this.#readFault?.process === process && offset < inode.coldEnd ? this.#readFault : null;
+  }
+
+  #strikeRead(fault: ReadFault, bytes: Uint8Array, blockedMillis: number): void {
+    this.onFaultyRead(fault, blockedMillis);
+    if (fault.kind === "readerror") throw new DiskBroken();
+    if (fault.kind !== "badread") return;
+    bytes[this.#random.nextInt(bytes.length)] ^= 1 << this.#random.nextInt(8);
   }
 
   #file(process: SimProcess, path: string, inode: Inode): DiskFile {
@@ -346,6 +399,8 @@ function newInode(): Inode {
     durable: new Uint8Array(0),
     durableSize: 0,
     dirty: [],
+    writtenEnd: 0,
+    coldEnd: 0,
   };
 }
 
@@ -357,6 +412,7 @@ function resized(bytes: Uint8Array, capacity: number): Uint8Array {
 
 function write(inode: Inode, offset: number, bytes: Uint8Array): void {
   inode.bytes.set(bytes, offset);
+  inode.writtenEnd = offset + bytes.length;
   inode.dirty.push({ start: offset, end: offset + bytes.length });
 }
 
