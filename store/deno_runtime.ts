@@ -1,5 +1,5 @@
 /** The store's dependencies on Deno: clock, randomness, log and disk. */
-import { setImmediate } from "node:timers";
+import { createPollingTurns } from "./base/deno/polling_turns.ts";
 import { createDenoDisk } from "./disk/deno_disk.ts";
 import { hexJson } from "./hex_json.ts";
 import type { Disk, Log, LogLevel, PeerNetwork, Timer } from "./interfaces.ts";
@@ -47,7 +47,7 @@ function createDenoTimer(): Timer {
       const timer = setTimeout(callback, delayMillis);
       return () => clearTimeout(timer);
     },
-    soon: (callback) => void setImmediate(callback),
+    soon: createPollingTurns(),
   };
 }
 

@@ -1,0 +1,37 @@
+/** Tests of how often a socket is read during a chain of turns. */
+import assert from "node:assert/strict";
+import { setImmediate } from "node:timers";
+import { createPollingTurns } from "./polling_turns.ts";
+
+const TURNS = 200;
+
+/** @returns the round trips of a connection during turns of at least 3 ms each */
+async function countReads(soon: (callback: () => void) => void): Promise<number> {
+  using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
+  using client = await Deno.connect(listener.addr);
+  using server = await listener.accept();
+  client.setNoDelay(true);
+  let [reads, isOver] = [0, false];
+  const reading = (async () => {
+    for (; !isOver; reads++) {
+      await Promise.all([server.read(new Uint8Array(9)), client.write(Uint8Array.of(1))]);
+    }
+  })();
+  for (let turn = 0; turn < TURNS; turn++) {
+    await new Promise<void>(soon);
+    for (const end = performance.now() + 3; performance.now() < end;);
+  }
+  isOver = true;
+  await reading;
+  return reads;
+}
+
+Deno.test("Deno: a chain of immediates rarely polls sockets", async () => {
+  const reads = await countReads(setImmediate);
+  assert(reads < TURNS / 20, `${reads}`);
+});
+
+Deno.test("sockets are read during a chain of turns", async () => {
+  const reads = await countReads(createPollingTurns());
+  assert(reads >= TURNS / 20, `${reads}`);
+});
