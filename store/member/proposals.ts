@@ -230,7 +230,8 @@ export class Proposals {
   #seal(): void {
     this.#sealed.push({
       id: this.#nextId++,
-      data: this.#writer.finish(),
+      // Unlike `slice`, this does not fill the copy with zeros first.
+      data: new Uint8Array(this.#writer.view()),
       dones: this.#dones,
       deadline: this.#deadline,
     });

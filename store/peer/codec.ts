@@ -205,7 +205,7 @@ export function decodeMessages(bytes: Uint8Array): Message[] | null {
         term: readSafeInteger(view, at),
         index: readSafeInteger(view, at + 8),
         kind: bytes[at + 16] === 1 ? "confChange" : "normal",
-        data: bytes.slice(at + ENTRY_BYTES, end),
+        data: new Uint8Array(bytes.subarray(at + ENTRY_BYTES, end)),
       });
       at = end;
     }

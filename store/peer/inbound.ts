@@ -2,9 +2,9 @@
  * A connection that another member dialled. Rejects other clusters, removed members, and
  * connections that are meant for another member.
  */
-import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { PeerConnection } from "../interfaces.ts";
+import { readReusing } from "../base/deno/reused_reads.ts";
 import { free } from "../base/free_buffer.ts";
 import { HANDSHAKE_MILLIS } from "../base/node_server.ts";
 import type { Message } from "../raft/types.ts";
@@ -41,15 +41,15 @@ export class Inbound {
     const reader = new FrameReader((type, body) => this.#receive(type, body));
     socket.setNoDelay(true);
     let unidentifiedBytes = 0;
-    socket.on("data", (chunk: Buffer) => {
+    readReusing(socket, (chunk) => {
       if (!reader.push(chunk)) this.#refuse("no frames of a peer");
-      if (this.#peerId !== null) return free(chunk);
+      if (this.#peerId !== null) return;
       if (unidentifiedBytes > GREETING_BYTES) socket.destroy();
       unidentifiedBytes += chunk.length;
       if (unidentifiedBytes > GREETING_BYTES && socket.writable) {
         this.#refuse("no greeting of a peer");
       }
-    });
+    }, () => this.#peerId !== null);
     socket.on("error", () => socket.destroy());
     const stopTimer = parts.timer.after(HANDSHAKE_MILLIS, () => {
       if (this.#peerId === null) socket.destroy();

@@ -160,6 +160,7 @@ function clientServer(
     onExhausted: warn,
     maxConcurrentStreams: config.maxConcurrentStreams ?? 100_000,
     streamWindow: maxMessageBytes,
+    reusesReads: true,
   });
 }
 

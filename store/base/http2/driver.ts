@@ -77,13 +77,13 @@ export class ConnectionDriver {
   }
 
   /**
-   * Processes one read, from `start` or from the code that detected the protocol.
+   * Processes one read, from `start` or from the code that detected the protocol. It keeps no view of it.
    * @returns when to resume reading, if not immediately
    */
   take(bytes: Uint8Array): void | Promise<void> {
     const end = this.#now() + TURN_MILLIS;
     for (let at = 0; at < bytes.length;) {
-      if (at > 0 && this.#now() >= end) return this.#takeLater(bytes.subarray(at));
+      if (at > 0 && this.#now() >= end) return this.#takeLater(new Uint8Array(bytes.subarray(at)));
       const piece = bytes.subarray(at, at + PIECE_BYTES);
       this.#reading = true;
       this.connection.receive(piece);

@@ -36,6 +36,8 @@ export interface Http2ServerOptions extends ConnectionLimits {
    * each distinct block.
    */
   readonly unaryOf?: (headers: HeaderBlock, peer: PeerIdentity) => UnaryHandler | null;
+  /** True if no handler keeps a view of a request's bytes; see `ByteSocket.reuseReads`. */
+  readonly reusesReads?: boolean;
   /** HTTP/1.1 on the same port; without it such connections are closed. */
   readonly onHttp1?: (socket: ByteSocket) => SocketUser;
   /**
@@ -266,6 +268,7 @@ export class Http2Server {
   #serve(socket: ByteSocket): ConnectionDriver {
     const { unaryOf, onStream, onSocketError } = this.#options;
     const { address } = socket.peer;
+    if (this.#options.reusesReads) socket.reuseReads?.();
     const driver: ConnectionDriver = new ConnectionDriver(socket, {
       role: "server",
       now: this.#options.now,

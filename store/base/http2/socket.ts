@@ -4,7 +4,7 @@
  */
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import type { Buffer } from "node:buffer";
+import { readReusing } from "../deno/reused_reads.ts";
 import type { CertificateVerdict } from "../tls/certificate_chain.ts";
 import { clientCertificateOf } from "../tls/client_certificate.ts";
 
@@ -34,6 +34,8 @@ export interface ByteSocket {
    * Closes, and drops data that the peer has not read; absent = `close` does not wait for the peer.
    */
   abort?(): void;
+  /** From now on `onRead` keeps no slice at all, so a verified peer can be read into one buffer. */
+  reuseReads?(): void;
 }
 
 /** The buffer size of an idle connection; a read that fills it switches to the larger buffer. */
@@ -113,6 +115,7 @@ export function socketOfNet(
   peer: PeerIdentity = plainPeer(`${socket.remoteAddress ?? ""}:${socket.remotePort ?? 0}`),
 ): ByteSocket {
   let ended = false;
+  let canReuse = false;
   socket.setNoDelay(true);
   return {
     peer,
@@ -122,13 +125,12 @@ export function socketOfNet(
         ended = true;
         onEnd();
       };
-      socket.on("data", ({ buffer, byteOffset, length }: Buffer) => {
-        // With `Buffer` as a second class of bytes, V8 would compile the parsers for both.
-        const busy = onRead(new Uint8Array(buffer, byteOffset, length));
+      readReusing(socket, (bytes) => {
+        const busy = onRead(bytes);
         if (busy === undefined) return;
         socket.pause();
         busy.then(() => socket.resume());
-      });
+      }, () => canReuse);
       socket.on("end", finish);
       socket.on("close", finish);
       socket.on("error", finish);
@@ -139,6 +141,7 @@ export function socketOfNet(
       }
     },
     close: () => socket.end(() => socket.destroy()),
+    reuseReads: () => canReuse = commonNameOf(peer) !== null,
     abort: () => void socket.destroy(),
   };
 }

@@ -16,7 +16,7 @@ export class RequestDurations {
   readonly #forgetNow = () => void (this.#nowMillis = -1);
   readonly #succeeded = new Map<RequestType, DurationHistogram>();
   readonly #failed = new Map<RequestType, DurationHistogram>();
-  /** A read of one key from memory counts as 0 s: reading the clock would be much of its cost. */
+  /** A read of one key without a wait counts as 0 s: reading the clock would be much of its cost. */
   readonly ranges: DurationHistogram = histogramOf(this.#succeeded, "range");
 
   constructor(timer: Timer) {
