@@ -30,6 +30,8 @@ export interface ApplierParts {
   readonly log: Log;
   readonly membership: Membership;
   readonly applied: { readonly index: number; readonly term: number };
+  /** After the first freed buffer, V8 checks every access to any buffer of the thread. */
+  readonly freesEntries: boolean;
   /** An entry was applied: its size in bytes. */
   readonly onApplied: (bytes: number) => void;
   /** The values that an entry waited for are loaded. */
@@ -120,7 +122,7 @@ export class Applier {
       if (isNewTerm) this.#parts.onTerm(entry.term);
       raft.appliedTo(entry.index);
       this.#parts.onApplied(entry.data.length);
-      if (entry.data.length >= FREED_BYTES) this.#applied.push(entry);
+      if (entry.data.length >= FREED_BYTES && this.#parts.freesEntries) this.#applied.push(entry);
       if (timer.now() >= end) break;
     }
     if (this.#head === this.#entries.length && this.#head > 0) {

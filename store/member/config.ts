@@ -51,6 +51,11 @@ export interface StoreConfig {
   readonly snapshotCount: number;
   /** Bytes of log between snapshots, default 256 MiB. */
   readonly snapshotLogBytes: number;
+  /**
+   * True if a cache on the member's thread retains every value. The member then shares their buffers
+   * with it, as reading them from files would save no memory. Default false.
+   */
+  readonly sharesValues?: boolean;
   /** The memory that the process can use, for `deltaBudgetOf`; default no limit. */
   readonly memoryLimitBytes?: number;
   /** Entries kept in memory for slow followers, at most 32 MiB of them; default 5,000. */
@@ -96,7 +101,10 @@ export type StoreOptions = Partial<StoreConfig> & Pick<StoreConfig, "dataDirecto
  * @returns the memory for the results of deltas, which no file has whole. Beyond it, the member
  * proposes whole values.
  */
-export function deltaBudgetOf({ memoryLimitBytes = Infinity }: Partial<StoreConfig>): number {
+export function deltaBudgetOf(
+  { memoryLimitBytes = Infinity, sharesValues }: Partial<StoreConfig>,
+): number {
+  if (sharesValues) return Infinity;
   return Math.min(32 * 1024 * 1024, Math.floor(memoryLimitBytes / 32));
 }
 

@@ -138,6 +138,7 @@ export class Member {
       log: parts.log,
       membership: started.membership,
       applied: started.initial.trimmed ?? started.initial.snapshot,
+      freesEntries: !config.sharesValues,
       onApplied: (bytes) => {
         this.#snapshotter.count(1, bytes, this.machine.takeRebuiltBytes());
         this.#compacting = true;

@@ -119,6 +119,8 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
     maxHistoryBytes: budgets.historyBytes,
     snapshotLogBytes: budgets.logBytes,
     memoryLimitBytes: limitBytes,
+    // The member of a group has a thread of its own.
+    sharesValues: config.group === null,
     autoCompactionMode: "periodic",
     autoCompactionRetention: Math.min(retentionMillisOf(config), COMPACT_AFTER_MILLIS),
   } as const;

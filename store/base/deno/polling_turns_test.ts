@@ -8,7 +8,7 @@ const TURNS = 200;
 /** @returns the round trips of a connection during turns of at least 3 ms each */
 async function countReads(soon: (callback: () => void) => void): Promise<number> {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
-  using client = await Deno.connect(listener.addr);
+  using client = await Deno.connect({ hostname: "127.0.0.1", port: listener.addr.port });
   using server = await listener.accept();
   client.setNoDelay(true);
   let [reads, isOver] = [0, false];

@@ -38,13 +38,14 @@ export class FileValues {
 
   /** Sets the entry or chunk that is being applied, and its place. */
   setOrigin(bytes: Uint8Array, place: number): void {
-    this.#origin = place === 0 ? EMPTY_BYTES : bytes;
+    this.#origin = place === 0 || this.source === null ? EMPTY_BYTES : bytes;
     this.#originPlace = place;
   }
 
   /** @returns false if the value is short, or is not a part of the origin */
   add(version: number, bytes: Uint8Array, start: number, end: number): boolean {
-    if (end - start < FILE_VALUE_BYTES || bytes.buffer !== this.#origin.buffer) return false;
+    if (end - start < FILE_VALUE_BYTES || this.#origin === EMPTY_BYTES) return false;
+    if (bytes.buffer !== this.#origin.buffer) return false;
     const place = this.#originPlace + bytes.byteOffset - this.#origin.byteOffset + start;
     this.set(version, place, end - start, this.source!.checksum(bytes.subarray(start, end)));
     return true;
