@@ -72,7 +72,7 @@ Deno.test("a snapshot stays readable after another file has taken its name", asy
   test.check(0, place);
 });
 
-Deno.test("a truncated value is damaged, even if the buffer has its last bytes", () => {
+Deno.test("a value in a truncated file is damaged", () => {
   using test = setUp(1);
   Deno.truncateSync(test.paths[0], 300);
   assert.throws(() => test.check(0), ValueDamaged);

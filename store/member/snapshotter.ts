@@ -155,7 +155,7 @@ export class Snapshotter {
   checkSpace(sizes: StoredSizes, wal: Wal): Promise<void> | null {
     if (this.pendingIndex !== null || this.#timer.now() < this.#spaceCheckAt) return null;
     const directory = this.#directory;
-    const freeBytes = this.#freeBytes = this.#disk.freeBytes(directory);
+    const freeBytes = this.#freeBytes = this.#readFreeBytes();
     this.#spaceCheckAt = this.#timer.now() + SPACE_POLL_MILLIS;
     if (!isSpaceShort(freeBytes, sizes, this.#policy)) this.#isShortageLogged = false;
     else if (this.#kept.length > 1) {
@@ -171,6 +171,15 @@ export class Snapshotter {
       });
     }
     return null;
+  }
+
+  /** @returns Infinity if the file system does not report it; a write then shows a full disk */
+  #readFreeBytes(): number {
+    try {
+      return this.#disk.freeBytes(this.#directory);
+    } catch {
+      return Infinity;
+    }
   }
 
   /** Starts writing; `reader` shows the state machine as of `head.index`. */
