@@ -3,7 +3,7 @@
  *
  *   place := number of the file * FILE_BYTES + offset
  */
-import { getBuiltinModule } from "node:process";
+import { crc32 } from "node:zlib";
 import type { Disk, DiskFile } from "../interfaces.ts";
 
 const FILE_BYTES = 2 ** 38;
@@ -23,11 +23,9 @@ interface ValueFile {
   holds: (() => boolean)[];
 }
 
-let crc32: ((bytes: Uint8Array) => number) | undefined;
-
 /** It is never stored, so it can be zlib's CRC-32, which is native code, unlike `crc32c`. */
 export function checksumOf(value: Uint8Array): number {
-  return (crc32 ??= getBuiltinModule("node:zlib").crc32)(value) | 0;
+  return crc32(value) | 0;
 }
 
 export class ValueFiles {
