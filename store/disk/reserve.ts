@@ -1,6 +1,6 @@
 /**
- * The log's reserve on a file system that copies on write. Overwriting zeros needs new space there,
- * so the reserve is files, which are deleted when the disk is full. They are deleted one at a time,
+ * Files that are deleted when the disk is full: the reserve for a snapshot, and for the log on a file
+ * system that copies on write, where overwriting zeros needs space. The log deletes one at a time,
  * because the program that filled the disk can take the freed space too.
  */
 import type { Disk } from "../interfaces.ts";
@@ -23,10 +23,11 @@ export class Reserve {
   /** @returns null if the file system overwrites in place */
   static open(disk: Disk, directory: string, segmentBytes: number): Reserve | null {
     if (disk.copiesOnWrite?.(directory) !== true) return null;
-    return new Reserve(disk, directory, Math.min(FILE_BYTES, Math.ceil(segmentBytes / FILES)));
+    return new Reserve(disk, directory, segmentBytes);
   }
 
-  private constructor(disk: Disk, directory: string, fileBytes: number) {
+  constructor(disk: Disk, directory: string, segmentBytes: number) {
+    const fileBytes = Math.min(FILE_BYTES, Math.ceil(segmentBytes / FILES));
     this.#disk = disk;
     this.#directory = directory;
     this.#fileBytes = fileBytes;
@@ -38,6 +39,18 @@ export class Reserve {
       (file?.size() === fileBytes ? this.#held : this.#missing).push(path);
       file?.close();
     }
+  }
+
+  get bytes(): number {
+    return this.#held.length * this.#fileBytes;
+  }
+
+  async spendAll(): Promise<void> {
+    for (const path of this.#held.splice(0)) {
+      this.#disk.remove(path);
+      this.#missing.push(path);
+    }
+    await this.#disk.syncDirectory(this.#directory);
   }
 
   /** Creates the missing files, if that leaves space for the log. @returns whether all exist */

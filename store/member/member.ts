@@ -447,9 +447,6 @@ export class Member {
       this.#writer.probeSpace();
       this.#reportSpace();
       this.#parts.files.sweep();
-      this.#snapshotter.checkSpace(this.machine.storedSizes(), this.#parts.started.wal)?.catch((
-        error,
-      ) => this.fail(error));
       for (const ticker of this.#tickers) ticker();
     } catch (error) {
       this.fail(error);
@@ -593,7 +590,14 @@ export class Member {
     const isWanted = this.#raft.wantsSnapshot || this.#replacesFiles();
     // A snapshot pauses a compaction, and would copy the values that it is about to free.
     const waits = this.#compacting && !isWanted;
-    if (canStart && !waits && this.#snapshotter.isDue(isWanted, machine.storedSizes())) {
+    const sizes = machine.storedSizes();
+    if (canStart && !this.#compacting) {
+      this.#snapshotter.checkSpace(sizes, this.#parts.started.wal)?.then(
+        () => this.#wake(),
+        (error) => this.fail(error),
+      );
+    }
+    if (canStart && !waits && this.#snapshotter.isDue(isWanted, sizes)) {
       const { index, term } = this.#applier;
       const { conf } = this.#raft;
       const version = this.#snapshotVersion = machine.storageVersion;

@@ -3,7 +3,7 @@
  * directory or flag at fault and what to do about it.
  */
 import { isDiskFull } from "../disk/disk_full.ts";
-import { ValueDamaged } from "../disk/value_files.ts";
+import { ValueDamaged, ValueUnreadable } from "../disk/value_files.ts";
 import { DeltaMismatch } from "../mvcc/delta_txn.ts";
 import { LogContradiction } from "../raft/contradiction.ts";
 import { reasonOf } from "../platform_error.ts";
@@ -48,6 +48,11 @@ export function memberErrorOf(error: unknown, dataDirectory: string): MemberErro
   }
   if (error instanceof DeltaMismatch) {
     const message = `the data in ${dataDirectory} differs from what was written: ${detail}; ` +
+      recoveryAdvice(dataDirectory);
+    return new MemberError("data", message, { cause: error });
+  }
+  if (error instanceof ValueUnreadable && error.cause instanceof Deno.errors.NotFound) {
+    const message = `${detail}: the file is missing; put it back, or ` +
       recoveryAdvice(dataDirectory);
     return new MemberError("data", message, { cause: error });
   }

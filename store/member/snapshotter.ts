@@ -3,6 +3,7 @@
  * replaces. Everything that the oldest kept snapshot needs is retained.
  */
 import { isDiskFull } from "../disk/disk_full.ts";
+import { Reserve } from "../disk/reserve.ts";
 import {
   KEPT_SNAPSHOTS,
   removeOtherSnapshots,
@@ -65,6 +66,10 @@ export class Snapshotter {
   #growth: LogGrowth = { entries: 0, bytes: 0, rebuiltBytes: 0 };
   #freeBytes = Infinity;
   #spaceCheckAt = 0;
+  /** Of the log since that check. */
+  #uncheckedBytes = 0;
+  /** Lets a nearly empty store clean a full disk; null until there is a segment to remove. */
+  #reserve: Reserve | null = null;
   #isShortageLogged = false;
   /** Removals run one after the other, so that a crash leaves no gap between segments. */
   #removal: Promise<void> = Promise.resolve();
@@ -134,6 +139,7 @@ export class Snapshotter {
     if (this.#running !== null) this.#entryMillis = this.#timer.now();
     this.#growth.entries += entries;
     this.#growth.bytes += bytes;
+    this.#uncheckedBytes += bytes;
   }
 
   /**
@@ -143,31 +149,50 @@ export class Snapshotter {
   isDue(isWanted: boolean, sizes: StoredSizes): boolean {
     if (this.pendingIndex !== null || this.#timer.now() < this.#restsUntil) return false;
     if (isWanted) return true;
+    return this.#freeBytes >= sizes.snapshotBytes && this.#isUseful(sizes);
+  }
+
+  #isUseful(sizes: StoredSizes): boolean {
     const freeBytes = this.#freeBytes;
     const facts = { log: this.#growth, sizes, lastBytes: this.#lastBytes, freeBytes };
-    return freeBytes >= sizes.snapshotBytes && isSnapshotDue(facts, this.#policy);
+    return isSnapshotDue(facts, this.#policy);
   }
 
   /**
-   * Reads the free space from time to time. If it is short, removes the older snapshot and its log.
+   * Reads the free space from time to time. If it is short, removes the older snapshot and its log,
+   * and then the reserve, if that makes a snapshot fit.
    * @returns that removal
    */
   checkSpace(sizes: StoredSizes, wal: Wal): Promise<void> | null {
-    if (this.pendingIndex !== null || this.#timer.now() < this.#spaceCheckAt) return null;
+    const { segmentBytes } = this.#policy;
+    const isRecent = this.#timer.now() < this.#spaceCheckAt &&
+      this.#uncheckedBytes < segmentBytes / 8;
+    if (this.pendingIndex !== null || isRecent) return null;
+    this.#uncheckedBytes = 0;
     const directory = this.#directory;
     const freeBytes = this.#freeBytes = this.#readFreeBytes();
     this.#spaceCheckAt = this.#timer.now() + SPACE_POLL_MILLIS;
+    if (this.#lastBytes + this.#growth.bytes >= segmentBytes) {
+      this.#reserve ??= new Reserve(this.#disk, directory, segmentBytes);
+    }
+    const [reserve, isUseful] = [this.#reserve, this.#isUseful(sizes)];
+    if (!isUseful) reserve?.refill();
+    // The size is an estimate, and the log's zeros take a part of the freed space.
+    const isClose = reserve !== null &&
+      Math.abs(freeBytes - sizes.snapshotBytes) < reserve.bytes / 2;
     if (!isSpaceShort(freeBytes, sizes, this.#policy)) this.#isShortageLogged = false;
     else if (this.#kept.length > 1) {
       this.#kept.length = 1;
       return this.#removeUnkept(wal);
+    } else if (isUseful && isClose) {
+      return reserve.spendAll().then(() => void (this.#spaceCheckAt = 0));
     } else if (freeBytes < sizes.snapshotBytes && !this.#isShortageLogged) {
       this.#isShortageLogged = true;
       this.#log("warn", "no disk space for a snapshot, so the log can't be shortened", {
         directory,
         freeBytes,
         neededBytes: sizes.snapshotBytes,
-        advice: "free space on that disk, or delete data and compact",
+        advice: "free that much space on this disk, or enlarge it",
       });
     }
     return null;

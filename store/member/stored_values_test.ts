@@ -1,5 +1,6 @@
 /** Tests of where a member has its values: in files, or in memory within a budget. */
 import assert from "node:assert/strict";
+import { FakeDisk } from "../../tests/fakes/disk.ts";
 import { seededRandom } from "../../tests/fakes/timer.ts";
 import { ALL_PODS, podKey, podValue } from "../../tests/support/pod_values.ts";
 import { openValueMember, PODS, type ValueMember } from "../../tests/support/value_member.ts";
@@ -120,4 +121,25 @@ Deno.test("a snapshot that does not fit is not begun; after deletions it frees t
   assert.equal(snapshotsOf(member).length, 1);
   await using again = await openValueMember(disk.crash());
   assert.deepEqual(await again.store.range(ALL_PODS), await store.range(ALL_PODS));
+});
+
+Deno.test("a store that has filled its disk to the last byte recovers after its keys are deleted, repeatedly", async () => {
+  const disk = new FakeDisk();
+  for (const restarts of [false, true, false]) {
+    disk.capacityBytes = Infinity;
+    let member = await openValueMember(disk, { segmentBytes: 200_000 });
+    for (let pod = 0; pod < PODS; pod++) await member.write(pod, 15_000);
+    await member.store.deleteRange({ ...ALL_PODS, kind: "deleteRange" });
+    disk.capacityBytes = disk.usedBytes;
+    await member.timer.advance(1_000);
+    disk.capacityBytes = disk.usedBytes;
+    if (restarts) {
+      await member.store.close();
+      member = await openValueMember(disk, { segmentBytes: 200_000 });
+    }
+    await member.store.compact(member.store.revision);
+    await member.timer.advance(3_000);
+    assert(disk.freeBytes() >= 400_000, `${disk.freeBytes()}`);
+    await member.store.close();
+  }
 });

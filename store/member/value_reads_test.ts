@@ -86,3 +86,15 @@ Deno.test("a snapshot reads a slow disk in the background, and copies no damaged
     }
   }
 });
+
+Deno.test("the error for a deleted segment advises putting it back", async () => {
+  await using member = await filled();
+  member.disk.open = () => {
+    throw new Deno.errors.NotFound();
+  };
+  await assertStopped(
+    member,
+    await member.store.range(ALL_PODS),
+    /0001.wal .* missing; put it back/,
+  );
+});
