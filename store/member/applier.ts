@@ -5,10 +5,13 @@
 import type { StateMachine } from "../mvcc/state_machine.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
 import type { Log, Timer } from "../interfaces.ts";
+import { free, FREED_BYTES } from "../base/free_buffer.ts";
+import type { ValueFiles } from "../disk/value_files.ts";
 import { decodeConfChange } from "../raft/conf_change.ts";
 import type { Entry, RaftCore, SnapshotMeta } from "../raft/types.ts";
 import type { Membership } from "./membership.ts";
 import { ENTRY_HEADER_BYTES, type Proposals } from "./proposals.ts";
+import { ReadTask, type ValueReads } from "./value_reads.ts";
 import { Waiters } from "./waiters.ts";
 
 /** The outcome of a proposed membership change. */
@@ -20,13 +23,19 @@ export type ConfChangeOutcome =
 export interface ApplierParts {
   readonly raft: RaftCore;
   readonly machine: StateMachine;
+  readonly files: ValueFiles;
+  readonly values: ValueReads;
   readonly proposals: Proposals;
   readonly timer: Timer;
   readonly log: Log;
   readonly membership: Membership;
   readonly applied: { readonly index: number; readonly term: number };
+  /** After the first freed buffer, V8 checks every access to any buffer of the thread. */
+  readonly freesEntries: boolean;
   /** An entry was applied: its size in bytes. */
   readonly onApplied: (bytes: number) => void;
+  /** The values that an entry waited for are loaded. */
+  readonly onLoaded: () => void;
   /** The first entry of a term was applied. */
   readonly onTerm: (term: number) => void;
   /** The membership changed; `left` has the removed members. */
@@ -41,6 +50,9 @@ export class Applier {
   #membership: Membership;
   #entries: Entry[] = [];
   #head = 0;
+  readonly #task = new ReadTask();
+  /** Large applied entries that Raft might still have. */
+  readonly #applied: Entry[] = [];
   #index: number;
   #term: number;
   #servingTerm = 0;
@@ -74,7 +86,7 @@ export class Applier {
   }
 
   get hasWork(): boolean {
-    return this.#head < this.#entries.length && !this.#installing;
+    return this.#head < this.#entries.length && !this.#installing && this.#task.loading === null;
   }
 
   /** Commands applied since the start. */
@@ -91,25 +103,39 @@ export class Applier {
     for (const entry of entries) this.#entries.push(entry);
   }
 
-  /** Applies until `end` of the timer, at least one entry. */
+  /** Applies until `end` of the timer, at least one entry, unless that waits for values. */
   apply(end: number): void {
-    const { raft, timer } = this.#parts;
+    const { files, raft, timer, values } = this.#parts;
     while (this.hasWork) {
       const entry = this.#entries[this.#head++];
       if (entry.index <= this.#index) continue;
       if (entry.kind === "confChange") this.#applyConfChange(entry);
-      else this.#applyBatch(entry);
+      else values.run(this.#task, () => this.#applyBatch(entry));
+      if (this.#task.loading !== null) {
+        this.#head--;
+        return void this.#task.loading.then(this.#parts.onLoaded);
+      }
+      files.forgetEntry(entry.index);
       this.#index = entry.index;
       const isNewTerm = entry.term > this.#term;
       this.#term = entry.term;
       if (isNewTerm) this.#parts.onTerm(entry.term);
       raft.appliedTo(entry.index);
       this.#parts.onApplied(entry.data.length);
+      if (entry.data.length >= FREED_BYTES && this.#parts.freesEntries) this.#applied.push(entry);
       if (timer.now() >= end) break;
     }
     if (this.#head === this.#entries.length && this.#head > 0) {
       this.#entries = [];
       this.#head = 0;
+    }
+  }
+
+  /** Frees the data of the entries that Raft has dropped. Call it when every Ready is sent. */
+  freeTrimmed(): void {
+    const applied = this.#applied;
+    while (applied.length > 0 && applied[0].index < this.#parts.raft.firstIndex) {
+      free(applied.shift()!.data);
     }
   }
 
@@ -147,15 +173,23 @@ export class Applier {
   }
 
   #applyBatch(entry: Entry): void {
-    const { raft, machine, proposals } = this.#parts;
+    const { files, raft, machine, proposals } = this.#parts;
+    const batch = entry.data.subarray(ENTRY_HEADER_BYTES);
+    if (!machine.preloadBatch(batch)) return;
     if (raft.role === "leader" && entry.term === raft.term) this.#servingTerm = entry.term;
     if (entry.data.length < ENTRY_HEADER_BYTES) return;
     const dones = proposals.complete(entry.data)?.dones;
-    const batch = entry.data.subarray(ENTRY_HEADER_BYTES);
-    const failure = machine.applyBatch(batch, (requestId, outcome) => {
-      this.#commands++;
-      dones?.[requestId]?.(outcome);
-    });
+    const before = this.#commands;
+    let failure: StoreFailure | undefined;
+    try {
+      failure = machine.applyBatch(batch, (requestId, outcome) => {
+        this.#commands++;
+        dones?.[requestId]?.(outcome);
+      }, files.placeInEntry(entry.index, ENTRY_HEADER_BYTES));
+    } catch (error) {
+      for (const done of dones?.slice(this.#commands - before) ?? []) done({ kind: "stopped" });
+      throw error;
+    }
     // The batch may be in V8's old generation by now; clearing it keeps its waiters from being
     // promoted too.
     if (dones !== undefined) dones.length = 0;

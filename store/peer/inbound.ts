@@ -2,9 +2,10 @@
  * A connection that another member dialled. Rejects other clusters, removed members, and
  * connections that are meant for another member.
  */
-import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import type { PeerConnection } from "../interfaces.ts";
+import { readReusing } from "../base/deno/reused_reads.ts";
+import { free } from "../base/free_buffer.ts";
 import { HANDSHAKE_MILLIS } from "../base/node_server.ts";
 import type { Message } from "../raft/types.ts";
 import {
@@ -21,7 +22,7 @@ import {
   REMOVED,
 } from "./codec.ts";
 import { IncomingSnapshot } from "./snapshot_transfer.ts";
-import { free, writeFrame } from "./socket.ts";
+import { writeFrame } from "./socket.ts";
 
 /** Input before a peer has identified itself; later frames can have many megabytes. */
 const GREETING_BYTES = 4 * 1024;
@@ -40,15 +41,15 @@ export class Inbound {
     const reader = new FrameReader((type, body) => this.#receive(type, body));
     socket.setNoDelay(true);
     let unidentifiedBytes = 0;
-    socket.on("data", (chunk: Buffer) => {
+    readReusing(socket, (chunk) => {
       if (!reader.push(chunk)) this.#refuse("no frames of a peer");
-      if (this.#peerId !== null) return free(chunk);
+      if (this.#peerId !== null) return;
       if (unidentifiedBytes > GREETING_BYTES) socket.destroy();
       unidentifiedBytes += chunk.length;
       if (unidentifiedBytes > GREETING_BYTES && socket.writable) {
         this.#refuse("no greeting of a peer");
       }
-    });
+    }, () => this.#peerId !== null);
     socket.on("error", () => socket.destroy());
     const stopTimer = parts.timer.after(HANDSHAKE_MILLIS, () => {
       if (this.#peerId === null) socket.destroy();
@@ -81,6 +82,7 @@ export class Inbound {
         const { host } = this.#parts;
         const messages = decodeMessagesTo(host.memberId, body);
         if (messages === null) return this.#refuse("malformed messages");
+        free(body);
         host.receive(messages);
         return;
       }
