@@ -14,6 +14,7 @@ import type { WatchHandle, WatchNotice, WatchRequest } from "../../../store/mod.
 import { encodeKey } from "../registry.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
 import { collectGarbage } from "../../machine/collect_garbage.ts";
+import { StoredObject } from "./stored_object.ts";
 import { WatchCache } from "./watch_cache.ts";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
@@ -182,6 +183,27 @@ Deno.test("watch cache: Events are compressed, also those of other servers", asy
   assert.equal(cache.get(keyOf(0))!.revision, store.revision);
   assert.deepEqual([cache.get(keyOf(1)), cache.size], [undefined, 99]);
   assert.deepEqual(reader.take(2).map(({ value }) => value), values.slice(0, 2));
+  watchCache.close();
+});
+
+Deno.test("watch cache: only the last Events of a burst stay decoded", async () => {
+  const watchCache = await startCache(new MemoryStore());
+  const cache = watchCache.cache("/registry/events/");
+  const written = Array.from({ length: 3_000 }, (_, at) => {
+    const draft = {
+      kind: "Event",
+      apiVersion: "v1",
+      metadata: { name: `${at}` },
+      message: MESSAGE,
+    };
+    const value = cache.pack(encodeUtf8(JSON.stringify(draft)), 10 + at);
+    const stored = new StoredObject(`${cache.prefix}default/${at}`, value, 10 + at, draft);
+    cache.put(stored);
+    return stored;
+  });
+  assert.equal(written.filter(({ draft }) => draft !== null).length, 2_048);
+  assert.equal(written[0].packed!.block.plain, null);
+  written.forEach(({ key }, at) => assert.equal(cache.get(key)!.object.metadata.name, `${at}`));
   watchCache.close();
 });
 

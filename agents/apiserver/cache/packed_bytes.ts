@@ -7,6 +7,8 @@ import { deflateRawSync, inflateRawSync } from "node:zlib";
 
 /** Takes half a millisecond to compress or decompress. */
 const BLOCK_BYTES = 64 * 1024;
+/** Watches still read the last blocks that were filled. */
+const PLAIN_BLOCKS = 32;
 
 class Block {
   compressed: Uint8Array | null = null;
@@ -23,13 +25,14 @@ export class PackedBytes {
   /** The block that is being filled. */
   #block = new Block(this, new Uint8Array(BLOCK_BYTES));
   #used = 0;
+  readonly #filled: Block[] = [];
   readonly #read: { release(): void }[] = [];
 
   /** @param revision of the write of the value */
   add(value: Uint8Array, revision: number): PackedValue {
     if (this.#used + value.length > this.#block.plain!.length) {
       this.#block.compressed = new Uint8Array(deflateRawSync(this.#block.plain!, { level: 1 }));
-      this.releaseLater(this.#block);
+      if (this.#filled.push(this.#block) > PLAIN_BLOCKS) this.#filled.shift()!.release();
       this.#block = new Block(this, new Uint8Array(Math.max(BLOCK_BYTES, value.length)));
       this.#used = 0;
     }
@@ -54,6 +57,7 @@ export class PackedBytes {
 
   /** Retains only the compressed bytes. */
   release(): void {
+    for (const block of this.#filled.splice(0)) block.release();
     for (const one of this.#read.splice(0)) one.release();
   }
 }
