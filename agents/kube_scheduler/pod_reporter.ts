@@ -4,12 +4,13 @@
  * Source: Kubernetes v1.36 schedule_one.go (handleSchedulingFailure), preemption/executor.go.
  */
 import type { PodReport } from "../api/call.ts";
+import { findCondition } from "../api/conditions.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { events, podGroups } from "../api/resources.ts";
 import { ApiError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
-import type { Clock } from "../machine/clock.ts";
-import { EventRecorder } from "../runtime/events.ts";
+import { type Clock, within } from "../machine/clock.ts";
+import { type EventNote, EventRecorder } from "../runtime/events.ts";
 import type { Lister } from "../client/lister.ts";
 import { truncateNote } from "../../scheduler/mod.ts";
 import type { GroupVerdict, PodRow } from "../../scheduler/mod.ts";
@@ -38,6 +39,16 @@ export interface Consequences {
   readonly victims?: readonly PodRow[];
   /** Pods that lose their nomination for the node. */
   readonly displaced?: readonly PodRow[];
+  /** Maximum delay of the report if it only repeats that the pod is unschedulable. Default 0. */
+  readonly repeatMillis?: number;
+}
+
+/** Failures of a pod that wait to be reported together. */
+interface Repeats {
+  readonly recorder: EventRecorder;
+  readonly notes: EventNote[];
+  wanted: WantedCondition;
+  readonly endWait: () => void;
 }
 
 type StatusChange = ReturnType<typeof planReport>;
@@ -53,6 +64,7 @@ export class PodReporter {
   readonly #recorders = new Map<string, EventRecorder>();
   /** By uid of the pending pod. */
   readonly #order = new WriteOrder();
+  readonly #repeats = new Map<string, Repeats>();
 
   /** @param seen the last known versions of pods and groups */
   constructor(
@@ -67,6 +79,7 @@ export class PodReporter {
   }
 
   stop(): void {
+    for (const uid of this.#repeats.keys()) this.endRepeats(uid);
     for (const recorder of this.#recorders.values()) recorder.stop();
   }
 
@@ -146,21 +159,31 @@ export class PodReporter {
     pod: PodRow,
     schedulerName: string,
     explanation: Explanation,
-    { victims = [], displaced = [] }: Consequences = {},
+    { victims = [], displaced = [], repeatMillis = 0 }: Consequences = {},
   ): Promise<void> {
     const { reason, message, nominatedNode } = explanation;
     const recorder = this.#recorder(schedulerName);
-    recorder.record({
+    const note: EventNote = {
       about: aboutPod(pod),
+      begunMillis: this.#clock.nowMillis(),
       type: "Warning",
       reason: "FailedScheduling",
       action: "Scheduling",
       message: truncateNote(message),
-    });
+    };
     const staying = victims.filter(({ terminating }) => !terminating);
     const evictions = staying.map((victim) => this.#eviction(victim, preemptedBy(schedulerName)));
     const wanted = { type: "PodScheduled", status: "False", reason, message } as const;
     const own = this.#report(pod, wanted, nominatedNode ?? pod.nominatedNode);
+    const affectsOthers = victims.length + displaced.length > 0 || pod.nominatedNode !== "" ||
+      own?.nominatedNodeName !== undefined;
+    const shown = findCondition(this.lookUp(pod)?.status?.conditions, wanted.type);
+    const isRepeat = shown?.reason === reason || this.pending([pod.uid]).length > 0;
+    if (repeatMillis > 0 && isRepeat && !affectsOthers) {
+      return await this.#repeat(pod, { recorder, notes: [note], wanted }, repeatMillis);
+    }
+    this.endRepeats(pod.uid);
+    recorder.record(note);
     const statuses = [
       ...own === null ? [] : [own],
       ...displaced.map((one) => ({ ...nameOf(one), nominatedNodeName: "", evicts: false })),
@@ -189,6 +212,35 @@ export class PodReporter {
         (group, now) => planGroupDisruption(group, preemptedBy(schedulerName), now),
       );
     }
+  }
+
+  /** The call for the first of the combined failures resolves when all are reported. */
+  async #repeat(pod: PodRow, failure: Omit<Repeats, "endWait">, millis: number): Promise<void> {
+    const earlier = this.#repeats.get(pod.uid);
+    if (earlier !== undefined) {
+      earlier.notes.push(...failure.notes);
+      earlier.wanted = failure.wanted;
+      return;
+    }
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const repeats = { ...failure, endWait: resolve };
+    this.#repeats.set(pod.uid, repeats);
+    await within(this.#clock, promise, millis);
+    if (this.#repeats.get(pod.uid) !== repeats) return;
+    this.endRepeats(pod.uid);
+    const change = this.#plan(pod, repeats.wanted, null);
+    if (change === null || this.lookUp(pod)?.spec.nodeName) return;
+    const [outcome] = await this.#send([{ ...nameOf(pod), ...change, evicts: false }]);
+    ignoreGone(outcome);
+  }
+
+  /** Records the delayed Events of a pod, and drops its delayed condition: it has a newer result. */
+  endRepeats(uid: string): void {
+    const repeats = this.#repeats.get(uid);
+    if (repeats === undefined) return;
+    this.#repeats.delete(uid);
+    repeats.recorder.recordAll(repeats.notes);
+    repeats.endWait();
   }
 
   /**

@@ -73,6 +73,11 @@ export interface KubeSchedulerOptions {
   readonly onPolicyError?: (problem: string) => void;
   readonly log?: SchedulerLog;
   readonly onAttempt?: AttemptObserver;
+  /**
+   * Each pod that ends lets all waiting gangs try again. Their repeated failures are reported
+   * together after this time. Default 1,000.
+   */
+  readonly repeatMillis?: number;
 }
 
 export interface RunningKubeScheduler {
@@ -97,6 +102,7 @@ class Runner implements RunningKubeScheduler {
   readonly #clock: Clock;
   readonly #log: SchedulerLog;
   readonly #onAttempt: AttemptObserver;
+  readonly #repeatMillis: number;
   readonly #informers: InformerSet;
   readonly #ownsInformers: boolean;
   readonly #reporter: PodReporter;
@@ -125,6 +131,7 @@ class Runner implements RunningKubeScheduler {
     this.#clock = options.clock;
     this.#log = options.log ?? (() => {});
     this.#onAttempt = options.onAttempt ?? (() => {});
+    this.#repeatMillis = options.repeatMillis ?? 1_000;
     this.#ownsInformers = options.informers === undefined;
     this.#informers = options.informers ?? new InformerSet(options);
     const seed = Math.floor(options.clock.random() * 2 ** 32);
@@ -313,6 +320,7 @@ class Runner implements RunningKubeScheduler {
   /** @param startedMillis when planning of the first action started */
   #perform(actions: readonly Action[], startedMillis: number): void {
     const bindings = actions.filter((action) => action.kind === "bind");
+    for (const { entry } of bindings) this.#reporter.endRepeats(entry.pod.uid);
     const { free, batches } = toBindingBatches(bindings, this.#preparation, startedMillis);
     this.#metrics.passed(free, { point: "PreBind", millis: 0 });
     if (free.length > 0) this.#write(this.#bind(free, startedMillis));
@@ -430,8 +438,10 @@ class Runner implements RunningKubeScheduler {
     const { pod, profile: { schedulerName } } = entry;
     const reason = isError ? "SchedulerError" : "Unschedulable";
     const explanation = { reason, message, nominatedNode } as const;
+    const canWait = pod.group !== "" && !isError && idleClaim === "";
+    const consequences = { victims, displaced, repeatMillis: canWait ? this.#repeatMillis : 0 };
     try {
-      await this.#reporter.explain(pod, schedulerName, explanation, { victims, displaced });
+      await this.#reporter.explain(pod, schedulerName, explanation, consequences);
       if (idleClaim !== "") await this.#deviceBinder.deallocate(idleClaim);
     } catch (error) {
       const nowMillis = this.#clock.nowMillis();

@@ -185,6 +185,24 @@ async function withScheduler(
   }
 }
 
+Deno.test("the scheduler is not idle while the report of a gang is delayed", async () => {
+  for (const repeatMillis of [undefined, 0]) {
+    await withScheduler({ repeatMillis }, async ({ cluster, clock, runner }) => {
+      const conditions = [{ type: "PodScheduled", status: "False", reason: "Unschedulable" }];
+      const spec = { schedulingPolicy: { gang: { minCount: 1 } } };
+      const member = pod("a", "9", { schedulingGroup: { podGroupName: "g" } });
+      cluster.put("nodes", node("only", "4"));
+      cluster.put("podgroups", { metadata: { namespace: "default", name: "g", uid: "g" }, spec });
+      cluster.put("pods", { ...member, status: { conditions } });
+      await clock.advance(10);
+      assert.equal(cluster.events.length, repeatMillis === 0 ? 1 : 0);
+      const atIdle = runner.whenIdle().then(() => cluster.pod("a").status?.conditions?.[0].message);
+      await clock.advance(1_000);
+      assert.equal(await atIdle, cluster.events[0].message);
+    });
+  }
+});
+
 Deno.test("after five minutes, only workloads with pods retain their templates and counters", async () => {
   await withScheduler({}, async ({ cluster, clock, runner: { scheduler } }) => {
     const { queue, table, templates } = scheduler;

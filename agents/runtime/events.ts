@@ -84,15 +84,29 @@ export class EventRecorder {
   }
 
   record(note: EventNote): void {
-    if (this.#stopped) return;
-    if (this.#queuedBytes >= QUEUE_BYTES) {
-      if (!this.#hasWarned) this.#options.warn(FULL_QUEUE);
-      this.#hasWarned = true;
-      return;
-    }
+    if (!this.#hasRoom()) return;
     const nowMillis = this.#options.clock.nowMillis();
     const series = this.#correlator.correlate(note, nowMillis);
-    if (series === null) return;
+    if (series !== null) this.#enqueue(note, series, nowMillis);
+  }
+
+  /** Like `record`, but each Event is written only once, with its total count. */
+  recordAll(notes: readonly EventNote[]): void {
+    if (!this.#hasRoom()) return;
+    const nowMillis = this.#options.clock.nowMillis();
+    const last = new Map(notes.map((note) => [this.#correlator.correlate(note, nowMillis), note]));
+    for (const [series, note] of last) if (series !== null) this.#enqueue(note, series, nowMillis);
+  }
+
+  #hasRoom(): boolean {
+    if (this.#stopped) return false;
+    if (this.#queuedBytes < QUEUE_BYTES) return true;
+    if (!this.#hasWarned) this.#options.warn(FULL_QUEUE);
+    this.#hasWarned = true;
+    return false;
+  }
+
+  #enqueue(note: EventNote, series: Series, nowMillis: number): void {
     const isNew = series.name === null;
     const queued = { event: this.#build(note, series, nowMillis), isNew, series };
     this.#queue.push(queued);

@@ -81,6 +81,8 @@ export function startComponents(
     clock,
     config,
     policy,
+    // A fork takes a second without writes as the end of all work.
+    repeatMillis: 0,
   });
   return {
     nodes: simulated,
