@@ -79,6 +79,9 @@ export class PartTable {
   }
 }
 
+/** In place of the table of a field that is not decoded. */
+export const UNREAD: PartTable = new PartTable({}, () => {});
+
 function hasComeBefore(key: string): boolean {
   let hash = key.length;
   for (let at = 0; at < key.length; at++) hash = Math.imul(hash, 31) + key.charCodeAt(at) | 0;

@@ -15,6 +15,9 @@ import type {
 import type { KubeList, KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
 
+/** The name of a member that only clients over the network have. Their informers stream. */
+export const REMOTE: unique symbol = Symbol("remote");
+
 /** Names one object; `namespace` is absent for cluster-scoped kinds. */
 export interface ObjectName {
   readonly namespace?: string;
@@ -30,6 +33,7 @@ export interface Client {
     resource: Resource,
     target: ObjectName & { readonly subresource?: string },
   ): Promise<T>;
+  /** All selected objects at one revision, unless the options have `limit` or `continue`. */
   list<T extends KubeObject>(
     resource: Resource,
     options?: ListOptions & { readonly namespace?: string },

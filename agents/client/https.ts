@@ -5,19 +5,33 @@
 import type { Binding, DeleteOptions, PodReport, WatchStream } from "../api/call.ts";
 import type { KubeList, KubeObject } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
+import { apiVersionOf } from "../api/resource_names.ts";
 import { pods } from "../api/resources.ts";
-import { ApiError } from "../api/status.ts";
-import type { Client } from "./client.ts";
+import { isStandardKind } from "../api/schema/fields.ts";
+import { ApiError, internalError } from "../api/status.ts";
+import { type Client, REMOTE } from "./client.ts";
+import { listPages } from "./list_pages.ts";
 import { reportPods } from "./report_pods.ts";
+import { CollectionDecoder } from "./transport/collection_decoder.ts";
+import { EventLines } from "./transport/response.ts";
 import { openTransport } from "./transport/https.ts";
 import type { Transport, TransportOptions } from "./transport/transport.ts";
-import { type Trimmer, trimObject } from "./transport/trimming.ts";
 
 export type HttpsClientOptions = TransportOptions & {
   /** Number of concurrent bindings. Default 256. */
   readonly bindConcurrency?: number;
-  /** Objects of these resources are incomplete in lists and watches: don't use them for updates. */
-  readonly trimmers?: ReadonlyMap<Resource, Trimmer>;
+  /**
+   * Lists and watches of built-in kinds use protobuf if the server has it. Their objects then share
+   * equal values, which are frozen. Default false.
+   */
+  readonly protobuf?: boolean;
+  /** Fields that `protobuf` skips, such as `env` of `Container`. Don't update these objects. */
+  readonly unread?: ReadonlyMap<Resource, (type: string, field: string) => boolean>;
+  /**
+   * Lists and watches of these resources use JSON, and omit `managedFields`. The function can clear
+   * further members, also of bookmarks. Don't update these objects.
+   */
+  readonly trimmers?: ReadonlyMap<Resource, (object: KubeObject) => void>;
 };
 
 type Selection = NonNullable<Parameters<Client["watch"]>[1]>;
@@ -38,30 +52,31 @@ export function createHttpsClient(options: HttpsClientOptions): Client & { close
 }
 
 class HttpsClient implements Client {
+  readonly [REMOTE] = true;
   readonly #transport: Transport;
   readonly #bindConcurrency: number;
-  readonly #trimmers: HttpsClientOptions["trimmers"];
+  readonly #options: HttpsClientOptions;
+  readonly #decoders = new WeakMap<Resource, CollectionDecoder>();
 
   constructor(options: HttpsClientOptions) {
     this.#transport = openTransport(options);
     this.#bindConcurrency = options.bindConcurrency ?? 256;
-    this.#trimmers = options.trimmers;
+    this.#options = options;
   }
 
   get<T extends KubeObject>(resource: Resource, target: Place): Promise<T> {
     return this.#transport.send({ method: "GET", path: pathOf(resource, target) });
   }
 
-  async list<T extends KubeObject>(
+  list<T extends KubeObject>(
     resource: Resource,
     options: Selection = {},
   ): Promise<KubeList<T>> {
     const { namespace, ...query } = options;
-    const path = pathOf(resource, { namespace }, { ...query });
-    const list = await this.#transport.send<KubeList<T>>({ method: "GET", path });
-    const trimmer = this.#trimmers?.get(resource);
-    if (trimmer !== undefined) { for (const item of list.items) trimObject(item, trimmer); }
-    return list;
+    return listPages(
+      query,
+      (page) => this.#page(resource, pathOf(resource, { namespace }, { ...page })),
+    );
   }
 
   watch<T extends KubeObject>(
@@ -70,7 +85,16 @@ class HttpsClient implements Client {
   ): Promise<WatchStream<T>> {
     const { namespace, ...query } = options;
     const path = pathOf(resource, { namespace }, { watch: true, ...query });
-    return this.#transport.watch(path, this.#trimmers?.get(resource));
+    const reader = this.#decoderOf(resource)?.events<T>();
+    if (reader !== undefined) return this.#transport.watch(path, reader);
+    const lines = new EventLines<T>();
+    return this.#transport.watch(path, {
+      push: (bytes) => {
+        const events = lines.push(bytes);
+        for (const { type, object } of events) if (type !== "ERROR") this.#trim(resource, object);
+        return events;
+      },
+    });
   }
 
   create<T extends KubeObject>(
@@ -161,6 +185,35 @@ class HttpsClient implements Client {
     this.#transport.close();
   }
 
+  async #page<T extends KubeObject>(resource: Resource, path: string): Promise<KubeList<T>> {
+    const decoder = this.#decoderOf(resource);
+    const request = { method: "GET", path, accept: decoder?.accept };
+    const list = await this.#transport.send<KubeList<T> | Uint8Array>(request);
+    if (list instanceof Uint8Array) {
+      if (request.accept === undefined) throw internalError(`${path}: the response is not JSON`);
+      return decoder!.list(list) ?? await this.#page(resource, path);
+    }
+    for (const item of list.items ?? []) this.#trim(resource, item);
+    return list;
+  }
+
+  #decoderOf(resource: Resource): CollectionDecoder | undefined {
+    const { protobuf, trimmers, unread } = this.#options;
+    if (
+      !protobuf || trimmers?.has(resource) || !isStandardKind(apiVersionOf(resource), resource.kind)
+    ) return undefined;
+    const decoder = this.#decoders.get(resource) ?? new CollectionDecoder(unread?.get(resource));
+    this.#decoders.set(resource, decoder);
+    return decoder;
+  }
+
+  #trim(resource: Resource, object: KubeObject): void {
+    const trimmer = this.#options.trimmers?.get(resource);
+    if (trimmer === undefined) return;
+    delete object.metadata.managedFields;
+    trimmer(object);
+  }
+
   /** Binds one pod through its subresource `binding`. */
   async #bind({ namespace, name, uid, nodeName, annotations }: Binding): Promise<void> {
     await this.#transport.send({
@@ -209,8 +262,7 @@ function writeQuery(options: { dryRun?: boolean; [name: string]: unknown }): Que
 /** The server requires apiVersion and kind, which callers in TypeScript may omit. */
 function typed<T extends KubeObject>(resource: Resource, object: T): KubeObject {
   if (object.apiVersion !== undefined && object.kind !== undefined) return object;
-  const { group, version, kind } = resource;
-  return { apiVersion: group === "" ? version : `${group}/${version}`, kind, ...object };
+  return { apiVersion: apiVersionOf(resource), kind: resource.kind, ...object };
 }
 
 function deleteBody(options: object | undefined): unknown {

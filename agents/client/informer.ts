@@ -1,5 +1,5 @@
 /**
- * Maintains a read-only local copy of one resource: a list, then a watch that is resumed as needed.
+ * Maintains a read-only local copy of one resource: its state, then a watch that resumes as needed.
  * Handlers are called after the store has the whole batch.
  * Source: client-go's reflector (0.8 s..30 s backoff, 5..10 min watches, 410 means list again).
  */
@@ -7,9 +7,11 @@ import type { WatchStream } from "../api/call.ts";
 import { equalJson } from "../api/json_values.ts";
 import type { KubeObject, WatchEvent } from "../api/meta.ts";
 import type { Resource } from "../api/resource.ts";
+import { apiVersionOf } from "../api/resource_names.ts";
+import { isStandardKind } from "../api/schema/fields.ts";
 import { ApiError, internalError, serviceUnavailable, type Status } from "../api/status.ts";
-import type { Client } from "./client.ts";
-import { type Clock, sleep } from "../machine/clock.ts";
+import { type Client, REMOTE } from "./client.ts";
+import { type Cancel, type Clock, sleep } from "../machine/clock.ts";
 import {
   compareResourceVersions,
   type IndexFunction,
@@ -39,10 +41,11 @@ export interface InformerOptions<T extends KubeObject = KubeObject> {
   readonly fieldSelector?: string;
   readonly indexes?: Readonly<Record<string, IndexFunction<T>>>;
   /**
-   * Read the first state through the watch; uses lists if the server rejects that. Default false.
+   * Read the first state through the watch, and with a list if that fails. Default: true for
+   * built-in kinds over the network, unless `pageSize` is set.
    */
   readonly watchList?: boolean;
-  /** Maximum objects per page of a list; 0 = no paging, the default. */
+  /** Maximum objects per page of a list; 0 = as the client decides, the default. */
   readonly pageSize?: number;
   /** Called for each failed list or watch; the informer retries by itself. */
   readonly onFailure?: (error: ApiError) => void;
@@ -55,6 +58,8 @@ const ABSENT_AFTER = 1;
 /** A watch that ends sooner than this without an event counts as failed. */
 const SHORT_WATCH_MILLIS = 1_000;
 const SHORTEST_WATCH_SECONDS = 300;
+/** A watch fails if its first state is incomplete, and has not grown for this long. */
+const STALL_MILLIS = 10_000;
 const INITIAL_EVENTS_END = "k8s.io/initial-events-end";
 
 export class Informer<T extends KubeObject = KubeObject> {
@@ -68,8 +73,11 @@ export class Informer<T extends KubeObject = KubeObject> {
   #complete = false;
   #stopped = false;
   #started = false;
-  #watchList: boolean;
+  readonly #watchList: boolean;
+  /** A watch has failed to send the first state, so the next one is read with a list. */
+  #mustList = false;
   #stream: WatchStream<T> | undefined;
+  #stopTimer: Cancel | undefined;
   #failures = 0;
   /** The server does not serve the resource. The informer retries from time to time. */
   #isAbsent = false;
@@ -79,7 +87,10 @@ export class Informer<T extends KubeObject = KubeObject> {
     this.resource = options.resource;
     this.#options = options;
     this.#store = new ObjectStore(options.indexes);
-    this.#watchList = options.watchList ?? false;
+    const { client, pageSize, resource } = options;
+    // The server of an aggregated API can ignore `sendInitialEvents`.
+    this.#watchList = options.watchList ??
+      (REMOTE in client && !pageSize && isStandardKind(apiVersionOf(resource), resource.kind));
   }
 
   /** Reads of the local copy. */
@@ -135,24 +146,26 @@ export class Informer<T extends KubeObject = KubeObject> {
 
   stop(): void {
     this.#stopped = true;
+    this.#stopTimer?.();
     this.#stream?.close();
   }
 
   async #run(): Promise<void> {
     while (!this.#stopped) {
       try {
-        if (!this.#complete && !this.#watchList) await this.#list();
+        if (!this.#complete && (this.#mustList || !this.#watchList)) await this.#list();
         if (!this.#stopped) await this.#watch(this.#complete);
         this.#failures = 0;
       } catch (error) {
+        this.#stopTimer?.();
         if (!(error instanceof ApiError)) throw error;
         if (this.#stopped) return;
-        if (!this.#isAbsent) this.#options.onFailure?.(error);
-        if (isExpired(error) || isFromFuture(error)) this.#complete = false;
-        if (this.#watchList && !this.#synced && isRefusal(error)) {
-          this.#watchList = false;
+        if (!this.#complete && this.#watchList && !this.#mustList) {
+          this.#mustList = true;
           continue;
         }
+        if (!this.#isAbsent) this.#options.onFailure?.(error);
+        if (isExpired(error) || isFromFuture(error)) this.#complete = false;
         if (error.code === 404 && this.#failures >= ABSENT_AFTER) this.#takeAsAbsent();
         await this.#backOff();
       }
@@ -209,6 +222,7 @@ export class Informer<T extends KubeObject = KubeObject> {
     this.#stream = stream;
     if (this.#stopped) return stream.close();
     const initial: T[] | undefined = resume ? undefined : [];
+    if (initial !== undefined) this.#closeIfStalled(stream, initial);
     const gotAny = await this.#follow(stream, initial);
     this.#stream = undefined;
     if (this.#stopped) return;
@@ -216,6 +230,14 @@ export class Informer<T extends KubeObject = KubeObject> {
     if (!gotAny && clock.nowMillis() - startedMillis < SHORT_WATCH_MILLIS) {
       throw endedEarly("immediately, without an event");
     }
+  }
+
+  #closeIfStalled(stream: WatchStream<T>, initial: readonly T[]): void {
+    const { length } = initial;
+    this.#stopTimer = this.#options.clock.after(STALL_MILLIS, () => {
+      if (initial.length === length) stream.close();
+      else this.#closeIfStalled(stream, initial);
+    });
   }
 
   /** @returns whether events arrived. */
@@ -233,7 +255,8 @@ export class Informer<T extends KubeObject = KubeObject> {
           if (event.type === "ADDED") pending.push(event.object);
         }
         if (end < 0) continue;
-        this.#replace(pending, events[end].object.metadata.resourceVersion ?? "");
+        this.#stopTimer?.();
+        this.#replace(pending.splice(0), events[end].object.metadata.resourceVersion ?? "");
         pending = undefined;
         events = events.slice(end + 1);
       }
@@ -287,6 +310,7 @@ export class Informer<T extends KubeObject = KubeObject> {
     for (const object of items) this.#put(object, changes);
     this.#resourceVersion = resourceVersion;
     this.#complete = true;
+    this.#mustList = false;
     this.#isAbsent = false;
     this.#synced = true;
     this.#notify(changes);
@@ -347,10 +371,6 @@ function isFromFuture({ status }: ApiError): boolean {
 function hasSameContents(left: KubeObject, right: KubeObject): boolean {
   return left.metadata.resourceVersion === right.metadata.resourceVersion &&
     equalJson(left, right);
-}
-
-function isRefusal(error: ApiError): boolean {
-  return error.code === 400 || error.code === 422 || error.code === 405;
 }
 
 function endedEarly(when: string): ApiError {

@@ -5,8 +5,9 @@ import { pods } from "../api/resources.ts";
 import { tooLargeResourceVersion } from "../api/status.ts";
 import { failure, MemoryApi } from "../../tests/fakes/memory_api.ts";
 import { ManualClock, settle } from "../machine/manual_clock.ts";
-import type { Client } from "./client.ts";
+import { type Client, REMOTE } from "./client.ts";
 import { Informer, type InformerOptions } from "./informer.ts";
+import { WatchPipe } from "./watch_pipe.ts";
 
 const pod = (name: string, nodeName?: string): KubeObject => ({
   metadata: { name, namespace: "default" },
@@ -169,6 +170,61 @@ Deno.test("informer: falls back to lists if the server rejects watch-list", asyn
   informer.stop();
   assert.deepEqual(seen, []);
 });
+
+/** An informer over the network. @param stream replaces the watch of the first state */
+function remote(options: Partial<InformerOptions>, stream?: () => WatchPipe) {
+  const requests: string[] = [];
+  const client = {
+    [REMOTE]: true,
+    list: () => (requests.push("list"), made.client.list(pods)),
+    async watch(_: unknown, query: Parameters<Client["watch"]>[1] = {}) {
+      requests.push(query.sendInitialEvents ? "stream" : "watch");
+      return query.sendInitialEvents && stream ? stream() : await made.client.watch(pods, query);
+    },
+  };
+  const made: ReturnType<typeof world> = world({ ...options, client: client as unknown as Client });
+  return { ...made, requests };
+}
+
+Deno.test("informer: over the network, built-in kinds are streamed and others are listed", async () => {
+  const cases = [
+    [{}, "stream"],
+    [{ pageSize: 5 }, "list,watch"],
+    [{ resource: { ...pods, group: "example.com" } }, "list,watch"],
+  ] as const;
+  for (const [options, expected] of cases) {
+    const { clock, informer, requests } = remote(options);
+    informer.start();
+    await settle();
+    await clock.advance(60_000);
+    assert.deepEqual([informer.hasSynced, requests.join()], [true, expected]);
+    informer.stop();
+  }
+});
+
+const BROKEN_STREAMS: Record<string, (pipe: WatchPipe) => void> = {
+  "fails": (pipe) => pipe.fail(failure(500, "InternalError", "etcd sends no progress")),
+  "ends": (pipe) => pipe.end(),
+  "stalls": () => {},
+};
+
+for (const [name, disturb] of Object.entries(BROKEN_STREAMS)) {
+  Deno.test(`informer: lists if the stream of the first state ${name}, not if it is slow`, async () => {
+    const pipe = new WatchPipe();
+    const { client, clock, failures, informer, requests, seen } = remote({}, () => pipe);
+    await client.create(pods, pod("a"));
+    informer.start();
+    for (const name of ["b", "c", "d", "e"]) {
+      pipe.push([{ type: "ADDED", object: pod(name) }]);
+      await clock.advance(9_000);
+    }
+    assert.deepEqual(requests, ["stream"]);
+    disturb(pipe);
+    await clock.advance(20_000);
+    assert.deepEqual([requests, seen, failures], [["stream", "list", "watch"], ["add a"], []]);
+    informer.stop();
+  });
+}
 
 Deno.test("informer: indexes follow the objects; a late handler receives the existing objects", async () => {
   const { client, informer } = world({

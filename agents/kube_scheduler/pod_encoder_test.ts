@@ -6,7 +6,11 @@ import type { VolumeNeeds } from "../../scheduler/mod.ts";
 import { encodeSpec } from "./encode.ts";
 import type { Pod } from "../api/types.ts";
 import { PodEncoder } from "./pod_encoder.ts";
-import { trimPod } from "./unread_fields.ts";
+import { decodeMessage, PLAIN } from "../api/schema/protobuf.ts";
+import { encodeMessage } from "../api/schema/protobuf_encode.ts";
+import { sharingAll } from "../api/schema/sharing.ts";
+import { latin1Of } from "../machine/latin1.ts";
+import { isUnread } from "./unread_fields.ts";
 
 function make(services: readonly Record<string, string>[] = []) {
   const templates = new TemplateTable();
@@ -105,8 +109,11 @@ Deno.test("a trimmed pod has the same encoding, without the fields that are not 
   const container = { name: "c", image: "web", env, ports, resources: { requests: { cpu: "1" } } };
   const sidecar = { ...container, restartPolicy: "Always" };
   const whole = pod({ app: "web" }, { containers: [container], initContainers: [sidecar] });
-  const trimmed = structuredClone(whole);
-  trimPod(trimmed);
+  const type = "io.k8s.api.core.v1.Pod";
+  const sharing = sharingAll(({ owner, name }) => isUnread(owner.name, name));
+  const options = { ...PLAIN, sharing, textOf: latin1Of };
+  const read = decodeMessage(type, encodeMessage(type, whole), options);
+  const trimmed = (read.kind === "ok" && read.value) as Pod;
   assert.deepEqual(encodeSpec(trimmed), encodeSpec(whole));
   assert.doesNotMatch(JSON.stringify(trimmed), /"env"/);
 });

@@ -41,7 +41,7 @@ export async function administer<T>(
 ): Promise<T> {
   const dataDir = await findDataDirectory(given);
   const options = await readKubeconfig(join(dataDir, "kubeconfig"));
-  const client = createHttpsClient({ ...options, userAgent: "balsa" });
+  const client = createHttpsClient({ ...options, userAgent: "balsa", protobuf: true });
   try {
     return await run({ client, server: options.server, dataDir });
   } finally {

@@ -131,7 +131,7 @@ async function podRequests(cluster: Cluster, writes: number): Promise<Costs> {
       () => repeat(writes, patch, Math.min(IN_FLIGHT, items.length)),
     ),
     "listed pod": await cluster.cost(lists * items.length, async () => {
-      for (let list = 0; list < lists; list++) await client.list(pods, { namespace });
+      for (let list = 0; list < lists; list++) await client.list(pods, { namespace, limit: 0 });
     }),
   };
 }

@@ -3,17 +3,20 @@ import assert from "node:assert/strict";
 import { createApiServer, DEFAULT_CONFIG, randomFrom } from "../../agents/apiserver/mod.ts";
 import type { KubeletPort } from "../../agents/apiserver/interfaces.ts";
 import type { KubeObject } from "../../agents/api/meta.ts";
-import { configMaps } from "../../agents/api/resources.ts";
+import { configMaps, podTemplates, resources } from "../../agents/api/resources.ts";
 import { ApiError } from "../../agents/api/status.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
-import { createHttpsClient } from "../../agents/client/https.ts";
+import type { HttpsClientOptions } from "../../agents/client/https.ts";
 import { createInProcessClient } from "../../agents/client/in_process.ts";
 import { Informer } from "../../agents/client/informer.ts";
+import { createCountedClient } from "../../agents/runtime/serving/client_metrics.ts";
 import { MemoryStore } from "../../store/memory_store.ts";
 import { until } from "../until.ts";
 
-async function withServer(test: (clients: Record<string, Client>) => Promise<void>) {
+type Open = (options: Partial<HttpsClientOptions>) => Client;
+
+async function withServer(test: (clients: Record<string, Client>, open: Open) => Promise<void>) {
   const pkiDirectory = await Deno.makeTempDir();
   const server = await createApiServer({ ...DEFAULT_CONFIG, port: 0, pkiDirectory }, {
     store: new MemoryStore(),
@@ -24,17 +27,24 @@ async function withServer(test: (clients: Record<string, Client>) => Promise<voi
   });
   const port = await server.listen();
   const { ca, admin } = server.pki;
-  const https = createHttpsClient({
-    server: `https://127.0.0.1:${port}`,
-    ca: ca.certificate,
-    certificate: admin.certificate,
-    privateKey: admin.key,
-  });
+  const opened: { close(): void }[] = [];
+  const open: Open = (options) => {
+    const client = createCountedClient({
+      server: `https://127.0.0.1:${port}`,
+      ca: ca.certificate,
+      certificate: admin.certificate,
+      privateKey: admin.key,
+      ...options,
+    });
+    opened.push(client);
+    return client;
+  };
   const user = { name: "admin", groups: ["system:masters"] };
   try {
-    await test({ "in-process": createInProcessClient({ port: server.port, user }), https });
+    const direct = createInProcessClient({ port: server.port, user });
+    await test({ direct, json: open({ protobuf: false }), protobuf: open({}) }, open);
   } finally {
-    https.close();
+    for (const client of opened) client.close();
     await server.close();
     await Deno.remove(pkiDirectory, { recursive: true });
   }
@@ -52,7 +62,6 @@ Deno.test({
           client,
           clock: systemClock,
           resource: configMaps,
-          watchList: name === "https",
         });
         informer.start();
         await informer.whenSynced();
@@ -75,6 +84,53 @@ Deno.test({
         await assert.rejects(client.get(configMaps, place), hasReason("NotFound"));
         await until(() => informer.lister.get(place) === undefined);
         informer.stop();
+      }
+    }),
+});
+
+Deno.test({
+  name: "clients: pages and streams have the same objects in protobuf as one list in JSON",
+  sanitizeOps: false,
+  sanitizeResources: false,
+  fn: () =>
+    withServer(async ({ direct, json, protobuf }, open) => {
+      const containers = [{ name: "c", image: "i", env: [{ name: "A", value: "ä" }] }];
+      for (let at = 0; at < 510; at++) {
+        const metadata = { namespace: "default", name: `t${1000 + at}` };
+        await direct.create(podTemplates, { metadata, template: { spec: { containers } } }, {
+          fieldManager: "test",
+        });
+      }
+      const read = async (client: Client, resource = podTemplates) => {
+        const informer = new Informer({ client, clock: systemClock, resource });
+        informer.start();
+        await informer.whenSynced();
+        informer.stop();
+        return [informer.lister.list(), (await client.list(resource)).items];
+      };
+      const roles = resources.filter(({ kind }) => kind.startsWith("ClusterRole"));
+      for (const resource of [podTemplates, ...roles]) {
+        const { items } = await json.list(resource, { limit: 0 });
+        assert.deepEqual(await read(json, resource), [items, items]);
+        assert.deepEqual(await read(protobuf, resource), [items, items]);
+      }
+      for (const items of await read(protobuf)) {
+        assert(items[509].metadata.managedFields);
+        assert.equal(items[508].template.spec, items[509].template.spec, "shared");
+      }
+      const isUnread = (_: string, field: string) => ["env", "managedFields"].includes(field);
+      const trim = ({ template }: KubeObject) => delete template?.spec.containers[0].env;
+      const [skipped, trimmed] = [
+        await read(open({ unread: new Map([[podTemplates, isUnread]]) })),
+        await read(open({ trimmers: new Map([[podTemplates, trim]]) })),
+      ];
+      assert.deepEqual(skipped, trimmed);
+      assert.doesNotMatch(JSON.stringify(trimmed), /"env"|managedFields/);
+      for (const verb of ["list", "watch"] as const) {
+        await assert.rejects(protobuf[verb](podTemplates, { fieldSelector: "a=b" }), {
+          code: 400,
+          message: /^field label not supported|not a known field/,
+        });
       }
     }),
 });

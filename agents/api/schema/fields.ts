@@ -144,6 +144,11 @@ export function typeOfKind(apiVersion: string, kind: string): TypeInfo | undefin
   return type;
 }
 
+/** True for the kinds of k8s.io/api: not for custom or aggregated ones, or their definitions. */
+export function isStandardKind(apiVersion: string, kind: string): boolean {
+  return typeOfKind(apiVersion, kind)?.fullName.startsWith(API_PREFIX) === true;
+}
+
 const lastOfKind = new Map<string, { readonly apiVersion: string; readonly type: TypeInfo }>();
 
 function findType(apiVersion: string, kind: string): TypeInfo | undefined {

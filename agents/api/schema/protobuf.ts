@@ -6,7 +6,7 @@
 import { knownDocument } from "../field_documents.ts";
 import { parseExactJson } from "../large_integers.ts";
 import { isDeeperThan, MAX_NESTING, MAX_STORED_NESTING, TOO_DEEP } from "../nesting.ts";
-import { LONGEST_KEY, type PartTable } from "../parts.ts";
+import { LONGEST_KEY, type PartTable, UNREAD } from "../parts.ts";
 import { objectMaker } from "../plain_objects.ts";
 import { formatQuantity, parseQuantity } from "../quantity.ts";
 import { readVersionOf } from "../stored_versions.ts";
@@ -170,7 +170,8 @@ export function decodeObject(bytes: Uint8Array, options: DecodeOptions = PLAIN):
   return decodeContent(envelope.value, options);
 }
 
-function decodeContent(
+/** Like `decodeObject`, for an open envelope. */
+export function decodeContent(
   { apiVersion, kind, raw }: Envelope,
   options: DecodeOptions,
 ): Decoded<Draft> {
@@ -230,13 +231,15 @@ export function readFields(
     if (slot === undefined) {
       reader.skip(wire);
       if (reader.options.reportsUnknown) reader.unknownCount++;
-    } else if (table !== null && wire === DELIMITED) {
+    } else if (table === UNREAD && wire === DELIMITED) reader.skipRun(tag);
+    else if (table !== null && wire === DELIMITED) {
       const isLeft = depth === 1 && slot.name === "managedFields" &&
         reader.options.managedFields === "bytes";
       if (isLeft) reader.skipRun(tag);
-      into[slot.name] = isLeft
+      const value = isLeft
         ? reader.viewFrom(start)
         : readShared(slot, table, reader, slot.container === "one" ? 0 : tag, start, depth);
+      if (value !== null) into[slot.name] = value;
     } else if (slot.isInline) {
       const outer = reader.enter(wire);
       readFields(slot.plan, reader, into, depth + 1, mightRepeat ? ALL_NUMBERS : 0);

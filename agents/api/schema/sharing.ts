@@ -1,9 +1,11 @@
 /** Replaces the values of an object's fields with shared ones (`../parts.ts`), by the field tables. */
 import { copyJson } from "../json_values.ts";
-import { partOf, type PartTable } from "../parts.ts";
+import { partOf, PartTable, UNREAD } from "../parts.ts";
 import type { Json } from "../patch/outcome.ts";
 import { objectMaker } from "../plain_objects.ts";
 import type { Plan, Slot } from "./protobuf_plan.ts";
+import { VARINT } from "./protobuf_wire.ts";
+import { fillField } from "./zero_values.ts";
 
 const newObject = objectMaker();
 
@@ -88,4 +90,23 @@ type Mode = "share" | "copySharing" | "copy";
 
 function other(value: Json, mode: Mode): Json {
   return mode === "share" ? value : copyJson(value);
+}
+
+/**
+ * Objects share their equal values at every level below the spec and the status.
+ * @param isUnread true for the fields that the decoder of protobuf skips
+ */
+export function sharingAll(isUnread?: (slot: Slot) => boolean): Sharing {
+  return new Sharing((slot) => {
+    if (isUnread?.(slot)) return UNREAD;
+    const isObject = slot.kind === "message" || slot.kind === "FieldsV1";
+    const isTree = slot.container === "one" ? isObject : slot.wire !== VARINT;
+    if (!isTree || slot.isInline || slot.owner.isKind) return null;
+    const hasItems = slot.kind === "message" && slot.container === "list";
+    return storedTable(slot, slot.container, hasItems ? storedTable(slot, "one", null) : null);
+  });
+}
+
+function storedTable(slot: Slot, container: Slot["container"], items: PartTable | null): PartTable {
+  return new PartTable(slot, (value: Json) => fillField(slot.ref, container, value), items, false);
 }

@@ -152,7 +152,7 @@ Deno.test("aggregation: proxies and discovers a group, and returns 503 if its se
     const listed = await client.list(nodeMetrics, { labelSelector: "a=b" });
     assert.deepEqual(listed.items, NODES.items, "components of this process ask it too");
     const selected = `${METRICS}/nodes?labelSelector=a%3Db`;
-    assert(metrics.seen.some(({ path }) => path === selected));
+    assert(metrics.seen.some(({ path }) => path === `${selected}&limit=500`));
     const user = { name: "nobody", groups: ["system:authenticated"] };
     const refused = await api.ask("GET", `${METRICS}/nodes`, undefined, { user });
     assert.equal(refused.status, 403, refused.text);

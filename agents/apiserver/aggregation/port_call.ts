@@ -5,6 +5,7 @@ import { parseExactJson } from "../../api/large_integers.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
 import { ApiError, internalError, serviceUnavailable, type Status } from "../../api/status.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
+import { listPages } from "../../client/list_pages.ts";
 import { EventLines, unreachable } from "../../client/transport/response.ts";
 import { requestLineOf, type WatchCall } from "../requests/call_request.ts";
 import type { ApiResponse } from "../requests/message.ts";
@@ -24,15 +25,21 @@ export async function callElsewhere(
   service: APIService,
   call: ApiCall,
 ): Promise<VerbResponse> {
+  if (call.verb !== "list") return { kind: "plain", ...await exchange(aggregation, service, call) };
+  const { items, metadata } = await listPages(
+    call.options,
+    async (options) => (await exchange(aggregation, service, { ...call, options })).object,
+  );
+  return { kind: "plainList", items: items ?? [], metadata: metadata ?? {} };
+}
+
+async function exchange(aggregation: Forwarder, service: APIService, call: ApiCall) {
   const response = await send(aggregation, service, call);
   const parsed = parse(await textOf(aggregation, response));
   if (typeof parsed !== "object" || parsed === null) {
     throw internalError(`${requestLineOf(call).path}: the response is not JSON`);
   }
-  if (call.verb !== "list") {
-    return { kind: "plain", object: parsed, created: response.status === 201 };
-  }
-  return { kind: "plainList", items: parsed.items ?? [], metadata: parsed.metadata ?? {} };
+  return { object: parsed, created: response.status === 201 };
 }
 
 /** Errors: as `callElsewhere`; the iteration rejects with 503 if the connection breaks. */

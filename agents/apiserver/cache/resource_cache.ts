@@ -172,15 +172,15 @@ export class ResourceCache {
   select(selection: Selection, page?: { from: string; limit: number }): StoredObject[] {
     const { matches, indexValue, keyPrefix } = selection;
     const out: StoredObject[] = [];
-    if (indexValue !== undefined && this.#options.indexOf !== undefined && page === undefined) {
+    const limit = page?.limit ?? Infinity;
+    if (this.isIndexed(selection, page)) {
       this.completeIndex();
-      for (const key of [...(this.#index.get(indexValue) ?? [])].sort()) {
+      for (const key of [...(this.#index.get(indexValue!) ?? [])].sort()) {
         const stored = this.#objects.get(key)!;
         if (key.startsWith(keyPrefix) && matches?.(stored.object) !== false) out.push(stored);
       }
       return out;
     }
-    const limit = page?.limit ?? Infinity;
     this.#keys.visit(keyPrefix, page?.from ?? "", (key) => {
       const stored = this.#objects.get(key)!;
       if (matches === undefined || matches(stored.object)) out.push(stored);
@@ -210,9 +210,12 @@ export class ResourceCache {
     return reader;
   }
 
-  /** True if the index can choose the candidates of a selection. */
-  isIndexed(selection: Selection): boolean {
-    return selection.indexValue !== undefined && this.#options.indexOf !== undefined;
+  /** True if the index can choose the candidates of a selection; they must fit on a first page. */
+  isIndexed({ indexValue }: Selection, page?: { from: string; limit: number }): boolean {
+    if (indexValue === undefined || this.#options.indexOf === undefined) return false;
+    if (page === undefined) return true;
+    this.completeIndex();
+    return page.from === "" && (this.#index.get(indexValue)?.size ?? 0) <= page.limit;
   }
 
   /** True if the index has every object; it lacks the unreadable ones. */

@@ -26,6 +26,13 @@ Deno.test("the index is built when it is first read, with the changes since the 
   assert.deepEqual([namesOn("one"), namesOn("two")], [["a"], ["b"]]);
   put("a", "two", 4);
   assert.deepEqual([namesOn("one"), namesOn("two")], [[], ["a", "b"]]);
+  const testedFor = (indexValue: string, from: string, limit: number) => {
+    let tested = 0;
+    cache.select({ keyPrefix: prefix, indexValue, matches: () => ++tested > 0 }, { from, limit });
+    return tested;
+  };
+  assert.equal(testedFor("one", "", 500), 0, "a first page uses the index");
+  assert.deepEqual([testedFor("two", "", 1), testedFor("two", `${prefix}b`, 500)], [1, 1]);
 
   cache.load(`${prefix}d`, valueOf("d", "one"), 5);
   cache.completeIndex();

@@ -4,23 +4,20 @@
  * declared types.
  * Source: upstream decodes into Go's structs.
  */
-import { Buffer } from "node:buffer";
 import type { KubeObject } from "../../api/meta.ts";
 import { foldDeepParts, isDeeperThan, MAX_STORED_NESTING } from "../../api/nesting.ts";
-import { PartTable } from "../../api/parts.ts";
-import type { Json } from "../../api/patch/outcome.ts";
 import type { Resource } from "../../api/resource.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
 import { customResourceDefinitions, inStoredVersion } from "../../api/resources.ts";
 import { typeOfKind } from "../../api/schema/fields.ts";
 import { decodeObject, type DecodeOptions, hasMagic } from "../../api/schema/protobuf.ts";
 import { decodeChanges } from "../../api/schema/protobuf_changes.ts";
-import { planOf, type Slot } from "../../api/schema/protobuf_plan.ts";
-import { VARINT } from "../../api/schema/protobuf_wire.ts";
-import { Sharing } from "../../api/schema/sharing.ts";
+import { planOf } from "../../api/schema/protobuf_plan.ts";
+import { sharingAll } from "../../api/schema/sharing.ts";
 import { checkAs, checkDecoded } from "../../api/schema/strict.ts";
-import { fillField, fillZeroValues } from "../../api/schema/zero_values.ts";
+import { fillZeroValues } from "../../api/schema/zero_values.ts";
 import { decodeStoredValue } from "../../api/stored_value.ts";
+import { latin1Of } from "../../machine/latin1.ts";
 import { parseExactJson } from "../../api/large_integers.ts";
 import { freezeStored, prefixOfKey, rowOfPrefix } from "../registry.ts";
 import { leanMetadata, metadataAt } from "./lean_metadata.ts";
@@ -39,22 +36,7 @@ export interface ReadObject {
   readonly isConverted: boolean;
 }
 
-/** Objects share their equal values at every level below the spec and the status. */
-const STORED_PARTS = new Sharing((slot) => {
-  const isTree = slot.container === "one" ? slot.kind === "message" : slot.wire !== VARINT;
-  if (!isTree || slot.isInline || slot.owner.isKind) return null;
-  const hasItems = slot.kind === "message" && slot.container === "list";
-  return storedTable(slot, slot.container, hasItems ? storedTable(slot, "one", null) : null);
-});
-
-function storedTable(slot: Slot, container: Slot["container"], items: PartTable | null): PartTable {
-  return new PartTable(slot, (value: Json) => fillField(slot.ref, container, value), items, false);
-}
-
-/** @returns one character for each byte */
-export function latin1Of(bytes: Uint8Array): string {
-  return Buffer.prototype.latin1Slice.call(bytes);
-}
+const STORED_PARTS = sharingAll();
 
 const SHARING: DecodeOptions = {
   sharing: STORED_PARTS,

@@ -213,7 +213,7 @@ function pageFromCache(
   const page = parts.limit === 0 && parts.from === "" ? undefined : { from: parts.from, limit };
   const items = cache.select(parts.selection, page);
   for (const stored of items) if (stored.isUnreadable) throw unreadable(stored);
-  const isIndexed = page === undefined && cache.isIndexed(parts.selection);
+  const isIndexed = cache.isIndexed(parts.selection, page);
   return { items, isIndexed, nextKey: items.length < limit ? null : items.pop()!.key };
 }
 

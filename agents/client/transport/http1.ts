@@ -12,26 +12,19 @@ import type { KubeObject } from "../../api/meta.ts";
 import { ApiError } from "../../api/status.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { WatchPipe } from "../watch_pipe.ts";
-import {
-  BodyText,
-  encodeBody,
-  EventLines,
-  parseFailure,
-  parseResponse,
-  unreachable,
-} from "./response.ts";
+import { BodyText, encodeBody, EventLines, unreachable } from "./response.ts";
 import type { Credentials } from "./credentials.ts";
 import { dialPlain, dialTls } from "./dial.ts";
 import { hostOf, portOf } from "./proxy.ts";
 import {
   DEFAULT_TIMEOUT_MILLIS,
   DEFAULT_USER_AGENT,
+  type EventReader,
   ShownCredentials,
   type Transport,
   type TransportOptions,
   type TransportRequest,
 } from "./transport.ts";
-import type { Trimmer } from "./trimming.ts";
 import { openRequest } from "../../../store/base/deno/open_request.ts";
 
 /** For the users of `openAgent`. */
@@ -66,7 +59,7 @@ export class Http1Transport implements Transport {
         const code = response.statusCode ?? 0;
         const value = request.isPatient
           ? text.parse(code, (name) => response.headers[name]?.toString())
-          : parseResponse(code, text.finish());
+          : text.parse(code);
         this.#credentials.failed(value, shown);
         if (value instanceof ApiError) outcome.reject(value);
         else outcome.resolve(value as T);
@@ -82,17 +75,20 @@ export class Http1Transport implements Transport {
     return await outcome.promise;
   }
 
-  async watch<T extends KubeObject>(path: string, trimmer?: Trimmer): Promise<WatchStream<T>> {
-    const request = { method: "GET", path };
+  async watch<T extends KubeObject>(
+    path: string,
+    reader: EventReader<T> = new EventLines(),
+  ): Promise<WatchStream<T>> {
+    const request = { method: "GET", path, accept: reader.accept };
     const shown = await this.#credentials.current();
     return await new Promise((resolve, reject) => {
       const outgoing = this.#open(request, shown, this.#watches, (response) => {
         if (response.statusCode === 200) {
-          resolve(readEvents(response, new EventLines<T>(trimmer), () => outgoing.destroy()));
+          resolve(readEvents(response, reader, () => outgoing.destroy()));
           return;
         }
         readBody(response).then((text) => {
-          const failure = parseFailure(response.statusCode ?? 0, text.finish());
+          const failure = text.failure(response.statusCode ?? 0);
           this.#credentials.failed(failure, shown);
           reject(failure);
         }, reject);
@@ -126,7 +122,7 @@ export class Http1Transport implements Transport {
     for (const [name, value] of this.#options.headers ?? []) {
       headers[name] = [...headers[name] as string[] | undefined ?? [], value];
     }
-    headers.accept ??= "application/json";
+    headers.accept ??= request.accept ?? "application/json";
     const prefix = this.#base.pathname.replace(/\/$/, "");
     const settings = {
       protocol: this.#base.protocol,
@@ -186,7 +182,7 @@ function readBody(response: IncomingMessage): Promise<BodyText> {
 
 function readEvents<T extends KubeObject>(
   response: IncomingMessage,
-  lines: EventLines<T>,
+  reader: EventReader<T>,
   destroy: () => void,
 ): WatchStream<T> {
   const pipe = new WatchPipe<T>({
@@ -196,7 +192,7 @@ function readEvents<T extends KubeObject>(
   });
   response.on("data", (chunk: Uint8Array) => {
     try {
-      pipe.push(lines.push(chunk));
+      pipe.push(reader.push(chunk));
     } catch (error) {
       pipe.fail(error as ApiError);
       destroy();

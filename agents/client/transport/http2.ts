@@ -17,14 +17,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { ApiError } from "../../api/status.ts";
 import { type Cancel, systemClock } from "../../machine/clock.ts";
 import { WatchPipe } from "../watch_pipe.ts";
-import {
-  BodyText,
-  encodeBody,
-  EventLines,
-  parseFailure,
-  parseResponse,
-  unreachable,
-} from "./response.ts";
+import { BodyText, encodeBody, EventLines, unreachable } from "./response.ts";
 import type { Credentials } from "./credentials.ts";
 import { Deadlines } from "./deadlines.ts";
 import { dialTls } from "./dial.ts";
@@ -32,13 +25,13 @@ import { RequestHeads } from "./request_heads.ts";
 import { dialFirst, ServerChoice } from "./servers.ts";
 import {
   DEFAULT_TIMEOUT_MILLIS,
+  type EventReader,
   ShownCredentials,
   type Transport,
   type TransportOptions,
   type TransportRequest,
   type TransportTime,
 } from "./transport.ts";
-import type { Trimmer } from "./trimming.ts";
 
 /** Maximum number of connections; servers usually allow a thousand streams on each. */
 const MAX_CONNECTIONS = 16;
@@ -111,11 +104,14 @@ export class Http2Transport implements Transport {
     }
   }
 
-  async watch<T extends KubeObject>(path: string, trimmer?: Trimmer): Promise<WatchStream<T>> {
+  async watch<T extends KubeObject>(
+    path: string,
+    reader: EventReader<T> = new EventLines(),
+  ): Promise<WatchStream<T>> {
     for (let offer = 1;; offer++) {
       const shown = await this.#credentials.current();
       const client = this.#free(shown) ?? await this.#waitFree(shown);
-      const stream = await this.#openWatch(client, path, shown, new EventLines<T>(trimmer));
+      const stream = await this.#openWatch(client, path, shown, reader);
       if (stream !== null) return stream;
       if (offer === OFFERS) throw unreachable("the server accepts no requests");
     }
@@ -254,7 +250,7 @@ export class Http2Transport implements Transport {
         const { headers } = stream;
         const value = request.isPatient
           ? text.parse(headers.status, (name) => headers.get(name))
-          : parseResponse(headers.status, text.finish());
+          : text.parse(headers.status);
         this.#credentials.failed(value, shown);
         finish(value instanceof ApiError ? value : { kind: "answer", value });
         this.#leaveFailing(client, value);
@@ -272,10 +268,10 @@ export class Http2Transport implements Transport {
     client: Http2Client,
     path: string,
     shown: Credentials,
-    lines: EventLines<T>,
+    reader: EventReader<T>,
   ): Promise<WatchStream<T> | null> {
     return new Promise((resolve, reject) => {
-      const stream = this.#open(client, { method: "GET", path }, shown);
+      const stream = this.#open(client, { method: "GET", path, accept: reader.accept }, shown);
       const stopTimer = this.#deadlines.add(() => {
         stream.reset();
         finish();
@@ -285,12 +281,12 @@ export class Http2Transport implements Transport {
         stopTimer();
         client.ended();
       };
-      const failure = new BodyText();
+      const body = new BodyText();
       stream.manualCredit = true;
-      stream.onData = (bytes) => failure.push(bytes);
+      stream.onData = (bytes) => body.push(bytes);
       stream.onEnd = () => {
         finish();
-        const error = parseFailure(stream.headers.status, failure.finish());
+        const error = body.failure(stream.headers.status);
         this.#credentials.failed(error, shown);
         reject(error);
       };
@@ -302,7 +298,7 @@ export class Http2Transport implements Transport {
       stream.onHeaders = ({ status }) => {
         if (status !== 200) return;
         stopTimer();
-        resolve(readEvents(stream, lines, () => client.ended()));
+        resolve(readEvents(stream, reader, () => client.ended()));
       };
     });
   }
@@ -328,7 +324,7 @@ function lost(code: ErrorCode): ApiError {
  */
 function readEvents<T extends KubeObject>(
   stream: Http2Stream,
-  lines: EventLines<T>,
+  reader: EventReader<T>,
   onEnd: () => void,
 ): WatchStream<T> {
   let isFull = false;
@@ -347,7 +343,7 @@ function readEvents<T extends KubeObject>(
   });
   stream.onData = (bytes) => {
     try {
-      pipe.push(lines.push(bytes));
+      pipe.push(reader.push(bytes));
     } catch (error) {
       pipe.fail(error as ApiError);
       stream.reset();

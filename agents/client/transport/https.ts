@@ -10,8 +10,7 @@ import { unreachable } from "./response.ts";
 import { Http1Transport } from "./http1.ts";
 import { Http2Transport } from "./http2.ts";
 import { patient } from "./patient.ts";
-import type { Transport, TransportOptions, TransportRequest } from "./transport.ts";
-import type { Trimmer } from "./trimming.ts";
+import type { EventReader, Transport, TransportOptions, TransportRequest } from "./transport.ts";
 
 /**
  * Selects the transport for an address.
@@ -45,10 +44,10 @@ class HttpsTransport implements Transport {
     return response.catch(this.#explain);
   }
 
-  watch<T extends KubeObject>(path: string, trimmer?: Trimmer): Promise<WatchStream<T>> {
+  watch<T extends KubeObject>(path: string, reader?: EventReader<T>): Promise<WatchStream<T>> {
     const response: Promise<WatchStream<T>> = this.#chosen !== null
-      ? this.#chosen.watch(path, trimmer)
-      : this.#choose().then((transport) => transport.watch(path, trimmer));
+      ? this.#chosen.watch(path, reader)
+      : this.#choose().then((transport) => transport.watch(path, reader));
     return response.catch(this.#explain);
   }
 

@@ -32,7 +32,7 @@ export function patient(
       request.method === "GET"
         ? retried(() => transport.send({ ...request, ...settings }))
         : transport.send(request),
-    watch: (path, trimmer) => retried(() => transport.watch(path, trimmer)),
+    watch: (path, reader) => retried(() => transport.watch(path, reader)),
     close: () => transport.close(),
   };
 }

@@ -11,6 +11,8 @@ export class RequestHeads {
   readonly #prefix: string;
   readonly #pseudo: readonly string[];
   readonly #fixed: readonly string[];
+  readonly #hasAccept: boolean;
+  readonly #accepts = new Map<string, Uint8Array>();
   readonly #methods = new Map<string, Uint8Array>();
   readonly #types = new Map<string, Uint8Array>();
   readonly #scratch = new OutputBuffer(1024);
@@ -28,15 +30,13 @@ export class RequestHeads {
   ) {
     this.#prefix = base.pathname.replace(/\/$/, "");
     this.#pseudo = [":scheme", "https", ":authority", base.host];
-    const accept = headers.some(([name]) => name === "accept")
-      ? []
-      : ["accept", "application/json"];
-    this.#fixed = [...accept, "user-agent", userAgent, ...headers.flat()];
+    this.#hasAccept = headers.some(([name]) => name === "accept");
+    this.#fixed = ["user-agent", userAgent, ...headers.flat()];
     this.#shared = this.#encodeShared(undefined);
   }
 
   encode(
-    { method, path, body, mediaType = "application/json", acceptsGzip }: TransportRequest,
+    { method, path, body, mediaType = "application/json", accept, acceptsGzip }: TransportRequest,
     authorization: string | undefined,
   ): Uint8Array {
     if (authorization !== this.#authorization) {
@@ -48,6 +48,7 @@ export class RequestHeads {
     out.append(known(this.#methods, ":method", method));
     appendStateless(out, [":path", this.#prefix + path]);
     out.append(this.#shared);
+    if (!this.#hasAccept) out.append(known(this.#accepts, "accept", accept ?? "application/json"));
     if (acceptsGzip) appendStateless(out, ["accept-encoding", "gzip"]);
     if (body !== undefined) out.append(known(this.#types, "content-type", mediaType));
     return out.copy();

@@ -5,11 +5,15 @@
 import { gunzipSync } from "node:zlib";
 import { parseExactJson } from "../../api/large_integers.ts";
 import type { KubeObject, WatchEvent } from "../../api/meta.ts";
+import { decodeObject, hasMagic } from "../../api/schema/protobuf.ts";
 import { ApiError, serviceUnavailable, type Status, type StatusReason } from "../../api/status.ts";
 import { joinBytes } from "../../../store/base/join_bytes.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
+import { OversizedResponse } from "../list_pages.ts";
 import type { TransportRequest } from "./transport.ts";
-import { cutManagedFields, type Trimmer, trimObject } from "./trimming.ts";
+
+/** V8's longest string. */
+const MAX_TEXT_BYTES = 2 ** 29 - 24;
 
 const decoder = new TextDecoder();
 /** A piece can start with U+FEFF in the middle of a string. */
@@ -19,7 +23,7 @@ export function encodeBody({ body }: TransportRequest): Uint8Array<ArrayBuffer> 
   return body === undefined ? undefined : encodeUtf8(JSON.stringify(body));
 }
 
-/** Decodes text that arrives in pieces, which can split a character. */
+/** Decodes a body that arrives in pieces. */
 export class BodyText {
   readonly #pieces: Uint8Array[] = [];
 
@@ -28,24 +32,25 @@ export class BodyText {
     this.#pieces.push(bytes.slice());
   }
 
-  finish(): string {
-    // Complete texts are decoded directly, without the cost of a streaming decoder per response.
-    return decoder.decode(joinBytes(this.#pieces));
+  /** Like `parse`, for a response that must be an error. */
+  failure(code: number): ApiError {
+    const response = this.parse(code);
+    return response instanceof ApiError ? response : unreadable(code, "");
   }
 
   /**
    * As `parseResponse`, with the response's `Content-Encoding` and `Retry-After`.
    * @param header finds a header field by its lower-case name
    */
-  parse(code: number, header: (name: string) => string | undefined): unknown | ApiError {
+  parse(code: number, header?: (name: string) => string | undefined): unknown | ApiError {
     let bytes: Uint8Array = joinBytes(this.#pieces);
     try {
-      if (header("content-encoding") === "gzip") bytes = gunzipSync(bytes);
+      if (header?.("content-encoding") === "gzip") bytes = gunzipSync(bytes);
     } catch (error) {
       return unreadable(code, `its body is not gzip: ${(error as Error).message}`);
     }
-    const value = parseResponse(code, decoder.decode(bytes));
-    const seconds = value instanceof ApiError ? header("retry-after") ?? "" : "";
+    const value = parseResponse(code, bytes);
+    const seconds = value instanceof ApiError ? header?.("retry-after") ?? "" : "";
     if (/^\d+$/.test(seconds)) {
       ((value as ApiError).status.details ??= {}).retryAfterSeconds ??= Number(seconds);
     }
@@ -57,15 +62,10 @@ export class BodyText {
  * Splits the body of a watch into lines, and returns all complete lines of a piece as one batch.
  */
 export class EventLines<T extends KubeObject> {
-  readonly #trimmer: Trimmer | undefined;
   /** The incomplete line. */
   #rest = "";
   /** The bytes after the last ASCII character. A streaming decoder would be much slower. */
   readonly #undecoded: Uint8Array[] = [];
-
-  constructor(trimmer?: Trimmer) {
-    this.#trimmer = trimmer;
-  }
 
   /**
    * @param bytes can be reused after the call
@@ -78,7 +78,7 @@ export class EventLines<T extends KubeObject> {
     for (let end; (end = text.indexOf("\n", start)) >= 0; start = end + 1) {
       const line = this.#rest + text.slice(start, end);
       this.#rest = "";
-      if (line !== "") events.push(this.#read(line));
+      if (line !== "") events.push(readEvent(line));
     }
     this.#rest += text.slice(start);
     return events;
@@ -92,13 +92,6 @@ export class EventLines<T extends KubeObject> {
     if (end < bytes.length) this.#undecoded.push(new Uint8Array(bytes.subarray(end)));
     return pieceDecoder.decode(joinBytes(whole));
   }
-
-  #read(line: string): WatchEvent<T> {
-    if (this.#trimmer === undefined) return readEvent(line);
-    const event = readEvent<T>(cutManagedFields(line));
-    if (event.type !== "ERROR") trimObject(event.object, this.#trimmer);
-    return event;
-  }
 }
 
 function readEvent<T extends KubeObject>(line: string): WatchEvent<T> {
@@ -109,23 +102,27 @@ function readEvent<T extends KubeObject>(line: string): WatchEvent<T> {
   }
 }
 
-/** @returns the object in a response, or the error that it reports */
-export function parseResponse(code: number, text: string): unknown | ApiError {
-  let response: unknown;
+/** @returns the object in a response, the bytes of its protobuf, or the error that it reports */
+function parseResponse(code: number, bytes: Uint8Array): unknown | ApiError {
+  const isSuccess = code >= 200 && code < 300;
+  if (hasMagic(bytes)) {
+    if (isSuccess) return bytes;
+    const read = decodeObject(bytes);
+    return errorOf(code, read.kind === "ok" ? read.value : null, "");
+  }
+  if (bytes.length > MAX_TEXT_BYTES) return new OversizedResponse();
+  // Complete texts are decoded directly, without the cost of a streaming decoder per response.
+  const text = decoder.decode(bytes);
   try {
-    response = parseExactJson(text);
+    const response = parseExactJson(text);
+    return isSuccess ? response : errorOf(code, response, text);
   } catch {
     return unreadable(code, text);
   }
-  if (code >= 200 && code < 300) return response;
-  const status = response as Partial<Status> | null;
-  return status?.kind === "Status" ? new ApiError(status as Status) : unreadable(code, text);
 }
 
-/** Like `parseResponse`, for a response that must be an error. */
-export function parseFailure(code: number, text: string): ApiError {
-  const response = parseResponse(code, text);
-  return response instanceof ApiError ? response : unreadable(code, "");
+function errorOf(code: number, status: Partial<Status> | null, text: string): ApiError {
+  return status?.kind === "Status" ? new ApiError(status as Status) : unreadable(code, text);
 }
 
 const REASONS: Readonly<Record<number, StatusReason>> = {

@@ -3,10 +3,9 @@
  * protocol.
  */
 import type { WatchStream } from "../../api/call.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { KubeObject, WatchEvent } from "../../api/meta.ts";
 import { ApiError, serviceUnavailable } from "../../api/status.ts";
 import { bearer, type Credentials, type CredentialSource } from "./credentials.ts";
-import type { Trimmer } from "./trimming.ts";
 
 export interface TransportOptions {
   /** Such as `https://10.0.0.1:6443`. */
@@ -56,9 +55,22 @@ export interface TransportRequest {
   readonly body?: unknown;
   /** Media type of the body. Default application/json. */
   readonly mediaType?: string;
+  /** The `Accept` header. Default application/json; `send` returns protobuf undecoded. */
+  readonly accept?: string;
   readonly acceptsGzip?: boolean;
   /** True = the time limit starts again with each piece of the response. */
   readonly isPatient?: boolean;
+}
+
+/** Decodes the body of one watch. */
+export interface EventReader<T extends KubeObject> {
+  /** The `Accept` header. Default application/json. */
+  readonly accept?: string;
+  /**
+   * @param bytes can be reused after the call
+   * Errors: throws ApiError for a malformed event.
+   */
+  push(bytes: Uint8Array): WatchEvent<T>[];
 }
 
 /** Time functions of the transport; tests control them. */
@@ -75,7 +87,7 @@ export interface Transport {
    * @returns when the server has accepted the watch; later failures end the iteration with an
    *   ApiError
    */
-  watch<T extends KubeObject>(path: string, trimmer?: Trimmer): Promise<WatchStream<T>>;
+  watch<T extends KubeObject>(path: string, reader?: EventReader<T>): Promise<WatchStream<T>>;
   /** Closes the connections; pending requests fail. */
   close(): void;
 }

@@ -127,7 +127,11 @@ export async function joinCluster(
   }
   const { server } = connection.options;
   using stack = new DisposableStack();
-  const client = createHttpsClient({ ...connection.options, userAgent: "balsa-benchmark" });
+  const client = createHttpsClient({
+    ...connection.options,
+    userAgent: "balsa-benchmark",
+    protobuf: true,
+  });
   stack.defer(() => client.close());
   const { items } = await client.list(nodes, { limit: 1 }).catch(({ message }: Error) => {
     throw new StartupError(`--kubeconfig: can't list the nodes of ${server}: ${message}`);

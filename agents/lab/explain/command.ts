@@ -85,7 +85,7 @@ export async function runExplain(
   }
   const connection = await findCluster(flags.kubeconfig ?? null, flags.context);
   if (connection.kind === "problem") return connection;
-  const client = createHttpsClient(connection.options);
+  const client = createHttpsClient({ ...connection.options, protobuf: true });
   try {
     const namespace = flags.namespace ?? connection.namespace;
     const named = { namespace, name, at: flags.at ?? "" };

@@ -45,7 +45,7 @@ export async function readCluster<T>(
     return await read({ name: source.files.join(", "), skipped: [], ...listingOf(objects, 1) });
   }
   const live = source.kind === "cluster" ? await connectionOf(source) : source;
-  const client = createHttpsClient(live.options);
+  const client = createHttpsClient({ ...live.options, protobuf: true });
   try {
     return await read({
       name: live.options.server,

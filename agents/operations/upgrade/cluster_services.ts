@@ -45,7 +45,7 @@ export class ClusterServices {
     private readonly authority: Parameters<typeof signOrder>[1],
     private readonly skipped: readonly string[],
   ) {
-    this.client = createHttpsClient({ ...options, otherServers: () => this.#urls });
+    this.client = createHttpsClient({ ...options, otherServers: () => this.#urls, protobuf: true });
   }
 
   /** @param skipped names of nodes. Errors: rejects with StartupError or ApiError. */

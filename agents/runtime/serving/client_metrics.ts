@@ -3,7 +3,7 @@
  * Source: component-base's metrics/prometheus/restclient (v1.36).
  */
 import { ApiError } from "../../api/status.ts";
-import type { Client } from "../../client/client.ts";
+import { type Client, REMOTE } from "../../client/client.ts";
 import { createHttpsClient, type HttpsClientOptions } from "../../client/https.ts";
 import { formatLabels } from "../metrics/metrics_text.ts";
 import { Counter, Histogram } from "../metrics/series.ts";
@@ -52,7 +52,8 @@ export function countRequests<T extends Client>(client: T, host: string): T {
   if (!prototypes.has(host)) prototypes.set(host, countingMethods(host));
   const inner = client as unknown as Counted["inner"];
   const close = "close" in client ? { close: () => void inner.close() } : {};
-  return Object.assign(Object.create(prototypes.get(host)!), { inner }, close);
+  const remote = REMOTE in client ? { [REMOTE]: true } : {};
+  return Object.assign(Object.create(prototypes.get(host)!), { inner }, close, remote);
 }
 
 function countingMethods(host: string): object {
@@ -91,7 +92,8 @@ function countingMethods(host: string): object {
  * Errors: as `createHttpsClient`.
  */
 export function createCountedClient(options: HttpsClientOptions): Client & { close(): void } {
-  return countRequests(createHttpsClient(options), new URL(options.server).host);
+  const client = createHttpsClient({ protobuf: true, ...options });
+  return countRequests(client, new URL(options.server).host);
 }
 
 /** Lines of /metrics; none if this process has no such client. */

@@ -89,7 +89,7 @@ export async function guardByKubeconfig(
   },
 ): Promise<GuardedRuntime> {
   const options = await readKubeconfig(kubeconfig);
-  const client = createHttpsClient({ ...options, userAgent: "network-policy" });
+  const client = createHttpsClient({ ...options, userAgent: "network-policy", protobuf: true });
   parts.push({ name: "client", stop: () => client.close() });
   await reachServer(client, {
     resource: networkPolicies,

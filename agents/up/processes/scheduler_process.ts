@@ -4,7 +4,7 @@ import { formatDuration } from "../../api/time.ts";
 import type { ServingFlags } from "../../flags/component_flags.ts";
 import { TIME_FIELDS } from "../../kube_scheduler/config/process_part.ts";
 import { runKubeScheduler } from "../../kube_scheduler/run.ts";
-import { trimPod } from "../../kube_scheduler/unread_fields.ts";
+import { isUnread } from "../../kube_scheduler/unread_fields.ts";
 import {
   completeElection,
   formatProblem,
@@ -20,7 +20,7 @@ import type { RunningCluster } from "../progress.ts";
 import { checkPolicyFile, readSchedulerConfig } from "../files/scheduler_file.ts";
 
 /** The scheduler never updates a whole pod or node. Nodes lose only their `managedFields`. */
-const TRIMMERS = new Map([[pods, trimPod], [nodes, () => {}]]);
+const UNREAD = new Map([[pods, isUnread], [nodes, isUnread]]);
 
 export interface SchedulerProcessConfig {
   /** Null = as in the configuration file, or the default of `readKubeconfig`. */
@@ -46,11 +46,11 @@ export async function bringUpScheduler(
   const kubeconfig = config.kubeconfig ?? loaded.process.kubeconfig;
   const election = mergeElection(config, loaded.process.election);
   // Extenders receive whole pods.
-  const trimmers = loaded.extenders.length === 0 ? TRIMMERS : undefined;
+  const unread = loaded.extenders.length === 0 ? UNREAD : undefined;
   return await bringUpElected({
     name,
     port: 10_259,
-    options: { ...await readKubeconfig(kubeconfig), trimmers },
+    options: { ...await readKubeconfig(kubeconfig), unread },
     election,
     serving: config.serving,
     documents: (work) => ({

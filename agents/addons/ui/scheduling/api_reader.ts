@@ -3,6 +3,7 @@ import { ApiError } from "../../../api/status.ts";
 import type { KubeList, KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import type { Client } from "../../../client/client.ts";
+import { listPages } from "../../../client/list_pages.ts";
 import { withoutIndent } from "../app/data/media_types.ts";
 import { segment } from "../app/data/paths.ts";
 
@@ -29,10 +30,13 @@ export class ApiReader implements Pick<Client, "get" | "list"> {
     { namespace, ...options }: Parameters<Client["list"]>[1] = {},
   ): Promise<KubeList<T>> {
     const place = namespace ? `/namespaces/${segment(namespace)}` : "";
-    const path = `${rootOf(resource)}${place}/${resource.plural}?${new URLSearchParams(
-      Object.entries(options).map(([name, value]) => [name, String(value)]),
-    )}`;
-    const found = this.#lists.get(path) ?? this.#read<KubeList>(path).catch(nothingIfUnknown);
+    const pathOf = (query: object) =>
+      `${rootOf(resource)}${place}/${resource.plural}?${new URLSearchParams(
+        Object.entries(query).map(([name, value]) => [name, String(value)]),
+      )}`;
+    const path = pathOf(options);
+    const found = this.#lists.get(path) ??
+      listPages(options, (page) => this.#read<KubeList>(pathOf(page))).catch(nothingIfUnknown);
     this.#lists.set(path, found);
     return await found as KubeList<T>;
   }

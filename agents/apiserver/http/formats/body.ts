@@ -20,7 +20,7 @@ import {
 import { decodeText } from "../../../api/text/decode_text.ts";
 import type { ParsedYaml } from "../../../api/text/yaml.ts";
 import { BODY_LIMIT_BYTES } from "../../body_limit.ts";
-import { latin1Of } from "../../cache/stored_reading.ts";
+import { latin1Of } from "../../../machine/latin1.ts";
 import { PATCH_TYPES } from "../../verbs/patch.ts";
 import { parseJson, parseYamlBody } from "./bounded.ts";
 import { MEDIA_TYPES } from "./negotiate.ts";

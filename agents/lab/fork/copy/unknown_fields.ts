@@ -12,13 +12,13 @@ import { type CopiedObjects, TEMPLATED } from "./copied_objects.ts";
 const POD_SAMPLE = 100;
 
 /**
- * Decodes an object in place.
+ * Decodes an object in place. Its frozen values are from protobuf, and have no unknown fields.
  * @param unknown collects the removed fields, such as `StatefulSet spec.template.spec.x`
  * @returns the decoder's error; null = none
  */
 export function prune(resource: Resource, object: KubeObject, unknown: Set<string>): string | null {
   if (resource.isPlaceholder) return null;
-  const checked = checkAs(resource, object);
+  const checked = checkAs(resource, object, true);
   if (checked.kind === "error") return checked.message;
   for (const message of checked.unknown) {
     const path = message.replace(/^unknown field "|"$|\[\d+\]/g, "");

@@ -22,7 +22,7 @@ export async function startRecording(
 ): Promise<{ readonly failed: Promise<Error>; readonly stop: () => Promise<void> }> {
   const connection = await connectionOf(cluster);
   const file = await openNew(path);
-  const client = createHttpsClient(connection.options);
+  const client = createHttpsClient({ ...connection.options, protobuf: true });
   const encoder = new EventEncoder();
   const failed = Promise.withResolvers<Error>();
   let events = 0;

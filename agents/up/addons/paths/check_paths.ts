@@ -58,7 +58,12 @@ async function tryPaths(record: NodeRecord, config: string): Promise<readonly Ch
   const known = await KnownServers.read(join(record.dataDir, SERVERS_FILE));
   const options = await readKubeconfig(join(record.dataDir, "kubeconfig"));
   const otherServers = () => known.list();
-  const client = createHttpsClient({ ...options, otherServers, userAgent: "balsa" });
+  const client = createHttpsClient({
+    ...options,
+    otherServers,
+    userAgent: "balsa",
+    protobuf: true,
+  });
   const range = JSON.parse(config).plugins[0].ipam.ranges[0][0].subnet;
   const facts = await readPathFacts(client, range).finally(() => client.close());
   const paths = planPaths(facts);
