@@ -33,6 +33,11 @@ const BENCHES: readonly Bench[] = [
     name: "10,000 replicas, a Job of 10,000 pods, a namespace of 50,000 objects, and rest",
   },
   {
+    id: "deployments",
+    file: "cluster/deployments.ts",
+    name: "start and rollout of Deployments with Services, beside the whole of Kubernetes",
+  },
+  {
     id: "scaling",
     file: "cluster/scaling.ts",
     name: "CPU time per request, pod and event with 1, 10 and 100 times the pods, nodes, watches",

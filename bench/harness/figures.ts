@@ -19,6 +19,7 @@ const MEASURES: readonly (readonly [key: string, name: string, unit: string])[] 
   ["CpuSeconds", "CPU time", "s"],
   ["ThreadMicros", "busiest thread", "µs"],
   ["ResidentMb", "memory", "MB"],
+  ["EventsPerPod", "Events", "per pod"],
   ["JsonKb", "JSON of a pod", "kB"],
   ["WrittenKb", "written", "kB"],
   ["LatencyPerc99", "p99 at full load", "ms"],

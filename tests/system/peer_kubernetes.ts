@@ -1,4 +1,4 @@
-/** The peer: a new kube-apiserver with its etcd, which syncs its writes; without controllers. */
+/** The peer: a new kube-apiserver with its etcd, which syncs its writes; other programs on request. */
 import { generateKeyPairSync } from "node:crypto";
 import { dirname, join } from "node:path";
 import { namespaces } from "../../agents/api/resources.ts";
@@ -27,6 +27,7 @@ export interface RunningKubernetes {
   readonly kubeconfig: string;
   readonly pids: readonly number[];
   readonly startScheduler: () => void;
+  readonly startControllers: () => void;
 }
 
 type Access = Pick<RunningKubernetes, "server" | "ca" | "token">;
@@ -92,11 +93,16 @@ export async function withKubernetes<T>(
     const side = { server: `https://127.0.0.1:${port}`, ...credentials, pids };
     await untilReady(side);
     const kubeconfig = writeKubeconfig(directory, side, admin);
-    const startScheduler = () => {
-      run(programs.scheduler, [`--kubeconfig=${kubeconfig}`, ...SCHEDULER_FLAGS]);
+    const starter = (program: string) => () => {
+      run(program, [`--kubeconfig=${kubeconfig}`, ...SCHEDULER_FLAGS]);
       pids.push(children.at(-1)!.pid);
     };
-    return await use({ ...side, kubeconfig, startScheduler });
+    return await use({
+      ...side,
+      kubeconfig,
+      startScheduler: starter(programs.scheduler),
+      startControllers: starter(join(dirname(programs.apiserver), "kube-controller-manager")),
+    });
   } finally {
     for (const child of children) {
       await Promise.try(() => child.kill("SIGKILL")).catch(() => {});

@@ -1,0 +1,105 @@
+/** Deployments of two-container pods that differ from each other, each with a Service. */
+import { setTimeout as delay } from "node:timers/promises";
+import type { KubeObject } from "../../agents/api/meta.ts";
+import type { Resource } from "../../agents/api/resource.ts";
+import { deployments, endpointSlices, pods, services } from "../../agents/api/resources.ts";
+import type { EndpointSlice } from "../../agents/api/types.ts";
+import type { Client } from "../../agents/client/client.ts";
+import { InformerSet } from "../../agents/client/informer_set.ts";
+import { systemClock } from "../../agents/machine/clock.ts";
+import { repeat } from "./rollout.ts";
+
+export interface Applications {
+  readonly namespace: string;
+  readonly deployments: number;
+  readonly replicas: number;
+}
+
+const POLL_MILLIS = 50;
+const TIMEOUT_MILLIS = 30 * 60_000;
+
+function deploymentSpec(app: string, at: number, replicas: number, version: number): object {
+  const selector = { matchLabels: { app } };
+  const probe = (path: string) => ({ httpGet: { path, port: 8080 } });
+  const container = (name: string) => ({
+    name,
+    image: `registry.example/${app}/${name}:${version}`,
+    env: Array.from(
+      { length: 3 + at % 10 },
+      (_, i) => ({ name: `SETTING_${i}`, value: `${app}-${i}` }),
+    ),
+    resources: { requests: { cpu: `${10 + at % 200}m`, memory: `${32 + at % 400}Mi` } },
+    securityContext: { runAsNonRoot: true, capabilities: { drop: ["ALL"] } },
+    volumeMounts: [{ name: "config", mountPath: "/config" }, { name: "tmp", mountPath: "/tmp" }],
+  });
+  const over = (topologyKey: string) => ({ labelSelector: selector, topologyKey });
+  const apart = { weight: 1, podAffinityTerm: over("kubernetes.io/hostname") };
+  const spread = {
+    ...over("topology.kubernetes.io/zone"),
+    maxSkew: 1,
+    whenUnsatisfiable: "ScheduleAnyway",
+  };
+  const spec = {
+    containers: [
+      { ...container("main"), readinessProbe: probe("/ready"), livenessProbe: probe("/live") },
+      container("proxy"),
+    ],
+    volumes: [{ name: "config", configMap: { name: app } }, { name: "tmp", emptyDir: {} }],
+    ...[
+      {},
+      {
+        affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [apart] } },
+      },
+      { topologySpreadConstraints: [spread] },
+    ][at % 3],
+  };
+  return { replicas, selector, template: { metadata: { labels: { app } }, spec } };
+}
+
+/**
+ * Applies a version of all applications. Resolves when its pods are ready and in their
+ * EndpointSlices, and those of earlier versions are deleted.
+ * @param version 1 at first, then one more with each call
+ */
+export async function deploy(client: Client, all: Applications, version: number): Promise<void> {
+  const { namespace, replicas } = all;
+  using stack = new DisposableStack();
+  const informers = stack.adopt(new InformerSet({ client, clock: systemClock }), (it) => it.stop());
+  const [sets, slices] = [informers.of(deployments), informers.of<EndpointSlice>(endpointSlices)];
+  informers.start();
+  await repeat(all.deployments, async (at) => {
+    const metadata = { namespace, name: `app-${at}` };
+    const apply = (resource: Resource, apiVersion: string, spec: object) => {
+      const body = { apiVersion, kind: resource.kind, metadata, spec };
+      return client.patch(resource, metadata, { type: "application/apply-patch+yaml", body }, {
+        fieldManager: "bench",
+      });
+    };
+    await apply(services, "v1", { selector: { app: metadata.name }, ports: [{ port: 8080 }] });
+    await apply(deployments, "apps/v1", deploymentSpec(metadata.name, at, replicas, version));
+  }, 8);
+  const isComplete = ({ status }: KubeObject) =>
+    status.observedGeneration === version &&
+    [status.replicas, status.updatedReplicas, status.availableReplicas].every((it) =>
+      it === replicas
+    );
+  const total = all.deployments * replicas;
+  const isDone = async () => {
+    if (sets.lister.list(namespace).filter(isComplete).length < all.deployments) return false;
+    const endpoints = slices.lister.list(namespace).flatMap((slice) => slice.endpoints ?? []);
+    return endpoints.length === total && endpoints.every(({ conditions }) => conditions?.ready) &&
+      await countObjects(client, pods, namespace) === total;
+  };
+  for (const end = performance.now() + TIMEOUT_MILLIS; !await isDone(); await delay(POLL_MILLIS)) {
+    if (performance.now() > end) throw new Error(`version ${version} is not ready in time`);
+  }
+}
+
+export async function countObjects(
+  client: Client,
+  resource: Resource,
+  namespace: string,
+): Promise<number> {
+  const { items, metadata } = await client.list(resource, { namespace, limit: 1 });
+  return items.length + (metadata.remainingItemCount ?? 0);
+}
