@@ -1,6 +1,7 @@
 /** Tests that the published figures are those of the results. */
 import assert from "node:assert/strict";
 import { PUBLISHED } from "./publish/published.ts";
+import { fillSections } from "./publish/sections.ts";
 import { generateFiles, readResults, RESULTS } from "./readme.ts";
 
 // The formatter aligns columns, sets tables apart and breaks lines.
@@ -18,8 +19,14 @@ Deno.test("bench/results has only what the two measuring commands write", () => 
   assert.deepEqual([...readResults(RESULTS).keys()].sort(), expected.sort());
 });
 
-Deno.test("all results of deno task bench --write are from one commit", () => {
-  const results = readResults(RESULTS);
-  const commits = new Set(PUBLISHED.map(({ id }) => results.get(id)!.commit));
-  assert.equal(commits.size, 1, `measure again; the results are from ${[...commits].join(", ")}`);
+Deno.test("the headlines name the commit of each bench", () => {
+  const results = new Map(readResults(RESULTS));
+  results.set("store", { ...results.get("store")!, commit: "0123abcd" });
+  const lines = fillSections("<!-- bench:headlines -->\n<!-- /bench:headlines -->", results).split(
+    "\n",
+  );
+  for (const { id } of PUBLISHED) {
+    const line = lines.find((line) => line.startsWith("- ") && line.includes(`\`${id}\``));
+    assert(line?.includes(`commit ${results.get(id)!.commit},`), `${id}: ${line}`);
+  }
 });

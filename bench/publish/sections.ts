@@ -32,13 +32,13 @@ function formatSection(name: string, results: Results): string {
   if (name === "summary") return formatSummary(results);
   if (name === "losses") return formatTable(comparisonTable(lossesOf(results)));
   if (name === "headlines") {
-    const place = formatPlace(PUBLISHED.flatMap(({ id }) => results.get(id) ?? []));
+    const place = formatPlaces(results);
     return `${formatTable(comparisonTable(headlinesOf(results)))}\n${place}`;
   }
   const result = results.get(name);
   if (result === undefined) throw new Error(`there is no result ${name}.json`);
   const { dataItems } = result;
-  if (name === "schedulers") return `${formatSchedulers(dataItems)}\n${formatPlace([result])}`;
+  if (name === "schedulers") return `${formatSchedulers(dataItems)}\n${formatPlace(result)}.`;
   if (name === "simulation") return formatTable(fragmentationTable(dataItems));
   return resultTables(dataItems).map(formatTable).join("\n");
 }
@@ -52,11 +52,18 @@ function formatSummary(results: Results): string {
     `${new Intl.ListFormat("en").format(ratios)} ([details](#performance)).`;
 }
 
-function formatPlace(results: readonly BenchResult[]): string {
-  const { date, deno, machine: { cores, cpu, memoryGib } } = results[0];
-  const commits = [...new Set(results.map(({ commit }) => commit))].join(", ");
+/** Names the benches of each run, if the published results are from several runs. */
+function formatPlaces(results: Results): string {
+  const ids = PUBLISHED.map(({ id }) => id).filter((id) => results.has(id));
+  const places = [...Map.groupBy(ids, (id) => formatPlace(results.get(id)!))];
+  if (places.length === 1) return `${places[0][0]}.`;
+  return places.map(([place, ids]) => `- ${place}: \`${ids.join("`, `")}\`.`).join("\n");
+}
+
+function formatPlace({ commit, date, deno, machine }: BenchResult): string {
+  const { cores, cpu, memoryGib } = machine;
   return `Measured on ${cores} cores (${cpu}) with ${memoryGib} GiB and Deno ${deno}; ` +
-    `commit ${commits}, ${date}.`;
+    `commit ${commit}, ${date}`;
 }
 
 /** Values at the highest demand; the distance is the largest at any demand. */
