@@ -20,7 +20,7 @@ import { countObjects, deploy } from "./deployments_load.ts";
 
 const options = readFlags("deployments", {
   "nodes": [integer(1), "500", "simulated nodes"],
-  "deployments": [integer(1), "60", "Deployments, each with a Service"],
+  "deployments": [integer(1), "40", "Deployments, each with a Service"],
   "replicas": [integer(1), "50", "pods of each Deployment"],
   "samples": [integer(1), "1", "times that each row is measured; the median counts"],
   "alone": [boolean, "false", "measure no peer"],
