@@ -20,7 +20,7 @@ import { countObjects, deploy } from "./deployments_load.ts";
 
 const options = readFlags("deployments", {
   "nodes": [integer(1), "500", "simulated nodes"],
-  "deployments": [integer(1), "40", "Deployments, each with a Service"],
+  "deployments": [integer(1), "20", "Deployments, each with a Service"],
   "replicas": [integer(1), "50", "pods of each Deployment"],
   "samples": [integer(1), "1", "times that each row is measured; the median counts"],
   "alone": [boolean, "false", "measure no peer"],
@@ -67,6 +67,7 @@ async function measure(target: Target, hasNodes: boolean): Promise<Sample[]> {
       CpuSeconds: cpu.per(1)[1] / 1e6,
       ResidentMb: target.pids.reduce((sum, pid) => sum + peakResidentBytes(pid), 0) / 1e6,
     });
+    console.log(`  ${PHASES[at]}: ${samples[at].Seconds.toFixed(1)} s`);
   }
   return samples;
 }
