@@ -102,14 +102,14 @@ for (let sample = 0; sample < options.samples; sample++) {
   inside.push(await measureBalsa(true));
 }
 const named = peer && { Peer: `Kubernetes ${await versionOf(peer.apiserver)}` };
-const size = `${PODS.toLocaleString("en-US")} pods on ${options.nodes} nodes`;
+const size = `${PODS.toLocaleString("en-US")} pods of Deployments`;
 const items = Object.entries({ "over HTTPS": remote, "inside `up`": inside }).flatMap((
   [where, ours],
 ) =>
   PHASES.map((phase, at) => ({
     data: combineSamples("Seconds", ours.map((it) => it[at]), theirs.map((it) => it[at])),
     unit: "s",
-    labels: { Name: `${phase} of ${size} ${where}`, ...named },
+    labels: { Name: `${size}: ${phase}, nodes ${where}`, ...named },
   }))
 );
 await reportResult(options.json, items);
