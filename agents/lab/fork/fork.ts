@@ -5,12 +5,14 @@
  */
 import { createCipheriv, createHash } from "node:crypto";
 import type { UserInfo } from "../../api/meta.ts";
-import { events } from "../../api/resources.ts";
+import { events, pods } from "../../api/resources.ts";
 import { forbidden, serviceUnavailable } from "../../api/status.ts";
 import { type Random, randomFrom } from "../../apiserver/mod.ts";
 import { storagePrefix } from "../../apiserver/registry.ts";
 import type { ApiRequest, ApiResponse } from "../../apiserver/requests/message.ts";
-import { systemClock, within } from "../../machine/clock.ts";
+import { createInProcessClient } from "../../client/in_process.ts";
+import { listPages } from "../../client/list_pages.ts";
+import { sleep, systemClock, within } from "../../machine/clock.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { startApiServer, type VirtualApi } from "../cluster/api_server.ts";
 import type { Source } from "../sources/source.ts";
@@ -225,6 +227,7 @@ export class Fork {
     this.#mustRestart = false;
     // Loaded with the first change, so that a new fork is ready sooner.
     const { continueOrigin } = await import("./components.ts");
+    if (this.#components === null && this.#purpose === "general") await this.#decodePods(server);
     await this.#stopComponents();
     server.forgetUsage();
     this.#clock.source = seeded(`${store.revision} ${this.nowMillis}`);
@@ -237,6 +240,15 @@ export class Fork {
     });
     await this.#drive(this.#components.ready);
     await this.#clock.advance(0);
+  }
+
+  /** Informers would decode all pods in one turn, during which clients lose their connections. */
+  async #decodePods({ port }: VirtualApi["server"]): Promise<void> {
+    const client = createInProcessClient({ port, user: FORK_USER });
+    await listPages({}, async (page) => {
+      if (page.continue) await sleep(systemClock, 1);
+      return await client.list(pods, page);
+    });
   }
 
   /** Does not wait for their running requests, which can need virtual time. */

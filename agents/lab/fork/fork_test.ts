@@ -118,6 +118,16 @@ Deno.test("CronJobs run, autoscalers scale to the measured load, and Events expi
     );
   }));
 
+Deno.test("with several pages of pods, the first change of a fork takes no virtual time", () =>
+  withFork(
+    [...NODES, deployment("web", 501, podSpec(1, { schedulingGates: [{ name: "a" }] }))],
+    async (parent, keep) => {
+      const fork = keep(await parent.fork());
+      await fork.advance(0);
+      assert.equal(fork.nowMillis, parent.nowMillis);
+    },
+  ));
+
 Deno.test("a fork and its forks are identical after a day, regardless of reads in between", () =>
   withFork([
     ...[...NODES, cronJob("report", "0 */2 * * *"), deployment("web", 5, podSpec(1))],
