@@ -83,6 +83,8 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   fn: async () => {
+    // With a budget of time, the order of concurrent writes depends on their durations.
+    const clock = { ...systemClock, turns: undefined };
     const road = new Road();
     const directory = await Deno.makeTempDir();
     const store = seenStore(
@@ -97,7 +99,7 @@ Deno.test({
       store,
       kubelets,
       log: () => {},
-      clock: systemClock,
+      clock,
       random: randomFrom((bytes) => crypto.getRandomValues(bytes as Uint8Array<ArrayBuffer>)),
     });
     const clientOf = (name: string) =>
@@ -109,7 +111,6 @@ Deno.test({
           user: { name: `system:${name}`, groups: ["system:masters"] },
         }),
       );
-    const clock = systemClock;
     const manager = runControllerManager({
       client: clientOf("controller_manager"),
       clock,
