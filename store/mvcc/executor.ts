@@ -125,13 +125,15 @@ export class Executor {
     if (selected.kind !== "selection") return selected;
     const kvs = new Array<KeyValue>(selected.versions.length);
     const keysOnly = request.keysOnly === true;
+    let leftBytes = request.pageBytes ?? Infinity;
     for (let i = 0; i < kvs.length; i++) {
       if (keysOnly) kv.history.readHead(selected.versions[i], this.#fields);
       else kv.history.read(selected.versions[i], this.#fields);
       kvs[i] = this.#fields.toKeyValue(keysOnly);
+      if ((leftBytes -= kvs[i].value.length) <= 0) kvs.length = i + 1;
     }
-    const { count, more } = selected;
-    return { kind: "range", revision: kv.readRevision, kvs, more, count };
+    const more = selected.more || kvs.length < selected.versions.length;
+    return { kind: "range", revision: kv.readRevision, kvs, more, count: selected.count };
   }
 
   txn(request: TxnRequest): TxnResponse | StoreFailure {

@@ -27,6 +27,11 @@ export interface RangeRequest {
   readonly rangeEnd?: Uint8Array;
   /** 0 = no limit. */
   readonly limit?: number;
+  /**
+   * A member in this process ends the page, and sets `more`, when its values have this size. It is not
+   * part of etcd's API, so remote stores and transactions return up to `limit` keys.
+   */
+  readonly pageBytes?: number;
   /** 0 = now. */
   readonly revision?: number;
   readonly sortOrder?: SortOrder;

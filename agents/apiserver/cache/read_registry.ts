@@ -13,6 +13,8 @@ export interface RegistryState {
  * number of keys, up to the size of upstream's.
  */
 const [MIN_PAGE, MAX_PAGE, PAGES] = [1000, 10_000, 16];
+/** A store on its own thread has a second copy of a page while it sends it. */
+const PAGE_BYTES = 16 * 1024 * 1024;
 
 /**
  * Starts again if the store is compacted past the revision: at the oldest one that is left, or at
@@ -35,7 +37,8 @@ export async function readRegistry(
       const whole = await store.rangeStream?.({ kind: "range", key, rangeEnd, revision });
       if (whole) return { revision: revision || whole.revision, kvs: whole.kvs, isStreamed: true };
     }
-    const response = await store.range({ kind: "range", key, rangeEnd, limit, revision });
+    const page = { key, rangeEnd, limit, revision, pageBytes: PAGE_BYTES };
+    const response = await store.range({ kind: "range", ...page });
     if (response.kind === "compacted" && revision > 0) {
       const isLeft = kvs.length === 0 && response.compactRevision > revision;
       revision = isLeft ? response.compactRevision : 0;

@@ -16,7 +16,8 @@ systemTest(
   ["root"],
   async () => {
     await using cgroup = createMemoryCgroup(LIMIT_BYTES);
-    const group = await ServerGroup.create();
+    // With the default quota, the store would be full before the memory.
+    const group = await ServerGroup.create("--quota-backend-bytes", `${2 * LIMIT_BYTES}`);
     group.way = { command: [...cgroup.inside, ...BALSA.command] };
     try {
       const first = await group.start("one");
