@@ -85,6 +85,7 @@ systemTest(
             const show = `balsa storage-version --data-dir ${cluster.dataDir("s2")}`;
             assert.match(await cluster.on("s2").ok(show), /version 2\b/);
           }));
+        let limitMillis = 60_000;
         let millis = NaN;
         await cluster.on("n1").ok("echo yes > /run/hangs");
         await step("a release whose agent hangs is undone on all machines", () =>
@@ -100,7 +101,14 @@ systemTest(
                 timeout 60 sh -c 'until ls /run/systemd/system/*/*.conf > /dev/null; do sleep 1; done'
                 cat /etc/systemd/system/balsa-agent.service`).catch(String);
             });
-            millis = performance.now() - times.get(`node n1: restarting with ${next.release}`)!;
+            const restartOf = (name: string) =>
+              times.get(`${name}: restarting with ${next.release}`)!;
+            millis = performance.now() - restartOf("node n1");
+            // The agent's timeout and return, and the three restarts at this machine's speed.
+            limitMillis = Math.max(
+              limitMillis,
+              40_000 + restartOf("node n1") - restartOf("server s1"),
+            );
             assert.equal(code, 1);
             assert.match(
               [...times.keys()].join("\n"),
@@ -113,8 +121,8 @@ systemTest(
         for (const name of NODES) {
           await cluster.on(name).ok(": > /run/hangs");
         }
-        await t.step("that takes less than 60 s", () =>
-          assert(millis < 60_000, `${millis} ms`));
+        await t.step("that takes less than 60 s, unless servers restart slowly", () =>
+          assert(millis < limitMillis, `${millis} of ${limitMillis} ms`));
         await step(
           "an upgrade outlives its terminal, and another server continues a killed one",
           () =>
