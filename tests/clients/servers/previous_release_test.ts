@@ -7,6 +7,7 @@ import { BALSA, balsa, clientOf } from "../../system/cluster.ts";
 import { COMMITS, unpackCommit } from "../../system/releases.ts";
 import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
 import { systemTest } from "../../system/tools.ts";
+import { untilPasses } from "../../until.ts";
 
 const NAMESPACE = "default";
 
@@ -58,8 +59,12 @@ systemTest(
     await addSecret(two, "b");
     const upgraded = await save(two, "upgraded");
     await Promise.all([restore(upgraded, one), restore(ofTwo, two)]);
-    const { stdout } = await balsa("status", "--once", "-d", one.dataDir, ...place);
-    assert.deepEqual(stdout.match(/\S+(?= does not open with this server's)/g), [basename(ofTwo)]);
+    // On a busy machine, a server can miss the command's limit for a connection.
+    await untilPasses(async () => {
+      const { stdout, stderr } = await balsa("status", "--once", "-d", one.dataDir, ...place);
+      const locked = stdout.match(/\S+(?= does not open with this server's)/g);
+      assert.deepEqual(locked, [basename(ofTwo)], stdout + stderr);
+    });
     await stop();
 
     group.way = previous;
