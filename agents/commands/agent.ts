@@ -1,4 +1,5 @@
 /** `balsa agent`: a node that joins by a token. */
+import { limitProblems } from "../flags/limit_flags.ts";
 import { upgradeOrders } from "../operations/background.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
@@ -14,7 +15,9 @@ export const command = defineCommand({
     "start needs --server and a token, later starts neither; with a different one the machine joins\n" +
     "again.",
   sections: { ...AGENT_SECTIONS, "Configuration": CONFIG_FLAGS },
-  check: (flags) => [...servingProblems(flags), ...shutdownProblems(flags)],
+  check: (
+    flags,
+  ) => [...servingProblems(flags), ...shutdownProblems(flags), ...limitProblems(flags)],
   async run(flags) {
     const { bringUpAgent } = await import("../up/server/agent.ts");
     const operations = [upgradeOrders("agent", flags.dataDir)];

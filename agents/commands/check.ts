@@ -1,7 +1,9 @@
 /** `balsa check`: checks that a machine can be a server or a node. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { formatResult } from "../machine/check_result.ts";
 import { defineCommand } from "./command.ts";
-import { CHECK_FLAGS } from "../flags/server_flags.ts";
+import { AGENT_SECTIONS, CHECK_FLAGS } from "../flags/server_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -19,9 +21,12 @@ export const command = defineCommand({
     const { IMAGES } = await import("../operations/install/setup/plan_setup.ts");
     const { checkPaths, findNodeRecord } = await import("../up/addons/paths/check_paths.ts");
     const directory = dataDir ?? await findDataDirectory(null).catch(() => "/var/lib/balsa");
+    const [, agentData] = AGENT_SECTIONS.Node["data-dir"];
+    const roots = [directory, agentData].map((one) => join(one, "kubelet"));
+    const node = { imageDir: IMAGES, root: roots.find((one) => existsSync(one)) ?? USUAL_ROOT };
     const results = [
       ...planCheck(await readFacts(directory, server)),
-      ...await checkNode(cri ?? await recordedSocket(USUAL_ROOT), IMAGES),
+      ...await checkNode(cri ?? await recordedSocket(USUAL_ROOT), node),
       ...await checkPaths(await findNodeRecord(directory)),
     ];
     for (const result of results) console.log(formatResult(result));

@@ -1,4 +1,5 @@
 /** `balsa kubelet`: this machine as a node of a cluster whose API server runs elsewhere. */
+import { limitProblems } from "../flags/limit_flags.ts";
 import { guardConsole } from "../machine/log.ts";
 import { defineCommand } from "./command.ts";
 import { KUBELET_FILE_FLAGS, KUBELET_FLAGS, servingProblems } from "../flags/kubelet_flags.ts";
@@ -16,6 +17,7 @@ export const command = defineCommand({
   check: (flags) => [
     ...servingProblems(flags),
     ...shutdownProblems(flags),
+    ...limitProblems(flags),
     ...(flags.bootstrapKubeconfig !== null && flags.kubeconfig === null
       ? ["--bootstrap-kubeconfig needs --kubeconfig, the file to write"]
       : []),

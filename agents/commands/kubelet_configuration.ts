@@ -32,6 +32,14 @@ const FLAGS: Readonly<Record<string, string>> = {
   containerRuntimeEndpoint: "cri",
   kubeReserved: "kube-reserved",
   systemReserved: "system-reserved",
+  evictionHard: "eviction-hard",
+  mergeDefaultEvictionSettings: "merge-default-eviction-settings",
+  evictionPressureTransitionPeriod: "eviction-pressure-transition-period",
+  imageGCHighThresholdPercent: "image-gc-high-threshold",
+  imageGCLowThresholdPercent: "image-gc-low-threshold",
+  imageMinimumGCAge: "minimum-image-ttl-duration",
+  containerLogMaxSize: "container-log-max-size",
+  containerLogMaxFiles: "container-log-max-files",
   enforceNodeAllocatable: "enforce-node-allocatable",
   cgroupsPerQOS: "cgroups-per-qos",
   cgroupDriver: "cgroup-driver",
@@ -79,19 +87,19 @@ const FIXED: Readonly<Record<string, unknown>> = {
 const WITHOUT_EFFECT = `
   authentication.webhook.cacheTTL authorization.webhook.cacheAuthorizedTTL
   authorization.webhook.cacheUnauthorizedTTL configMapAndSecretChangeDetectionStrategy
-  containerLogMaxFiles containerLogMaxSize containerLogMaxWorkers containerLogMonitorInterval
+  containerLogMaxWorkers containerLogMonitorInterval
   contentType cpuCFSQuota cpuCFSQuotaPeriod cpuManagerPolicy cpuManagerPolicyOptions
   cpuManagerReconcilePeriod crashLoopBackOff defaultPodSysctls enableContentionProfiling
   enableControllerAttachDetach enableDebugFlagsHandler enableDebuggingHandlers
   enableProfilingHandler enableServer enableSystemLogHandler enableSystemLogQuery eventBurst
-  eventRecordQPS evictionHard evictionMaxPodGracePeriod evictionMinimumReclaim
-  evictionPressureTransitionPeriod evictionSoft evictionSoftGracePeriod failCgroupV1 failSwapOn
+  eventRecordQPS evictionMaxPodGracePeriod evictionMinimumReclaim
+  evictionSoft evictionSoftGracePeriod failCgroupV1 failSwapOn
   featureGates fileCheckFrequency hairpinMode healthzBindAddress healthzPort httpCheckFrequency
-  imageGCHighThresholdPercent imageGCLowThresholdPercent imageMaximumGCAge imageMinimumGCAge
+  imageMaximumGCAge
   imageServiceEndpoint iptablesDropBit iptablesMasqueradeBit kernelMemcgNotification kubeAPIBurst
   kubeAPIQPS kubeletCgroups kubeReservedCgroup localStorageCapacityIsolation logging
   makeIPTablesUtilChains maxOpenFiles maxParallelImagePulls memoryManagerPolicy
-  memoryReservationPolicy memorySwap memoryThrottlingFactor mergeDefaultEvictionSettings
+  memoryReservationPolicy memorySwap memoryThrottlingFactor
   nodeLeaseDurationSeconds nodeStatusMaxImages nodeStatusReportFrequency nodeStatusUpdateFrequency
   podCIDR podsPerCore qosReserved registerNode
   registryBurst registryPullQPS reservedMemory reservedSystemCPUs resolvConf rotateCertificates
@@ -110,7 +118,16 @@ const WORDED: Readonly<Record<string, (value: unknown) => unknown>> = {
 const KNOWN = [...Object.keys(FLAGS), ...Object.keys(FIXED), ...WITHOUT_EFFECT];
 
 /** Fields whose amounts in several files are merged into one list. */
-const ADDED = ["kube-reserved", "system-reserved"];
+const ADDED = ["kube-reserved", "system-reserved", "eviction-hard"];
+
+/** Fields in which upstream distinguishes 0, or an empty map, from none. */
+const CAN_BE_EMPTY = [
+  "containerLogMaxFiles",
+  "evictionHard",
+  "imageGCHighThresholdPercent",
+  "imageGCLowThresholdPercent",
+  "oomScoreAdj",
+];
 
 /**
  * Reads the file of `--config` and the directory of `--config-dir`.
@@ -182,8 +199,7 @@ export function readKubeletDocument(document: unknown, directory: string): Kubel
     return { values, problems: [`this is not a ${KIND} of ${API_VERSION}`], ignored };
   }
   for (const [name, value] of leavesOf(fields, "")) {
-    // Upstream distinguishes a score of 0 from none.
-    if (isUnset(value) && name !== "oomScoreAdj") continue;
+    if (value === null || isUnset(value) && !CAN_BE_EMPTY.includes(name)) continue;
     const flag = Object.hasOwn(FLAGS, name) ? FLAGS[name] : undefined;
     if (flag !== undefined) {
       const texts = textsOf(WORDED[name]?.(value) ?? value);

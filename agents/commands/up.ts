@@ -1,5 +1,6 @@
 /** `balsa up`: a whole cluster in one process. */
 import { join } from "node:path";
+import { LIMIT_FLAGS, limitProblems } from "../flags/limit_flags.ts";
 import { requireLinux } from "../machine/platform.ts";
 import { rangeProblems } from "../controller_manager/nodes/node_ranges.ts";
 import { scheduledSnapshots } from "../operations/background.ts";
@@ -27,6 +28,7 @@ export const command = defineCommand({
     "--data-dir, and the next start resumes it. All flags are optional.",
   sections: {
     "Cluster": CLUSTER_FLAGS,
+    "Evictions, images and logs": LIMIT_FLAGS,
     "Snapshots": SCHEDULE_FLAGS,
     "Configuration": CONFIG_FLAGS,
     "Cloud": CLOUD_FLAGS,
@@ -49,6 +51,7 @@ export const command = defineCommand({
     })
       .map((one) => `--cluster-cidr: ${one}`),
     ...cloudProblems(flags),
+    ...limitProblems(flags),
     ...hollowProblems(flags),
     ...localProgramProblems(flags.localPrograms),
     ...securityProblems(flags),

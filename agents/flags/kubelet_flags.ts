@@ -18,6 +18,7 @@ import { patternProblem } from "../kubelet/admission/sysctls.ts";
 import { ID_UNIT, MAX_IDS } from "../kubelet/user_namespaces/id_ranges.ts";
 import { NODE_CLOUD_FLAGS } from "./cloud_flags.ts";
 import { IMAGE_FLAGS } from "./image_flags.ts";
+import { LIMIT_FLAGS } from "./limit_flags.ts";
 import { OOM_FLAGS } from "./oom_flags.ts";
 import { SHUTDOWN_FLAGS } from "./shutdown_flags.ts";
 import { unpaired } from "./unpaired.ts";
@@ -60,6 +61,7 @@ export const KUBELET_FLAGS = {
   ...IMAGE_FLAGS,
   "kube-reserved": [amounts(RESERVABLE), "", "resources reserved for the cluster's programs on this machine, e.g. cpu=200m,memory=500Mi,ephemeral-storage=1Gi"],
   "system-reserved": [amounts(RESERVABLE), "", "resources reserved for all other programs on this machine, as in --kube-reserved"],
+  ...LIMIT_FLAGS,
   "enforce-node-allocatable": [list(choice(["pods", "none"])), "pods", "pods = the kernel limits all pods together to the resources that aren't reserved"],
   "cgroups-per-qos": [boolean, "true", "each pod has a cgroup, below the one of its QoS class"],
   "cgroup-driver": [choice(["cgroupfs", "systemd"]), "cgroupfs", "cgroup driver, if the container runtime doesn't report it"],

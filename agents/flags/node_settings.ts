@@ -1,7 +1,9 @@
 /** Settings of a machine that runs pods, by component; from the flags of `balsa up` and `balsa agent`. */
 import type { TableValues } from "../../store/base/flags/flag_table.ts";
+import type { NodeLimits } from "../kubelet/node/limits.ts";
 import type { DnsChoice } from "./dns_flags.ts";
 import type { IngressSettings, UP_INGRESS_FLAGS } from "./ingress_flags.ts";
+import { type LimitFlags, limitsOf } from "./limit_flags.ts";
 import { sectionOf } from "./section_values.ts";
 import { NETWORK_FLAGS, type ServiceProxyChoice } from "./network_flags.ts";
 import type { CLUSTER_FLAGS } from "./up_flags.ts";
@@ -18,10 +20,12 @@ export interface NodeSettings {
   /** Null = this machine serves no Ingresses. */
   readonly ingress: IngressSettings | null;
   readonly oomScoreAdj: number;
+  readonly limits: NodeLimits;
 }
 
 export function nodeSettingsOf(
   flags:
+    & LimitFlags
     & NetworkFlags
     & TableValues<typeof UP_INGRESS_FLAGS>
     & Pick<TableValues<typeof CLUSTER_FLAGS>, "clusterDns" | "networkPolicy" | "oomScoreAdj">,
@@ -34,5 +38,13 @@ export function nodeSettingsOf(
     idleTimeout: flags.ingressIdleTimeout,
     trustedProxies: flags.ingressTrustedProxies,
   };
-  return { dns, networkPolicy, network, serviceProxy, ingress, oomScoreAdj };
+  return {
+    dns,
+    networkPolicy,
+    network,
+    serviceProxy,
+    ingress,
+    oomScoreAdj,
+    limits: limitsOf(flags),
+  };
 }

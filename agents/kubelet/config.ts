@@ -6,6 +6,7 @@ import type { Log } from "../machine/log.ts";
 import type { MemoryControl } from "./cgroups/memory_control.ts";
 import type { PodCgroups } from "./cgroups/pod_cgroups.ts";
 import type { DnsDefaults } from "./container_config/dns_config.ts";
+import type { NodeLimits } from "./node/limits.ts";
 import type { MachineFacts, NodeIdentity } from "./node/node.ts";
 import type { ApiServerAddress } from "./pod_api.ts";
 import type { ContainerRuntime, ImageCredentials } from "./runtime_port.ts";
@@ -34,6 +35,8 @@ export interface KubeletConfig extends Pick<VolumeContext, "mountForFiles"> {
   /** Directory with manifests of static pods; absent = none. */
   readonly staticPods?: string;
   readonly images?: NodeImages;
+  /** Default: those of upstream. */
+  readonly limits?: NodeLimits;
   readonly dns: DnsDefaults;
   /** Service variables of every container in addition to those of its namespace. */
   readonly apiServer: ApiServerAddress;
@@ -62,4 +65,4 @@ export interface KubeletConfig extends Pick<VolumeContext, "mountForFiles"> {
 /** With defaults. */
 export type CompleteConfig =
   & KubeletConfig
-  & Required<Pick<KubeletConfig, "cgroups" | "volumesDirectory">>;
+  & Required<Pick<KubeletConfig, "cgroups" | "limits" | "volumesDirectory">>;

@@ -16,6 +16,7 @@ import { DevicePlugins } from "./devices/device_plugins.ts";
 import { measureCgroups, measureRuntime } from "./metrics/measured.ts";
 import { nodeMetrics } from "./metrics/node_metrics.ts";
 import { WorkMetrics } from "./metrics/work_metrics.ts";
+import { DEFAULT_LIMITS } from "./node/limits.ts";
 import { isTerminal } from "./pod_state.ts";
 import type { CompleteConfig, KubeletConfig } from "./config.ts";
 import { NodeStatus } from "./node/node_status.ts";
@@ -23,6 +24,8 @@ import { PodSync } from "./pod_sync.ts";
 import type { PodSyncParts } from "./pod_sync_parts.ts";
 import { PluginRegistry } from "./plugins/registry.ts";
 import { PressureWatch } from "./pressure/pressure_watch.ts";
+import { recordThresholds } from "./pressure/read_disks.ts";
+import { UNMEASURED_SIGNALS } from "./pressure/thresholds.ts";
 import { Logind } from "./shutdown/logind.ts";
 import { NodeShutdown } from "./shutdown/node_shutdown.ts";
 import { readSecurityModules } from "./security_modules.ts";
@@ -53,13 +56,15 @@ export interface RunningKubelet {
 
 /** Registers the node and starts; resolves once the node is ready for pods. */
 export async function runKubelet(config: KubeletConfig): Promise<RunningKubelet> {
-  const { cgroups, root, volumesDirectory = join(root, "volumes") } = config;
+  const { cgroups, limits = DEFAULT_LIMITS, root, volumesDirectory = join(root, "volumes") } =
+    config;
   await Deno.mkdir(root, { recursive: true });
   const { blocks, bsize } = await statfs(root);
   const metrics = new WorkMetrics(config.clock);
   const kubelet = new Kubelet({
     ...config,
-    facts: { ...config.facts, diskBytes: blocks * bsize },
+    facts: { ...config.facts, diskBytes: blocks * bsize, thresholds: limits.eviction.hard },
+    limits,
     runtime: measureRuntime(config.runtime, metrics),
     cgroups: cgroups === undefined ? NO_CGROUPS : measureCgroups(cgroups, metrics),
     volumesDirectory,
@@ -131,6 +136,7 @@ class Kubelet implements RunningKubelet {
       runtime,
       root,
       logRoot,
+      limits: config.limits,
       memoryBytes: config.facts.memoryBytes,
       nowMillis: () => clock.nowMillis(),
       pods: () => this.#sync.running(),
@@ -141,6 +147,7 @@ class Kubelet implements RunningKubelet {
     this.#shutdown = this.#newShutdown();
     this.#node = new NodeStatus(config, () => ({
       pressure: this.#pressure.conditions,
+      closeThresholds: this.#pressure.closeThresholds,
       isShuttingDown: this.#shutdown.isUnderWay,
       volumesInUse: csi.inUse,
       devices: devices.amounts,
@@ -155,6 +162,7 @@ class Kubelet implements RunningKubelet {
       runtime,
       logRoot,
       root,
+      limits: this.#config.limits,
       hidesMachineLogs: this.#config.programs !== undefined,
       nowMillis: () => clock.nowMillis(),
       observe: (pod) => this.#sync.observe(pod),
@@ -200,6 +208,7 @@ class Kubelet implements RunningKubelet {
     const ownsMachine = this.#config.programs === undefined;
     if (ownsMachine) {
       await csi.restore().catch(warn("failed to find a volume that a CSI driver has mounted"));
+      await this.#announceThresholds().catch(warn("failed to record the eviction thresholds"));
       await userNamespaces.restore();
       await deviceClaims.start().catch(warn("failed to restore the prepared ResourceClaims"));
       await devices.start().catch(warn("failed to restore or serve device plugins"));
@@ -227,6 +236,14 @@ class Kubelet implements RunningKubelet {
     repeat("register a plugin", PLUGINS_MILLIS, () => this.#plugins.sync());
     this.#followStaticPods();
     this.#shutdown.start();
+  }
+
+  #announceThresholds(): Promise<void> {
+    const { limits: { eviction: { hard } }, log, root } = this.#config;
+    for (const signal of UNMEASURED_SIGNALS.filter((one) => one in hard)) {
+      log("warn", `the eviction threshold of ${signal} has no effect: that signal is not measured`);
+    }
+    return recordThresholds(root, hard);
   }
 
   #followStaticPods(): void {

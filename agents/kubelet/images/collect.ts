@@ -1,9 +1,9 @@
 /**
  * Removes images that no container needs, before their disk is full.
- * Source: pkg/kubelet/images/image_gc_manager.go (v1.36): from 85 % down to 80 %, none younger than
- * two minutes.
+ * Source: pkg/kubelet/images/image_gc_manager.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";
+import { DEFAULT_LIMITS, type ImageLimits } from "../node/limits.ts";
 import { isTerminal } from "../pod_state.ts";
 import type { ContainerRuntime, RuntimeImage } from "../runtime_port.ts";
 
@@ -18,29 +18,30 @@ export interface SeenImage {
   readonly lastUsedMillis: number;
 }
 
-const HIGH_PERCENT = 85;
-const LOW_PERCENT = 80;
-const LEAST_AGE_MILLIS = 120_000;
-
 /** PURE. The number of bytes to delete until disk usage is low enough. */
-export function bytesToFree({ capacityBytes, availableBytes }: DiskSpace): number {
-  if (capacityBytes - availableBytes < capacityBytes * HIGH_PERCENT / 100) return 0;
-  return Math.ceil(capacityBytes * (100 - LOW_PERCENT) / 100 - availableBytes);
+export function bytesToFree(
+  { capacityBytes, availableBytes }: DiskSpace,
+  { highPercent, lowPercent }: ImageLimits,
+): number {
+  if (highPercent === 100) return 0;
+  if (capacityBytes - availableBytes < capacityBytes * highPercent / 100) return 0;
+  return Math.ceil(capacityBytes * (100 - lowPercent) / 100 - availableBytes);
 }
 
 /** PURE. The images that can be deleted: those that were unused for the longest time first. */
 export function planCollection(
   images: readonly RuntimeImage[],
-  { seen, nowMillis }: {
+  { seen, nowMillis, leastAgeMillis }: {
     /** By id. */
     readonly seen: ReadonlyMap<string, SeenImage>;
     readonly nowMillis: number;
+    readonly leastAgeMillis: number;
   },
 ): RuntimeImage[] {
   const candidates = images.flatMap((image) => {
     const known = seen.get(image.id);
     const mayGo = known !== undefined && !image.isPinned && known.lastUsedMillis < nowMillis &&
-      nowMillis - known.firstSeenMillis >= LEAST_AGE_MILLIS;
+      nowMillis - known.firstSeenMillis >= leastAgeMillis;
     return mayGo ? [{ image, known }] : [];
   });
   candidates.sort(({ known: a }, { known: b }) =>
@@ -55,6 +56,7 @@ export class ImageCollector {
   readonly #runtime: ContainerRuntime;
   readonly #warn: Warn;
   readonly #kept: readonly string[];
+  readonly #leastAgeMillis: number;
   /** Ids of images whose last removal failed; the failure is logged once. */
   readonly #refused = new Set<string>();
   readonly #seen = new Map<string, SeenImage>();
@@ -63,7 +65,13 @@ export class ImageCollector {
    * @param warn called for each image that the runtime does not remove
    * @param kept names of images that count as used
    */
-  constructor(runtime: ContainerRuntime, warn: Warn, kept: readonly string[] = []) {
+  constructor(
+    runtime: ContainerRuntime,
+    warn: Warn,
+    kept: readonly string[] = [],
+    leastAgeMillis: number = DEFAULT_LIMITS.images.leastAgeMillis,
+  ) {
+    this.#leastAgeMillis = leastAgeMillis;
     this.#kept = kept.flatMap(spellingsOf);
     this.#warn = warn;
     this.#runtime = runtime;
@@ -97,8 +105,9 @@ export class ImageCollector {
    */
   async free(bytes: number, pods: readonly KubeObject[], nowMillis: number): Promise<number> {
     const images = await this.look(pods, nowMillis);
+    const ages = { seen: this.#seen, nowMillis, leastAgeMillis: this.#leastAgeMillis };
     let freed = 0;
-    for (const { id, sizeBytes } of planCollection(images, { seen: this.#seen, nowMillis })) {
+    for (const { id, sizeBytes } of planCollection(images, ages)) {
       if (freed >= bytes) break;
       try {
         await this.#runtime.removeImage(id);

@@ -1,7 +1,7 @@
 /** Rotates the logs of all running containers. */
 import { join } from "node:path";
 import type { CompleteConfig } from "../config.ts";
-import { LOG_LIMITS, rotateLog } from "./rotate.ts";
+import { rotateLog } from "./rotate.ts";
 import { containerLogPath, podLogDirectory } from "../container_config/runtime_config.ts";
 import type { PodContainer } from "../serve/server.ts";
 import { settleAll } from "../try_each.ts";
@@ -9,7 +9,7 @@ import { settleAll } from "../try_each.ts";
 /** Errors: rejects if a log can't be rotated, after the others have been. */
 export async function rotateRunningLogs(
   containers: readonly PodContainer[],
-  { clock, logRoot, runtime }: CompleteConfig,
+  { clock, limits, logRoot, runtime }: CompleteConfig,
 ): Promise<void> {
   const running = containers.filter(({ container }) => container.state === "running");
   const rotations = running.map(({ container, pod }) =>
@@ -17,7 +17,7 @@ export async function rotateRunningLogs(
       join(logRoot, podLogDirectory(pod), containerLogPath(container.name, container.attempt)),
       {
         containerId: container.id,
-        limits: LOG_LIMITS,
+        limits: limits.logs,
         nowMillis: clock.nowMillis(),
         runtime,
       },

@@ -4,15 +4,8 @@
  * Source: pkg/kubelet/logs/container_log_manager.go (v1.36).
  */
 import { basename, dirname, join } from "node:path";
+import type { LogLimits } from "../node/limits.ts";
 import type { ContainerRuntime } from "../runtime_port.ts";
-
-export interface LogLimits {
-  readonly mostBytes: number;
-  /** Of one container run, with the one that is written to. */
-  readonly mostFiles: number;
-}
-
-export const LOG_LIMITS: LogLimits = { mostBytes: 10 * 2 ** 20, mostFiles: 5 };
 
 const COMPRESSED = ".gz";
 const DRAFT = ".tmp";

@@ -16,6 +16,7 @@ import { ApiError } from "../../api/status.ts";
 import { formatMicroTime, formatTime, parseMillis } from "../../api/time.ts";
 import type { Client } from "../../client/client.ts";
 import { ARCHITECTURE } from "../../machine/platform.ts";
+import { CLOSE_TO_EVICTION, DEFAULT_THRESHOLDS, type Thresholds } from "../pressure/thresholds.ts";
 import { DECLARED_FEATURES } from "./declared_features.ts";
 import { extendedAllocatable, extendedCapacity } from "./extended_resources.ts";
 import { isSubset } from "../status/is_subset.ts";
@@ -47,6 +48,8 @@ export interface MachineFacts {
   readonly addresses: readonly string[];
   /** Resources that are reserved for the system. */
   readonly reserved?: Reserved;
+  /** Amounts that evictions keep free. Default: those of upstream. */
+  readonly thresholds?: Thresholds;
 }
 
 export interface NodeIdentity {
@@ -160,17 +163,18 @@ export function nodeStatus(
   node: KubeObject,
   identity: NodeIdentity,
   facts: MachineFacts,
-  { problems, images, pressure, isShuttingDown, nowMillis }: {
+  { problems, images, pressure, closeThresholds = [], isShuttingDown, nowMillis }: {
     readonly problems: readonly { type: string; message: string }[];
     readonly images: readonly { names: readonly string[]; sizeBytes: number }[];
     readonly pressure: readonly PressureCondition[];
+    readonly closeThresholds?: readonly string[];
     readonly isShuttingDown: boolean;
     readonly nowMillis: number;
   },
 ): KubeObject["status"] {
   const extended = extendedCapacity(node.status);
   const { reserved = NOTHING_RESERVED } = facts;
-  const allocatable = allocatableBytes(facts, reserved);
+  const allocatable = allocatableBytes(facts, reserved, facts.thresholds ?? DEFAULT_THRESHOLDS);
   const cpuMilli = Math.max(0, facts.cpus * 1000 - reserved.cpuMilli);
   const resources = {
     cpu: String(facts.cpus),
@@ -206,7 +210,12 @@ export function nodeStatus(
         ),
       pressure.includes("DiskPressure")
         ? condition("DiskPressure", "True", "KubeletHasDiskPressure", "disk space runs short")
-        : condition("DiskPressure", "False", "KubeletHasNoDiskPressure", "disk is sufficient"),
+        : condition(
+          "DiskPressure",
+          "False",
+          "KubeletHasNoDiskPressure",
+          diskMessage(closeThresholds),
+        ),
       condition("PIDPressure", "False", "KubeletHasSufficientPID", "process ids are sufficient"),
       unready === ""
         ? condition("Ready", "True", "KubeletReady", "kubelet is posting ready status")
@@ -231,6 +240,12 @@ export function nodeStatus(
       runningInUserNamespace: facts.isInUserNamespace,
     },
   };
+}
+
+/** Without the free amounts, whose changes would each cause a write. */
+function diskMessage(closeThresholds: readonly string[]): string {
+  if (closeThresholds.length === 0) return "disk is sufficient";
+  return `${CLOSE_TO_EVICTION} (${closeThresholds.join(", ")})`;
 }
 
 /** Addresses set by a cloud controller are kept; earlier ones were only guesses. */
@@ -294,6 +309,8 @@ export interface ReportContext {
   readonly onRuntimeWarning?: (condition: RuntimeCondition) => void;
   /** Conditions that hold. */
   readonly pressure?: readonly PressureCondition[];
+  /** Eviction thresholds that a disk is close to. */
+  readonly closeThresholds?: readonly string[];
   readonly isShuttingDown?: boolean;
   /** Names of attached volumes that pods use. */
   readonly volumesInUse?: readonly string[];
@@ -322,7 +339,13 @@ export async function reportNode(
   const features = await runtime.features().then(reportedFeatures).catch(() => ({}));
   const status = {
     ...features,
-    ...nodeStatus(node, identity, facts, { problems, images, pressure, isShuttingDown, nowMillis }),
+    ...nodeStatus(node, identity, facts, {
+      ...context,
+      problems,
+      images,
+      pressure,
+      isShuttingDown,
+    }),
     volumesInUse,
   };
   Object.assign(status.capacity, devices?.capacity);

@@ -4,82 +4,43 @@
  */
 import type { KubeObject } from "../../api/meta.ts";
 import { unitsOf } from "../../api/quantity.ts";
+import { DEFAULT_LIMITS, type EvictionLimits } from "../node/limits.ts";
 import type { PodEnding } from "../pod_state.ts";
-
-export interface Amount {
-  readonly capacity: number;
-  readonly available: number;
-}
-
-/** Free resources of the machine: bytes, or inodes. */
-export interface Resources {
-  readonly memory: Amount;
-  /** The disk with pods' volumes and logs. */
-  readonly disk: Amount;
-  readonly inodes: Amount;
-  readonly imageDisk: Amount;
-  readonly imageInodes: Amount;
-}
+import { leastFree, type Resources, type Thresholds } from "./thresholds.ts";
 
 export type PressureCondition = "MemoryPressure" | "DiskPressure";
 
-interface Threshold {
+interface Shortage {
   readonly of: keyof Resources;
   readonly condition: PressureCondition;
   /** A pod's request for the resource. */
   readonly resource: "memory" | "ephemeral-storage" | "inodes";
-  readonly least: (capacity: number) => number;
 }
-
-/** Upstream's names of the resources that a node can run low on. */
-const SIGNALS: Readonly<Record<keyof Resources, string>> = {
-  memory: "memory.available",
-  disk: "nodefs.available",
-  inodes: "nodefs.inodesFree",
-  imageDisk: "imagefs.available",
-  imageInodes: "imagefs.inodesFree",
-};
-
-export function signalOf({ of }: Pick<Threshold, "of">): string {
-  return SIGNALS[of];
-}
-
-const MEMORY_RESERVE_BYTES = 100 * 2 ** 20;
-const DISK_RESERVE = 0.1;
 
 /** The first that is met is the one to act upon. */
-const THRESHOLDS: readonly Threshold[] = [
-  {
-    of: "memory",
-    condition: "MemoryPressure",
-    resource: "memory",
-    least: () => MEMORY_RESERVE_BYTES,
-  },
-  disk("disk", "ephemeral-storage", DISK_RESERVE),
-  disk("imageDisk", "ephemeral-storage", 0.15),
-  disk("inodes", "inodes", 0.05),
-  disk("imageInodes", "inodes", 0.05),
+const SHORTAGES: readonly Shortage[] = [
+  { of: "memory", condition: "MemoryPressure", resource: "memory" },
+  { of: "disk", condition: "DiskPressure", resource: "ephemeral-storage" },
+  { of: "imageDisk", condition: "DiskPressure", resource: "ephemeral-storage" },
+  { of: "inodes", condition: "DiskPressure", resource: "inodes" },
+  { of: "imageInodes", condition: "DiskPressure", resource: "inodes" },
 ];
-
-function disk(of: keyof Resources, resource: Threshold["resource"], share: number): Threshold {
-  return { of, condition: "DiskPressure", resource, least: (capacity) => capacity * share };
-}
 
 type Bytes = Readonly<Record<"memoryBytes" | "diskBytes", number>>;
 
 /** Allocatable resources: without those that are reserved, or kept free by evictions. */
-export function allocatableBytes({ memoryBytes, diskBytes }: Bytes, reserved: Bytes) {
+export function allocatableBytes(
+  { memoryBytes, diskBytes }: Bytes,
+  reserved: Bytes,
+  hard: Thresholds,
+): Record<"memory" | "disk", number> {
+  const usable = (of: keyof Resources, bytes: number) =>
+    Math.floor(bytes - leastFree(hard, of, bytes));
   return {
-    memory: Math.max(0, memoryBytes - reserved.memoryBytes - MEMORY_RESERVE_BYTES),
-    disk: Math.max(0, Math.floor(diskBytes * (1 - DISK_RESERVE)) - reserved.diskBytes),
+    memory: Math.max(0, usable("memory", memoryBytes) - reserved.memoryBytes),
+    disk: Math.max(0, usable("disk", diskBytes) - reserved.diskBytes),
   };
 }
-
-/**
- * A condition remains for this time after its cause has ended, so that pods don't return
- * immediately.
- */
-const CALM_MILLIS = 300_000;
 
 /** When each condition was last seen, milliseconds since 1970. */
 export type PressureHistory = ReadonlyMap<PressureCondition, number>;
@@ -88,23 +49,24 @@ export interface Pressure {
   readonly history: PressureHistory;
   readonly conditions: readonly PressureCondition[];
   /** Resources that are short now. */
-  readonly short: Pick<Threshold, "of" | "condition" | "resource"> | null;
+  readonly short: Shortage | null;
 }
 
 export function planPressure(
   resources: Resources,
   before: PressureHistory,
   nowMillis: number,
+  { hard, transitionMillis }: EvictionLimits = DEFAULT_LIMITS.eviction,
 ): Pressure {
-  const met = THRESHOLDS.filter(({ of, least }) => {
+  const met = SHORTAGES.filter(({ of }) => {
     const { available, capacity } = resources[of];
     // Some file systems count no inodes.
-    return capacity > 0 && available < least(capacity);
+    return capacity > 0 && available < leastFree(hard, of, capacity);
   });
   const history = new Map(before);
   for (const { condition } of met) history.set(condition, nowMillis);
   const conditions = [...history.keys()].filter((one) =>
-    nowMillis - history.get(one)! < CALM_MILLIS
+    history.get(one) === nowMillis || nowMillis - history.get(one)! < transitionMillis
   );
   return { history, conditions, short: met[0] ?? null };
 }
@@ -125,7 +87,7 @@ export const CRITICAL_PRIORITY = 2_000_000_000;
  */
 export function chooseVictim(
   uses: readonly PodUse[],
-  resource: Threshold["resource"],
+  resource: Shortage["resource"],
 ): { readonly pod: KubeObject; readonly ending: PodEnding } | null {
   const isMemory = resource === "memory";
   const ranked = uses.filter(({ pod }) => (pod.spec.priority ?? 0) < CRITICAL_PRIORITY)

@@ -5,15 +5,12 @@ import { fakeRuntime } from "../../../tests/fakes/container_runtime.ts";
 import { container, NOW, pod } from "../../../tests/fakes/pod_fixtures.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { bytesToFree, ImageCollector, planCollection } from "../images/collect.ts";
+import { DEFAULT_LIMITS } from "../node/limits.ts";
 import type { RuntimeImage } from "../runtime_port.ts";
 import { excessOf, hasDiskLimit } from "./local_storage.ts";
-import {
-  chooseVictim,
-  planPressure,
-  refusalUnderPressure,
-  type Resources,
-} from "./plan_pressure.ts";
+import { chooseVictim, planPressure, refusalUnderPressure } from "./plan_pressure.ts";
 import { PressureWatch } from "./pressure_watch.ts";
+import type { Resources, Thresholds } from "./thresholds.ts";
 
 const MIB = 2 ** 20;
 const plenty = { capacity: 1000 * MIB, available: 900 * MIB };
@@ -40,6 +37,20 @@ Deno.test("a pressure condition is set at its threshold, and kept for five minut
   assert.deepEqual(at({ imageDisk: left(149) }).conditions, ["DiskPressure"]);
   assert.deepEqual(at({ inodes: left(49) }).short?.resource, "inodes");
   assert.deepEqual(at({ inodes: { capacity: 0, available: 0 } }).conditions, []);
+});
+
+Deno.test("configured thresholds replace the defaults", () => {
+  const disk = { capacity: 1000 * MIB, available: 60 * MIB };
+  const at = (hard: Thresholds, history = new Map()) =>
+    planPressure({ ...WELL, disk, imageDisk: disk }, history, NOW, { hard, transitionMillis: 0 })
+      .conditions;
+  for (const amount of ["5%", "60Mi", "0%", "100%"]) {
+    assert.deepEqual(at({ "nodefs.available": amount }), [], amount);
+  }
+  for (const amount of ["6.5%", "61Mi"]) {
+    assert.deepEqual(at({ "imagefs.available": amount }), ["DiskPressure"], amount);
+  }
+  assert.deepEqual(at({}, new Map([["DiskPressure", NOW - 1]])), []);
 });
 
 const using = (name: string, usedMib: number, askedMib: number, priority = 0) => ({
@@ -120,8 +131,15 @@ const image = (id: string, over: Partial<RuntimeImage> = {}): RuntimeImage => ({
 });
 
 Deno.test("images: at 85 % disk usage, the longest unused are deleted down to 80 %, except new and pinned ones", () => {
-  assert.equal(bytesToFree({ capacityBytes: 100, availableBytes: 16 }), 0);
-  assert.equal(bytesToFree({ capacityBytes: 100, availableBytes: 15 }), 5);
+  assert.equal(bytesToFree({ capacityBytes: 100, availableBytes: 16 }, DEFAULT_LIMITS.images), 0);
+  assert.equal(bytesToFree({ capacityBytes: 100, availableBytes: 15 }, DEFAULT_LIMITS.images), 5);
+  const freed = (availableBytes: number, highPercent: number) =>
+    bytesToFree({ capacityBytes: 100, availableBytes }, {
+      highPercent,
+      lowPercent: 90,
+      leastAgeMillis: 0,
+    });
+  assert.deepEqual([freed(6, 95), freed(4, 95), freed(0, 100)], [0, 6, 0]);
   const seen = new Map([
     ["used", { firstSeenMillis: 0, lastUsedMillis: NOW }],
     ["late", { firstSeenMillis: 0, lastUsedMillis: 9 }],
@@ -130,7 +148,9 @@ Deno.test("images: at 85 % disk usage, the longest unused are deleted down to 80
     ["pinned", { firstSeenMillis: 0, lastUsedMillis: 0 }],
   ]);
   const images = [...seen.keys()].map((id) => image(id, { isPinned: id === "pinned" }));
-  const order = planCollection(images, { seen, nowMillis: NOW }).map(({ id }) => id);
+  const order = planCollection(images, { seen, nowMillis: NOW, leastAgeMillis: 120_000 }).map((
+    { id },
+  ) => id);
   assert.deepEqual(order, ["early", "late"]);
 });
 
@@ -174,6 +194,7 @@ Deno.test("a pod whose emptyDir exceeds its sizeLimit on disk is evicted", async
   await Deno.mkdir(join(directory, "deep"), { recursive: true });
   let nowMillis = NOW;
   const watch = new PressureWatch({
+    limits: DEFAULT_LIMITS,
     runtime: fakeRuntime(() => {}),
     root,
     logRoot: join(root, "logs"),

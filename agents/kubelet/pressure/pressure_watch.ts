@@ -2,11 +2,11 @@
  * Monitors this machine's free resources. When they run low it first deletes unused images, then
  * evicts pods.
  */
-import { statfs } from "node:fs/promises";
 import { join } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
 import { hostsPath } from "../container_config/etc_hosts.ts";
 import { bytesToFree, ImageCollector } from "../images/collect.ts";
+import type { NodeLimits } from "../node/limits.ts";
 import type { PodEnding } from "../pod_state.ts";
 import { podLogDirectory } from "../container_config/runtime_config.ts";
 import type { Container, ContainerRuntime, RuntimeUsage } from "../runtime_port.ts";
@@ -15,15 +15,14 @@ import { podDirectory } from "../volumes/pod_volumes.ts";
 import { diskUse } from "./disk_use.ts";
 import { type DiskUse, excessOf, hasDiskLimit } from "./local_storage.ts";
 import {
-  type Amount,
   chooseVictim,
   planPressure,
   type PodUse,
   type PressureCondition,
   type PressureHistory,
-  type Resources,
-  signalOf,
 } from "./plan_pressure.ts";
+import { readDisks } from "./read_disks.ts";
+import { formatThreshold, lowDisks, type Resources, SIGNALS } from "./thresholds.ts";
 
 export interface WatchedPod {
   readonly pod: KubeObject;
@@ -37,6 +36,7 @@ export interface PressureWatchOptions {
   readonly root: string;
   readonly logRoot: string;
   readonly memoryBytes: number;
+  readonly limits: NodeLimits;
   readonly nowMillis: () => number;
   /** Pods of this machine that run. */
   readonly pods: () => readonly WatchedPod[];
@@ -58,13 +58,15 @@ export class PressureWatch {
   readonly #images: ImageCollector;
   #history: PressureHistory = new Map();
   #conditions: readonly PressureCondition[] = [];
+  #closeThresholds: readonly string[] = [];
   #measuredAtMillis = 0;
   /** When each ending pod was first seen so, by uid. */
   #endingSince: ReadonlyMap<unknown, number> = new Map();
 
   constructor(options: PressureWatchOptions) {
     this.#options = options;
-    this.#images = new ImageCollector(options.runtime, options.warn, options.keptImages);
+    const { keptImages, limits, runtime, warn } = options;
+    this.#images = new ImageCollector(runtime, warn, keptImages, limits.images.leastAgeMillis);
   }
 
   /** As the node reports them. */
@@ -72,11 +74,18 @@ export class PressureWatch {
     return this.#conditions;
   }
 
+  /** The thresholds that a disk is close to, as in `--eviction-hard`. */
+  get closeThresholds(): readonly string[] {
+    return this.#closeThresholds;
+  }
+
   /** Errors: rejects if the machine or the runtime can't be read. */
   async look(): Promise<void> {
-    const { nowMillis } = this.#options;
+    const { limits: { eviction }, nowMillis } = this.#options;
     const resources = await this.#resources();
-    const pressure = planPressure(resources, this.#history, nowMillis());
+    const pressure = planPressure(resources, this.#history, nowMillis(), eviction);
+    this.#closeThresholds = lowDisks(resources, eviction.hard)
+      .map((of) => formatThreshold(eviction.hard, of));
     this.#history = pressure.history;
     this.#conditions = pressure.conditions;
     await this.#evictGreedy();
@@ -89,7 +98,7 @@ export class PressureWatch {
     const pods = this.#options.pods().filter(({ isEnding }) => !isEnding);
     const victim = chooseVictim(await this.#uses(pods, condition), resource);
     if (victim === null) return;
-    this.#options.evict(victim.pod, { ...victim.ending, signal: signalOf(pressure.short) });
+    this.#options.evict(victim.pod, { ...victim.ending, signal: SIGNALS[pressure.short.of] });
   }
 
   /** True if a pod began to end so recently that it might still free enough. */
@@ -112,9 +121,12 @@ export class PressureWatch {
 
   /** Errors: rejects where images go but the disk stays full. */
   async collectImages(): Promise<void> {
-    const { nowMillis } = this.#options;
+    const { limits, nowMillis } = this.#options;
     const { available, capacity } = (await this.#resources()).imageDisk;
-    const bytes = bytesToFree({ capacityBytes: capacity, availableBytes: available });
+    const bytes = bytesToFree(
+      { capacityBytes: capacity, availableBytes: available },
+      limits.images,
+    );
     if (bytes === 0) return void await this.#images.look(this.#podObjects(), nowMillis());
     const freed = await this.#images.free(bytes, this.#podObjects(), nowMillis());
     if (freed >= bytes) return;
@@ -132,24 +144,8 @@ export class PressureWatch {
   async #resources(): Promise<Resources> {
     const { memoryBytes, readResources, root, runtime } = this.#options;
     if (readResources !== undefined) return await readResources();
-    const imageDirectory = await runtime.imageDirectory().catch(() => null) ?? root;
-    const [own, images] = await Promise.all([
-      statfs(root),
-      // A runtime on another machine can store images where this process has no access.
-      statfs(imageDirectory).catch(() => statfs(root)),
-    ]);
-    const bytes = ({ bavail, blocks, bsize }: typeof own): Amount => ({
-      capacity: blocks * bsize,
-      available: bavail * bsize,
-    });
-    const inodes = ({ ffree, files }: typeof own) => ({ capacity: files, available: ffree });
-    return {
-      memory: { capacity: memoryBytes, available: Deno.systemMemoryInfo().available },
-      disk: bytes(own),
-      inodes: inodes(own),
-      imageDisk: bytes(images),
-      imageInodes: inodes(images),
-    };
+    const memory = { capacity: memoryBytes, available: Deno.systemMemoryInfo().available };
+    return { memory, ...await readDisks(root, runtime) };
   }
 
   /** Evicts pods that write more than they may. */

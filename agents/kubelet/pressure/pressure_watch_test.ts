@@ -7,6 +7,7 @@ import { fakeRuntime, type Faults } from "../../../tests/fakes/container_runtime
 import { container, NOW, pod } from "../../../tests/fakes/pod_fixtures.ts";
 import { mustRun } from "../../machine/program.ts";
 import { podLogDirectory } from "../container_config/runtime_config.ts";
+import { DEFAULT_LIMITS } from "../node/limits.ts";
 import { removeTree } from "../volumes/remove_tree.ts";
 import { PressureWatch, type WatchedPod } from "./pressure_watch.ts";
 
@@ -27,6 +28,7 @@ class Machine implements AsyncDisposable {
   disk = PLENTY;
   #nowMillis = NOW;
   readonly #watch = new PressureWatch({
+    limits: DEFAULT_LIMITS,
     runtime: this.runtime,
     root: this.root,
     logRoot: join(this.root, "logs"),

@@ -113,7 +113,7 @@ function runningPod({ metadata: { name, namespace, uid }, spec }: KubeObject): K
 }
 
 /** The effective settings, as a KubeletConfiguration. */
-function configurationOf({ node, logDirectory }: NodeDescription) {
+function configurationOf({ limits, node, logDirectory }: NodeDescription) {
   const { capacity, daemonEndpoints } = node.status ?? {};
   return {
     kind: "KubeletConfiguration",
@@ -126,5 +126,14 @@ function configurationOf({ node, logDirectory }: NodeDescription) {
     nodeLeaseDurationSeconds: 40,
     enableSystemLogHandler: logDirectory !== null,
     enableDebuggingHandlers: true,
+    ...limits && {
+      evictionHard: limits.eviction.hard,
+      evictionPressureTransitionPeriod: `${limits.eviction.transitionMillis / 1000}s`,
+      imageGCHighThresholdPercent: limits.images.highPercent,
+      imageGCLowThresholdPercent: limits.images.lowPercent,
+      imageMinimumGCAge: `${limits.images.leastAgeMillis / 1000}s`,
+      containerLogMaxSize: String(limits.logs.mostBytes),
+      containerLogMaxFiles: limits.logs.mostFiles,
+    },
   };
 }

@@ -1,6 +1,7 @@
 /** The HTTP handlers that every node has, with or without containers. */
 import type { KubeObject } from "../../api/meta.ts";
 import type { ByteDuplex, ExecOutcome, ExecStreams } from "../../spdy/streams.ts";
+import type { NodeLimits } from "../node/limits.ts";
 import type { ContainerCounts } from "../usage/count_containers.ts";
 import type { ContainerUsage, Usage } from "../usage/resource_metrics.ts";
 import type { MachineState } from "./machine_state.ts";
@@ -35,6 +36,8 @@ export interface ContainerState {
 export interface NodeDescription {
   /** As the API server has it. */
   readonly node: KubeObject;
+  /** Absent for simulated nodes. */
+  readonly limits?: NodeLimits;
   /** Milliseconds since 1970. */
   readonly startedAtMillis: number;
   /** Directory that `/logs/` serves; null = none. */

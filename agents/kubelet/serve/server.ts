@@ -9,6 +9,7 @@ import { queryFlag } from "../../api/text/query_flag.ts";
 import { openPort, runSession } from "../../spdy/client_sessions.ts";
 import type { ByteDuplex, ExecOutcome, ExecStreams } from "../../spdy/streams.ts";
 import { openLog, parseLogOptions } from "../logs/read_log.ts";
+import type { NodeLimits } from "../node/limits.ts";
 import { type Observed, runsOf } from "../pod_state.ts";
 import { containerLogPath, podLogDirectory } from "../container_config/runtime_config.ts";
 import type { Container, ContainerRuntime } from "../runtime_port.ts";
@@ -41,6 +42,7 @@ export interface KubeletServerOptions {
   readonly machineUsage: (nowMillis: number) => Promise<Usage>;
   /** This node as the API server has it. */
   readonly node: () => KubeObject;
+  readonly limits?: NodeLimits;
   /** Control group of a pod; "" = the runtime chose one. */
   readonly cgroupOf: (pod: KubeObject) => string;
   /** Lines of `/metrics/probes`. */
@@ -69,9 +71,10 @@ export class KubeletServer implements NodeServer {
   }
 
   async describe(): Promise<NodeDescription> {
-    const { hidesMachineLogs, node, root } = this.#options;
+    const { hidesMachineLogs, limits, node, root } = this.#options;
     return {
       node: node(),
+      limits,
       startedAtMillis: this.#startedAtMillis,
       logDirectory: hidesMachineLogs ? null : LOG_DIRECTORY,
       // A machine that can't be read reports less.

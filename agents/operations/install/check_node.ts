@@ -2,6 +2,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { isNvidiaHandler } from "../../api/nvidia.ts";
+import { readDisks, recordedThresholds } from "../../kubelet/pressure/read_disks.ts";
+import { DEFAULT_THRESHOLDS, type Thresholds } from "../../kubelet/pressure/thresholds.ts";
 import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import { messageOf } from "../../machine/log.ts";
 import { packageOf, runProgram } from "../../machine/program.ts";
@@ -13,6 +15,8 @@ import { CNI_DIRECTORY } from "../../up/addons/pod_network.ts";
 import { connectRuntime, installedRuntime, usualSocket } from "../../up/node/container_runtime.ts";
 import { USUAL_ROOT } from "../../up/node/node_directories.ts";
 import type { CheckResult } from "../../machine/check_result.ts";
+import { checkEviction } from "./plan_check.ts";
+import { nearestDirectory } from "./read_facts.ts";
 
 const PACKAGES =
   "containerd containernetworking-plugins nftables iproute2 iptables conntrack procps";
@@ -27,14 +31,22 @@ const PROGRAMS = [
 ] as const;
 const SKOPEO = ["skopeo", "--version", "warning", "CRI-O gets no images of --image-dir"] as const;
 
+export interface CheckedNode {
+  /** Its `--image-dir`. */
+  readonly imageDir: string;
+  /** The kubelet's directory, which need not exist. */
+  readonly root: string;
+  /** Default: those of the kubelet that ran last, else upstream's. */
+  readonly thresholds?: Thresholds;
+}
+
 /**
  * @param socket of the container runtime; null = the usual one, which a server does not need
- * @param imageDir the node's `--image-dir`
  * @param state if no runtime responds
  */
 export async function checkNode(
   socket: string | null,
-  imageDir: string,
+  node: CheckedNode,
   state: CheckResult["state"] = socket === null ? "warning" : "problem",
 ): Promise<readonly CheckResult[]> {
   const subject = "runtime";
@@ -51,15 +63,28 @@ export async function checkNode(
   }
   const { identity: { name, version }, path, runtime } = found;
   try {
-    const archives = name === "cri-o" ? await namesIn(imageDir).catch(() => []) : [];
+    const archives = name === "cri-o" ? await namesIn(node.imageDir).catch(() => []) : [];
     return [
       { state: "ok", subject, detail: `${name} ${version} at unix://${path}` },
       await checkPlugins(runtime, CNI_DIRECTORY),
       ...await Promise.all([...PROGRAMS, ...archives.length > 0 ? [SKOPEO] : []].map(checkProgram)),
+      await checkDisks(node, runtime),
       ...await checkNvidia(runtime, name),
     ];
   } finally {
     runtime.close();
+  }
+}
+
+async function checkDisks(
+  { root, thresholds }: CheckedNode,
+  runtime: ContainerRuntime,
+): Promise<CheckResult> {
+  try {
+    const applied = thresholds ?? await recordedThresholds(root) ?? DEFAULT_THRESHOLDS;
+    return checkEviction(await readDisks(nearestDirectory(root), runtime), applied);
+  } catch (error) {
+    return { state: "skipped", subject: "eviction", detail: `not checked: ${messageOf(error)}` };
   }
 }
 

@@ -1,6 +1,12 @@
 /** PURE. Problems of a machine, and their solutions, from facts about it. */
 import { CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
 import { describeMissingControllers } from "../../kubelet/cgroups/missing_controllers.ts";
+import {
+  type Disks,
+  formatThreshold,
+  lowDisks,
+  type Thresholds,
+} from "../../kubelet/pressure/thresholds.ts";
 import type { CheckResult } from "../../machine/check_result.ts";
 import { isAtLeast } from "../../machine/platform.ts";
 
@@ -27,8 +33,8 @@ export interface MachineFacts {
 /** The first version with the features of cgroups v2 and nftables that pods and Services need. */
 const MIN_KERNEL = "5.13";
 const GIBIBYTE = 1024 ** 3;
-/** Kubelets evict pods below this fraction. */
-const LEAST_FREE_SHARE = 0.1;
+/** The data directory's disk is low below both: a share of it, and the store's default quota. */
+const [LEAST_FREE_SHARE, LEAST_FREE_BYTES] = [0.1, 8 * GIBIBYTE];
 
 const ONLY_IPV6: CheckResult = {
   state: "problem",
@@ -104,8 +110,25 @@ function checkDisk({ freeBytes, totalBytes }: MachineFacts): CheckResult {
     const detail = `${free}: the store will reject writes; free some, or move --data-dir`;
     return { state: "problem", subject, detail };
   }
-  if (freeBytes >= LEAST_FREE_SHARE * totalBytes) return ok(subject, free);
-  const detail = `${free}, below a tenth: nodes evict pods then; free some`;
+  if (freeBytes >= Math.min(LEAST_FREE_SHARE * totalBytes, LEAST_FREE_BYTES)) {
+    return ok(subject, free);
+  }
+  const detail = `${free}, below a tenth: free some, before the store rejects writes`;
+  return { state: "warning", subject, detail };
+}
+
+/** Warns before a node evicts pods for lack of disk space or inodes. */
+export function checkEviction(disks: Disks, thresholds: Thresholds): CheckResult {
+  const subject = "eviction";
+  const low = lowDisks(disks, thresholds).map((of) => {
+    const { available, capacity } = disks[of];
+    const isBytes = of === "disk" || of === "imageDisk";
+    const amount = isBytes ? `${(available / GIBIBYTE).toFixed(1)} GiB` : `${available} inodes`;
+    const percent = Math.floor(100 * available / capacity);
+    return `${formatThreshold(thresholds, of)} (${amount} or ${percent}% are free)`;
+  });
+  if (low.length === 0) return ok(subject, "no disk is close to its threshold");
+  const detail = `pods are evicted at ${low.join(" and ")}: free some, or change --eviction-hard`;
   return { state: "warning", subject, detail };
 }
 

@@ -1,6 +1,7 @@
 /** Tests of `balsa check`: each problem and its advice. */
 import assert from "node:assert/strict";
-import { type MachineFacts, planCheck } from "./plan_check.ts";
+import { DEFAULT_THRESHOLDS } from "../../kubelet/pressure/thresholds.ts";
+import { checkEviction, type MachineFacts, planCheck } from "./plan_check.ts";
 
 const GOOD: MachineFacts = {
   kernel: "6.1.0-18-amd64",
@@ -39,4 +40,17 @@ Deno.test("each problem is reported separately, with advice", () => {
 Deno.test("a clock that was not compared is not ok", () => {
   const clock = planCheck({ ...GOOD, clockAheadMillis: null }).find((it) => it.subject === "clock");
   assert.equal(clock?.state, "skipped");
+});
+
+Deno.test("the check warns before the eviction threshold that applies", () => {
+  const at = (freeGib: number, thresholds = DEFAULT_THRESHOLDS) => {
+    const disk = { capacity: 1000 * 2 ** 30, available: freeGib * 2 ** 30 };
+    const inodes = { capacity: 0, available: 0 };
+    return checkEviction({ disk, imageDisk: disk, inodes, imageInodes: inodes }, thresholds);
+  };
+  assert.deepEqual([at(200).state, at(199).state], ["ok", "warning"]);
+  assert.match(at(160).detail, /at imagefs.available<15% \(160.0 GiB or 16% are free\): free/);
+  const small = { "nodefs.available": "5Gi", "nodefs.inodesFree": "1000" };
+  assert.deepEqual([at(10, small).state, at(9, small).state], ["ok", "warning"]);
+  assert.equal(at(0, {}).state, "ok");
 });

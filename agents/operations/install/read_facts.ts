@@ -46,8 +46,8 @@ function hasOnlyIpv6(): boolean {
   return usable.length > 0 && usable.every(({ family }) => family === "IPv6");
 }
 
-/** The data directory might not exist yet; its disk is that of the nearest existing parent. */
-function nearestDirectory(path: string): string {
+/** A directory might not exist yet; its disk is that of the nearest existing parent. */
+export function nearestDirectory(path: string): string {
   return isThere(path) || path === dirname(path) ? path : nearestDirectory(dirname(path));
 }
 

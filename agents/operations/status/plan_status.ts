@@ -1,12 +1,13 @@
 /** PURE. A summary of a cluster's state: its problems, and their solutions. */
 import { escapeControls } from "../../../store/base/process_output.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Condition, KubeObject } from "../../api/meta.ts";
 import { isReady, isSimulated, nodeProblem, type Problem, stateOf } from "../../api/diagnose.ts";
 import { traitsOf } from "../../api/placement.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";
 import { workloadProblems } from "../../api/workload_problems.ts";
 import type { VersionRecord } from "../../apiserver/storage_version/record.ts";
 import { CLOCK_ADVICE, describeClocks } from "../../client/clock_difference.ts";
+import { CLOSE_TO_EVICTION } from "../../kubelet/pressure/thresholds.ts";
 import { ingressProblems } from "../../up/addons/plan_ingress.ts";
 import type { CheckResult } from "../../machine/check_result.ts";
 import { describeVersion } from "../storage_version/plan_change.ts";
@@ -138,6 +139,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
         : [quorum],
       ...(facts.limits ?? []).map(({ advice, url, what }) => ({ what: `${url}: ${what}`, advice })),
       ...short(nodes.filter((node) => !isReady(node)).map(nodeProblem), "nodes are not ready"),
+      ...short(nodes.filter(isReady).flatMap(pressureProblems), "nodes are low on disk or memory"),
       ...short(ingressProblems(nodes.filter(isReady)), "nodes don't serve Ingresses"),
       ...short(clockProblems(facts), "clocks differ"),
       ...short(problemsOfWorkloads(facts), "workloads have problems"),
@@ -145,6 +147,19 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
       ...snapshotProblem(facts),
     ],
   };
+}
+
+/** Each kubelet compares its own thresholds, and reports the result in its conditions. */
+function pressureProblems({ metadata: { name }, status }: KubeObject): readonly Problem[] {
+  const conditions: readonly Condition[] = status?.conditions ?? [];
+  return conditions.flatMap(({ message = "", status, type }) => {
+    if (type !== "DiskPressure" && type !== "MemoryPressure") return [];
+    const resource = type === "DiskPressure" ? "disk space" : "memory";
+    const advice = `free ${resource} there, or change its --eviction-hard`;
+    if (status === "True") return [{ what: `node ${name} has ${type}, and evicts pods`, advice }];
+    if (!message.startsWith(CLOSE_TO_EVICTION)) return [];
+    return [{ what: `node ${name}: ${message}`, advice }];
+  });
 }
 
 /** Nodes don't report their paths, so those of other machines are unknown. */

@@ -1,6 +1,7 @@
 /** Tests of `balsa status`: each problem is reported once, with advice. */
 import assert from "node:assert/strict";
 import type { KubeObject } from "../../api/meta.ts";
+import { CLOSE_TO_EVICTION } from "../../kubelet/pressure/thresholds.ts";
 import { type ClusterFacts, formatStatus, formatStatusJson, planStatus } from "./plan_status.ts";
 
 const NOW = Date.UTC(2026, 5, 10);
@@ -259,4 +260,15 @@ Deno.test("a skipped check is not a problem, but a broken path and a closed Ingr
   assert.deepEqual(problems({ nodes: [{ ...node("one"), metadata }] }), [
     "node one does not serve all ports of Ingresses: port 80 is in use",
   ]);
+});
+
+Deno.test("a node that evicts pods, or soon will, is a problem", () => {
+  const problemsAt = (status: string, message: string) => {
+    const one = node("one");
+    one.status.conditions.push({ type: "DiskPressure", status, message });
+    return planStatus({ ...GOOD, nodes: [one] }).problems.map(({ what }) => what);
+  };
+  assert.deepEqual(problemsAt("False", "disk is sufficient"), []);
+  assert.deepEqual(problemsAt("False", CLOSE_TO_EVICTION), [`node one: ${CLOSE_TO_EVICTION}`]);
+  assert.deepEqual(problemsAt("True", ""), ["node one has DiskPressure, and evicts pods"]);
 });

@@ -37,10 +37,11 @@ export async function startNode(settings: NodeSettings, node: StartingNode): Pro
   }
 }
 
-async function startKubelet(_: NodeSettings, node: StartingNode): Promise<Part["stop"]> {
+async function startKubelet({ limits }: NodeSettings, node: StartingNode): Promise<Part["stop"]> {
   const { clientOf, clusterDomain, dnsServers, podLogsDir, root, serve } = node;
   const kubelet = await runKubelet({
     ...node,
+    limits,
     ...await directoriesOf(root, podLogsDir),
     client: clientOf("kubelet"),
     cgroups: await startPodCgroups(node.cgroups, node),

@@ -5,6 +5,7 @@ import { ApiError } from "../../api/status.ts";
 import type { PemPair } from "../../apiserver/auth/certificates.ts";
 import type { HttpsClientOptions } from "../../client/https.ts";
 import type { KubeletFlags } from "../../flags/kubelet_flags.ts";
+import { limitsOf } from "../../flags/limit_flags.ts";
 import type { NodeSettings } from "../../flags/node_settings.ts";
 import { periodsOf } from "../../flags/shutdown_flags.ts";
 import { type MachineFacts, readMachine } from "../../kubelet/node/node.ts";
@@ -155,7 +156,10 @@ function servicesOf(config: KubeletFlags): NodeServices {
   const { clusterDns: dnsServers, networkPolicyKubeconfig: kubeconfig, serviceProxy } = config;
   const networkPolicy = kubeconfig === null ? "none" as const : { kubeconfig };
   const settings = { dns: null, networkPolicy, network: config, serviceProxy, ingress: null };
-  return { settings: { ...settings, oomScoreAdj: config.oomScoreAdj }, dnsServers };
+  return {
+    settings: { ...settings, oomScoreAdj: config.oomScoreAdj, limits: limitsOf(config) },
+    dnsServers,
+  };
 }
 
 /** Opens the port at which the API server reaches this kubelet. */

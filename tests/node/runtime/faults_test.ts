@@ -3,13 +3,19 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { type BalsaProcess, Kubectl, startBalsa, withCluster } from "../../system/cluster.ts";
+import {
+  balsaInside,
+  type BalsaProcess,
+  Kubectl,
+  startBalsa,
+  withCluster,
+} from "../../system/cluster.ts";
 import { eventually } from "../../system/eventually.ts";
 import { mountsBelow, run } from "../../system/runtime/directory.ts";
 import { podRemains } from "../../system/runtime/remains.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
-import { TIMEOUT } from "../../until.ts";
+import { TIMEOUT, until } from "../../until.ts";
 
 const ABSENT = "registry.example/absent:1";
 /** Of the disk that the kubelet and its pods write to. */
@@ -37,7 +43,7 @@ systemTest(
     const runtime = await startRuntime();
     const directory = await Deno.makeTempDir({ prefix: "balsa-faults-" });
     await run("mount", ["-t", "tmpfs", "-o", `size=${DISK_BYTES}`, "none", directory]);
-    const root = join(directory, "node");
+    const root = join(directory, "kubelet");
     let node: BalsaProcess | null = null;
     try {
       await withCluster(["--cri", "none", "--hollow-nodes", "0"], async (cluster) => {
@@ -47,11 +53,13 @@ systemTest(
             ...["kubelet", "--kubeconfig", cluster.kubeconfig, "--root-dir", root],
             ...["--container-runtime-endpoint", `unix://${runtime.socketPath}`, "--port", "0"],
             ...["--service-proxy", "none", "--pod-network", "none"],
+            ...["--eviction-hard", "nodefs.available<50%", "--container-log-max-size", "1Ki"],
           ], inside);
         const containerOf = "get pod quiet -o jsonpath={.status.containerStatuses[0].containerID}";
+        await Deno.writeFile(join(directory, "other"), new Uint8Array(15 * 2 ** 20));
         node = await start();
         await test.step("a pod waits for its image, and starts when it exists", async () => {
-          await kubectl.ok("apply -f -", podOf("quiet", ABSENT, "sleep 600"));
+          await kubectl.ok("apply -f -", podOf("quiet", ABSENT, "seq 100; sleep 600"));
           const reason =
             "get pod quiet -o jsonpath={.status.containerStatuses[0].state.waiting.reason}";
           await kubectl.until(reason, (text) => text === "ErrImageNeverPull");
@@ -59,6 +67,8 @@ systemTest(
           await kubectl.ok(`wait --for=condition=Ready pod/quiet ${TIMEOUT}`);
         });
         const first = await kubectl.ok(containerOf);
+        await test.step("the configured threshold and log size apply", () =>
+          checkLimits(kubectl, { directory, dataDir: cluster.dataDir, cri: runtime.socketPath }));
         await test.step("only the pod that filled the disk is evicted", async () => {
           const fill = "cat /dev/zero > /disk/all; sleep 600";
           await kubectl.ok("apply -f -", podOf("greedy", TEST_IMAGE, fill));
@@ -102,3 +112,19 @@ systemTest(
     }
   },
 );
+
+/** A little more than half of the disk of `directory` is free. */
+async function checkLimits(
+  kubectl: Kubectl,
+  { cri, dataDir, directory }: Readonly<Record<"cri" | "dataDir" | "directory", string>>,
+): Promise<void> {
+  const check = await balsaInside([], "check", "--data-dir", directory, "--cri", cri);
+  assert.match(check.stdout, /pods are evicted at nodefs.available<50% \(.* 5\d% are free\)/);
+  const warning = /close to an eviction threshold \(nodefs.available<50%\)/;
+  const messages = "get nodes -o jsonpath={.items[0].status.conditions[*].message}";
+  await kubectl.until(messages, (text) => warning.test(text));
+  assert.match((await balsaInside([], "status", "--data-dir", dataDir)).stdout, warning);
+  const allocatable = "get nodes -o jsonpath={.items[0].status.allocatable.ephemeral-storage}";
+  assert.equal(await kubectl.ok(allocatable), String(DISK_BYTES / 2));
+  await until(async () => await run("find", [directory, "-name", "0.log.*"]) !== "", 200);
+}

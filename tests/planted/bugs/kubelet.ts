@@ -136,7 +136,7 @@ export const KUBELET_BUGS: readonly PlantedBug[] = [
   {
     effect: "Memory pressure ends as soon as pods are evicted, so that others cause it again.",
     file: "agents/kubelet/pressure/plan_pressure.ts",
-    old: "nowMillis - history.get(one)! < CALM_MILLIS",
+    old: "nowMillis - history.get(one)! < transitionMillis",
     new: "nowMillis === history.get(one)!",
     testFile: "agents/kubelet/pressure/pressure_test.ts",
     test: "a pressure condition is set at its threshold, and kept for five minutes",

@@ -4,7 +4,7 @@
  */
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { checkNode } from "../check_node.ts";
+import { type CheckedNode, checkNode } from "../check_node.ts";
 import { planCheck } from "../plan_check.ts";
 import { type CheckResult, formatResult } from "../../../machine/check_result.ts";
 import { readFacts } from "../read_facts.ts";
@@ -13,7 +13,7 @@ import { linkPlugins } from "./plugin_links.ts";
 /** A runtime that was just installed responds a moment after its service has started. */
 const RUNTIME_TRIES = 15;
 
-export interface MachineNeeds {
+export interface MachineNeeds extends CheckedNode {
   readonly dataDir: string;
   /** TCP ports that have to be free, unless the server of `dataDir` has them. */
   readonly ports: readonly number[];
@@ -21,15 +21,14 @@ export interface MachineNeeds {
   readonly server: string | null;
   /** Of the container runtime; null = the usual one. */
   readonly socket: string | null;
-  readonly imageDir: string;
   readonly installsPackages: boolean;
 }
 
 /** Errors: rejects with StartupError if the machine has a problem. */
 export async function prepareMachine(needs: MachineNeeds, print: (line: string) => void) {
-  const { dataDir, imageDir, installsPackages, ports, server, socket } = needs;
+  const { dataDir, installsPackages, ports, server, socket } = needs;
   const machine = planCheck(await readFacts(dataDir, server, ports));
-  const check = () => checkNode(socket, imageDir, "problem");
+  const check = () => checkNode(socket, needs, "problem");
   let node = await check();
   if (installsPackages && !machine.some(isProblem) && packagesOf(node).length > 0) {
     print(`installing ${packagesOf(node).join(" ")}`);

@@ -7,6 +7,7 @@ import { dirname, join } from "node:path";
 import { pemBlocks } from "../../../../store/base/tls/pem.ts";
 import { ApiError } from "../../../api/status.ts";
 import { writeSecret } from "../../../apiserver/auth/ca.ts";
+import { limitsOf } from "../../../flags/limit_flags.ts";
 import { readKubeconfig } from "../../../up/processes/component.ts";
 import { sleep, systemClock } from "../../../machine/clock.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
@@ -92,6 +93,8 @@ export async function setUp(
     server: request.server,
     socket,
     imageDir: agent.imageDir ?? IMAGES,
+    root,
+    thresholds: limitsOf(agent).eviction.hard,
     installsPackages: request.installPackages,
   }, print);
   const sandboxImage = await checkRuntime(socket ?? usualSocket(), root, agent.privateRegistry);
