@@ -7,6 +7,12 @@ import { nftRunner } from "../../../machine/nft.ts";
 import { mustRun } from "../../../machine/program.ts";
 import type { Family } from "../plan_pod_network.ts";
 import {
+  directRanges,
+  type FirewalldState,
+  parseFirewalld,
+  planSources,
+} from "./plan_firewalld.ts";
+import {
   dropsByDefault,
   filtersInput,
   hasChain,
@@ -25,6 +31,7 @@ const IPTABLES = {
 const FIREWALLD = "inet firewalld";
 const FIREWALL_CMD = ["timeout", "60", "firewall-cmd"];
 const TRUSTED = [...FIREWALL_CMD, "--zone=trusted"];
+const NO_FIREWALLD = parseFirewalld("", "");
 /** The tables and chains of iptables, firewalld and Balsa. */
 const KNOWN_TABLE = /^(ip6? (filter|nat|mangle|raw|security)$|inet firewalld$|\S+ balsa)/;
 const KNOWN_CHAIN = /^(ip6? \w+ (INPUT|FORWARD)$|inet firewalld |\S+ balsa)/;
@@ -48,7 +55,7 @@ export function firewallKeeper(): (traffic: PodTraffic) => Promise<readonly stri
     for (const family of families) {
       messages.push(...await keepIptables(family, traffic, tables).catch(failure));
     }
-    return [...messages, ...await keepFirewalld(tables.get(FIREWALLD)).catch(failure)];
+    return [...messages, ...await keepFirewalld(traffic, tables).catch(failure)];
   };
 }
 
@@ -66,16 +73,29 @@ async function keepIptables(family: Family, traffic: PodTraffic, tables: Tables)
 }
 
 /** firewalld creates its table again at each start and reload, which changes the handle. */
-function firewalldKeeper(): (handle: number | undefined) => Promise<readonly string[]> {
-  let state = { handle: undefined as number | undefined, checks: 0, isDone: true };
-  return async (handle) => {
-    if (handle !== state.handle) state = { handle, checks: 0, isDone: handle === undefined };
+function firewalldKeeper(): (traffic: PodTraffic, tables: Tables) => Promise<readonly string[]> {
+  let state = { key: "", checks: 0, isDone: true };
+  return async (traffic, tables) => {
+    const ranges = directRanges(traffic);
+    const key = `${tables.get(FIREWALLD)} ${ranges}`;
+    if (key !== state.key) state = { key, checks: 0, isDone: !tables.has(FIREWALLD) };
     // firewall-cmd is slow to start, so the pause after a failure doubles.
     if (state.isDone || !Number.isInteger(Math.log2(++state.checks))) return [];
     await mustRun([...TRUSTED, `--add-interface=${POD_INTERFACES}`]);
+    await setSources(await readFirewalld(tables), ranges);
     state.isDone = true;
-    return [`added the interfaces ${POD_INTERFACES} to the zone trusted of firewalld`];
+    return [
+      `added the interfaces ${POD_INTERFACES} to the zone trusted of firewalld`,
+      ...ranges.length === 0 ? [] : [
+        "firewalld lets the pods of other nodes pass; without a tunnel, those nodes themselves " +
+        "need a policy to reach pods here: balsa check prints the command",
+      ],
+    ];
   };
+}
+
+async function setSources(state: FirewalldState, ranges: readonly string[]): Promise<void> {
+  for (const flags of planSources(state, ranges)) await mustRun([...TRUSTED, ...flags]);
 }
 
 /** Errors: rejects with the message of iptables or firewall-cmd. */
@@ -85,7 +105,9 @@ export async function removeFirewallRules(): Promise<void> {
     const commands = planIptablesRemoval(await listRules(family, tables));
     if (commands !== null) await restore(family, commands);
   }
-  if ((await readZones(tables)).get(POD_INTERFACES) === "trusted") {
+  const firewalld = await readFirewalld(tables).catch(() => NO_FIREWALLD);
+  await setSources(firewalld, []);
+  if (firewalld.zones.get(POD_INTERFACES) === "trusted") {
     await mustRun([...TRUSTED, `--remove-interface=${POD_INTERFACES}`]);
   }
 }
@@ -104,6 +126,8 @@ export interface FirewallFacts {
   readonly filter: "firewalld" | "ufw" | "iptables" | null;
   /** firewalld's zone of the node's interface; absent = the default one. */
   readonly zone?: string;
+  /** The pod ranges that Balsa has added to firewalld, of nodes without a tunnel; absent = none. */
+  readonly sources?: readonly string[];
   readonly chains: readonly DroppingChain[];
   /** Balsa's present changes to other programs' rules. */
   readonly changes: readonly string[];
@@ -120,15 +144,16 @@ export async function readFirewalls(device = ""): Promise<FirewallFacts> {
     HOOKS.filter((hook) => hasChain(listings[index], hook))
       .map((hook) => `the chain BALSA-${hook} of ${IPTABLES[family].program}`)
   );
-  const zones = await readZones(tables);
+  const { sources, zones } = await readFirewalld(tables).catch(() => NO_FIREWALLD);
   if (zones.get(POD_INTERFACES) === "trusted") {
-    changes.push(`${POD_INTERFACES} in the zone trusted of firewalld`);
+    changes.push(`${[...sources, POD_INTERFACES].join(", ")} in the zone trusted of firewalld`);
   }
   const iptables = listings[0].includes("-N ufw-user-input") ? "ufw" : "iptables";
   const other = filtersInput(listings[0]) ? iptables : null;
   return {
     filter: tables.has(FIREWALLD) ? "firewalld" : other,
     zone: zones.get(device),
+    sources,
     chains: (await readChains()).filter(({ rules }) => DEFAULT_DROP.test(rules))
       .map(({ hook, name, rules }) => ({
         name,
@@ -170,12 +195,10 @@ async function restore(family: Family, commands: string): Promise<void> {
   await mustRun([`${IPTABLES[family].program}-restore`, "-w", "5", "--noflush"], commands);
 }
 
-/** @returns the zones of firewalld, by their interfaces */
-async function readZones(tables: Tables): Promise<ReadonlyMap<string, string>> {
-  if (!tables.has(FIREWALLD)) return new Map();
-  const text = await mustRun([...FIREWALL_CMD, "--get-active-zones"]).catch(() => "");
-  return new Map(
-    [...text.matchAll(/^(\S+).*\n +interfaces: (.*)/gm)]
-      .flatMap(([, zone, names]) => names.split(" ").map((name) => [name, zone] as const)),
-  );
+/** Errors: rejects with the message of firewall-cmd. */
+async function readFirewalld(tables: Tables): Promise<FirewalldState> {
+  if (!tables.has(FIREWALLD)) return NO_FIREWALLD;
+  const zones = await mustRun([...FIREWALL_CMD, "--get-active-zones"]);
+  const hasSources = zones.includes(" sources: ");
+  return parseFirewalld(zones, hasSources ? await mustRun([...TRUSTED, "--list-rich-rules"]) : "");
 }

@@ -1,5 +1,6 @@
 /** PURE. The lines of `balsa check` about firewalls, and commands that let traffic pass them. */
 import type { FirewallFacts } from "../../../addons/network/firewall/host.ts";
+import { nodePolicyCommand } from "../../../addons/network/firewall/plan_firewalld.ts";
 import type { CheckResult } from "../../../machine/check_result.ts";
 
 export interface Opening {
@@ -30,6 +31,13 @@ export function planFirewall(facts: FirewallFacts): readonly CheckResult[] {
     const detail = "not checked: by default, firewalld accepts all connections that the kernel " +
       "translates: to node ports, host ports and, from a machine with a route, cluster IPs";
     results.push({ state: "skipped", subject: "Services", detail });
+  }
+  for (const family of new Set(facts.sources?.map((range) => range.includes(":") ? 6 : 4))) {
+    const detail =
+      "not checked: without a tunnel, firewalld blocks the ingress proxies, node ports " +
+      `and API servers of other nodes from the pods here. The IPv${family} address of each needs ` +
+      `\`${nodePolicyCommand("ADDRESS", family)}\``;
+    results.push({ state: "skipped", subject: "node to pod", detail });
   }
   return results;
 }
