@@ -85,6 +85,11 @@ const BENCHES: readonly Bench[] = [
     name: "the ingress proxy beside nginx: requests a second over TLS",
   },
   {
+    id: "transfers",
+    file: "node/ingress_transfers.ts",
+    name: "the ingress proxy beside Traefik: a small page during four large transfers",
+  },
+  {
     id: "charts",
     file: "scheduler/charts.ts",
     name: "the scheduler beside kube-scheduler: 200 charts on mixed nodes that are 70 % full",

@@ -22,6 +22,7 @@ const MEASURES: readonly (readonly [key: string, name: string, unit: string])[] 
   ["EventsPerPod", "Events", "per pod"],
   ["JsonKb", "JSON of a pod", "kB"],
   ["WrittenKb", "written", "kB"],
+  ["TransferMbPerSecond", "transfers", "MB/s"],
   ["LatencyPerc99", "p99 at full load", "ms"],
   ["HalfLoadPerc50", "p50 at half load", "ms"],
   ["HalfLoadPerc99", "p99 at half load", "ms"],
@@ -34,7 +35,7 @@ const MEASURES: readonly (readonly [key: string, name: string, unit: string])[] 
 
 /** True if less is better. */
 export function isCost(unit: string): boolean {
-  return /^(ns|µs|ms|s|bytes|kB|MB|MiB|% of a core|requests per)\b/.test(unit);
+  return /^(ns|µs|ms|s|bytes|kB|MB|MiB|% of a core|requests per)\b(?!\/s)/.test(unit);
 }
 
 export function mainOf({ data }: DataItem): number | undefined {

@@ -19,26 +19,33 @@ export interface IngressBenchOptions {
   readonly rounds: number;
 }
 
-interface Proxy {
+export interface Proxy {
   readonly port: number;
   /** Of the process that does the work. */
   readonly pid: number;
 }
 
-const HOST = "127.0.0.1";
+/** A backend with a small page, and a certificate for proxies. */
+export interface Site {
+  readonly directory: string;
+  readonly backendPort: number;
+  readonly files: { readonly certificate: string; readonly key: string; readonly caPem: string };
+  /** These processes end with the site. */
+  readonly running: Deno.ChildProcess[];
+}
+
+export const HOST = "127.0.0.1";
 const LOADS = [
   { name: "HTTP/2, 8 × 16", connections: 8, streams: 16, http1: false },
   { name: "HTTP/1.1, 32 connections", connections: 32, streams: 1, http1: true },
 ] as const;
 const DAY_MILLIS = 86_400_000;
 
-export async function benchIngress(
+export function benchIngress(
   { requests, rounds }: IngressBenchOptions,
 ): Promise<DataItem[]> {
-  const directory = await Deno.makeTempDir({ prefix: "balsa-ingress-" });
-  const running: Deno.ChildProcess[] = [];
-  try {
-    const proxies = await startAll(directory, running);
+  return withSite(async (site) => {
+    const proxies = [await startOurs(site), await startPeer(site)];
     const items: DataItem[] = [];
     for (const { name, ...load } of LOADS) {
       const samples = proxies.map((): Sample[] => []);
@@ -55,6 +62,17 @@ export async function benchIngress(
       items.push({ data, unit: "requests/s", labels: { Name: name, Peer: await nginxVersion() } });
     }
     return items;
+  });
+}
+
+export async function withSite<T>(work: (site: Site) => Promise<T>): Promise<T> {
+  const directory = await Deno.makeTempDir({ prefix: "balsa-ingress-" });
+  const running: Deno.ChildProcess[] = [];
+  try {
+    const backendPort = freePort();
+    const server = `server { listen ${HOST}:${backendPort}; location / { return 200 "hello"; } }`;
+    await startNginx(directory, { name: "backend", running, server });
+    return await work({ directory, backendPort, files: await writePair(directory), running });
   } finally {
     for (const child of running) {
       child.kill("SIGTERM");
@@ -69,15 +87,7 @@ async function nginxVersion(): Promise<string> {
   return `nginx ${/\d+\.\d+\.\d+/.exec(new TextDecoder().decode(stderr))?.[0] ?? "?"}`;
 }
 
-/** @returns Balsa's proxy, and nginx */
-async function startAll(
-  directory: string,
-  running: Deno.ChildProcess[],
-): Promise<readonly Proxy[]> {
-  const files = await writePair(directory);
-  const backendPort = freePort();
-  const backend = `server { listen ${HOST}:${backendPort}; location / { return 200 "hello"; } }`;
-  await startNginx(directory, { name: "backend", running, server: backend });
+async function startPeer({ backendPort, directory, files, running }: Site): Promise<Proxy> {
   const port = freePort();
   const server = `upstream web { server ${HOST}:${backendPort}; keepalive 256; }
     server {
@@ -94,17 +104,18 @@ async function startAll(
       }
     }`;
   const pid = await startNginx(directory, { name: "proxy", running, server });
-  return [await startOurs(backendPort, files, running), { port, pid }];
+  return { port, pid };
 }
 
-async function startOurs(
-  backendPort: number,
-  files: { readonly certificate: string; readonly key: string },
-  running: Deno.ChildProcess[],
+/** @param bulkPort of a second backend, for the path `/bulk` */
+export async function startOurs(
+  { backendPort, files, running }: Site,
+  bulkPort?: number,
 ): Promise<Proxy> {
+  const ports = bulkPort === undefined ? `${backendPort}` : `${backendPort},${bulkPort}`;
   const script = join(import.meta.dirname!, "ingress_proxy.ts");
   const child = new Deno.Command(Deno.execPath(), {
-    args: ["run", "-A", "--no-check", script, String(backendPort), files.certificate, files.key],
+    args: ["run", "-A", "--no-check", script, ports, files.certificate, files.key],
     stdin: "piped",
     stdout: "piped",
   }).spawn();
@@ -152,7 +163,7 @@ async function writePair(directory: string) {
   const files = { certificate: join(directory, "tls.crt"), key: join(directory, "tls.key") };
   await Deno.writeTextFile(files.certificate, pair.certificate);
   await Deno.writeTextFile(files.key, pair.key, { mode: 0o600 });
-  return files;
+  return { ...files, caPem: authority.certificate };
 }
 
 if (import.meta.main) {

@@ -1,7 +1,8 @@
 /**
  * The ingress proxy in a process of its own, over an API server in memory, for benches. Prints the
  * port of HTTPS once its routes are in use; ends with its input.
- * Arguments: the backend's port, files of a certificate and its key.
+ * Arguments: the ports of the backends of `/` and `/bulk` (optional), with a comma; files of a
+ * certificate and its key.
  */
 import type { KubeObject } from "../../agents/api/meta.ts";
 import { endpointSlices, ingressClasses, ingresses, services } from "../../agents/api/resources.ts";
@@ -9,29 +10,32 @@ import { systemClock } from "../../agents/machine/clock.ts";
 import { runIngress } from "../../agents/addons/ingress/run.ts";
 import { MemoryApi } from "../../tests/fakes/memory_api.ts";
 
-const [port, certificateFile, keyFile] = Deno.args;
+const [ports, certificateFile, keyFile] = Deno.args;
 const HOST = "127.0.0.1";
-const metadata = { name: "web", namespace: "default" };
 const client = new MemoryApi(systemClock).client();
-const backend = { service: { name: "web", port: { number: 80 } } };
 
 await client.create(ingressClasses, {
   metadata: { name: "balsa" },
   spec: { controller: "balsa.dev/ingress" },
 } as KubeObject);
-await client.create(services, { metadata, spec: { ports: [{ port: 80 }] } } as KubeObject);
-await client.create(endpointSlices, {
-  metadata: { ...metadata, labels: { "kubernetes.io/service-name": "web" } },
-  ports: [{ port: Number(port) }],
-  endpoints: [{ addresses: [HOST] }],
-} as KubeObject);
-await client.create(ingresses, {
-  metadata,
-  spec: {
-    ingressClassName: "balsa",
-    rules: [{ http: { paths: [{ path: "/", pathType: "Prefix", backend }] } }],
-  },
-} as KubeObject);
+for (const [index, port] of ports.split(",").entries()) {
+  const [name, path] = index === 0 ? ["web", "/"] : ["bulk", "/bulk"];
+  const metadata = { name, namespace: "default" };
+  const backend = { service: { name, port: { number: 80 } } };
+  await client.create(services, { metadata, spec: { ports: [{ port: 80 }] } } as KubeObject);
+  await client.create(endpointSlices, {
+    metadata: { ...metadata, labels: { "kubernetes.io/service-name": name } },
+    ports: [{ port: Number(port) }],
+    endpoints: [{ addresses: [HOST] }],
+  } as KubeObject);
+  await client.create(ingresses, {
+    metadata,
+    spec: {
+      ingressClassName: "balsa",
+      rules: [{ http: { paths: [{ path, pathType: "Prefix", backend }] } }],
+    },
+  } as KubeObject);
+}
 
 const ingress = await runIngress({
   client,

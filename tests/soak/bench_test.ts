@@ -21,6 +21,7 @@ const SIMPLE: readonly (readonly [string, number, Parameters<typeof systemTest>[
   ["dns --services 10 --seconds 1", 3, ["dnsperf"]],
   ["kubelet --pods 2 --rounds 1 --idle-seconds 1", 9, CONTAINERD_NEEDS],
   ["ingress --requests 200 --rounds 1", 2, ["h2load", "nginx"]],
+  ["transfers --seconds 1 --rounds 1", 4, ["curl", "nginx", "traefik"]],
   ["services --services 20 --endpoints 3 --changes 2", 4, ["root", "ip", "nft", "conntrack"]],
   ["apiserver --quick --alone --samples 1", 15, ["h2load", ...PEERS]],
   ["store --quick --only put,list,watch,lease,half-put,p99,size", 27, ["h2load", "etcd-3.5"]],

@@ -192,6 +192,7 @@ export const TOOLS = {
   "dnsperf": system("soak", "dnsperf", "/usr/bin/dnsperf"),
   "docker-registry": unpacked("soak", REGISTRY, "usr/bin/docker-registry"),
   "nginx": unpacked("soak", debian("nginx", "bookworm", "nginx"), "usr/sbin/nginx"),
+  "traefik": unpacked("soak", conda("traefik", "traefik=3.7"), "bin/traefik"),
 } as const satisfies Record<string, ToolRow>;
 
 export type Tool = keyof typeof TOOLS;
