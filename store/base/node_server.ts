@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Server, Socket } from "node:net";
 import { acceptedSocketOf, closeSlowHandshakes, resumeAccepting } from "./deno/sockets.ts";
 import { CONNECTION_BYTES, ConnectionBudget } from "./connection_budget.ts";
+import { enablePacedReads } from "./deno/paced_reads.ts";
 import { enableTlsBackpressure } from "./deno/tls_backpressure.ts";
 
 /**
@@ -20,7 +21,7 @@ const TOO_MANY_OPEN_FILES = "too many open files: new connections have to wait; 
 
 /**
  * Resumes accepting once a second, for as long as the server listens. On a TLS server it also closes
- * connections whose handshake takes too long.
+ * connections whose handshake takes too long. No TCP socket can hold this thread from now on.
  * @param server listens already
  * @param onExhausted called when the process begins to have too many open files; for a log
  * @returns ends that; call it when the server is closed
@@ -30,6 +31,7 @@ export function keepAccepting(
   onExhausted: (detail: string) => void = () => {},
 ): () => void {
   enableTlsBackpressure();
+  enablePacedReads();
   closeSlowHandshakes(server);
   let wasExhausted = false;
   const timer = setInterval(() => {

@@ -1,17 +1,110 @@
 /**
- * Turns of the event loop between which sockets are read. While each immediate sets another one,
- * Deno polls sockets only in about every 60th turn, so a long chain is interrupted by a timer.
+ * Makes a busy thread poll its sockets. Deno polls only when the thread is idle, or in about every
+ * 60th turn of its event loop. Until then it serves only the sockets that already had data, each with
+ * up to 2 MiB per turn. Busy sockets and long work therefore pause for that many empty turns.
+ * The web UI bundles this file, so it imports no `node:` module.
  */
-import { setImmediate } from "node:timers";
 
-/** A timer takes about 1 ms, so a chain must exceed both. */
+declare const setImmediate: (action: () => void) => void;
+
+/** Source: `event_interval` in Deno's runtime/tokio_util.rs is 61; the events need further turns. */
+const TURNS_PER_POLL = 64;
+/** Time of all busy sockets between two polls. A request on a new connection needs about four. */
+const SLICE_MILLIS = 2;
+/** Their time after other long work, which has used up their slices. */
+const CATCH_UP_MILLIS = 10;
+/** A socket reads the clock after this many bytes, so it also gets them in each slice. */
+const CHECK_BYTES = 64 * 1024;
+/** A call costs about as much as this many bytes. */
+const CALL_BYTES = 1024;
+/** The same for a pipelined request, or for a datagram of `node:dgram`. */
+export const MESSAGE_BYTES = 8 * 1024;
+/** A slice ends after this many turns without a busy socket, so that the thread can sleep. */
+const QUIET_TURNS = 4;
+/** A chain of turns pauses when it exceeds both. */
 const CHAIN_MILLIS = 10;
 const CHAIN_TURNS = 3;
+
+let sliceNumber = 0;
+let sliceEndMillis = 0;
+/** Turns until the slice ends; 0 = there is none. */
+let leftTurns = 0;
+/** Resumes the sockets that wait for a poll; null = none waits. */
+let held: (() => void)[] | null = null;
+
+export function afterTurns(count: number, action: () => void): void {
+  const next = () => count-- === 0 ? action() : setImmediate(next);
+  next();
+}
+
+/** Lets long work continue after a poll. Busy sockets get their share of the thread meanwhile. */
+export function yieldToSockets(action: () => void): void {
+  release(CATCH_UP_MILLIS);
+  afterTurns(TURNS_PER_POLL, action);
+}
+
+/** The work of one socket. */
+export class Pace {
+  #bytes = 0;
+  /** The last slice in which it counts as busy. */
+  #slice = -1;
+
+  /**
+   * Counts a read, a write or a message.
+   * @returns when the socket can continue, if not immediately
+   */
+  spend(bytes: number): Promise<void> | undefined {
+    this.#bytes += bytes + CALL_BYTES;
+    if (this.#bytes < CHECK_BYTES) return undefined;
+    this.#bytes = 0;
+    // The first check in a slice never pauses: a quiet socket has collected its bytes over a long time.
+    const mustPause = (held !== null || isSliceOver()) && this.#slice >= sliceNumber;
+    this.#slice = mustPause ? sliceNumber + 1 : sliceNumber;
+    return mustPause ? nextSlice() : undefined;
+  }
+}
+
+/** True while a socket might have data that it leaves unread until the next slice. */
+export function hasHeldSockets(): boolean {
+  return held !== null;
+}
+
+function isSliceOver(): boolean {
+  const nowMillis = performance.now();
+  if (leftTurns === 0) {
+    sliceNumber++;
+    sliceEndMillis = Math.max(sliceEndMillis, nowMillis + SLICE_MILLIS);
+    setImmediate(countTurn);
+  }
+  leftTurns = QUIET_TURNS;
+  return nowMillis >= sliceEndMillis;
+}
+
+function countTurn(): void {
+  if (--leftTurns > 0) setImmediate(countTurn);
+}
+
+function nextSlice(): Promise<void> {
+  if (held === null) {
+    const own = held = [];
+    afterTurns(TURNS_PER_POLL, () => held === own && release(SLICE_MILLIS));
+  }
+  return new Promise((resume) => held!.push(resume));
+}
+
+function release(millis: number): void {
+  sliceEndMillis = performance.now() + millis;
+  if (held === null) return;
+  // The first one might have had the whole slice.
+  const [first, ...others] = held;
+  held = null;
+  for (const resume of [...others, first]) resume();
+}
 
 /** @returns a function that runs its callbacks in order, each in a later turn */
 export function createPollingTurns(): (callback: () => void) => void {
   let [pending, turns, startMillis] = [0, 0, 0];
-  let held: (() => void)[] | null = null;
+  let waiting: (() => void)[] | null = null;
   // An immediate of its own, because a callback can continue the chain from a microtask.
   const endTurn = () => void (turns = --pending === 0 ? 0 : turns + 1);
   const schedule = (callback: () => void) => {
@@ -20,16 +113,16 @@ export function createPollingTurns(): (callback: () => void) => void {
     setImmediate(endTurn);
   };
   const resume = () => {
-    held!.forEach(schedule);
-    held = null;
+    waiting!.forEach(schedule);
+    waiting = null;
   };
   return (callback) => {
-    if (held === null && turns >= CHAIN_TURNS && performance.now() - startMillis >= CHAIN_MILLIS) {
-      held = [];
-      // Set after the pending turns, so that the thread has to wait for it.
-      setImmediate(() => setTimeout(resume, 1));
+    const isLong = turns >= CHAIN_TURNS && performance.now() - startMillis >= CHAIN_MILLIS;
+    if (waiting === null && isLong) {
+      waiting = [];
+      yieldToSockets(resume);
     }
-    if (held === null) schedule(callback);
-    else held.push(callback);
+    if (waiting === null) schedule(callback);
+    else waiting.push(callback);
   };
 }

@@ -3,6 +3,7 @@
  * Requests are served in order, one at a time. Source: RFC 9112.
  */
 import { Buffer } from "node:buffer";
+import { MESSAGE_BYTES } from "../deno/polling_turns.ts";
 import { joinBytes } from "../join_bytes.ts";
 import type { ByteSocket, PeerIdentity, SocketUser } from "../http2/socket.ts";
 import { type HttpExchange, type HttpHandler, ignore } from "./exchange.ts";
@@ -172,6 +173,8 @@ export class Http1Connection implements SocketUser {
     if (this.#out.queuedBytes > QUEUE_HIGH_BYTES) {
       return void this.#out.sent.then(() => this.#answered());
     }
+    const pause = this.#held.length > 0 ? this.#socket.pace?.spend(MESSAGE_BYTES) : undefined;
+    if (pause !== undefined) return void pause.then(() => this.#answered());
     this.#current = null;
     queueMicrotask(() => {
       this.#advance();

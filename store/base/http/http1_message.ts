@@ -101,7 +101,7 @@ export function isToken(text: string): boolean {
 
 /** @param options values of `connection`, joined with commas, in lower case */
 export function hasOption(options: string, option: string): boolean {
-  return options !== "" && options.split(",").some((one) => one.trim() === option);
+  return options.includes(option) && options.split(",").some((one) => one.trim() === option);
 }
 
 const REASONS = new Map<number, string>([

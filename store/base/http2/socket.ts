@@ -1,9 +1,11 @@
 /**
  * One interface for Deno's TCP and unix sockets and Node's TLS sockets. It doesn't parse, and
- * buffers only the current read.
+ * buffers only the current read. A busy socket pauses, so that the thread serves the others.
  */
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
+import { enablePacedReads } from "../deno/paced_reads.ts";
+import { Pace } from "../deno/polling_turns.ts";
 import { readReusing } from "../deno/reused_reads.ts";
 import type { CertificateVerdict } from "../tls/certificate_chain.ts";
 import { clientCertificateOf } from "../tls/client_certificate.ts";
@@ -21,6 +23,8 @@ export interface PeerIdentity {
 
 export interface ByteSocket {
   readonly peer: PeerIdentity;
+  /** For work that the bytes don't show, such as pipelined requests; absent = it never pauses. */
+  readonly pace?: Pace;
   /**
    * Starts reading. `onRead` must not keep the slice, except while the `Promise` that it returned
    * is pending; no further read is made meanwhile. `onEnd` runs once, when the peer disconnects.
@@ -70,14 +74,18 @@ export function socketOfConn(conn: Deno.Conn): ByteSocket {
     conn.close();
   };
   if (remote.transport === "tcp") (conn as Deno.TcpConn).setNoDelay(true);
+  const pace = new Pace();
   return {
     peer: plainPeer(address),
-    start: (onRead, onEnd) => void readLoop(conn, onRead).then(onEnd),
+    pace,
+    start: (onRead, onEnd) => void readLoop(conn, pace, onRead).then(onEnd),
     async write(bytes) {
       let at = 0;
       while (at < bytes.length) {
         at += await conn.write(at === 0 ? bytes : bytes.subarray(at));
       }
+      const pause = pace.spend(bytes.length);
+      if (pause !== undefined) await pause;
     },
     close,
   };
@@ -85,6 +93,7 @@ export function socketOfConn(conn: Deno.Conn): ByteSocket {
 
 async function readLoop(
   conn: Deno.Conn,
+  pace: Pace,
   onRead: (bytes: Uint8Array) => void | Promise<void>,
 ): Promise<void> {
   let buffer = new Uint8Array(FIRST_READ_BYTES);
@@ -98,6 +107,8 @@ async function readLoop(
     if (count === null) return;
     const busy = onRead(buffer.subarray(0, count));
     if (busy !== undefined) await busy;
+    const pause = pace.spend(count);
+    if (pause !== undefined) await pause;
     if (count === FIRST_READ_BYTES && buffer.length < READ_BYTES) {
       buffer = new Uint8Array(READ_BYTES);
     }
@@ -117,8 +128,11 @@ export function socketOfNet(
   let ended = false;
   let canReuse = false;
   socket.setNoDelay(true);
+  enablePacedReads();
+  const pace = new Pace();
   return {
     peer,
+    pace,
     start(onRead, onEnd) {
       const finish = () => {
         if (ended) return;
@@ -135,22 +149,26 @@ export function socketOfNet(
       socket.on("close", finish);
       socket.on("error", finish);
     },
-    async write(bytes) {
-      for (let at = 0; at < bytes.length; at += TLS_WRITE_BYTES) {
-        await writePart(socket, bytes.subarray(at, at + TLS_WRITE_BYTES));
-      }
-    },
+    write: (bytes) =>
+      (bytes.length > TLS_WRITE_BYTES ? writeParts : writePart)(socket, pace, bytes),
     close: () => socket.end(() => socket.destroy()),
     reuseReads: () => canReuse = commonNameOf(peer) !== null,
     abort: () => void socket.destroy(),
   };
 }
 
-function writePart(socket: Socket, bytes: Uint8Array): Promise<void> {
+async function writeParts(socket: Socket, pace: Pace, bytes: Uint8Array): Promise<void> {
+  for (let at = 0; at < bytes.length; at += TLS_WRITE_BYTES) {
+    await writePart(socket, pace, bytes.subarray(at, at + TLS_WRITE_BYTES));
+  }
+}
+
+function writePart(socket: Socket, pace: Pace, bytes: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
+    if (bytes.length === 0) return resolve();
     if (socket.destroyed) return reject(new Error("socket closed"));
     // The connection reuses its buffer after the callback, which is when TLS has copied it.
-    socket.write(bytes, (error) => error ? reject(error) : resolve());
+    socket.write(bytes, (error) => error ? reject(error) : resolve(pace.spend(bytes.length)));
   });
 }
 

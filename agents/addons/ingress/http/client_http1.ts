@@ -4,6 +4,7 @@
  * Source: RFC 9112 sections 9.3 (persistence) and 9.6 (how to close).
  */
 import { Buffer } from "node:buffer";
+import { MESSAGE_BYTES, type Pace } from "../../../../store/base/deno/polling_turns.ts";
 import {
   BLANK_LINE_BYTES,
   findBlankLine,
@@ -41,6 +42,9 @@ export interface Http1ClientOptions {
 export class Http1Client implements SocketUser {
   readonly #output: Output;
   readonly #options: Http1ClientOptions;
+  readonly #pace: Pace | undefined;
+  /** The next request waits for other connections. */
+  #isYielding = false;
   /** Read and not used yet. */
   #held: Uint8Array = NO_BYTES;
   #current: Http1Request | null = null;
@@ -56,7 +60,8 @@ export class Http1Client implements SocketUser {
   constructor(socket: ByteSocket, options: Http1ClientOptions) {
     this.#output = new Output(socket);
     this.#options = options;
-    this.#output.onDrain = () => this.#current?.onDrain();
+    this.#pace = socket.pace;
+    this.#output.onDrain = () => this.#current === null ? this.proceed() : this.#current.onDrain();
   }
 
   get isBusy(): boolean {
@@ -94,7 +99,7 @@ export class Http1Client implements SocketUser {
       this.#held = NO_BYTES;
       const used = this.#advance(held);
       if (this.#isClosed) return;
-      if (used < held.length) this.#held = held.slice(used);
+      if (used < held.length) this.#held = held.subarray(used);
     }
     if (this.#mustWait()) return;
     const resume = this.#resumeReading;
@@ -134,7 +139,24 @@ export class Http1Client implements SocketUser {
   /** Pauses if the body is not being read yet, or if the client pipelines requests. */
   #mustWait(): boolean {
     const current = this.#current;
-    return current !== null && (current.isPaused || (current.isRead && this.#held.length > 0));
+    if (current === null) return this.#held.length > 0 && !this.#canBegin();
+    return current.isPaused || (current.isRead && this.#held.length > 0);
+  }
+
+  /** Responses must not pile up for a client that reads none. */
+  #canBegin(): boolean {
+    return !this.#isYielding && !this.#output.isFull;
+  }
+
+  /** One read can have thousands of requests that need no backend. */
+  #countPipelined(): void {
+    const pause = this.#pace?.spend(MESSAGE_BYTES);
+    if (pause === undefined) return;
+    this.#isYielding = true;
+    pause.then(() => {
+      this.#isYielding = false;
+      this.proceed();
+    });
   }
 
   /** @returns how many bytes were used */
@@ -143,6 +165,7 @@ export class Http1Client implements SocketUser {
     while (at < input.length && !this.#isClosed) {
       const current = this.#current;
       if (current === null) {
+        if (!this.#canBegin()) return at;
         const rest = Buffer.from(input.buffer, input.byteOffset + at, input.length - at);
         // Some clients send a line end too much after a body.
         if (rest[0] === 13 && rest[1] === 10) {
@@ -157,6 +180,7 @@ export class Http1Client implements SocketUser {
         if (end < 0) return at;
         at += end + BLANK_LINE_BYTES;
         this.#begin(rest.toString("latin1", 0, end));
+        if (at < input.length) this.#countPipelined();
         continue;
       }
       const used = current.take(input.subarray(at));

@@ -102,7 +102,8 @@ export interface FoundHead {
  */
 export function findResponseHead(bytes: Buffer): FoundHead | null {
   let hasBareFeeds = false;
-  for (let at = bytes.indexOf(LINE_FEED); at >= 0; at = bytes.indexOf(LINE_FEED, at + 1)) {
+  for (let at = 0, { length } = bytes; at < length; at++) {
+    if (bytes[at] !== LINE_FEED) continue;
     const isBare = bytes[at - 1] !== CARRIAGE_RETURN;
     hasBareFeeds ||= isBare;
     const next = bytes[at + 1] === CARRIAGE_RETURN ? at + 2 : at + 1;

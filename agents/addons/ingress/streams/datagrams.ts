@@ -5,6 +5,7 @@
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { isIPv6 } from "node:net";
+import { paceDatagrams } from "../../../../store/base/deno/paced_reads.ts";
 import { splitAddress } from "../http/dial.ts";
 import { resolveExternal } from "../http/external_name.ts";
 import { chooseBackend, type ServicePortRef } from "../routes.ts";
@@ -32,7 +33,7 @@ export async function serveDatagrams(
   routeOf: () => StreamRoute | undefined,
   parts: StreamParts,
 ): Promise<() => void> {
-  const listener = createSocket(isIPv6(hostname) ? "udp6" : "udp4");
+  const listener = paceDatagrams(createSocket(isIPv6(hostname) ? "udp6" : "udp4"));
   listener.bind(port, hostname);
   await once(listener, "listening").catch((error) => {
     listener.close();
@@ -116,7 +117,7 @@ async function connectTo(
   const { name, port } = splitAddress(address);
   const host = isExternal ? await resolveExternal(name) : name;
   const socket = createSocket(isIPv6(host) ? "udp6" : "udp4", onReply).on("error", () => {});
-  socket.connect(port, host);
+  paceDatagrams(socket).connect(port, host);
   await once(socket, "connect").catch((error) => {
     socket.close();
     throw error;

@@ -2,6 +2,7 @@
  * Turns of the event loop that include a poll of its sockets. With `setImmediate` alone, the runtime
  * leaves received data unread.
  */
+import { hasHeldSockets } from "../../../../store/base/deno/polling_turns.ts";
 import { settle } from "../../../machine/manual_clock.ts";
 
 export interface SocketTurns extends Disposable {
@@ -18,12 +19,14 @@ export async function openSocketTurns(): Promise<SocketTurns> {
   sender.setNoDelay(true);
   return {
     async next() {
+      const wasHeld = hasHeldSockets();
       // A read that finds no data waits for the poll; a larger buffer shows that none is left.
       const received = receiver.read(new Uint8Array(2));
       await settle();
       await sender.write(new Uint8Array(1));
       await received;
       await settle();
+      if (wasHeld || hasHeldSockets()) await this.next();
     },
     [Symbol.dispose]() {
       sender.close();
