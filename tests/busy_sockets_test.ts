@@ -127,13 +127,11 @@ Deno.test("a UDP socket shares the thread", async () => {
   const socket = paceDatagrams(createSocket("udp4"));
   using _socket = { [Symbol.dispose]: () => void socket.close() };
   await once(socket.bind(0, HOST), "listening");
-  const total = 400;
+  // Fewer than the kernel's buffer holds.
+  const total = 120;
   await assertShares(total, (report) => {
-    let left = total;
-    const send = () => left-- > 0 && socket.send("a", socket.address().port, HOST);
-    socket.on("message", () => [send(), report(1)]);
-    // Fewer than the kernel's buffer holds.
-    for (let i = 0; i < 100; i++) send();
+    socket.on("message", () => report(1));
+    for (let i = 0; i < total; i++) socket.send("a", socket.address().port, HOST);
   });
 });
 

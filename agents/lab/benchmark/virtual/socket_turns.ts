@@ -18,7 +18,7 @@ export async function openSocketTurns(): Promise<SocketTurns> {
   const receiver = await acceptFrom(listener, sender.localAddr);
   sender.setNoDelay(true);
   return {
-    async next() {
+    async next(this: SocketTurns) {
       const wasHeld = hasHeldSockets();
       // A read that finds no data waits for the poll; a larger buffer shows that none is left.
       const received = receiver.read(new Uint8Array(2));
