@@ -123,7 +123,7 @@ export function claim<T extends KubeObject>(
     owned.push(object);
     const adopted = patchMetadata(resource, object, {
       ownerReferences: [
-        ...object.metadata.ownerReferences ?? [],
+        ...otherOwners(object, owner),
         controllerReference(ownerResource, owner),
       ],
       ...(finalizer !== undefined && {
@@ -143,10 +143,12 @@ export function claim<T extends KubeObject>(
   return { owned, writes };
 }
 
+function otherOwners({ metadata }: KubeObject, owner: KubeObject): OwnerReference[] {
+  return (metadata.ownerReferences ?? []).filter(({ uid }) => uid !== owner.metadata.uid);
+}
+
 function release(resource: Resource, object: KubeObject, owner: KubeObject): Write {
-  const left = (object.metadata.ownerReferences ?? []).filter((reference) =>
-    reference.uid !== owner.metadata.uid
-  );
+  const left = otherOwners(object, owner);
   return patchMetadata(resource, object, { ownerReferences: left.length === 0 ? null : left });
 }
 

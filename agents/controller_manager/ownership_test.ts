@@ -1,9 +1,10 @@
-/** Tests of the watch of owned objects: which owners a change concerns. */
+/** Tests of owned objects: which owners a change concerns, and adoption. */
 import assert from "node:assert/strict";
 import { memoryView } from "../../tests/fakes/memory_view.ts";
 import { jobs, pods } from "../api/resources.ts";
+import { fromLabelSelector } from "../api/selector.ts";
 import { jobController } from "./batch/plan_job.ts";
-import { owns } from "./ownership.ts";
+import { claim, controllerReference, owns } from "./ownership.ts";
 
 const job = (name: string, app: string) => ({
   metadata: { namespace: "n", name },
@@ -29,4 +30,19 @@ Deno.test("a change concerns the owner, and a change of an orphan all that might
     const pod = { metadata: { namespace: "n", name: "p", ...metadata } };
     assert.deepEqual(owns(jobs, pods).keysOf!(pod, view), expected, name);
   }
+});
+
+Deno.test("adoption replaces a plain reference to the same owner, and keeps other owners", () => {
+  const owner = { metadata: { namespace: "n", name: "j", uid: "job" } };
+  const controller = controllerReference(jobs, owner);
+  const other = { apiVersion: "v1", kind: "ConfigMap", name: "j", uid: "other" };
+  const ownerReferences = [other, { ...controller, controller: false }];
+  const version = { uid: "pod", resourceVersion: "1" };
+  const metadata = { namespace: "n", name: "p", labels: { app: "a" }, ownerReferences, ...version };
+  const view = memoryView(jobController(), [[pods, [{ metadata }]]]);
+  const selector = fromLabelSelector({ matchLabels: metadata.labels })!;
+  const { writes } = claim({ owner, ownerResource: jobs, selector, resource: pods, view });
+  assert.deepEqual(writes.map((write) => write.kind === "patch" && write.body), [{
+    metadata: { ...version, ownerReferences: [other, controller] },
+  }]);
 });
