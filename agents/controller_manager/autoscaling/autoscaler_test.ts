@@ -442,3 +442,17 @@ Deno.test("autoscaler: a sync finds its rivals without reading the other autosca
   assert.match(event.kind === "event" ? event.message : "", /multiple HPAs: \[n\/0 n\/51\]$/);
   assert.deepEqual([...read], [51]);
 });
+
+Deno.test("autoscaler: with pod-level requests, a pod's request is its total with the overhead", () => {
+  const spec = {
+    resources: { requests: { cpu: "500m" } },
+    overhead: { cpu: "50m" },
+    containers: [{ name: "main", resources: { requests: { cpu: "100m", memory: "2" } } }, {
+      name: "helper",
+    }],
+  };
+  const request = (resource: string, container?: string) =>
+    requestsOf([{ metadata: { name: "p" }, spec } as Pod], { resource, container }).get("p");
+  assert.deepEqual([request("cpu"), request("cpu", "main"), request("memory")], [550, 100, 2000]);
+  assert.throws(() => request("storage"), /missing pod-level request for storage in Pod p/);
+});

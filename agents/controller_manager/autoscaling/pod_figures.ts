@@ -4,6 +4,7 @@
  * Source: pkg/controller/podautoscaler/replica_calculator.go (v1.36), wording of errors included.
  */
 import { findCondition } from "../../api/conditions.ts";
+import { podTotalWithOverhead } from "../../api/kinds/pod/totals.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { milliOf } from "../../api/quantity.ts";
 import { parseDuration, parseMillis } from "../../api/time.ts";
@@ -161,8 +162,10 @@ export function requestsOf(
   return new Map(pods.map((pod) => {
     const { name = "" } = pod.metadata;
     const whole = pod.spec.resources?.requests ?? {};
-    if (container === undefined && Object.keys(whole).length > 0 && whole[resource] !== undefined) {
-      return [name, milliOf(whole[resource])];
+    if (container === undefined && Object.keys(whole).length > 0) {
+      const request = podTotalWithOverhead(pod.spec, "requests")[resource];
+      if (request !== undefined) return [name, milliOf(request)];
+      throw new MetricError(`missing pod-level request for ${resource} in Pod ${name}`);
     }
     const sidecars = (pod.spec.initContainers ?? []).filter((one) =>
       one.restartPolicy === "Always"
