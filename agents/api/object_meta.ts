@@ -41,8 +41,9 @@ export function validateObjectMeta(object: KubeObject, resource: Resource): Fiel
   const { metadata } = object;
   const check = NAME_CHECKS[resource.rules.validateName ?? "dns1123Subdomain"];
   if (metadata.generateName && !resource.rules.hasFreePrefix) {
-    // A prefix can end in a dash, because a suffix follows.
-    const prefix = metadata.generateName.replace(/-$/, "a");
+    // A prefix can end in a dash, because a suffix follows. As upstream, the dash does not count
+    // towards the length: controllers append it to the longest names too.
+    const prefix = metadata.generateName.replace(/.?-$/, "a");
     for (const detail of check(prefix)) {
       problems.invalid("metadata.generateName", metadata.generateName, detail);
     }
