@@ -28,6 +28,7 @@ import { accountTokenController } from "./core/plan_account_token.ts";
 import { bootstrapSignerController, type ClusterAddress } from "./core/plan_cluster_info.ts";
 import { autoscalerController } from "./autoscaling/plan_autoscaler.ts";
 import type { AutoscalerSettings } from "./autoscaling/settings.ts";
+import { JobMetrics } from "./batch/job_metrics.ts";
 import { cronJobController } from "./batch/plan_cron_job.ts";
 import { finishedJobController } from "./batch/plan_finished_job.ts";
 import { jobController } from "./batch/plan_job.ts";
@@ -127,7 +128,7 @@ export interface ControllerManagerOptions {
 export interface ControllerManager {
   /** Resolves when every controller plans. It does not wait for custom and aggregated kinds. */
   readonly ready: Promise<void>;
-  /** Metrics of each controller's queue, in Prometheus' text format. */
+  /** Metrics of the controllers and their queues, in Prometheus' text format. */
   metrics(): readonly string[];
   stop(): Promise<void>;
 }
@@ -137,6 +138,7 @@ export function controllerRows(
   config: ControllerManagerConfig,
   kinds: ServedKinds = new ServedKinds(),
   claimMetrics?: ClaimMetrics,
+  jobMetrics?: JobMetrics,
 ): KindsController[] {
   const rows: KindsController[] = [
     deploymentController,
@@ -178,7 +180,7 @@ export function controllerRows(
     roleAggregationController,
     legacyTokenCleaner(config.unusedTokenMillis),
     ttlController(),
-    jobController(),
+    jobController(jobMetrics),
     trackedPodController,
     finishedJobController,
     cronJobController(config.timeZone ?? Temporal.Now.timeZoneId()),
@@ -225,10 +227,11 @@ export function runControllerManager(options: ControllerManagerOptions): Control
           onFailure(`${name} ${key}`, failure),
       }),
     });
+  const jobMetrics = new JobMetrics();
   const claimMetrics = new ClaimMetrics();
   const claims = informers.of<ResourceClaim>(resourceClaims).lister;
   const kinds = new ServedKinds();
-  const loops = controllerRows(config, kinds, claimMetrics)
+  const loops = controllerRows(config, kinds, claimMetrics, jobMetrics)
     .map((row) => config.adapt?.(row) ?? row)
     .map((controller) => ({ controller, loop: loopOf(controller) }));
   const follower = new KindFollower({ client, clock, informers, kinds, loops, onFailure });
@@ -241,7 +244,8 @@ export function runControllerManager(options: ControllerManagerOptions): Control
   });
   return {
     ready,
-    metrics: () => [...queueMetrics.lines(), ...claimMetrics.lines(claims.list())],
+    metrics:
+      () => [...queueMetrics.lines(), ...jobMetrics.lines(), ...claimMetrics.lines(claims.list())],
     async stop() {
       stopped = true;
       informers.stop();

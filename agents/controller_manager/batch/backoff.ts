@@ -11,6 +11,7 @@ import {
   FAILURES_ANNOTATION,
   hasFailed,
   IGNORED_FAILURES_ANNOTATION,
+  isDismissed,
 } from "./job_pods.ts";
 
 const FIRST_MILLIS = 10_000;
@@ -22,6 +23,8 @@ interface Failures {
   readonly jobUid: string | undefined;
   /** When they ended, milliseconds since 1970, by uid. */
   readonly pods: ReadonlyMap<string, number>;
+  /** End of the last succeeded pod, which can be deleted before the failed ones. */
+  readonly successMillis?: number;
 }
 
 /** Failed pods by the job's key. If it is lost, the remaining pods provide the data. */
@@ -37,22 +40,20 @@ export function untilReplacement(
 ): number {
   const key = objectKey(job);
   const jobUid = job.metadata.uid;
-  const known = at.memory.get(key);
-  const failures = new Map(known?.jobUid === jobUid ? known?.pods : []);
-  let lastSuccess = -Infinity;
+  const stored = at.memory.get(key);
+  const known = stored?.jobUid === jobUid ? stored : undefined;
+  const failures = new Map(known?.pods);
+  let lastSuccess = known?.successMillis ?? -Infinity;
   for (const pod of pods) {
     if (pod.status?.phase === "Succeeded") lastSuccess = Math.max(lastSuccess, endedMillis(pod));
-    else if (hasFailed(pod, job)) failures.set(pod.metadata.uid ?? "", endedMillis(pod));
     // After a restore of the store, a pod that had failed runs again.
-    else failures.delete(pod.metadata.uid ?? "");
+    else if (!hasFailed(pod, job)) failures.delete(pod.metadata.uid ?? "");
+    else if (!isDismissed(pod)) failures.set(pod.metadata.uid ?? "", endedMillis(pod));
   }
   const recent = [...failures].filter(([, millis]) => millis > lastSuccess)
     .sort((left, right) => left[1] - right[1]).slice(-MAX_REMEMBERED);
-  if (recent.length === 0) {
-    at.memory.delete(key);
-    return 0;
-  }
-  at.memory.set(key, { jobUid, pods: new Map(recent) });
+  at.memory.set(key, { jobUid, pods: new Map(recent), successMillis: lastSuccess });
+  if (recent.length === 0) return 0;
   return remaining(recent.length, recent.at(-1)![1], at.nowMillis);
 }
 

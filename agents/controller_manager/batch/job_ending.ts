@@ -6,7 +6,7 @@ import { findCondition } from "../../api/conditions.ts";
 import { parseMillis } from "../../api/time.ts";
 import type { Job, Pod } from "../../api/types.ts";
 import { countCommon, countIndexes, type IndexSet, parseIndexes } from "./index_set.ts";
-import { hasFailed, restartsOf } from "./job_pods.ts";
+import { hasFailed, isDismissed, restartsOf } from "./job_pods.ts";
 import type { JobState } from "./job_state.ts";
 import { evaluateFailure } from "./pod_failure_policy.ts";
 
@@ -61,7 +61,8 @@ function earlierEnding(job: Job, kind: Ending["kind"]): Ending | undefined {
 function failedByPolicy(job: Job, pods: readonly Pod[]): Ending | undefined {
   if (job.spec.podFailurePolicy === undefined) return undefined;
   for (const pod of pods) {
-    const message = hasFailed(pod, job) ? evaluateFailure(job, pod).message : undefined;
+    if (!hasFailed(pod, job) || isDismissed(pod)) continue;
+    const { message } = evaluateFailure(job, pod);
     if (message !== undefined) return failure("PodFailurePolicy", message);
   }
   return undefined;

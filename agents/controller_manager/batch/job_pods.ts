@@ -20,6 +20,14 @@ export function isTracked(pod: Pod): boolean {
   return pod.metadata.finalizers?.includes(TRACKING_FINALIZER) === true;
 }
 
+/**
+ * True if a deleted pod's result is of no further interest: it is counted already, or its Job has
+ * stopped it to suspend or scale down, which is not a failure.
+ */
+export function isDismissed(pod: Pod): boolean {
+  return pod.metadata.deletionTimestamp !== undefined && !isTracked(pod);
+}
+
 export function isIndexed(job: Job): boolean {
   return job.spec.completionMode === "Indexed";
 }

@@ -9,6 +9,7 @@ import { chooseVictims } from "../apps/victims.ts";
 import { isTerminating } from "../pod_state.ts";
 import { type FailureMemory, untilIndexReplacement, untilReplacement } from "./backoff.ts";
 import { firstMissing, indexSetOf, union } from "./index_set.ts";
+import type { Ending } from "./job_ending.ts";
 import {
   awaitsEnd,
   completionIndex,
@@ -40,9 +41,12 @@ export interface ScaleTime {
 
 export const NOTHING: Scaling = { writes: [], created: 0, deleted: [] };
 
-/** Deletes all active pods; their finalizers stay until they are counted. */
-export function endPods({ job, census }: JobState): Scaling {
-  const active = census.pods(GROUPS.active);
+/**
+ * Deletes the active pods. One that is deleted with its finalizer counts as failed, so after a
+ * success each has to lose it first.
+ */
+export function endPods({ job, census }: JobState, { kind }: Ending): Scaling {
+  const active = census.pods(GROUPS.active).filter((pod) => kind === "failure" || !isTracked(pod));
   return {
     writes: batchOf(active.map((pod) => deletesPod(job, pod))),
     created: 0,

@@ -389,3 +389,26 @@ Deno.test("job: a successor with the same name has no back-off from its predeces
   assert.equal(plan({}, [], { memory: remembered("job") }).created.length, 0);
   assert.equal(plan({}, [], { memory: remembered("predecessor") }).created.length, 2);
 });
+
+Deno.test("job: a success resets the back-off, also after its pod is deleted", () => {
+  const memory: FailureMemory = new Map();
+  const earlier = { ...failed, ended: 60, counted: true };
+  plan({}, [earlier, { ...succeeded, ended: 30 }], { memory });
+  assert.equal(plan({}, [earlier, { ...failed, ended: 4 }], { memory }).wait, 6);
+});
+
+Deno.test("job: a pod that a user has deleted causes a back-off, also after it is counted", () => {
+  const memory: FailureMemory = new Map();
+  for (const counted of [false, true]) {
+    assert.equal(plan({}, [{ ...failed, ended: 4, going: true, counted }], { memory }).wait, 6);
+  }
+});
+
+Deno.test("job: after a success, pods are deleted only once they can't count as failed", () => {
+  const spec = { completionMode: "Indexed", successPolicy: { rules: [{ succeededCount: 1 }] } };
+  const { order, status } = plan(spec, [{ ...succeeded, index: 0 }, { ...running, index: 1 }]);
+  assert.deepEqual(order, ["update", "patch"]);
+  const next = plan(spec, [{ index: 1, counted: true }, { index: 2 }], { status });
+  assert.deepEqual([next.deleted, next.released], [["p0"], ["p1"]]);
+  assert.deepEqual(next.conditions, ["SuccessCriteriaMet=True SuccessPolicy"]);
+});

@@ -48,7 +48,8 @@ export function createPod(job: Job, indexed?: IndexedPod): Write {
 
 function baseName(jobName: string, index: number | undefined): string {
   const end = index === undefined ? "-" : `-${index}-`;
-  return jobName.slice(0, MAX_BASE_LENGTH - end.length) + end;
+  // A name is invalid with a hyphen after a dot.
+  return jobName.slice(0, MAX_BASE_LENGTH - end.length).replace(/\.$/, "") + end;
 }
 
 function failures(job: Job, { replaced }: IndexedPod): Record<string, string> {

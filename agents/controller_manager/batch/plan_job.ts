@@ -17,6 +17,7 @@ import { owns } from "../ownership.ts";
 import { isReady } from "../pod_state.ts";
 import type { FailureMemory } from "./backoff.ts";
 import { completionOf, type Ending, endingOf, untilDeadline } from "./job_ending.ts";
+import type { JobMetrics } from "./job_metrics.ts";
 import { isFinished, isManagedElsewhere, TRACKING_FINALIZER } from "./job_pods.ts";
 import { batchOf, endPods, NOTHING, releasePod, scale, type Scaling } from "./job_scale.ts";
 import { classifyPod, type JobState, stateOf } from "./job_state.ts";
@@ -35,14 +36,14 @@ export const JOB_RETRIES: RetryLimits = {
 };
 
 /** The row of run.ts. */
-export function jobController(): Controller {
+export function jobController(metrics?: JobMetrics): Controller {
   const memory: FailureMemory = new Map();
   return {
     name: "job-controller",
     workers: 5,
     retries: JOB_RETRIES,
     watches: [
-      { resource: jobs, keysOf: (job) => [objectKey(job)] },
+      { resource: jobs, keysOf: (job) => [objectKey(job)], onChange: metrics?.onChange },
       { ...owns(jobs, pods), namesParts: true, settleMillis: SETTLE_MILLIS },
     ],
     plan: (key, input) => planJob(key, input, memory),
@@ -92,7 +93,7 @@ function scalingOf(
   state: JobState,
   { ending, ...time }: { ending?: Ending; memory: FailureMemory; nowMillis: number },
 ): Scaling {
-  if (ending !== undefined) return endPods(state);
+  if (ending !== undefined) return endPods(state, ending);
   return state.job.metadata.deletionTimestamp === undefined ? scale(state, time) : NOTHING;
 }
 
