@@ -188,6 +188,29 @@ function podOf(owner: ReplicaSet, phase: string): Pod {
   } as Pod;
 }
 
+Deno.test("deployment: a rollout that is scaled completes from any sizes of its ReplicaSets", () => {
+  const size = fc.nat(3);
+  const type = fc.constantFrom("RollingUpdate", "Recreate");
+  const completes = fc.property(type, size, size, size, (type, old, fresh, replicas) => {
+    const scaled = deployment({ replicas, strategy: { type } });
+    let sets = Object.entries({ old, new: fresh }).map(([name, replicas]) =>
+      set({ name, image: name, replicas, desired: 4, max: 4 })
+    );
+    for (let round = 0; round < 10; round++) {
+      const updated = planSets(scaled, sets).flatMap((one) =>
+        one.kind === "update" ? [one.object as ReplicaSet] : []
+      );
+      sets = sets.map((last) => {
+        const next = updated.find(({ metadata }) => metadata.uid === last.metadata.uid) ?? last;
+        const { replicas = 0 } = next.spec;
+        return { ...next, status: { replicas, availableReplicas: replicas } };
+      });
+    }
+    assert.deepEqual(sets.map(({ spec }) => spec.replicas), [0, replicas]);
+  });
+  fc.assert(completes, { examples: [["RollingUpdate", 3, 0, 3], ["Recreate", 2, 2, 3]] });
+});
+
 Deno.test("deployment: scaling during a rollout is proportional", () => {
   fc.assert(
     fc.property(

@@ -96,9 +96,11 @@ function planLive(rollout: Rollout, input: PlanInput): Action[] {
   let conditions = withPause(deployment, nowMillis);
   rollout.syncNewSet();
   const paused = deployment.spec.paused === true;
-  if (paused || isScaled(rollout)) {
+  if (paused || sizedForOtherScale(rollout).length > 0) {
     conditions = withFoundSet(rollout, conditions, nowMillis);
     scaleAll(rollout);
+    // One that keeps its size has to record the new scale too, or the rollout would never continue.
+    for (const set of sizedForOtherScale(rollout)) rollout.scale(set, replicasOf(set), true);
     if (paused) cleanUp(rollout);
     const status = countedStatus(statusInput(rollout, conditions, input));
     return rollout.actions(report(rollout, status));
@@ -120,9 +122,9 @@ function planLive(rollout: Rollout, input: PlanInput): Action[] {
   ];
 }
 
-/** True if the Deployment was scaled since the sizes of its ReplicaSets were set. */
-function isScaled(rollout: Rollout): boolean {
-  return active(rollout.all).some((set) => {
+/** The active ReplicaSets whose sizes were set before the Deployment was scaled. */
+function sizedForOtherScale(rollout: Rollout): ReplicaSet[] {
+  return active(rollout.all).filter((set) => {
     const desired = annotatedNumber(set, DESIRED_REPLICAS);
     return desired !== undefined && desired !== replicasOf(rollout.deployment);
   });
