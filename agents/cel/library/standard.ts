@@ -122,7 +122,7 @@ function uintOfText(text: string): Uint {
 
 function doubleOfText(text: string): number {
   const amount = Number(text);
-  if (/^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$/.test(text) && Number.isFinite(amount)) {
+  if (/^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/.test(text) && Number.isFinite(amount)) {
     return amount;
   }
   switch (text.replace(/^[+-]/, "").toLowerCase()) {
