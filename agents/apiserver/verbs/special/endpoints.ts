@@ -15,6 +15,7 @@ import type { VerbResponse } from "../../storage/responses.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import { groupResourceOf } from "../../../api/resource_names.ts";
 import { createBinding } from "./bind.ts";
+import { checkBodyType } from "./body_type.ts";
 import { readComponentStatuses } from "./components.ts";
 import { createEviction } from "./evict.ts";
 import { createReview } from "./review.ts";
@@ -34,6 +35,7 @@ type Creation = (
 function onCreate(handler: Creation): Endpoint {
   return (deps, call) => {
     if (call.verb !== "create") throw methodNotAllowed(groupResourceOf(call.resource), call.verb);
+    checkBodyType(call, call.object);
     return handler(deps, call, call.object, call.options);
   };
 }

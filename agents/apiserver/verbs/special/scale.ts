@@ -22,6 +22,7 @@ import { readStored } from "../get.ts";
 import { applyPatch, type PatchParts } from "../patch.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { changeObject, refuseOtherName } from "../update.ts";
+import { checkBodyType } from "./body_type.ts";
 import { managersOfParent, managersOfScale, type ScaledParent } from "./scale_managers.ts";
 
 const SCALE = defineResource({ group: "autoscaling", kind: "Scale", plural: "scales", verbs: [] });
@@ -45,6 +46,7 @@ export function updateScale(
   scale: KubeObject,
   options: WriteOptions,
 ): Promise<VerbResponse> {
+  checkBodyType(target, scale);
   refuseOtherName(target, scale);
   return changeScale(deps, target, options, () => scale);
 }

@@ -21,6 +21,25 @@ apiTest("eviction: deletes a pod without a PodDisruptionBudget", async (api) => 
   assert.equal((await api.ask("GET", `${PODS}/p`)).status, 404);
 });
 
+apiTest("bodies that are not stored: another kind or an unknown version gets 400", async (api) => {
+  await api.ask("POST", PODS, podNamed("p"));
+  const metadata = { name: "p" };
+  const scale = "/apis/apps/v1/namespaces/default/deployments/p/scale";
+  for (const path of [`${PODS}/p/eviction`, `${PODS}/p/binding`, TOKEN, REVIEWS, scale]) {
+    for (const type of [{ apiVersion: "policy/v2" }, { kind: "Secret" }]) {
+      const { json } = await api.ask(path === scale ? "PUT" : "POST", path, { ...type, metadata });
+      assert.match(`${json.code} ${json.message}`, /^400 .*(policy\/v2|Secret)/, path);
+    }
+  }
+  const ofParent = { apiVersion: "v1", kind: "ServiceAccount", spec: {} };
+  await api.ask("POST", "/api/v1/namespaces/default/serviceaccounts", {
+    metadata: { name: "default" },
+  });
+  assert.equal((await api.ask("POST", TOKEN, ofParent)).status, 201);
+  const older = { apiVersion: "policy/v1beta1", kind: "Eviction", metadata };
+  assert.equal((await api.ask("POST", `${PODS}/p/eviction`, older)).status, 201);
+});
+
 apiTest("service account token: a bound one expires with its pod or its lifetime", async (api) => {
   const pod = await api.ask("POST", PODS, podNamed("p"));
   const boundObjectRef = { kind: "Pod", apiVersion: "v1", name: "p", uid: pod.json.metadata.uid };
