@@ -263,6 +263,7 @@ Deno.test("OpenAPI v3: has the fields that kubectl reads: fieldValidation on PAT
   });
   assert.equal(patch["x-kubernetes-action"], "patch");
   assert.ok(patch.parameters.some((item: Document) => item.name === "fieldValidation"));
+  assert.ok(!JSON.stringify(document).includes(":[]"), "Go's types would drop an empty list");
   const spec = document.components.schemas["io.k8s.api.core.v1.PodSpec"].properties;
   assert.equal(spec.containers["x-kubernetes-patch-merge-key"], "name");
   assert.deepEqual(spec.containers["x-kubernetes-list-map-keys"], ["name"]);

@@ -38,6 +38,8 @@ export interface TableParts {
   readonly nowMillis: number;
   /** False for the later events of a watch. */
   readonly withColumns: boolean;
+  /** True if the object has only metadata, so that its cells are empty. */
+  readonly isBookmark?: boolean;
   /** Also that of the rows' metadata. Default meta.k8s.io/v1. */
   readonly apiVersion?: string | undefined;
 }
@@ -48,7 +50,7 @@ export function tableOf(parts: TableParts): Record<string, unknown> {
     kind: "Table",
     apiVersion: parts.apiVersion ?? META_VERSION,
     metadata: parts.metadata,
-    columnDefinitions: parts.withColumns ? columns.map(definitionOf) : [],
+    ...(parts.withColumns && { columnDefinitions: columns.map(definitionOf) }),
     rows: parts.objects.map((object) => rowOf(columns, object, parts)),
   };
 }
@@ -77,9 +79,11 @@ function definitionOf(column: TableColumn): Record<string, unknown> {
 function rowOf(
   columns: readonly TableColumn[],
   object: KubeObject,
-  parts: Pick<TableParts, "include" | "nowMillis" | "apiVersion">,
+  parts: Pick<TableParts, "include" | "nowMillis" | "apiVersion" | "isBookmark">,
 ): Record<string, unknown> {
-  const cells = columns.map((column) => column.cell(object, parts.nowMillis));
+  const cells = columns.map((column) =>
+    parts.isBookmark ? "" : column.cell(object, parts.nowMillis)
+  );
   if (parts.include === "None") return { cells };
   if (parts.include === "Object") return { cells, object };
   const partial = partialOf(object);

@@ -206,9 +206,21 @@ apiTest("watch: as Table, the columns are sent once", async (api) => {
   const events = await readEvents(watch, 2);
   assert.equal(events[0].object.kind, "Table");
   assert(events[0].object.columnDefinitions.length > 1);
-  assert.equal(events[1].object.columnDefinitions.length, 0);
+  assert.equal(events[1].object.columnDefinitions, undefined);
   assert.equal(events[1].object.rows[0].cells[0], "a2");
 });
+
+apiTest(
+  "watch: as Table, the end of the initial events has a row with its annotation",
+  async (api) => {
+    const headers = { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" };
+    const query =
+      "sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan";
+    const watch = await api.ask("GET", `${PODS}?watch=true&${query}`, undefined, { headers });
+    const [{ object: { rows } }] = await readEvents(watch, 1);
+    assert.deepEqual(rows[0].object.metadata.annotations, { "k8s.io/initial-events-end": "true" });
+  },
+);
 
 apiTest("watch: initial events beyond the queue size don't end it", async (api) => {
   await makePods(api, Array.from({ length: 40 }, (_, i) => `a${i}`));

@@ -173,7 +173,7 @@ export function pathsOf(row: Resource, dialect: Dialect): Record<string, PathIte
     const inPath = [...path.matchAll(/\{(\w+)\}/g)].map((match) =>
       parameter(match[1], dialect, true)
     );
-    if (Object.keys(item).length > 0) paths[path] = { ...item, parameters: inPath };
+    if (Object.keys(item).length > 0) paths[path] = { ...item, ...withParameters(inPath) };
   };
   const noun = `${scope}${row.kind}`;
   const isReturned = row.rules.returnDeletedObject === true;
@@ -271,7 +271,7 @@ function operation(parts: OperationParts, details: PlaceDetails, dialect: Dialec
   };
   return {
     ...common,
-    parameters: queries,
+    ...withParameters(queries),
     ...(parts.body === "" ? {} : { requestBody }),
     responses: responsesOf(parts, { content: content(mediaTypes, response) }),
   };
@@ -347,4 +347,9 @@ function parameter(name: string, dialect: Dialect, inPath: boolean): PathItem {
   const place = inPath ? { in: "path", name, required: true } : { in: "query", name };
   if (dialect.version === 2) return { ...place, type, uniqueItems: true };
   return { ...place, schema: { type, uniqueItems: true } };
+}
+
+/** Go omits an empty list, so a document with one would change when a client encodes it again. */
+function withParameters<T>(parameters: T[]): { parameters?: T[] } {
+  return parameters.length === 0 ? {} : { parameters };
 }

@@ -202,11 +202,13 @@ function shapeEvent(
     if (isServed) return object;
     return { ...object, kind: resource.kind, apiVersion: apiVersionOf(resource) };
   }
-  const { resourceVersion } = object.metadata;
+  const { resourceVersion, annotations } = object.metadata;
+  const isBookmark = event.type === "BOOKMARK";
   return tableOf({
     resource,
-    // A bookmark's row would print; its revision travels in the table's metadata.
-    objects: event.type === "BOOKMARK" ? [] : [object],
+    // A bookmark's row would print, so only the annotated end of the initial events has one.
+    objects: isBookmark && annotations === undefined ? [] : [object],
+    isBookmark,
     metadata: { resourceVersion },
     include: parts.include,
     nowMillis: parts.nowMillis(),
