@@ -63,6 +63,7 @@ interface Flow {
   readonly counts: SchemaCounts;
   readonly fair: FairLevel<WaitingRun>;
   readonly hand: Int32Array;
+  readonly headers: readonly string[] | undefined;
 }
 
 export class FlowControl {
@@ -72,6 +73,8 @@ export class FlowControl {
   readonly #levels = new Map<string, LevelState>();
   readonly #stopLending: () => void;
   #schemas: readonly FlowSchema[] = [];
+  /** By the name of the FlowSchema. */
+  #headers = new Map<string, readonly string[]>();
   #reporting: Promise<void> = Promise.resolve();
   /** Flows by user and request attributes, cached until the settings change. */
   #flows = new WeakMap<UserInfo, UserFlows>();
@@ -110,6 +113,11 @@ export class FlowControl {
     return entered instanceof Promise
       ? entered.then((pass) => dispatched(flow, pass))
       : dispatched(flow, entered);
+  }
+
+  /** The response headers of a request that has no `Pass`. */
+  headersOf(user: UserInfo, request: FlowAttributes): readonly string[] | undefined {
+    return this.#flowOf(user, request).headers;
   }
 
   #enter(flow: Flow, seats: number): Pass | Promise<Pass> {
@@ -200,7 +208,8 @@ export class FlowControl {
     const hand = fair.shape === null
       ? NO_HAND
       : dealHand(`${match.schema}\0${match.distinguisher}`, fair.shape);
-    return { level, fair, counts: level.countsOf(match.schema), hand };
+    const headers = this.#headers.get(match.schema);
+    return { level, fair, counts: level.countsOf(match.schema), hand, headers };
   }
 
   /** Reads the current settings; mandatory ones are added if the store lacks them. */
@@ -219,6 +228,7 @@ export class FlowControl {
     const names = new Set(bounds.map(({ name }) => name));
     for (const name of [...this.#levels.keys()]) if (!names.has(name)) this.#levels.delete(name);
     this.#schemas = orderSchemas(schemas, (name) => names.has(name));
+    this.#headers = headersBySchema(this.#schemas, levels);
     this.#flows = new WeakMap();
     this.#lend();
   }
@@ -282,6 +292,11 @@ export class Pass {
     counts.executingSeats += seats;
   }
 
+  /** For the response. */
+  get headers(): readonly string[] | undefined {
+    return this.#flow.headers;
+  }
+
   /** Releases the seats; to be called once. */
   leave(): void {
     const { level, fair, counts } = this.#flow;
@@ -294,6 +309,18 @@ export class Pass {
     else fair.finishWaited(this.#waiting, now - this.#started);
     if (fair.waitingRequests > 0) dispatch(level, fair, now);
   }
+}
+
+/** Responses have the uids, because not every client may read the names. */
+function headersBySchema(
+  schemas: readonly FlowSchema[],
+  levels: readonly PriorityLevelConfiguration[],
+): Map<string, readonly string[]> {
+  const uids = new Map(levels.map(({ metadata }) => [metadata.name, metadata.uid]));
+  return new Map(schemas.map(({ metadata, spec }) => [metadata.name!, [
+    ...["x-kubernetes-pf-flowschema-uid", metadata.uid ?? ""],
+    ...["x-kubernetes-pf-prioritylevel-uid", uids.get(spec.priorityLevelConfiguration.name) ?? ""],
+  ]]));
 }
 
 function dispatched({ counts }: Flow, pass: Pass): Pass {

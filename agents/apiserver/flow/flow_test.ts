@@ -11,6 +11,7 @@ import type {
 } from "../../api/schema/generated/flowcontrol_v1.ts";
 import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
 import { encodeKey } from "../registry.ts";
+import { headersOf } from "../requests/message.ts";
 import { defaultLevels, defaultSchemas } from "../bootstrap/flow.ts";
 import { classify, classifyWhole, type FlowAttributes, orderSchemas } from "./plan_classify.ts";
 import { boundSeats, lendSeats, smoothDemand } from "./plan_limits.ts";
@@ -267,14 +268,14 @@ Deno.test("FlowSchema: the condition Dangling reports a missing priority level",
 Deno.test("FlowSchema: a new one applies to matching requests", async () => {
   const api = await startFakeApi();
   const path = "/apis/flowcontrol.apiserver.k8s.io/v1";
-  await api.ask("POST", `${path}/prioritylevelconfigurations`, {
+  const level = await api.ask("POST", `${path}/prioritylevelconfigurations`, {
     metadata: { name: "slow" },
     spec: {
       type: "Limited",
       limited: { nominalConcurrencyShares: 10, limitResponse: { type: "Reject" } },
     },
   });
-  await api.ask("POST", `${path}/flowschemas`, {
+  const schema = await api.ask("POST", `${path}/flowschemas`, {
     metadata: { name: "slow" },
     spec: {
       priorityLevelConfiguration: { name: "slow" },
@@ -286,7 +287,11 @@ Deno.test("FlowSchema: a new one applies to matching requests", async () => {
     },
   });
   await settled();
-  await api.ask("GET", "/version", undefined, { user: user("eve") });
+  const { response } = await api.ask("GET", "/version", undefined, { user: user("eve") });
+  assert.deepEqual(headersOf(response).slice(-4), [
+    ...["x-kubernetes-pf-flowschema-uid", schema.json.metadata.uid],
+    ...["x-kubernetes-pf-prioritylevel-uid", level.json.metadata.uid],
+  ]);
   const metrics = (await api.ask("GET", "/metrics")).text;
   assert.match(metrics, /dispatched_requests_total\{priority_level="slow",flow_schema="slow"\} 1/);
   await api.close();

@@ -43,7 +43,7 @@ import { Budget, budgetBytesOf } from "../requests/budget.ts";
 import type { ApiRequest, ApiResponse } from "../requests/message.ts";
 import type { PageRequest } from "../http/pages.ts";
 import type { PathResponse } from "../http/paths.ts";
-import { watchOptions } from "../requests/query.ts";
+import { checkTimeout, watchOptions } from "../requests/query.ts";
 import type { RequestMetrics } from "../http/request_metrics.ts";
 import type { ResourceRoute } from "../http/route.ts";
 import { notFoundAt } from "../http/unserved.ts";
@@ -171,6 +171,8 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
 
     destination = findDestination(parts, request);
     const { access } = destination;
+    // The query of a proxied request belongs to its backend.
+    if (destination.kind !== "connect" && access.verb !== "watch") checkTimeout(request.query);
 
     const seats = flow === null ? 0 : seatsOf(deps.watchCache, destination);
     if (flow !== null && seats > 0) {
@@ -204,7 +206,7 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
       request = { ...request, body };
     }
 
-    const answered = await answer(parts, request, destination);
+    const answered = withFlow(await answer(parts, request, destination), pass?.headers);
     holdResponse(request, answered);
     // The items of a list are encoded while it is sent.
     if (holding !== undefined && answered.body.kind === "chunks") {
@@ -212,7 +214,10 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
     }
     return response = answered;
   } catch (error) {
-    return response = failed(deps.log, request, error);
+    const headers = isTerminated
+      ? flow!.headersOf(request.user, destination!.access)
+      : pass?.headers;
+    return response = withFlow(failed(deps.log, request, error), headers);
   } finally {
     pass?.leave();
     const code = response?.status ?? 500;
@@ -222,6 +227,12 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
       millis: deps.clock.nowMillis() - startMillis,
     });
   }
+}
+
+/** Returns a copy, because requests can share a response. */
+function withFlow(response: ApiResponse, flowHeaders?: readonly string[]): ApiResponse {
+  const { status, contentType, headers, body, upgraded } = response;
+  return { status, contentType, headers, flowHeaders, body, upgraded };
 }
 
 /** Errors: throws or rejects with ApiError. */

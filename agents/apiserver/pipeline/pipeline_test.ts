@@ -30,6 +30,14 @@ const map = (parts: Record<string, unknown>) => ({
 
 const CASES: readonly Case[] = [
   {
+    name: "a timeout that is not a duration, and would make an ambiguous pattern backtrack",
+    method: "GET",
+    url: `/version?timeout=${"111s".repeat(40)}x`,
+    code: 400,
+    reason: "BadRequest",
+    message: /^invalid timeout specified in the request URL - "111s/,
+  },
+  {
     name: "an unknown field under Strict",
     method: "POST",
     url: `${MAPS}?fieldValidation=Strict`,

@@ -75,6 +75,8 @@ export interface ApiResponse {
   readonly contentType: string;
   /** Further headers, with alternating lower-case names and values. */
   readonly headers: readonly string[];
+  /** Those that name the FlowSchema and its level. All responses of a schema share the array. */
+  readonly flowHeaders?: readonly string[];
   readonly body: ResponseBody;
   /** The connection after an upgrade: the response was already sent on it. */
   readonly upgraded?: Duplex;
@@ -85,11 +87,11 @@ export interface ApiResponse {
  * a response unless it allows that.
  * Source: apiserver's endpoints/filters/cachecontrol.go (v1.36).
  */
-export function headersOf({ contentType, headers }: ApiResponse): readonly string[] {
+export function headersOf(response: ApiResponse): readonly string[] {
+  const { contentType, headers, flowHeaders = NO_HEADERS } = response;
   const type = contentType === "" ? NO_HEADERS : ["content-type", contentType];
-  if (headers.length === 0) return [...type, "cache-control", "no-cache, private"];
-  if (headers.includes("cache-control")) return [...type, ...headers];
-  return [...type, "cache-control", "no-cache, private", ...headers];
+  if (headers.includes("cache-control")) return [...type, ...headers, ...flowHeaders];
+  return [...type, "cache-control", "no-cache, private", ...headers, ...flowHeaders];
 }
 
 export const JSON_TYPE = "application/json";

@@ -110,20 +110,24 @@ function deliveryOf({ overdue }: Endpoint, stream: Http2Stream, holding: Holding
   return new Delivery(overdue, holding, () => stream.reset());
 }
 
+interface Head extends Pick<ApiResponse, "contentType" | "flowHeaders"> {
+  readonly block: Uint8Array;
+}
+
 const KNOWN_HEADS = 1024;
 const STATUS_LIMIT = 1000;
 /** Encoded heads without further headers, by length and status; similar objects have few lengths. */
-const heads = new Map<number, { readonly contentType: string; readonly block: Uint8Array }>();
+const heads = new Map<number, Head>();
 
 function headOf(response: ApiResponse, length: number): Uint8Array {
-  const { status, contentType, headers } = response;
+  const { status, contentType, headers, flowHeaders } = response;
   const key = length * STATUS_LIMIT + status;
   const known = headers.length === 0 ? heads.get(key) : undefined;
-  if (known?.contentType === contentType) return known.block;
+  if (known?.contentType === contentType && known.flowHeaders === flowHeaders) return known.block;
   const fields = [...headersOf(response), "content-length", String(length)];
   const block = encodeResponseHead(status, fields);
   if (heads.size === KNOWN_HEADS) heads.clear();
-  if (headers.length === 0) heads.set(key, { contentType, block });
+  if (headers.length === 0) heads.set(key, { contentType, flowHeaders, block });
   return block;
 }
 

@@ -62,6 +62,7 @@ Deno.test("HTTP/2: responses of the same length have their own status, type and 
     { ...json, status: 201 },
     { ...json, contentType: "application/cbor" },
     { ...json, headers: ["warning", "299 - x"] },
+    { ...json, flowHeaders: ["x-kubernetes-pf-flowschema-uid", "u"] },
     bytesResponse(200, new Uint8Array(6), "application/json"),
   ];
   for (const response of variants.flatMap((variant) => [json, variant, variant])) {
@@ -71,6 +72,7 @@ Deno.test("HTTP/2: responses of the same length have their own status, type and 
     assert.equal(headers.status, response.status);
     assert.equal(headers.get("content-type"), response.contentType);
     assert.equal(headers.get("warning"), response.headers[1]);
+    assert.equal(headers.get("x-kubernetes-pf-flowschema-uid"), response.flowHeaders?.[1]);
     assert.equal(headers.contentLength, length);
   }
 });
