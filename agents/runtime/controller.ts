@@ -137,6 +137,8 @@ export type Write =
       /** The object that the plan was based on; its uid is the precondition. */
       readonly object: KubeObject;
       readonly options?: DeleteOptions;
+      /** Decides about an object that has changed since the plan. Absent = it is deleted. */
+      readonly isStillDue?: (current: KubeObject) => boolean;
     }
     | {
       readonly kind: "deleteCollection";

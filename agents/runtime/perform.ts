@@ -216,17 +216,29 @@ async function send(action: Write, options: PerformOptions): Promise<string> {
       );
       return place.name;
     }
-    case "delete": {
-      const { namespace, name = "", uid } = action.object.metadata;
-      const deleteOptions: DeleteOptions = { preconditions: { uid: uid! }, ...action.options };
-      await client.delete(action.resource, { namespace, name }, deleteOptions);
+    case "delete":
+      await sendDelete(action, client);
       options.onDeleted(action.resource, action.object);
-      return name;
-    }
+      return action.object.metadata.name ?? "";
     case "deleteCollection":
       await client.deleteCollection(action.resource, { namespace: action.namespace });
       return "";
   }
+}
+
+function sendDelete(action: Write & { kind: "delete" }, client: Client): Promise<KubeObject> {
+  const { resource, isStillDue } = action;
+  const { namespace, name = "", uid, resourceVersion } = action.object.metadata;
+  const place = { namespace, name };
+  const options: DeleteOptions = { preconditions: { uid: uid! }, ...action.options };
+  if (isStillDue === undefined) return client.delete(resource, place, options);
+  const unchanged = { ...options, preconditions: { uid, resourceVersion } };
+  return client.delete(resource, place, unchanged).catch(async (error) => {
+    const isConflict = error instanceof ApiError && error.reason === "Conflict";
+    if (!isConflict || !isStillDue(await client.get(resource, place))) throw error;
+    // With a version again, an object that changes all the time would never be deleted.
+    return client.delete(resource, place, options);
+  });
 }
 
 /** True if a failure can be ignored, because the state is already as planned. */

@@ -85,6 +85,7 @@ Deno.test("disruption budget: disruptionsAllowed is the number of healthy pods m
     ["unready ones are away already", { maxUnavailable: 1 }, [...four, { ready: false }], 0, 4],
     ["so are those that go", { maxUnavailable: 1 }, [...four, { going: true }], 0, 4],
     ["more than there are may be away", { maxUnavailable: 9 }, four, 4, 0],
+    ["neither field", {}, four, 0, 0],
     ["no pods", { maxUnavailable: 1 }, [], 0, 0],
   ];
   for (const [name, spec, all, allowed, desired] of cases) {

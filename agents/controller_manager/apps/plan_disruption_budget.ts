@@ -96,9 +96,12 @@ function planDisruptionBudget(key: string, input: PlanInput, kinds: ServedKinds)
     .flatMap((group) => selected.pods(group, 0, 1));
   const next = (scale: Scale) => planStatus(budget, selected, expectedPods(budget, scale), input);
   const { minAvailable, maxUnavailable } = budget.spec;
-  return maxUnavailable === undefined && typeof minAvailable === "number"
-    ? next({ kind: "scale", total: selected.count(SELECTED), unmanaged: false })
-    : withScale(samples, { kinds, view }, next);
+  if (maxUnavailable !== undefined || typeof minAvailable === "string") {
+    return withScale(samples, { kinds, view }, next);
+  }
+  // A budget with neither field expects no pods, and so allows no disruption.
+  const total = minAvailable === undefined ? 0 : selected.count(SELECTED);
+  return next({ kind: "scale", total, unmanaged: false });
 }
 
 function planStatus(

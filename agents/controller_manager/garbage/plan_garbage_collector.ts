@@ -30,7 +30,7 @@ const FIXED_VERSIONS = new Set(["v1", "apps/v1", "batch/v1"]);
 const canBeAdded = ({ apiVersion }: OwnerReference): boolean => !FIXED_VERSIONS.has(apiVersion);
 const NO_KINDS: readonly string[] = [];
 const INDEXES: Watch["indexes"] = {
-  [BY_OWNER]: ({ metadata }) => (metadata.ownerReferences ?? []).map((owner) => owner.uid),
+  [BY_OWNER]: ownerUids,
   [BY_OWNER_KIND]: ({ metadata: { ownerReferences: owners } }) =>
     owners?.some(canBeAdded) ? owners.filter(canBeAdded).map(kindKeyOf) : NO_KINDS,
 };
@@ -103,7 +103,7 @@ class GarbageCollector {
     const dependents = kindKeysOf(resource).flatMap((key) => {
       const items = this.#byIndex({ index: BY_OWNER_KIND, value: key }, view);
       if (type === "deleted" && items.length > 0) {
-        const uids = items.flatMap(({ object }) => INDEXES![BY_OWNER](object));
+        const uids = items.flatMap(({ object }) => ownerUids(object));
         this.#deletedKinds.set(key, { resource, uids: new Set(uids) });
       } else this.#deletedKinds.delete(key);
       return items.map(keyOf);
@@ -160,12 +160,13 @@ class GarbageCollector {
   /** With foreground deletion an owner is deleted last, after all blocking dependents. */
   #planForeground(item: Item, view: View): Action[] {
     const uid = item.object.metadata.uid!;
-    const blocked = this.#dependents(uid, view).some(({ object }) =>
+    const blocking = this.#dependents(uid, view).find(({ object }) =>
       object.metadata.ownerReferences!.some((owner) =>
         owner.uid === uid && owner.blockOwnerDeletion === true
       )
     );
-    return blocked ? [] : [this.#finalize(item, FOREGROUND)];
+    if (blocking === undefined) return [this.#finalize(item, FOREGROUND)];
+    return this.#hasInvalidReference(blocking, uid, view) ? [RECHECK] : [];
   }
 
   /** The owner stays until the informers show no dependent, which would otherwise be deleted. */
@@ -174,10 +175,14 @@ class GarbageCollector {
     const dependents = this.#dependents(uid, view);
     if (dependents.length === 0) return [this.#finalize(item, ORPHAN)];
     const writes = dependents.map((dependent) => dropOwners(dependent, new Set([uid]), []));
-    const hasInvalidReference = dependents.some(({ object }) =>
-      object.metadata.ownerReferences!.some((it) => it.uid === uid && !this.#find(it, object, view))
-    );
+    const hasInvalidReference = dependents.some((one) => this.#hasInvalidReference(one, uid, view));
     return [{ kind: "batch", slowStart: false, writes }, ...hasInvalidReference ? [RECHECK] : []];
+  }
+
+  /** True if a reference has the uid of an existing owner, but not its kind, name or namespace. */
+  #hasInvalidReference({ object }: Item, uid: string, view: View): boolean {
+    const owners = object.metadata.ownerReferences!;
+    return owners.some((owner) => owner.uid === uid && !this.#find(owner, object, view));
   }
 
   #finalize(item: Item, finalizer: string): Action {
@@ -238,6 +243,8 @@ class GarbageCollector {
       object: item.object,
       options: { propagationPolicy, preconditions: { uid: uid! } },
       guards,
+      // Another owner can have adopted it, or a client can have released it.
+      isStillDue: (current) => equalJson(ownerUids(current), ownerUids(item.object)),
     };
     return mayBeCircle ? inOrder([unblockOwners(item)], [deletion]) : [deletion];
   }
@@ -310,6 +317,10 @@ function hasSameOwnership({ metadata: now }: KubeObject, { metadata: old }: Kube
   return now.deletionTimestamp === old.deletionTimestamp &&
     equalJson(now.ownerReferences, old.ownerReferences) &&
     equalJson(now.finalizers, old.finalizers);
+}
+
+function ownerUids({ metadata }: KubeObject): string[] {
+  return (metadata.ownerReferences ?? []).map((owner) => owner.uid);
 }
 
 function keyOf(item: Item): string {

@@ -64,7 +64,7 @@ Deno.test("mirroring: creates one slice per IP family and set of ports", () => {
     ...endpoints.map((one: KubeObject) => `${one.addresses} ${one.conditions.ready}`),
   ]);
   assert.deepEqual(found, [
-    ["IPv4", 5432, "10.0.0.1 true", "10.0.0.2 false", "10.0.0.3 true"],
+    ["IPv4", 5432, "10.0.0.1 true", "10.0.0.3 true", "10.0.0.2 false"],
     ["IPv6", 5432, "fd00::1 true"],
     ["IPv4", 9187, "10.0.0.1 true"],
   ]);
@@ -123,4 +123,19 @@ Deno.test("mirroring: omitted addresses are reported in events", () => {
     "InvalidIPAddress",
     "TooManyAddressesToMirror",
   ]);
+});
+
+Deno.test("mirroring: an address that is both ready and not ready on a port is not ready", () => {
+  const unready = subset([], 5432, { notReadyAddresses: [{ ip: "10.0.0.1" }] });
+  const [slice] = made(plan(source([unready, subset(["10.0.0.1"])])));
+  assert.deepEqual(slice.endpoints, [{ addresses: ["10.0.0.1"], conditions: { ready: false } }]);
+});
+
+Deno.test("mirroring: slices of terminating Endpoints are updated, but not created", () => {
+  const slices = made(plan(source([subset(["10.0.0.1"])])));
+  const terminating = source([subset(["10.0.0.2"])], { deletionTimestamp: "2026-01-01T00:00:00Z" });
+  assert.deepEqual(made(plan(terminating, slices))[0].endpoints[0].addresses, ["10.0.0.2"]);
+  assert.deepEqual(plan(terminating), []);
+  const orphan = { ...slices[0], metadata: { ...slices[0].metadata, ownerReferences: [] } };
+  assert.deepEqual(plan(terminating, [orphan]), []);
 });

@@ -103,8 +103,7 @@ function planEndpointSlices(key: string, input: PlanInput, capacity: number): Ac
   const { view } = input;
   const service = view.get<Service>(services, parseObjectKey(key));
   // The garbage collector deletes the slices of a deleted Service.
-  if (service === undefined || service.metadata.deletionTimestamp !== undefined) return [];
-  if (!isSelecting(service)) return [];
+  if (service === undefined || !isSelecting(service)) return [];
   const slices = OWN_SLICES.of(key, view);
   const { namespace, name, uid = "" } = service.metadata;
   const update = (last?: WantedEndpoints) => wantedBy(service, input, last);
@@ -123,6 +122,7 @@ function planEndpointSlices(key: string, input: PlanInput, capacity: number): Ac
   const actions = planSlices(groups, slices, {
     capacity,
     uid,
+    isTerminating: service.metadata.deletionTimestamp !== undefined,
     correct: wanted.correct,
     metadata: {
       generateName: `${name}-`,

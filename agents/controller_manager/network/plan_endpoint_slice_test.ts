@@ -291,6 +291,15 @@ Deno.test("endpoints: more than 1,000 addresses are truncated, and annotated as 
   assert.deepEqual([addresses.length, notReadyAddresses.length], [705, 295]);
 });
 
+Deno.test("endpoints: truncation leaves each port its share of the addresses", () => {
+  const spec = { containers: [{ name: "c", ports: [{ name: "http", containerPort: 8081 }] }] };
+  const members = Array.from({ length: 1250 }, (_, at) => pod(at, at < 250 ? { spec } : {}));
+  const [action] = planEndpoints(service(), members);
+  assert.ok(action.kind === "create");
+  const counts = action.object.subsets.map(({ addresses }: KubeObject) => addresses.length);
+  assert.deepEqual(counts, [800, 200]);
+});
+
 Deno.test("endpoints: objects that other clients created are not changed", () => {
   const foreign = { metadata: { name: "web", namespace: "default" }, subsets: [] };
   assert.deepEqual(planEndpoints(undefined, [], foreign), []);

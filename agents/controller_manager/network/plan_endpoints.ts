@@ -79,7 +79,7 @@ export function planEndpoints(key: string, input: PlanInput): Action[] {
       ? [{ kind: "delete", resource: endpoints, object: current }]
       : [];
   }
-  if (!isSelecting(service) || service.metadata.deletionTimestamp !== undefined) return [];
+  if (!isSelecting(service)) return [];
   const { subsets, truncated } = truncate(subsetsOf(censusOf(service, input)));
   const labels = {
     ...labelsOfEndpoints(service),
@@ -87,27 +87,24 @@ export function planEndpoints(key: string, input: PlanInput): Action[] {
   };
   const { [OVER_CAPACITY]: _over, ...kept } = current?.metadata.annotations ?? {};
   const annotations = truncated ? { ...kept, [OVER_CAPACITY]: "truncated" } : kept;
+  const { annotations: _annotations, ...stored } = current?.metadata ?? {};
   const metadata = {
-    ...current?.metadata,
+    ...stored,
     ...place,
     labels,
     ...(Object.keys(annotations).length === 0 ? {} : { annotations }),
   };
-  if (current === undefined) {
-    return [{
-      kind: "create",
-      resource: endpoints,
-      object: { apiVersion: "v1", kind: "Endpoints", metadata, subsets },
-    }];
-  }
+  const object = {
+    apiVersion: "v1",
+    kind: "Endpoints",
+    metadata,
+    ...(subsets.length > 0 && { subsets }),
+  };
+  if (current === undefined) return [{ kind: "create", resource: endpoints, object }];
   const same = semanticEqual(current.subsets ?? [], subsets) &&
     semanticEqual(current.metadata.labels ?? {}, labels) &&
     semanticEqual(current.metadata.annotations ?? {}, annotations);
-  return same ? [] : [{
-    kind: "update",
-    resource: endpoints,
-    object: { ...current, metadata: { ...metadata, annotations }, subsets },
-  }];
+  return same ? [] : [{ kind: "update", resource: endpoints, object }];
 }
 
 interface Group {
@@ -187,21 +184,28 @@ function addressOf(service: Service, pod: Pod, ip: string): Address {
   };
 }
 
-/** Ready addresses are kept before others. */
+/** @returns a function that cuts lists, which have `total` addresses, to their share of `room` */
+function proportionalCut(room: number, total: number): (list?: readonly Address[]) => Address[] {
+  return (list = []) => {
+    const kept = list.slice(0, Math.ceil(list.length * room / Math.max(1, total)));
+    room -= kept.length;
+    total -= list.length;
+    return kept;
+  };
+}
+
+/** Ready addresses are kept before others, and each subset keeps its share of them. */
 function truncate(subsets: readonly Subset[]): { subsets: Subset[]; truncated: boolean } {
   const count = (pick: (subset: Subset) => readonly Address[] | undefined) =>
     subsets.reduce((sum, subset) => sum + (pick(subset)?.length ?? 0), 0);
   const ready = count((subset) => subset.addresses);
-  if (ready + count((subset) => subset.notReadyAddresses) <= CAPACITY) {
-    return { subsets: [...subsets], truncated: false };
-  }
-  let readyLeft = Math.min(ready, CAPACITY);
-  let waitingLeft = CAPACITY - readyLeft;
+  const waiting = count((subset) => subset.notReadyAddresses);
+  if (ready + waiting <= CAPACITY) return { subsets: [...subsets], truncated: false };
+  const cutReady = proportionalCut(CAPACITY, ready);
+  const cutWaiting = proportionalCut(Math.max(0, CAPACITY - ready), waiting);
   const cut = subsets.map((subset) => {
-    const addresses = subset.addresses?.slice(0, readyLeft) ?? [];
-    const notReadyAddresses = subset.notReadyAddresses?.slice(0, waitingLeft) ?? [];
-    readyLeft -= addresses.length;
-    waitingLeft -= notReadyAddresses.length;
+    const addresses = cutReady(subset.addresses);
+    const notReadyAddresses = cutWaiting(subset.notReadyAddresses);
     return {
       ...(addresses.length === 0 ? {} : { addresses }),
       ...(notReadyAddresses.length === 0 ? {} : { notReadyAddresses }),

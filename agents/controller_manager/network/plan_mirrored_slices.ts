@@ -64,13 +64,13 @@ function planMirror(key: string, { view }: PlanInput, capacity: number): Action[
   if (!isMirrored) {
     return slices.map((object) => ({ kind: "delete", resource: endpointSlices, object }));
   }
-  if (source.metadata.deletionTimestamp !== undefined) return [];
   const { groups, events } = groupsOf(source, capacity);
   const { namespace, name, uid = "", labels, annotations = {} } = source.metadata;
   const kept = Object.entries(annotations).filter(([key]) => !OWN_ANNOTATIONS.includes(key));
   const actions = planSlices(groups, slices, {
     capacity,
     uid,
+    isTerminating: source.metadata.deletionTimestamp !== undefined,
     metadata: {
       generateName: `${name}-`,
       namespace,
@@ -106,6 +106,7 @@ function groupsOf(
       ...(hostname && { hostname }),
     });
   };
+  const unready: (readonly [EndpointAddress, GroupOf])[] = [];
   for (const { addresses = [], notReadyAddresses = [], ports = [] } of source.subsets ?? []) {
     const own = ports.map((one) => ({
       ...one,
@@ -116,8 +117,10 @@ function groupsOf(
     const known: { IPv4?: Group; IPv6?: Group } = {};
     const groupOf: GroupOf = (family) => known[family] ??= groups.of(family, own);
     for (const address of addresses) add(address, groupOf, true);
-    for (const address of notReadyAddresses) add(address, groupOf, false);
+    for (const address of notReadyAddresses) unready.push([address, groupOf]);
   }
+  // The last entry of an address decides, and one that is listed as both is not ready.
+  for (const [address, groupOf] of unready) add(address, groupOf, false);
   const warn = (count: number, reason: string, message: string): Action[] =>
     count === 0 ? [] : [{ kind: "event", about: source, type: "Warning", reason, message }];
   return {

@@ -50,6 +50,11 @@ export interface SliceOwner {
   /** Most endpoints of a slice. */
   readonly capacity: number;
   readonly uid: string;
+  /**
+   * If true, its slices are still updated, but the garbage collector might be deleting or orphaning
+   * them: none is created, and those without this owner stay.
+   */
+  readonly isTerminating?: boolean;
   /** Of a new slice. */
   readonly metadata: ObjectMeta;
   /** Slices that retain their endpoints, which the groups omit. */
@@ -127,7 +132,8 @@ export function planSlices(
 ): Action[] {
   const changes: Changes = { created: [], updated: [], unneeded: [] };
   const isOwn = (slice: Slice) => isUsable(slice, owner.uid);
-  const left = new Set(slices.filter(({ metadata }) => metadata.deletionTimestamp === undefined));
+  const isAlive = ({ metadata }: Slice) => metadata.deletionTimestamp === undefined;
+  const left = new Set(slices.filter(owner.isTerminating ? isOwn : isAlive));
   for (const group of groups) {
     const id = groupId(group.family, group.ports);
     const own = [...left].filter((slice) =>
@@ -145,7 +151,7 @@ export function planSlices(
     else updated.push({ ...withLabels(unneeded.splice(at, 1)[0], owner), ...contentOf(group) });
   }
   const writes = [
-    ...created.map((group): Write => ({
+    ...(owner.isTerminating ? [] : created).map((group): Write => ({
       kind: "create",
       resource: endpointSlices,
       object: {

@@ -163,5 +163,6 @@ function failedStatus(pod: Pod, nowMillis: number, isOrphan: boolean): Pod["stat
       message: "PodGC: node no longer exists",
     })
     : pod.status;
-  return { ...status, phase: "Failed" };
+  const { generation } = pod.metadata;
+  return { ...status, phase: "Failed", ...(generation && { observedGeneration: generation }) };
 }

@@ -29,6 +29,9 @@ export function taintEvictionController(): Controller {
       {
         resource: pods,
         keysOf: (pod, view) => isOnTainted(pod, view) ? [objectKey(pod)] : [],
+        onChange({ type, object }) {
+          if (type === "delete") pending.delete(object.metadata.uid ?? "");
+        },
         indexes: { [BY_NODE]: nodeIndex },
       },
     ],
@@ -38,8 +41,7 @@ export function taintEvictionController(): Controller {
 
 /**
  * @param key `namespace/name` of a pod.
- * @param pending when each pod's time began, milliseconds since 1970, by uid; the plan alone
- *   writes it.
+ * @param pending when each pod's time began, milliseconds since 1970, by uid.
  */
 export function planEviction(
   key: string,
@@ -62,11 +64,9 @@ export function planEviction(
   // immediately.
   const since = pending.get(uid) ?? input.nowMillis;
   const wait = since + seconds * 1000 - input.nowMillis;
-  if (wait > 0) {
-    pending.set(uid, since);
-    return [{ kind: "requeue", afterMillis: wait }];
-  }
-  pending.delete(uid);
+  // It stays until the pod is deleted, so that a failed write does not restart the toleration.
+  pending.set(uid, since);
+  if (wait > 0) return [{ kind: "requeue", afterMillis: wait }];
   const status = withDisruption(pod, input.nowMillis, {
     reason: "DeletionByTaintManager",
     message: "Taint manager: deleting due to NoExecute taint",
