@@ -32,6 +32,12 @@ export type ChangeHandler<T extends KubeObject = KubeObject> = (
   changes: readonly Change<T>[],
 ) => void;
 
+/** What a reader needs of an informer. */
+export type Watched<T extends KubeObject = KubeObject> = Pick<
+  Informer<T>,
+  "addHandler" | "addIndex" | "lister"
+>;
+
 export interface InformerOptions<T extends KubeObject = KubeObject> {
   readonly client: Client;
   readonly resource: Resource;

@@ -1,7 +1,9 @@
 /** The commands that Balsa starts in units or namespaces of their own. */
 import { StartupError } from "../machine/startup_error.ts";
 import { defineCommand } from "./command.ts";
-import { keepRunning } from "./keep_running.ts";
+import { nextStopSignal } from "./keep_running.ts";
+import { stderrLog } from "../machine/log.ts";
+import { returnFreedMemory } from "../../store/base/deno/returned_memory.ts";
 
 export const upgradeStep = defineCommand({
   description: "Performs the step of balsa upgrade that a service has accepted.",
@@ -19,13 +21,30 @@ export const upgradeStep = defineCommand({
   },
 });
 
-export const dnsStandby = defineCommand({
-  description: "Runs the DNS server of a node while its agent is stopped.",
-  operands: ["DATA-DIR", "ADDRESS", "DOMAIN"],
+export const traffic = defineCommand({
+  description:
+    "Serves the DNS queries and Ingresses of a node, with the state that its agent sends.",
+  operands: ["DIRECTORY"],
   sections: {},
-  async run(_, [dataDir, address, clusterDomain]) {
-    const { bringUpStandby } = await import("../up/addons/dns_standby.ts");
-    return await keepRunning((print) => bringUpStandby({ dataDir, address, clusterDomain }, print));
+  async run(_, [directory]) {
+    const { TrafficService } = await import("../addons/traffic/service.ts");
+    const service = new TrafficService(directory, stderrLog("warn"));
+    const stopReturning = returnFreedMemory();
+    await Promise.all([nextStopSignal(), service.start()]);
+    await Promise.all([service.stop(), stopReturning()]);
+    return 0;
+  },
+});
+
+export const releaseTraffic = defineCommand({
+  description:
+    "Leaves the ports of the traffic service to an agent of an earlier release. STAGE is before or\nafter its start.",
+  operands: ["STAGE"],
+  sections: {},
+  async run(_, [stage]) {
+    const { releaseTraffic } = await import("../up/addons/traffic/earlier_releases.ts");
+    await releaseTraffic(stage === "after");
+    return 0;
   },
 });
 

@@ -44,7 +44,6 @@ async function runUntilSignal(
   const hasFailed = reason instanceof Error;
   if (hasFailed) console.error(`\n${reason.message}`);
   else console.log(`\n${reason}: stopping`);
-  await cluster.beforeStop?.();
   const deadline = setTimeout(() => {
     console.error(`not stopped after ${STOP_MILLIS / 1000} s, exiting; nothing is lost`);
     Deno.exit(1);
@@ -56,7 +55,7 @@ async function runUntilSignal(
   return hasFailed ? 1 : 0;
 }
 
-function nextStopSignal(): Promise<string> {
+export function nextStopSignal(): Promise<string> {
   return new Promise((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"] as const) {
       Deno.addSignalListener(signal, () => resolve(signal));

@@ -305,10 +305,15 @@ export const INTERNAL: CommandList = {
     needsLinux: true,
     load: async () => ({ command: (await import("./internal.ts")).upgradeStep }),
   },
-  "dns-standby": {
-    summary: "Replace the DNS server of a stopped agent",
+  "traffic": {
+    summary: "Serve the DNS queries and Ingresses of an installed node",
     needsLinux: true,
-    load: async () => ({ command: (await import("./internal.ts")).dnsStandby }),
+    load: async () => ({ command: (await import("./internal.ts")).traffic }),
+  },
+  "release-traffic": {
+    summary: "Leave DNS and Ingresses to an agent of an earlier release",
+    needsLinux: true,
+    load: async () => ({ command: (await import("./internal.ts")).releaseTraffic }),
   },
   "connect-paths": {
     summary: "Try network paths for balsa check, in the namespace of a pod",

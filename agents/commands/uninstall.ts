@@ -7,7 +7,7 @@ const REMAINS = {
   server: "kept the cluster's data in --data-dir, by default /var/lib/balsa",
   agent:
     "kept the node's certificate and volumes in --data-dir, by default /var/lib/balsa-agent\n" +
-    "next: balsa cleanup removes its containers, which still run, and their network",
+    "next: balsa cleanup removes its containers and traffic service, which still run, and their network",
 } as const;
 
 export const command = defineCommand({

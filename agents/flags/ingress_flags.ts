@@ -1,6 +1,13 @@
 /** Flags of the ingress proxy, within `balsa up` and as `balsa ingress`. */
 import type { FlagTable, TableValues } from "../../store/base/flags/flag_table.ts";
-import { choice, list, optional, port, single } from "../../store/base/flags/flag_types.ts";
+import {
+  boolean,
+  choice,
+  list,
+  optional,
+  port,
+  single,
+} from "../../store/base/flags/flag_types.ts";
 import { parseAddress } from "../api/ip.ts";
 import { checkDns1123Subdomain } from "../api/names.ts";
 import { address, addressRanges, seconds, withAliases } from "./types.ts";
@@ -18,6 +25,7 @@ export const UP_INGRESS_FLAGS = {
   "ingress-http-port": [port, "80", "HTTP port of --ingress; 0 = any free port"],
   "ingress-https-port": [port, "443", "HTTPS port of --ingress; 0 = any free port"],
   "ingress-idle-timeout": [seconds, "75s", "time after which --ingress closes a client's connection without requests; set it above that of load balancers before this machine, e.g. 620s for Google Cloud"],
+  "ingress-access-log": [boolean, "false", "log each request of --ingress: client, host, path without the query, status, duration and route"],
   "ingress-trusted-proxies": [addressRanges, "", "IP ranges of proxies in front of this machine whose X-Forwarded-For and X-Forwarded-Proto are trusted, e.g. 10.0.0.0/8"],
 } as const satisfies FlagTable;
 
@@ -35,6 +43,7 @@ export const INGRESS_FLAGS = {
   "https-port": [port, "443", "HTTPS port; 0 = any free port"],
   "idle-timeout": [seconds, "75s", "time after which a client's connection without requests is closed; set it above that of load balancers in front of this machine, e.g. 620s for Google Cloud"],
   "trusted-proxies": [addressRanges, "", "IP ranges of proxies in front of this machine whose X-Forwarded-For and X-Forwarded-Proto are trusted, e.g. 10.0.0.0/8"],
+  "access-log": [boolean, "false", "log each request: client, host, path without the query, status, duration and route"],
   "publish-address": [list(place), "", "IP addresses or DNS names for the status of Ingresses, e.g. those of all machines with this proxy (default: this machine's address)"],
 } as const satisfies FlagTable;
 
@@ -51,5 +60,5 @@ export type IngressFlags =
 /** Settings of the ingress proxy for all commands that run it. */
 export type IngressSettings = Pick<
   IngressFlags,
-  "httpPort" | "httpsPort" | "idleTimeout" | "trustedProxies"
+  "accessLog" | "httpPort" | "httpsPort" | "idleTimeout" | "trustedProxies"
 >;

@@ -35,6 +35,7 @@ export function nodeSettingsOf(
   const ingress = flags.ingress === "none" ? null : {
     httpPort: flags.ingressHttpPort,
     httpsPort: flags.ingressHttpsPort,
+    accessLog: flags.ingressAccessLog,
     idleTimeout: flags.ingressIdleTimeout,
     trustedProxies: flags.ingressTrustedProxies,
   };

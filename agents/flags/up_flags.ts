@@ -47,7 +47,7 @@ export const CLUSTER_FLAGS = {
   ...NETWORK_FLAGS,
   "network-policy": [networkPolicy, "auto", "enforcement of NetworkPolicies: auto = nftables, if this machine runs pods and nft works; none = left to another network plugin"],
   "cluster-cidr": [addressRanges, "10.42.0.0/16", "IP range for pods, or one per IP family; each node gets a block of it"],
-  "cluster-dns": [dnsChoice, "auto", "DNS server for pods; auto = the cluster's own, on port 53 of this machine's address; none = this machine's name servers"],
+  "cluster-dns": [dnsChoice, "auto", "DNS server for pods; auto = the cluster's own, on this machine; none = this machine's name servers"],
   ...UP_INGRESS_FLAGS,
   "state-metrics": [boolean, "false", "also serve metrics about objects at /metrics, under the names of kube-state-metrics"],
   "controllers": CONTROLLER_FLAGS.controllers,

@@ -56,7 +56,7 @@ export interface KubeletConfig extends Pick<VolumeContext, "mountForFiles"> {
    */
   readonly programs?: readonly LocalProgram[];
   /** Further lines of /metrics. */
-  readonly metrics?: () => readonly string[];
+  readonly metrics?: () => readonly string[] | Promise<readonly string[]>;
   readonly log: Log;
   /** True while the API server of this process waits for an admission webhook. */
   readonly isCallingWebhook?: (() => boolean) | undefined;

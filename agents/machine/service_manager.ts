@@ -7,6 +7,9 @@ import { runProgram } from "./program.ts";
 
 const VARIABLE = "NOTIFY_SOCKET";
 
+/** Set in the unit of an agent whose release has the traffic service. */
+export const TRAFFIC_VARIABLE = "BALSA_TRAFFIC_SERVICE";
+
 let socket: string | undefined;
 
 /** Hides the socket from children: `busctl monitor` would report that the unit is ready. */
@@ -33,4 +36,15 @@ export async function notifyReady(): Promise<void> {
   const problem = await runProgram(["systemd-notify", "--ready"], "", { [VARIABLE]: socket })
     .then(({ stderr, success }) => success ? null : stderr, messageOf);
   if (problem !== null) console.error(`can't report to systemd that this is ready: ${problem}`);
+}
+
+/** @returns the value of a line such as `ExecStart=` */
+export function formatCommand(words: readonly string[]): string {
+  return words.map((word) => quote(word).replaceAll("$", "$$$$")).join(" ");
+}
+
+/** Source: systemd.syntax(7) and systemd.unit(5), specifiers. */
+export function quote(word: string): string {
+  const escaped = word.replaceAll("%", "%%");
+  return /^[\w./:=%@+-]+$/.test(escaped) ? escaped : `"${escaped.replace(/["\\]/g, "\\$&")}"`;
 }

@@ -11,7 +11,7 @@ export interface StartCommand {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-const SOURCES = resolve(import.meta.dirname!, "../..");
+export const SOURCES: string = resolve(import.meta.dirname!, "../..");
 /** In a package or a release archive, relative to its sources. */
 export const BUNDLE = "dist/command";
 /** In the bundle, `import.meta.dirname` means the source, but `filename` the file that is running. */

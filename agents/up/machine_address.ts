@@ -13,7 +13,7 @@ import type { Part } from "./progress.ts";
 const POLL_MILLIS = 5_000;
 
 /**
- * Other machines and running pods use the previous address, so a new interface or route does not
+ * Other machines use the previous address, so a new interface or route does not
  * replace it.
  */
 export function keptAddress(
@@ -36,8 +36,8 @@ export async function nodeAddress(
   const address = keptAddress(previous);
   if (previous !== undefined && previous !== address) {
     print(
-      `warning: this node's address has changed from ${previous} to ${address}. Pods that were ` +
-        "running keep the old DNS server; unless the machine has rebooted, replace them: " +
+      `warning: this node's address has changed from ${previous} to ${address}. If running ` +
+        "pods have the old one in /etc/resolv.conf, replace them: " +
         `kubectl delete pods -A --field-selector spec.nodeName=${name}`,
     );
   }

@@ -21,8 +21,6 @@ export interface Operation {
 export interface RunningCluster {
   /** Resolves when a part has failed permanently. */
   readonly failed: Promise<Error>;
-  /** Runs before the time limit of `stop` begins, and has a limit of its own. */
-  readonly beforeStop?: () => Promise<void>;
   /** Stops everything, newest part first. */
   stop(): Promise<void>;
   /** Describes the leftovers on the machine; absent = none. */

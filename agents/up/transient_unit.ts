@@ -3,22 +3,21 @@ import { OOM_SCORE_ADJ } from "../flags/oom_flags.ts";
 import { mustRun, runProgram } from "../machine/program.ts";
 import { startCommand } from "../machine/start_command.ts";
 
-/** The DNS server that replaces an agent's own while the agent is stopped. */
-export const DNS_STANDBY = "balsa-dns-standby";
-
 /**
  * @param args arguments of `balsa`
  * @param properties of the unit, such as `Type=notify`
+ * @param more environment variables
  * Errors: rejects if the unit exists, or can't start.
  */
 export async function startTransient(
   unit: string,
   args: readonly string[],
   properties: readonly string[],
+  more: Readonly<Record<string, string | undefined>> = {},
 ): Promise<void> {
   const { command, environment } = startCommand(args);
-  const cache = Deno.env.get("DENO_DIR");
-  const variables = Object.entries({ ...environment, ...cache && { DENO_DIR: cache } });
+  const variables = Object.entries({ ...environment, DENO_DIR: Deno.env.get("DENO_DIR"), ...more })
+    .filter(([, value]) => value);
   await mustRun([
     ...["systemd-run", "--quiet", "--collect", `--unit=${unit}`, `--description=balsa ${args[0]}`],
     ...[...properties, `OOMScoreAdjust=${OOM_SCORE_ADJ}`].map((one) => `--property=${one}`),

@@ -37,7 +37,7 @@ for (const [index, port] of ports.split(",").entries()) {
   } as KubeObject);
 }
 
-const ingress = await runIngress({
+const ingress = runIngress({
   client,
   clock: systemClock,
   log: (_, message, fields) => console.error(message, fields),
@@ -53,6 +53,6 @@ const ingress = await runIngress({
   isLeading: () => false,
 });
 await ingress.ready;
-console.log(ingress.httpsPort);
+console.log(ingress.state().httpsPort);
 await Deno.stdin.readable.pipeTo(new WritableStream());
 Deno.exit(0);

@@ -27,7 +27,7 @@ const CLOSE = "connection: close\r\n";
 
 /** @returns all that arrives until the proxy closes the connection */
 function exchange({ ingress }: World, bytes: string | Uint8Array): Promise<string> {
-  const socket = connect({ host: HOST, port: ingress.httpPort! });
+  const socket = connect({ host: HOST, port: ingress.state().httpPort! });
   socket.write(typeof bytes === "string" ? Buffer.from(bytes, "latin1") : bytes);
   let received = "";
   socket.on("data", (chunk: Buffer) => received += chunk.toString("latin1")).on("error", () => {});
@@ -325,7 +325,7 @@ function openHttp2({ ingress }: World, more: (out: frames.OutputBuffer) => void)
   frames.writeSettings(out, []);
   writeRequest(out, 1);
   more(out);
-  const socket = connect({ host: HOST, port: ingress.httpPort! }).on("error", () => {});
+  const socket = connect({ host: HOST, port: ingress.state().httpPort! }).on("error", () => {});
   socket.write(out.copy());
   return socket;
 }

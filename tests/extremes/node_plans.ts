@@ -6,7 +6,13 @@ import { followEndpoints } from "../../agents/addons/ingress/follow_endpoints.ts
 import { followRoutes } from "../../agents/addons/ingress/follow_routes.ts";
 import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
 import type { KubeObject } from "../../agents/api/meta.ts";
-import { configMaps, pods, services } from "../../agents/api/resources.ts";
+import {
+  configMaps,
+  endpointSlices,
+  namespaces,
+  pods,
+  services,
+} from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { InformerSet } from "../../agents/client/informer_set.ts";
 import { NftablesDataPlane } from "../../agents/kube_proxy/nftables/nft.ts";
@@ -23,6 +29,7 @@ import { NO_RUNTIME_STATE } from "../../agents/kubelet/runtime_view.ts";
 import type { Clock } from "../../agents/machine/clock.ts";
 import type { Log } from "../../agents/machine/log.ts";
 import { settle } from "../../agents/machine/manual_clock.ts";
+import type { EndpointSlice, Pod, Service } from "../../agents/api/types.ts";
 
 export interface NodePlans {
   /** Runs the plans that wait for a request: DNS queries, ingress endpoints, the start of a pod. */
@@ -53,14 +60,21 @@ export async function runNodePlans(deps: Deps): Promise<NodePlans> {
   const proxy = await runKubeProxy({ ...deps, ...settings, dataPlane, flows });
   const policies = await runNetworkPolicy({ ...deps, nodeName, nft });
   const informers = new InformerSet({ client, clock });
-  const names = followCluster(informers);
-  const endpoints = followEndpoints(informers, { gone: () => {}, random: () => 0 });
+  const sources = {
+    services: informers.of<Service>(services),
+    slices: informers.of<EndpointSlice>(endpointSlices),
+    pods: informers.of<Pod>(pods),
+    namespaces: informers.of(namespaces),
+  };
+  const names = followCluster(sources);
+  const endpoints = followEndpoints(sources, { gone: () => {}, random: () => 0 });
   const routes = followRoutes(informers, {
-    ...{ client, clock, addresses: ["10.0.0.1"], portProblems: new Map() },
+    ...{ client, clock, addresses: ["10.0.0.1"], portProblems: () => new Map(), onFailure() {} },
     ...{ ports: () => ({ HTTP: [80], HTTPS: [443] }), planned: () => {} },
   });
   informers.start();
   await informers.whenSynced();
+  routes.start();
   return {
     async query() {
       for (const service of ["x", "manual"]) {

@@ -70,7 +70,7 @@ export async function withIngress(
     metadata: { name: "balsa" },
     spec: { controller: "balsa.dev/ingress" },
   } as KubeObject);
-  const ingress = await runIngress({
+  const ingress = runIngress({
     client,
     clock: systemClock,
     log: (_, message, fields) => void logged.push(`${message} ${JSON.stringify(fields)}`),
@@ -85,14 +85,14 @@ export async function withIngress(
   });
   await ingress.ready;
   try {
-    const http = `http://${HOST}:${ingress.httpPort}`;
+    const http = `http://${HOST}:${ingress.state().httpPort}`;
     await act({
       api,
       client,
       ingress,
       logged,
       http,
-      https: `https://${HOST}:${ingress.httpsPort}`,
+      https: `https://${HOST}:${ingress.state().httpsPort}`,
     });
   } finally {
     await ingress.stop();

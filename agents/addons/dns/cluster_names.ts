@@ -4,10 +4,8 @@
  */
 import { formatAddress, parseAddress } from "../../api/ip.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { endpointSlices, namespaces, pods, services } from "../../api/resources.ts";
 import type { EndpointSlice, Pod, Service } from "../../api/types.ts";
-import type { Change } from "../../client/informer.ts";
-import type { InformerSet } from "../../client/informer_set.ts";
+import type { Change, Watched } from "../../client/informer.ts";
 import type { Lister } from "../../client/lister.ts";
 import type { ClusterNames } from "./records/plan_answer.ts";
 import { type ServiceRecords, serviceRecords } from "./records/service_records.ts";
@@ -16,8 +14,14 @@ const SERVICE_NAME = "kubernetes.io/service-name";
 const BY_ADDRESS = "dns-address";
 const BY_SERVICE = "dns-service";
 
-/** @param informers of the component, not yet started */
-export function followCluster(informers: InformerSet): ClusterNames {
+export interface NameSources {
+  readonly services: Watched<Service>;
+  readonly slices: Watched<EndpointSlice>;
+  readonly pods: Watched<Pod>;
+  readonly namespaces: Watched;
+}
+
+export function followCluster({ namespaces, pods, services, slices }: NameSources): ClusterNames {
   const known = new Map<string, ServiceRecords | null>();
   const forget = (changes: readonly Change[]) => {
     for (const { object, old } of changes) {
@@ -25,40 +29,36 @@ export function followCluster(informers: InformerSet): ClusterNames {
       if (old !== undefined) known.delete(keyOf(old));
     }
   };
-  const serviceInformer = informers.of<Service>(services);
-  const sliceInformer = informers.of<EndpointSlice>(endpointSlices);
-  const podInformer = informers.of<Pod>(pods);
-  const named = informers.of(namespaces);
-  serviceInformer.addIndex(BY_ADDRESS, ({ spec }) => canonical(spec?.clusterIPs ?? []));
-  sliceInformer.addIndex(BY_SERVICE, (slice) => [keyOf(slice)]);
-  sliceInformer.addIndex(
+  services.addIndex(BY_ADDRESS, ({ spec }) => canonical(spec?.clusterIPs ?? []));
+  slices.addIndex(BY_SERVICE, (slice) => [keyOf(slice)]);
+  slices.addIndex(
     BY_ADDRESS,
     ({ endpoints }) => canonical((endpoints ?? []).flatMap(({ addresses }) => addresses)),
   );
-  podInformer.addIndex(
+  pods.addIndex(
     BY_ADDRESS,
     ({ status }) => canonical((status?.podIPs ?? []).map(({ ip }) => ip ?? "")),
   );
-  serviceInformer.addHandler(forget);
-  sliceInformer.addHandler(forget);
+  services.addHandler(forget);
+  slices.addHandler(forget);
   const recordsOf = (key: string): ServiceRecords | null => {
     const kept = known.get(key);
     if (kept !== undefined) return kept;
     const [namespace, name] = key.split("/");
-    const service = serviceInformer.lister.get({ namespace, name });
+    const service = services.lister.get({ namespace, name });
     // Missing names are not cached: there is no limit to them.
     if (service === undefined) return null;
-    const records = serviceRecords(service, sliceInformer.lister.byIndex(BY_SERVICE, key));
+    const records = serviceRecords(service, slices.lister.byIndex(BY_SERVICE, key));
     known.set(key, records);
     return records;
   };
   return {
     service: (namespace, name) => recordsOf(`${namespace}/${name}`),
-    hasNamespace: (name) => named.lister.get({ name }) !== undefined,
-    hasPod: (namespace, address) => hasPod(podInformer.lister, namespace, address),
+    hasNamespace: (name) => namespaces.lister.get({ name }) !== undefined,
+    hasPod: (namespace, address) => hasPod(pods.lister, namespace, address),
     servicesAt(address) {
-      const own = serviceInformer.lister.byIndex(BY_ADDRESS, address);
-      const found = own.length > 0 ? own : sliceInformer.lister.byIndex(BY_ADDRESS, address);
+      const own = services.lister.byIndex(BY_ADDRESS, address);
+      const found = own.length > 0 ? own : slices.lister.byIndex(BY_ADDRESS, address);
       return [...new Set(found.map(keyOf))].flatMap((key) => recordsOf(key) ?? []);
     },
   };

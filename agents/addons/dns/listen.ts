@@ -8,6 +8,10 @@ import type { DnsMetrics } from "./metrics.ts";
 import type { Resolved, Resolver } from "./resolver.ts";
 import { datagramBytes, decodeQuery, encodeRefusal, RCODE, TCP_BYTES } from "./wire/message.ts";
 
+export interface DnsSocket extends Omit<DatagramOptions, "received"> {
+  readonly isUdpOnly?: boolean;
+}
+
 export interface Listening {
   readonly port: number;
   close(): void;
@@ -31,7 +35,7 @@ const MAX_STREAMS = 1_000;
  * Errors: rejects if it can't bind the port.
  */
 export async function listenDns(
-  { address, isShared, port }: Omit<DatagramOptions, "received">,
+  { address, isShared, isUdpOnly, port }: DnsSocket,
   answering: Responder,
 ): Promise<Listening> {
   const datagrams = await openDatagrams({
@@ -41,6 +45,7 @@ export async function listenDns(
     received: (message, from, send) =>
       answer(message, { transport: "udp", address: from }, answering, send),
   });
+  if (isUdpOnly) return datagrams;
   let streams: ReturnType<typeof listenStreams>;
   try {
     const at = { hostname: address, port: datagrams.port, ...isShared && { reusePort: true } };

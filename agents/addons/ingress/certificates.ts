@@ -8,7 +8,7 @@ import { Buffer } from "node:buffer";
 import { isKeyOf, selectPem } from "../../../store/base/tls/pem.ts";
 import { equalJson } from "../../api/json_values.ts";
 import type { Secret } from "../../api/types.ts";
-import type { CertificateRef, SecretOf } from "./plan/planned.ts";
+import type { CertificateRef } from "./plan/planned.ts";
 import type { ClientCheck } from "./routes.ts";
 import { hostsOf } from "./streams/stream_routes.ts";
 
@@ -19,6 +19,8 @@ export interface PemPair {
   readonly certificate: string;
   readonly key: string;
 }
+
+type KeyPair = Pick<Secret, "data">;
 
 type Loaded =
   | { readonly kind: "context"; readonly context: SecureContext; readonly pair: PemPair }
@@ -31,8 +33,8 @@ export interface CheckedHost {
 }
 
 export class Certificates {
-  /** A changed Secret is another object. */
-  readonly #loaded = new WeakMap<Secret, Loaded>();
+  /** By `namespace/name`. */
+  #loaded = new Map<string, { readonly secret?: KeyPair; readonly loaded: Loaded }>();
   #byName: ReadonlyMap<string, SecureContext> = new Map();
   #checked: ReadonlyMap<string, CheckedHost> = new Map();
 
@@ -40,16 +42,21 @@ export class Certificates {
    * Loads the table's certificates; open connections keep theirs.
    * @returns problems by Secret (`shop/web-tls`)
    */
-  use(refs: readonly CertificateRef[], secretOf: SecretOf): ReadonlyMap<string, string> {
+  use(
+    refs: readonly CertificateRef[],
+    secretOf: (namespace: string, name: string) => KeyPair | undefined,
+  ): ReadonlyMap<string, string> {
+    const before = this.#loaded;
+    this.#loaded = new Map();
     const byName = new Map<string, SecureContext>();
     const checked = new Map<string, CheckedHost>();
     const problems = new Map<string, string>();
     for (const { clientCheck: check, host, namespace, secret: name } of refs) {
-      const secret = secretOf(namespace, name);
-      const loaded: Loaded = secret === undefined
-        ? { kind: "problem", problem: "does not exist" }
-        : this.#load(secret);
-      if (loaded.kind === "problem") problems.set(`${namespace}/${name}`, loaded.problem);
+      const [key, secret] = [`${namespace}/${name}`, secretOf(namespace, name)];
+      const known = this.#loaded.get(key) ?? before.get(key);
+      const loaded = known && equalJson(known.secret, secret) ? known.loaded : load(secret);
+      this.#loaded.set(key, { secret, loaded });
+      if (loaded.kind === "problem") problems.set(key, loaded.problem);
       else if (!byName.has(host)) {
         byName.set(host, loaded.context);
         if (check !== undefined) checked.set(host, this.#keep(host, { pair: loaded.pair, check }));
@@ -94,16 +101,12 @@ export class Certificates {
     const known = this.#checked.get(host);
     return known !== undefined && equalJson(known, next) ? known : next;
   }
-
-  #load(secret: Secret): Loaded {
-    let loaded = this.#loaded.get(secret);
-    if (loaded === undefined) this.#loaded.set(secret, loaded = load(secret));
-    return loaded;
-  }
 }
 
-function load({ data = {} }: Secret): Loaded {
+function load(secret: KeyPair | undefined): Loaded {
   const problemOf = (problem: string): Loaded => ({ kind: "problem", problem });
+  if (secret === undefined) return problemOf("does not exist");
+  const { data = {} } = secret;
   const certificate = selectPem(textOf(data["tls.crt"]), "certificate");
   const key = selectPem(textOf(data["tls.key"]), "private key");
   if (certificate === "" || key === "") return problemOf("has no tls.crt and tls.key");

@@ -3,10 +3,8 @@
  * one (round-robin).
  */
 import type { KubeObject } from "../../api/meta.ts";
-import { endpointSlices, services } from "../../api/resources.ts";
 import type { EndpointSlice, Service } from "../../api/types.ts";
-import type { Change } from "../../client/informer.ts";
-import type { InformerSet } from "../../client/informer_set.ts";
+import type { Change, Watched } from "../../client/informer.ts";
 import { parseObjectKey } from "../../client/lister.ts";
 import { RoundRobin } from "./endpoints.ts";
 import { planEndpoints } from "./plan/plan_endpoints.ts";
@@ -21,30 +19,30 @@ export interface FollowedEndpoints {
   of(port: ServicePortRef): RoundRobin | null;
 }
 
-/**
- * @param informers of the component, not yet started
- * @param gone called with addresses that are no longer endpoints of a service
- */
+export interface EndpointSources {
+  readonly services: Watched<Service>;
+  readonly slices: Watched<EndpointSlice>;
+}
+
+/** @param gone called with addresses that are no longer endpoints of a service */
 export function followEndpoints(
-  informers: InformerSet,
+  { services, slices }: EndpointSources,
   { gone, random }: {
     readonly gone: (addresses: ReadonlySet<string>) => void;
     readonly random: () => number;
   },
 ): FollowedEndpoints {
   const known = new Map<string, Map<string | number, RoundRobin | null>>();
-  const serviceInformer = informers.of<Service>(services);
-  const sliceInformer = informers.of<EndpointSlice>(endpointSlices);
-  sliceInformer.addIndex(BY_SERVICE, (slice) => [keyOf(slice)]);
+  slices.addIndex(BY_SERVICE, (slice) => [keyOf(slice)]);
   const workOut = (key: string, port: string | number): RoundRobin | null => {
-    const service = serviceInformer.lister.get(parseObjectKey(key));
-    const planned = planEndpoints(service, sliceInformer.lister.byIndex(BY_SERVICE, key), port);
+    const service = services.lister.get(parseObjectKey(key));
+    const planned = planEndpoints(service, slices.lister.byIndex(BY_SERVICE, key), port);
     return planned === null ? null : new RoundRobin(planned, random() * MAX_START);
   };
   const workOutAgain = (key: string) => {
     const ports = known.get(key);
     if (ports === undefined) return;
-    if (serviceInformer.lister.get(parseObjectKey(key)) === undefined) known.delete(key);
+    if (services.lister.get(parseObjectKey(key)) === undefined) known.delete(key);
     for (const [port, old] of ports) {
       const next = workOut(key, port);
       ports.set(port, next);
@@ -56,8 +54,8 @@ export function followEndpoints(
     const keys = changes.flatMap(({ object, old }) => old === undefined ? [object] : [object, old]);
     for (const key of new Set(keys.map(keyOf))) workOutAgain(key);
   };
-  serviceInformer.addHandler(changed);
-  sliceInformer.addHandler(changed);
+  services.addHandler(changed);
+  slices.addHandler(changed);
   return {
     of({ namespace, port, service }) {
       const key = `${namespace}/${service}`;

@@ -7,6 +7,7 @@ import { equalJson } from "../../api/json_values.ts";
 import type { CustomResourceDefinition } from "../../api/kinds/extensions/custom_resource_definition.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import {
+  configMaps,
   customResourceDefinitions,
   ingressClasses,
   ingresses,
@@ -19,8 +20,7 @@ import type { Clock } from "../../machine/clock.ts";
 import type { Client } from "../../client/client.ts";
 import type { Change } from "../../client/informer.ts";
 import type { InformerSet } from "../../client/informer_set.ts";
-import { objectKey } from "../../client/lister.ts";
-import { FollowedConfigMaps } from "./follow_config_maps.ts";
+import { NamedObjects } from "./named_objects.ts";
 import { planGateways, type PlannedGateways } from "./plan/gateway/plan_gateways.ts";
 import {
   GATEWAY_RESOURCES,
@@ -32,6 +32,8 @@ import {
 import type { Planned } from "./plan/plan_ingress.ts";
 import type { SecretOf } from "./plan/planned.ts";
 import { CONTROLLER, type PlannedTable, planTable } from "./plan/plan_table.ts";
+import type { Resource } from "../../api/resource.ts";
+import type { ServedRoutes } from "./serve.ts";
 
 export interface RoutesOptions {
   readonly client: Client;
@@ -41,12 +43,9 @@ export interface RoutesOptions {
   /** Those that listeners of gateways may name. */
   readonly ports: () => { readonly HTTP: readonly number[]; readonly HTTPS: readonly number[] };
   /** Why ports of listeners could not be opened, by `socketKey`. */
-  readonly portProblems: ReadonlyMap<string, string>;
-  readonly planned: (
-    table: PlannedTable,
-    secretOf: SecretOf,
-    streams: PlannedGateways["streams"],
-  ) => void;
+  readonly portProblems: () => ReadonlyMap<string, string>;
+  readonly onFailure: (resource: Resource, error: Error) => void;
+  readonly planned: (table: PlannedTable, routes: ServedRoutes) => void;
 }
 
 /** Combines simultaneous changes into one table. */
@@ -58,27 +57,30 @@ const GATHER_MILLIS = 10;
 const REPAIR_MILLIS = 10_000;
 const NO_GATEWAYS: PlannedGateways = { routes: [], streams: [], certificates: [], statuses: [] };
 
-/** @param informers of the component, not yet started */
+/**
+ * Plans nothing before `start`.
+ * @param informers of the component, not yet started
+ */
 export function followRoutes(
   informers: InformerSet,
   options: RoutesOptions,
-): { plan(): void; planSoon(): void; stop(): void } {
+): { start(): void; planSoon(): void; stop(): void } {
   const ingressInformer = informers.of<Ingress>(ingresses);
   const classInformer = informers.of<IngressClass>(ingressClasses);
-  const secretInformer = informers.of<Secret>(secrets);
-  /** Secrets that the last table refers to, existing or not. */
-  let wanted = new Set<string>();
-  const secretOf: SecretOf = (namespace, name) => {
-    wanted.add(`${namespace}/${name}`);
-    return secretInformer.lister.get({ namespace, name });
+  const { client, clock } = options;
+  const named = <T extends KubeObject>(resource: Resource) => {
+    const onFailure = (error: Error) => options.onFailure(resource, error);
+    return new NamedObjects<T>({ client, clock, resource, onFailure }, () => planSoon());
   };
+  const [namedSecrets, namedMaps] = [named<Secret>(secrets), named(configMaps)];
+  const secretOf: SecretOf = (namespace, name) => namedSecrets.get(namespace, name);
+  const sweep = () => [namedSecrets, namedMaps].forEach((one) => one.sweep());
+  let phase: "new" | "started" | "stopped" = "new";
   const known = new WeakMap<Ingress, Planned>();
   let cancel: (() => void) | null = null;
   const plan = () => {
-    cancel?.();
     cancel = null;
-    wanted = new Set();
-    const gateways = followed.plan(secretOf);
+    const gateways = planFollowed(secretOf, namedMaps);
     const input = {
       ingresses: ingressInformer.lister.list(),
       classes: classInformer.lister.list(),
@@ -86,32 +88,55 @@ export function followRoutes(
       known,
       addresses: options.addresses,
     };
-    options.planned(planTable(input, gateways), secretOf, gateways.streams);
+    const planned = planTable(input, gateways);
+    const { certificates, table } = planned;
+    const secrets = keyPairsOf(certificates, secretOf);
+    sweep();
+    // Clients would get a wrong certificate, or a rejection.
+    if (namedSecrets.isLoading || namedMaps.isLoading) return;
+    options.planned(planned, { table, certificates, secrets, streams: gateways.streams });
   };
   const planSoon = () => {
-    const isSynced = [ingressInformer, classInformer, secretInformer].every((one) => one.hasSynced);
-    if (isSynced) cancel ??= options.clock.after(GATHER_MILLIS, plan);
+    if (phase === "started") cancel ??= clock.after(GATHER_MILLIS, plan);
   };
   let cancelRepair: (() => void) | null = null;
   const planAfter = (changes: readonly Change<KubeObject>[]) => {
     if (changes.some(isNews)) return planSoon();
-    cancelRepair ??= options.clock.after(REPAIR_MILLIS, () => {
+    cancelRepair ??= clock.after(REPAIR_MILLIS, () => {
       cancelRepair = null;
       planSoon();
     });
   };
-  const followed = followGateways(informers, options, { planAfter, planSoon });
+  const planFollowed = followGateways(informers, options, { planAfter, planSoon });
   ingressInformer.addHandler(planAfter);
   classInformer.addHandler(planSoon);
-  secretInformer.addHandler((changes) => {
-    if (changes.some(({ object }) => wanted.has(objectKey(object)))) planSoon();
-  });
+  const start = () => {
+    if (phase !== "new") return;
+    phase = "started";
+    plan();
+  };
   const stop = () => {
+    phase = "stopped";
     cancel?.();
     cancelRepair?.();
-    followed.stop();
+    sweep();
   };
-  return { plan, planSoon, stop };
+  return { start, planSoon, stop };
+}
+
+/** The Secrets of certificates, without their other keys. */
+function keyPairsOf(
+  refs: PlannedTable["certificates"],
+  secretOf: SecretOf,
+): ServedRoutes["secrets"] {
+  return new Map(refs.flatMap(({ namespace, secret: name }) => {
+    const secret = secretOf(namespace, name);
+    if (secret === undefined) return [];
+    const data = Object.fromEntries(
+      ["tls.crt", "tls.key"].map((key) => [key, secret.data?.[key] ?? ""]),
+    );
+    return [[`${namespace}/${name}`, { data }]];
+  }));
 }
 
 /** Most status changes are this controller's own. */
@@ -156,12 +181,11 @@ function followKinds(
 
 function followGateways(
   informers: InformerSet,
-  { addresses, client, clock, portProblems, ports }: RoutesOptions,
+  { addresses, clock, portProblems, ports }: RoutesOptions,
   { planAfter, planSoon }: Planner,
-): { plan(secretOf: SecretOf): PlannedGateways; stop(): void } {
+): (secretOf: SecretOf, configMaps: NamedObjects<KubeObject>) => PlannedGateways {
   const serviceInformer = informers.of<Service>(services);
   const namespaceInformer = informers.of(namespaces);
-  const configMaps = new FollowedConfigMaps({ client, clock }, planSoon);
   const known = followKinds(informers, { planAfter, planSoon });
   /**
    * Until the Services and Gateways of all routes are loaded, routes would return and report
@@ -179,35 +203,31 @@ function followGateways(
   namespaceInformer.addHandler(relevant);
   const listOf = <T extends KubeObject>(plural: GatewayPlural) =>
     (informers.find(GATEWAY_RESOURCES[plural])?.lister.list() ?? []) as readonly T[];
-  return {
-    plan(secretOf) {
-      if (!known.has("gateways") || !known.has("gatewayclasses")) return planned = NO_GATEWAYS;
-      if (!isSynced()) return planned;
-      planned = planGateways({
-        controllerName: CONTROLLER,
-        classes: listOf("gatewayclasses"),
-        gateways: listOf("gateways"),
-        listenerSets: listOf("listenersets"),
-        routes: Object.fromEntries(
-          Object.entries(ROUTE_PLURALS).map((
-            [kind, plural],
-          ) => [kind, listOf<RouteObject>(plural)]),
-        ),
-        policies: listOf("backendtlspolicies"),
-        grants: listOf("referencegrants"),
-        ports: ports(),
-        addresses,
-        nowMillis: clock.nowMillis(),
-        portProblems,
-        secretOf,
-        configMapOf: (namespace, name) => configMaps.get(namespace, name),
-        serviceOf: (namespace, name) => serviceInformer.lister.get({ namespace, name }),
-        labelsOf: (name) => namespaceInformer.lister.get({ name })?.metadata.labels,
-      });
-      configMaps.sweep();
-      return planned;
-    },
-    stop: () => configMaps.sweep(),
+  return (secretOf, configMaps) => {
+    if (!known.has("gateways") || !known.has("gatewayclasses")) return planned = NO_GATEWAYS;
+    if (!isSynced()) return planned;
+    planned = planGateways({
+      controllerName: CONTROLLER,
+      classes: listOf("gatewayclasses"),
+      gateways: listOf("gateways"),
+      listenerSets: listOf("listenersets"),
+      routes: Object.fromEntries(
+        Object.entries(ROUTE_PLURALS).map((
+          [kind, plural],
+        ) => [kind, listOf<RouteObject>(plural)]),
+      ),
+      policies: listOf("backendtlspolicies"),
+      grants: listOf("referencegrants"),
+      ports: ports(),
+      addresses,
+      nowMillis: clock.nowMillis(),
+      portProblems: portProblems(),
+      secretOf,
+      configMapOf: (namespace, name) => configMaps.get(namespace, name),
+      serviceOf: (namespace, name) => serviceInformer.lister.get({ namespace, name }),
+      labelsOf: (name) => namespaceInformer.lister.get({ name })?.metadata.labels,
+    });
+    return planned;
   };
 }
 

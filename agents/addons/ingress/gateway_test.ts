@@ -235,7 +235,7 @@ Deno.test("a ListenerSet adds listeners if its Gateway allows that, and they don
       (await client.get<KubeObject>(GATEWAY_RESOURCES.listenersets, foreign)).status?.conditions[0]
         .reason;
     await until(async () => await reason() === "NotAllowed");
-    const ask = (host: string) => exchange(connect(ingress.httpPort!, HOST), get(host));
+    const ask = (host: string) => exchange(connect(ingress.state().httpPort!, HOST), get(host));
     assert.match(await ask("team.example"), /^HTTP\/1.1 200/);
     assert.match(await ask("main.example"), /^HTTP\/1.1 404/);
   });
@@ -333,9 +333,9 @@ Deno.test("TLSRoutes pass TLS through or end it, also next to HTTPS on its port"
     });
     const ask = (to: number, servername: string, ca: string, text = "hello") =>
       exchange(tls.connect({ host: HOST, port: to, servername, ca }), text);
-    assert.equal(await ask(ingress.httpsPort!, "db.example", own.ca), "db hello");
+    assert.equal(await ask(ingress.state().httpsPort!, "db.example", own.ca), "db hello");
     assert.match(
-      await ask(ingress.httpsPort!, "web.example", edge.ca, get("web.example")),
+      await ask(ingress.state().httpsPort!, "web.example", edge.ca, get("web.example")),
       /"x-real-ip":"127.0.0.1"/,
     );
     assert.equal(await ask(port, "db.example", own.ca), "db hello");
@@ -366,7 +366,7 @@ Deno.test("a Gateway with tls.frontend serves only clients with a certificate of
     const ask = (more: object) => {
       const usual = {
         host: HOST,
-        port: ingress.httpsPort!,
+        port: ingress.state().httpsPort!,
         servername: "web.example",
         ca: edge.ca,
       };

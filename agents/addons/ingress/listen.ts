@@ -59,14 +59,19 @@ export interface OpenPort {
   readonly port: number;
   /** Number of connections. */
   readonly connections: () => number;
-  /** Stops accepting connections, and waits this long for open ones to end. */
-  close(graceMillis: number): Promise<void>;
+  /**
+   * Stops accepting connections, and waits `graceMillis` for open ones to end.
+   * @param idleMillis keeps an idle connection for this long. Its client then learns of the end from a
+   *   response, and loses no request that is under way
+   */
+  close(graceMillis: number, idleMillis?: number): Promise<void>;
 }
 
-interface Address {
+export interface Address {
   readonly hostname: string;
   /** 0 = any free one. */
   readonly port: number;
+  readonly reusePort?: boolean;
 }
 
 /** As nginx keeps idle connections. */
@@ -77,6 +82,8 @@ const STREAM_WINDOW_BYTES = 256 * 1024;
 /** Share of the memory limit for the connections of one port. */
 const MEMORY_SHARE = 1 / 8;
 const CLOSE_CHECK_MILLIS = 50;
+/** A TLS handshake with a distant client, including a lost packet. */
+const HANDSHAKE_WAIT_MILLIS = 2_000;
 
 /** Errors: throws if it can't bind the port. */
 export function listenPlain(address: Address, options: ListenOptions): OpenPort {
@@ -101,9 +108,9 @@ export function listenPlain(address: Address, options: ListenOptions): OpenPort 
   return {
     port,
     connections: () => connections.count,
-    close(graceMillis) {
+    close(graceMillis, idleMillis) {
       listener.close();
-      return connections.close(graceMillis);
+      return connections.close(graceMillis, idleMillis);
     },
   };
 }
@@ -147,7 +154,7 @@ export async function listenTls(
   const stopCounting = limitHandshakes(server);
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
-    server.listen(address.port, address.hostname, resolve);
+    server.listen({ ...address, host: address.hostname }, resolve);
   });
   const stopResuming = keepAccepting(server);
   const bound = server.address();
@@ -155,10 +162,10 @@ export async function listenTls(
   return {
     port,
     connections: () => connections.count,
-    close(graceMillis) {
+    close(graceMillis, idleMillis) {
       stopResuming();
       server.close();
-      return connections.close(graceMillis);
+      return connections.close(graceMillis, idleMillis);
     },
   };
 }
@@ -218,6 +225,7 @@ class Connections {
   /** Runs while there are open connections. */
   #stopChecks: (() => void) | null = null;
   #isClosing = false;
+  #isClosed = false;
 
   constructor(options: ListenOptions) {
     this.#options = options;
@@ -260,7 +268,7 @@ class Connections {
     verifiedBy: string | undefined,
   ): void {
     // Its handshake can end after the port was closed.
-    if (this.#isClosing) return void socket.destroy();
+    if (this.#isClosed) return void socket.destroy();
     socket.on("error", () => socket.destroy());
     const address = bareAddress(socket.remoteAddress ?? "");
     const place = { address, isTls: true, port, verifiedBy };
@@ -274,6 +282,7 @@ class Connections {
     const { refused, serve } = this.#options;
     const connection = new Http1Client(socket, { client, onRequest: serve, onRefused: refused });
     this.#http1.add(connection);
+    if (this.#isClosing) connection.stop();
     const close = () => this.#end(connection);
     this.#budget.add(connection, { weigh: () => CONNECTION_BYTES, close });
     this.#watch();
@@ -304,19 +313,20 @@ class Connections {
     return driver;
   }
 
-  async close(graceMillis: number): Promise<void> {
+  async close(graceMillis: number, idleMillis = 0): Promise<void> {
     this.#isClosing = true;
-    for (const socket of [...this.#silent.keys()]) this.#endSilent(socket);
-    for (const { connection } of this.#http2.keys()) connection.shutdown();
-    for (const one of [...this.#http1]) one.stop();
-    const endMillis = performance.now() + graceMillis;
-    for (;;) {
-      for (const one of [...this.#http2.keys()]) {
-        if (one.connection.streamCount === 0) one.destroy();
-      }
-      if (this.count === 0 || performance.now() >= endMillis) break;
+    for (const one of this.#http1) one.stop();
+    for (const startMillis = performance.now();;) {
+      for (const { connection } of [...this.#http2.keys()]) connection.shutdown();
+      const millis = performance.now() - startMillis;
+      if (millis >= idleMillis) this.#endIdle(Infinity);
+      // Handshakes are not counted.
+      const isDrained = this.count === 0 && millis >= Math.min(idleMillis, HANDSHAKE_WAIT_MILLIS);
+      if (isDrained || millis >= graceMillis) break;
       await new Promise((resolve) => setTimeout(resolve, CLOSE_CHECK_MILLIS));
     }
+    this.#isClosed = true;
+    this.#endIdle(Infinity);
     for (const one of [...this.#http1]) this.#end(one);
     for (const one of [...this.#http2.keys()]) one.destroy();
     this.#stopChecks?.();
@@ -337,8 +347,8 @@ class Connections {
     connection.ended();
   }
 
-  #endIdle(): void {
-    const limitMillis = performance.now() - this.#options.idleMillis;
+  /** Ends the connections that have been idle since before that time. */
+  #endIdle(limitMillis = performance.now() - this.#options.idleMillis): void {
     for (const [socket, sinceMillis] of [...this.#silent]) {
       if (sinceMillis < limitMillis) this.#endSilent(socket);
     }

@@ -36,7 +36,7 @@ Deno.test("a WebSocket stays connected while routes change and its endpoint term
   await withIngress(async ({ client, ingress }) => {
     await serve(client, "chat", [backend.port]);
     await route(client, "chat", { spec: { rules: [{ http: { paths: [pathTo("chat")] } }] } });
-    const socket = new WebSocket(`ws://${HOST}:${ingress.httpPort}/room`);
+    const socket = new WebSocket(`ws://${HOST}:${ingress.state().httpPort}/room`);
     const heard: string[] = [];
     socket.onmessage = ({ data }) => void heard.push(data);
     const closed = new Promise<CloseEvent>((resolve) => socket.onclose = resolve);
@@ -97,7 +97,7 @@ Deno.test("gRPC calls stream in both directions over TLS, and end with the backe
     const tls = [{ hosts: ["echo.example"], secretName: "echo-tls" }];
     await route(client, "echo", { spec: { rules, tls } });
     const caller = new Client(
-      `${HOST}:${ingress.httpsPort}`,
+      `${HOST}:${ingress.state().httpsPort}`,
       credentials.createSsl(Buffer.from(pair.ca)),
       {
         "grpc.ssl_target_name_override": "echo.example",
@@ -155,7 +155,7 @@ Deno.test("data after the declared length of a body is not sent as another reque
     await serve(client, "web", [backend.port]);
     await route(client, "web", { spec: { rules: [{ http: { paths: [pathTo("web")] } }] } });
     const connection = await Http2Client.connect({
-      address: `${HOST}:${ingress.httpPort}`,
+      address: `${HOST}:${ingress.state().httpPort}`,
       connectTimeoutMillis: 5_000,
       now: () => performance.now(),
       after: (millis, action) => {

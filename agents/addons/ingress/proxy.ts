@@ -6,12 +6,12 @@ import { reasonOf } from "../../../store/base/http/http1_message.ts";
 import { type Block, contains, parseAddress } from "../../api/ip.ts";
 import { corsFields, isPreflight } from "./cors.ts";
 import type { RoundRobin } from "./endpoints.ts";
-import { changeFields, cookieOf, tokenOf } from "./field_changes.ts";
+import { changeFields, tokenOf } from "./field_changes.ts";
 import { Forwarding } from "./forwarding.ts";
 import type { OutgoingHead } from "./http/backend_http1.ts";
 import type { Backends, Timeouts } from "./http/backends.ts";
 import type { ClientPlace, ClientRequest, ResponseHead } from "./http/exchange.ts";
-import { clientBehind, fieldOf, forwardedFields } from "./http/fields.ts";
+import { clientBehind, cookieOf, fieldOf, forwardedFields } from "./http/fields.ts";
 import type { IngressMetrics } from "./metrics.ts";
 import { Passwords } from "./passwords.ts";
 import { normalizePath, rewritePath } from "./paths.ts";
@@ -25,6 +25,7 @@ import {
   type ServicePortRef,
   type WeightedBackend,
 } from "./routes.ts";
+import type { Log } from "../../machine/log.ts";
 
 export interface ProxyParts {
   readonly backends: Backends;
@@ -34,6 +35,8 @@ export interface ProxyParts {
   /** Port for HTTPS in redirects. */
   readonly httpsPort: () => number;
   readonly log: (message: string, fields: Readonly<Record<string, string>>) => void;
+  /** Receives a line for each request. */
+  readonly accessLog?: Log;
   /** Proxies before this one, whose word on clients is taken. */
   readonly trusted: readonly Block[];
   /** Evenly spread, 0 <= x < 1. */
@@ -55,6 +58,8 @@ interface Found {
   readonly startMillis: number;
 }
 
+type Counted = Pick<Found, "client" | "request" | "startMillis"> & { readonly route?: Route };
+
 export class Proxy {
   readonly #parts: ProxyParts;
   readonly #passwords = new Passwords();
@@ -75,14 +80,17 @@ export class Proxy {
     const { authority, fields, method, target } = request.head;
     const mark = target.indexOf("?");
     const path = normalizePath(mark < 0 ? target : target.slice(0, mark));
-    if (path === null) return this.#answer(request, 400, "the path is malformed");
-    const query = mark < 0 ? "" : target.slice(mark + 1);
     const client = clientBehind(request, this.#parts.trusted);
+    if (path === null) {
+      this.#count({ request, client, startMillis }, 400);
+      return this.#answer(request, 400, "the path is malformed");
+    }
+    const query = mark < 0 ? "" : target.slice(mark + 1);
     const { isTls } = client;
     const host = hostOf(authority);
     const route = findRoute(this.#table, { host, path, method, isTls, fields, query });
     if (route === undefined) {
-      this.#parts.metrics.count("", 404, 0);
+      this.#count({ request, client, startMillis }, 404);
       return this.#answer(request, 404, "nothing is served at this host and path");
     }
     const found = { request, client, route, path, query, startMillis };
@@ -256,8 +264,19 @@ export class Proxy {
     this.#count(found, status);
   }
 
-  #count({ route, startMillis }: Found, status: number): void {
-    this.#parts.metrics.count(route.owner, status, performance.now() - startMillis);
+  #count({ client, request: { head }, route, startMillis }: Counted, status: number): void {
+    const millis = performance.now() - startMillis;
+    this.#parts.metrics.count(route?.owner ?? "", status, millis);
+    this.#parts.accessLog?.("info", "request", {
+      client: client.address,
+      method: head.method,
+      host: head.authority,
+      // A query often has a token.
+      path: head.target.split("?", 1)[0],
+      status,
+      ms: Math.round(millis),
+      route: route?.owner ?? "",
+    });
   }
 
   #answer(

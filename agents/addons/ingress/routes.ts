@@ -1,27 +1,31 @@
 /**
  * PURE. The routing table: selects the backend for a request by host, then by path, then by the
- * route's other conditions. Text has one character for each byte, as in requests.
+ * route's other conditions. Text has one character for each byte, as in requests. The table is
+ * plain data, so that it can be sent to another process.
  * Source: networking/v1 Ingress (v1.36); Gateway API 1.7, HTTPRoute, for the order among routes.
  */
 import type { Block } from "../../api/ip.ts";
 import type { Cors } from "./cors.ts";
 import type { BackendProtocol, Timeouts } from "./http/backends.ts";
 import type { BackendTls } from "./http/dial.ts";
+import { compileRegex } from "../../api/regex.ts";
+import { compileGroups, type GroupMatcher } from "../../api/regex_groups.ts";
+import { cookieOf } from "./http/fields.ts";
 
-export type PathMatch =
-  | { readonly kind: "exact" | "prefix"; readonly value: string }
-  | { readonly kind: "regex"; readonly value: string; readonly regex: PathRegex };
-
-/** A pattern that a path must begin with. */
-export interface PathRegex {
-  /** @returns the groups, the whole match first; null if it doesn't match */
-  match(path: string): readonly string[] | null;
+export interface PathMatch {
+  /** `regex`: a pattern that the path must begin with. */
+  readonly kind: "exact" | "prefix" | "regex";
+  readonly value: string;
 }
 
 export interface FieldMatch {
   /** In lower case for header fields. */
   readonly name: string;
-  readonly test: (value: string) => boolean;
+  readonly value: string;
+  /** True if the value is a valid pattern. */
+  readonly isRegex?: boolean;
+  /** Compares this cookie of the field. */
+  readonly cookie?: string;
 }
 
 /** A port of a service. */
@@ -239,13 +243,22 @@ function matchesPath(match: PathMatch, path: string): boolean {
     case "prefix":
       return hasPrefix(path, match.value);
     case "regex":
-      return match.regex.match(path) !== null;
+      return matcherOf(match)(path) !== null;
   }
+}
+
+const matchers = new WeakMap<PathMatch, GroupMatcher>();
+
+/** Errors: throws for an invalid pattern. */
+export function matcherOf(match: PathMatch): GroupMatcher {
+  let matcher = matchers.get(match);
+  if (matcher === undefined) matchers.set(match, matcher = compileGroups(match.value));
+  return matcher;
 }
 
 /** Matched text of the path: the whole match first, then its groups. */
 export function matchedBy(match: PathMatch, path: string): readonly string[] {
-  return match.kind === "regex" ? match.regex.match(path) ?? [path] : [match.value];
+  return match.kind === "regex" ? matcherOf(match)(path) ?? [path] : [match.value];
 }
 
 /** By whole elements: `/a` is a prefix of `/a` and `/a/b`, not of `/ab`. */
@@ -254,16 +267,23 @@ export function hasPrefix(path: string, prefix: string): boolean {
   return path.startsWith(bare) && (path.length === bare.length || path[bare.length] === "/");
 }
 
-function hasHeader(fields: readonly string[], { name, test }: FieldMatch): boolean {
-  const values = fields.filter((_, i) => i % 2 === 1 && fields[i - 1] === name);
-  return values.length > 0 && test(values.join(","));
+function matchesValue({ cookie, isRegex, value }: FieldMatch, given: string): boolean {
+  if (cookie !== undefined) return cookieOf(["cookie", given], cookie) === value;
+  if (!isRegex) return given === value;
+  const compiled = compileRegex(value);
+  return compiled.kind === "regex" && compiled.regex.test(given);
+}
+
+function hasHeader(fields: readonly string[], match: FieldMatch): boolean {
+  const values = fields.filter((_, i) => i % 2 === 1 && fields[i - 1] === match.name);
+  return values.length > 0 && matchesValue(match, values.join(","));
 }
 
 function hasQuery(query: string, wanted: readonly FieldMatch[]): boolean {
   const given = new URLSearchParams(query);
-  return wanted.every(({ name, test }) => {
-    const value = given.get(name);
-    return value !== null && test(value);
+  return wanted.every((match) => {
+    const value = given.get(match.name);
+    return value !== null && matchesValue(match, value);
   });
 }
 

@@ -88,7 +88,7 @@ Deno.test("requests are routed by host and path, with the client's address in X-
     assert.equal(headers.host, "Shop.example:8080");
     assert.equal(headers["x-forwarded-for"], HOST);
     assert.equal(headers["x-forwarded-proto"], "http");
-    assert.equal(headers["x-forwarded-port"], String(ingress.httpPort));
+    assert.equal(headers["x-forwarded-port"], String(ingress.state().httpPort));
     assert.equal(JSON.parse((await ask(http, "shop.example", "/apis")).body).name, "web");
     // The client's own headers are not forwarded.
     const forged = { "x-forwarded-for": "203.0.113.9", "x_forwarded_for": "203.0.113.9" };
@@ -145,13 +145,13 @@ Deno.test("ambiguous requests are rejected and reach no backend", async () => {
     await serve(client, "web", [backend.port]);
     await route(client, "web", { spec: { rules: [{ http: { paths: [pathTo("web")] } }] } });
     for (const [name, text] of Object.entries(REFUSED)) {
-      assert.match(await talk(ingress.httpPort!, text), /^HTTP\/1.1 400 /, name);
+      assert.match(await talk(ingress.state().httpPort!, text), /^HTTP\/1.1 400 /, name);
     }
     assert.equal(requests, 0);
-    assert.match(await talk(ingress.httpPort!, OK), /^HTTP\/1.1 200 /);
+    assert.match(await talk(ingress.state().httpPort!, OK), /^HTTP\/1.1 200 /);
     // Pipelined requests get their responses in order.
     const two = `GET /1 HTTP/1.1\r\nhost: a\r\n\r\n${OK}`;
-    assert.equal((await talk(ingress.httpPort!, two)).match(/HTTP\/1.1 200/g)?.length, 2);
+    assert.equal((await talk(ingress.state().httpPort!, two)).match(/HTTP\/1.1 200/g)?.length, 2);
   });
   await backend.close();
 });
@@ -176,7 +176,7 @@ function shownName(port: number, name: string): Promise<string> {
 Deno.test("certificates are read from Secrets, and replaced without closing connections", async () => {
   const backend = await startBackend("web");
   await withIngress(async ({ client, http, ingress }) => {
-    const port = ingress.httpsPort!;
+    const port = ingress.state().httpsPort!;
     await serve(client, "web", [backend.port]);
     const first = await pairFor("first.example", "shop.example");
     await keepSecret(client, "shop-tls", {
@@ -284,12 +284,12 @@ Deno.test("a port in use is reported, and the other port is served", async () =>
   const taken = Deno.listen({ hostname: HOST, port: 0 });
   const backend = await startBackend("web");
   await withIngress(async ({ client, ingress }) => {
-    assert.equal(ingress.httpPort, null);
+    assert.equal(ingress.state().httpPort, null);
     const { port } = taken.addr;
-    assert.deepEqual(ingress.problems.map(({ message }) => message), [`port ${port} is in use`]);
+    assert.deepEqual(ingress.state().problems, [`port ${port} is in use`]);
     await serve(client, "web", [backend.port]);
     await route(client, "web", { spec: { rules: [{ http: { paths: [pathTo("web")] } }] } });
-    assert.equal(await shownName(ingress.httpsPort!, "*.example"), "ingress.invalid");
+    assert.equal(await shownName(ingress.state().httpsPort!, "*.example"), "ingress.invalid");
   }, { httpPort: taken.addr.port });
   taken.close();
   await backend.close();
@@ -340,7 +340,7 @@ Deno.test("an ExternalName Service needs no ports, and can't refer to this machi
 Deno.test("an idle connection is closed after the configured time", async () => {
   const clock = new ManualClock(Date.now());
   await withIngress(async ({ ingress }) => {
-    const socket = connect({ host: HOST, port: ingress.httpPort! });
+    const socket = connect({ host: HOST, port: ingress.state().httpPort! });
     const closed = new Promise((resolve) => socket.once("close", resolve));
     let isClosed = false;
     void closed.then(() => isClosed = true);

@@ -6,7 +6,7 @@ import { customResourceDefinitions } from "../../api/resources.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { runIngress } from "./run.ts";
 
-Deno.test("the start does not wait long for a kind of Gateway API that can't be listed", async () => {
+Deno.test("the ports open with the routes, which do not wait long for a kind of Gateway API that can't be listed", async () => {
   const clock = new ManualClock();
   const api = new MemoryApi(clock);
   const client = api.client();
@@ -18,16 +18,17 @@ Deno.test("the start does not wait long for a kind of Gateway API that can't be 
   api.beforeCall = ({ resource }) => {
     if (resource.kind === "HTTPRoute") throw failure(500, "InternalError", "conversion failed");
   };
-  const ingress = await runIngress({
+  const ingress = runIngress({
     ...{ client, clock, log() {}, listenAddress: HOST, httpPort: 0, httpsPort: 0 },
     ...{ publishedAddresses: [], trusted: [], isLeading: () => true },
     fallback: await pairFor("ingress.invalid"),
   });
   try {
     await clock.advance(1_000);
-    assert.equal(ingress.isReady(), false);
+    assert.deepEqual([ingress.isReady(), ingress.state().httpPort], [false, null]);
     await clock.advance(5_000);
-    assert.equal(ingress.isReady(), true);
+    await ingress.ready;
+    assert.notEqual(ingress.state().httpPort, null);
   } finally {
     await ingress.stop();
   }

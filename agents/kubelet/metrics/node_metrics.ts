@@ -14,7 +14,7 @@ export interface NodeMetricsOptions {
   readonly root: string;
   /** Pods that should run. */
   readonly desired: () => readonly KubeObject[];
-  readonly others?: () => readonly string[];
+  readonly others?: () => readonly string[] | Promise<readonly string[]>;
   readonly hasSandbox: (pod: KubeObject) => boolean;
 }
 
@@ -25,10 +25,10 @@ export function nodeMetrics(options: NodeMetricsOptions): () => Promise<() => re
   return async () => {
     const pods = desired();
     const actual = pods.filter(hasSandbox);
-    const measured = await uses.read(actual);
+    const [measured, more] = await Promise.all([uses.read(actual), others()]);
     return () => [
       ...work.lines(),
-      ...others(),
+      ...more,
       ...volumeCountMetrics(pods, actual),
       ...claimMetrics(measured),
     ];

@@ -25,7 +25,7 @@ import { CNI_DIRECTORY } from "../../up/addons/pod_network.ts";
 import { removeNetwork } from "../../up/addons/remove_network.ts";
 import { removeHostPortChains } from "../../up/addons/remove_host_ports.ts";
 import { removeCgroups } from "./remove_cgroups.ts";
-import { DNS_STANDBY, stopTransient } from "../../up/transient_unit.ts";
+import { removeTraffic } from "../../up/addons/traffic/earlier_releases.ts";
 
 /** Default data directories of `balsa up` and `balsa agent`. */
 const USUAL_DATA = [".balsa", "/var/lib/balsa-agent"];
@@ -82,7 +82,7 @@ async function removeRulesAndNetworks(cniConfDirs: ReadonlySet<string>): Promise
     const isOurs = await readRecord(root) !== null;
     if (isOurs && await isKubeletRunning(root)) return `kept, because the node of ${root} uses it`;
   }
-  await stopTransient(DNS_STANDBY);
+  await removeTraffic();
   await new Logind().removeDelay();
   const { problem } = await findNft();
   if (problem !== null) return `no rules to remove: ${problem}`;

@@ -9,6 +9,7 @@ import { writeDurably } from "../../kubelet/durable_file.ts";
 import { mustRun } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { IS_BUNDLED, type StartCommand, startCommand } from "../../machine/start_command.ts";
+import { formatCommand, quote, TRAFFIC_VARIABLE } from "../../machine/service_manager.ts";
 
 export type Role = "server" | "agent";
 
@@ -36,6 +37,7 @@ const ABOUT = {
       // Containers keep running while the agent restarts.
       "KillMode=process",
       "Delegate=yes",
+      `Environment=${TRAFFIC_VARIABLE}=1`,
       // As upstream's kubelet sets them: a node reboots after a kernel fault.
       "ExecStartPre=-sysctl -qw kernel.panic=10 kernel.panic_on_oops=1 vm.overcommit_memory=1",
     ],
@@ -207,7 +209,7 @@ export function formatUnit(role: Role, { command, environment }: StartCommand): 
     // A server waits for the quorum.
     "TimeoutStartSec=infinity",
     ...variables.map(([name, value]) => `Environment=${quote(`${name}=${value}`)}`),
-    `ExecStart=${command.map((word) => quote(word).replaceAll("$", "$$$$")).join(" ")}`,
+    `ExecStart=${formatCommand(command)}`,
     "Restart=always",
     "RestartSec=2",
     "LimitNOFILE=1048576",
@@ -219,12 +221,6 @@ export function formatUnit(role: Role, { command, environment }: StartCommand): 
     "WantedBy=multi-user.target",
     "",
   ].join("\n");
-}
-
-/** Source: systemd.syntax(7) and systemd.unit(5), specifiers. */
-function quote(word: string): string {
-  const escaped = word.replaceAll("%", "%%");
-  return /^[\w./:=%@+-]+$/.test(escaped) ? escaped : `"${escaped.replace(/["\\]/g, "\\$&")}"`;
 }
 
 async function writeNew(root: string, path: string, text: string): Promise<void> {

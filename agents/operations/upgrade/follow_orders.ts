@@ -8,7 +8,7 @@ import { type Log, messageOf } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
 import { readOwnUnit } from "../install/install.ts";
-import { DNS_STANDBY, startTransient, stopTransient, unitState } from "../../up/transient_unit.ts";
+import { startTransient, stopTransient, unitState } from "../../up/transient_unit.ts";
 import {
   changeState,
   connectionOf,
@@ -164,11 +164,7 @@ class Follower {
     challenge: string,
   ): Promise<Partial<UpgradeState> | null> {
     const { running, service } = this;
-    if (action.kind === "confirm") {
-      // It can run from the earlier release, which the user now deletes.
-      if (service.role === "agent") await stopTransient(DNS_STANDBY);
-      return { previous: null, prepared: null };
-    }
+    if (action.kind === "confirm") return { previous: null, prepared: null };
     const unit = await readOwnUnit(service.role);
     if (action.kind === "prepare") {
       return { prepared: await prepareRelease(action.archive, service, running) };

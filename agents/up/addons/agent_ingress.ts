@@ -13,7 +13,7 @@ import { sleep, within } from "../../machine/clock.ts";
 import { Informer } from "../../client/informer.ts";
 import type { IngressSettings } from "../../flags/ingress_flags.ts";
 import type { NodeContext } from "../processes/component.ts";
-import { startIngress } from "./ingress.ts";
+import { type IngressContext, startIngress } from "./ingress.ts";
 import { INGRESS_PROBLEM } from "./plan_ingress.ts";
 import { INGRESS_ROLE } from "../server/agent_rights.ts";
 
@@ -23,9 +23,7 @@ const FORBIDDEN = 403;
 const RETRY_MILLIS = 5_000;
 const LONGEST_GOODBYE_MILLIS = 1_000;
 
-interface Context extends NodeContext {
-  readonly print: (line: string) => void;
-}
+type Context = Omit<IngressContext, "published">;
 
 /**
  * Starts when the node has permission.
@@ -35,7 +33,7 @@ export function startAgentIngress(
   settings: IngressSettings,
   context: Context,
 ): () => Promise<void> {
-  const { clock, log } = context;
+  const { clock, log, traffic } = context;
   const stops: (() => void | Promise<void>)[] = [];
   let isOver = false;
   const run = async () => {
@@ -47,18 +45,16 @@ export function startAgentIngress(
       if (refusal.code === FORBIDDEN && !isReported) {
         printHowToAllow(context);
         isReported = true;
+        if (traffic !== undefined) {
+          await traffic.feed.serve({ ingress: null }).then(() => withdraw(context));
+        }
       }
       await sleep(clock, RETRY_MILLIS);
     }
     if (isOver) return;
     const published = followServing(context);
     stops.push(published.stop);
-    const ingress = await startIngress(settings, {
-      ...context,
-      addMetrics: () => {},
-      published,
-      labels: [LABEL],
-    });
+    const ingress = await startIngress(settings, { ...context, published, labels: [LABEL] });
     if (isOver) return await ingress.stop();
     stops.push(() => ingress.stop());
     published.onChange(() => ingress.report());
@@ -68,7 +64,7 @@ export function startAgentIngress(
     isOver = true;
     if (stops.length === 0) return;
     // This must not wait for an unavailable server: the node is not ready soon anyway.
-    await within(clock, withdraw(context), LONGEST_GOODBYE_MILLIS);
+    if (traffic === undefined) await within(clock, withdraw(context), LONGEST_GOODBYE_MILLIS);
     await Promise.all(stops.map((stop) => stop()));
   };
 }
@@ -94,7 +90,8 @@ function printHowToAllow({ nodeName, print }: Context): void {
   );
 }
 
-async function withdraw({ client, nodeName: name }: Context): Promise<void> {
+/** Removes the node from the statuses of Ingresses. */
+export async function withdraw({ client, nodeName: name }: NodeContext): Promise<void> {
   const body = {
     metadata: { labels: { [LABEL]: null }, annotations: { [INGRESS_PROBLEM]: null } },
   };

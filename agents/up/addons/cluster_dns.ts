@@ -1,112 +1,112 @@
-/** The DNS server of this machine's pods: one in this process, or the one that a flag names. */
-import { isLoopback, parseAddress, unmapped } from "../../api/ip.ts";
-import type { Client } from "../../client/client.ts";
-import type { Clock } from "../../machine/clock.ts";
+/** The DNS server of this machine's pods: its own, or the one that a flag names. */
 import { announceServer } from "../../addons/dns/announce_server.ts";
-import { runDns } from "../../addons/dns/run.ts";
 import { DNS_PORT } from "../../addons/dns/forward/resolv_conf.ts";
-import { followResolvConf } from "../../machine/resolv_conf.ts";
+import { watchNames } from "../../addons/dns/run.ts";
+import { LocalDns } from "../../addons/dns/serve.ts";
+import { isLoopback, parseAddress, unmapped } from "../../api/ip.ts";
 import type { DnsChoice } from "../../flags/dns_flags.ts";
-import type { Log } from "../../machine/log.ts";
+import { machineAddress } from "../../kubelet/node/node.ts";
+import { messageOf } from "../../machine/log.ts";
+import { findNft } from "../../machine/nft.ts";
+import { followResolvConf } from "../../machine/resolv_conf.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { checkAddress } from "../listen_address.ts";
-import type { StartingNode } from "../node/starting_node.ts";
+import { contextOf, type StartingNode } from "../node/starting_node.ts";
+import { addDnsRoute, keepDnsAddress, POD_DNS_SOCKET, redirectDnsAddress } from "./dns_address.ts";
+import { replaceStandby } from "./traffic/earlier_releases.ts";
 
 const FLAG = "--cluster-dns";
+const UNRESOLVED = "pods can't resolve names of Services";
 
-export interface DnsContext {
-  readonly clientOf: (component: string) => Client;
-  readonly clock: Clock;
-  readonly nodeName: string;
-  /** The default address of the server. */
-  readonly nodeAddress: string;
-  readonly log: Log;
-  readonly shareDns?: StartingNode["shareDns"];
-  readonly addMetrics: (lines: () => readonly string[]) => void;
+interface ClusterDns {
+  /** For pods; absent = they use this machine's name servers. */
+  readonly server?: string;
+  /** The address at which other nodes reach the node's own server. */
+  readonly announced?: string;
+  readonly detail: string;
 }
 
-export interface ClusterDns {
-  /** Empty = pods use this machine's name servers. */
-  readonly servers: readonly string[];
-  readonly detail: string;
-  stop(): void;
+/** True if the node runs a DNS server. */
+export function isOwnDns(choice: DnsChoice | null): boolean {
+  if (choice?.kind !== "address") return choice?.kind === "auto";
+  return Deno.networkInterfaces().some(({ address }) => address === choice.address);
 }
 
 /**
  * Starts the server, and adds it to the endpoints of the Service `kube-system/kube-dns`.
- * Errors: rejects with StartupError if the requested server can't be started.
+ * @param hasServiceProxy without it, the packets of pods might bypass nftables, as with Cilium
+ * @returns stops the latter. Errors: rejects with StartupError if a requested server can't start.
  */
 export async function startClusterDns(
   choice: DnsChoice,
-  clusterDomain: string,
-  context: DnsContext,
-): Promise<ClusterDns> {
-  const { clientOf, clock, log, nodeName } = context;
-  const { isOwn, ...dns } = await startServer(choice, clusterDomain, context);
-  const stopAnnouncing = announceServer({
-    client: clientOf("kubelet"),
-    clock,
-    nodeName,
-    address: isOwn ? dns.servers[0] : null,
-    log,
-  });
-  const stop = () => {
-    stopAnnouncing();
-    dns.stop();
-  };
-  return { ...dns, stop };
+  hasServiceProxy: boolean,
+  node: StartingNode,
+): Promise<() => void> {
+  const { announced, detail, server } = await chooseServer(choice, hasServiceProxy, node);
+  if (server === undefined) void node.traffic?.feed.serve({ dns: null });
+  // The rules of an earlier start would lead to a closed port.
+  if (hasServiceProxy && server !== POD_DNS_SOCKET.address) await redirectDnsAddress(announced);
+  node.dnsServers = server === undefined ? [] : [server];
+  node.print(detail);
+  return announceServer({ ...contextOf(node, "kubelet"), address: announced ?? null });
 }
 
-async function startServer(
+async function chooseServer(
   choice: DnsChoice,
-  clusterDomain: string,
-  { addMetrics, clientOf, clock, log, nodeAddress, shareDns }: DnsContext,
-): Promise<ClusterDns & { readonly isOwn: boolean }> {
-  const without = (detail: string, servers: readonly string[] = []) => ({
-    servers,
-    detail,
-    isOwn: false,
-    stop: () => {},
-  });
-  if (choice.kind === "none") return without("pods use this machine's name servers");
+  hasServiceProxy: boolean,
+  node: StartingNode,
+): Promise<ClusterDns> {
+  if (choice.kind === "none") return { detail: "pods use this machine's name servers" };
   const isAsked = choice.kind === "address";
-  const address = isAsked ? choice.address : nodeAddress;
-  const parsed = parseAddress(address);
-  if (parsed !== null && isLoopback(unmapped(parsed))) {
-    const reason = isAsked
-      ? `${address} is a loopback address, which is different in each pod`
-      : "this machine has no address for them";
-    if (isAsked) {
-      throw new StartupError(`${FLAG}: ${reason}`, "choose an address that pods can reach");
-    }
-    return without(`pods can't resolve names of Services: ${reason}`);
-  }
-  const isHere = Deno.networkInterfaces().some((one) => one.address === address);
-  if (isAsked && !isHere) return without(`pods use the DNS server at ${address}`, [address]);
-  const listen = { address, port: DNS_PORT };
-  try {
-    const isShared = shareDns !== undefined;
-    if (!isShared) checkAddress(listen, { address: FLAG, port: FLAG });
-    const dns = await runDns({
-      client: clientOf("kube-dns"),
-      clock,
-      listen,
-      isShared,
-      clusterDomain,
-      readResolvConf: followResolvConf(),
-      log,
-    });
-    await dns.ready;
-    shareDns?.(address, clusterDomain);
-    addMetrics(() => dns.metrics());
-    const detail = `DNS server for pods at ${address}`;
-    return { servers: [address], detail, isOwn: true, stop: () => dns.stop() };
-  } catch (error) {
-    const { message } = error as Error;
-    if (!isAsked) return without(`pods can't resolve names of Services: ${message}`);
+  const address = isAsked ? choice.address : defaultAddress(node);
+  if (isLoopback(unmapped(parseAddress(address)!))) {
+    if (!isAsked) return { detail: `${UNRESOLVED}: this machine has no address for them` };
     throw new StartupError(
-      `${FLAG}: ${message}`,
-      "stop the program that listens there, or choose another address",
+      `${FLAG}: ${address} is a loopback address, which is different in each pod`,
+      "choose an address that pods can reach",
     );
   }
+  if (!isOwnDns(choice)) {
+    return { server: address, detail: `pods use the DNS server at ${address}` };
+  }
+  const isFixed = !isAsked && hasServiceProxy && (await findNft()).problem === null;
+  return await startServer(address, isFixed, node).catch((error) => {
+    if (!isAsked) return { detail: `${UNRESOLVED}: ${messageOf(error)}` };
+    throw new StartupError(
+      `${FLAG}: ${messageOf(error)}`,
+      "stop the program that listens there, or choose another address",
+    );
+  });
+}
+
+/** @param isFixed true if pods use the address of `dns_address.ts`, and not the node's */
+async function startServer(
+  address: string,
+  isFixed: boolean,
+  node: StartingNode,
+): Promise<ClusterDns> {
+  const { clock, clusterDomain, log, parts, traffic } = node;
+  const { ready, sources, stop } = watchNames(contextOf(node, "kube-dns"));
+  const server = traffic?.feed.openDns(sources, clusterDomain) ??
+    new LocalDns(sources, { clock, clusterDomain, log, readResolvConf: followResolvConf() });
+  parts.push({ name: "dns watches", stop }, { name: "dns server", stop: () => server.stop() });
+  await Promise.all([ready, isFixed && addDnsRoute()]);
+  const sockets = [...isFixed ? [POD_DNS_SOCKET] : [], { address, port: DNS_PORT }];
+  if (traffic !== undefined) await replaceStandby(server, sockets);
+  const [ofPods, ofNode = ofPods] = await server.listen(sockets);
+  if (ofPods.problem !== undefined) throw new Error(ofPods.problem);
+  if (isFixed) parts.push({ name: "dns address", stop: await keepDnsAddress(clock, log) });
+  node.addMetrics(() => server.metrics());
+  const detail = `DNS server for pods at ${ofPods.address}`;
+  return ofNode.problem === undefined ? { server: ofPods.address, announced: address, detail } : {
+    server: ofPods.address,
+    detail: `${detail}, but not for the Service kube-dns: ${ofNode.problem}`,
+  };
+}
+
+/** An address of `--node-ip` can be one that a router translates. */
+function defaultAddress({ facts }: StartingNode): string {
+  const own = Deno.networkInterfaces().map(({ address }) => address);
+  const usable = facts.addresses.filter((one) => own.includes(one) && !one.startsWith("127."));
+  // Pods have IPv4 addresses by default.
+  return usable.find((one) => !one.includes(":")) ?? machineAddress();
 }

@@ -9,20 +9,23 @@ import type { IngressClass } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import type { IngressSettings } from "../../flags/ingress_flags.ts";
 import { CLASS_NAME, CONTROLLER, DEFAULT_CLASS } from "../../addons/ingress/plan/plan_table.ts";
-import { type IngressOptions, runIngress, type RunningIngress } from "../../addons/ingress/run.ts";
+import { runIngress, type RunningIngress } from "../../addons/ingress/run.ts";
 import { within } from "../../machine/clock.ts";
 import { EventRecorder } from "../../runtime/events.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
 import type { NodeContext } from "../processes/component.ts";
 import { servingPair } from "../files/serving_pair.ts";
 import { INGRESS_PROBLEM, PORT_ADVICE } from "./plan_ingress.ts";
-import { isTaken } from "../listen_address.ts";
+import type { ProxySettings, ProxyState } from "../../addons/ingress/serve.ts";
+import type { Traffic } from "./traffic/start.ts";
 
 const RETRY_MILLIS = 5_000;
 /** Stopping must not wait for an unavailable server. */
 const LONGEST_STOP_MILLIS = 1_000;
 
-interface IngressContext extends NodeContext {
+export interface IngressContext extends NodeContext {
+  /** Absent = this process serves. */
+  readonly traffic?: Traffic;
   readonly print: (line: string) => void;
   readonly addMetrics: (lines: () => readonly string[]) => void;
   /** The addresses in statuses, and whether this machine writes them. */
@@ -36,7 +39,7 @@ interface IngressContext extends NodeContext {
 
 /**
  * Problems are printed, and are an annotation and Events of the Node: pods run without ingresses,
- * too. The proxy restarts when a port that was in use is free.
+ * too.
  */
 export async function startIngress(
   settings: IngressSettings,
@@ -44,26 +47,23 @@ export async function startIngress(
 ): Promise<Pick<RunningIngress, "report" | "stop">> {
   const { addMetrics, client, clock, log, nodeName: host, print } = context;
   await provideIngressClass(client, print);
-  let ingress = await openIngress(settings, context);
+  const ingress = await openIngress(settings, context);
   addMetrics(() => ingress.metrics());
-  let described: RunningIngress | null = null;
+  let printed = describeIngress(ingress.state());
+  print(printed);
+  let described = "";
   const component = "ingress-controller";
   const warn = (message: string) => log("warn", `ingress: ${message}`);
   const recorder = new EventRecorder({ client, clock, resource: events, component, host, warn });
   const loop = new SyncLoop({
     clock,
     async sync() {
-      const ports = ["httpPort", "httpsPort"] as const;
-      if (
-        ports.some((name) => ingress[name] === null && !isTaken(settings[name], everyAddress()))
-      ) {
-        await ingress.stop();
-        ingress = await openIngress(settings, context);
-      }
-      if (described !== ingress) await describeNode(ingress, context, recorder);
-      described = ingress;
+      const text = describeIngress(ingress.state());
+      if (text !== printed) print(printed = text);
+      if (text !== described) await describeNode(ingress.state(), context, recorder);
+      described = text;
     },
-    warn: (reason) => log("warn", "ingress: failed to update the proxy or its Node", { reason }),
+    warn: (reason) => log("warn", "ingress: failed to update the Node", { reason }),
     retryMillis: RETRY_MILLIS,
     checkMillis: RETRY_MILLIS,
   });
@@ -80,46 +80,47 @@ export async function startIngress(
 
 async function openIngress(
   settings: IngressSettings,
-  { client, clock, log, print, published }: IngressContext,
+  { client, clock, log, published, traffic }: IngressContext,
 ): Promise<RunningIngress> {
-  const ingress = await runIngress({
+  const proxy = await proxySettings(settings);
+  const ingress = runIngress({
     client,
     clock,
     log,
-    listenAddress: everyAddress(),
-    ...await proxyOptions(settings),
+    ...proxy,
+    openProxy: traffic && ((context) => traffic.feed.openProxy(proxy, context)),
+    isServed: traffic?.wasRunning,
     publishedAddresses: published.addresses,
     isLeading: published.isLeading,
   });
   await ingress.ready;
-  print(describeIngress(ingress));
   return ingress;
 }
 
 async function describeNode(
-  { httpPort, httpsPort, problems }: RunningIngress,
+  { httpPort, httpsPort, problems }: ProxyState,
   { client, labels = [], nodeName: name }: IngressContext,
   recorder: EventRecorder,
 ): Promise<void> {
   const value = httpPort !== null || httpsPort !== null ? "true" : null;
   const metadata = {
     labels: Object.fromEntries(labels.map((label) => [label, value])),
-    annotations: { [INGRESS_PROBLEM]: problems.map(({ message }) => message).join(", ") || null },
+    annotations: { [INGRESS_PROBLEM]: problems.join(", ") || null },
   };
   const patch = { type: "application/merge-patch+json", body: { metadata } } as const;
   const about = { ...await client.patch(nodes, { name }, patch), apiVersion: "v1", kind: "Node" };
   for (const problem of problems) {
-    const message = `Ingresses are not served because ${problem.message}: ${PORT_ADVICE}`;
+    const message = `Ingresses are not served because ${problem}: ${PORT_ADVICE}`;
     recorder.record({ about, type: "Warning", reason: "IngressPortUnavailable", message });
   }
 }
 
-export async function proxyOptions(
-  { httpPort, httpsPort, idleTimeout, trustedProxies }: IngressSettings,
-): Promise<
-  Pick<IngressOptions, "fallback" | "httpPort" | "httpsPort" | "idleMillis" | "trusted">
-> {
+export async function proxySettings(
+  { accessLog, httpPort, httpsPort, idleTimeout, trustedProxies }: IngressSettings,
+): Promise<ProxySettings> {
   return {
+    listenAddress: everyAddress(),
+    hasAccessLog: accessLog,
     httpPort,
     httpsPort,
     idleMillis: idleTimeout * 1000,
@@ -131,9 +132,9 @@ export async function proxyOptions(
   };
 }
 
-export function describeIngress({ httpPort, httpsPort, problems }: RunningIngress): string {
+export function describeIngress({ httpPort, httpsPort, problems }: ProxyState): string {
   const ports = [httpPort, httpsPort].filter((port) => port !== null);
-  const taken = problems.map(({ message }) => message).join(", ");
+  const taken = problems.join(", ");
   if (ports.length === 0) return `ingresses are not served: ${taken}`;
   const served = `ingresses are served on port${ports.length > 1 ? "s" : ""} ${
     ports.join(" and ")

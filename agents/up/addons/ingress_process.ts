@@ -8,7 +8,7 @@ import { StartupError } from "../../machine/startup_error.ts";
 import { metricsResponse } from "../processes/metrics_response.ts";
 import { processMetrics } from "../../runtime/serving/process_metrics.ts";
 import { bringUpComponent, readKubeconfig, serveHealth } from "../processes/component.ts";
-import { describeIngress, everyAddress, provideIngressClass, proxyOptions } from "./ingress.ts";
+import { describeIngress, everyAddress, provideIngressClass, proxySettings } from "./ingress.ts";
 import { checkAddress } from "../listen_address.ts";
 import type { RunningCluster } from "../progress.ts";
 import { runWhileLeading } from "../server/leading.ts";
@@ -40,16 +40,18 @@ export async function bringUpIngress(
     async start({ parts, ...context }) {
       await provideIngressClass(context.client, print);
       let isLeading = false;
-      const ingress = await runIngress({
+      const ingress = runIngress({
         ...context,
-        ...await proxyOptions(config),
+        ...await proxySettings(config),
         listenAddress,
         publishedAddresses: publishAddress.length > 0 ? publishAddress : [machineAddress()],
         isLeading: () => isLeading,
       });
       parts.push({ name: "ingress", stop: () => ingress.stop() });
-      const [problem] = ingress.problems;
-      if (problem !== undefined) throw new StartupError(problem.message);
+      const served = serveHealth(health, httpHandlerOf(ingress), parts);
+      await ingress.ready;
+      const [problem] = ingress.state().problems;
+      if (problem !== undefined) throw new StartupError(problem);
       const identity = `${Deno.hostname()}_${crypto.randomUUID()}`;
       const stopLeading = runWhileLeading({ ...context, name: NAME, identity }, () => {
         isLeading = true;
@@ -57,8 +59,7 @@ export async function bringUpIngress(
         return Promise.resolve({ stop: () => Promise.resolve(void (isLeading = false)) });
       });
       parts.push({ name: "lease", stop: stopLeading });
-      const served = serveHealth(health, httpHandlerOf(ingress), parts);
-      return `${describeIngress(ingress)}, ${served}`;
+      return `${describeIngress(ingress.state())}, ${served}`;
     },
     stop: "Ctrl-C; running requests can complete",
   }, print);

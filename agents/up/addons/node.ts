@@ -1,23 +1,32 @@
 /** The add-ons of a machine that runs pods, one row each, in the order they start. */
-import { machineAddress, newNode } from "../../kubelet/node/node.ts";
-import { contextOf, type NodeComponent, type StartingNode } from "../node/starting_node.ts";
-import { startAgentIngress } from "./agent_ingress.ts";
-import { startClusterDns } from "./cluster_dns.ts";
+import { newNode } from "../../kubelet/node/node.ts";
+import { contextOf, type NodeComponent } from "../node/starting_node.ts";
+import { startAgentIngress, withdraw } from "./agent_ingress.ts";
+import { isOwnDns, startClusterDns } from "./cluster_dns.ts";
 import { startIngress } from "./ingress.ts";
 import { guardByKubeconfig, startNetworkPolicy } from "./network_policy.ts";
 import { startPodNetwork } from "./pod_network.ts";
+import { removeTraffic } from "./traffic/earlier_releases.ts";
+import { startTraffic } from "./traffic/start.ts";
+import { serviceUnit } from "../../machine/service_manager.ts";
 
 export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
   {
+    name: "traffic service",
+    isWanted: () => serviceUnit() === "balsa-agent",
+    async start({ dns, ingress }, node) {
+      if (ingress === null) await withdraw(contextOf(node, "ingress"));
+      if (ingress === null && !isOwnDns(dns)) await removeTraffic();
+      else node.traffic = await startTraffic([node.clusterDomain, ingress], node);
+      const feed = node.traffic?.feed;
+      void feed?.serve({ ...!isOwnDns(dns) && { dns: null }, ...ingress === null && { ingress } });
+      return () => feed?.stop();
+    },
+  },
+  {
     name: "dns",
     isWanted: ({ dns }) => dns !== null,
-    async start({ dns }, node) {
-      const context = { ...node, nodeName: node.identity.name, nodeAddress: dnsAddressOf(node) };
-      const started = await startClusterDns(dns!, node.clusterDomain, context);
-      node.dnsServers = started.servers;
-      node.print(started.detail);
-      return () => started.stop();
-    },
+    start: ({ dns, serviceProxy }, node) => startClusterDns(dns!, serviceProxy !== "none", node),
   },
   {
     name: "network policies",
@@ -55,11 +64,3 @@ export const ADDONS_AFTER_KUBELET: readonly NodeComponent[] = [
     },
   },
 ];
-
-/** An address of `--node-ip` can be one that a router translates. */
-function dnsAddressOf({ facts }: StartingNode): string {
-  const own = Deno.networkInterfaces().map(({ address }) => address);
-  const usable = facts.addresses.filter((one) => own.includes(one) && !one.startsWith("127."));
-  // Pods have IPv4 addresses by default.
-  return usable.find((one) => !one.includes(":")) ?? machineAddress();
-}

@@ -6,6 +6,7 @@ import { BRIDGE, NO_RULES } from "../../addons/network/plan_pod_network.ts";
 import { WIREGUARD } from "../../addons/network/plan_wireguard.ts";
 import { TABLE as POLICIES } from "../../addons/network_policy/render_policies.ts";
 import { runProgram } from "../../machine/program.ts";
+import { removeDnsAddress } from "./dns_address.ts";
 
 /** Directory in which the CNI plugin host-local records addresses, by the network's name. */
 const ADDRESSES = "/var/lib/cni/networks";
@@ -19,6 +20,7 @@ export async function removeNetwork(cniConfDir: string): Promise<void> {
   // `add` comes first, because nft can't delete a missing table.
   await host.setRules(`${NO_RULES}add table ${POLICIES}\ndelete table ${POLICIES}\n`);
   await removeFirewallRules();
+  await removeDnsAddress();
   const [problem] = await host.changeRoutes({ remove: await host.listRoutes(), add: [] });
   if (problem !== undefined) throw new Error(problem);
   await host.setTunnel(null, []);

@@ -6,6 +6,7 @@ import type { RunningKubelet } from "../../kubelet/run.ts";
 import type { NodeContext } from "../processes/component.ts";
 import type { CgroupChoice } from "./pod_cgroups.ts";
 import type { Part } from "../progress.ts";
+import type { Traffic } from "../addons/traffic/start.ts";
 
 /** A machine while its components start; some change the settings of later ones. */
 export interface StartingNode extends
@@ -16,8 +17,8 @@ export interface StartingNode extends
   runtime: KubeletConfig["runtime"];
   /** DNS servers for pods. */
   dnsServers: readonly string[];
-  /** If set, the node's DNS server shares its port with a standby, and calls this when it runs. */
-  readonly shareDns?: (address: string, clusterDomain: string) => void;
+  /** The service that serves DNS queries and Ingresses; absent = this process does. */
+  traffic?: Traffic;
   readonly clusterDomain: string;
   readonly cgroups: CgroupChoice;
   /** Value of `--pod-logs-dir`. */
@@ -27,7 +28,7 @@ export interface StartingNode extends
   readonly serve: (kubelet: RunningKubelet) => void;
   /** True if other machines of the cluster can serve the same Ingresses. */
   readonly hasPeers: boolean;
-  /** Adds lines to /metrics of the API server. */
+  /** Adds lines to /metrics of the API server of this process, or else of the kubelet. */
   readonly addMetrics: (lines: () => readonly string[]) => void;
   /** Receives the parts that must be stopped. */
   readonly parts: Part[];

@@ -51,7 +51,7 @@ export interface NodeServices extends Pick<StartingNode, "dnsServers"> {
 }
 
 /** Differences between `balsa agent` and `balsa kubelet`. */
-export interface KubeletSurroundings extends Pick<StartingNode, "shareDns"> {
+export interface KubeletSurroundings {
   readonly connection?: Pick<HttpsClientOptions, "otherServers" | "pingMillis">;
   /** Advice for errors if the cluster is unreachable, or rejects the node. */
   readonly advice?: ServerAdvice;
@@ -75,7 +75,6 @@ export async function bringUpKubelet(
     findServices = () => Promise.resolve(servicesOf(config)),
     followsAuthority = false,
     operations = [],
-    shareDns,
     takeRoot = () => Promise.resolve(resolve(config.rootDir)),
   }: KubeletSurroundings = {},
 ): Promise<RunningCluster> {
@@ -110,6 +109,7 @@ export async function bringUpKubelet(
       parts.push({ name: "server", stop: () => listener.close() });
       parts.push({ name: "TLS files", stop: followServingFiles(config, pair, listener, context) });
       const metrics = new CertificateMetrics();
+      const series: (() => readonly string[])[] = [() => metrics.lines(Date.now())];
       const present = isRotated ? listener.present : null;
       const kept = { name, names, client, root, own, present, followsAuthority, metrics };
       parts.push({ name: "certificates", stop: keepNodeCertificates(kept, stored, log) });
@@ -126,12 +126,11 @@ export async function bringUpKubelet(
         images: await openNodeImages(config, found, { ...context, root }),
         podLogsDir: config.podLogsDir,
         ...podSettings(config),
-        metrics: () => metrics.lines(Date.now()),
+        metrics: () => series.flatMap((lines) => lines()),
         clientOf: () => client,
         serve: (kubelet) => listener.serve(kubelet),
         hasPeers: true,
-        shareDns,
-        addMetrics: () => {},
+        addMetrics: (lines) => void series.push(lines),
       }).catch((error) => {
         throw error instanceof ApiError ? refusalOf(error, ACTION, advice) : error;
       });

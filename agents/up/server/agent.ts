@@ -13,11 +13,8 @@ import { createHttpsClient, type HttpsClientOptions } from "../../client/https.t
 import type { KubeletFlags } from "../../flags/kubelet_flags.ts";
 import type { NodeSettings } from "../../flags/node_settings.ts";
 import { TextFileError } from "../../machine/text_file.ts";
-import { stderrLog } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { serviceUnit } from "../../machine/service_manager.ts";
 import { connectRuntime, recordedSocket, usualSocket } from "../node/container_runtime.ts";
-import { keepStandby, type Standby } from "../addons/dns_standby.ts";
 import { makeDataDirectory } from "../datastore/datastore.ts";
 import { readKubeconfig } from "../processes/component.ts";
 import { hasCertificate, joinCluster } from "../node/join_cluster.ts";
@@ -103,8 +100,6 @@ async function startAgent(
 ): Promise<RunningCluster> {
   const { cniConfDir, dataDir, podLogsDir } = config;
   const servers = await KnownServers.read(join(dataDir, SERVERS_FILE));
-  const isService = serviceUnit() === "balsa-agent";
-  let standby: Standby | null = null;
   const running = await bringUpKubelet(
     {
       ...config,
@@ -134,14 +129,10 @@ async function startAgent(
         context.parts.push({ name: "servers", stop });
         return findAgentServices(config.node, context);
       },
-      ...isService && {
-        shareDns: (address, clusterDomain) => standby = { dataDir, address, clusterDomain },
-      },
       operations: config.operations,
     },
   );
-  const beforeStop = isService ? keepStandby(standby, stderrLog("warn")) : undefined;
-  return { ...running, beforeStop, remains: CONTAINERS_REMAIN };
+  return { ...running, remains: CONTAINERS_REMAIN };
 }
 
 /** Errors: always rejects; names the reason if a former member had to join again. */

@@ -165,19 +165,19 @@ iptables -S | grep -x -- '-P FORWARD DROP'`);
     await works(site);
     await containersWork(site);
   },
-  async "with another address the services restart, and the log's remedy repairs DNS"(site) {
+  async "with another address the services restart, and running pods keep their DNS"(site) {
     const { guest } = site;
     await guest.shell(`sed -i s/${NODE_ADDRESS}/${OTHER_ADDRESS}/ ${NETWORK_FILE}
 systemd-run --on-active 2 networkctl reload`);
     guest.address = OTHER_ADDRESS;
-    const remedy = await guest.eventually(async () => {
+    await guest.eventually(async () => {
       const log = await guest.shell("journalctl --unit balsa-agent --output cat --lines 100");
-      return /keep the old DNS server.*: kubectl (.+)/.exec(log)?.[1] ?? assert.fail(log);
+      assert.match(log, /this node's address has changed/);
     });
-    const { kubectl } = site.cluster = await copyKubeconfig(guest, site.printed!);
-    await guest.eventually(() => kubectl.ok(remedy));
+    site.cluster = await copyKubeconfig(guest, site.printed!);
+    await guest.eventually(() => site.cluster!.kubectl.ok("get nodes"));
     await works(site);
-    assert.match(await shows(guest, "check", PATHS_WORK), RegExp(`DNS server at ${OTHER_ADDRESS}`));
+    await shows(guest, "check", PATHS_WORK);
     await containersWork(site);
   },
   async "teardown takes back the changes, and the other containers keep serving"(site) {

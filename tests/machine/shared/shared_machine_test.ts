@@ -144,7 +144,7 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
       const line of [
         /^warning: .* port 80\b/m,
         /^linked \/opt\/cni\/bin\/bridge /m,
-        RegExp(`^ok +pod DNS +pods reach the DNS server at ${site.address}$`, "m"),
+        /^ok +pod DNS +pods reach the DNS server at 169\.254\.20\.53$/m,
         RegExp(`^ok +pod API .* ${site.address}:6443$`, "m"),
         /^ok +pod Service /m,
         /^ok +pod to pod +pods reach the pod 10\.42\./m,
@@ -162,11 +162,11 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
   },
   async "a second node has its DNS server at --node-ip, and all paths work"(site) {
     await site.machines.run("two", "ip", "address", "add", `${NODE_IP}/24`, "dev", "eth0");
-    const agent = await site.startAgent(
+    await site.startAgent(
       ...(await site.one.ok(`${COMMAND} token create`)).split(" ").slice(2),
     );
-    assert(agent.printed().includes(`DNS server for pods at ${NODE_IP}`), agent.printed());
     await site.works();
+    assert.match(await site.kubectl("get node two -o yaml"), RegExp(`dns-server: ${NODE_IP}`));
     await site.serves(NODE_PORT, "pod");
     await site.containersWork();
     assert.doesNotMatch(await site.kubectl("get node one -o json"), /ingress-problem/);
@@ -222,12 +222,8 @@ const STEPS: Readonly<Record<string, (site: Site) => Promise<void>>> = {
     await site.one.ok(`ip address del ${site.address}/24 dev lan0
       ip address add ${MOVED}/24 dev lan0; ip route add default via ${shared.GATEWAY}`);
     site.address = MOVED;
-    const remedy = await untilPasses(() => {
-      const [, args] = /keep the old DNS server.*: kubectl (.+)/.exec(site.one.log())!;
-      return args;
-    });
+    await untilPasses(() => assert.match(site.one.log(), /this node's address has changed/));
     await site.startAgent("--server", `https://${MOVED}:6443`);
-    await site.kubectl(remedy);
     await site.works();
   },
   async "firewalld starts and reloads: pods pass, and only the remedies open ports"(site) {

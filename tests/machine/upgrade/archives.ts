@@ -1,4 +1,4 @@
-/** The release archives of this checkout and of 0.4.0, and other releases that are made from them. */
+/** The release archives of this checkout and of earlier releases, and builds that are made from them. */
 import { basename, join } from "node:path";
 import { ARCHITECTURE } from "../../../agents/machine/platform.ts";
 import { run } from "../../../agents/package/files.ts";
@@ -55,11 +55,14 @@ export class Archives {
   }
 }
 
-/** Builds the archive of 0.4.0 with that release's own code. @returns its path */
-export async function buildEarlierArchive(directory: string): Promise<string> {
+/** Builds the archive of a release with its own code. @returns its path */
+export async function buildEarlierArchive(
+  directory: string,
+  version: keyof typeof COMMITS,
+): Promise<string> {
   const clone = join(directory, "earlier");
   await run(["git", "clone", "--quiet", "--shared", "--no-checkout", ".", clone], projectRoot());
-  await run(["git", "checkout", "--quiet", COMMITS["0.4.0"]], clone);
+  await run(["git", "checkout", "--quiet", COMMITS[version]], clone);
   const build = `const { buildArchives } = await import(Deno.args[0]);
     console.log(...await buildArchives("..", ["${ARCHITECTURE}"]));`;
   const module = join(clone, "agents/package/archive.ts");

@@ -61,7 +61,7 @@ systemTest(
         own: archives.own,
         next: await archives.variant("aaaaaaaa", HANGING_AGENT),
       }));
-      const earlier = await buildEarlierArchive(directory);
+      const earlier = await buildEarlierArchive(directory, "0.4.0");
       for (const name of [...SERVERS, ...NODES]) {
         await cluster.on(name).ok(`tar -C /opt -xf ${earlier}
           ln -sf /opt/${basename(earlier, ".tar.gz")}/bin/balsa /usr/local/bin/balsa`);
@@ -98,7 +98,7 @@ systemTest(
                 return;
               }
               unit = cluster.on("n1").ok(`
-                timeout 60 sh -c 'until ls /run/systemd/system/*/*.conf > /dev/null; do sleep 1; done'
+                timeout 60 sh -c 'until grep -qr ^ExecStart= /run/systemd/system; do sleep 1; done'
                 cat /etc/systemd/system/balsa-agent.service`).catch(String);
             });
             const restartOf = (name: string) =>

@@ -4,18 +4,18 @@ import { join } from "node:path";
 import type { Role } from "../../../agents/operations/install/install.ts";
 import { untilPasses } from "../../until.ts";
 import {
-  CONTAINERD_NEEDS,
-  startContainerd,
+  RUNTIME_NEEDS,
+  startRuntime,
   TEST_IMAGE,
-  type TestContainerd,
-} from "../../system/containerd.ts";
+  type TestRuntime,
+} from "../../system/runtime/start.ts";
 import { Machines } from "../../system/servers/machines.ts";
 import { requireTool } from "../../system/tools.ts";
 import { commitOf } from "./archives.ts";
 import { SystemdMachine } from "./systemd_machine.ts";
 
 export const NEEDS = [
-  ...CONTAINERD_NEEDS,
+  ...RUNTIME_NEEDS,
   ...["kubectl-1.36", "nft", "npm", "git", "systemd"] as const,
 ];
 const SERVICE = "10.96.0.80";
@@ -56,7 +56,7 @@ const OBJECTS = [{
 
 export class InstalledCluster {
   readonly #booted = new Map<string, SystemdMachine>();
-  readonly #runtimes: TestContainerd[] = [];
+  readonly #runtimes: TestRuntime[] = [];
 
   private constructor(readonly machines: Machines) {}
 
@@ -92,8 +92,9 @@ export class InstalledCluster {
   }
 
   /** Installs and starts a service, which joins the first one. @param balsa the command */
-  async install(name: string, role: Role, balsa: string): Promise<void> {
+  async install(name: string, role: Role, balsa: string, more = {}): Promise<void> {
     const settings: Record<string, string> = {
+      ...more,
       "data-dir": this.dataDir(name, role),
       "node-name": name,
     };
@@ -103,7 +104,7 @@ export class InstalledCluster {
       Object.assign(settings, { server: words[3], token: words[5] });
     }
     if (role === "agent") {
-      const runtime = await startContainerd(this.machines.inside(name), { hasNetwork: false });
+      const runtime = await startRuntime(this.machines.inside(name), { hasNetwork: false });
       this.#runtimes.push(runtime);
       Object.assign(settings, {
         "cri": `unix://${runtime.socketPath}`,
@@ -183,7 +184,7 @@ export class InstalledCluster {
       const unit = kind === "node" ? "balsa-agent" : "balsa-server";
       const paths = await this.on(name).ok(`
         readlink /proc/$(systemctl show --value -p MainPID ${unit})/exe /usr/local/bin/balsa
-        grep ^ExecStart= /etc/systemd/system/${unit}.service; ls /run/systemd/system`);
+        grep -r ^ExecStart= /etc/systemd/system/${unit}.service /run/systemd/system`);
       const commit = commitOf(release);
       assert.deepEqual(
         paths.split("\n").map((one) => one.includes(commit)),

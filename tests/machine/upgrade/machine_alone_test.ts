@@ -40,7 +40,7 @@ systemTest(
       await cluster.startTraffic(1);
 
       await step("the guide's commands install an archive", () =>
-        // An agent of 0.3.0 has no DNS standby.
+        // The DNS server of 0.3.0 stops with its agent.
         cluster.withoutFailures(async () => {
           await machine.ok(`archive=${own.path} role=server\n${guideSteps()}`);
           await machine.ok(["role=agent", ...guideSteps().split("\n").slice(2)].join("\n"));
@@ -103,7 +103,6 @@ systemTest(
         await machine.ok("echo > /run/failing");
         await machine.ok(cluster.command(next.path));
         await machine.ok(cluster.command("--confirm"));
-        await machine.ok("! systemctl is-active balsa-dns-standby");
         assert.equal(await machine.ok(cluster.command("--undo")), "there is nothing to undo");
         await cluster.assertRuns(next.release, "ok");
       });

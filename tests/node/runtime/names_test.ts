@@ -78,7 +78,7 @@ systemTest(
     const execIn = (pod: string, ...command: string[]) =>
       kubectl(["exec", pod, "--", "busybox", ...command]);
     try {
-      await cluster.shows(new RegExp(`DNS server for pods at ${ADDRESS}`));
+      await cluster.shows(/DNS server for pods at 169\.254\.20\.53/);
       assert.equal((await kubectl(["apply", "-f", "-"], OBJECTS)).code, 0);
       const ready = await kubectl([
         "wait",

@@ -11,14 +11,17 @@ export interface ServerAddress {
 export const DNS_PORT = 53;
 
 /**
- * @param own this server's address, which is left out to avoid a loop
+ * @param own this server's addresses, which are left out to avoid a loop
  * @returns the servers in their order; other lines are ignored
  */
-export function nameServers(text: string, own: ServerAddress): readonly ServerAddress[] {
+export function nameServers(
+  text: string,
+  ...own: readonly ServerAddress[]
+): readonly ServerAddress[] {
   return parseResolvConf(text).servers.flatMap((value) => {
     // A scope such as %eth0 belongs to the address.
     if (parseAddress(value.replace(/%.*$/, "")) === null) return [];
-    if (value === own.address && own.port === DNS_PORT) return [];
+    if (own.some(({ address, port }) => address === value && port === DNS_PORT)) return [];
     return [{ address: value, port: DNS_PORT }];
   });
 }

@@ -50,7 +50,7 @@ export class Http1Client implements SocketUser {
   #current: Http1Request | null = null;
   #resumeReading: () => void = ignore;
   #isClosed = false;
-  #isStopping = false;
+  isStopping = false;
   /** The last request head, cached because clients repeat theirs. */
   #lastText = "";
   #lastParsed: ParsedRequest | null = null;
@@ -85,10 +85,9 @@ export class Http1Client implements SocketUser {
     this.#output.close();
   }
 
-  /** Ends the connection as soon as nothing runs on it. */
+  /** Ends the connection after the next response that can announce it. */
   stop(): void {
-    this.#isStopping = true;
-    if (this.#current === null) this.ended();
+    this.isStopping = true;
   }
 
   /** Processes buffered data, and resumes the socket. */
@@ -111,7 +110,7 @@ export class Http1Client implements SocketUser {
   finished(request: Http1Request): void {
     if (this.#isClosed || this.#current !== request) return;
     if (!request.isRead) return request.discard(MAX_DISCARDED_BYTES);
-    if (!request.keepsOpen || this.#isStopping) {
+    if (!request.keepsOpen) {
       this.#close();
       return this.#output.end();
     }
@@ -330,6 +329,7 @@ class Http1Request implements ClientRequest {
       this.#framing = "close";
       this.keepsOpen = false;
     }
+    if (this.#connection.isStopping) this.keepsOpen = false;
     if (!this.keepsOpen && status !== 101) more.push("connection", "close");
     else if (!this.#parsed.isCurrent) more.push("connection", "keep-alive");
     const all = more.length === 0 ? fields : [...fields, ...more];

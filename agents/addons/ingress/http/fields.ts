@@ -118,3 +118,14 @@ export function fieldOf(fields: readonly string[], name: string): string | undef
   for (let i = 0; i < fields.length; i += 2) if (fields[i] === name) return fields[i + 1];
   return undefined;
 }
+
+export function cookieOf(fields: readonly string[], name: string): string | undefined {
+  for (let i = 0; i < fields.length; i += 2) {
+    if (fields[i] !== "cookie") continue;
+    for (const pair of fields[i + 1].split(";")) {
+      const at = pair.indexOf("=");
+      if (pair.slice(0, at).trim() === name) return pair.slice(at + 1).trim();
+    }
+  }
+  return undefined;
+}

@@ -3,7 +3,6 @@
  * weight.
  * Source: ingress-nginx 1.14, annotations canary and canary-*; the order is header, cookie, weight.
  */
-import { cookieOf } from "../field_changes.ts";
 import type { FieldMatch, Route, WeightedBackend } from "../routes.ts";
 
 /** Rank of the routes by header. */
@@ -67,15 +66,12 @@ export function withCanary(
     const { cookie, header, headerValue, total, weight } = canary;
     const found: Route[] = [];
     if (header !== "") {
-      const is = (wanted: string): FieldMatch => ({ name: header, test: (it) => it === wanted });
+      const is = (wanted: string): FieldMatch => ({ name: header, value: wanted });
       found.push(by(is(headerValue || "always"), toCanary, BEFORE_COOKIES));
       if (headerValue === "") found.push(by(is("never"), route.backends, BEFORE_COOKIES));
     }
     if (cookie !== "") {
-      const is = (wanted: string): FieldMatch => ({
-        name: "cookie",
-        test: (value) => cookieOf(["cookie", value], cookie) === wanted,
-      });
+      const is = (wanted: string): FieldMatch => ({ name: "cookie", cookie, value: wanted });
       found.push(by(is("always"), toCanary), by(is("never"), route.backends));
     }
     const scaled = (backends: readonly WeightedBackend[], share: number) =>

@@ -10,9 +10,12 @@ import { portProblem } from "../listen.ts";
 import { forwardConnection, peekServerName, type StreamParts } from "./connections.ts";
 import { serveDatagrams } from "./datagrams.ts";
 import { hostsOf, socketKey, type StreamPort, type StreamRoute } from "./stream_routes.ts";
+import { within } from "../../../machine/clock.ts";
 
 export interface StreamPortsOptions extends StreamParts {
   readonly listenAddress: string;
+  /** True if another process of this user can open the ports as well. */
+  readonly isShared?: boolean;
   /** Called when a port could not be opened, or was opened after that. */
   readonly onProblems: () => void;
 }
@@ -47,13 +50,14 @@ export class StreamPorts {
   }
 
   /** @param httpsPorts numbers by which listeners name the HTTPS port */
-  use(ports: readonly StreamPort[], httpsPorts: readonly number[]): void {
+  use(ports: readonly StreamPort[], httpsPorts: readonly number[]): Promise<void> {
     const isShared = (one: StreamPort) => one.protocol === "TLS" && httpsPorts.includes(one.port);
     this.#shared = ports.filter(isShared).flatMap(({ routes }) => routes);
     this.#wanted = new Map(
       ports.filter((one) => !isShared(one)).map((one) => [socketKey(one), one]),
     );
     this.#loop.changed();
+    return this.#loop.whenSynced();
   }
 
   /**
@@ -66,9 +70,12 @@ export class StreamPorts {
     return route !== undefined;
   }
 
-  async stop(): Promise<void> {
+  /** @param graceMillis time for open connections to end */
+  async stop(graceMillis: number): Promise<void> {
     await this.#loop.stop();
     for (const close of this.#open.values()) close();
+    const closed = [...this.#clients].map((one) => new Promise((end) => one.once("close", end)));
+    if (graceMillis > 0) await within(this.#options.clock, Promise.all(closed), graceMillis);
     for (const socket of this.#clients) socket.destroy();
   }
 
@@ -95,13 +102,13 @@ export class StreamPorts {
   }
 
   async #listen(key: string, { port, protocol }: StreamPort): Promise<() => void> {
-    const hostname = this.#options.listenAddress;
+    const { isShared: reusePort, listenAddress: hostname } = this.#options;
     if (protocol === "UDP") {
       const routeOf = () => this.#wanted.get(key)?.routes[0];
-      return await serveDatagrams({ hostname, port }, routeOf, this.#options);
+      return await serveDatagrams({ hostname, port, reusePort }, routeOf, this.#options);
     }
     const server = createServer({ allowHalfOpen: true }, (socket) => this.#take(key, socket));
-    await once(server.listen(port, hostname), "listening");
+    await once(server.listen({ host: hostname, port, reusePort }), "listening");
     server.on("error", () => {});
     const stopResuming = keepAccepting(server);
     return () => {

@@ -8,12 +8,13 @@ import { knownMembers } from "../../administration.ts";
 import { cleanUp } from "../clean_up.ts";
 import { removeParentCgroups } from "../remove_cgroups.ts";
 import { CACHE, isInstalled, type Role, uninstall, unitPath } from "../install.ts";
-import { DNS_STANDBY, stopTransient } from "../../../up/transient_unit.ts";
+import { stopTransient } from "../../../up/transient_unit.ts";
 import { unlinkCommand } from "./command_link.ts";
 import { IMAGES, STATIC_PODS, tokenPath } from "./plan_setup.ts";
 import { unlinkPlugins } from "./plugin_links.ts";
 import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
 import { requireSystemd, stopService, systemctl } from "./systemctl.ts";
+import { removeTraffic } from "../../../up/addons/traffic/earlier_releases.ts";
 
 /** In the order they stop. */
 const ROLES = ["agent", "server"] as const;
@@ -40,7 +41,7 @@ export async function tearDown(
     await stopService(role);
     print(`stopped balsa-${role}`);
   }
-  await stopTransient(DNS_STANDBY);
+  await removeTraffic();
   await cleanUpNode(flags.agent.dataDir, print);
   await unlinkPlugins(print);
   for (const role of ROLES) await removeService(role, print);

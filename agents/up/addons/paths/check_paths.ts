@@ -25,6 +25,7 @@ import { checkHostPorts } from "./host_ports.ts";
 import { planFirewall } from "./plan_firewall.ts";
 import { evaluatePaths, type PathFacts, planPaths } from "./plan_paths.ts";
 import { connectAsPod } from "./temporary_pod.ts";
+import { DNS_TABLE } from "../dns_address.ts";
 
 const SUBJECT = "pod network";
 
@@ -112,6 +113,7 @@ async function readPathFacts(
     servers: slices.items.flatMap(({ endpoints, ports }) =>
       (endpoints ?? []).map(({ addresses }) => ({ address: addresses[0], port: ports![0].port! }))
     ),
+    hasDnsAddress: tables.has(DNS_TABLE),
     hasServiceProxy: tables.has(`ip ${PROXY_TABLE}`),
     addresses: Deno.networkInterfaces().map(({ address }) => address),
   };

@@ -2,7 +2,7 @@
 import type { FirewallFacts } from "../../../addons/network/firewall/host.ts";
 import { ENDPOINT_ANNOTATION, usesTunnel } from "../../../addons/network/node_facts.ts";
 import { TUNNEL_PORT } from "../../../addons/network/plan_tunnel.ts";
-import { DNS_SERVER_ANNOTATION } from "../../../api/dns_server.ts";
+import { DNS_SERVER_ANNOTATION, POD_DNS_ADDRESS } from "../../../api/dns_server.ts";
 import { formatHostPort } from "../../../api/ip.ts";
 import { addressesOf } from "../../../api/kinds/core/node_addresses.ts";
 import type { Node } from "../../../api/types.ts";
@@ -27,6 +27,8 @@ export interface PathFacts {
   readonly service: Endpoint;
   readonly servers: readonly Endpoint[];
   readonly hasServiceProxy: boolean;
+  /** True if pods reach the DNS server at its fixed address. */
+  readonly hasDnsAddress?: boolean;
   /** The addresses of this machine. */
   readonly addresses: readonly string[];
 }
@@ -66,12 +68,14 @@ function unchecked(subject: string, text: string): Path {
   return { subject, text, attempt: null, advice: () => "" };
 }
 
-function dnsPath({ addresses, own, service }: PathFacts): Path {
+function dnsPath({ addresses, hasDnsAddress, own, service }: PathFacts): Path {
   const subject = "pod DNS";
-  const address = own.metadata.annotations?.[DNS_SERVER_ANNOTATION];
+  const address = hasDnsAddress
+    ? POD_DNS_ADDRESS
+    : own.metadata.annotations?.[DNS_SERVER_ANNOTATION];
   if (address === undefined) return unchecked(subject, "this node runs no DNS server");
   const advice = (firewalls: FirewallFacts) =>
-    addresses.includes(address)
+    hasDnsAddress || addresses.includes(address)
       ? chainAdvice(firewalls, "input") ?? `start the agent if it is stopped; otherwise ${RULES}`
       : "this machine no longer has that address: restart its server and its agent";
   const attempt = { kind: "dns", address, known: service.address } as const;

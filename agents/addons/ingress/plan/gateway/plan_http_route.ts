@@ -167,8 +167,9 @@ function planMatch(
 
 /** @returns the problem, if it can't be applied */
 function valueMatch({ name, type = "Exact", value }: ValueMatch): FieldMatch | string {
-  if (type === "Exact") return { name, test: (given) => given === value };
-  const compiled = compileRegex(`^(?:${value})$`);
+  if (type === "Exact") return { name, value };
+  const whole = `^(?:${value})$`;
+  const compiled = compileRegex(whole);
   if (compiled.kind === "error") return `${name}: ${compiled.message}`;
-  return { name, test: (given) => compiled.regex.test(given) };
+  return { name, value: whole, isRegex: true };
 }

@@ -1,0 +1,234 @@
+/** Tests of the traffic service with the agent's feed, on local ports. */
+import assert from "node:assert/strict";
+import { Agent, request } from "node:http";
+import { join } from "node:path";
+import * as world from "../../../tests/fakes/ingress_world.ts";
+import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
+import { freePort } from "../../../tests/free_port.ts";
+import { until, untilPasses } from "../../../tests/until.ts";
+import { ingressClasses, ingresses, pods, services } from "../../api/resources.ts";
+import { systemClock as clock } from "../../machine/clock.ts";
+import { watchNames } from "../dns/run.ts";
+import { runIngress } from "../ingress/run.ts";
+import { TrafficFeed } from "./feed.ts";
+import { sendUpdate, SOCKET_FILE } from "./messages.ts";
+import { startCommand } from "../../machine/start_command.ts";
+
+const { HOST, keepSecret, pairFor, pathTo, route } = world;
+const log = () => {};
+const ruleOf = (...paths: Parameters<typeof pathTo>) => ({
+  rules: [{ http: { paths: [pathTo(...paths)] } }],
+});
+
+async function newSettings() {
+  const fallback = await pairFor("ingress.invalid");
+  return {
+    listenAddress: HOST,
+    httpPort: freePort(),
+    httpsPort: freePort(),
+    fallback,
+    trusted: [],
+  };
+}
+
+const connectTo = (directory: string) =>
+  Deno.connect({ transport: "unix", path: join(directory, SOCKET_FILE) });
+
+async function startService(stack: AsyncDisposableStack, used?: string) {
+  const directory = used ??
+    stack.adopt(Deno.makeTempDirSync(), (path) => Deno.remove(path, { recursive: true }));
+  const { command: [program, ...args], environment: env } = startCommand(["traffic", directory]);
+  const child = new Deno.Command(program, { args, env, stdin: "null" }).spawn();
+  let status;
+  const stop = (signal: Deno.Signal) => status ??= (child.kill(signal), child.status);
+  stack.defer(() => stop("SIGKILL"));
+  (await untilPasses(() => connectTo(directory))).close();
+  const has = (text: string) => Deno.readTextFileSync(join(directory, "state")).includes(text);
+  return { directory, has, stop };
+}
+
+async function startSite(stack: AsyncDisposableStack) {
+  const api = new MemoryApi(clock);
+  const client = api.client();
+  const [settings, dnsPort, pair] = [await newSettings(), freePort(), await pairFor("localhost")];
+  const spec = { controller: "balsa.dev/ingress" };
+  await client.create(ingressClasses, { metadata: { name: "balsa" }, spec });
+  for (const name of ["web", "next"]) {
+    const backend = stack.adopt(await world.startBackend(name), (one) => one.close());
+    await world.serve(client, name, [backend.port]);
+  }
+  await keepSecret(client, "tls", {
+    "tls.crt": pair.certificate,
+    "tls.key": pair.key,
+    x: "hidden",
+  });
+  await client.create(services, {
+    metadata: { namespace: "shop", name: "db" },
+    spec: { clusterIP: "10.96.0.7", clusterIPs: ["10.96.0.7"] },
+  });
+  const base = { client, clock, log, publishedAddresses: ["192.0.2.1"], isLeading: () => true };
+  const startAgent = (directory: string) => {
+    const complete = Promise.withResolvers<void>();
+    const connect = () => connectTo(directory);
+    const onComplete = () => Promise.resolve(complete.resolve());
+    const feed = new TrafficFeed({ clock, log, connect, onComplete });
+    const names = watchNames(base);
+    const dns = feed.openDns(names.sources, "cluster.local");
+    void names.ready.then(() => dns.listen([{ address: HOST, port: dnsPort }]));
+    const ingress = runIngress({
+      ...base,
+      ...settings,
+      openProxy: (one) => feed.openProxy(settings, one),
+    });
+    const stop = () => [names, ingress, feed].forEach((one) => one.stop());
+    stack.defer(stop);
+    return { feed, stop, complete: complete.promise };
+  };
+  const lookUp = (name: string) =>
+    Deno.resolveDns(`${name}.cluster.local.`, "A", { nameServer: { ipAddr: HOST, port: dnsPort } });
+  const serves = async () => {
+    using client = Deno.createHttpClient({ caCerts: [pair.ca] });
+    const response = await fetch(`https://localhost:${settings.httpsPort}/`, { client });
+    assert.equal((await response.json()).name, "web");
+    assert.deepEqual(await lookUp("db.shop.svc"), ["10.96.0.7"]);
+  };
+  const service = await startService(stack);
+  const agent = startAgent(service.directory);
+  await route(client, "web", {
+    annotations: { "ssl-redirect": "false" },
+    spec: { tls: [{ hosts: ["localhost"], secretName: "tls" }], ...ruleOf("web") },
+  });
+  return {
+    agent,
+    api,
+    base,
+    client,
+    lookUp,
+    pair,
+    serves,
+    service,
+    settings,
+    startAgent,
+  };
+}
+
+/** @returns the status, and the backend with the path that it got */
+function send(port: number, options: object): Promise<string> {
+  return new Promise((resolve) =>
+    request({ host: HOST, port, agent: false, ...options }, async (response) => {
+      const text = (await Array.fromAsync(response)).join("");
+      const { name = "", url = "" } = response.statusCode === 200 ? JSON.parse(text) : {};
+      resolve(`${response.statusCode} ${name}${url}`);
+    }).on("error", ({ message }) => resolve(message)).end()
+  );
+}
+
+Deno.test("the service responds and counts as a proxy in the agent's process does", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { agent, base, client, settings } = await startSite(stack);
+  await keepSecret(client, "users", { auth: "a:{SHA}6dcfXufJLW3J6S/9rRe4vUlBj5g=" });
+  const add = (name: string, annotations: Record<string, string>, spec: object) =>
+    route(client, name, { annotations, spec });
+  await add(
+    "regex",
+    { "rewrite-target": "/$1" },
+    ruleOf("next", "/r/(.*)", "ImplementationSpecific"),
+  );
+  await add("auth", { "auth-type": "basic", "auth-secret": "users" }, ruleOf("web", "/auth"));
+  await add("range", { "allowlist-source-range": "10.0.0.0/8" }, ruleOf("web", "/inner"));
+  await add("canary", { "canary": "true", "canary-by-cookie": "new" }, ruleOf("next"));
+  const other = await newSettings();
+  const local = stack.adopt(runIngress({ ...base, ...other }), (one) => one.stop());
+  await local.ready;
+  const cases = [
+    [{ path: "/r/x" }, "200 next/x"],
+    [{ path: "/auth" }, "401 "],
+    [{ path: "/auth", auth: "a:b" }, "200 web/auth"],
+    [{ path: "/inner" }, "403 "],
+    [{ headers: { cookie: "a=b; new=always" } }, "200 next/"],
+    [{ headers: { cookie: "a=always" } }, "200 web/"],
+  ] as const;
+  for (const { httpPort } of [settings, other]) {
+    for (const [options, expected] of cases) assert.equal(await send(httpPort, options), expected);
+  }
+  const counts = (lines: readonly string[]) =>
+    lines.filter((one) => /controller_requests\{/.test(one));
+  assert.equal(counts(local.metrics()).length, 5);
+  assert.deepEqual(counts(await agent.feed.metrics()), counts(local.metrics()));
+});
+
+Deno.test("the service keeps its state without an agent, through its restart, and until the next agent has loaded all", async () => {
+  await using stack = new AsyncDisposableStack();
+  const site = await startSite(stack);
+  const { api, client, service: { directory } } = site;
+  site.agent.stop();
+  await site.serves();
+  await untilPasses(() => assert(site.service.has(btoa(site.pair.key))));
+  await site.service.stop("SIGKILL");
+  await startService(stack, directory);
+  await site.serves();
+  const loaded = Promise.withResolvers<void>();
+  let isLoading = false;
+  api.beforeCall = ({ resource }) => {
+    isLoading ||= resource.kind === "Secret";
+    if (resource.kind === "Secret") return loaded.promise;
+  };
+  const next = site.startAgent(directory);
+  await until(() => isLoading);
+  await next.feed.metrics();
+  await site.serves();
+  loaded.resolve();
+  await next.complete;
+  next.stop();
+  await client.delete(services, { namespace: "shop", name: "db" });
+  await site.startAgent(directory).complete;
+  await assert.rejects(site.lookUp("db.shop.svc"));
+});
+
+Deno.test("the service has only the keys that routes name, and no spec of a pod", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { client, lookUp, pair, service: { has } } = await startSite(stack);
+  await keepSecret(client, "other", { "tls.key": "hidden" });
+  await client.create(pods, {
+    metadata: { namespace: "shop", name: "p", annotations: { a: "hidden" } },
+    spec: { containers: [{ name: "c", args: ["hidden"] }] },
+    status: { podIPs: [{ ip: "10.42.0.3" }] },
+  });
+
+  await untilPasses(() => assert(has("10.42.0.3")));
+  assert.deepEqual(await lookUp("10-42-0-3.shop.pod"), ["10.42.0.3"]);
+  assert.deepEqual([btoa(pair.key), "hidden", btoa("hidden")].map(has), [true, false, false]);
+  await client.delete(ingresses, { namespace: "shop", name: "web" });
+  await untilPasses(() => assert(!has(btoa(pair.key))));
+});
+
+Deno.test("a connection to a replaced service gets one more response, which closes it", async () => {
+  await using stack = new AsyncDisposableStack();
+  const site = await startSite(stack);
+  const { httpPort: port } = site.settings;
+  using idle = await Deno.connect({ hostname: HOST, port });
+  const agent = stack.adopt(new Agent({ keepAlive: true }), (one) => one.destroy());
+  assert.equal(await send(port, { agent }), "200 web/");
+  site.agent.stop();
+  await site.startAgent((await startService(stack)).directory).complete;
+  const stopped = site.service.stop("SIGTERM");
+  await until(() => connectTo(site.service.directory).then((one) => one.close(), () => true));
+  for (let i = 0; i < 3; i++) assert.equal(await send(port, { agent }), "200 web/");
+  await idle.write(new TextEncoder().encode("POST / HTTP/1.1\r\nhost: a\r\n\r\n"));
+  assert.match(await new Response(idle.readable).text(), /^HTTP\/1.1 200 .*connection: close/s);
+  assert.equal((await stopped).code, 0);
+  await site.serves();
+});
+
+Deno.test("a successor opens the TCP and UDP ports of Gateways beside its predecessor", async () => {
+  await using stack = new AsyncDisposableStack();
+  const [settings, port] = [await newSettings(), freePort()];
+  const streams = (["TCP", "UDP"] as const).map((protocol) => ({ protocol, port, routes: [] }));
+  const routes = { table: { hosts: new Map() }, streams, certificates: [], secrets: new Map() };
+  for (const name of ["predecessor", "successor"]) {
+    using connection = await connectTo((await startService(stack)).directory);
+    const { proxy } = await sendUpdate(connection, { ingress: { settings, routes } });
+    assert.deepEqual([name, ...proxy!.problems, ...proxy!.streamProblems], [name]);
+  }
+  assert.throws(() => Deno.listen({ hostname: HOST, port }), Deno.errors.AddrInUse);
+});

@@ -1,0 +1,85 @@
+/**
+ * The address at which pods reach their node's DNS server. It is the same on all nodes, and
+ * link-local, so that no Service or endpoint can have it. Its port 53 is translated before the rules
+ * of host ports and Services apply, to a port that other name servers of the machine don't use.
+ */
+import { DNS_PORT, type ServerAddress } from "../../addons/dns/forward/resolv_conf.ts";
+import { POD_DNS_ADDRESS } from "../../api/dns_server.ts";
+import type { Clock } from "../../machine/clock.ts";
+import type { Log } from "../../machine/log.ts";
+import { nftRunner, TableWatch } from "../../machine/nft.ts";
+import { mustRun, runProgram } from "../../machine/program.ts";
+import { SyncLoop } from "../../runtime/sync_loop.ts";
+import { isTaken } from "../listen_address.ts";
+import { parseAddress } from "../../api/ip.ts";
+
+/** Below 1024, because any user could otherwise bind it as well, and receive the queries. */
+export const POD_DNS_SOCKET: ServerAddress = { address: POD_DNS_ADDRESS, port: 54 };
+export const DNS_TABLE = "ip balsa-dns";
+/** A route and no address of an interface, which other programs could take for the machine's. */
+const ROUTE = ["local", POD_DNS_ADDRESS, "dev", "lo"];
+/** `add` comes first, because nft can't delete a missing table. */
+const NO_TABLE = `add table ${DNS_TABLE}\ndelete table ${DNS_TABLE}\n`;
+/** The service proxy has -101, and the plugin portmap -100. */
+const PRIORITY = -105;
+/** As for the node's other tables. */
+const CHECK_MILLIS = 5_000;
+
+/** Makes the address one that a server can bind. Errors: rejects with the message of `ip`. */
+export async function addDnsRoute(): Promise<void> {
+  await mustRun(["ip", "route", "replace", ...ROUTE]);
+}
+
+/**
+ * Sets the rules, and restores them and the route if another program removes them.
+ * @returns ends that; both remain. Errors: rejects with nft's message.
+ */
+export async function keepDnsAddress(clock: Clock, log: Log): Promise<() => void> {
+  const watch = new TableWatch(nftRunner());
+  const set = () => translateTo(POD_DNS_SOCKET).then(() => watch.expect([DNS_TABLE]));
+  await set();
+  const loop = new SyncLoop({
+    clock,
+    async sync() {
+      if ((await watch.lost()).length === 0 && !isTaken(0, POD_DNS_ADDRESS)) return;
+      await addDnsRoute();
+      await set();
+      log("warn", `restored the address ${POD_DNS_ADDRESS}, which another program had removed`);
+    },
+    warn: (reason) => log("warn", "can't restore the address of the pods' DNS server", { reason }),
+    retryMillis: CHECK_MILLIS,
+    checkMillis: CHECK_MILLIS,
+  });
+  return () => void loop.stop();
+}
+
+/**
+ * For running pods that have the address, when its socket closes.
+ * @param address of the node's server from now on; absent = it has none
+ */
+export async function redirectDnsAddress(address?: string): Promise<void> {
+  const tables = await nftRunner().tables!().catch(() => null);
+  if (!tables?.has(DNS_TABLE)) return;
+  if (parseAddress(address ?? "")?.family === 4) {
+    await translateTo({ address: address!, port: DNS_PORT });
+  } // The traffic service keeps the socket while an agent is started by hand.
+  else if (!isTaken(POD_DNS_SOCKET.port, POD_DNS_ADDRESS)) await removeDnsAddress();
+}
+
+function translateTo({ address, port }: ServerAddress): Promise<void> {
+  const chains = ["prerouting", "output"].map((hook) =>
+    `  chain ${hook} {
+    type nat hook ${hook} priority ${PRIORITY};
+    ip daddr ${POD_DNS_ADDRESS} udp dport ${DNS_PORT} dnat to ${address}:${port}
+    ip daddr ${POD_DNS_ADDRESS} tcp dport ${DNS_PORT} dnat to ${address}:${port}
+  }\n`
+  );
+  return nftRunner()(`${NO_TABLE}table ${DNS_TABLE} {\n${chains.join("")}}\n`);
+}
+
+/** Errors: rejects with nft's message. */
+export async function removeDnsAddress(): Promise<void> {
+  await nftRunner()(NO_TABLE);
+  // Fails if there is none.
+  await runProgram(["ip", "route", "del", ...ROUTE]);
+}

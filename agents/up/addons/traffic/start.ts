@@ -1,0 +1,58 @@
+/** Starts or adopts the traffic service of an installed agent, and stops its predecessors. */
+import { TrafficFeed } from "../../../addons/traffic/feed.ts";
+import type { Clock } from "../../../machine/clock.ts";
+import { type Log, messageOf } from "../../../machine/log.ts";
+import { mustRun } from "../../../machine/program.ts";
+import { StartupError } from "../../../machine/startup_error.ts";
+import { prepareDowngrade, removeTraffic } from "./earlier_releases.ts";
+import { connectUnit, listUnits, startUnit, unitPrefix } from "./units.ts";
+
+/** Without it, a listener that closes resets the connections that it has not accepted yet. */
+const MIGRATE_REQUESTS = "/proc/sys/net/ipv4/tcp_migrate_req";
+
+export interface Traffic {
+  readonly feed: TrafficFeed;
+  /** True if a service ran before this agent started. */
+  readonly wasRunning: boolean;
+}
+
+/**
+ * @param settings those that a running service can't change
+ * @returns undefined if this machine can't run the service.
+ * Errors: rejects with StartupError if it runs another build, but not this one; an upgrade is then
+ * undone.
+ */
+export async function startTraffic(
+  settings: unknown,
+  { clock, log }: { readonly clock: Clock; readonly log: Log },
+): Promise<Traffic | undefined> {
+  const prefix = unitPrefix(settings);
+  const ownOf = async (units: readonly string[]) =>
+    units.find((unit) => unit.startsWith(prefix)) ?? await startUnit(prefix);
+  const earlier = await listUnits();
+  let own: string;
+  try {
+    own = await ownOf(earlier);
+  } catch (error) {
+    const reason = messageOf(error);
+    if (earlier.length > 0) throw new StartupError(`${reason}; ${earlier[0]} continues to serve`);
+    log("warn", "DNS and Ingresses are served by the agent, and stop with it", { reason });
+    await removeTraffic();
+    return undefined;
+  }
+  await prepareDowngrade();
+  const feed = new TrafficFeed({
+    clock,
+    log,
+    connect: async () => connectUnit(own = await ownOf(await listUnits())),
+    async onComplete() {
+      const others = (await listUnits()).filter((unit) => unit !== own);
+      if (others.length === 0) return;
+      await Deno.writeTextFile(MIGRATE_REQUESTS, "1").catch((reason) =>
+        log("warn", "this kernel can reset new connections while a proxy is replaced", { reason })
+      );
+      await mustRun(["systemctl", "stop", "--no-block", ...others]);
+    },
+  });
+  return { feed, wasRunning: earlier.length > 0 };
+}
