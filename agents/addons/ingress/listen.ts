@@ -67,7 +67,7 @@ export interface OpenPort {
   close(graceMillis: number, idleMillis?: number): Promise<void>;
 }
 
-export interface Address {
+interface Address {
   readonly hostname: string;
   /** 0 = any free one. */
   readonly port: number;

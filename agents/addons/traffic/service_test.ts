@@ -6,7 +6,7 @@ import * as world from "../../../tests/fakes/ingress_world.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { freePort } from "../../../tests/free_port.ts";
 import { until, untilPasses } from "../../../tests/until.ts";
-import { ingressClasses, ingresses, pods, services } from "../../api/resources.ts";
+import { ingressClasses, ingresses, namespaces, pods, services } from "../../api/resources.ts";
 import { systemClock as clock } from "../../machine/clock.ts";
 import { watchNames } from "../dns/run.ts";
 import { runIngress } from "../ingress/run.ts";
@@ -51,6 +51,7 @@ async function startSite(stack: AsyncDisposableStack) {
   const api = new MemoryApi(clock);
   const client = api.client();
   const [settings, dnsPort, pair] = [await newSettings(), freePort(), await pairFor("localhost")];
+  await client.create(namespaces, { metadata: { name: "shop" } });
   const spec = { controller: "balsa.dev/ingress" };
   await client.create(ingressClasses, { metadata: { name: "balsa" }, spec });
   for (const name of ["web", "next"]) {
@@ -220,15 +221,19 @@ Deno.test("a connection to a replaced service gets one more response, which clos
   await site.serves();
 });
 
-Deno.test("a successor opens the TCP and UDP ports of Gateways beside its predecessor", async () => {
+Deno.test("a successor opens the TCP ports of Gateways beside its predecessor, and the UDP ports after it", async () => {
   await using stack = new AsyncDisposableStack();
   const [settings, port] = [await newSettings(), freePort()];
   const streams = (["TCP", "UDP"] as const).map((protocol) => ({ protocol, port, routes: [] }));
   const routes = { table: { hosts: new Map() }, streams, certificates: [], secrets: new Map() };
-  for (const name of ["predecessor", "successor"]) {
-    using connection = await connectTo((await startService(stack)).directory);
-    const { proxy } = await sendUpdate(connection, { ingress: { settings, routes } });
-    assert.deepEqual([name, ...proxy!.problems, ...proxy!.streamProblems], [name]);
-  }
-  assert.throws(() => Deno.listen({ hostname: HOST, port }), Deno.errors.AddrInUse);
+  const closedPorts = async ({ directory }: { directory: string }, update = {}) => {
+    using connection = await connectTo(directory);
+    const { proxy } = await sendUpdate(connection, update);
+    return [...proxy!.problems, ...new Map(proxy!.streamProblems).keys()];
+  };
+  const [first, second] = [await startService(stack), await startService(stack)];
+  assert.deepEqual(await closedPorts(first, { ingress: { settings, routes } }), []);
+  assert.deepEqual(await closedPorts(second, { ingress: { settings, routes } }), [`udp ${port}`]);
+  await first.stop("SIGTERM");
+  await untilPasses(async () => assert.deepEqual(await closedPorts(second), []));
 });

@@ -14,12 +14,14 @@ import { within } from "../../../machine/clock.ts";
 
 export interface StreamPortsOptions extends StreamParts {
   readonly listenAddress: string;
-  /** True if another process of this user can open the ports as well. */
+  /** True if another process of this user can open the TCP ports as well. */
   readonly isShared?: boolean;
   /** Called when a port could not be opened, or was opened after that. */
   readonly onProblems: () => void;
 }
 
+/** A predecessor is about to close its UDP ports: Deno can share those only with all users. */
+const FIRST_RETRY_MILLIS = 50;
 const RETRY_MILLIS = 10_000;
 
 export class StreamPorts {
@@ -40,7 +42,8 @@ export class StreamPorts {
       clock: options.clock,
       sync: () => this.#sync(),
       warn: (reason) => options.log("failed to open a listener; trying again", { reason }),
-      retryMillis: RETRY_MILLIS,
+      retryMillis: FIRST_RETRY_MILLIS,
+      longestRetryMillis: RETRY_MILLIS,
     });
   }
 
@@ -105,7 +108,7 @@ export class StreamPorts {
     const { isShared: reusePort, listenAddress: hostname } = this.#options;
     if (protocol === "UDP") {
       const routeOf = () => this.#wanted.get(key)?.routes[0];
-      return await serveDatagrams({ hostname, port, reusePort }, routeOf, this.#options);
+      return await serveDatagrams({ hostname, port }, routeOf, this.#options);
     }
     const server = createServer({ allowHalfOpen: true }, (socket) => this.#take(key, socket));
     await once(server.listen({ host: hostname, port, reusePort }), "listening");
