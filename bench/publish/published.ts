@@ -24,6 +24,13 @@ export const PUBLISHED: readonly Published[] = [
     minutes: 2,
   },
   {
+    id: "deployments",
+    subject: "whole cluster",
+    flags: "",
+    quick: "--nodes 5 --deployments 3 --replicas 4",
+    minutes: 4,
+  },
+  {
     id: "store_kubernetes",
     subject: "store",
     flags: "",
@@ -76,9 +83,17 @@ export interface Headline {
 
 const CHARTS = "mixed nodes, scheduler process";
 
+const [START, ROLLOUT] = ["start", "rollout"].map((phase) =>
+  `Deployments: ${phase}, nodes over HTTPS`
+);
+
 export const HEADLINES: readonly Headline[] = [
   { id: "up", row: "time to ready, 3 hollow nodes", what: "`up`: time until ready" },
   { id: "up", row: "resident memory, 3 hollow nodes", what: "`up`: memory when idle" },
+  { id: "deployments", row: START, what: "Deployments: time until ready" },
+  { id: "deployments", row: ROLLOUT, what: "rollout: time" },
+  { id: "deployments", row: ROLLOUT, measure: "CPU time", what: "rollout: CPU time" },
+  { id: "deployments", row: ROLLOUT, measure: "memory", what: "rollout: memory" },
   {
     id: "store_kubernetes",
     row: "create a pod",
