@@ -3,6 +3,8 @@
  * `--unstable-net`.
  */
 import { createSocket } from "node:dgram";
+import { paceDatagrams } from "../../../store/base/deno/paced_reads.ts";
+import { MESSAGE_BYTES, Pace } from "../../../store/base/deno/polling_turns.ts";
 
 /** Sends a response to the client; does nothing if the client has closed its socket. */
 export type Respond = (bytes: Uint8Array) => void;
@@ -39,6 +41,7 @@ function openDenoSocket({ address, isShared = false, port, received }: DatagramO
     reuseAddress: isShared,
   });
   const buffer = new Uint8Array(LARGEST_BYTES);
+  const pace = new Pace();
   let isClosed = false;
   const serve = async () => {
     while (!isClosed) {
@@ -46,6 +49,8 @@ function openDenoSocket({ address, isShared = false, port, received }: DatagramO
         const [message, from] = await socket.receive(buffer);
         const { hostname } = from as Deno.NetAddr;
         received(message, hostname, (bytes) => void socket.send(bytes, from).catch(() => {}));
+        const pause = pace.spend(MESSAGE_BYTES);
+        if (pause !== undefined) await pause;
       } catch (error) {
         // An ICMP error for an earlier response fails one call, not the socket.
         if (isClosed || error instanceof Deno.errors.BadResource) return;
@@ -77,7 +82,7 @@ async function openNodeSocket(
     });
   });
   socket.on("error", () => {});
-  socket.on("message", (message: Uint8Array, from) => {
+  paceDatagrams(socket).on("message", (message: Uint8Array, from) => {
     received(message, from.address, (bytes) => socket.send(bytes, from.port, from.address));
   });
   return {

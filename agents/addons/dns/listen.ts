@@ -2,6 +2,7 @@
  * The sockets of the DNS server: UDP and TCP on one port. Limits the connections per client, and
  * closes idle ones.
  */
+import { MESSAGE_BYTES, Pace } from "../../../store/base/deno/polling_turns.ts";
 import { type DatagramOptions, openDatagrams } from "./datagrams.ts";
 import { readMessages, writeMessage } from "./forward/stream.ts";
 import type { DnsMetrics } from "./metrics.ts";
@@ -127,6 +128,7 @@ async function serveStream(connection: Deno.TcpConn, answering: Responder): Prom
   const { hostname } = connection.remoteAddr;
   const waitForMore = () => setTimeout(() => closeQuietly(connection), IDLE_MILLIS);
   let idle = waitForMore();
+  const pace = new Pace();
   let written = Promise.resolve();
   try {
     for await (const message of readMessages(connection)) {
@@ -135,6 +137,9 @@ async function serveStream(connection: Deno.TcpConn, answering: Responder): Prom
       answer(message, { transport: "tcp", address: hostname }, answering, (bytes) => {
         written = written.then(() => writeMessage(connection, bytes)).catch(() => {});
       });
+      // Responses must not pile up for a client that reads none.
+      await written;
+      await pace.spend(MESSAGE_BYTES + message.length);
     }
     await written;
   } catch {

@@ -99,7 +99,9 @@ async function testTraffic(t: Deno.TestContext, cluster: InstalledCluster): Prom
   const containers = () =>
     cluster.kubectl("get pods -A -l '!name' -o jsonpath={..containerStatuses[*].containerID}");
   const resolves = (pod: string) =>
-    cluster.kubectl(`-n other exec ${pod} -- nslookup -type=a web.default.svc.cluster.local`);
+    cluster.kubectl(
+      `-n other exec ${pod} -- busybox nslookup -type=a web.default.svc.cluster.local`,
+    );
   const archives = await Archives.build(join(directory, "archives"));
   const ca = await installSite(cluster, await buildEarlierArchive(directory, "1.0.0"));
   const next = await archives.variant("aaaaaaaa", FAILING_SERVICE);
