@@ -45,7 +45,7 @@ async function run(hook: Spec, target: HookTarget) {
     const { exitCode } = await runtime.execSync(containerId, hook.exec.command ?? [], 0);
     if (exitCode !== 0) throw new Error(`command exited with ${exitCode}`);
   } else if (hook.httpGet) {
-    const request = { container, podIP, signal, timeoutMillis: HTTP_TIMEOUT_MILLIS };
+    const request = { container, podIP, signal, timeout: AbortSignal.timeout(HTTP_TIMEOUT_MILLIS) };
     await callHttp(hook.httpGet, { ...request, userAgent: USER_AGENT }, target.onHttpFallback);
   } else if (hook.sleep) {
     await new Promise<void>((resolve) => {

@@ -8,6 +8,7 @@ import { openTcp } from "./byte_stream.ts";
 import { checkGrpcHealth } from "./grpc_health.ts";
 import { httpGet, portOf } from "./http_get.ts";
 import { userAgent } from "../user_agent.ts";
+import { ProbeTimeout } from "./probe_timeout.ts";
 
 type Spec = KubeObject["spec"];
 
@@ -37,21 +38,35 @@ const PASSED: CheckResult = { kind: "passed", warning: "" };
  * information about the container.
  */
 export async function check(probe: Spec, target: CheckTarget): Promise<CheckResult> {
-  const timeoutSeconds = probe.timeoutSeconds ?? 1;
-  if (probe.exec) return await checkCommand(commandOf(probe, target), timeoutSeconds, target);
-  if (probe.httpGet) return await checkHttp(probe.httpGet, timeoutSeconds * 1000, target);
+  for (let isRepeated = false;; isRepeated = true) {
+    using timeout = new ProbeTimeout(probe.timeoutSeconds ?? 1);
+    const result = await checkOnce(probe, timeout, target);
+    // Other clocks run during a stall: those of the container's server, and of a call to the runtime.
+    const isDoubtful = result.kind === "failed" && timeout.hasStalled && !timeout.signal.aborted;
+    if (!isDoubtful || isRepeated) return result;
+  }
+}
+
+async function checkOnce(
+  probe: Spec,
+  timeout: ProbeTimeout,
+  target: CheckTarget,
+): Promise<CheckResult> {
+  const { seconds, signal } = timeout;
+  // The runtime measures the time of a command.
+  if (probe.exec) return await checkCommand(commandOf(probe, target), seconds, target);
+  if (probe.httpGet) return await checkHttp(probe.httpGet, signal, target);
   if (probe.tcpSocket) {
     const address = {
       hostname: probe.tcpSocket.host || target.podIP,
       port: portOf(target.container, probe.tcpSocket.port),
     };
-    const signal = AbortSignal.timeout(timeoutSeconds * 1000);
     return await resultOf(openTcp(address, signal).then((stream) => stream.close()));
   }
   if (probe.grpc) {
     const { podIP } = target;
     const address = `${podIP.includes(":") ? `[${podIP}]` : podIP}:${probe.grpc.port}`;
-    const options = { timeoutMillis: timeoutSeconds * 1000, userAgent: USER_AGENT };
+    const options = { timeout, userAgent: USER_AGENT };
     return await resultOf(checkGrpcHealth(address, probe.grpc.service ?? "", options));
   }
   throw new Error("the probe has none of exec, httpGet, tcpSocket and grpc");
@@ -92,12 +107,12 @@ async function checkCommand(
 
 async function checkHttp(
   action: Spec,
-  timeoutMillis: number,
+  timeout: AbortSignal,
   { container, podIP }: CheckTarget,
 ): Promise<CheckResult> {
   // One that does not exist is a mistake in the pod, not a failure of the container.
   portOf(container, action.port);
-  const response = await httpGet(action, { container, podIP, timeoutMillis, userAgent: USER_AGENT })
+  const response = await httpGet(action, { container, podIP, timeout, userAgent: USER_AGENT })
     .catch(failed);
   if ("kind" in response) return response;
   const { body, bodyError, status } = response;

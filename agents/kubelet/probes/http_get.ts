@@ -14,7 +14,7 @@ type Spec = KubeObject["spec"];
 export interface HttpTarget {
   readonly container: Spec;
   readonly podIP: string;
-  readonly timeoutMillis: number;
+  readonly timeout: AbortSignal;
   /** Ends the request earlier. */
   readonly signal?: AbortSignal;
   /** Such as `kube-probe/1.37`. */
@@ -46,12 +46,11 @@ export function portOf(container: Spec, port: number | string): number {
 
 /** Errors: rejects if there is no response in time. */
 export async function httpGet(action: Spec, target: HttpTarget): Promise<HttpGetResult> {
-  const { container, podIP, timeoutMillis } = target;
+  const { container, podIP, timeout } = target;
   const host: string = action.host || podIP;
   const scheme = (action.scheme ?? "HTTP").toLowerCase();
   const authority = `${host.includes(":") ? `[${host}]` : host}:${portOf(container, action.port)}`;
   const path = (action.path ?? "/").replace(/^(?!\/)/, "/");
-  const timeout = AbortSignal.timeout(timeoutMillis);
   const signal = target.signal === undefined ? timeout : AbortSignal.any([timeout, target.signal]);
   const fields = fieldsOf(action, target.userAgent);
   let url = new URL(`${scheme}://${authority}${path}`);

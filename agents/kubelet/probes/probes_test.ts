@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { createServer as createHttps } from "node:https";
 import { createServer as createHttp, type Server } from "node:http";
+import { clearImmediate, setImmediate } from "node:timers";
 import * as grpc from "@grpc/grpc-js";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { fakeRuntime } from "../../../tests/fakes/container_runtime.ts";
@@ -29,6 +30,55 @@ async function outcomeOf(probe: object, spec: object = {}): Promise<string> {
   const result = await check(probe, target);
   return result.kind === "failed" ? result.reason : result.warning;
 }
+
+function blockThread(millis: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, millis);
+}
+
+/** Blocks the thread for longer than the timeout of checks that have just begun. */
+function afterStall(...outcomes: Promise<string>[]): Promise<string[]> {
+  blockThread(1_100);
+  return Promise.all(outcomes);
+}
+
+Deno.test("a container that hangs fails its probes while the kubelet's thread is always busy", async () => {
+  using listener = Deno.listen({ hostname: LOCAL, port: 0 });
+  const { port } = listener.addr;
+  const busy = setInterval(() => blockThread(40), 0);
+  const outcomes = await Promise.all(
+    [{ httpGet: { port } }, { httpGet: { port, scheme: "HTTPS" } }, { grpc: { port } }]
+      .map((probe) => outcomeOf(probe)),
+  ).finally(() => clearInterval(busy));
+  for (const outcome of outcomes) assert.match(outcome, /timeout/i);
+});
+
+Deno.test("a healthy container passes while the kubelet's thread is always busy", async () => {
+  const server = createHttp((_, response) => response.end());
+  const port = await listen(server);
+  const work = () => {
+    blockThread(30);
+    busy = setImmediate(work);
+  };
+  let busy = setImmediate(work);
+  try {
+    assert.equal(await outcomeOf({ httpGet: { port } }), "");
+  } finally {
+    clearImmediate(busy);
+    server.close();
+  }
+});
+
+Deno.test("a check that fails during a stall of the kubelet is repeated once", async () => {
+  let calls = 0;
+  const execSync = () => {
+    calls++;
+    blockThread(510);
+    return Promise.reject(new GrpcError(GrpcCode.deadlineExceeded, "deadline exceeded"));
+  };
+  const target = { containerId: "c0", container: { name: "c" }, podIP: "", runtime: { execSync } };
+  const { kind } = await check({ exec: { command: ["true"] } }, target);
+  assert.deepEqual([kind, calls], ["failed", 2]);
+});
 
 Deno.test("HTTP and HTTPS: any certificate, statuses, headers, named ports, redirects", async () => {
   const answer: Parameters<typeof createHttp>[1] = (request, response) => {
@@ -58,6 +108,12 @@ Deno.test("HTTP and HTTPS: any certificate, statuses, headers, named ports, redi
     const warning = "Probe terminated redirects, Response body: Found";
     assert.equal(await get({ path: "/elsewhere" }), warning);
     assert.equal(await get({ scheme: "HTTPS", port: securePort }), "");
+    const checks = [
+      get({}),
+      get({ scheme: "HTTPS", port: securePort }),
+      outcomeOf({ tcpSocket: { port } }),
+    ];
+    assert.deepEqual(await afterStall(...checks), ["", "", ""]);
     assert.equal(await get({ httpHeaders: [] }), "HTTP probe failed with statuscode: 500");
     await assert.rejects(get({ port: "none" }), /has none named "none"/);
   } finally {
@@ -97,6 +153,7 @@ Deno.test("gRPC: healthy, unhealthy, unknown service, other protocol, closed por
   const ask = (service: string) => outcomeOf({ grpc: { port, service } });
   assert.equal(await ask("good"), "");
   assert.equal(await outcomeOf({ grpc: { port } }), "");
+  assert.deepEqual(await afterStall(ask("good")), [""]);
   assert.equal(await ask("bad"), 'service unhealthy (responded with "NOT_SERVING")');
   assert.match(await ask("none"), /unknown service/);
   server.forceShutdown();

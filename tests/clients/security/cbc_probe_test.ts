@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { httpGet } from "../../../agents/kubelet/probes/http_get.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 
-const PODS = { container: { name: "c" }, podIP: "127.0.0.1", timeoutMillis: 10_000 };
+const PODS = { container: { name: "c" }, podIP: "127.0.0.1" };
 
 /** @returns the server's port, and how to stop it */
 async function serveTls(directory: string, key: readonly string[], cipher: string) {
@@ -43,6 +43,7 @@ systemTest("probes reach HTTPS servers that have only CBC cipher suites", ["open
     const { port, stop } = await serveTls(directory, key, cipher);
     const response = await httpGet({ port, path: "/", scheme: "HTTPS" }, {
       ...PODS,
+      timeout: AbortSignal.timeout(10_000),
       userAgent: "x",
     });
     assert.equal(response.status, 200, cipher);

@@ -1,0 +1,47 @@
+/**
+ * The timeout of one check, without the time in which this thread could not have seen a response:
+ * while it did other work, or had no CPU. A container that hangs still uses it up, only later.
+ */
+import { type Cancel, systemClock } from "../../machine/clock.ts";
+
+/**
+ * The most that one turn of the event loop takes from a timeout. The shortest timeout, a second, then
+ * has 33 turns however long they are; an exchange with TLS needs about ten.
+ */
+const MAX_STEP_MILLIS = 30;
+/** Less, so that the usual lateness of timers does not extend the timeout. */
+const TIMER_MILLIS = 25;
+/** Servers give a client a second or more to send its request, which takes two turns. */
+const STALL_MILLIS = 500;
+
+export class ProbeTimeout implements Disposable {
+  readonly #expiry = new AbortController();
+  readonly signal: AbortSignal = this.#expiry.signal;
+  #leftMillis: number;
+  #steppedAtMillis = performance.now();
+  #hasStalled = false;
+  readonly #cancel: Cancel = systemClock.every(TIMER_MILLIS, () => this.#step());
+
+  constructor(readonly seconds: number) {
+    this.#leftMillis = seconds * 1000;
+  }
+
+  /** True if this thread was away for so long that the other side might have given up. */
+  get hasStalled(): boolean {
+    return this.#hasStalled || performance.now() - this.#steppedAtMillis >= STALL_MILLIS;
+  }
+
+  #step(): void {
+    const nowMillis = performance.now();
+    this.#hasStalled = this.hasStalled;
+    this.#leftMillis -= Math.min(nowMillis - this.#steppedAtMillis, MAX_STEP_MILLIS);
+    this.#steppedAtMillis = nowMillis;
+    if (this.#leftMillis > 0) return;
+    this.#cancel();
+    this.#expiry.abort(new Error("context deadline exceeded"));
+  }
+
+  [Symbol.dispose](): void {
+    this.#cancel();
+  }
+}
