@@ -8,6 +8,7 @@ import { type PerformContext, podIPsOf } from "./perform_context.ts";
 import type { PodApi } from "./pod_api.ts";
 import type { Observed } from "./pod_state.ts";
 import type { PodSyncParts } from "./pod_sync_parts.ts";
+import type { Renewals } from "./references/renewals.ts";
 import { StartSlots } from "./start_slots.ts";
 import type { ServiceAccountTokens } from "./volumes/service_account_tokens.ts";
 
@@ -15,6 +16,7 @@ interface PodSources {
   readonly api: PodApi;
   readonly tokens: ServiceAccountTokens;
   readonly credentials: PodCredentials;
+  readonly renewals: Renewals;
 }
 
 export class PerformContexts {
@@ -36,7 +38,8 @@ export class PerformContexts {
     const { cgroups, clock, dns, facts, logRoot, root, runtime } = this.#config;
     const { claims, csi, deviceClaims, devices, events, metrics, node, userNamespaces } =
       this.#parts;
-    const { api, credentials, tokens } = this.#sources;
+    const { api, credentials, renewals, tokens } = this.#sources;
+    const renew = observed.containers.length > 0 ? renewals.of(pod) : undefined;
     return {
       runtime,
       events,
@@ -70,7 +73,8 @@ export class PerformContexts {
           "tmpfs; recreate the pod to move it to memory";
         events.record({ about: pod, type: "Warning", reason: "VolumeOnDisk", message });
       },
-      token: (target, request) => tokens.get(target, request),
+      token: (target, request) => tokens.get(target, request, renew),
+      renew,
       credentials,
       deletePod: (target) => api.forget(target),
     };

@@ -1,15 +1,12 @@
-/**
- * The kubelet's requests to the API server about a pod: objects it refers to, its status and
- * Events.
- */
+/** A pod in the API: copies of the objects that it refers to, and the writes of its status. */
 import type { KubeObject } from "../api/meta.ts";
 import { configMaps, nodes, pods, runtimeClasses, secrets, services } from "../api/resources.ts";
 import { ApiError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import { refusalByPlacement } from "./admission/admit_placement.ts";
 import type { Lookup } from "./container_config/environment.ts";
-import { LastReads } from "./last_reads.ts";
 import type { PodEnding } from "./pod_state.ts";
+import type { PodReferences } from "./references/pod_references.ts";
 import { endedConditions } from "./resize/resize_status.ts";
 
 /** Address of the API server for containers; it can differ from that of its Service. */
@@ -19,11 +16,12 @@ export interface ApiServerAddress {
 }
 
 export class PodApi {
-  readonly lastReads: LastReads = new LastReads();
+  readonly #references: PodReferences;
   readonly #client: Client;
   readonly #apiServer: ApiServerAddress;
 
-  constructor(client: Client, apiServer: ApiServerAddress) {
+  constructor(client: Client, apiServer: ApiServerAddress, references: PodReferences) {
+    this.#references = references;
     this.#client = client;
     this.#apiServer = apiServer;
   }
@@ -31,33 +29,26 @@ export class PodApi {
   /** Finds objects of the pod's namespace. */
   lookupFor(pod: KubeObject): Lookup {
     const { namespace } = pod.metadata;
-    const get: Lookup = (kind, name) =>
-      this.#client.get<KubeObject>(kind === "secret" ? secrets : configMaps, { namespace, name })
-        .catch((error) => {
-          if (error instanceof ApiError && error.reason === "NotFound") return null;
-          throw error;
-        });
-    return (kind, name) => this.lastReads.read(pod, `${kind}/${name}`, () => get(kind, name));
+    return async (kind, name = "") => {
+      const resource = kind === "secret" ? secrets : configMaps;
+      const [object = null] = await this.#references.read(pod, { resource, namespace, name });
+      return object;
+    };
   }
 
   /** The Services that the pod's containers get as variables. */
-  async servicesFor(pod: KubeObject): Promise<readonly KubeObject[]> {
+  async servicesFor(pod: KubeObject): Promise<readonly Service[]> {
     const { host, port } = this.#apiServer;
-    const apiServer = {
+    const apiServer: Service = {
       metadata: { name: "kubernetes" },
       spec: { clusterIP: host, ports: [{ name: "https", port, protocol: "TCP" }] },
     };
     if (pod.spec.enableServiceLinks === false) return [apiServer];
     const { namespace } = pod.metadata;
-    return await this.lastReads.read(pod, "services", async () => {
-      const { items } = await this.#client.list<KubeObject>(services, { namespace });
-      // Each pod retains its list, so it has only the fields of the variables.
-      const own = items.filter(({ metadata: { name } }) => name !== "kubernetes")
-        .map(({ metadata: { name }, spec }) => (
-          { metadata: { name }, spec: { clusterIP: spec?.clusterIP, ports: spec?.ports } }
-        ));
-      return [...own, apiServer];
-    });
+    const all = await this.#references.read<Service>(pod, { resource: services, namespace });
+    const own = all.filter(({ metadata }) => metadata.name !== "kubernetes")
+      .sort((a, b) => a.metadata.name! < b.metadata.name! ? -1 : 1);
+    return [...own, apiServer];
   }
 
   /**
@@ -74,8 +65,9 @@ export class PodApi {
   async runtimeHandlerOf(pod: KubeObject): Promise<string> {
     const name: string | undefined = pod.spec.runtimeClassName;
     if (!name) return "";
-    const get = () => this.#client.get<KubeObject>(runtimeClasses, { name });
-    return (await this.lastReads.read(pod, "runtimeClass", get)).handler;
+    const [found] = await this.#references.read(pod, { resource: runtimeClasses, name });
+    if (found === undefined) throw new Error(`runtimeclasses.node.k8s.io "${name}" not found`);
+    return found.handler;
   }
 
   /** @returns the current pod; null if it was deleted */

@@ -158,6 +158,13 @@ export function currentSandbox(observed: Observed): Sandbox | null {
   }, null);
 }
 
+/** True if the pod's volumes are mounted: a container runs, or has run in the ready sandbox. */
+export function hasMountedVolumes({ containers, sandboxes }: Observed): boolean {
+  return containers.some(({ isLost, sandboxId, state }) =>
+    state === "running" || !isLost && sandboxes.some(({ id, ready }) => ready && id === sandboxId)
+  );
+}
+
 /** @returns the container's runs, newest first. */
 export function runsOf(observed: Observed, name: string): Container[] {
   return observed.containers.filter((one) => one.name === name)

@@ -23,6 +23,7 @@ import { planPod } from "./plan_pod.ts";
 import { PodApi } from "./pod_api.ts";
 import {
   containersOf,
+  hasMountedVolumes,
   isTerminal,
   newPodMemory,
   type Observed,
@@ -31,6 +32,8 @@ import {
 import type { PodSyncParts } from "./pod_sync_parts.ts";
 import type { WatchedPod } from "./pressure/pressure_watch.ts";
 import { Prober } from "./probes/prober.ts";
+import { PodReferences } from "./references/pod_references.ts";
+import { Renewals } from "./references/renewals.ts";
 import { allocate } from "./resize/allocate.ts";
 import { NO_RUNTIME_STATE, RuntimeView } from "./runtime_view.ts";
 import type { PodContainer } from "./serve/server.ts";
@@ -57,6 +60,8 @@ export class PodSync {
   readonly #queue: WorkQueue;
   readonly #stopWorkers: () => Promise<void>;
   readonly #prober: Prober;
+  readonly #references: PodReferences;
+  readonly #renewals: Renewals;
   readonly #tokens: ServiceAccountTokens;
   readonly #credentials: PodCredentials;
   readonly #volumes: VolumeRefresher;
@@ -71,7 +76,10 @@ export class PodSync {
     this.#config = config;
     this.#parts = parts;
     const { client, clock, identity, logRoot, root, runtime } = config;
-    this.#api = new PodApi(client, config.apiServer);
+    const onChange = (uid: string) => this.#onSourceChange(uid);
+    this.#references = new PodReferences({ client, clock, onChange });
+    this.#renewals = new Renewals({ onChange, onFailure: this.#onVolumeFailure });
+    this.#api = new PodApi(client, config.apiServer, this.#references);
     this.#queue = new WorkQueue({ clock });
     this.#pods = new Informer({
       client,
@@ -93,14 +101,15 @@ export class PodSync {
       events: parts.events,
       nodeName: identity.name,
       nodeUid: () => parts.node().metadata.uid,
-      onChange: (uid) => this.#onCredentials(uid),
+      onChange,
     });
-    this.#volumes = new VolumeRefresher({ client, clock, onDue: (uid) => this.#queue.add(uid) });
+    this.#volumes = new VolumeRefresher({ clock, onDue: (uid) => this.#queue.add(uid) });
     this.#messages = new TerminationMessages(root, logRoot);
-    this.#reporter = new StatusReporter(config, parts, this.#api);
+    this.#reporter = new StatusReporter(config, parts, this.#api, this.#retry);
     this.#contexts = new PerformContexts(config, parts, {
       api: this.#api,
       tokens: this.#tokens,
+      renewals: this.#renewals,
       credentials: this.#credentials,
     });
     this.#leftovers = new Leftovers({
@@ -140,6 +149,9 @@ export class PodSync {
     this.#pods.stop();
     for (const { interrupt } of this.#known.values()) interrupt.abort();
     await this.#stopWorkers();
+    this.#reporter.stop();
+    this.#renewals.stop();
+    this.#references.stop();
     this.#credentials.stop();
   }
 
@@ -270,6 +282,7 @@ export class PodSync {
       this.#queue.add(uid);
       return;
     }
+    if (!isTerminal(pod.status?.phase)) this.#references.follow(pod);
     if (known === undefined) {
       const seenAtMillis = this.#config.clock.nowMillis();
       const interrupt = new AbortController();
@@ -286,7 +299,7 @@ export class PodSync {
   }
 
   /** Updates the pod's volumes, and ends the back-off of containers that wait for them. */
-  #onCredentials(uid: string): void {
+  #onSourceChange(uid: string): void {
     const failures = this.#known.get(uid)?.memory.failures;
     if (failures === undefined) return;
     for (const [key, { isOfVolume }] of failures) if (isOfVolume) failures.delete(key);
@@ -299,7 +312,9 @@ export class PodSync {
     if (known === undefined) {
       // Only now: a sync that ran during the deletion might have requested more of them.
       this.#tokens.forget(uid);
-      for (const { lastReads } of [this.#api, this.#parts.claims]) lastReads.forget(uid);
+      this.#references.forget(uid);
+      this.#renewals.forget(uid);
+      this.#parts.claims.forget(uid);
       this.#credentials.forget(uid);
       if (this.#view.of(uid) !== NO_RUNTIME_STATE) this.#relistSoon();
       return;
@@ -307,10 +322,16 @@ export class PodSync {
     try {
       await this.#parts.metrics.sync(syncKindOf(known), () => this.#sync(uid, known));
     } catch (error) {
-      this.#parts.warn(`failed to sync pod ${objectKey(known.pod)}; trying again`, error as Error);
-      this.#queue.addAfter(uid, RETRY_MILLIS);
+      this.#retry(known, error as Error);
     }
+    if (this.isOver(known.pod)) this.#references.forget(uid);
   }
+
+  readonly #retry = ({ pod }: KnownPod, error: Error): void => {
+    if (this.#isStopped) return;
+    this.#parts.warn(`failed to sync pod ${objectKey(pod)}; trying again`, error);
+    this.#queue.addAfter(String(pod.metadata.uid), RETRY_MILLIS);
+  };
 
   async #sync(uid: string, known: KnownPod): Promise<void> {
     const { clock } = this.#config;
@@ -328,10 +349,10 @@ export class PodSync {
       allocatable: this.#parts.node().status?.allocatable ?? {},
     });
     this.#probe(known, observed);
-    const isRunning = observed.containers.some((one) => one.state === "running");
     const plan = planPod(sized, observed, memory, clock.nowMillis());
-    if (plan.actions.length === 0) await this.#reporter.report(known, observed);
-    if (isRunning) await this.#refresh(pod);
+    if (plan.actions.length === 0) await this.#reporter.reportBefore(known, observed, plan);
+    const isStopping = plan.actions.some(({ kind }) => kind === "stopSandbox");
+    if (hasMountedVolumes(observed) && !isStopping) await this.#refresh(pod);
     if (plan.actions.length > 0) {
       const context = { ...this.#performContext(pod), signal };
       const work = { pod: sized, observed, memory };
@@ -385,15 +406,12 @@ export class PodSync {
 
   /** Containers keep the current contents if new ones can't be read. */
   async #refresh(pod: KubeObject): Promise<void> {
-    await this.#volumes.refresh(pod, this.#performContext(pod)).catch((error: Error) =>
-      this.#parts.events.record({
-        about: pod,
-        type: "Warning",
-        reason: "FailedMount",
-        message: error.message,
-      })
-    );
+    await this.#volumes.refresh(pod, this.#performContext(pod))
+      .catch((error) => this.#onVolumeFailure(pod, error));
   }
+
+  readonly #onVolumeFailure = (about: KubeObject, { message }: Error): void =>
+    this.#parts.events.record({ about, type: "Warning", reason: "FailedMount", message });
 
   /**
    * Stopping a pod takes as long as its containers, up to minutes; their readiness has to be

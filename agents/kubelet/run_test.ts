@@ -3,8 +3,18 @@ import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { fakeRuntime, type Faults } from "../../tests/fakes/container_runtime.ts";
 import { failure, MemoryApi } from "../../tests/fakes/memory_api.ts";
+import { localPathMarks } from "../api/kinds/storage/local_path.ts";
 import type { KubeObject } from "../api/meta.ts";
-import { clusterTrustBundles, configMaps, pods } from "../api/resources.ts";
+import {
+  clusterTrustBundles,
+  configMaps,
+  persistentVolumeClaims,
+  persistentVolumes,
+  pods,
+  runtimeClasses,
+  secrets,
+  services,
+} from "../api/resources.ts";
 import { decodeMessage } from "../api/schema/protobuf.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
 import { ServiceClient } from "../runtime/grpc/service_client.ts";
@@ -40,7 +50,12 @@ class Machine implements AsyncDisposable {
       await Deno.mkdir(dirname(file), { recursive: true });
       await Deno.writeTextFile(file, text);
     }
-    const { client, clock, runtime } = machine;
+    await machine.startKubelet();
+    return machine;
+  }
+
+  async startKubelet(): Promise<void> {
+    const { client, clock, runtime } = this;
     const kubelet = await runKubelet({
       client,
       clock,
@@ -57,18 +72,17 @@ class Machine implements AsyncDisposable {
         bootId: "",
         addresses: ["192.0.2.1"],
       },
-      root: join(directory, "kubelet"),
-      logRoot: join(directory, "logs"),
+      root: this.root,
+      logRoot: join(this.#directory, "logs"),
       mountForFiles: () => Promise.resolve(true),
       dns: { clusterServers: [], clusterDomain: "cluster.local" },
       apiServer: { host: "127.0.0.1", port: 6443 },
-      log: (_, message) => void machine.logged.push(message),
+      log: (_, message) => void this.logged.push(message),
     });
-    machine.server = kubelet.server;
-    machine.stop = () => kubelet.stop();
+    this.server = kubelet.server;
+    this.stop = () => kubelet.stop();
     // Until the first lists are complete.
-    for (let second = 0; second < 5; second++) await machine.pass(1_000);
-    return machine;
+    for (let second = 0; second < 5; second++) await this.pass(1_000);
   }
 
   async create(spec: object = {}, status: object = {}): Promise<void> {
@@ -124,26 +138,84 @@ Deno.test("a pod whose status can't be written is not started a second time", as
   assert.deepEqual(machine.calls, ["runSandbox", "createContainer", "startContainer"]);
 });
 
-Deno.test("a container restarts with its variables and volumes while the API server is down", async () => {
-  await using machine = await Machine.start();
-  await machine.client.create<KubeObject>(configMaps, { metadata: WEB, data: { MODE: "fast" } });
-  const containers = [{
-    name: "c",
-    image: "busybox",
-    envFrom: [{ configMapRef: { name: "web" } }],
-  }];
-  await machine.create({ containers, volumes: [{ name: "v", configMap: { name: "web" } }] });
-  await machine.passUntil(() => machine.pod?.status.phase === "Running");
-  machine.api.beforeCall = () => {
-    throw new Error("connect ECONNREFUSED");
+/** Runs a pod that refers to an object of each kind. Its tokens are numbered. */
+async function runWithReferences(machine: Machine): Promise<void> {
+  const { client, clock } = machine;
+  const create = client.create.bind(client);
+  let tokens = 0;
+  client.create = async (resource, object, options) => {
+    if (options?.subresource !== "token") return await create(resource, object, options);
+    await client.get(pods, WEB);
+    const expirationTimestamp = new Date(clock.nowMillis() + 600_000).toISOString();
+    return { ...object, status: { token: `t${++tokens}`, expirationTimestamp } };
   };
-  const [first] = machine.runtime.configs.keys();
-  machine.runtime.end(first, 1);
-  await machine.passUntil(() => machine.runtime.configs.size === 2);
-  const [before, after] = machine.runtime.configs.values();
-  assert.deepEqual(after.envs, before.envs);
-  assert.match(JSON.stringify(after.envs), /MODE/);
-});
+  const own = { name: "web" };
+  await create(configMaps, { metadata: WEB, data: { MODE: "fast" } });
+  await create(secrets, { metadata: WEB, data: { KEY: btoa("old") } });
+  await create(services, { metadata: WEB, spec: { clusterIP: "10.0.0.9", ports: [{ port: 80 }] } });
+  await create(runtimeClasses, { metadata: own, handler: "h" });
+  const claim = { metadata: WEB, spec: { volumeName: "web" }, status: { phase: "Bound" } };
+  const { metadata: claimRef } = await create(persistentVolumeClaims, claim);
+  await create(persistentVolumes, {
+    metadata: { ...own, annotations: localPathMarks("n1") },
+    spec: { claimRef, hostPath: { path: join(machine.root, "volumes/web") } },
+  });
+  const serviceAccountToken = { path: "token", expirationSeconds: 600 };
+  await machine.create({
+    runtimeClassName: "web",
+    imagePullSecrets: [{ name: "missing" }, { name: "not,valid" }],
+    containers: [{
+      name: "c",
+      image: "busybox",
+      imagePullPolicy: "Always",
+      envFrom: [{ configMapRef: own }, { secretRef: own }],
+      volumeMounts: [{ name: "data", mountPath: "/data" }],
+    }],
+    volumes: [
+      { name: "data", persistentVolumeClaim: { claimName: "web" } },
+      { name: "v", projected: { sources: [{ configMap: own }, { serviceAccountToken }] } },
+    ],
+  });
+  await until(() => machine.pod?.status.phase === "Running");
+}
+
+for (const kubelet of ["its own kubelet", "a later kubelet"]) {
+  Deno.test(`a container restarts under ${kubelet} while the API server never responds`, async () => {
+    await using machine = await Machine.start();
+    const { api, client, runtime } = machine;
+    await runWithReferences(machine);
+    const volume = join(machine.root, "pods", machine.pod!.metadata.uid!, "volumes/v");
+    const read = (name: string) => Deno.readTextFile(join(volume, name)).catch(() => "");
+    if (kubelet === "a later kubelet") {
+      await machine.stop();
+      await machine.startKubelet();
+    }
+    const type = "application/merge-patch+json";
+    await client.patch(secrets, WEB, { type, body: { data: { KEY: btoa("new") } } });
+    await client.patch(configMaps, WEB, { type, body: { data: { MODE: "slow" } } });
+    await until(async () => await read("MODE") === "slow");
+    const token = await read("token");
+    const outage = Promise.withResolvers<void>();
+    api.beforeCall = () => outage.promise;
+    try {
+      // The second time with a status in flight, an expired token, and without its sandbox.
+      for (const run of [0, 1]) {
+        runtime.end(`c${run}`, 1);
+        if (run === 1) await runtime.stopSandbox("s0");
+        await machine.passUntil(() =>
+          machine.calls.filter((one) => one === "startContainer").length > run + 1
+        );
+        machine.clock.jump(3_600_000);
+      }
+      const { envs } = runtime.configs.get("c2")!;
+      assert.match(JSON.stringify(envs), /WEB_SERVICE_HOST.*"slow".*"new"/);
+    } finally {
+      outage.resolve();
+    }
+    await machine.passUntil(() => machine.pod?.status.containerStatuses[0].restartCount === 2);
+    await machine.passUntil(async () => await read("token") > token);
+  });
+}
 
 Deno.test("a warning of the runtime is logged once", async () => {
   await using machine = await Machine.start();

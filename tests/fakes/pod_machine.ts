@@ -99,6 +99,7 @@ export class PodMachine implements AsyncDisposable {
       services: () => Promise.resolve([]),
       claims: {
         find: () => Promise.reject(new Error("no claims")),
+        read: () => Promise.reject(new Error("no claims")),
         directoryOf: () => Promise.reject(new Error("no claims")),
         noteGrowth: () => Promise.resolve(),
       },

@@ -12,7 +12,7 @@ type Spec = KubeObject["spec"];
 /** Reads one object of the pod's namespace; null if it does not exist. */
 export type Lookup = (
   kind: "configMap" | "secret",
-  name: string,
+  name: string | undefined,
 ) => Promise<KubeObject | null>;
 
 export interface EnvironmentContext {

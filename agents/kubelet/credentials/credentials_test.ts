@@ -9,6 +9,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { podCertificateRequests, serviceAccounts } from "../../api/resources.ts";
 import { formatTime } from "../../api/time.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
+import type { Renew } from "../references/renewals.ts";
 import { makeKeyRequest } from "./key_request.ts";
 import { trustAnchors } from "./plan_trust_bundle.ts";
 import { PodCredentials } from "./pod_credentials.ts";
@@ -78,9 +79,9 @@ async function waitingPod() {
     onChange: (uid) => void changed.push(uid),
   });
   const requests = () => api.all("podcertificaterequests");
-  const get = async () => {
+  const get = async (renew?: Renew) => {
     const source = { signerName: "a/s", keyType: "ED25519" };
-    const result = credentials.certificate(pod(), "v/0", source);
+    const result = credentials.certificate(pod(), "v/0", source, renew);
     let isDone = false;
     result.catch(() => {}).finally(() => isDone = true);
     while (!isDone) {
@@ -121,10 +122,12 @@ Deno.test("a certificate is renewed with a new key; the old one stays until then
   await clock.advance(29 * MINUTE);
   assert.deepEqual([await get(), requests().length], [first, 1]);
   await clock.advance(7 * MINUTE);
+  const postponed = await get(() => {});
+  assert.deepEqual([postponed.key, requests().length], [first.key, 1], "a restart sends nothing");
   const waiting = await get();
   assert.deepEqual([waiting.key, requests().length, reasons], [first.key, 2, []]);
   assert.ok(waiting.renewAtMillis > clock.nowMillis());
-  for (const minutes of [10, 15]) await clock.advance(minutes * MINUTE).then(get);
+  for (const minutes of [10, 15]) await clock.advance(minutes * MINUTE).then(() => get());
   assert.deepEqual(reasons, ["CertificateOverdueForRefresh", "CertificateExpired"]);
   await answer("Issued", "Qg==");
   const second = await get();

@@ -13,6 +13,7 @@ import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { type Clock, within } from "../../machine/clock.ts";
 import type { EventRecorder } from "../../runtime/events.ts";
+import type { Renew } from "../references/renewals.ts";
 import { makeKeyRequest } from "./key_request.ts";
 import { certificatesOf, trustAnchors } from "./plan_trust_bundle.ts";
 import { PodWatch } from "./pod_watch.ts";
@@ -94,9 +95,15 @@ export class PodCredentials {
   /**
    * Requests a certificate if there is none, or it is due for renewal.
    * @param place distinguishes the sources of one pod
+   * @param renew if set, a renewal is not waited for
    * @returns the last one that was issued. Errors: rejects if there is none.
    */
-  async certificate(pod: KubeObject, place: string, source: Source): Promise<MountedCertificate> {
+  async certificate(
+    pod: KubeObject,
+    place: string,
+    source: Source,
+    renew?: Renew,
+  ): Promise<MountedCertificate> {
     const { clock } = this.#options;
     const projection = this.#projectionOf(String(pod.metadata.uid), place);
     if (projection.issued === undefined) {
@@ -107,11 +114,8 @@ export class PodCredentials {
         await within(clock, responded, WAIT_MILLIS);
         await this.#advance(pod, source, projection);
       }
-    } else if (clock.nowMillis() >= projection.issued.renewAtMillis) {
-      await this.#advance(pod, source, projection).catch((error: Error) =>
-        this.#warn(pod, "FailedMount", `failed to renew a pod certificate: ${error.message}`)
-      );
-    }
+    } else if (renew === undefined) await this.#renewIfDue(pod, source, projection);
+    else renew(place, () => this.#renewIfDue(pod, source, projection));
     const { issued, pending, refusal } = projection;
     if (issued === undefined) {
       throw new Error(
@@ -139,6 +143,16 @@ export class PodCredentials {
   stop(): void {
     this.#bundles.stop();
     this.#requests.stop();
+  }
+
+  /** @returns true if there is a new certificate */
+  async #renewIfDue(pod: KubeObject, source: Source, projection: Projection): Promise<boolean> {
+    const { issued } = projection;
+    if (this.#options.clock.nowMillis() < (issued?.renewAtMillis ?? 0)) return false;
+    await this.#advance(pod, source, projection).catch((error: Error) =>
+      this.#warn(pod, "FailedMount", `failed to renew a pod certificate: ${error.message}`)
+    );
+    return projection.issued !== issued;
   }
 
   #projectionOf(podUid: string, place: string): Projection {

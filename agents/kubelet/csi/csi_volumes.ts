@@ -157,9 +157,18 @@ export class CsiVolumes {
     return target;
   }
 
-  /** True if the driver has to be called periodically for the pod. */
-  async isRepublished(volume: CsiVolume): Promise<boolean> {
-    return (await this.#driverObject(volume))?.spec.requiresRepublish === true;
+  /** Notes that a kubelet before this one has mounted the volume for the pod's present sandbox. */
+  async adopt({ directory }: Place): Promise<void> {
+    if (this.#published.has(directory) || await readRecord(directory) === null) return;
+    this.#published.add(directory);
+  }
+
+  /** Calls a driver with `requiresRepublish` again, unless the volume was unmounted meanwhile. */
+  async republish(place: Place, volume: CsiVolume, context: PodContext): Promise<void> {
+    if ((await this.#driverObject(volume))?.spec.requiresRepublish !== true) return;
+    await this.#inTurn(place.directory, async () => {
+      if (this.#published.has(place.directory)) await this.setUp(place, volume, context, true);
+    });
   }
 
   /**
@@ -168,7 +177,7 @@ export class CsiVolumes {
    */
   async expand({ directory }: Place, volume: CsiVolume, requiredBytes: number): Promise<boolean> {
     const driver = this.#options.drivers.get(volume.driver);
-    if (!driver.capabilities.has(EXPANDS)) return false;
+    if (!driver.capabilities.has(EXPANDS) || !this.#published.has(directory)) return false;
     const place = { driverName: volume.driver, volumeHandle: volume.handle };
     await driver.call("NodeExpandVolume", {
       volumeId: volume.handle,

@@ -121,3 +121,35 @@ Deno.test("a driver with seLinuxMount mounts with the pod's label, one label at 
     await Deno.remove(root, { recursive: true });
   }
 });
+
+Deno.test("a later kubelet uses a mounted volume without a request, and never republishes an unmounted one", async () => {
+  const root = await Deno.makeTempDir({ prefix: "balsa-csi-" });
+  const clock = new ManualClock();
+  const api = new MemoryApi(clock);
+  const client = api.client();
+  const spec = { attachRequired: false, requiresRepublish: true };
+  await client.create(csiDrivers, { metadata: { name: "d" }, spec });
+  const calls: string[] = [];
+  const call = <T>(method: string) => Promise.resolve(void calls.push(method) as T);
+  const get = (name: string) => ({ name, capabilities: new Set<number>(), call });
+  const options = { client, clock, drivers: { get }, nodeName: "n", root, hasSELinux };
+  const start = () => new CsiVolumes({ ...options, report: () => Promise.resolve() });
+  const place = { pod: pod(), directory: `${root}/pods/u1/volumes/v` };
+  const context = { token: () => Promise.reject(new Error("no tokens")) };
+  try {
+    await start().setUp(place, DISK, context);
+    const later = start();
+    api.beforeCall = () => assert.fail("a request");
+    await later.adopt(place);
+    await later.setUp(place, DISK, context);
+    api.beforeCall = () => {};
+    await later.republish(place, DISK, context);
+    await Promise.all([
+      later.republish(place, DISK, context),
+      later.takeDown(place.directory, "u1"),
+    ]);
+    assert.deepEqual(calls, ["NodePublishVolume", "NodePublishVolume", "NodeUnpublishVolume"]);
+  } finally {
+    await Deno.remove(root, { recursive: true });
+  }
+});

@@ -71,6 +71,8 @@ Deno.test("ResourceClaims are prepared once, and unprepared after their last pod
   claims.close();
 
   claims = await start();
+  await client.delete(resourceClaims, { namespace: "default", name: "shared" });
+  assert.deepEqual(await idsOf("u2", "one"), ["gpu.example.com/gpu=0"], "a restart reads nothing");
   await claims.add(plugin);
   await claims.keepOnly(new Set(["u2"]));
   assert.deepEqual(calls, ["prepare shared"]);

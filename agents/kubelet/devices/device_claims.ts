@@ -93,11 +93,14 @@ export class DeviceClaims implements PluginHandler {
   async prepare(pod: KubeObject, container: KubeObject["spec"]): Promise<DeviceAccess[]> {
     const names = claimNames(pod);
     if (names.size === 0) return [];
-    await this.#inTurn(async () => {
-      for (const name of names.values()) await this.#prepareClaim(pod, name);
-    });
     const podUid = String(pod.metadata.uid);
-    return [accessOf(container, names, this.#claims.filter(({ pods }) => pods.includes(podUid)))];
+    const prepared = () =>
+      this.#claims.filter(({ devices, pods }) => devices !== null && pods.includes(podUid));
+    for (const name of names.values()) {
+      if (prepared().some((one) => one.name === name)) continue;
+      await this.#inTurn(() => this.#prepareClaim(pod, name));
+    }
+    return [accessOf(container, names, prepared())];
   }
 
   /** Claims that only other pods used are taken back. Errors: rejects if a driver fails. */

@@ -1,4 +1,7 @@
-/** Sends the status of pods to the API server, with the events that follow from its changes. */
+/**
+ * Sends the status of pods to the API server, with the events that follow from its changes. A pod
+ * whose containers can still restart never waits for that.
+ */
 import { LOCAL_POD_IP } from "../../api/kinds/pod/local_programs.ts";
 import { type Clock, within } from "../../machine/clock.ts";
 import type { CompleteConfig } from "../config.ts";
@@ -18,28 +21,74 @@ import { settleAll } from "../try_each.ts";
 /** Usual duration of a container start. */
 const START_MILLIS = 1_000;
 
+/** The report of a pod that is being sent, and the one after it. */
+interface Sending {
+  readonly sent: Promise<void>;
+  next?: { observed: Observed; readonly sent: Promise<void> };
+}
+
 export class StatusReporter {
   readonly #config: CompleteConfig;
   readonly #parts: PodSyncParts;
   readonly #api: PodApi;
+  readonly #onFailure: (known: KnownPod, error: Error) => void;
+  readonly #sending = new Map<KnownPod, Sending>();
+  #isStopped = false;
 
-  constructor(config: CompleteConfig, parts: PodSyncParts, api: PodApi) {
+  /** @param onFailure called for a failed report that no sync has waited for */
+  constructor(
+    config: CompleteConfig,
+    parts: PodSyncParts,
+    api: PodApi,
+    onFailure: (known: KnownPod, error: Error) => void,
+  ) {
+    this.#onFailure = onFailure;
     this.#config = config;
     this.#parts = parts;
     this.#api = api;
   }
 
-  /** Posts the pod's status if it differs from the API server's. */
-  async report(known: KnownPod, observed: Observed): Promise<void> {
-    const { clock, facts, identity, programs } = this.#config;
-    const { memory, pod } = known;
-    const isGone = pod.metadata.deletionTimestamp !== undefined && observed === NO_RUNTIME_STATE;
-    if (isGone && (memory.hasFinalStatus || isTerminal(pod.status?.phase))) return;
-    const status = podStatus(pod, observed, memory, {
+  /**
+   * Posts the pod's status if it differs from the API server's. Of the states that arrive during a
+   * request, only the last one follows it.
+   */
+  report(known: KnownPod, observed: Observed): Promise<void> {
+    const sending = this.#sending.get(known);
+    if (sending === undefined) return this.#begin(known, observed);
+    const follow = () => this.#begin(known, sending.next!.observed);
+    sending.next ??= { observed, sent: sending.sent.then(follow, follow) };
+    sending.next.observed = observed;
+    return sending.next.sent;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #begin(known: KnownPod, observed: Observed): Promise<void> {
+    const sent = this.#send(known, observed).finally(() => {
+      if (this.#sending.get(known)?.next === undefined) this.#sending.delete(known);
+    });
+    this.#sending.set(known, { sent });
+    return sent;
+  }
+
+  #statusOf({ memory, pod }: KnownPod, observed: Observed): ReturnType<typeof podStatus> {
+    const { clock, facts, identity } = this.#config;
+    return podStatus(pod, observed, memory, {
       nowMillis: clock.nowMillis(),
       hostIPs: facts.addresses,
       runtimeName: identity.runtime.name,
     });
+  }
+
+  async #send(known: KnownPod, observed: Observed): Promise<void> {
+    if (this.#isStopped) return;
+    const { programs } = this.#config;
+    const { memory, pod } = known;
+    const isGone = pod.metadata.deletionTimestamp !== undefined && observed === NO_RUNTIME_STATE;
+    if (isGone && (memory.hasFinalStatus || isTerminal(pod.status?.phase))) return;
+    const status = this.#statusOf(known, observed);
     if (programs !== undefined && status.podIP !== undefined) {
       Object.assign(status, { podIP: LOCAL_POD_IP, podIPs: [{ ip: LOCAL_POD_IP }] });
     }
@@ -59,7 +108,17 @@ export class StatusReporter {
     const response = await this.#api.report(pod, status);
     if (isTerminal(response?.status?.phase)) memory.hasFinalStatus = true;
     // Changes that arrived in the meantime are newer.
-    if (response !== null && known.pod === pod) known.pod = response;
+    if (response !== null && known.pod === pod) known.pod = { ...pod, status: response.status };
+  }
+
+  /** Waits only for the report of a pod that ends: its next steps remove what the status shows. */
+  async reportBefore(known: KnownPod, observed: Observed, { actions }: PodPlan): Promise<void> {
+    const isEnding = known.pod.metadata.deletionTimestamp !== undefined ||
+      actions.some(({ kind }) => kind === "stopSandbox") &&
+        isTerminal(this.#statusOf(known, observed).phase);
+    const sent = this.report(known, observed);
+    if (isEnding) await sent;
+    else sent.catch((error) => this.#onFailure(known, error));
   }
 
   /**
@@ -69,14 +128,14 @@ export class StatusReporter {
   async reportDuring(
     known: KnownPod,
     observed: Observed,
-    { actions }: PodPlan,
+    plan: PodPlan,
     act: () => Promise<void>,
   ): Promise<void> {
-    const isStarting = actions.some(({ kind }) => kind === "startContainer");
-    const reported = isStarting ? Promise.resolve() : this.report(known, observed);
+    const isStarting = plan.actions.some(({ kind }) => kind === "startContainer");
+    const reported = isStarting ? Promise.resolve() : this.reportBefore(known, observed, plan);
     const acted = act();
     const later = isStarting && !await isDoneWithin(this.#config.clock, acted, START_MILLIS)
-      ? this.report(known, observed)
+      ? this.reportBefore(known, observed, plan)
       : reported;
     await settleAll([acted, later]);
   }

@@ -36,13 +36,14 @@ async function setUpClaim(
 ): ReturnType<VolumeKind["setUp"]> {
   const { pod, source } = volume;
   const isOwn = source.volumeClaimTemplate !== undefined;
-  const bound = await context.claims.find(pod, { claimName, isOwn });
+  const isFirst = context.renew === undefined;
+  const bound = await context.claims[isFirst ? "read" : "find"](pod, { claimName, isOwn });
   const found = bound.volume;
   const { spec } = found;
   checkVolumeMode(pod, volume.name, found);
   if (spec.csi !== undefined) {
     const path = await context.csi.setUp(volume, driverVolume(volume, found), context);
-    await grow(volume, bound, context);
+    if (isFirst) await grow(volume, bound, context);
     return path;
   }
   if (spec.volumeMode === "Block") return await localDevice(found);
@@ -89,11 +90,13 @@ async function refreshClaim(
   const isOwn = volume.source.volumeClaimTemplate !== undefined;
   const bound = await context.claims.find(volume.pod, { claimName, isOwn });
   if (bound.volume.spec.csi === undefined) return Infinity;
-  const driven = driverVolume(volume, bound.volume);
-  if (await context.csi.isRepublished(driven)) {
-    await context.csi.setUp(volume, driven, context, true);
-  }
-  await grow(volume, bound, context);
+  await context.csi.adopt(volume);
+  context.renew?.(volume.name, async () => {
+    const current = await context.claims.read(volume.pod, { claimName, isOwn });
+    await context.csi.republish(volume, driverVolume(volume, current.volume), context);
+    await grow(volume, current, context);
+    return false;
+  });
   return context.nowMillis() + REPEAT_MILLIS;
 }
 

@@ -14,7 +14,6 @@ import { persistentVolumeClaims, persistentVolumes } from "../../api/resources.t
 import { unitsOf } from "../../api/quantity.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
-import { LastReads } from "../last_reads.ts";
 import { settleAll } from "../try_each.ts";
 import { namesIn, removeTree } from "./remove_tree.ts";
 
@@ -37,7 +36,8 @@ export function growthOf({ claim, volume }: BoundClaim): number | null {
 }
 
 export class ClaimedVolumes {
-  readonly lastReads: LastReads = new LastReads();
+  /** By pod UID and claim name. Nodes may not watch them, but a claim in use keeps its volume. */
+  readonly #bound = new Map<string, Map<string, BoundClaim>>();
   readonly #client: Client;
   readonly #directory: string;
   /** Names of volumes whose objects still have the finalizer for the directory. */
@@ -49,12 +49,18 @@ export class ClaimedVolumes {
     this.#directory = directory;
   }
 
+  /** The last result of `read`; it is called if there is none. */
+  async find(pod: KubeObject, question: ClaimQuestion): Promise<BoundClaim> {
+    return this.#bound.get(String(pod.metadata.uid))?.get(question.claimName) ??
+      await this.read(pod, question);
+  }
+
   /** Errors: rejects if the pod has no such volume yet, or not any more. */
-  async find(pod: KubeObject, { claimName: name, isOwn }: ClaimQuestion): Promise<BoundClaim> {
+  async read(pod: KubeObject, { claimName: name, isOwn }: ClaimQuestion): Promise<BoundClaim> {
     const { namespace, uid } = pod.metadata;
-    const place = { namespace, name };
-    const getClaim = () => this.#client.get<KubeObject>(persistentVolumeClaims, place);
-    const claim = await this.lastReads.read(pod, `claim/${name}`, getClaim);
+    const ofPod = this.#bound.get(String(uid)) ?? new Map<string, BoundClaim>();
+    this.#bound.set(String(uid), ofPod);
+    const claim = await this.#client.get<KubeObject>(persistentVolumeClaims, { namespace, name });
     const owner = claim.metadata.ownerReferences?.find(({ controller }) => controller);
     if (isOwn && owner?.uid !== uid) {
       throw new Error(
@@ -64,12 +70,17 @@ export class ClaimedVolumes {
     }
     const volumeName: string | undefined = claim.spec.volumeName;
     if (claim.status?.phase !== "Bound" || !volumeName) throw new Error("PVC is not bound");
-    const getVolume = () => this.#client.get<KubeObject>(persistentVolumes, { name: volumeName });
-    const volume = await this.lastReads.read(pod, `volume/${volumeName}`, getVolume);
+    const volume = await this.#client.get<KubeObject>(persistentVolumes, { name: volumeName });
     if (volume.spec.claimRef?.uid !== claim.metadata.uid) {
       throw new Error(`volume ${volumeName} is bound to another claim`);
     }
+    ofPod.set(name, { claim, volume });
     return { claim, volume };
+  }
+
+  /** The pod was deleted. */
+  forget(podUid: string): void {
+    this.#bound.delete(podUid);
   }
 
   /** The claim's files have the size of its volume. */
@@ -148,6 +159,10 @@ export class ClaimedVolumes {
   async #setFinalizers(volume: KubeObject, hasDirectory: boolean): Promise<void> {
     const { name, uid, resourceVersion } = volume.metadata;
     const finalizers = finalizersOf(volume, hasDirectory);
+    // The copies are outdated after this write, and also if it has a conflict.
+    for (const ofPod of this.#bound.values()) {
+      for (const [claim, bound] of ofPod) if (bound.volume === volume) ofPod.delete(claim);
+    }
     await this.#client.patch(persistentVolumes, { name: name! }, {
       type: "application/merge-patch+json",
       body: { metadata: { uid, resourceVersion, finalizers } },

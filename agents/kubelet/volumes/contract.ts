@@ -6,6 +6,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import type { PodCredentials } from "../credentials/pod_credentials.ts";
 import type { CsiVolumes } from "../csi/csi_volumes.ts";
 import type { EnvironmentContext, Lookup } from "../container_config/environment.ts";
+import type { Renew } from "../references/renewals.ts";
 import type { ClaimedVolumes } from "./claimed_volumes.ts";
 
 /** A volume's source as the pod gives it; the API server has checked it. */
@@ -35,8 +36,8 @@ export interface VolumeContext
   /** Directory of the kubelet's own state. */
   readonly root: string;
   readonly lookup: Lookup;
-  readonly claims: Pick<ClaimedVolumes, "find" | "directoryOf" | "noteGrowth">;
-  readonly csi: Pick<CsiVolumes, "expand" | "isRepublished" | "setUp" | "takeDown">;
+  readonly claims: Pick<ClaimedVolumes, "find" | "read" | "directoryOf" | "noteGrowth">;
+  readonly csi: Pick<CsiVolumes, "adopt" | "expand" | "republish" | "setUp" | "takeDown">;
   readonly nowMillis: () => number;
   /** Times the set-up of a volume. @param plugin such as `kubernetes.io/empty-dir` */
   readonly mountVolume?: <T>(plugin: string, work: () => Promise<T>) => Promise<T>;
@@ -48,6 +49,8 @@ export interface VolumeContext
   readonly onDiskVolume?: (volume: PodVolume) => void;
   /** Aborted when the pod no longer needs its volumes. */
   readonly signal?: AbortSignal;
+  /** Set once the pod has had a container; from then on no request may delay its volumes. */
+  readonly renew?: Renew;
   /** A token that is bound to the pod. */
   readonly token: (pod: KubeObject, request: TokenRequest) => Promise<MountedToken>;
   /** Absent: `clusterTrustBundle` and `podCertificate` are rejected. */
@@ -75,7 +78,8 @@ export interface VolumeKind {
    */
   setUp(volume: PodVolume, context: VolumeContext): Promise<string | MountedImage>;
   /**
-   * Updates the contents while containers are running. Absent: they never change.
+   * Updates the contents of a volume that was set up for the present sandbox.
+   * Absent: they never change.
    * @returns the latest time to do so; Infinity = when the pod or an object that it references
    *   changes
    */

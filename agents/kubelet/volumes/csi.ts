@@ -14,8 +14,11 @@ export const csi: VolumeKind = {
   name: "csi",
   setUp: (volume, context) => context.csi.setUp(volume, volumeOf(volume), context),
   async refresh(volume: PodVolume, context: VolumeContext): Promise<RenewAt> {
-    if (!await context.csi.isRepublished(volumeOf(volume))) return Infinity;
-    await context.csi.setUp(volume, volumeOf(volume), context, true);
+    await context.csi.adopt(volume);
+    context.renew?.(volume.name, async () => {
+      await context.csi.republish(volume, volumeOf(volume), context);
+      return false;
+    });
     return context.nowMillis() + REPEAT_MILLIS;
   },
   tearDown: ({ directory, pod }, { csi }) => csi.takeDown(directory, String(pod.metadata.uid)),

@@ -57,6 +57,7 @@ async function contentsOf(
         pod,
         `${name}/${index}`,
         own,
+        context.renew,
       );
       const texts = [
         [own.credentialBundlePath, key + chain],

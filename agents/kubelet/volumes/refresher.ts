@@ -3,14 +3,11 @@
  * expires.
  */
 import type { KubeObject } from "../../api/meta.ts";
-import type { Client } from "../../client/client.ts";
 import type { Cancel, Clock } from "../../machine/clock.ts";
 import type { VolumeContext } from "./contract.ts";
 import { refreshVolumes } from "./pod_volumes.ts";
-import { SourceWatch } from "./source_watch.ts";
 
 export interface RefresherOptions {
-  readonly client: Client;
   readonly clock: Clock;
   /** Called with a pod's UID when `refresh` is due. */
   readonly onDue: (podUid: string) => void;
@@ -27,18 +24,10 @@ const RETRY_MILLIS = 60_000;
 
 export class VolumeRefresher {
   readonly #options: RefresherOptions;
-  readonly #sources: SourceWatch;
   readonly #turns = new Map<string, Turn>();
 
   constructor(options: RefresherOptions) {
     this.#options = options;
-    this.#sources = new SourceWatch({
-      ...options,
-      onChange: (podUid) => {
-        this.changed(podUid);
-        options.onDue(podUid);
-      },
-    });
   }
 
   /** Something of the pod, or that it refers to, is not as it was. */
@@ -58,7 +47,6 @@ export class VolumeRefresher {
     if (turn === undefined) {
       // Its containers may have been started by a kubelet before this one.
       this.#turns.set(uid, turn = { dueMillis: 0, cancel: () => {} });
-      this.#sources.follow(pod);
     }
     if (turn.dueMillis > clock.nowMillis()) return;
     turn.cancel();
@@ -80,12 +68,10 @@ export class VolumeRefresher {
   forget(podUid: string): void {
     this.#turns.get(podUid)?.cancel();
     this.#turns.delete(podUid);
-    this.#sources.forget(podUid);
   }
 
   stop(): void {
     for (const { cancel } of this.#turns.values()) cancel();
     this.#turns.clear();
-    this.#sources.stop();
   }
 }

@@ -6,6 +6,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { serviceAccounts } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
 import type { Clock } from "../../machine/clock.ts";
+import type { Renew } from "../references/renewals.ts";
 import type { MountedToken, TokenRequest } from "./contract.ts";
 
 interface Known extends MountedToken {
@@ -31,16 +32,24 @@ export class ServiceAccountTokens {
     this.#clock = clock;
   }
 
-  /** Errors: rejects if there is no token that is still good. */
-  async get(pod: KubeObject, request: TokenRequest): Promise<MountedToken> {
+  /**
+   * @param renew if set, the last token is returned while it is renewed, even if it has expired
+   * Errors: rejects if there is no token that is still good.
+   */
+  async get(pod: KubeObject, request: TokenRequest, renew?: Renew): Promise<MountedToken> {
     const podUid = String(pod.metadata.uid);
     const key = JSON.stringify([podUid, request.audience, request.expirationSeconds]);
     const known = this.#known.get(key);
     const nowMillis = this.#clock.nowMillis();
     if (known !== undefined && nowMillis < known.renewAtMillis) return known;
+    if (known !== undefined && renew !== undefined) {
+      renew(key, async () => (await this.get(pod, request)).token !== known.token);
+      return { token: known.token, renewAtMillis: nowMillis + RETRY_MILLIS };
+    }
     try {
       const token = { podUid, ...await this.#request(pod, request) };
-      this.#known.set(key, token);
+      // Unless the pod was deleted meanwhile.
+      if (this.#known.get(key) === known) this.#known.set(key, token);
       return token;
     } catch (error) {
       if (known === undefined || nowMillis >= known.expiresMillis) throw error;

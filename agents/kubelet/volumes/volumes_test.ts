@@ -12,6 +12,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { localPathMarks } from "../../api/kinds/storage/local_path.ts";
 import { configMaps, persistentVolumeClaims, persistentVolumes } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
+import { PodReferences } from "../references/pod_references.ts";
 import { ClaimedVolumes } from "./claimed_volumes.ts";
 import type { VolumeContext } from "./contract.ts";
 import { mountedImages, mountsImages } from "./image.ts";
@@ -186,7 +187,7 @@ function world(root: string) {
     hostIPs: ["10.0.0.1"],
     podIPs: [],
     allocatable: {},
-    lookup: (_, name) =>
+    lookup: (_, name = "") =>
       inner.get<KubeObject>(configMaps, { namespace: "default", name }).catch(() => null),
     claims: new ClaimedVolumes(client, join(root, "volumes")),
     csi: NO_CSI,
@@ -272,8 +273,16 @@ Deno.test("running pods get changes of ConfigMaps, Secrets and labels in their v
     let pod = POD([ACCESS], { labels: { a: "1" } });
     const directory = String((await setUpVolumes(pod, context)).get("access"));
     const syncs: Promise<void>[] = [];
-    const sync = () => void syncs.push(refresher.refresh(pod, context));
-    const refresher = new VolumeRefresher({ client, clock, onDue: sync });
+    const sync = () =>
+      void syncs.push(Promise.all(syncs).then(() => refresher.refresh(pod, context)));
+    const refresher = new VolumeRefresher({ clock, onDue: sync });
+    const onChange = (uid: string) => {
+      refresher.changed(uid);
+      sync();
+    };
+    const references = new PodReferences({ client, clock, onChange });
+    references.follow(pod);
+    await settle();
     const settled = async () => {
       await settle();
       for (let done = 0; done < syncs.length; done++) await syncs[done];
@@ -295,6 +304,7 @@ Deno.test("running pods get changes of ConfigMaps, Secrets and labels in their v
     assert.deepEqual([requests.length, (await seenIn(directory)).token], [2, "t2"]);
     assert.equal((await Deno.stat(directory)).ino, inode, "containers have this directory mounted");
     refresher.stop();
+    references.stop();
     await tearDownVolumes(pod, context);
     await assert.rejects(Deno.stat(podDirectory(root, pod)), Deno.errors.NotFound);
   }));
