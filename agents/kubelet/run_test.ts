@@ -217,6 +217,13 @@ for (const kubelet of ["its own kubelet", "a later kubelet"]) {
   });
 }
 
+Deno.test("the runtime is asked to give a local-path volume the pod's SELinux label", async () => {
+  await using machine = await Machine.start();
+  await runWithReferences(machine);
+  const [{ containerPath, selinuxRelabel }] = machine.runtime.configs.get("c0")!.mounts;
+  assert.deepEqual([containerPath, selinuxRelabel], ["/data", true]);
+});
+
 Deno.test("a warning of the runtime is logged once", async () => {
   await using machine = await Machine.start();
   let calls = 0;

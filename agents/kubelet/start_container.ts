@@ -39,9 +39,14 @@ import { blockDevicesOf } from "./volumes/block_devices.ts";
 import { messageMount } from "./status/termination_messages.ts";
 import { thermalPaths } from "./container_config/thermal_paths.ts";
 import { mountedImages, withImageIds } from "./volumes/image.ts";
-import { ownVolumes, readOnlyVolumes } from "./volumes/kinds.ts";
+import { readOnlyVolumes } from "./volumes/kinds.ts";
 import { mountsOf } from "./volumes/mounts.ts";
-import { podDirectory, setUpVolumes, VolumeError } from "./volumes/pod_volumes.ts";
+import {
+  podDirectory,
+  relabelledVolumes,
+  setUpVolumes,
+  VolumeError,
+} from "./volumes/pod_volumes.ts";
 import { partsDirectory } from "./volumes/sub_path.ts";
 
 type StartAction = Extract<PodAction, { kind: "startContainer" }>;
@@ -204,7 +209,7 @@ async function configOf(
       partsDirectory: context.runsPrograms ? null : partsDirectory(podDirectory(context.root, pod)),
       expandPath: (text) => expandSubPath(text, values),
       readOnly: readOnlyVolumes(pod),
-      own: ownVolumes(pod),
+      relabelled: await relabelledVolumes(pod, context),
       canRecurse: await canRecurse(pod, spec, context),
     }),
     ...ownMounts,

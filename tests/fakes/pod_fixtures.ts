@@ -10,6 +10,7 @@ export const NOW = 1_000_000;
 export const NO_CSI: VolumeContext["csi"] = {
   setUp: () => Promise.reject(new Error("no CSI drivers")),
   takeDown: () => Promise.resolve(),
+  storesLabels: () => Promise.resolve(false),
   adopt: () => Promise.resolve(),
   republish: () => Promise.resolve(),
   expand: () => Promise.resolve(false),

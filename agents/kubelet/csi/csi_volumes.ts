@@ -23,7 +23,7 @@ import {
   type SecretPlace,
 } from "./mount_request.ts";
 import { EXPANDS, MOUNTS_FOR_GROUP, STAGES } from "./protocol.ts";
-import { mountLabel } from "./selinux_label.ts";
+import { hasFileLabels, mountLabel } from "./selinux_label.ts";
 import {
   addUser,
   allRecords,
@@ -155,6 +155,13 @@ export class CsiVolumes {
     if (isOurs && !isAgain) await giveToPod(target, pod, { isReadOnly: volume.isReadOnly });
     this.#published.add(directory);
     return target;
+  }
+
+  /** True if the runtime can change the SELinux labels of a mounted volume's files. */
+  async storesLabels({ directory }: Place): Promise<boolean> {
+    if (!await this.#options.hasSELinux()) return false;
+    const target = join(await Deno.realPath(directory), "mount");
+    return hasFileLabels(target, await Deno.readTextFile("/proc/self/mountinfo"));
   }
 
   /** Notes that a kubelet before this one has mounted the volume for the pod's present sandbox. */

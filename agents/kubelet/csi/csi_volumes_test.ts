@@ -7,6 +7,7 @@ import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { attachmentNameOf, csiNameOf } from "../../runtime/attachment_names.ts";
 import { CsiVolumes } from "./csi_volumes.ts";
 import { persistentVolume } from "./mount_request.ts";
+import { hasFileLabels } from "./selinux_label.ts";
 
 const DISK = persistentVolume(
   { metadata: {}, spec: { csi: { driver: "d", volumeHandle: "disk" }, volumeMode: "Block" } },
@@ -152,4 +153,14 @@ Deno.test("a later kubelet uses a mounted volume without a request, and never re
   } finally {
     await Deno.remove(root, { recursive: true });
   }
+});
+
+Deno.test("only file systems with SELinux labels of single files are relabelled", () => {
+  const mountinfo = `1 0 8:1 / / rw - xfs /dev/a rw,seclabel
+2 1 0:2 / /nfs rw - nfs4 server:/ rw,vers=4
+3 1 8:2 / /fixed rw - ext4 /dev/b rw,context="u:r:t:s0:c1,c2",seclabel
+4 2 8:3 / /nfs/a\\040disk rw shared:1 - ext4 /dev/c rw,seclabel
+`;
+  const paths = ["/nfs", "/nfs/below", "/fixed", "/nfs/a disk", "/nfs2"];
+  assert.deepEqual(paths.filter((path) => hasFileLabels(path, mountinfo)), paths.slice(3));
 });

@@ -3,6 +3,7 @@
  * Source: KEP-1710; GetMountSELinuxLabel of pkg/volume/util (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";
+import { parseMounts } from "../volumes/mountinfo.ts";
 
 type Spec = KubeObject["spec"];
 
@@ -35,4 +36,12 @@ export function mountLabel({ spec }: KubeObject, volume: string): string {
   // The label becomes part of a list of mount options.
   if (/^[\w.:,-]*$/.test(label)) return label;
   throw new Error(`invalid SELinux label ${JSON.stringify(label)}: correct seLinuxOptions`);
+}
+
+/** True if each file at this path has a label of its own, unlike on NFS or with `context=`. */
+export function hasFileLabels(path: string, mountinfo: string): boolean {
+  const options = parseMounts(mountinfo)
+    .filter((mount) => mount.path === "/" || `${path}/`.startsWith(`${mount.path}/`))
+    .sort((a, b) => a.path.length - b.path.length).at(-1)?.options ?? [];
+  return options.includes("seclabel") && !options.some((one) => one.startsWith("context="));
 }

@@ -6,38 +6,37 @@ import { directoryNodeOf } from "../../api/kinds/storage/local_path.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { type CsiVolume, persistentVolume } from "../csi/mount_request.ts";
 import { checkVolumeMode, localDevice } from "./block_devices.ts";
-import { type BoundClaim, growthOf } from "./claimed_volumes.ts";
-import type { PodVolume, RenewAt, VolumeContext, VolumeKind } from "./contract.ts";
+import { type BoundClaim, type ClaimQuestion, growthOf } from "./claimed_volumes.ts";
+import type { MountedImage, PodVolume, RenewAt, VolumeContext, VolumeKind } from "./contract.ts";
 import { REPEAT_MILLIS } from "./csi.ts";
 import { hostPath } from "./host_path.ts";
 import { giveToPod } from "./ownership.ts";
 
-export const persistentVolumeClaim: VolumeKind = {
+type ClaimVolume = PodVolume<Partial<PersistentVolumeClaimVolumeSource> & EphemeralVolumeSource>;
+
+export const persistentVolumeClaim: VolumeKind<ClaimVolume["source"]> = {
   name: "persistentVolumeClaim",
-  setUp: (volume, context) => setUpClaim(volume, volume.source.claimName, context),
-  refresh: (volume, context) => refreshClaim(volume, volume.source.claimName, context),
+  setUp,
+  refresh,
+  needsLabel,
   tearDown,
 };
 
-/** The claim is made for the pod, under a name that follows from the pod's. */
-export const ephemeral: VolumeKind = {
+export const ephemeral: typeof persistentVolumeClaim = {
+  ...persistentVolumeClaim,
   name: "ephemeral",
-  setUp: (volume, context) =>
-    setUpClaim(volume, `${volume.pod.metadata.name}-${volume.name}`, context),
-  refresh: (volume, context) =>
-    refreshClaim(volume, `${volume.pod.metadata.name}-${volume.name}`, context),
-  tearDown,
 };
 
-async function setUpClaim(
-  volume: PodVolume,
-  claimName: string,
-  context: VolumeContext,
-): ReturnType<VolumeKind["setUp"]> {
+/** An ephemeral claim is made for the pod, under a name that follows from the pod's. */
+function claimOf({ name, pod, source }: ClaimVolume): ClaimQuestion {
+  const { claimName = `${pod.metadata.name}-${name}`, volumeClaimTemplate } = source;
+  return { claimName, isOwn: volumeClaimTemplate !== undefined };
+}
+
+async function setUp(volume: ClaimVolume, context: VolumeContext): Promise<string | MountedImage> {
   const { pod, source } = volume;
-  const isOwn = source.volumeClaimTemplate !== undefined;
   const isFirst = context.renew === undefined;
-  const bound = await context.claims[isFirst ? "read" : "find"](pod, { claimName, isOwn });
+  const bound = await context.claims[isFirst ? "read" : "find"](pod, claimOf(volume));
   const found = bound.volume;
   const { spec } = found;
   checkVolumeMode(pod, volume.name, found);
@@ -64,17 +63,29 @@ async function setUpClaim(
 }
 
 /** An entry at the volume's path in the pod's directory shows that fsGroup was applied. */
-async function giveOnce(path: string, { directory, pod }: PodVolume): Promise<void> {
+async function giveOnce(path: string, { directory, pod }: ClaimVolume): Promise<void> {
   if (await Deno.stat(directory).then(() => true, () => false)) return;
   await giveToPod(path, pod, { isReadOnly: false });
   await Deno.mkdir(directory);
 }
 
-function tearDown({ directory, pod }: PodVolume, { csi }: VolumeContext): Promise<void> {
+/**
+ * A hostPath keeps its label, because it can be any directory of the machine.
+ * Source: GetAttributes of pkg/volume/local and pkg/volume/csi (v1.36).
+ */
+async function needsLabel(volume: ClaimVolume, { claims, csi }: VolumeContext): Promise<boolean> {
+  const { volume: found } = await claims.find(volume.pod, claimOf(volume));
+  const { spec } = found;
+  if (volume.source.readOnly || spec.csi?.readOnly) return false;
+  if (spec.csi !== undefined) return await csi.storesLabels(volume);
+  return spec.local !== undefined || directoryNodeOf(found) !== undefined;
+}
+
+function tearDown({ directory, pod }: ClaimVolume, { csi }: VolumeContext): Promise<void> {
   return csi.takeDown(directory, String(pod.metadata.uid));
 }
 
-function driverVolume({ source }: PodVolume, found: KubeObject): CsiVolume {
+function driverVolume({ source }: ClaimVolume, found: KubeObject): CsiVolume {
   return persistentVolume(found, source.readOnly === true);
 }
 
@@ -82,17 +93,12 @@ function driverVolume({ source }: PodVolume, found: KubeObject): CsiVolume {
  * Volumes of drivers can be expanded under a running pod, and some drivers must be called
  * periodically.
  */
-async function refreshClaim(
-  volume: PodVolume,
-  claimName: string,
-  context: VolumeContext,
-): Promise<RenewAt> {
-  const isOwn = volume.source.volumeClaimTemplate !== undefined;
-  const bound = await context.claims.find(volume.pod, { claimName, isOwn });
+async function refresh(volume: ClaimVolume, context: VolumeContext): Promise<RenewAt> {
+  const bound = await context.claims.find(volume.pod, claimOf(volume));
   if (bound.volume.spec.csi === undefined) return Infinity;
   await context.csi.adopt(volume);
   context.renew?.(volume.name, async () => {
-    const current = await context.claims.read(volume.pod, { claimName, isOwn });
+    const current = await context.claims.read(volume.pod, claimOf(volume));
     await context.csi.republish(volume, driverVolume(volume, current.volume), context);
     await grow(volume, current, context);
     return false;
@@ -102,7 +108,7 @@ async function refreshClaim(
 
 /** The claim has the size of the file system; its volume can be larger already. */
 async function grow(
-  volume: PodVolume,
+  volume: ClaimVolume,
   bound: BoundClaim,
   { claims, csi }: VolumeContext,
 ): Promise<void> {

@@ -37,7 +37,10 @@ export interface VolumeContext
   readonly root: string;
   readonly lookup: Lookup;
   readonly claims: Pick<ClaimedVolumes, "find" | "read" | "directoryOf" | "noteGrowth">;
-  readonly csi: Pick<CsiVolumes, "adopt" | "expand" | "republish" | "setUp" | "takeDown">;
+  readonly csi: Pick<
+    CsiVolumes,
+    "adopt" | "expand" | "republish" | "setUp" | "storesLabels" | "takeDown"
+  >;
   readonly nowMillis: () => number;
   /** Times the set-up of a volume. @param plugin such as `kubernetes.io/empty-dir` */
   readonly mountVolume?: <T>(plugin: string, work: () => Promise<T>) => Promise<T>;
@@ -84,6 +87,11 @@ export interface VolumeKind {
    *   changes
    */
   refresh?(volume: PodVolume, context: VolumeContext): Promise<RenewAt>;
+  /**
+   * True if a volume that is set up, and that other pods can use too, needs the pod's SELinux label.
+   * Absent: never.
+   */
+  needsLabel?(volume: PodVolume, context: VolumeContext): Promise<boolean>;
   /**
    * Reverts effects of `setUp` other than files in the directory, such as mounts. Can be called
    * repeatedly.

@@ -21,5 +21,6 @@ export const csi: VolumeKind = {
     });
     return context.nowMillis() + REPEAT_MILLIS;
   },
+  needsLabel: async (volume, { csi }) => !volume.source.readOnly && await csi.storesLabels(volume),
   tearDown: ({ directory, pod }, { csi }) => csi.takeDown(directory, String(pod.metadata.uid)),
 };

@@ -11,8 +11,8 @@ export interface MountOptions {
   readonly expandPath: (text: string) => string;
   /** Volumes that nothing may be written to. */
   readonly readOnly?: ReadonlySet<string>;
-  /** Volumes that are the pod's alone, so that they may have its SELinux label. */
-  readonly own?: ReadonlySet<string>;
+  /** Volumes that get the pod's SELinux label. */
+  readonly relabelled?: ReadonlySet<string>;
   /** True if the runtime supports recursive read-only mounts. */
   readonly canRecurse?: boolean;
 }
@@ -24,7 +24,7 @@ export interface MountOptions {
 export async function mountsOf(
   container: Source,
   volumes: ReadonlyMap<string, string | MountedImage>,
-  { expandPath, partsDirectory, readOnly = new Set(), own = new Set(), canRecurse = false }:
+  { expandPath, partsDirectory, readOnly = new Set(), relabelled = new Set(), canRecurse = false }:
     MountOptions,
 ): Promise<ContainerConfig["mounts"]> {
   return await Promise.all(
@@ -49,7 +49,7 @@ export async function mountsOf(
         hostPath: subPath ? await pathOfPart(content, subPath, part) : content,
         readonly: mount.readOnly === true || readOnly.has(mount.name),
         propagation: propagationOf(mount),
-        selinuxRelabel: own.has(mount.name),
+        selinuxRelabel: relabelled.has(mount.name),
         recursiveReadOnly: canRecurse && (mount.recursiveReadOnly ?? "Disabled") !== "Disabled",
       };
     }),

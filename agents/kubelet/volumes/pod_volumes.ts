@@ -62,6 +62,19 @@ export async function refreshVolumes(pod: KubeObject, context: VolumeContext): P
   return Math.min(...await settleAll<RenewAt>(renewals));
 }
 
+/** Names of the volumes, once set up, whose files the runtime gives the pod's SELinux label. */
+export async function relabelledVolumes(
+  pod: KubeObject,
+  context: VolumeContext,
+): Promise<ReadonlySet<string>> {
+  const names = new Set(ownVolumes(pod));
+  for (const source of pod.spec.volumes ?? []) {
+    const volume = volumeOf(pod, source, context.root);
+    if (await kindOf(source).needsLabel?.(volume, context)) names.add(source.name);
+  }
+  return names;
+}
+
 /** Marks the volumes whose contents the pod chooses, if it has a directory for volumes. */
 export function markOwnVolumes(root: string, pod: KubeObject): void {
   for (const name of ownVolumes(pod)) markWithoutRecord(volumeDirectory(root, pod, name));

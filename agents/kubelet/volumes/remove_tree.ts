@@ -1,6 +1,7 @@
 /** Deletes directories without entering a mount point, whose files belong to another volume. */
 import { join } from "node:path";
 import { isInexact, isTooDeep } from "./inexact_name.ts";
+import { parseMounts } from "./mountinfo.ts";
 
 /** Thrown if something is mounted in a directory that is to be removed. */
 export class MountedError extends Error {
@@ -38,17 +39,10 @@ export async function removeTree(path: string): Promise<void> {
   await Deno.remove(path, { recursive: true });
 }
 
-/**
- * PURE. The newest mount first, because it may be in an older one.
- * Source: proc(5) for the fields, and for octal numbers in paths.
- */
+/** PURE. The newest mount first, because it may be in an older one. */
 export function mountsBelow(directory: string, mountinfo: string): readonly string[] {
-  return mountinfo.split("\n").map((line) =>
-    (line.split(" ")[4] ?? "").replace(
-      /\\([0-7]{3})/g,
-      (_all, octal) => String.fromCharCode(parseInt(octal, 8)),
-    )
-  ).filter((path) => path.startsWith(`${directory}/`)).reverse();
+  return parseMounts(mountinfo).map(({ path }) => path)
+    .filter((path) => path.startsWith(`${directory}/`)).reverse();
 }
 
 async function removeOne(path: string): Promise<"removed" | "full"> {

@@ -19,7 +19,13 @@ import { mountedImages, mountsImages } from "./image.ts";
 import { readOnlyVolumes } from "./kinds.ts";
 import { mountsOf } from "./mounts.ts";
 import { objectFiles } from "./object_files.ts";
-import { podDirectory, refreshVolumes, setUpVolumes, tearDownVolumes } from "./pod_volumes.ts";
+import {
+  podDirectory,
+  refreshVolumes,
+  relabelledVolumes,
+  setUpVolumes,
+  tearDownVolumes,
+} from "./pod_volumes.ts";
 import { VolumeRefresher } from "./refresher.ts";
 import { ServiceAccountTokens } from "./service_account_tokens.ts";
 import { namesOfPart, openPart } from "./sub_path.ts";
@@ -484,6 +490,32 @@ Deno.test("an ephemeral claim of another owner, or an unbound claim, is rejected
     const pod = POD([{ name: "d", persistentVolumeClaim: { claimName: "data" } }]);
     await assert.rejects(setUpVolumes(pod, context), /PVC is not bound/);
   }));
+
+Deno.test("writable local and CSI volumes are relabelled for SELinux, and host paths never", async () => {
+  const { client, context } = world("");
+  const sources = { local: { path: "/" }, hostPath: { path: "/" }, csi: { driver: "d" } };
+  const volumes: object[] = [{ name: "inline", csi: {} }, { name: "host", hostPath: {} }];
+  for (const [name, source] of Object.entries(sources)) {
+    const { metadata: claimRef } = await client.create(persistentVolumeClaims, {
+      metadata: { namespace: "default", name },
+      spec: { volumeName: name },
+      status: { phase: "Bound" },
+    });
+    await client.create(persistentVolumes, {
+      metadata: { name },
+      spec: { claimRef, [name]: source },
+    });
+    volumes.push({ name, persistentVolumeClaim: { claimName: name } });
+    volumes.push({
+      name: `${name}-ro`,
+      persistentVolumeClaim: { claimName: name, readOnly: true },
+    });
+  }
+  assert.deepEqual([...await relabelledVolumes(POD(volumes), context)], ["local"]);
+  const csi = { ...NO_CSI, storesLabels: () => Promise.resolve(true) };
+  const names = await relabelledVolumes(POD(volumes), { ...context, csi });
+  assert.deepEqual([...names], ["inline", "local", "csi"]);
+});
 
 Deno.test("a claim with readOnly is mounted read-only in every container", async () => {
   const claim = { claimName: "c", readOnly: true };

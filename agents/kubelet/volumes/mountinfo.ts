@@ -1,0 +1,17 @@
+/** PURE. Parses /proc/self/mountinfo. Source: proc(5). */
+
+export interface Mount {
+  readonly path: string;
+  /** Of its file system. */
+  readonly options: readonly string[];
+}
+
+/** The oldest first. */
+export function parseMounts(mountinfo: string): Mount[] {
+  return mountinfo.split("\n").filter(Boolean).map((line) => {
+    const fields = line.split(" ");
+    const path = (fields[4] ?? "")
+      .replace(/\\([0-7]{3})/g, (_all, octal) => String.fromCharCode(parseInt(octal, 8)));
+    return { path, options: fields.at(-1)!.split(",") };
+  });
+}
