@@ -208,7 +208,8 @@ for (const kubelet of ["its own kubelet", "a later kubelet"]) {
         machine.clock.jump(3_600_000);
       }
       const { envs } = runtime.configs.get("c2")!;
-      assert.match(JSON.stringify(envs), /WEB_SERVICE_HOST.*"slow".*"new"/);
+      const variables = envs.map(({ key, value }) => `${key}=${new TextDecoder().decode(value)}`);
+      assert.match(variables.join(), /WEB_SERVICE_HOST=10.0.0.9.*MODE=slow,KEY=new/);
     } finally {
       outage.resolve();
     }

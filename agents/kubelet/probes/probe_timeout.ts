@@ -3,15 +3,16 @@
  * while it did other work, or had no CPU. A container that hangs still uses it up, only later.
  */
 import { type Cancel, systemClock } from "../../machine/clock.ts";
+import { socketsPolled } from "./socket_poll.ts";
 
 /**
- * The most that one turn of the event loop takes from a timeout. The shortest timeout, a second, then
- * has 33 turns however long they are; an exchange with TLS needs about ten.
+ * The most that the time between two polls of the sockets takes from a timeout. The shortest one, a
+ * second, then has 33 polls however rare they are; an exchange with TLS needs about ten.
  */
 const MAX_STEP_MILLIS = 30;
 /** Less, so that the usual lateness of timers does not extend the timeout. */
 const TIMER_MILLIS = 25;
-/** Servers give a client a second or more to send its request, which takes two turns. */
+/** Servers give a client a second or more to send its request, which takes two polls. */
 const STALL_MILLIS = 500;
 
 export class ProbeTimeout implements Disposable {
@@ -20,7 +21,8 @@ export class ProbeTimeout implements Disposable {
   #leftMillis: number;
   #steppedAtMillis = performance.now();
   #hasStalled = false;
-  readonly #cancel: Cancel = systemClock.every(TIMER_MILLIS, () => this.#step());
+  /** Null after the check. */
+  #cancel: Cancel | null = this.#schedule();
 
   constructor(readonly seconds: number) {
     this.#leftMillis = seconds * 1000;
@@ -31,17 +33,24 @@ export class ProbeTimeout implements Disposable {
     return this.#hasStalled || performance.now() - this.#steppedAtMillis >= STALL_MILLIS;
   }
 
+  /** The timers of all checks fire together, and share one wait for a poll. */
+  #schedule(): Cancel {
+    const delayMillis = Math.ceil(TIMER_MILLIS - performance.now() % TIMER_MILLIS);
+    return systemClock.after(delayMillis, () => socketsPolled().then(() => this.#step()));
+  }
+
   #step(): void {
+    if (this.#cancel === null) return;
     const nowMillis = performance.now();
     this.#hasStalled = this.hasStalled;
     this.#leftMillis -= Math.min(nowMillis - this.#steppedAtMillis, MAX_STEP_MILLIS);
     this.#steppedAtMillis = nowMillis;
-    if (this.#leftMillis > 0) return;
-    this.#cancel();
-    this.#expiry.abort(new Error("context deadline exceeded"));
+    if (this.#leftMillis > 0) this.#cancel = this.#schedule();
+    else this.#expiry.abort(new Error("context deadline exceeded"));
   }
 
   [Symbol.dispose](): void {
-    this.#cancel();
+    this.#cancel?.();
+    this.#cancel = null;
   }
 }

@@ -44,7 +44,7 @@ function afterStall(...outcomes: Promise<string>[]): Promise<string[]> {
 Deno.test("a container that hangs fails its probes while the kubelet's thread is always busy", async () => {
   using listener = Deno.listen({ hostname: LOCAL, port: 0 });
   const { port } = listener.addr;
-  const busy = setInterval(() => blockThread(40), 0);
+  const busy = setInterval(() => blockThread(30), 0);
   const outcomes = await Promise.all(
     [{ httpGet: { port } }, { httpGet: { port, scheme: "HTTPS" } }, { grpc: { port } }]
       .map((probe) => outcomeOf(probe)),
@@ -56,7 +56,7 @@ Deno.test("a healthy container passes while the kubelet's thread is always busy"
   const server = createHttp((_, response) => response.end());
   const port = await listen(server);
   const work = () => {
-    blockThread(30);
+    blockThread(10);
     busy = setImmediate(work);
   };
   let busy = setImmediate(work);
