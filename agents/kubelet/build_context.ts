@@ -1,6 +1,6 @@
 /** Builds the `PerformContext` of a pod from the kubelet's parts. */
 import { join } from "node:path";
-import type { KubeObject } from "../api/meta.ts";
+import type { Pod } from "../api/types.ts";
 import type { CompleteConfig } from "./config.ts";
 import type { PodCredentials } from "./credentials/pod_credentials.ts";
 import { PullRecords } from "./images/pull_records.ts";
@@ -34,7 +34,7 @@ export class PerformContexts {
     this.#pullRecords = new PullRecords(join(config.root, "pulled-images.json"));
   }
 
-  of(pod: KubeObject, observed: Observed): PerformContext {
+  of(pod: Pod, observed: Observed): PerformContext {
     const { cgroups, clock, dns, facts, logRoot, root, runtime } = this.#config;
     const { claims, csi, deviceClaims, devices, events, metrics, node, userNamespaces } =
       this.#parts;

@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import type { KubeObject } from "../api/meta.ts";
+import type { Pod } from "../api/types.ts";
 import { planPod, type PodAction } from "./plan_pod.ts";
 import {
   backOffKey,
@@ -70,7 +70,7 @@ const FAILING = 10;
 
 /** One pod, its kubelet and its runtime. */
 class PodLife {
-  readonly pod: KubeObject;
+  readonly pod: Pod;
   #sandboxes: Sandbox[] = [];
   #containers: Container[] = [];
   #memory: PodMemory = newPodMemory();

@@ -2,18 +2,16 @@
  * Runs the postStart and preStop hooks of containers.
  * Source: pkg/kubelet/lifecycle/handlers.go (v1.36).
  */
-import type { KubeObject } from "../api/meta.ts";
+import type { Container, HTTPGetAction, LifecycleHandler, Pod } from "../api/types.ts";
 import type { EventRecorder } from "../runtime/events.ts";
 import { httpGet, type HttpTarget } from "./probes/http_get.ts";
 import { NoTlsError } from "./probes/tls_stream.ts";
 import type { ContainerRuntime } from "./runtime_port.ts";
 import { userAgent } from "./user_agent.ts";
 
-type Spec = KubeObject["spec"];
-
 export interface HookTarget {
   readonly containerId: string;
-  readonly container: Spec;
+  readonly container: Container;
   readonly podIP: string;
   readonly runtime: Pick<ContainerRuntime, "execSync">;
   /** Ends the wait, though not a command in the container. */
@@ -28,18 +26,18 @@ const HTTP_TIMEOUT_MILLIS = 3_600_000;
 
 export function recordFallback(
   events: Pick<EventRecorder, "record">,
-  pod: KubeObject,
+  pod: Pod,
 ): HookTarget["onHttpFallback"] {
   return (message) =>
     events.record({ about: pod, type: "Warning", reason: "LifecycleHTTPFallback", message });
 }
 
 /** @param hook `postStart` or `preStop`. Errors: rejects if it fails or is aborted. */
-export async function runHook(hook: Spec, target: HookTarget): Promise<void> {
+export async function runHook(hook: LifecycleHandler, target: HookTarget): Promise<void> {
   await orAborted(run(hook, target), target.signal);
 }
 
-async function run(hook: Spec, target: HookTarget) {
+async function run(hook: LifecycleHandler, target: HookTarget) {
   const { container, containerId, podIP, runtime, signal } = target;
   if (hook.exec) {
     const { exitCode } = await runtime.execSync(containerId, hook.exec.command ?? [], 0);
@@ -48,8 +46,9 @@ async function run(hook: Spec, target: HookTarget) {
     const request = { container, podIP, signal, timeout: AbortSignal.timeout(HTTP_TIMEOUT_MILLIS) };
     await callHttp(hook.httpGet, { ...request, userAgent: USER_AGENT }, target.onHttpFallback);
   } else if (hook.sleep) {
+    const { seconds } = hook.sleep;
     await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, Number(hook.sleep.seconds) * 1000);
+      const timer = setTimeout(resolve, seconds * 1000);
       signal.addEventListener("abort", () => clearTimeout(timer), { once: true });
     });
   } else {
@@ -59,7 +58,7 @@ async function run(hook: Spec, target: HookTarget) {
 
 /** Any response counts as success. */
 async function callHttp(
-  action: Spec,
+  action: HTTPGetAction,
   target: HttpTarget,
   onHttpFallback: HookTarget["onHttpFallback"],
 ): Promise<void> {

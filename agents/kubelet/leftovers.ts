@@ -1,7 +1,7 @@
 /** Frees the resources of pods that have ended or were deleted. */
 import { join } from "node:path";
 import { claimKeysOf } from "../api/kinds/pod/claims.ts";
-import type { KubeObject } from "../api/meta.ts";
+import type { Pod } from "../api/types.ts";
 import type { PodCgroups } from "./cgroups/pod_cgroups.ts";
 import type { CsiVolumes } from "./csi/csi_volumes.ts";
 import type { DeviceClaims } from "./devices/device_claims.ts";
@@ -27,12 +27,12 @@ export interface LeftoversOptions {
   readonly deviceClaims: Pick<DeviceClaims, "keepOnly">;
   readonly userNamespaces: Pick<UserNamespaces, "keepOnly">;
   /** Pods of the API server. */
-  readonly pods: () => readonly KubeObject[];
+  readonly pods: () => readonly Pod[];
   /** True if no container of a pod runs, and the API has its final status. */
-  readonly isOver: (pod: KubeObject) => boolean;
+  readonly isOver: (pod: Pod) => boolean;
   /** True if the runtime has containers or a sandbox of a pod. */
   readonly isRunning: (uid: string) => boolean;
-  readonly removeFiles: (pod: KubeObject) => Promise<void>;
+  readonly removeFiles: (pod: Pod) => Promise<void>;
   readonly removeLogs: (uid: string) => Promise<void>;
 }
 
@@ -41,7 +41,7 @@ export class Leftovers {
   /**
    * Pods that the API server no longer has, by UID; their files are removed with their sandboxes.
    */
-  readonly #gone = new Map<string, KubeObject>();
+  readonly #gone = new Map<string, Pod>();
   /** Uids of ended pods whose things others can have already. */
   readonly #cleared = new Set<string>();
   #hasSwept = false;
@@ -51,7 +51,7 @@ export class Leftovers {
   }
 
   /** The API server has forgotten a pod. */
-  add(pod: KubeObject): void {
+  add(pod: Pod): void {
     const uid = String(pod.metadata.uid);
     this.#cleared.delete(uid);
     this.#gone.set(uid, pod);
@@ -108,12 +108,12 @@ export class Leftovers {
   /**
    * Resources of an ended pod that others can use: its control group, memory, and movable volumes.
    */
-  async #clear(uid: string, pod: KubeObject): Promise<void> {
+  async #clear(uid: string, pod: Pod): Promise<void> {
     await settleAll([this.#options.cgroups.remove(uid), this.#unmount(uid, pod)]);
     this.#cleared.add(uid);
   }
 
-  async #unmount(uid: string, pod: KubeObject): Promise<void> {
+  async #unmount(uid: string, pod: Pod): Promise<void> {
     const directory = podDirectory(this.#options.root, pod);
     await unmountParts(directory);
     const { csi, root } = this.#options;

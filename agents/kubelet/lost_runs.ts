@@ -3,20 +3,14 @@
  * deletes all containers after a reboot, and administrators remove them with crictl.
  * Source: pkg/kubelet/kubelet_pods.go (convertToAPIContainerStatuses, v1.36).
  */
-import type { KubeObject } from "../api/meta.ts";
-import { type ContainerStatus, statusesOf } from "./status/container_status.ts";
+import type { ContainerStateTerminated, ContainerStatus, Pod } from "../api/types.ts";
+import { statusesOf } from "./status/container_status.ts";
 import { type Observed, type PodMemory, runsOf } from "./pod_state.ts";
 import type { Container } from "./runtime_port.ts";
 
 /** A run as in a status; `exitCode` is absent while it is running. */
-interface ReportedRun {
+interface ReportedRun extends Partial<ContainerStateTerminated> {
   readonly attempt: number;
-  readonly containerID?: string;
-  readonly startedAt?: string;
-  readonly finishedAt?: string;
-  readonly exitCode?: number;
-  readonly reason?: string;
-  readonly message?: string;
 }
 
 const LOST_WHILE_RUNNING = {
@@ -32,7 +26,7 @@ const SECOND_MILLIS = 1_000;
  * @returns `observed` with an exited container for each lost run
  */
 export function withLostRuns(
-  pod: KubeObject,
+  pod: Pod,
   observed: Observed,
   memory: PodMemory,
   nowMillis: number,
@@ -89,7 +83,7 @@ function missingRuns(status: ContainerStatus, present: readonly Container[]): Re
 function reportedRuns(status: ContainerStatus): ReportedRun[] {
   const { containerID, lastState, restartCount, state } = status;
   const current = state?.running ?? state?.terminated;
-  const last = lastState?.terminated as Omit<ReportedRun, "attempt"> | undefined;
+  const last = lastState?.terminated;
   // A container that waits for its restart has its latest run as the last state.
   const isLatest = current === undefined && last?.containerID === containerID;
   return [

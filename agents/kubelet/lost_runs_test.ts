@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { pod } from "../../tests/fakes/pod_fixtures.ts";
 import { PodMachine } from "../../tests/fakes/pod_machine.ts";
-import type { KubeObject } from "../api/meta.ts";
+import type { Pod } from "../api/types.ts";
 import { statusesOf } from "./status/container_status.ts";
 
 const named = (name: string, more: object = {}) => ({ name, image: "b", ...more });
@@ -95,7 +95,7 @@ const CASES: Readonly<Record<string, Case>> = {
 };
 
 /** Syncs the pod, and stores its status as the API server would. */
-async function sync(machine: PodMachine, subject: KubeObject): Promise<void> {
+async function sync(machine: PodMachine, subject: Pod): Promise<void> {
   await machine.settle(subject);
   Object.assign(subject, { status: await machine.status(subject) });
 }
@@ -109,13 +109,13 @@ async function lose({ runtime }: PodMachine, names?: readonly string[]): Promise
   for (const { id } of await runtime.listSandboxes()) await runtime.removeSandbox(id);
 }
 
-function summary(subject: KubeObject): string {
+function summary(subject: Pod): string {
   const containers = statusesOf(subject).map(({ lastState, name, restartCount, state }) => {
-    const last = (lastState.terminated as { readonly reason: string } | undefined)?.reason;
-    const now = (state.terminated ?? state.waiting)?.reason ?? "running";
+    const last = lastState?.terminated?.reason;
+    const now = (state?.terminated ?? state?.waiting)?.reason ?? "running";
     return `${name} ${restartCount} ${now}${last === undefined ? "" : ` (${last})`}`;
   });
-  return [subject.status.phase, ...containers].join(", ");
+  return [subject.status?.phase, ...containers].join(", ");
 }
 
 for (const [name, { after, exits = [], lose: names, spec }] of Object.entries(CASES)) {

@@ -3,7 +3,7 @@
  * recorded for the next plan.
  */
 import { basename, dirname, join } from "node:path";
-import type { KubeObject } from "../api/meta.ts";
+import type { Pod } from "../api/types.ts";
 import { messageOf } from "../machine/log.ts";
 import { unlinkLogs } from "./logs/log_links.ts";
 import type { PerformContext, PodWork } from "./perform_context.ts";
@@ -114,7 +114,7 @@ async function runSandbox(attempt: number, { pod, memory }: PodWork, context: Pe
  * Removes control group, volumes and logs of a deleted pod.
  * Errors: rejects if something is still mounted, which is left unchanged.
  */
-export async function removeFiles(pod: KubeObject, context: PerformContext): Promise<void> {
+export async function removeFiles(pod: Pod, context: PerformContext): Promise<void> {
   await context.cgroups.remove(String(pod.metadata.uid));
   const logs = join(context.logRoot, podLogDirectory(pod));
   await unlinkLogs(context.logRoot, logs);

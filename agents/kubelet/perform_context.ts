@@ -1,5 +1,5 @@
 /** Dependencies of the functions that carry out a pod's plan. */
-import type { KubeObject } from "../api/meta.ts";
+import type { Pod } from "../api/types.ts";
 import type { EventRecorder } from "../runtime/events.ts";
 import type { EnvironmentContext } from "./container_config/environment.ts";
 import type { MemoryControl } from "./cgroups/memory_control.ts";
@@ -28,25 +28,25 @@ export interface PerformContext extends VolumeContext, EnvironmentContext {
   readonly memoryControl?: MemoryControl;
   readonly nowMillis: () => number;
   /** Reports to the API server that nothing of the pod remains on this node. */
-  readonly deletePod: (pod: KubeObject) => Promise<void>;
+  readonly deletePod: (pod: Pod) => Promise<void>;
   readonly pullRecords: PullRecords;
   /** The node's own logins for an image. */
   readonly nodeLogins?: (image: string) => Promise<readonly ImageCredentials[]>;
   /**
    * Name of the pod's runtime class in the runtime's own configuration; rejects if it's missing.
    */
-  readonly runtimeHandler: (pod: KubeObject) => Promise<string>;
+  readonly runtimeHandler: (pod: Pod) => Promise<string>;
   /**
    * Ids of the machine that a pod's own ones are; null = it has the machine's. Rejects if it can't
    * have its own.
    */
-  readonly idsOf: (pod: KubeObject) => Promise<IdRange | null>;
+  readonly idsOf: (pod: Pod) => Promise<IdRange | null>;
   /** Fires when the plan no longer holds: the pod is deleted, or has less time to end. */
   readonly signal: AbortSignal;
 }
 
 export interface PodWork {
-  readonly pod: KubeObject;
+  readonly pod: Pod;
   readonly observed: Observed;
   readonly memory: PodMemory;
 }
@@ -54,7 +54,7 @@ export interface PodWork {
 /** Records an event about one container. */
 export function recordContainer(
   events: EventRecorder,
-  pod: KubeObject,
+  pod: Pod,
   containerName: string,
   note: {
     readonly type?: "Normal" | "Warning";
@@ -62,15 +62,15 @@ export function recordContainer(
     readonly message: string;
   },
 ): void {
-  const kind = ["containers", "initContainers", "ephemeralContainers"].find((list) =>
-    pod.spec[list]?.some((one: { name: string }) => one.name === containerName)
+  const kind = (["containers", "initContainers", "ephemeralContainers"] as const).find((list) =>
+    pod.spec[list]?.some((one) => one.name === containerName)
   );
   const fieldPath = `spec.${kind ?? "containers"}{${containerName}}`;
   events.record({ about: pod, type: note.type ?? "Normal", ...note, fieldPath });
 }
 
 export function podIPsOf(
-  pod: KubeObject,
+  pod: Pod,
   observed: Observed,
   hostIPs: readonly string[],
 ): readonly string[] {

@@ -3,7 +3,7 @@
  * actions have run, the pod is observed and planned again, so a plan has only the next steps.
  * Source: kubelet's computePodActions and pod lifecycle documentation.
  */
-import type { KubeObject } from "../api/meta.ts";
+import type { Container as ContainerSpec, Pod } from "../api/types.ts";
 import { actualSize } from "./resize/allocate.ts";
 import { isSameSize, resizeNeeded } from "./resize/plan_resize.ts";
 import type { Container, Sandbox } from "./runtime_port.ts";
@@ -51,7 +51,7 @@ export type PodAction =
   /** Resizes running containers. */
   | {
     readonly kind: "resizePod";
-    readonly containers: readonly { readonly id: string; readonly spec: KubeObject["spec"] }[];
+    readonly containers: readonly { readonly id: string; readonly spec: ContainerSpec }[];
   }
   | { readonly kind: "removeContainer"; readonly id: string }
   /** The API server may forget the pod: nothing of it is left on this machine. */
@@ -77,7 +77,7 @@ export interface PodPlan {
 const NOTHING: PodPlan = { actions: [], wakeAtMillis: null };
 
 export function planPod(
-  pod: KubeObject,
+  pod: Pod,
   observed: Observed,
   memory: PodMemory,
   nowMillis: number,
@@ -104,7 +104,7 @@ interface Teardown {
 }
 
 /** Stops containers, then sandboxes; a deleted pod's remains are removed as well. */
-function planTeardown(pod: KubeObject, observed: Observed, teardown: Teardown): PodPlan {
+function planTeardown(pod: Pod, observed: Observed, teardown: Teardown): PodPlan {
   const next = nextToStop(pod, observed.containers.filter((one) => one.state === "running"));
   if (next.length > 0) {
     const { ending, memory, nowMillis } = teardown;
@@ -136,7 +136,7 @@ function planTeardown(pod: KubeObject, observed: Observed, teardown: Teardown): 
 }
 
 /** Sidecars stop after all others, one by one, the last one first. */
-function nextToStop(pod: KubeObject, running: readonly Container[]): readonly Container[] {
+function nextToStop(pod: Pod, running: readonly Container[]): readonly Container[] {
   const sidecars = containersOf(pod).filter(({ role }) => role === "sidecar")
     .map(({ name }) => name);
   const others = running.filter(({ name }) => !sidecars.includes(name));
@@ -146,7 +146,7 @@ function nextToStop(pod: KubeObject, running: readonly Container[]): readonly Co
 }
 
 function planRunning(
-  pod: KubeObject,
+  pod: Pod,
   observed: Observed,
   memory: PodMemory,
   nowMillis: number,
@@ -196,7 +196,7 @@ function planRunning(
 
 /** True if main containers were started in this sandbox, so that initialization is complete. */
 function hasMainRun(
-  pod: KubeObject,
+  pod: Pod,
   observed: Observed,
   sandboxId: string,
   sinceMillis: number,
@@ -243,12 +243,12 @@ interface DraftContext {
 class Draft {
   readonly actions: PodAction[] = [];
   wakeAtMillis: number | null = null;
-  readonly #resized: { readonly id: string; readonly spec: KubeObject["spec"] }[] = [];
+  readonly #resized: { readonly id: string; readonly spec: ContainerSpec }[] = [];
 
   constructor(readonly memory: PodMemory, readonly context: DraftContext) {}
 
   /** @returns whether containers after this one may start. */
-  consider(pod: KubeObject, container: SpecContainer, latest: Container | undefined): boolean {
+  consider(pod: Pod, container: SpecContainer, latest: Container | undefined): boolean {
     const isInit = container.role === "init" || container.role === "sidecar";
     if (latest === undefined || (isInit && latest.sandboxId !== this.context.sandboxId)) {
       this.#start(container, latest, latest === undefined ? 0 : latest.attempt + 1);
@@ -269,7 +269,7 @@ class Draft {
     return !isInit;
   }
 
-  #considerRunning(pod: KubeObject, container: SpecContainer, latest: Container): boolean {
+  #considerRunning(pod: Pod, container: SpecContainer, latest: Container): boolean {
     const { specImage } = latest;
     const isReplaceable = container.role === "main" || container.role === "sidecar";
     if (isReplaceable && specImage !== "" && specImage !== container.spec.image) {
@@ -294,7 +294,7 @@ class Draft {
       probe?.started === true;
   }
 
-  #considerSize(pod: KubeObject, container: SpecContainer, latest: Container): void {
+  #considerSize(pod: Pod, container: SpecContainer, latest: Container): void {
     const { spec } = container;
     const { allocation, sized } = this.memory;
     const actual = actualSize(this.memory, latest);
@@ -308,7 +308,7 @@ class Draft {
   }
 
   #replace(
-    pod: KubeObject,
+    pod: Pod,
     container: SpecContainer,
     { latest, reason }: { readonly latest: Container; readonly reason: "resize" | "newImage" },
   ): void {

@@ -1,6 +1,6 @@
 /** Tests of the kubelet's plan: the next actions for an observed state. */
 import assert from "node:assert/strict";
-import type { KubeObject } from "../api/meta.ts";
+import type { Pod } from "../api/types.ts";
 import { planPod, type PodAction } from "./plan_pod.ts";
 import {
   backOffKey,
@@ -16,7 +16,7 @@ import type { Container } from "./runtime_port.ts";
 const exited = (exitCode: number, over: Partial<Container> = {}) =>
   container({ state: "exited", exitCode, finishedAtMillis: NOW - 1_000, ...over });
 
-function plan(subject: KubeObject, observed: Partial<Observed>, memory = newPodMemory()) {
+function plan(subject: Pod, observed: Partial<Observed>, memory = newPodMemory()) {
   return planPod(subject, { sandboxes: [], containers: [], ...observed }, memory, NOW);
 }
 
@@ -69,7 +69,7 @@ const started = (millisAgo: number) => ({
   status: { startTime: new Date(NOW - millisAgo).toISOString() },
 });
 
-const CASES: [string, KubeObject, Partial<Observed>, string[], PodMemory?][] = [
+const CASES: [string, Pod, Partial<Observed>, string[], PodMemory?][] = [
   ["a new pod gets a sandbox", pod(), {}, ["run sandbox 0"]],
   ["then its container", pod(), { sandboxes: [sandbox()] }, ["start c 0"]],
   ["a running container is not changed", pod(), {

@@ -2,6 +2,7 @@
 import type { KubeObject } from "../api/meta.ts";
 import { configMaps, nodes, pods, runtimeClasses, secrets, services } from "../api/resources.ts";
 import { ApiError } from "../api/status.ts";
+import type { Pod, PodStatus, Service } from "../api/types.ts";
 import type { Client } from "../client/client.ts";
 import { refusalByPlacement } from "./admission/admit_placement.ts";
 import type { Lookup } from "./container_config/environment.ts";
@@ -27,7 +28,7 @@ export class PodApi {
   }
 
   /** Finds objects of the pod's namespace. */
-  lookupFor(pod: KubeObject): Lookup {
+  lookupFor(pod: Pod): Lookup {
     const { namespace } = pod.metadata;
     return async (kind, name = "") => {
       const resource = kind === "secret" ? secrets : configMaps;
@@ -37,7 +38,7 @@ export class PodApi {
   }
 
   /** The Services that the pod's containers get as variables. */
-  async servicesFor(pod: KubeObject): Promise<readonly Service[]> {
+  async servicesFor(pod: Pod): Promise<readonly Service[]> {
     const { host, port } = this.#apiServer;
     const apiServer: Service = {
       metadata: { name: "kubernetes" },
@@ -55,14 +56,14 @@ export class PodApi {
    * Whether the pod can run on this node at all.
    * @param node in its last known state: a scheduler can have used newer labels and taints
    */
-  async refusalByPlacement(pod: KubeObject, node: KubeObject): Promise<PodEnding | null> {
+  async refusalByPlacement(pod: Pod, node: KubeObject): Promise<PodEnding | null> {
     if (refusalByPlacement(pod, node) === null) return null;
     const { name = "" } = node.metadata;
     return refusalByPlacement(pod, await this.#client.get<KubeObject>(nodes, { name }));
   }
 
   /** Name of the pod's runtime class in the runtime's own configuration; empty = its default. */
-  async runtimeHandlerOf(pod: KubeObject): Promise<string> {
+  async runtimeHandlerOf(pod: Pod): Promise<string> {
     const name: string | undefined = pod.spec.runtimeClassName;
     if (!name) return "";
     const [found] = await this.#references.read(pod, { resource: runtimeClasses, name });
@@ -71,12 +72,12 @@ export class PodApi {
   }
 
   /** @returns the current pod; null if it was deleted */
-  async report(pod: KubeObject, status: Record<string, unknown>): Promise<KubeObject | null> {
+  async report(pod: Pod, status: PodStatus): Promise<Pod | null> {
     const { metadata: { name = "", namespace, uid } } = pod;
     const ended = endedConditions(pod, status).map((type) => ({ type, $patch: "delete" }));
-    const conditions = [...(status.conditions ?? []) as readonly object[], ...ended];
+    const conditions = [...status.conditions ?? [], ...ended];
     return await unlessGone(
-      this.#client.patch<KubeObject>(pods, { namespace, name, subresource: "status" }, {
+      this.#client.patch<Pod>(pods, { namespace, name, subresource: "status" }, {
         type: "application/strategic-merge-patch+json",
         body: { metadata: { uid }, status: statusPatch({ ...status, conditions }) },
       }),
@@ -84,7 +85,7 @@ export class PodApi {
   }
 
   /** Nothing of the pod is left on this machine. */
-  async forget({ metadata: { name = "", namespace, uid } }: KubeObject): Promise<void> {
+  async forget({ metadata: { name = "", namespace, uid } }: Pod): Promise<void> {
     const options = { gracePeriodSeconds: 0, preconditions: { uid } };
     await unlessGone(this.#client.delete(pods, { namespace, name }, options));
   }

@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
-import type { KubeObject } from "../api/meta.ts";
 import { pod } from "../../tests/fakes/pod_fixtures.ts";
 import { PodMachine } from "../../tests/fakes/pod_machine.ts";
 import { until } from "../../tests/until.ts";
+import type { Pod } from "../api/types.ts";
 
 const deleted = { metadata: { ...pod().metadata, deletionTimestamp: "x" } };
 const withLifecycle = (lifecycle: object, more: object = {}) =>
@@ -179,7 +179,7 @@ Deno.test("RestartAllContainers begins with the init containers, in the same san
     action: "RestartAllContainers",
     exitCodes: { operator: "In", values: [42] },
   }];
-  const subject: KubeObject = pod({
+  const subject: Pod = pod({
     restartPolicy: "Never",
     initContainers: [{ name: "i", image: "b" }],
     containers: [

@@ -3,7 +3,7 @@
  * and back-off.
  * Source: kubelet's back-off of 10 s doubling to 5 min, forgotten after 10 min of quiet.
  */
-import type { KubeObject } from "../api/meta.ts";
+import type { Container as ContainerSpec, Pod } from "../api/types.ts";
 import type { Allocation, PendingResize, Requirements } from "./resize/plan_resize.ts";
 import type { Container, Sandbox } from "./runtime_port.ts";
 
@@ -112,12 +112,12 @@ const DEFAULT_GRACE_SECONDS = 30;
 export interface SpecContainer {
   readonly name: string;
   readonly role: "init" | "sidecar" | "main" | "ephemeral";
-  readonly spec: KubeObject["spec"];
+  readonly spec: ContainerSpec;
 }
 
 /** Ephemeral containers; they start immediately, and only once. */
-export function ephemeralContainersOf(pod: KubeObject): SpecContainer[] {
-  return (pod.spec.ephemeralContainers ?? []).map((spec: KubeObject["spec"]) => ({
+export function ephemeralContainersOf(pod: Pod): SpecContainer[] {
+  return (pod.spec.ephemeralContainers ?? []).map((spec) => ({
     name: spec.name,
     role: "ephemeral",
     spec,
@@ -125,13 +125,13 @@ export function ephemeralContainersOf(pod: KubeObject): SpecContainer[] {
 }
 
 /** The pod's own containers in the order in which they start. */
-export function containersOf(pod: KubeObject): SpecContainer[] {
-  const inits = (pod.spec.initContainers ?? []).map((spec: KubeObject["spec"]) => ({
+export function containersOf(pod: Pod): SpecContainer[] {
+  const inits = (pod.spec.initContainers ?? []).map((spec): SpecContainer => ({
     name: spec.name,
     role: spec.restartPolicy === "Always" ? "sidecar" : "init",
     spec,
   }));
-  const mains = (pod.spec.containers ?? []).map((spec: KubeObject["spec"]) => ({
+  const mains = (pod.spec.containers ?? []).map((spec): SpecContainer => ({
     name: spec.name,
     role: "main",
     spec,
@@ -140,13 +140,13 @@ export function containersOf(pod: KubeObject): SpecContainer[] {
 }
 
 /** Seconds that a pod's containers get to exit gracefully. */
-export function graceOf(pod: KubeObject): number {
+export function graceOf(pod: Pod): number {
   const seconds = pod.metadata.deletionGracePeriodSeconds ?? pod.spec.terminationGracePeriodSeconds;
   return Number(seconds ?? DEFAULT_GRACE_SECONDS);
 }
 
 /** True if a pod in this phase never runs again. */
-export function isTerminal(phase: unknown): boolean {
+export function isTerminal(phase: unknown): phase is "Succeeded" | "Failed" {
   return phase === "Succeeded" || phase === "Failed";
 }
 

@@ -5,6 +5,7 @@
 import { isServerPod } from "../api/kinds/pod/server_pods.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { pods } from "../api/resources.ts";
+import type { Pod } from "../api/types.ts";
 import { Informer } from "../client/informer.ts";
 import { objectKey } from "../client/lister.ts";
 import { WorkQueue } from "../runtime/work_queue.ts";
@@ -51,7 +52,7 @@ export class PodSync {
   readonly #config: CompleteConfig;
   readonly #parts: PodSyncParts;
   readonly #api: PodApi;
-  readonly #pods: Informer;
+  readonly #pods: Informer<Pod>;
   /** By uid, as all maps here. */
   readonly #known = new Map<string, KnownPod>();
   /** Of deleted pods: containerd fails if it has to remove a sandbox a second time. */
@@ -131,7 +132,7 @@ export class PodSync {
   }
 
   /** The pods of this node as they were last seen. Bound, because other parts pass it on. */
-  readonly all = (): readonly KubeObject[] => Array.from(this.#known.values(), ({ pod }) => pod);
+  readonly all = (): readonly Pod[] => Array.from(this.#known.values(), ({ pod }) => pod);
 
   async start(): Promise<void> {
     await this.#relist();
@@ -156,7 +157,7 @@ export class PodSync {
   }
 
   /** The watch of this node's pods. */
-  get informer(): Informer {
+  get informer(): Informer<Pod> {
     return this.#pods;
   }
 
@@ -164,7 +165,7 @@ export class PodSync {
     return this.#pods.hasSynced;
   }
 
-  observe(pod: KubeObject): Observed {
+  observe(pod: Pod): Observed {
     const uid = String(pod.metadata.uid);
     const known = this.#known.get(uid);
     return known === undefined ? this.#view.of(uid) : this.#withLost(known, this.#view.of(uid));
@@ -188,7 +189,7 @@ export class PodSync {
   }
 
   /** True if no container of it runs, and the API has its final status. */
-  isOver({ metadata, status }: KubeObject): boolean {
+  isOver({ metadata, status }: Pod): boolean {
     const uid = String(metadata.uid);
     const { containers, sandboxes } = this.#view.of(uid);
     return isTerminal(status?.phase) && containers.every((one) => one.state !== "running") &&
@@ -203,7 +204,7 @@ export class PodSync {
     })).filter(({ containers }) => containers.some((one) => one.state === "running"));
   }
 
-  evict({ metadata }: KubeObject, ending: PodEnding): void {
+  evict({ metadata }: Pod, ending: PodEnding): void {
     const uid = String(metadata.uid);
     const known = this.#known.get(uid);
     if (known === undefined || known.memory.eviction !== null) return;
@@ -270,7 +271,7 @@ export class PodSync {
     await this.#view.look(uid);
   }
 
-  #onPod(pod: KubeObject, isGone: boolean): void {
+  #onPod(pod: Pod, isGone: boolean): void {
     if (isServerPod(pod)) return;
     const uid = String(pod.metadata.uid);
     const known = this.#known.get(uid);
@@ -373,7 +374,7 @@ export class PodSync {
   }
 
   /** The other pods that can run here, with their allocated resources. */
-  #podsBeside(uid: string): KubeObject[] {
+  #podsBeside(uid: string): Pod[] {
     return [...this.#known].filter(([other, { pod }]) =>
       other !== uid && !isTerminal(pod.status?.phase)
     ).map(([, known]) => allocatedPod(known));
@@ -405,7 +406,7 @@ export class PodSync {
   }
 
   /** Containers keep the current contents if new ones can't be read. */
-  async #refresh(pod: KubeObject): Promise<void> {
+  async #refresh(pod: Pod): Promise<void> {
     await this.#volumes.refresh(pod, this.#performContext(pod))
       .catch((error) => this.#onVolumeFailure(pod, error));
   }
@@ -426,7 +427,7 @@ export class PodSync {
     });
   }
 
-  #performContext(pod: KubeObject): PerformContext {
+  #performContext(pod: Pod): PerformContext {
     return this.#contexts.of(pod, this.#view.of(String(pod.metadata.uid)));
   }
 }

@@ -3,7 +3,7 @@
  * Source: pkg/api/v1/pod/util.go (ContainerShouldRestart), pkg/kubelet/container/helpers.go
  * (v1.36).
  */
-import type { KubeObject } from "../api/meta.ts";
+import type { ContainerRestartRule, Pod } from "../api/types.ts";
 import {
   containersOf,
   type Observed,
@@ -12,14 +12,9 @@ import {
   type SpecContainer,
 } from "./pod_state.ts";
 
-interface RestartRule {
-  readonly action: "Restart" | "RestartAllContainers";
-  readonly exitCodes?: { readonly operator: "In" | "NotIn"; readonly values?: readonly number[] };
-}
-
 /** The first rule that speaks of this exit code. */
-function ruleFor({ spec }: SpecContainer, exitCode: number): RestartRule | undefined {
-  return (spec.restartPolicyRules ?? []).find(({ exitCodes }: RestartRule) =>
+function ruleFor({ spec }: SpecContainer, exitCode: number): ContainerRestartRule | undefined {
+  return (spec.restartPolicyRules ?? []).find(({ exitCodes }) =>
     exitCodes !== undefined &&
     (exitCodes.values ?? []).includes(exitCode) === (exitCodes.operator === "In")
   );
@@ -27,7 +22,7 @@ function ruleFor({ spec }: SpecContainer, exitCode: number): RestartRule | undef
 
 /** True if a stopped container will be restarted. */
 export function shouldRestart(
-  pod: KubeObject,
+  pod: Pod,
   container: SpecContainer,
   exitCode: number,
 ): boolean {
@@ -42,7 +37,7 @@ export function shouldRestart(
  * Time at which a container ended with a rule that restarts all, milliseconds since 1970. Earlier
  * runs are ignored. -1 = never.
  */
-export function allRestartedAtMillis(pod: KubeObject, observed: Observed): number {
+export function allRestartedAtMillis(pod: Pod, observed: Observed): number {
   let newest = -1;
   for (const container of containersOf(pod)) {
     if (container.spec.restartPolicyRules === undefined) continue;
@@ -59,7 +54,7 @@ export function allRestartedAtMillis(pod: KubeObject, observed: Observed): numbe
  * True if no container of the pod will run again: an init container has failed permanently, or
  * every main container has ended.
  */
-export function isOver(pod: KubeObject, observed: Observed): boolean {
+export function isOver(pod: Pod, observed: Observed): boolean {
   const restartedAt = allRestartedAtMillis(pod, observed);
   let hasMain = false;
   for (const container of containersOf(pod)) {
@@ -78,7 +73,7 @@ export function isOver(pod: KubeObject, observed: Observed): boolean {
 }
 
 /** When `activeDeadlineSeconds` are over, milliseconds since 1970. */
-export function deadlineMillis(pod: KubeObject): number {
+export function deadlineMillis(pod: Pod): number {
   const { activeDeadlineSeconds } = pod.spec;
   const startTime = pod.status?.startTime;
   if (activeDeadlineSeconds === undefined || !startTime) return Infinity;
@@ -87,7 +82,7 @@ export function deadlineMillis(pod: KubeObject): number {
 
 /** Reason why a running pod must end; null = it can continue, or has ended by itself. */
 export function endingOf(
-  pod: KubeObject,
+  pod: Pod,
   observed: Observed,
   { eviction, nowMillis }: { readonly eviction: PodEnding | null; readonly nowMillis: number },
 ): PodEnding | null {

@@ -4,8 +4,8 @@
  */
 import { statfs } from "node:fs/promises";
 import { join } from "node:path";
-import type { KubeObject } from "../api/meta.ts";
 import { events as eventResource } from "../api/resources.ts";
+import type { Pod } from "../api/types.ts";
 import { EventRecorder } from "../runtime/events.ts";
 import { PeriodicTasks } from "../runtime/periodic_tasks.ts";
 import { NO_CGROUPS } from "./cgroups/pod_cgroups.ts";
@@ -50,7 +50,7 @@ const STATIC_PODS_MILLIS = 2_000;
 export interface RunningKubelet {
   readonly server: KubeletServer;
   /** The pods of this node as they were last seen. */
-  readonly pods: () => readonly KubeObject[];
+  readonly pods: () => readonly Pod[];
   stop(): Promise<void>;
 }
 

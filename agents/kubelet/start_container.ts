@@ -2,7 +2,7 @@
  * Starts one container: its image, its volumes, its environment, its `postStart` hook.
  */
 import { dirname, join } from "node:path";
-import type { KubeObject } from "../api/meta.ts";
+import type { Container, EphemeralContainer, Pod } from "../api/types.ts";
 import { readVolumeFile } from "./container_config/env_file.ts";
 import { expandAll, expandSubPath, resolveEnvironment } from "./container_config/environment.ts";
 import { hostsMount } from "./container_config/etc_hosts.ts";
@@ -78,7 +78,10 @@ export async function startContainer(
     const image = await ensureImage(pod, spec, sandboxConfig, context);
     const mountedIds = new Map<string, string>();
     for (wanted of mountedImages(pod, spec)) {
-      mountedIds.set(wanted.image, (await ensureImage(pod, wanted, sandboxConfig, context)).id);
+      mountedIds.set(
+        wanted.image ?? "",
+        (await ensureImage(pod, wanted, sandboxConfig, context)).id,
+      );
     }
     const id = await create(action, { image, mountedIds, sandboxConfig }, work, context);
     memory.actual.set(id, spec.resources ?? {});
@@ -144,7 +147,7 @@ async function afterStart(
 }
 
 /** The container whose processes an ephemeral one sees. */
-function targetOf(spec: KubeObject["spec"], observed: Observed): string | undefined {
+function targetOf(spec: EphemeralContainer, observed: Observed): string | undefined {
   if (!spec.targetContainerName) return undefined;
   const [target] = runsOf(observed, spec.targetContainerName);
   if (target?.state === "running") return target.id;
@@ -193,8 +196,8 @@ async function create(
 
 /** Prepares the container's environment, and creates its configuration for the runtime. */
 async function configOf(
-  pod: KubeObject,
-  spec: KubeObject["spec"],
+  pod: Pod,
+  spec: Container,
   { attempt, security }: Pick<ContainerInput, "attempt" | "security">,
   context: PerformContext,
 ): Promise<ContainerConfig> {
@@ -243,8 +246,8 @@ async function configOf(
  * @returns their mounts
  */
 function prepareFiles(
-  pod: KubeObject,
-  spec: KubeObject["spec"],
+  pod: Pod,
+  spec: Container,
   attempt: number,
   context: PerformContext,
 ): ContainerConfig["mounts"] {
@@ -258,11 +261,11 @@ function prepareFiles(
 
 /** True if the pod's runtime supports recursive read-only mounts. */
 async function canRecurse(
-  pod: KubeObject,
-  spec: KubeObject["spec"],
+  pod: Pod,
+  spec: Container,
   { runtime, runtimeHandler }: PerformContext,
 ): Promise<boolean> {
-  const isAsked = (spec.volumeMounts ?? []).some((one: { recursiveReadOnly?: string }) =>
+  const isAsked = (spec.volumeMounts ?? []).some((one) =>
     (one.recursiveReadOnly ?? "Disabled") !== "Disabled"
   );
   if (!isAsked) return false;

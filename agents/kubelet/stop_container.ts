@@ -2,7 +2,7 @@
  * Stops one container: its `preStop` hook and its own end share the grace period.
  * Source: pkg/kubelet/kuberuntime/kuberuntime_container.go (killContainer, v1.36).
  */
-import type { KubeObject } from "../api/meta.ts";
+import type { Pod } from "../api/types.ts";
 import { orAborted, recordFallback, runHook } from "./hooks.ts";
 import { type PerformContext, type PodWork, recordContainer } from "./perform_context.ts";
 import type { StopReason } from "./plan_pod.ts";
@@ -37,7 +37,7 @@ export async function stopContainer(
     recordContainer(events, pod, container.name, { reason: "Killing", message });
     const spec = containersOf(pod).find(({ name }) => name === container.name)?.spec;
     const hook = spec?.lifecycle?.preStop;
-    if (hook !== undefined && graceSeconds > 0) {
+    if (spec !== undefined && hook !== undefined && graceSeconds > 0) {
       const timeout = AbortSignal.timeout(graceSeconds * 1000);
       const podIP = context.podIPs[0] ?? "";
       const onHttpFallback = recordFallback(events, pod);
@@ -61,7 +61,7 @@ export async function stopContainer(
   memory.stopping.delete(container.id);
 }
 
-function messageOf(pod: KubeObject, name: string, reason: StopReason): string {
+function messageOf(pod: Pod, name: string, reason: StopReason): string {
   if (reason === "postStart") return "FailedPostStartHook";
   if (reason === "newImage") return `Container ${name} definition changed, will be restarted`;
   if (reason === "resize") return `Container ${name} resize requires restart`;

@@ -6,6 +6,7 @@
 import { join } from "node:path";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import { pods as podResource } from "../../agents/api/resources.ts";
+import type { Pod } from "../../agents/api/types.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { connectCri } from "../../agents/kubelet/cri/cri_client.ts";
 import {
@@ -114,7 +115,7 @@ async function runAlone(
 async function startPod(
   runtime: ContainerRuntime,
   slots: StartSlots,
-  pod: KubeObject,
+  pod: Pod,
   logRoot: string,
 ): Promise<string> {
   const sandbox = sandboxConfig(pod, {
@@ -144,7 +145,7 @@ async function startPod(
   return sandboxId;
 }
 
-function podOf(name: string): KubeObject {
+function podOf(name: string): Pod {
   const container = { name: "c", image: TEST_IMAGE, command: ["sleep", "2147483647"] };
   return {
     apiVersion: "v1",

@@ -5,7 +5,7 @@ import { CLASS_IN, TYPE } from "../../agents/addons/dns/wire/message.ts";
 import { followEndpoints } from "../../agents/addons/ingress/follow_endpoints.ts";
 import { followRoutes } from "../../agents/addons/ingress/follow_routes.ts";
 import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
-import type { KubeObject } from "../../agents/api/meta.ts";
+import type { Pod } from "../../agents/api/types.ts";
 import {
   configMaps,
   endpointSlices,
@@ -86,7 +86,7 @@ export async function runNodePlans(deps: Deps): Promise<NodePlans> {
         await settle();
       }
       const pod = informers.of(pods).lister.get({ namespace, name: "x" });
-      if (pod !== undefined) await planStart(pod, deps);
+      if (pod !== undefined) await planStart(pod as Pod, deps);
     },
     async stop() {
       routes.stop();
@@ -97,7 +97,7 @@ export async function runNodePlans(deps: Deps): Promise<NodePlans> {
 }
 
 /** The kubelet's plans for the start of a pod and its first container. */
-async function planStart(pod: KubeObject, { client, clock }: Deps): Promise<void> {
+async function planStart(pod: Pod, { client, clock }: Deps): Promise<void> {
   planPod(pod, NO_RUNTIME_STATE, newPodMemory(), clock.nowMillis());
   const cluster = { clusterServers: ZONE.servers, clusterDomain: ZONE.domain };
   dnsOf(pod, cluster, { servers: [], searches: [], options: [] });

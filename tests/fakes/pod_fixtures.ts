@@ -1,5 +1,5 @@
 /** A pod, its sandbox and its container for tests of the kubelet. */
-import type { KubeObject } from "../../agents/api/meta.ts";
+import type { Pod } from "../../agents/api/types.ts";
 import type { VolumeContext } from "../../agents/kubelet/volumes/contract.ts";
 import type { Container, Sandbox } from "../../agents/kubelet/runtime_port.ts";
 
@@ -16,7 +16,7 @@ export const NO_CSI: VolumeContext["csi"] = {
   expand: () => Promise.resolve(false),
 };
 
-export function pod(spec: object = {}, more: object = {}): KubeObject {
+export function pod(spec: object = {}, more: object = {}): Pod {
   return {
     metadata: { name: "web", namespace: "default", uid: "u1" },
     spec: { containers: [{ name: "c", image: "busybox" }], restartPolicy: "Always", ...spec },

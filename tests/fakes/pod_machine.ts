@@ -1,6 +1,7 @@
 /** One pod on a machine without a cluster: runs the kubelet's plan on a fake runtime. */
 import { join } from "node:path";
 import type { KubeObject } from "../../agents/api/meta.ts";
+import type { Pod } from "../../agents/api/types.ts";
 import type { PerformContext } from "../../agents/kubelet/perform_context.ts";
 import { NO_CGROUPS } from "../../agents/kubelet/cgroups/pod_cgroups.ts";
 import { StartSlots } from "../../agents/kubelet/start_slots.ts";
@@ -48,7 +49,7 @@ export class PodMachine implements AsyncDisposable {
     return new PodMachine(await Deno.makeTempDir({ prefix: "balsa-pod-" }));
   }
 
-  async observe(pod: KubeObject): Promise<Observed> {
+  async observe(pod: Pod): Promise<Observed> {
     const sandboxes = await this.runtime.listSandboxes();
     const observed = await this.#messages.addTo(pod, {
       sandboxes,
@@ -58,7 +59,7 @@ export class PodMachine implements AsyncDisposable {
   }
 
   /** Plans and performs until there is nothing left to do for now. */
-  async settle(pod: KubeObject): Promise<void> {
+  async settle(pod: Pod): Promise<void> {
     for (let turn = 0; turn < MAX_TURNS; turn++) {
       const observed = await this.observe(pod);
       const { actions } = planPod(pod, observed, this.memory, this.nowMillis);
@@ -68,7 +69,7 @@ export class PodMachine implements AsyncDisposable {
     throw new Error(`the pod does not come to rest: ${this.calls.join(", ")}`);
   }
 
-  async status(pod: KubeObject): Promise<KubeObject["status"]> {
+  async status(pod: Pod): Promise<KubeObject["status"]> {
     const context = { nowMillis: this.nowMillis, hostIPs: ["192.0.2.1"], runtimeName: "fake" };
     return podStatus(pod, await this.observe(pod), this.memory, context);
   }

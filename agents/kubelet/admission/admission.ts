@@ -1,6 +1,6 @@
 /** Kubelet admission: collects the state of the node, and runs the checks of `admit_*.ts`. */
 import { programProblems } from "../../api/kinds/pod/local_programs.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { refusalOf, withoutEffect } from "./admit_pod.ts";
 import { refusalByRoom } from "./admit_room.ts";
 import type { CompleteConfig } from "../config.ts";
@@ -59,14 +59,14 @@ export async function admit(
   memory.isAdmitted = true;
 }
 
-function refusalByPrograms(pod: KubeObject, { programs }: CompleteConfig): PodEnding | null {
+function refusalByPrograms(pod: Pod, { programs }: CompleteConfig): PodEnding | null {
   const problems = programs === undefined ? [] : programProblems(pod, programs);
   if (problems.length === 0) return null;
   return { reason: "LocalProgramForbidden", message: `Pod was rejected: ${problems.join("; ")}` };
 }
 
 /** The other pods that this kubelet or an earlier one has admitted. */
-function admittedOthers(pod: KubeObject, all: readonly KnownPod[]): KubeObject[] {
+function admittedOthers(pod: Pod, all: readonly KnownPod[]): Pod[] {
   const isAdmitted = ({ memory, pod: other }: KnownPod) =>
     other.metadata.uid !== pod.metadata.uid && memory.eviction === null &&
     !isTerminal(other.status?.phase) &&

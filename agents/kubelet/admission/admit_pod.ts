@@ -3,12 +3,10 @@
  * rejected.
  * Source: pkg/security/apparmor, pkg/kubelet/lifecycle (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Container, Pod, PodSpec } from "../../api/types.ts";
 import type { PodEnding } from "../pod_state.ts";
 import type { RuntimeFeatures } from "../runtime_port.ts";
 import { sysctlProblem } from "./sysctls.ts";
-
-type Spec = KubeObject["spec"];
 
 /** Features of this machine and its container runtime. */
 export interface MachineFeatures {
@@ -24,7 +22,7 @@ export interface MachineFeatures {
 }
 
 /** @returns why the pod can't run here; null = it can */
-export function refusalOf(pod: KubeObject, machine: MachineFeatures): PodEnding | null {
+export function refusalOf(pod: Pod, machine: MachineFeatures): PodEnding | null {
   const { spec } = pod;
   const refuse = (reason: string, message: string) => ({
     reason,
@@ -41,7 +39,9 @@ export function refusalOf(pod: KubeObject, machine: MachineFeatures): PodEnding 
     return refuse("AppArmor", message);
   }
   if (spec.hostUsers === false) {
-    const shared = ["hostNetwork", "hostPID", "hostIPC"].find((field) => spec[field] === true);
+    const shared = (["hostNetwork", "hostPID", "hostIPC"] as const).find((field) =>
+      spec[field] === true
+    );
     if (shared !== undefined) {
       return refuse("UserNamespacesNotSupported", `hostUsers: false can't go with ${shared}`);
     }
@@ -61,7 +61,7 @@ export function refusalOf(pod: KubeObject, machine: MachineFeatures): PodEnding 
       "it has no Container Device Interface";
     return refuse("ResourceClaimsNotSupported", message);
   }
-  const image = (spec.volumes ?? []).find((one: Spec) => one.image !== undefined);
+  const image = (spec.volumes ?? []).find((one) => one.image !== undefined);
   if (image !== undefined && !machine.mountsImages) {
     const message = `volume ${image.name} is an image, which the container runtime can't mount`;
     return refuse("ImageVolumesNotSupported", message);
@@ -71,7 +71,7 @@ export function refusalOf(pod: KubeObject, machine: MachineFeatures): PodEnding 
 
 /** Fields without effect on this machine; the pod runs as on any machine of this kind. */
 export function withoutEffect(
-  { spec }: KubeObject,
+  { spec }: Pod,
   { hasSELinux }: MachineFeatures,
 ): string | null {
   const asks = [spec, ...allContainers(spec)].some((one) => one.securityContext?.seLinuxOptions);
@@ -79,7 +79,7 @@ export function withoutEffect(
   return "seLinuxOptions have no effect: SELinux is not enabled on this node";
 }
 
-function allContainers(spec: Spec): Spec[] {
+function allContainers(spec: PodSpec): Container[] {
   return [
     ...(spec.initContainers ?? []),
     ...(spec.containers ?? []),
@@ -87,7 +87,7 @@ function allContainers(spec: Spec): Spec[] {
   ];
 }
 
-function wantsAppArmor(spec: Spec): boolean {
+function wantsAppArmor(spec: PodSpec): boolean {
   return [spec, ...allContainers(spec)].some((one) => {
     const type = one.securityContext?.appArmorProfile?.type;
     return type !== undefined && type !== "Unconfined";

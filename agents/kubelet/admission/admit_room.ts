@@ -6,8 +6,8 @@
 import { EVERY_ADDRESS, type HostPort, hostPorts } from "../../api/kinds/pod/host_ports.ts";
 import { MIRROR_ANNOTATION } from "../../api/kinds/pod/subresources.ts";
 import { podTotalWithOverhead } from "../../api/kinds/pod/totals.ts";
-import type { KubeObject } from "../../api/meta.ts";
 import { milliOf, unitsOf } from "../../api/quantity.ts";
+import type { Pod } from "../../api/types.ts";
 import type { PodEnding } from "../pod_state.ts";
 import { CRITICAL_PRIORITY } from "../pressure/plan_pressure.ts";
 import type { Amounts } from "../resize/plan_resize.ts";
@@ -18,8 +18,8 @@ import type { Amounts } from "../resize/plan_resize.ts";
  * @returns why the pod can't run here now; null = it can
  */
 export function refusalByRoom(
-  pod: KubeObject,
-  others: readonly KubeObject[],
+  pod: Pod,
+  others: readonly Pod[],
   allocatable: Amounts,
 ): PodEnding | null {
   // Upstream makes room for it.
@@ -36,11 +36,11 @@ export function refusalByRoom(
 }
 
 function shortage(
-  pod: KubeObject,
-  others: readonly KubeObject[],
+  pod: Pod,
+  others: readonly Pod[],
   allocatable: Amounts,
 ): PodEnding | null {
-  const needsOf = ({ spec }: KubeObject): Amounts => ({
+  const needsOf = ({ spec }: Pod): Amounts => ({
     ...podTotalWithOverhead(spec, "requests"),
     pods: "1",
   });

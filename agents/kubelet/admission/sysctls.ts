@@ -3,7 +3,7 @@
  * allows.
  * Source: pkg/kubelet/sysctl, component-helpers' node/util/sysctl (v1.37).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { PodSpec } from "../../api/types.ts";
 
 type Namespace = "ipc" | "net";
 
@@ -61,7 +61,7 @@ export function patternProblem(pattern: string): string | null {
  * @returns why the pod can't have its sysctls; null = it can
  */
 export function sysctlProblem(
-  { hostIPC, hostNetwork, securityContext }: KubeObject["spec"],
+  { hostIPC, hostNetwork, securityContext }: PodSpec,
   allowed: readonly string[],
 ): string | null {
   const allows = (pattern: string, name: string) =>

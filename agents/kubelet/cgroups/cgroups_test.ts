@@ -1,7 +1,7 @@
 /** Tests of names and limits of pods' cgroups, as files and as systemd slices. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { makeDirectories } from "./cgroup_directories.ts";
 import { type Hierarchy, parseHierarchy } from "./hierarchy.ts";
 import { burstableLimits, cgroupFiles, cgroupPath, podCgroup, podLimits } from "./plan_cgroups.ts";
@@ -10,7 +10,7 @@ import { limitSliceArgs, makeSliceArgs, removeSliceArgs } from "./slices.ts";
 
 const UID = "1b4e28ba-2fa1";
 
-function podWith(...resources: object[]): KubeObject {
+function podWith(...resources: object[]): Pod {
   const containers = resources.map((one, index) => ({ name: `c${index}`, resources: one }));
   return { metadata: { name: "p", uid: UID }, spec: { containers } };
 }
@@ -21,7 +21,7 @@ const burstable = podWith({ requests: { cpu: "250m" }, limits: { memory: "64Mi" 
 const bestEffort = podWith({});
 
 Deno.test("a pod's cgroup is in that of its QoS class", () => {
-  const rows: [KubeObject, string, string][] = [
+  const rows: [Pod, string, string][] = [
     [guaranteed, `/kubepods/pod${UID}`, "/kubepods.slice/kubepods-pod1b4e28ba_2fa1.slice"],
     [
       burstable,
@@ -43,7 +43,7 @@ Deno.test("a pod's cgroup is in that of its QoS class", () => {
 
 Deno.test("the limits of a pod are the sum of those of its containers", () => {
   const mebibyte = 2 ** 20;
-  const rows: [KubeObject, object][] = [
+  const rows: [Pod, object][] = [
     [guaranteed, { cpuShares: 512, cpuQuotaMicros: 50_000, memoryBytes: 64 * mebibyte }],
     [burstable, { cpuShares: 256, memoryBytes: 64 * mebibyte }],
     [bestEffort, { cpuShares: 2 }],

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
+import type { Container } from "../../api/types.ts";
 import { MessageCodec } from "../../runtime/grpc/codec.ts";
 import { MESSAGES } from "../cri/messages.ts";
 import { linuxResources } from "../container_config/runtime_config.ts";
@@ -29,7 +30,7 @@ const CASES: [string, Partial<MemoryControl>, string | undefined, object][] = [
 
 for (const [name, control, memory, expected] of CASES) {
   Deno.test(`memory settings of a container: ${name}`, () => {
-    const spec = { name: "c", resources: { limits: { memory } } };
+    const spec: Container = { name: "c", resources: { limits: memory ? { memory } : {} } };
     const machine = { machineBytes: 2 ** 30, memoryControl: { ...USUAL, ...control } };
     const type = "LinuxContainerResources";
     const codec = new MessageCodec(MESSAGES);

@@ -5,11 +5,9 @@
  */
 import { podTotalWithOverhead } from "../../api/kinds/pod/totals.ts";
 import { type QosClass, qosClassOf } from "../../api/kinds/pod/qos.ts";
-import type { KubeObject } from "../../api/meta.ts";
 import { milliOf, unitsOf } from "../../api/quantity.ts";
+import type { Pod, PodSpec } from "../../api/types.ts";
 import { CPU_PERIOD_MICROS, cpuQuotaMicros, cpuShares } from "../cpu_units.ts";
-
-type Spec = KubeObject["spec"];
 
 /** From the root on, such as `kubepods`, `burstable`, `podUID`. */
 export type CgroupName = readonly string[];
@@ -46,11 +44,11 @@ export function possibleCgroups(root: CgroupName, podUid: string): CgroupName[] 
   return Object.values(SERVICE_CLASSES).map((names) => [...root, ...names, `pod${podUid}`]);
 }
 
-export function podCgroup(root: CgroupName, pod: KubeObject): CgroupName {
+export function podCgroup(root: CgroupName, pod: Pod): CgroupName {
   return [...classCgroup(root, classOf(pod)), `pod${pod.metadata.uid}`];
 }
 
-function classOf({ spec, status }: KubeObject): QosClass {
+function classOf({ spec, status }: Pod): QosClass {
   return status?.qosClass ?? qosClassOf(spec);
 }
 
@@ -69,7 +67,7 @@ export function sliceName(name: CgroupName): string {
  * Limits for all containers of a pod together.
  * @param maxProcesses of one pod; 0 = unlimited
  */
-export function podLimits(pod: KubeObject, maxProcesses: number): CgroupLimits {
+export function podLimits(pod: Pod, maxProcesses: number): CgroupLimits {
   const { spec } = pod;
   const requests = podTotalWithOverhead(spec, "requests");
   const limits = podTotalWithOverhead(spec, "limits");
@@ -90,14 +88,14 @@ export function higherLimits(a: CgroupLimits, b: CgroupLimits): CgroupLimits {
 }
 
 /** A pod has no limit if one of its containers has none. */
-function isLimited(spec: Spec, resource: "cpu" | "memory"): boolean {
+function isLimited(spec: PodSpec, resource: "cpu" | "memory"): boolean {
   if (milliOf(spec.resources?.limits?.[resource]) > 0) return true;
   return [...(spec.initContainers ?? []), ...(spec.containers ?? [])]
-    .every((one: Spec) => milliOf(one.resources?.limits?.[resource]) > 0);
+    .every((one) => milliOf(one.resources?.limits?.[resource]) > 0);
 }
 
 /** Burstable pods together weigh as much as they request; the others of that class nothing. */
-export function burstableLimits(pods: readonly KubeObject[]): CgroupLimits {
+export function burstableLimits(pods: readonly Pod[]): CgroupLimits {
   const requested = pods.filter((pod) => classOf(pod) === "Burstable")
     .map(({ spec }) => milliOf(podTotalWithOverhead(spec, "requests").cpu));
   return { cpuShares: cpuShares(requested.reduce((sum, one) => sum + one, 0)) };

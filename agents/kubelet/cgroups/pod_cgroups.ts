@@ -2,7 +2,7 @@
  * The control groups of this node's pods: `kubepods` with all of them, below it one for each class
  * of service, and one for each pod, which the runtime puts the pod's containers into.
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { isTerminal } from "../pod_state.ts";
 import { makeDirectories, removeDirectories, setLimits } from "./cgroup_directories.ts";
 import { findHierarchy, type Hierarchy } from "./hierarchy.ts";
@@ -22,19 +22,19 @@ import { callSystemd, limitSliceArgs, makeSliceArgs, removeSliceArgs } from "./s
 
 export interface PodCgroups {
   /** The `cgroup_parent` of the pod's sandbox; empty = the runtime's default. */
-  parentOf(pod: KubeObject): string;
+  parentOf(pod: Pod): string;
   /**
    * Creates the pod's cgroup if it is missing, and sets the limits from its spec.
    * @param before with another size: limits that were higher stay for now
    */
-  set(pod: KubeObject, before?: KubeObject): Promise<void>;
+  set(pod: Pod, before?: Pod): Promise<void>;
   /** Errors: rejects while processes live in it. */
   remove(podUid: string): Promise<void>;
   /**
    * Sets the CPU weight of the class of burstable pods by their requests.
    * @param pods all of this node
    */
-  balance(pods: readonly KubeObject[]): Promise<void>;
+  balance(pods: readonly Pod[]): Promise<void>;
 }
 
 /** Used if pods have no cgroups of their own: the limits of containers still apply. */
@@ -75,7 +75,7 @@ class MachineCgroups implements PodCgroups {
   readonly #hierarchy: Hierarchy;
   readonly #root: CgroupName;
   /** By uid, those that may run. */
-  #pods = new Map<string, KubeObject>();
+  #pods = new Map<string, Pod>();
   /** Uids of pods that have none any more. */
   readonly #removed = new Set<string>();
   #burstableShares = 0;
@@ -95,11 +95,11 @@ class MachineCgroups implements PodCgroups {
     await this.#weigh();
   }
 
-  parentOf(pod: KubeObject): string {
+  parentOf(pod: Pod): string {
     return this.#pathOf(podCgroup(this.#root, pod));
   }
 
-  async set(pod: KubeObject, before: KubeObject = pod): Promise<void> {
+  async set(pod: Pod, before: Pod = pod): Promise<void> {
     const uid = String(pod.metadata.uid);
     this.#pods.set(uid, pod);
     this.#removed.delete(uid);
@@ -120,7 +120,7 @@ class MachineCgroups implements PodCgroups {
     this.#removed.add(podUid);
   }
 
-  async balance(pods: readonly KubeObject[]): Promise<void> {
+  async balance(pods: readonly Pod[]): Promise<void> {
     const uids = new Map(pods.map((pod) => [String(pod.metadata.uid), pod]));
     for (const uid of this.#removed) if (!uids.has(uid)) this.#removed.delete(uid);
     this.#pods = new Map([...uids].filter(([, { status }]) => !isTerminal(status?.phase)));

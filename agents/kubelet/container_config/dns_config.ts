@@ -2,7 +2,7 @@
  * PURE. A pod's `/etc/resolv.conf`, from its DNS policy and configuration.
  * Source: pkg/kubelet/network/dns/dns.go, pkg/apis/core/validation (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import type { DnsConfig } from "../../machine/parse_resolv_conf.ts";
 
 export interface DnsDefaults {
@@ -16,7 +16,7 @@ const MAX_SEARCHES = 32;
 const MAX_SEARCH_CHARS = 2048;
 
 /** @param host configuration of the machine's own resolver */
-export function dnsOf(pod: KubeObject, defaults: DnsDefaults, host: DnsConfig): DnsConfig {
+export function dnsOf(pod: Pod, defaults: DnsDefaults, host: DnsConfig): DnsConfig {
   const { dnsConfig = {}, dnsPolicy = "ClusterFirst", hostNetwork } = pod.spec;
   const base = baseOf(pod.metadata.namespace ?? "", defaults, {
     host,
@@ -27,7 +27,7 @@ export function dnsOf(pod: KubeObject, defaults: DnsDefaults, host: DnsConfig): 
   const options = new Map<string, string>();
   const add = (name: string, value = "") => void options.set(name, value);
   for (const option of base.options) add(...option.split(/:(.*)/s) as [string, string]);
-  for (const { name, value } of dnsConfig.options ?? []) add(name, value);
+  for (const { name = "", value } of dnsConfig.options ?? []) add(name, value);
   return {
     servers: distinct([...base.servers, ...(dnsConfig.nameservers ?? [])]).slice(0, MAX_SERVERS),
     searches: withinLimits(distinct([...base.searches, ...(dnsConfig.searches ?? [])])),

@@ -5,9 +5,16 @@
  */
 import type { KubeObject } from "../../api/meta.ts";
 import { milliOf, unitsOf } from "../../api/quantity.ts";
+import type {
+  Container,
+  EnvFromSource,
+  EnvVarSource,
+  FileKeySelector,
+  Pod,
+  ResourceFieldSelector,
+  Service,
+} from "../../api/types.ts";
 import { variableIn } from "./env_file.ts";
-
-type Spec = KubeObject["spec"];
 
 /** Reads one object of the pod's namespace; null if it does not exist. */
 export type Lookup = (
@@ -20,7 +27,7 @@ export interface EnvironmentContext {
   /**
    * The Services that a container gets as variables: those of its namespace, and the API server's.
    */
-  readonly services: (pod: KubeObject) => Promise<readonly KubeObject[]>;
+  readonly services: (pod: Pod) => Promise<readonly Service[]>;
   /** Of the node, its main one first. */
   readonly hostIPs: readonly string[];
   readonly podIPs: readonly string[];
@@ -38,8 +45,8 @@ interface ContainerContext extends EnvironmentContext {
  * Errors: rejects if a reference is missing, or the variables are too large.
  */
 export async function resolveEnvironment(
-  pod: KubeObject,
-  container: Spec,
+  pod: Pod,
+  container: Container,
   context: ContainerContext,
 ): Promise<{ name: string; value: string }[]> {
   const values = new Map(Object.entries(serviceEnvironment(await context.services(pod))));
@@ -59,9 +66,9 @@ export async function resolveEnvironment(
   return [...values].map(([name, value]) => ({ name, value }));
 }
 
-async function dataOf(source: Spec, lookup: Lookup): Promise<Record<string, string>> {
+async function dataOf(source: EnvFromSource, lookup: Lookup): Promise<Record<string, string>> {
   const kind = source.secretRef === undefined ? "configMap" : "secret";
-  const reference = source.secretRef ?? source.configMapRef;
+  const reference = source.secretRef ?? source.configMapRef ?? {};
   const object = await lookup(kind, reference.name);
   if (object === null) {
     if (reference.optional) return {};
@@ -84,9 +91,9 @@ export function textData(kind: "configMap" | "secret", object: KubeObject): Reco
 
 /** null = leave the variable out (an optional reference without a target). */
 async function valueFrom(
-  pod: KubeObject,
-  container: Spec,
-  source: Spec,
+  pod: Pod,
+  container: Container,
+  source: EnvVarSource,
   context: ContainerContext,
 ): Promise<string | null> {
   if (source.fieldRef !== undefined) return fieldValue(pod, source.fieldRef.fieldPath, context);
@@ -115,7 +122,7 @@ async function valueFrom(
 }
 
 async function valueInFile(
-  { key, optional, path, volumeName }: Spec,
+  { key, optional, path, volumeName }: FileKeySelector,
   { volumeFile }: ContainerContext,
 ): Promise<string | null> {
   const place = `file ${path} of volume "${volumeName}"`;
@@ -133,7 +140,7 @@ async function valueInFile(
 
 /** A pod field as the downward API shows it. Errors: throws on an unsupported path. */
 export function fieldValue(
-  pod: KubeObject,
+  pod: Pod,
   path: string,
   context: Pick<EnvironmentContext, "hostIPs" | "podIPs">,
 ): string {
@@ -169,17 +176,17 @@ export function fieldValue(
 
 /** A container's own request or limit, divided and rounded up. */
 export function resourceValue(
-  pod: KubeObject,
-  container: Spec,
-  reference: Spec,
+  pod: Pod,
+  container: Container | null,
+  reference: ResourceFieldSelector,
   allocatable: EnvironmentContext["allocatable"],
 ): string {
   const target = reference.containerName === undefined
     ? container
     : [...(pod.spec.containers ?? []), ...(pod.spec.initContainers ?? [])]
-      .find((one: Spec) => one.name === reference.containerName);
+      .find((one) => one.name === reference.containerName);
   const [part, name] = String(reference.resource).split(/\.(.+)/);
-  const own = target?.resources?.[part]?.[name];
+  const own = target?.resources?.[part as "limits" | "requests"]?.[name];
   const isOpen = part === "limits" && milliOf(own) === 0 && !name.startsWith("hugepages-");
   const quantity = isOpen ? allocatable[name] : own;
   const divisor = reference.divisor;
@@ -252,11 +259,11 @@ export function expandSubPath(text: string, values: ReadonlyMap<string, string>)
 }
 
 /** Service variables as every container gets them, docker-links style. */
-export function serviceEnvironment(services: readonly KubeObject[]): Record<string, string> {
+export function serviceEnvironment(services: readonly Service[]): Record<string, string> {
   const variables: Record<string, string> = {};
   for (const service of services) {
     const ip = service.spec?.clusterIP;
-    const ports: Spec[] = service.spec?.ports ?? [];
+    const ports = service.spec?.ports ?? [];
     if (!ip || ip === "None" || ports.length === 0) continue;
     const name = (service.metadata.name ?? "").toUpperCase().replaceAll("-", "_");
     variables[`${name}_SERVICE_HOST`] = ip;

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import {
   expand,
   expandAll,
@@ -10,7 +11,7 @@ import {
   serviceEnvironment,
 } from "./environment.ts";
 
-const POD: KubeObject = {
+const POD: Pod = {
   metadata: { name: "web", namespace: "default", uid: "u1", labels: { app: "w" } },
   spec: { nodeName: "n1", containers: [] },
 };
@@ -20,7 +21,7 @@ function resolve(container: object) {
     "configMap/settings": { metadata: {}, data: { A: "1", B: "2" } },
     "secret/keys": { metadata: {}, data: { PASS: btoa("s3cret") } },
   };
-  return resolveEnvironment(POD, container, {
+  return resolveEnvironment(POD, { name: "c", ...container }, {
     lookup: (kind, name) => Promise.resolve(objects[`${kind}/${name}`] ?? null),
     services: () => Promise.resolve([]),
     hostIPs: ["192.0.2.1", "2001:db8::1"],

@@ -1,6 +1,6 @@
 /** A pod's `/etc/hosts`. */
 import { join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Container, Pod } from "../../api/types.ts";
 import { readSmallFile } from "../small_file.ts";
 import type { PerformContext } from "../perform_context.ts";
 import { namesOf, type PodNames } from "./pod_names.ts";
@@ -9,19 +9,17 @@ import { makePodDirectory, podDirectory } from "../volumes/pod_volumes.ts";
 const PATH = "/etc/hosts";
 
 /** The file on this machine. */
-export function hostsPath(root: string, pod: KubeObject): string {
+export function hostsPath(root: string, pod: Pod): string {
   return join(podDirectory(root, pod), "etc-hosts");
 }
 
 /** /etc/hosts with the pod's own name and its host aliases, unless the container mounts one. */
 export function hostsMount(
-  pod: KubeObject,
-  spec: KubeObject["spec"],
+  pod: Pod,
+  spec: Container,
   { dns, podIPs, root }: Pick<PerformContext, "dns" | "podIPs" | "root">,
 ) {
-  const isMounted = (spec.volumeMounts ?? []).some((one: { mountPath: string }) =>
-    one.mountPath === PATH
-  );
+  const isMounted = (spec.volumeMounts ?? []).some((one) => one.mountPath === PATH);
   if (isMounted) return [];
   const own = pod.spec.hostNetwork
     ? readSmallFile(PATH)
@@ -43,8 +41,8 @@ function hostsOf(podIPs: readonly string[], { fullName, hostname }: PodNames): s
   ].map((line) => `${line}\n`).join("");
 }
 
-function aliasesOf({ spec }: KubeObject): string {
+function aliasesOf({ spec }: Pod): string {
   return (spec.hostAliases ?? []).map(
-    (alias: { ip: string; hostnames: string[] }) => `${alias.ip}\t${alias.hostnames.join("\t")}\n`,
+    ({ hostnames = [], ip }) => `${ip}\t${hostnames.join("\t")}\n`,
   ).join("");
 }

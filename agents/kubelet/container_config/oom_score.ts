@@ -3,20 +3,18 @@
  * exceed their requests the most.
  * Source: pkg/kubelet/qos/policy.go (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
 import { unitsOf } from "../../api/quantity.ts";
-
-type Spec = KubeObject["spec"];
+import type { Container, Pod } from "../../api/types.ts";
 
 const LAST = -997;
 const FIRST = 1000;
 const NODE_CRITICAL_PRIORITY = 2_000_001_000;
 
-export function oomScoreAdj(pod: KubeObject, container: Spec, machineBytes: number): number {
+export function oomScoreAdj(pod: Pod, container: Container, machineBytes: number): number {
   const { priority = 0, initContainers = [], containers = [] } = pod.spec;
   if (priority >= NODE_CRITICAL_PRIORITY || pod.status?.qosClass === "Guaranteed") return LAST;
   if (pod.status?.qosClass === "BestEffort" || machineBytes === 0) return FIRST;
-  const isSidecar = initContainers.some((one: Spec) =>
+  const isSidecar = initContainers.some((one) =>
     one.name === container.name && one.restartPolicy === "Always"
   );
   // Sidecars outlive the containers that they serve.
@@ -25,6 +23,6 @@ export function oomScoreAdj(pod: KubeObject, container: Spec, machineBytes: numb
   return Math.min(FIRST - 1, Math.max(FIRST + LAST, FIRST - Math.floor(1000 * share)));
 }
 
-function requestBytes({ resources }: Spec): number {
+function requestBytes({ resources }: Container): number {
   return unitsOf(resources?.requests?.memory ?? resources?.limits?.memory);
 }

@@ -2,7 +2,7 @@
  * PURE. A pod's hostname, and its FQDN if it has a subdomain.
  * Source: pkg/kubelet/kubelet_pods.go (GeneratePodHostNameAndDomain), pkg/util/node (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 
 export interface PodNames {
   readonly hostname: string;
@@ -14,9 +14,9 @@ export interface PodNames {
 const MAX_CHARS = 63;
 const MAX_FULL_CHARS = 64;
 
-export function namesOf({ metadata, spec }: KubeObject, clusterDomain: string): PodNames {
+export function namesOf({ metadata, spec }: Pod, clusterDomain: string): PodNames {
   if (spec.hostnameOverride) return { hostname: shorten(spec.hostnameOverride) };
-  const hostname = shorten(spec.hostname || metadata.name);
+  const hostname = shorten(spec.hostname || metadata.name!);
   if (!spec.subdomain) return { hostname };
   const domain = `${spec.subdomain}.${metadata.namespace}.svc.${clusterDomain}`;
   return { hostname, fullName: `${hostname}.${domain}` };
@@ -31,7 +31,7 @@ function shorten(name: string): string {
  * Hostname for the kernel.
  * Errors: throws if the FQDN is requested and too long.
  */
-export function kernelName(pod: KubeObject, names: PodNames): string {
+export function kernelName(pod: Pod, names: PodNames): string {
   if (pod.spec.hostNetwork) return "";
   if (pod.spec.setHostnameAsFQDN !== true || names.fullName === undefined) return names.hostname;
   if (names.fullName.length <= MAX_FULL_CHARS) return names.fullName;

@@ -3,8 +3,8 @@
  * Source: kubelet's kuberuntime (labels, security context, cgroup shares), CRI v1.
  */
 import { podTotal } from "../../api/kinds/pod/totals.ts";
-import type { KubeObject } from "../../api/meta.ts";
 import { milliOf, unitsOf } from "../../api/quantity.ts";
+import type { Container, Pod, PodSpec, Quantities, VolumeMount } from "../../api/types.ts";
 import { type MemoryControl, memorySettings } from "../cgroups/memory_control.ts";
 import { CPU_PERIOD_MICROS, cpuQuotaMicros, cpuShares } from "../cpu_units.ts";
 import type { DeviceAccess } from "../devices/protocol.ts";
@@ -25,13 +25,11 @@ import { containerSecurity, sandboxSecurity, type SecurityInput } from "./securi
 import { dotted } from "../admission/sysctls.ts";
 import { type IdRange, mappingsOf } from "../user_namespaces/id_ranges.ts";
 
-type Spec = KubeObject["spec"];
-
 const PROTOCOLS = ["TCP", "UDP", "SCTP"];
 const PROPAGATIONS = ["None", "HostToContainer", "Bidirectional"];
 
 /** Directory of a pod's container logs below the log root, with upstream's name. */
-export function podLogDirectory(pod: KubeObject): string {
+export function podLogDirectory(pod: Pod): string {
   const { namespace, name, uid } = pod.metadata;
   return `${namespace}_${name}_${uid}`;
 }
@@ -42,7 +40,7 @@ export function containerLogPath(containerName: string, attempt: number): string
 }
 
 export function sandboxConfig(
-  pod: KubeObject,
+  pod: Pod,
   { attempt, cgroupParent, hostname, ids, logRoot, dnsConfig }: {
     readonly attempt: number;
     /** Empty = the runtime's own. */
@@ -56,7 +54,7 @@ export function sandboxConfig(
   },
 ): SandboxConfig {
   const { name = "", namespace = "", uid = "" } = pod.metadata;
-  const spec: Spec = pod.spec;
+  const spec = pod.spec;
   const security = spec.securityContext ?? {};
   return {
     metadata: { name, namespace, uid, attempt },
@@ -69,7 +67,7 @@ export function sandboxConfig(
     linux: {
       cgroupParent,
       sysctls: Object.fromEntries(
-        (security.sysctls ?? []).map((one: Spec) => [dotted(one.name), one.value]),
+        (security.sysctls ?? []).map((one) => [dotted(one.name), one.value]),
       ),
       securityContext: sandboxSecurity(spec, ids),
       // Runtimes that start a machine for each pod make it as large as both together.
@@ -79,7 +77,7 @@ export function sandboxConfig(
   };
 }
 
-function podLabels(pod: KubeObject): Record<string, string> {
+function podLabels(pod: Pod): Record<string, string> {
   return {
     [POD_NAME_LABEL]: pod.metadata.name ?? "",
     [POD_NAMESPACE_LABEL]: pod.metadata.namespace ?? "",
@@ -87,10 +85,10 @@ function podLabels(pod: KubeObject): Record<string, string> {
   };
 }
 
-function portMappings(spec: Spec): SandboxConfig["portMappings"] {
-  return (spec.containers ?? []).flatMap((container: Spec) =>
+function portMappings(spec: PodSpec): SandboxConfig["portMappings"] {
+  return (spec.containers ?? []).flatMap((container) =>
     (container.ports ?? [])
-      .map((port: Spec) => ({
+      .map((port) => ({
         protocol: Math.max(0, PROTOCOLS.indexOf(port.protocol ?? "TCP")),
         containerPort: port.containerPort,
         hostPort: port.hostPort ?? 0,
@@ -115,8 +113,8 @@ export interface ContainerInput {
 }
 
 export function containerConfig(
-  pod: KubeObject,
-  spec: Spec,
+  pod: Pod,
+  spec: Container,
   { attempt, envs, mounts, command, args, security, devices, ...machine }: ContainerInput,
 ): ContainerConfig {
   const encoder = new TextEncoder();
@@ -124,7 +122,7 @@ export function containerConfig(
   return {
     metadata: { name: spec.name, attempt },
     // By its ID: the tag might have moved since the pod's access to the image was checked.
-    image: { image: security.image.id, userSpecifiedImage: spec.image },
+    image: { image: security.image.id, userSpecifiedImage: spec.image ?? "" },
     command,
     args,
     workingDir: spec.workingDir ?? "",
@@ -150,7 +148,7 @@ export function containerConfig(
       "io.kubernetes.container.restartCount": String(attempt),
       // CRI-O gives systemd this time to stop the container when the machine shuts down.
       "io.kubernetes.pod.terminationGracePeriod": String(graceOf(pod)),
-      [SPEC_IMAGE_ANNOTATION]: spec.image,
+      [SPEC_IMAGE_ANNOTATION]: spec.image ?? "",
     },
     logPath: containerLogPath(spec.name, attempt),
     stdin: spec.stdin === true,
@@ -168,8 +166,8 @@ function pairsOf(texts: Readonly<Record<string, string>>) {
 }
 
 export function linuxResources(
-  pod: KubeObject,
-  spec: Spec,
+  pod: Pod,
+  spec: Container,
   { machineBytes, memoryControl }: Pick<ContainerInput, "machineBytes" | "memoryControl">,
 ): object {
   // The pod's own limits are the most that one of its containers can have.
@@ -182,7 +180,7 @@ export function linuxResources(
   };
 }
 
-function resourcesOf(requests: Spec, limits: Spec): object {
+function resourcesOf(requests: Quantities, limits: Quantities): object {
   return {
     cpuPeriod: CPU_PERIOD_MICROS,
     cpuQuota: cpuQuotaMicros(milliOf(limits.cpu)),
@@ -192,6 +190,6 @@ function resourcesOf(requests: Spec, limits: Spec): object {
 }
 
 /** CRI's number for a mount's propagation. */
-export function propagationOf(mount: Spec): number {
+export function propagationOf(mount: VolumeMount): number {
   return Math.max(0, PROPAGATIONS.indexOf(mount.mountPropagation ?? "None"));
 }

@@ -1,6 +1,7 @@
 /** Tests of the runtime configuration of a pod: names, DNS and OOM scores. */
 import assert from "node:assert/strict";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
+import type { Container } from "../../api/types.ts";
 import { parseResolvConf } from "../../machine/parse_resolv_conf.ts";
 import { dnsOf } from "./dns_config.ts";
 import { oomScoreAdj } from "./oom_score.ts";
@@ -113,7 +114,7 @@ const SCORES: [string, string, object, object, number][] = [
 for (const [name, qosClass, container, spec, expected] of SCORES) {
   Deno.test(`out of memory: ${name}`, () => {
     const subject = pod({ containers: [container], ...spec }, { status: { qosClass } });
-    assert.equal(oomScoreAdj(subject, container, 10 * GIB), expected);
+    assert.equal(oomScoreAdj(subject, container as Container, 10 * GIB), expected);
   });
 }
 

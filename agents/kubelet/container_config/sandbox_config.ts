@@ -1,5 +1,5 @@
 /** The CRI configuration of a pod's sandbox, with the settings of this machine. */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { findResolvConf } from "../../machine/resolv_conf.ts";
 import { parseResolvConf } from "../../machine/parse_resolv_conf.ts";
 import { dnsOf } from "./dns_config.ts";
@@ -10,7 +10,7 @@ import type { SandboxConfig } from "../runtime_port.ts";
 import { readSmallFile } from "../small_file.ts";
 
 export async function sandboxConfigOf(
-  pod: KubeObject,
+  pod: Pod,
   attempt: number,
   { cgroups, dns, idsOf, logRoot }: PerformContext,
 ): Promise<SandboxConfig> {

@@ -3,11 +3,17 @@
  * Source: pkg/kubelet/kuberuntime/security_context.go, helpers.go (v1.36).
  */
 import { join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
+import type {
+  AppArmorProfile,
+  Container,
+  Pod,
+  PodSecurityContext,
+  PodSpec,
+  SeccompProfile,
+  SecurityContext,
+} from "../../api/types.ts";
 import type { ImageFacts } from "../runtime_port.ts";
 import { type IdRange, mappingsOf } from "../user_namespaces/id_ranges.ts";
-
-type Spec = KubeObject["spec"];
 
 const NAMESPACE_POD = 0;
 const NAMESPACE_CONTAINER = 1;
@@ -36,7 +42,7 @@ const READONLY_PATHS = ["/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/pro
 const APPARMOR_NAMES = ["runtime/default", "unconfined", "localhost/"];
 
 /** @param ids of the machine that the pod's own ones are; null = it has the machine's */
-export function sandboxSecurity(spec: Spec, ids: IdRange | null): object {
+export function sandboxSecurity(spec: PodSpec, ids: IdRange | null): object {
   const security = spec.securityContext ?? {};
   return {
     namespaceOptions: namespaceOptions(spec, ids),
@@ -46,7 +52,7 @@ export function sandboxSecurity(spec: Spec, ids: IdRange | null): object {
     ...groupsOf(security),
     // Runtimes create no privileged container in a sandbox that is not privileged.
     privileged: [spec.initContainers, spec.containers, spec.ephemeralContainers].flat()
-      .some((one: Spec) => one?.securityContext?.privileged),
+      .some((one) => one?.securityContext?.privileged),
     // The sandbox needs no further permissions, regardless of its containers.
     seccomp: { profileType: PROFILE_TYPES.indexOf("RuntimeDefault") },
   };
@@ -66,8 +72,8 @@ export interface SecurityInput {
 
 /** Errors: throws where the image's user breaks `runAsNonRoot`, or a profile has no name. */
 export function containerSecurity(
-  pod: KubeObject,
-  spec: Spec,
+  pod: Pod,
+  spec: Container,
   { ids, image, maskedPaths = [], seccompRoot, targetId }: SecurityInput,
 ): object {
   const outer = pod.spec.securityContext ?? {};
@@ -120,7 +126,7 @@ function refuseRoot(runAsUser: number | undefined, { uid, username }: ImageFacts
 }
 
 /** @param image whose user counts where the pod names none */
-function userOf({ runAsUser, runAsGroup }: Spec, image?: ImageFacts): object {
+function userOf({ runAsUser, runAsGroup }: SecurityContext, image?: ImageFacts): object {
   const hasName = runAsUser === undefined && image !== undefined && image.username !== "";
   return {
     ...(hasName
@@ -130,14 +136,16 @@ function userOf({ runAsUser, runAsGroup }: Spec, image?: ImageFacts): object {
   };
 }
 
-function groupsOf({ fsGroup, supplementalGroups = [], supplementalGroupsPolicy }: Spec): object {
+function groupsOf(
+  { fsGroup, supplementalGroups = [], supplementalGroupsPolicy = "Merge" }: PodSecurityContext,
+): object {
   return {
     supplementalGroups: [...(fsGroup === undefined ? [] : [fsGroup]), ...supplementalGroups],
     supplementalGroupsPolicy: Math.max(0, GROUP_POLICIES.indexOf(supplementalGroupsPolicy)),
   };
 }
 
-function seccomp(profile: Spec | undefined, root: string): object {
+function seccomp(profile: SeccompProfile | undefined, root: string): object {
   if (profile?.type === "Localhost") {
     if (!profile.localhostProfile) {
       throw new Error("localhostProfile must be set if seccompProfile type is Localhost.");
@@ -148,7 +156,7 @@ function seccomp(profile: Spec | undefined, root: string): object {
   return { profileType: PROFILE_TYPES.indexOf(profile?.type ?? "Unconfined") };
 }
 
-function appArmor(profile: Spec | undefined): object {
+function appArmor(profile: AppArmorProfile | undefined): object {
   if (profile === undefined) return {};
   const profileType = PROFILE_TYPES.indexOf(profile.type);
   const localhostRef = profile.localhostProfile ?? "";
@@ -158,7 +166,7 @@ function appArmor(profile: Spec | undefined): object {
   };
 }
 
-function namespaceOptions(spec: Spec, ids: IdRange | null): object {
+function namespaceOptions(spec: PodSpec, ids: IdRange | null): object {
   const mappings = ids === null ? [] : mappingsOf(ids);
   return {
     network: spec.hostNetwork ? NAMESPACE_NODE : NAMESPACE_POD,

@@ -105,7 +105,10 @@ Deno.test("runAsNonRoot: a violation is reported in an event, and no container i
 
 Deno.test("the sandbox uses the runtime's default seccomp profile, regardless of the pod's", () => {
   const securityContext = { seccompProfile: { type: "Unconfined" } };
-  const { seccomp } = sandboxSecurity({ securityContext }, null) as Record<string, unknown>;
+  const { seccomp } = sandboxSecurity(pod({ securityContext }).spec, null) as Record<
+    string,
+    unknown
+  >;
   assert.deepEqual(seccomp, { profileType: 0 });
 });
 
@@ -186,7 +189,7 @@ Deno.test("the CPUs' counters of thermal throttling are masked, unless /proc is 
   assert.deepEqual(maskedPaths, [`${root}/cpu0/thermal_throttle`]);
   const masked = (securityContext: object): readonly string[] => {
     const input = { ids: null, image: ROOT, maskedPaths, seccompRoot: "" };
-    return Object(containerSecurity(pod(), { securityContext }, input)).maskedPaths;
+    return Object(containerSecurity(pod(), { name: "c", securityContext }, input)).maskedPaths;
   };
   assert(masked({}).includes(maskedPaths[0]));
   assert.deepEqual(masked({ procMount: "Unmasked" }), []);

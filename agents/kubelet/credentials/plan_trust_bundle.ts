@@ -2,8 +2,8 @@
  * PURE. The contents of a `clusterTrustBundle` source of a projected volume.
  * Source: pkg/kubelet/clustertrustbundle (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
 import { fromLabelSelector, matchesLabels } from "../../api/selector.ts";
+import type { ClusterTrustBundleProjection } from "../../api/types.ts";
 import type { Lister } from "../../client/lister.ts";
 
 /**
@@ -11,7 +11,7 @@ import type { Lister } from "../../client/lister.ts";
  * Errors: throws if no bundle is selected and the source is not optional.
  */
 export function trustAnchors(
-  { labelSelector, name, optional, signerName }: KubeObject["spec"],
+  { labelSelector, name, optional, signerName }: Omit<ClusterTrustBundleProjection, "path">,
   bundles: Pick<Lister, "get" | "list">,
 ): string {
   // An absent selector selects nothing, an empty one everything.

@@ -10,6 +10,11 @@ import {
   serviceAccounts,
 } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
+import type {
+  ClusterTrustBundleProjection,
+  Pod,
+  PodCertificateProjection,
+} from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { type Clock, within } from "../../machine/clock.ts";
 import type { EventRecorder } from "../../runtime/events.ts";
@@ -17,9 +22,6 @@ import type { Renew } from "../references/renewals.ts";
 import { makeKeyRequest } from "./key_request.ts";
 import { certificatesOf, trustAnchors } from "./plan_trust_bundle.ts";
 import { PodWatch } from "./pod_watch.ts";
-
-/** A source of a projected volume. */
-type Source = KubeObject["spec"];
 
 export interface MountedCertificate {
   /** This and the next are PEM. */
@@ -85,7 +87,7 @@ export class PodCredentials {
   }
 
   /** @returns PEM. Errors: rejects if a required bundle is missing. */
-  async trustBundle(pod: KubeObject, source: Source): Promise<string> {
+  async trustBundle(pod: Pod, source: ClusterTrustBundleProjection): Promise<string> {
     const informer = this.#bundles.use(String(pod.metadata.uid));
     if (!informer.hasSynced) await within(this.#options.clock, informer.whenSynced(), WAIT_MILLIS);
     if (!informer.hasSynced) throw new Error("ClusterTrustBundles have not been listed yet");
@@ -99,9 +101,9 @@ export class PodCredentials {
    * @returns the last one that was issued. Errors: rejects if there is none.
    */
   async certificate(
-    pod: KubeObject,
+    pod: Pod,
     place: string,
-    source: Source,
+    source: PodCertificateProjection,
     renew?: Renew,
   ): Promise<MountedCertificate> {
     const { clock } = this.#options;
@@ -146,7 +148,11 @@ export class PodCredentials {
   }
 
   /** @returns true if there is a new certificate */
-  async #renewIfDue(pod: KubeObject, source: Source, projection: Projection): Promise<boolean> {
+  async #renewIfDue(
+    pod: Pod,
+    source: PodCertificateProjection,
+    projection: Projection,
+  ): Promise<boolean> {
     const { issued } = projection;
     if (this.#options.clock.nowMillis() < (issued?.renewAtMillis ?? 0)) return false;
     await this.#advance(pod, source, projection).catch((error: Error) =>
@@ -172,7 +178,11 @@ export class PodCredentials {
   }
 
   /** Reads the pending request, or creates one: also if the last one was deleted unanswered. */
-  async #advance(pod: KubeObject, source: Source, projection: Projection): Promise<void> {
+  async #advance(
+    pod: Pod,
+    source: PodCertificateProjection,
+    projection: Projection,
+  ): Promise<void> {
     if (projection.refusal !== undefined) return;
     const { client, clock } = this.#options;
     const { pending } = projection;
@@ -204,7 +214,7 @@ export class PodCredentials {
     };
   }
 
-  async #create(pod: KubeObject, source: Source): Promise<Projection["pending"]> {
+  async #create(pod: Pod, source: PodCertificateProjection): Promise<Projection["pending"]> {
     const { client, nodeName, nodeUid } = this.#options;
     const { name = "", namespace, uid = "" } = pod.metadata;
     const { serviceAccountName = "default" } = pod.spec;
@@ -212,7 +222,7 @@ export class PodCredentials {
       namespace,
       name: serviceAccountName,
     });
-    const { key, request } = await makeKeyRequest(source.keyType);
+    const { key, request } = await makeKeyRequest(source.keyType!);
     const { metadata } = await client.create<KubeObject>(podCertificateRequests, {
       metadata: {
         namespace,

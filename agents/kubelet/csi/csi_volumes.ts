@@ -4,6 +4,7 @@
  * Source: pkg/volume/csi (csi_attacher.go, csi_mounter.go, expander.go), v1.36.
  */
 import { basename, dirname, join } from "node:path";
+import type { CSIDriver, Pod, VolumeAttachment } from "../../api/types.ts";
 import { attachmentNameOf, csiNameOf } from "../../runtime/attachment_names.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { csiDrivers, secrets, volumeAttachments } from "../../api/resources.ts";
@@ -38,14 +39,14 @@ type Texts = Readonly<Record<string, string>>;
 
 /** A pod, and the directory of one of its volumes. */
 interface Place {
-  readonly pod: KubeObject;
+  readonly pod: Pod;
   readonly directory: string;
 }
 
 interface PodContext {
   /** A token of the pod's service account. */
   readonly token: (
-    pod: KubeObject,
+    pod: Pod,
     request: { readonly audience?: string; readonly expirationSeconds: number },
   ) => Promise<{ readonly token: string }>;
   /** Aborted when the pod no longer needs the volume. */
@@ -239,7 +240,7 @@ export class CsiVolumes {
 
   /** @returns the staging path; empty = the driver doesn't stage volumes */
   async #stage(
-    { metadata }: KubeObject,
+    { metadata }: Pod,
     volume: CsiVolume,
     { driver, label, ...request }: {
       readonly driver: Driver;
@@ -280,7 +281,7 @@ export class CsiVolumes {
    */
   async #attachment(
     volume: CsiVolume,
-    object: KubeObject | null,
+    object: CSIDriver | null,
     { signal }: PodContext,
   ): Promise<Texts> {
     if (volume.isInline) return {};
@@ -292,7 +293,7 @@ export class CsiVolumes {
     const place = { name: attachmentNameOf(name, this.#options.nodeName) };
     // Nodes may read attachments, but not watch them.
     for (let waitedMillis = 0;; waitedMillis += POLL_MILLIS) {
-      const status = (await this.#find(volumeAttachments, place))?.status;
+      const status = (await this.#find<VolumeAttachment>(volumeAttachments, place))?.status;
       if (status?.attached === true) return status.attachmentMetadata ?? {};
       const problem = status?.attachError?.message;
       if (problem !== undefined || waitedMillis >= ATTACH_MILLIS || signal?.aborted) {
@@ -304,19 +305,19 @@ export class CsiVolumes {
   }
 
   /** Errors: rejects if the driver does not support such volumes. */
-  async #driverObject({ driver, isInline }: CsiVolume): Promise<KubeObject | null> {
-    const object = await this.#find(csiDrivers, { name: driver });
+  async #driverObject({ driver, isInline }: CsiVolume): Promise<CSIDriver | null> {
+    const object = await this.#find<CSIDriver>(csiDrivers, { name: driver });
     const modes: readonly string[] = object?.spec.volumeLifecycleModes ?? ["Persistent"];
     const mode = isInline ? "Ephemeral" : "Persistent";
     if (modes.includes(mode)) return object;
     throw new Error(`volume mode "${mode}" not supported by driver ${driver}`);
   }
 
-  async #find(
+  async #find<T extends KubeObject>(
     resource: typeof csiDrivers,
     place: { readonly name: string },
-  ): Promise<KubeObject | null> {
-    return await this.#options.client.get<KubeObject>(resource, place).catch((error) => {
+  ): Promise<T | null> {
+    return await this.#options.client.get<T>(resource, place).catch((error) => {
       if (error instanceof ApiError && error.reason === "NotFound") return null;
       throw error;
     });
@@ -324,18 +325,21 @@ export class CsiVolumes {
 
   async #secret(place: SecretPlace | undefined): Promise<Texts> {
     if (place === undefined) return {};
-    return textData("secret", await this.#options.client.get<KubeObject>(secrets, place));
+    const { name = "", namespace } = place;
+    return textData(
+      "secret",
+      await this.#options.client.get(secrets, { namespace, name }),
+    );
   }
 }
 
 /** Tokens of the pod's service account, for drivers that request them. */
 async function tokensFor(
-  pod: KubeObject,
-  object: KubeObject | null,
+  pod: Pod,
+  object: CSIDriver | null,
   { token }: PodContext,
 ): Promise<Texts> {
-  const requests: { audience?: string; expirationSeconds?: number }[] =
-    object?.spec.tokenRequests ?? [];
+  const requests = object?.spec.tokenRequests ?? [];
   if (requests.length === 0) return {};
   const tokens = await Promise.all(requests.map(async ({ audience = "", expirationSeconds }) => {
     const found = await token(pod, {

@@ -3,15 +3,14 @@
  * Source: pkg/volume/csi (csi_mounter.go, csi_attacher.go, csi_plugin.go), v1.36.
  */
 import { createHash } from "node:crypto";
-import type { KubeObject } from "../../api/meta.ts";
+import type { CSIVolumeSource, PersistentVolume, Pod } from "../../api/types.ts";
 import { accessModeOf, MOUNTS_FOR_GROUP } from "./protocol.ts";
 
-type Spec = KubeObject["spec"];
 type Texts = Readonly<Record<string, string>>;
 
 /** A secret by name. */
 export interface SecretPlace {
-  readonly name: string;
+  readonly name?: string;
   readonly namespace?: string;
 }
 
@@ -33,7 +32,7 @@ export interface CsiVolume {
   readonly expandSecret?: SecretPlace;
 }
 
-export function inlineVolume(pod: KubeObject, name: string, source: Spec): CsiVolume {
+export function inlineVolume(pod: Pod, name: string, source: CSIVolumeSource): CsiVolume {
   const { namespace, uid } = pod.metadata;
   const secret = source.nodePublishSecretRef;
   return {
@@ -51,8 +50,8 @@ export function inlineVolume(pod: KubeObject, name: string, source: Spec): CsiVo
 }
 
 /** @param isReadOnly whether the pod requests a read-only mount */
-export function persistentVolume({ spec }: KubeObject, isReadOnly: boolean): CsiVolume {
-  const { csi } = spec;
+export function persistentVolume({ spec }: PersistentVolume, isReadOnly: boolean): CsiVolume {
+  const csi = spec.csi!;
   return {
     driver: csi.driver,
     handle: csi.volumeHandle,
@@ -85,7 +84,7 @@ export function capabilityOf(
 }
 
 /** Attributes for drivers with `podInfoOnMount`. */
-export function podAttributes({ metadata, spec }: KubeObject, isInline: boolean): Texts {
+export function podAttributes({ metadata, spec }: Pod, isInline: boolean): Texts {
   const prefix = "csi.storage.k8s.io";
   return {
     [`${prefix}/pod.name`]: metadata.name ?? "",

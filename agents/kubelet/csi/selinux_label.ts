@@ -2,17 +2,15 @@
  * PURE. The SELinux label with which a driver mounts a volume, so that no file has to be relabelled.
  * Source: KEP-1710; GetMountSELinuxLabel of pkg/volume/util (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { parseMounts } from "../volumes/mountinfo.ts";
-
-type Spec = KubeObject["spec"];
 
 /**
  * @param volume name of the pod's volume
  * @returns an empty text if the pod opts out, or a container of the volume has no known level
  * Errors: throws if the containers need different labels.
  */
-export function mountLabel({ spec }: KubeObject, volume: string): string {
+export function mountLabel({ spec }: Pod, volume: string): string {
   const { seLinuxChangePolicy, seLinuxOptions } = spec.securityContext ?? {};
   if (seLinuxChangePolicy === "Recursive") return "";
   const labels = new Set<string>();
@@ -22,7 +20,7 @@ export function mountLabel({ spec }: KubeObject, volume: string): string {
       ...spec.containers,
     ]
   ) {
-    if (!volumeMounts.some(({ name }: Spec) => name === volume)) continue;
+    if (!volumeMounts.some(({ name }) => name === volume)) continue;
     const { level, user } = securityContext?.seLinuxOptions ?? seLinuxOptions ?? {};
     labels.add(level ? `${user || "system_u"}:object_r:container_file_t:${level}` : "");
   }

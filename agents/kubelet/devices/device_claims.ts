@@ -3,8 +3,8 @@
  * Source: pkg/kubelet/cm/dra (v1.36).
  */
 import { join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
 import { resourceClaims } from "../../api/resources.ts";
+import type { Container, Pod, ResourceClaim } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { ServiceClient } from "../../runtime/grpc/service_client.ts";
 import { readState, writeDurably } from "../durable_file.ts";
@@ -90,7 +90,7 @@ export class DeviceClaims implements PluginHandler {
    * @returns the container's devices.
    * Errors: rejects with the driver's message.
    */
-  async prepare(pod: KubeObject, container: KubeObject["spec"]): Promise<DeviceAccess[]> {
+  async prepare(pod: Pod, container: Container): Promise<DeviceAccess[]> {
     const names = claimNames(pod);
     if (names.size === 0) return [];
     const podUid = String(pod.metadata.uid);
@@ -122,9 +122,9 @@ export class DeviceClaims implements PluginHandler {
     return turn;
   }
 
-  async #prepareClaim(pod: KubeObject, name: string): Promise<void> {
+  async #prepareClaim(pod: Pod, name: string): Promise<void> {
     const { namespace = "" } = pod.metadata;
-    const object = await this.#client.get<KubeObject>(resourceClaims, { namespace, name });
+    const object = await this.#client.get<ResourceClaim>(resourceClaims, { namespace, name });
     const drivers = driversOf(object, pod);
     for (const driver of drivers) this.#driver(driver);
     const uid = String(object.metadata.uid);

@@ -4,8 +4,8 @@
  * Source: pkg/kubelet/cm/devicemanager (v1.36).
  */
 import { join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
 import { unitsOf } from "../../api/quantity.ts";
+import type { Container, Pod } from "../../api/types.ts";
 import { ServiceClient } from "../../runtime/grpc/service_client.ts";
 import { serveOnSocket } from "../../runtime/grpc/service_server.ts";
 import { readState, writeDurably } from "../durable_file.ts";
@@ -142,8 +142,8 @@ export class DevicePlugins implements PluginHandler {
    * while their plugin is disconnected.
    * @returns the settings that it needs to use them. Errors: rejects if there are too few.
    */
-  async allocate(pod: KubeObject, spec: KubeObject["spec"]): Promise<DeviceAccess[]> {
-    const wanted = Object.entries<string>(spec.resources?.limits ?? {})
+  async allocate(pod: Pod, spec: Container): Promise<DeviceAccess[]> {
+    const wanted = Object.entries(spec.resources?.limits ?? {})
       .filter(([name, amount]) => this.#offered.has(name) && unitsOf(amount) > 0);
     const access: DeviceAccess[] = [];
     for (const [resource, amount] of wanted) {

@@ -2,11 +2,9 @@
  * PURE. The ResourceClaims of a pod, and the devices that each container gets from them.
  * Source: pkg/kubelet/cm/dra (manager.go, claiminfo.go), v1.36.
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Container, Pod, ResourceClaim } from "../../api/types.ts";
 import { isContainerdBefore, type RuntimeVersion } from "../runtime_port.ts";
 import type { DeviceAccess } from "./protocol.ts";
-
-type Spec = KubeObject["spec"];
 
 /** As returned by the driver's plugin. */
 export interface PreparedDevice {
@@ -27,33 +25,33 @@ export interface PreparedClaim {
 }
 
 /** Names of the claims' objects by the names that the pod has for them. */
-export function claimNames({ spec, status }: KubeObject): Map<string, string> {
-  const made: Spec[] = status?.resourceClaimStatuses ?? [];
-  const names = (spec.resourceClaims ?? []).map((one: Spec) => [
-    one.name,
-    one.resourceClaimName ?? made.find(({ name }) => name === one.name)?.resourceClaimName,
-  ]);
-  return new Map(names.filter(([, name]: readonly string[]) => name !== undefined));
+export function claimNames({ spec, status }: Pod): Map<string, string> {
+  const made = status?.resourceClaimStatuses ?? [];
+  return new Map((spec.resourceClaims ?? []).flatMap((one) => {
+    const { resourceClaimName = made.find(({ name }) => name === one.name)?.resourceClaimName } =
+      one;
+    return resourceClaimName === undefined ? [] : [[one.name, resourceClaimName]];
+  }));
 }
 
 /** @returns the drivers whose devices the claim has. Errors: throws if it isn't the pod's. */
-export function driversOf(claim: KubeObject, { metadata }: KubeObject): string[] {
+export function driversOf(claim: ResourceClaim, { metadata }: Pod): string[] {
   const { name } = claim.metadata;
-  const users: Spec[] = claim.status?.reservedFor ?? [];
+  const users = claim.status?.reservedFor ?? [];
   if (!users.some(({ uid }) => uid === metadata.uid)) {
     throw new Error(`pod ${metadata.name} is not allowed to use ResourceClaim ${name}`);
   }
-  const results: Spec[] = claim.status?.allocation?.devices?.results ?? [];
+  const results = claim.status?.allocation?.devices?.results ?? [];
   return [...new Set<string>(results.map(({ driver }) => driver))];
 }
 
 /** Devices of a container from its pod's claims. */
 export function accessOf(
-  container: Spec,
+  container: Container,
   names: ReadonlyMap<string, string>,
   claims: readonly PreparedClaim[],
 ): DeviceAccess {
-  const ids = (container.resources?.claims ?? []).flatMap(({ name, request }: Spec) => {
+  const ids = (container.resources?.claims ?? []).flatMap(({ name, request }) => {
     const claim = claims.find((one) => one.name === names.get(name));
     // A request may offer alternatives: the device then names `request/alternative`.
     const fits = ({ requestNames }: PreparedDevice) =>

@@ -2,7 +2,7 @@
  * PURE. Allocates devices to containers, and computes the node's device capacity.
  * Source: pkg/kubelet/cm/devicemanager/manager.go (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Device, DeviceAccess } from "./protocol.ts";
 
 /** A container's devices of one resource. */
@@ -77,10 +77,10 @@ export function selectDevices(
 }
 
 /** Init containers that end before the next container starts, unlike sidecars. */
-export function finishingContainers({ spec }: KubeObject): string[] {
+export function finishingContainers({ spec }: Pod): string[] {
   return (spec?.initContainers ?? [])
-    .filter(({ restartPolicy }: KubeObject["spec"]) => restartPolicy !== "Always")
-    .map(({ name }: KubeObject["spec"]) => name);
+    .filter(({ restartPolicy }) => restartPolicy !== "Always")
+    .map(({ name }) => name);
 }
 
 /** Devices of a plugin that has disconnected: the node still has them, and no pod can get one. */

@@ -4,6 +4,7 @@ import { leases, namespaces, nodes, pods } from "../../api/resources.ts";
 import { podSubresources } from "../../api/kinds/pod/subresources.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { type ApiError, serviceUnavailable } from "../../api/status.ts";
+import type { Pod, PodCondition } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { sleep } from "../../machine/clock.ts";
@@ -37,7 +38,7 @@ async function world(config: Partial<HollowConfig> = {}) {
   return { clock, api, client, hollow };
 }
 
-const pod = (name: string, fields: KubeObject["metadata"] = {}, spec = {}): KubeObject => ({
+const pod = (name: string, fields: KubeObject["metadata"] = {}, spec = {}): Pod => ({
   metadata: { name, namespace: "default", ...fields },
   spec: { containers: [{ name: "web", image: "web:1" }], ...spec },
 });
@@ -532,12 +533,12 @@ Deno.test("hollow: pods of a Job terminate by themselves, and report their phase
     assert.equal(last.kind === "report" && last.status.phase, "Failed");
   }
   const annotations = { "balsa/exit-code": "1" };
-  const failing = { ...running, spec: { ...bound.spec, restartPolicy: "OnFailure" } };
+  const failing: Pod = { ...running, spec: { ...bound.spec, restartPolicy: "OnFailure" } };
   const again = planPod({ ...failing, metadata: { ...running.metadata, annotations } }, place);
   assert.ok(again.kind === "report");
   const restarted = { ...failing, status: { ...running.status, ...again.status } };
   assert.deepEqual(planPod(restarted, place), { kind: "wait", millis: 1_000 });
-  const told = { ...running, metadata: held, status: { phase: "Failed" } };
+  const told: Pod = { ...running, metadata: held, status: { phase: "Failed" } };
   assert.deepEqual(planPod(told, place), { kind: "remove" });
   const free = { ...running, metadata: { ...held, finalizers: undefined } };
   assert.deepEqual(planPod(free, place), { kind: "remove" });
@@ -555,7 +556,7 @@ Deno.test("hollow: a pod is unready until its readiness gates are True", () => {
   assert.equal(ready(first), "False");
   assert.ok(first.kind === "report");
   const open = { type: "open", status: "True" };
-  const conditions = [...first.status.conditions as unknown[], open];
+  const conditions = [...first.status.conditions as PodCondition[], open];
   const next = planPod({ ...gated, status: { ...first.status, conditions } }, place);
   assert.equal(ready(next), "True");
 });
@@ -570,7 +571,7 @@ Deno.test("hollow: a changed spec updates the status, and running containers con
     }],
   };
   const report = (of: KubeObject, nowMillis: number) => {
-    const action = planPod(of, { ...place, nowMillis });
+    const action = planPod(of as Pod, { ...place, nowMillis });
     assert.ok(action.kind === "report", action.kind);
     return { ...of, status: action.status } as KubeObject;
   };
@@ -583,7 +584,7 @@ Deno.test("hollow: a changed spec updates the status, and running containers con
     "first terminated 0",
     "sidecar running 0",
   ]);
-  assert.equal(planPod(first, place).kind, "none");
+  assert.equal(planPod(first as Pod, place).kind, "none");
 
   const debugged = report({
     ...first,
@@ -606,7 +607,7 @@ Deno.test("hollow: a changed spec updates the status, and running containers con
   }, 120_000);
   assert.deepEqual(states(updated, "containerStatuses"), ["web running 1"]);
   assert.equal(updated.status.containerStatuses[0].image, "web:2");
-  assert.equal(planPod(updated, place).kind, "none");
+  assert.equal(planPod(updated as Pod, place).kind, "none");
 });
 
 Deno.test("hollow: sidecars terminate after the main containers", () => {
@@ -677,7 +678,7 @@ Deno.test("hollow: a running pod with resources can be resized, and reports its 
     nowMillis: 0,
     startMillis: 0,
   };
-  const reported = (one: KubeObject): KubeObject => {
+  const reported = (one: Pod): KubeObject => {
     const action = planPod(one, place);
     assert.ok(action.kind === "report");
     return { ...one, status: action.status };

@@ -3,8 +3,8 @@
  * Source: the kubelet's pod status (v1.36).
  */
 import { datedCondition, findCondition, isConditionTrue } from "../../api/conditions.ts";
-import type { Condition, KubeObject } from "../../api/meta.ts";
 import { formatTime, parseMillis } from "../../api/time.ts";
+import type { Container, ContainerStatus, Pod, PodCondition } from "../../api/types.ts";
 import { annotated, annotatedRunMillis } from "./annotations.ts";
 
 /** Exit code of a container that was terminated. */
@@ -28,7 +28,7 @@ export interface PodPlace {
 }
 
 /** Plans the next action for a pod that is bound to a hollow node. */
-export function planPod(pod: KubeObject, place: PodPlace): PodAction {
+export function planPod(pod: Pod, place: PodPlace): PodAction {
   const { nowMillis, startMillis } = place;
   const phase = pod.status?.phase ?? "Pending";
   const isOver = phase === "Succeeded" || phase === "Failed";
@@ -45,8 +45,8 @@ export function planPod(pod: KubeObject, place: PodPlace): PodAction {
     if (startMillis > 0 && wait > 0) return { kind: "wait", millis: Math.min(wait, startMillis) };
     return { kind: "report", status: runningStatus(pod, place), started: true };
   }
-  const gates = isReadyNow(pod, pod.status.conditions ?? []);
-  const ready = findCondition(pod.status.conditions, "Ready");
+  const gates = isReadyNow(pod, pod.status?.conditions ?? []);
+  const ready = findCondition(pod.status?.conditions, "Ready");
   if (ready?.status !== (gates ? "True" : "False") || !isReported(pod)) {
     return { kind: "report", status: runningStatus(pod, place), started: false };
   }
@@ -54,7 +54,7 @@ export function planPod(pod: KubeObject, place: PodPlace): PodAction {
 }
 
 /** True if the status belongs to the current spec. */
-function isReported({ metadata, spec, status }: KubeObject): boolean {
+function isReported({ metadata, spec, status = {} }: Pod): boolean {
   if (metadata.generation !== undefined && status.observedGeneration !== metadata.generation) {
     return false;
   }
@@ -64,16 +64,16 @@ function isReported({ metadata, spec, status }: KubeObject): boolean {
 }
 
 /** When the scheduler bound it, in whole seconds; NaN when that is not known. */
-function boundSince(pod: KubeObject): number {
+function boundSince(pod: Pod): number {
   return parseMillis(findCondition(pod.status?.conditions, "PodScheduled")?.lastTransitionTime);
 }
 
 /** Containers of a pod with a duration exit together. */
-function planExit(pod: KubeObject, { nowMillis, startedMillis: exact = NaN }: PodPlace): PodAction {
+function planExit(pod: Pod, { nowMillis, startedMillis: exact = NaN }: PodPlace): PodAction {
   const isOfJob = pod.metadata.ownerReferences?.some(({ kind }) => kind === "Job") === true;
   const runMillis = annotatedRunMillis(pod) ?? (isOfJob ? 0 : NaN);
   if (!(runMillis >= 0)) return { kind: "none" };
-  const [first] = pod.status.containerStatuses ?? [];
+  const [first] = pod.status?.containerStatuses ?? [];
   const storedMillis = parseMillis(first?.state?.running?.startedAt);
   if (Number.isNaN(storedMillis)) return { kind: "none" };
   // After a restart of the containers, the exact time is that of an earlier run.
@@ -92,10 +92,10 @@ function planExit(pod: KubeObject, { nowMillis, startedMillis: exact = NaN }: Po
   };
 }
 
-function runningStatus(pod: KubeObject, place: PodPlace): Record<string, unknown> {
+function runningStatus(pod: Pod, place: PodPlace): Record<string, unknown> {
   const now = formatTime(place.nowMillis);
   const podIP = pod.spec.hostNetwork ? place.hostAddress : place.podAddress;
-  const known: readonly Condition[] = pod.status?.conditions ?? [];
+  const known: readonly PodCondition[] = pod.status?.conditions ?? [];
   const ready = isReadyNow(pod, known);
   const ours: Record<string, boolean> = {
     PodReadyToStartContainers: true,
@@ -130,16 +130,16 @@ function runningStatus(pod: KubeObject, place: PodPlace): Record<string, unknown
 }
 
 /** Running containers continue, also if resized; a container with another image is a new run. */
-function containerStatuses(pod: KubeObject, now: string): Record<string, unknown> {
+function containerStatuses(pod: Pod, now: string): Record<string, unknown> {
   const isSized = hasResources(pod.spec) || pod.spec.containers?.some(hasResources) ||
     pod.spec.initContainers?.some(hasResources);
   // The API server accepts a resize only if running containers report resources. A pod without
   // any can't be resized, because its QoS class would change.
-  const sized = (status: KubeObject["status"], { resources = {} }: HollowContainer) =>
+  const sized = (status: ContainerStatus, { resources = {} }: Container) =>
     isSized && status.state?.running !== undefined ? { ...status, resources } : status;
   const statusesOf = (
-    containers: readonly HollowContainer[] | undefined,
-    known: readonly KubeObject["status"][] = [],
+    containers: readonly Container[] | undefined,
+    known: readonly ContainerStatus[] = [],
     isEphemeral = false,
   ) =>
     containers?.map((container) => {
@@ -169,14 +169,7 @@ function containerStatuses(pod: KubeObject, now: string): Record<string, unknown
   };
 }
 
-interface HollowContainer {
-  readonly name: string;
-  readonly image?: string;
-  readonly restartPolicy?: string;
-  readonly resources?: { readonly requests?: object; readonly limits?: object };
-}
-
-function hasResources({ resources }: Pick<HollowContainer, "resources">): boolean {
+function hasResources({ resources }: Pick<Container, "resources">): boolean {
   return resources?.requests !== undefined || resources?.limits !== undefined;
 }
 
@@ -186,7 +179,7 @@ interface Run {
 }
 
 /** State of a container that starts now; an init container has completed immediately. */
-function runOf(pod: KubeObject, container: HollowContainer, { now, restartCount }: Run) {
+function runOf(pod: Pod, container: Container, { now, restartCount }: Run) {
   const image = container.image ?? "";
   const status = {
     name: container.name,
@@ -209,7 +202,7 @@ function runOf(pod: KubeObject, container: HollowContainer, { now, restartCount 
 
 /** State of a container that has ended. */
 function ended(
-  status: KubeObject["status"],
+  status: Pick<ContainerStatus, "containerID" | "state">,
   { exitCode, now }: { readonly exitCode: number; readonly now: string },
 ) {
   return {
@@ -227,17 +220,17 @@ interface Exit {
   readonly nowMillis: number;
 }
 
-function exitedStatus(pod: KubeObject, exit: Exit): Record<string, unknown> {
+function exitedStatus(pod: Pod, exit: Exit): Record<string, unknown> {
   const { exitCode, restarts, nowMillis } = exit;
   const now = formatTime(nowMillis);
-  const stopped = (status: KubeObject["status"], code: number) => ({
+  const stopped = (status: ContainerStatus, code: number) => ({
     ...status,
     ready: false,
     started: false,
     state: { terminated: ended(status, { exitCode: code, now }) },
   });
   const { containerStatuses: known = [], conditions: before = [] } = pod.status ?? {};
-  const containerStatuses = known.map((status: KubeObject["status"]) => {
+  const containerStatuses = known.map((status) => {
     if (!restarts) return stopped(status, exitCode);
     const restartCount = status.restartCount + 1;
     return {
@@ -250,7 +243,7 @@ function exitedStatus(pod: KubeObject, exit: Exit): Record<string, unknown> {
   });
   if (restarts) return { containerStatuses };
   const done = exitCode === 0;
-  const conditions = before.map((one: { type: string; status: string }) =>
+  const conditions = before.map((one) =>
     one.type !== "Ready" && one.type !== "ContainersReady" ? one : {
       ...one,
       status: "False",
@@ -260,7 +253,7 @@ function exitedStatus(pod: KubeObject, exit: Exit): Record<string, unknown> {
   );
   // Sidecars end with the containers that they serve.
   const initContainerStatuses = pod.status?.initContainerStatuses?.map(
-    (status: KubeObject["status"]) => status.state?.running ? stopped(status, 0) : status,
+    (status) => status.state?.running ? stopped(status, 0) : status,
   );
   return {
     phase: done ? "Succeeded" : "Failed",
@@ -271,7 +264,7 @@ function exitedStatus(pod: KubeObject, exit: Exit): Record<string, unknown> {
 }
 
 function containerId(
-  pod: KubeObject,
+  pod: Pod,
   container: { readonly name: string },
   restartCount: number,
 ): string {
@@ -280,7 +273,7 @@ function containerId(
 }
 
 /** Containers are ready immediately; readiness gates are set by other clients. */
-function isReadyNow(pod: KubeObject, conditions: readonly Condition[]): boolean {
-  const gates: { conditionType: string }[] = pod.spec.readinessGates ?? [];
+function isReadyNow(pod: Pod, conditions: readonly PodCondition[]): boolean {
+  const gates = pod.spec.readinessGates ?? [];
   return gates.every((gate) => isConditionTrue(conditions, gate.conditionType));
 }

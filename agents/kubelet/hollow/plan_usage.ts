@@ -3,9 +3,9 @@
  * half of a container's request, else a small constant.
  * Source: the ResourceUsage of KWOK, whose annotations are known.
  */
-import type { KubeObject } from "../../api/meta.ts";
 import { milliOf, unitsOf } from "../../api/quantity.ts";
 import { parseMillis } from "../../api/time.ts";
+import type { Pod } from "../../api/types.ts";
 import type { ContainerUsage, Usage } from "../usage/resource_metrics.ts";
 import { annotated } from "./annotations.ts";
 
@@ -15,7 +15,7 @@ const LEAST_MEMORY_BYTES = 1024 * 1024;
 
 export type RuledUsage = (
   resource: "cpu" | "memory",
-  pod: KubeObject,
+  pod: Pod,
   container: { readonly name: string },
 ) => number | null;
 
@@ -38,7 +38,7 @@ export function newUsageMemory(nowMillis: number): UsageMemory {
  * @param ruled cores or bytes that a rule gives a container
  */
 export function planUsage(
-  pods: readonly KubeObject[],
+  pods: readonly Pod[],
   memory: UsageMemory,
   nowMillis: number,
   ruled: RuledUsage = () => null,
@@ -76,8 +76,8 @@ export function planUsage(
   return { node, containers };
 }
 
-function usesOf(pod: KubeObject, container: string, ruled: RuledUsage) {
-  const spec = pod.spec.containers.find((one: { name: string }) => one.name === container);
+function usesOf(pod: Pod, container: string, ruled: RuledUsage) {
+  const spec = pod.spec.containers.find((one) => one.name === container);
   const requests = spec?.resources?.requests ?? {};
   const cpu = annotated(pod, "cpu");
   const memory = annotated(pod, "memory");

@@ -6,6 +6,7 @@ import { isServerPod } from "../../api/kinds/pod/server_pods.ts";
 import { events, nodes, pods } from "../../api/resources.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { ApiError, badRequest, internalError } from "../../api/status.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { type Clock, within } from "../../machine/clock.ts";
 import { EventRecorder } from "../../runtime/events.ts";
@@ -86,7 +87,7 @@ class Fleet {
   readonly #nodes: FleetNodes;
   readonly #kwok: KwokWatch;
   #usageRules: readonly UsageRule[] = [];
-  readonly #pods: Informer;
+  readonly #pods: Informer<Pod>;
   /** Changes of the nodes by other clients. */
   readonly #nodeObjects: Informer;
   readonly #queue: WorkQueue;
@@ -143,7 +144,7 @@ class Fleet {
     };
     this.#stages = new StagePlayer({ ...player, resource: pods });
     this.#nodeStages = new StagePlayer({ ...player, resource: nodes });
-    this.#pods = new Informer({
+    this.#pods = new Informer<Pod>({
       client,
       clock,
       resource: pods,
@@ -357,7 +358,7 @@ class Fleet {
     }
   }
 
-  async #remove(node: HollowNode, pod: KubeObject): Promise<void> {
+  async #remove(node: HollowNode, pod: Pod): Promise<void> {
     // Finalizers may hold it longer; then there is nothing left to do here.
     if (pod.metadata.deletionGracePeriodSeconds === 0) return;
     await node.client.delete(pods, placeOf(pod), {
@@ -366,7 +367,7 @@ class Fleet {
     });
   }
 
-  async #notify(node: HollowNode, pod: KubeObject): Promise<void> {
+  async #notify(node: HollowNode, pod: Pod): Promise<void> {
     const isSilent = node.index >= (this.#config.eventNodes ?? Infinity);
     if (isSilent || this.#announced.has(pod.metadata.uid!)) return;
     this.#announced.add(pod.metadata.uid!);
@@ -427,12 +428,12 @@ function apiErrorOf(error: unknown): ApiError {
   return error instanceof ApiError ? error : internalError((error as Error).message);
 }
 
-function placeOf(pod: KubeObject): { namespace: string; name: string } {
+function placeOf(pod: Pod): { namespace: string; name: string } {
   return { namespace: pod.metadata.namespace!, name: pod.metadata.name! };
 }
 
 /** The last number of a pod's address: the one it has, or the lowest that is free, from 2. */
-function addressOf(node: HollowNode, pod: KubeObject): number {
+function addressOf(node: HollowNode, pod: Pod): number {
   const uid = pod.metadata.uid!;
   const known = node.addresses.get(uid);
   if (known !== undefined) return known;

@@ -4,10 +4,11 @@
  * Source: kwok.x-k8s.io/v1alpha1, pkg/apis/v1alpha1/resource_usage_types.go.
  */
 import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { compileKwokCel, type KwokClock, unitsOf, withMaps } from "./kwok_cel.ts";
 
 export interface UsageFacts {
-  readonly pod: KubeObject;
+  readonly pod: Pod;
   readonly node: KubeObject;
   readonly container: { readonly name: string };
 }

@@ -3,17 +3,19 @@
  * decrease.
  */
 import assert from "node:assert/strict";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { parseKwokObjects } from "./kwok_objects.ts";
 import { newUsageMemory, planUsage } from "./plan_usage.ts";
 import { ruledUsage } from "./usage_rules.ts";
 
-const running = (name: string, annotations = {}, requests = {}): KubeObject => ({
+const MAIN = { name: "main", image: "", imageID: "", ready: true, restartCount: 0 };
+
+const running = (name: string, annotations = {}, requests = {}): Pod => ({
   metadata: { name, namespace: "a", uid: name, annotations },
   spec: { containers: [{ name: "main", resources: { requests } }] },
   status: {
     containerStatuses: [
-      { name: "main", state: { running: { startedAt: "1970-01-01T00:00:01Z" } } },
+      { ...MAIN, state: { running: { startedAt: "1970-01-01T00:00:01Z" } } },
     ],
   },
 });
@@ -24,7 +26,7 @@ Deno.test("hollow: usage is half of the request, the annotated amount, or a smal
     running("asks", {}, { cpu: "200m", memory: "64Mi" }),
     running("silent"),
     running("told", { "balsa/usage-cpu": "2", "kwok.x-k8s.io/usage-memory": "1Gi" }),
-    { ...running("ended"), status: { containerStatuses: [{ name: "main", state: {} }] } },
+    { ...running("ended"), status: { containerStatuses: [{ ...MAIN, state: {} }] } },
     running("odd", { "balsa/usage-cpu": "many" }),
   ];
   const { node, containers } = planUsage(pods, memory, 11_000);

@@ -2,7 +2,7 @@
  * Removes images that no container needs, before their disk is full.
  * Source: pkg/kubelet/images/image_gc_manager.go (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { DEFAULT_LIMITS, type ImageLimits } from "../node/limits.ts";
 import { isTerminal } from "../pod_state.ts";
 import type { ContainerRuntime, RuntimeImage } from "../runtime_port.ts";
@@ -78,7 +78,7 @@ export class ImageCollector {
   }
 
   /** Records the images and their use, so that both ages are known when space runs low. */
-  async look(pods: readonly KubeObject[], nowMillis: number): Promise<readonly RuntimeImage[]> {
+  async look(pods: readonly Pod[], nowMillis: number): Promise<readonly RuntimeImage[]> {
     const [images, used] = await Promise.all([
       this.#runtime.listImages(),
       this.#runtime.imagesInUse(),
@@ -103,7 +103,7 @@ export class ImageCollector {
    * @returns bytes that were freed
    * Errors: rejects if the runtime can't list images or containers.
    */
-  async free(bytes: number, pods: readonly KubeObject[], nowMillis: number): Promise<number> {
+  async free(bytes: number, pods: readonly Pod[], nowMillis: number): Promise<number> {
     const images = await this.look(pods, nowMillis);
     const ages = { seen: this.#seen, nowMillis, leastAgeMillis: this.#leastAgeMillis };
     let freed = 0;
@@ -122,11 +122,11 @@ export class ImageCollector {
 }
 
 /** Names under which a runtime lists the images of a pod that may still start containers. */
-function imagesOf({ spec, status }: KubeObject): string[] {
+function imagesOf({ spec, status }: Pod): string[] {
   if (isTerminal(status?.phase)) return [];
   const all: string[] = [
-    ...[...(spec.initContainers ?? []), ...(spec.containers ?? [])].map(({ image }) => image),
-    ...(spec.volumes ?? []).flatMap((one: KubeObject["spec"]) => one.image?.reference ?? []),
+    ...[...(spec.initContainers ?? []), ...(spec.containers ?? [])].map(({ image = "" }) => image),
+    ...(spec.volumes ?? []).flatMap((one) => one.image?.reference ?? []),
   ];
   return all.flatMap(spellingsOf);
 }

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import type { KubeObject } from "../../api/meta.ts";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
 import { PodMachine } from "../../../tests/fakes/pod_machine.ts";
+import type { Container } from "../../api/types.ts";
 import type { ImageFacts, SandboxConfig } from "../runtime_port.ts";
 import { credentialsFor } from "./credentials.ts";
 import { ensureImage } from "./pull.ts";
@@ -98,11 +99,15 @@ Deno.test("an image that was pulled with credentials is available only to pods w
   };
   const start = (name: string | null, policy = "IfNotPresent") => {
     const imagePullSecrets = name === null ? [] : [{ name }];
-    const spec = { name: "c", image: "registry.example/app:1", imagePullPolicy: policy };
+    const spec = {
+      name: "c",
+      image: "registry.example/app:1",
+      imagePullPolicy: policy,
+    } as Container;
     return ensureImage(pod({ imagePullSecrets }), spec, SANDBOX, {
       ...machine.context,
       pullRecords: new PullRecords(`${machine.context.root}/records`),
-      lookup: (_, wanted) => Promise.resolve(secrets[wanted] ?? null),
+      lookup: (_, wanted = "") => Promise.resolve(secrets[wanted] ?? null),
     });
   };
   await start("right");
@@ -129,7 +134,7 @@ Deno.test("an image without a pull record is available to all pods, unless its p
 
 Deno.test("a private image stays private if the runtime fails right after its pull", async () => {
   await using machine = await PodMachine.start();
-  const spec = { name: "c", image: "registry.example/app:1", imagePullPolicy: "Always" };
+  const spec = { name: "c", image: "registry.example/app:1", imagePullPolicy: "Always" } as const;
   const lookup = () => Promise.resolve(secret({ "registry.example": login("right") }));
   machine.faults.listImages = "restarting";
   const owner = pod({ imagePullSecrets: [{ name: "s" }] });

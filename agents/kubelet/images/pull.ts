@@ -1,5 +1,5 @@
 /** Ensures that a container's image is present before it starts. */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Container, Pod } from "../../api/types.ts";
 import { orAborted } from "../hooks.ts";
 import { type PerformContext, recordContainer } from "../perform_context.ts";
 import { DEFAULT_ID } from "../programs/plan_sandbox.ts";
@@ -7,17 +7,15 @@ import type { ImageCredentials, ImageFacts, ImageSpec, SandboxConfig } from "../
 import { StartError } from "../start_error.ts";
 import { credentialsFor, type Login } from "./credentials.ts";
 
-type Spec = KubeObject["spec"];
-
 /** Errors: rejects with a StartError. */
 export async function ensureImage(
-  pod: KubeObject,
-  spec: Spec,
+  pod: Pod,
+  spec: Container,
   sandbox: SandboxConfig,
   context: PerformContext,
 ): Promise<ImageFacts> {
   const { events, nowMillis, pullRecords, runtime, signal } = context;
-  const { image, name } = spec;
+  const { image = "", name } = spec;
   if (context.runsPrograms) return { id: image, uid: DEFAULT_ID, username: "" };
   const policy = spec.imagePullPolicy ?? "IfNotPresent";
   const wanted = { image, userSpecifiedImage: image, annotations: pod.metadata.annotations };
@@ -103,8 +101,8 @@ async function pullAs(
 }
 
 /** The pod's image pull secrets that exist; missing ones are reported as an Event. */
-async function pullSecrets(pod: KubeObject, { events, lookup }: PerformContext) {
-  const names: string[] = (pod.spec.imagePullSecrets ?? []).map((one: Spec) => one.name);
+async function pullSecrets(pod: Pod, { events, lookup }: PerformContext) {
+  const names = (pod.spec.imagePullSecrets ?? []).map((one) => one.name);
   const found = await Promise.all(
     names.map((name) => lookup("secret", name).catch(() => null)),
   );

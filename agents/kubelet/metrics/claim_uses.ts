@@ -4,7 +4,7 @@ import type { Volume } from "../../api/schema/generated/core_v1.ts";
 import type { StatsFs } from "node:fs";
 import { statfs } from "node:fs/promises";
 import { join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { type Clock, within } from "../../machine/clock.ts";
 import type { ClaimedVolumes } from "../volumes/claimed_volumes.ts";
 import { podDirectory } from "../volumes/pod_volumes.ts";
@@ -38,7 +38,7 @@ export class ClaimUses {
   }
 
   /** @param pods that run; volumes that can't be read are left out */
-  async read(pods: readonly KubeObject[]): Promise<ClaimUse[]> {
+  async read(pods: readonly Pod[]): Promise<ClaimUse[]> {
     const known = this.#mounted;
     this.#mounted = new Map();
     const found = await Promise.all(
@@ -62,7 +62,7 @@ export class ClaimUses {
   }
 
   async #find(
-    pod: KubeObject,
+    pod: Pod,
     { name, ...question }: { claimName: string; isOwn: boolean; name: string },
   ): Promise<Mounted | null | undefined> {
     const bound = await this.#options.claims.find(pod, question).catch(() => undefined);
@@ -99,7 +99,7 @@ function amountsOf(
 }
 
 /** Volumes of a pod that are claims, by their names in the pod. */
-function claimVolumes(pod: KubeObject) {
+function claimVolumes(pod: Pod) {
   const volumes: readonly Volume[] = pod.spec.volumes ?? [];
   return volumes.flatMap((volume) => {
     const claimName = claimNameOf(pod, volume);

@@ -1,14 +1,14 @@
 /** Tests of the usage metrics of claims' volumes, which alerts for full volumes need. */
 import assert from "node:assert/strict";
 import { statfs } from "node:fs/promises";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { systemClock } from "../../machine/clock.ts";
 import { ClaimUses } from "./claim_uses.ts";
 import { claimMetrics } from "./plan_volume_metrics.ts";
 
-function podWith(uid: string, claimName: string): KubeObject {
+function podWith(uid: string, claimName: string): Pod {
   const volumes = [{ name: "data", persistentVolumeClaim: { claimName } }];
-  return { metadata: { namespace: "shop", name: uid, uid }, spec: { volumes } };
+  return { metadata: { namespace: "shop", name: uid, uid }, spec: { containers: [], volumes } };
 }
 
 Deno.test("the file system of each claim is read once, and that of a block device never", async () => {
@@ -27,7 +27,10 @@ Deno.test("the file system of each claim is read once, and that of a block devic
         find: (_pod, { claimName }) => {
           finds++;
           const spec = volumes[claimName];
-          return Promise.resolve({ claim: { metadata: {} }, volume: { metadata: {}, spec } });
+          return Promise.resolve({
+            claim: { metadata: {}, spec: {} },
+            volume: { metadata: {}, spec },
+          });
         },
       },
     });

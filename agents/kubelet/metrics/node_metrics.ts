@@ -1,5 +1,5 @@
 /** `/metrics` of a kubelet: its own work, and the volumes of its pods. */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Clock } from "../../machine/clock.ts";
 import type { ClaimedVolumes } from "../volumes/claimed_volumes.ts";
 import { ClaimUses } from "./claim_uses.ts";
@@ -13,9 +13,9 @@ export interface NodeMetricsOptions {
   /** The kubelet's directory. */
   readonly root: string;
   /** Pods that should run. */
-  readonly desired: () => readonly KubeObject[];
+  readonly desired: () => readonly Pod[];
   readonly others?: () => readonly string[] | Promise<readonly string[]>;
-  readonly hasSandbox: (pod: KubeObject) => boolean;
+  readonly hasSandbox: (pod: Pod) => boolean;
 }
 
 /** @returns a function that measures the volumes, and returns one that writes the lines */

@@ -2,7 +2,7 @@
  * PURE. Volumes in `/metrics`: how many there are, and how full those of claims are.
  * Source: pkg/kubelet/volumemanager/metrics, pkg/kubelet/metrics/collectors/volume_stats.go (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod, Volume } from "../../api/types.ts";
 import { formatLabels, formatMetric } from "../../runtime/metrics/metrics_text.ts";
 
 /** Usage of the file system of a claim's volume. */
@@ -27,9 +27,9 @@ const PLUGINS: Readonly<Record<string, string>> = {
 };
 
 /** @param volume as the pod lists it */
-export function pluginOf(volume: KubeObject["spec"]): string {
+export function pluginOf(volume: Volume): string {
   const kind = Object.keys(volume).find((key) => key !== "name") ?? "";
-  const driver = kind === "csi" ? `:${volume.csi.driver}` : "";
+  const driver = volume.csi ? `:${volume.csi.driver}` : "";
   return `kubernetes.io/${PLUGINS[kind] ?? kind}${driver}`;
 }
 
@@ -38,8 +38,8 @@ export function pluginOf(volume: KubeObject["spec"]): string {
  * @param actual pods that have a sandbox
  */
 export function volumeCountMetrics(
-  desired: readonly KubeObject[],
-  actual: readonly KubeObject[],
+  desired: readonly Pod[],
+  actual: readonly Pod[],
 ): string[] {
   const samples =
     ([["desired_state_of_world", desired], ["actual_state_of_world", actual]] as const)

@@ -2,12 +2,10 @@
  * PURE. Finds pods that exceed their ephemeral storage limits.
  * Source: pkg/kubelet/eviction/eviction_manager.go (localStorageEviction, v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
 import { unitsOf } from "../../api/quantity.ts";
+import type { Container, Pod, Volume } from "../../api/types.ts";
 import type { PodEnding } from "../pod_state.ts";
 import { evicted } from "./plan_pressure.ts";
-
-type Spec = KubeObject["spec"];
 
 /** Bytes on the disk. */
 export interface DiskUse {
@@ -19,34 +17,35 @@ export interface DiskUse {
   readonly hostsFile: number;
 }
 
-const storageLimit = ({ resources }: Spec) => unitsOf(resources?.limits?.["ephemeral-storage"]);
+const storageLimit = ({ resources }: Container) =>
+  unitsOf(resources?.limits?.["ephemeral-storage"]);
 
 /** Emptied with the pod, and on the disk. */
-const emptyDirs = ({ spec }: KubeObject): Spec[] =>
-  (spec.volumes ?? []).filter((one: Spec) => one.emptyDir && !one.emptyDir.medium);
+const emptyDirs = ({ spec }: Pod): Volume[] =>
+  (spec.volumes ?? []).filter((one) => one.emptyDir && !one.emptyDir.medium);
 
 /** Containers that run concurrently: sidecars and the main ones. */
-const lasting = ({ spec }: KubeObject): Spec[] => [
-  ...(spec.initContainers ?? []).filter((one: Spec) => one.restartPolicy === "Always"),
+const lasting = ({ spec }: Pod): Container[] => [
+  ...(spec.initContainers ?? []).filter((one) => one.restartPolicy === "Always"),
   ...spec.containers ?? [],
 ];
 
 /** True if it has to be measured. */
-export function hasDiskLimit(pod: KubeObject): boolean {
-  return emptyDirs(pod).some((one) => one.emptyDir.sizeLimit) ||
+export function hasDiskLimit(pod: Pod): boolean {
+  return emptyDirs(pod).some((one) => one.emptyDir?.sizeLimit) ||
     lasting(pod).some((one) => storageLimit(one) > 0);
 }
 
 /** @returns null if no limit is exceeded */
 export function excessOf(
-  pod: KubeObject,
+  pod: Pod,
   { containers, hostsFile, volumes }: DiskUse,
 ): PodEnding | null {
   for (const { name, emptyDir } of emptyDirs(pod)) {
-    const limit = unitsOf(emptyDir.sizeLimit);
+    const limit = unitsOf(emptyDir?.sizeLimit);
     if (limit > 0 && (volumes.get(name) ?? 0) > limit) {
       return evicted(
-        `Usage of EmptyDir volume "${name}" exceeds the limit "${emptyDir.sizeLimit}". `,
+        `Usage of EmptyDir volume "${name}" exceeds the limit "${emptyDir?.sizeLimit}". `,
         "emptydirfs.limit",
       );
     }
@@ -65,7 +64,7 @@ export function excessOf(
     storageLimit(one) > 0 && (containers.get(one.name) ?? 0) > storageLimit(one)
   );
   if (over === undefined) return null;
-  const limit = over.resources.limits["ephemeral-storage"];
+  const limit = over.resources?.limits?.["ephemeral-storage"];
   return evicted(
     `Container ${over.name} exceeded its local ephemeral storage limit "${limit}". `,
     "ephemeralcontainerfs.limit",

@@ -2,8 +2,8 @@
  * PURE. Detects memory and disk pressure, and selects the pod to evict.
  * Source: pkg/kubelet/eviction (defaults_linux.go, helpers.go, eviction_manager.go, v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
 import { unitsOf } from "../../api/quantity.ts";
+import type { Container, Pod } from "../../api/types.ts";
 import { DEFAULT_LIMITS, type EvictionLimits } from "../node/limits.ts";
 import type { PodEnding } from "../pod_state.ts";
 import { leastFree, type Resources, type Thresholds } from "./thresholds.ts";
@@ -72,7 +72,7 @@ export function planPressure(
 }
 
 export interface PodUse {
-  readonly pod: KubeObject;
+  readonly pod: Pod;
   readonly memoryBytes: number;
   readonly diskBytes: number;
 }
@@ -88,7 +88,7 @@ export const CRITICAL_PRIORITY = 2_000_000_000;
 export function chooseVictim(
   uses: readonly PodUse[],
   resource: Shortage["resource"],
-): { readonly pod: KubeObject; readonly ending: PodEnding } | null {
+): { readonly pod: Pod; readonly ending: PodEnding } | null {
   const isMemory = resource === "memory";
   const ranked = uses.filter(({ pod }) => (pod.spec.priority ?? 0) < CRITICAL_PRIORITY)
     .map(({ pod, memoryBytes, diskBytes }) => {
@@ -119,9 +119,9 @@ export function evicted(message: string, signal?: string): PodEnding {
   return signal === undefined ? ending : { ...ending, signal };
 }
 
-function requested({ spec }: KubeObject, resource: string): number {
+function requested({ spec }: Pod, resource: string): number {
   return (spec.containers ?? []).reduce(
-    (sum: number, { resources }: KubeObject["spec"]) =>
+    (sum: number, { resources }: Container) =>
       sum + unitsOf(resources?.requests?.[resource] ?? resources?.limits?.[resource]),
     0,
   );
@@ -129,12 +129,12 @@ function requested({ spec }: KubeObject, resource: string): number {
 
 /** @returns why a machine under pressure doesn't take a pod; null = it does */
 export function refusalUnderPressure(
-  pod: KubeObject,
+  pod: Pod,
   conditions: readonly PressureCondition[],
 ): PodEnding | null {
   if (conditions.length === 0 || (pod.spec.priority ?? 0) >= CRITICAL_PRIORITY) return null;
   if (!conditions.includes("DiskPressure")) {
-    const tolerates = (pod.spec.tolerations ?? []).some((one: KubeObject["spec"]) =>
+    const tolerates = (pod.spec.tolerations ?? []).some((one) =>
       (!one.key && one.operator === "Exists") || one.key === "node.kubernetes.io/memory-pressure"
     );
     if (pod.status?.qosClass !== "BestEffort" || tolerates) return null;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { fakeRuntime } from "../../../tests/fakes/container_runtime.ts";
 import { container, NOW, pod } from "../../../tests/fakes/pod_fixtures.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { bytesToFree, ImageCollector, planCollection } from "../images/collect.ts";
 import { DEFAULT_LIMITS } from "../node/limits.ts";
 import type { RuntimeImage } from "../runtime_port.ts";
@@ -81,7 +81,7 @@ Deno.test("pods above their requests are evicted first, then those with the lowe
 });
 
 const best = { status: { qosClass: "BestEffort" } };
-const REFUSALS: [string, KubeObject, Parameters<typeof refusalUnderPressure>[1], boolean][] = [
+const REFUSALS: [string, Pod, Parameters<typeof refusalUnderPressure>[1], boolean][] = [
   ["none", pod({}, best), [], false],
   ["BestEffort without memory", pod({}, best), ["MemoryPressure"], true],
   ["a toleration", pod({ tolerations: [{ operator: "Exists" }] }, best), [

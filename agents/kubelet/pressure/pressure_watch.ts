@@ -3,7 +3,7 @@
  * evicts pods.
  */
 import { join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { hostsPath } from "../container_config/etc_hosts.ts";
 import { bytesToFree, ImageCollector } from "../images/collect.ts";
 import type { NodeLimits } from "../node/limits.ts";
@@ -25,7 +25,7 @@ import { readDisks } from "./read_disks.ts";
 import { formatThreshold, lowDisks, type Resources, SIGNALS } from "./thresholds.ts";
 
 export interface WatchedPod {
-  readonly pod: KubeObject;
+  readonly pod: Pod;
   readonly containers: readonly Container[];
   /** True if it is being deleted. */
   readonly isEnding: boolean;
@@ -40,7 +40,7 @@ export interface PressureWatchOptions {
   readonly nowMillis: () => number;
   /** Pods of this machine that run. */
   readonly pods: () => readonly WatchedPod[];
-  readonly evict: (pod: KubeObject, ending: PodEnding) => void;
+  readonly evict: (pod: Pod, ending: PodEnding) => void;
   /** Names of images that are never removed. */
   readonly keptImages?: readonly string[];
   readonly warn: (message: string, error: Error) => void;
@@ -137,7 +137,7 @@ export class PressureWatch {
     );
   }
 
-  #podObjects(): KubeObject[] {
+  #podObjects(): Pod[] {
     return this.#options.pods().map(({ pod }) => pod);
   }
 

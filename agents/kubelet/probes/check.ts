@@ -1,5 +1,5 @@
 /** One check of a container, as a probe describes it. */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Container, HTTPGetAction, Probe } from "../../api/types.ts";
 import { messageOf } from "../../machine/log.ts";
 import { GrpcCode, GrpcError } from "../../runtime/grpc/connection.ts";
 import { expandAll } from "../container_config/environment.ts";
@@ -10,11 +10,9 @@ import { httpGet, portOf } from "./http_get.ts";
 import { userAgent } from "../user_agent.ts";
 import { ProbeTimeout } from "./probe_timeout.ts";
 
-type Spec = KubeObject["spec"];
-
 export interface CheckTarget {
   readonly containerId: string;
-  readonly container: Spec;
+  readonly container: Container;
   readonly podIP: string;
   readonly runtime: Pick<ContainerRuntime, "execSync">;
 }
@@ -37,7 +35,7 @@ const PASSED: CheckResult = { kind: "passed", warning: "" };
  * Errors: rejects if there is no result, such as while the container runtime restarts. This is no
  * information about the container.
  */
-export async function check(probe: Spec, target: CheckTarget): Promise<CheckResult> {
+export async function check(probe: Probe, target: CheckTarget): Promise<CheckResult> {
   for (let isRepeated = false;; isRepeated = true) {
     using timeout = new ProbeTimeout(probe.timeoutSeconds ?? 1);
     const result = await checkOnce(probe, timeout, target);
@@ -48,7 +46,7 @@ export async function check(probe: Spec, target: CheckTarget): Promise<CheckResu
 }
 
 async function checkOnce(
-  probe: Spec,
+  probe: Probe,
   timeout: ProbeTimeout,
   target: CheckTarget,
 ): Promise<CheckResult> {
@@ -73,11 +71,11 @@ async function checkOnce(
 }
 
 /** Replaces `$(NAME)` by the container's literal variables; as upstream, others are empty. */
-function commandOf(probe: Spec, { container }: CheckTarget): readonly string[] {
+function commandOf(probe: Probe, { container }: CheckTarget): readonly string[] {
   const values = new Map<string, string>(
-    (container.env ?? []).map(({ name, value = "" }: Spec) => [name, value]),
+    (container.env ?? []).map(({ name, value = "" }) => [name, value]),
   );
-  return expandAll(probe.exec.command ?? [], values);
+  return expandAll(probe.exec?.command ?? [], values);
 }
 
 function failed(error: unknown): CheckResult {
@@ -106,7 +104,7 @@ async function checkCommand(
 }
 
 async function checkHttp(
-  action: Spec,
+  action: HTTPGetAction,
   timeout: AbortSignal,
   { container, podIP }: CheckTarget,
 ): Promise<CheckResult> {

@@ -4,15 +4,13 @@
  * Source: pkg/probe/http (v1.36), net/http (client.go) of Go.
  */
 import { valuesOf } from "../../../store/base/http/http1_message.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Container, HTTPGetAction } from "../../api/types.ts";
 import { type ByteStream, openTcp } from "./byte_stream.ts";
 import { type HttpResponse, readResponse } from "./http_response.ts";
 import { openTls } from "./tls_stream.ts";
 
-type Spec = KubeObject["spec"];
-
 export interface HttpTarget {
-  readonly container: Spec;
+  readonly container: Container;
   readonly podIP: string;
   readonly timeout: AbortSignal;
   /** Ends the request earlier. */
@@ -34,9 +32,9 @@ const MAX_BODY_BYTES = 10 * 1024;
 const REDIRECTS: readonly number[] = [301, 302, 303, 307, 308];
 
 /** Errors: throws naming a port that the container doesn't declare. */
-export function portOf(container: Spec, port: number | string): number {
+export function portOf(container: Container, port: number | string): number {
   if (typeof port === "number") return port;
-  const named = (container.ports ?? []).find((one: Spec) => one.name === port);
+  const named = (container.ports ?? []).find((one) => one.name === port);
   const number = named?.containerPort ?? Number(port);
   if (!Number.isInteger(number) || number < 1 || number > 65_535) {
     throw new Error(`couldn't find port: container ${container.name} has none named "${port}"`);
@@ -45,7 +43,7 @@ export function portOf(container: Spec, port: number | string): number {
 }
 
 /** Errors: rejects if there is no response in time. */
-export async function httpGet(action: Spec, target: HttpTarget): Promise<HttpGetResult> {
+export async function httpGet(action: HTTPGetAction, target: HttpTarget): Promise<HttpGetResult> {
   const { container, podIP, timeout } = target;
   const host: string = action.host || podIP;
   const scheme = (action.scheme ?? "HTTP").toLowerCase();
@@ -77,7 +75,7 @@ export async function httpGet(action: Spec, target: HttpTarget): Promise<HttpGet
 }
 
 /** By name as it is sent, without `Host` if the probe names none. */
-function fieldsOf(action: Spec, userAgent: string): Map<string, string[]> {
+function fieldsOf(action: HTTPGetAction, userAgent: string): Map<string, string[]> {
   const fields = new Map<string, string[]>();
   for (const { name, value = "" } of action.httpHeaders ?? []) {
     if (/[^\t\x20-\x7e\x80-\uffff]/.test(value)) {

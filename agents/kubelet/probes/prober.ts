@@ -3,13 +3,12 @@
  * state, where the plan reads them and restarts failed containers.
  * Source: pkg/kubelet/prober/worker.go (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Container as ContainerSpec, Pod, Probe } from "../../api/types.ts";
 import { formatMetric } from "../../runtime/metrics/metrics_text.ts";
 import type { PodMemory, ProbeState } from "../pod_state.ts";
 import type { Container, ContainerRuntime } from "../runtime_port.ts";
 import { check, type CheckResult } from "./check.ts";
 
-type Spec = KubeObject["spec"];
 export type ProbeKind = "startup" | "liveness" | "readiness";
 
 export interface ProbeClock {
@@ -19,8 +18,8 @@ export interface ProbeClock {
 
 /** One running container and the data for probing it. */
 export interface ProbeTarget {
-  readonly pod: KubeObject;
-  readonly spec: Spec;
+  readonly pod: Pod;
+  readonly spec: ContainerSpec;
   readonly container: Container;
   readonly memory: PodMemory;
   readonly podIP: string;
@@ -96,7 +95,7 @@ export class Prober {
 
   #loop(target: ProbeTarget, kind: ProbeKind): void {
     const { id, startedAtMillis } = target.container;
-    const probe = target.spec[`${kind}Probe`];
+    const probe = target.spec[`${kind}Probe`]!;
     const count: Count = { successes: 0, failures: 0 };
     let cancel = () => {};
     const periodMillis = (probe.periodSeconds ?? 10) * 1000;
@@ -129,7 +128,7 @@ export class Prober {
   }
 
   /** Errors: rejects if several attempts had no result. */
-  async #check(probe: Spec, { container, podIP, spec }: ProbeTarget): Promise<CheckResult> {
+  async #check(probe: Probe, { container, podIP, spec }: ProbeTarget): Promise<CheckResult> {
     const target = { containerId: container.id, container: spec, podIP, runtime: this.#runtime };
     for (let attempt = 1;; attempt++) {
       try {
@@ -152,7 +151,7 @@ export class Prober {
     } else if (result.warning !== "") {
       target.onTrouble("ProbeWarning", `${NAMES[kind]} probe warning: ${result.warning}`);
     }
-    const probe = target.spec[`${kind}Probe`];
+    const probe = target.spec[`${kind}Probe`]!;
     count.successes = succeeded ? count.successes + 1 : 0;
     count.failures = succeeded ? 0 : count.failures + 1;
     const after = probeVerdict(before, kind, {
@@ -170,9 +169,9 @@ export class Prober {
  * A container that ran before this kubelet keeps the state in its status until a probe has a
  * result.
  */
-function firstState(pod: KubeObject, spec: Spec, containerId: string): ProbeState {
+function firstState(pod: Pod, spec: ContainerSpec, containerId: string): ProbeState {
   const { containerStatuses = [], initContainerStatuses = [] } = pod.status ?? {};
-  const before = [...containerStatuses, ...initContainerStatuses].find((one: Spec) =>
+  const before = [...containerStatuses, ...initContainerStatuses].find((one) =>
     one.containerID?.endsWith(`://${containerId}`)
   );
   const started = spec.startupProbe === undefined || before?.started === true;

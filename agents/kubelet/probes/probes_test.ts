@@ -247,7 +247,7 @@ Deno.test("a liveness probe fails after three consecutive failures", async () =>
   const prober = new Prober(clock, runtime);
   prober.start({
     pod: pod(),
-    spec: { livenessProbe: { exec: { command: ["true"] } } },
+    spec: { name: "c", livenessProbe: { exec: { command: ["true"] } } },
     container: container(),
     memory,
     podIP: LOCAL,
@@ -276,7 +276,7 @@ Deno.test("an unavailable runtime does not count as a failure of an exec probe, 
   const prober = new Prober(clock, runtime);
   prober.start({
     pod: pod(),
-    spec: { livenessProbe: { exec: { command: ["true"] }, failureThreshold: 1 } },
+    spec: { name: "c", livenessProbe: { exec: { command: ["true"] }, failureThreshold: 1 } },
     container: container(),
     memory,
     podIP: LOCAL,
@@ -306,7 +306,7 @@ Deno.test("an error while a result is processed stops neither the probe nor the 
   const prober = new Prober(clock, runtime);
   prober.start({
     pod: pod(),
-    spec: { readinessProbe: { exec: { command: ["true"] } } },
+    spec: { name: "c", readinessProbe: { exec: { command: ["true"] } } },
     container: container(),
     memory,
     podIP: LOCAL,
@@ -333,7 +333,7 @@ Deno.test("a redirect to another host counts as success, with a warning", async 
   const told = Promise.withResolvers<string[]>();
   prober.start({
     pod: pod(),
-    spec: { livenessProbe: { httpGet: { port }, failureThreshold: 1 } },
+    spec: { name: "c", livenessProbe: { httpGet: { port }, failureThreshold: 1 } },
     container: container(),
     memory,
     podIP: LOCAL,
@@ -355,7 +355,7 @@ Deno.test("a container that was ready before the kubelet's start stays ready unt
   const exec = { exec: { command: ["x"] } };
   new Prober(new ManualClock(), fakeRuntime(() => {})).start({
     pod: pod({}, { status: { containerStatuses } }),
-    spec: { startupProbe: exec, readinessProbe: exec },
+    spec: { name: "c", startupProbe: exec, readinessProbe: exec },
     container: container(),
     memory,
     podIP: LOCAL,
@@ -376,7 +376,7 @@ Deno.test("an exec readiness probe continues while its pod terminates; liveness 
   const probe = { exec: { command: ["true"] } };
   prober.start({
     pod: pod(),
-    spec: { readinessProbe: probe, livenessProbe: probe },
+    spec: { name: "c", readinessProbe: probe, livenessProbe: probe },
     container: container(),
     memory,
     podIP: LOCAL,
@@ -412,7 +412,7 @@ Deno.test("the command of a probe can use the container's variables", async () =
     commands.push(command);
     return Promise.resolve({ exitCode: 0, output: "" });
   };
-  const container = { env: [{ name: "PORT", value: "80" }] };
+  const container = { name: "c", env: [{ name: "PORT", value: "80" }] };
   const target = { containerId: "c0", container, podIP: "", runtime: { execSync } };
   await check({ exec: { command: ["nc", "$(PORT)", "$(date)"] } }, target);
   assert.deepEqual(commands, [["nc", "80", "$(date)"]]);

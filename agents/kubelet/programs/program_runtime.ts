@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import { type LocalProgram, LOOPBACK, programOf } from "../../api/kinds/pod/local_programs.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { BALSA_VERSION } from "../../machine/version.ts";
 import { containersOf } from "../pod_state.ts";
@@ -22,16 +22,16 @@ export interface ProgramRuntimeOptions {
   /** Receives a root directory for each run. */
   readonly directory: string;
   readonly clock: Clock;
-  readonly podOf: (uid: string) => Promise<KubeObject | undefined>;
+  readonly podOf: (uid: string) => Promise<Pod | undefined>;
   /** The current revision of a pod's template in its Deployment; a rollback raises it. */
-  readonly revisionOf: (pod: KubeObject) => Promise<number>;
+  readonly revisionOf: (pod: Pod) => Promise<number>;
 }
 
 interface Run {
   container: Container;
   readonly program: LocalProgram;
   readonly process: SandboxedProcess;
-  readonly pod: KubeObject;
+  readonly pod: Pod;
 }
 
 const RUNTIME_NAME = "local-programs";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { type LocalProgram, programProblems } from "../../api/kinds/pod/local_programs.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import type { ContainerConfig } from "../runtime_port.ts";
 import { planSandbox, type SandboxInput } from "./plan_sandbox.ts";
 import { SandboxedProcess } from "./sandboxed_process.ts";
@@ -14,7 +14,7 @@ const PROGRAM: LocalProgram = {
   path: "/usr/bin/true",
 };
 
-function podOf(spec: object, container: object = {}, owner = "operator-abc"): KubeObject {
+function podOf(spec: object, container: object = {}, owner = "operator-abc"): Pod {
   const reference = { apiVersion: "apps/v1", kind: "ReplicaSet", uid: "1", controller: true };
   return {
     metadata: {
@@ -29,7 +29,7 @@ function podOf(spec: object, container: object = {}, owner = "operator-abc"): Ku
 Deno.test("only the named Deployment's pods run, and only without access to the machine", () => {
   assert.deepEqual(programProblems(podOf({}), [PROGRAM]), []);
   const scratch = { volumes: [{ name: "v", emptyDir: {} }] };
-  const cases: [KubeObject, RegExp][] = [
+  const cases: [Pod, RegExp][] = [
     [podOf({}, {}, "operator-two-abc"), /no --local-program names/],
     [podOf({ initContainers: [{ name: "init" }] }), /tools\/operator\/init=PATH/],
     [podOf({ hostPID: true }), /hostPID/],

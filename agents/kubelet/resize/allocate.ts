@@ -3,7 +3,7 @@
  * ones.
  * Source: pkg/kubelet/allocation/allocation_manager.go (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Observed, PodMemory } from "../pod_state.ts";
 import type { Container } from "../runtime_port.ts";
 import {
@@ -23,10 +23,10 @@ import {
  * @returns the pod with its allocated resources
  */
 export function allocate(
-  pod: KubeObject,
+  pod: Pod,
   memory: PodMemory,
-  room: { readonly others: () => readonly KubeObject[]; readonly allocatable: Amounts },
-): KubeObject {
+  room: { readonly others: () => readonly Pod[]; readonly allocatable: Amounts },
+): Pod {
   const before = memory.allocation ?? restoreAllocation(pod);
   memory.allocation = before;
   memory.sized ??= before;

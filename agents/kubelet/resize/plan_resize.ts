@@ -5,11 +5,10 @@
  * pkg/kubelet/kuberuntime (v1.36).
  */
 import { podTotalWithOverhead } from "../../api/kinds/pod/totals.ts";
-import type { KubeObject } from "../../api/meta.ts";
 import { milliOf, unitsOf } from "../../api/quantity.ts";
+import type { Container, Pod, PodSpec, Quantities } from "../../api/types.ts";
 
-type Spec = KubeObject["spec"];
-export type Amounts = Readonly<Record<string, string>>;
+export type Amounts = Quantities;
 
 /** Resource requirements of a container, or of a pod as a whole. */
 export interface Requirements {
@@ -30,18 +29,18 @@ export interface PendingResize {
   readonly message: string;
 }
 
-export function allocationOf({ spec }: KubeObject): Allocation {
+export function allocationOf({ spec }: Pod): Allocation {
   const containers = sizedContainers(spec).map((one) => [one.name, one.resources ?? {}]);
   return { pod: spec.resources, containers: Object.fromEntries(containers) };
 }
 
 /** The allocation that a restarted kubelet reads from the status that it wrote before. */
-export function restoreAllocation(pod: KubeObject): Allocation {
+export function restoreAllocation(pod: Pod): Allocation {
   const { containerStatuses = [], initContainerStatuses = [], resources } = pod.status ?? {};
   const { containers, pod: own } = allocationOf(pod);
   const known = [...containerStatuses, ...initContainerStatuses]
-    .filter((one: Spec) => one.resources !== undefined && one.name in containers)
-    .map((one: Spec) => [one.name, one.resources]);
+    .filter((one) => one.resources !== undefined && one.name in containers)
+    .map((one) => [one.name, one.resources]);
   return {
     pod: own === undefined ? undefined : resources ?? own,
     containers: { ...containers, ...Object.fromEntries(known) },
@@ -49,10 +48,10 @@ export function restoreAllocation(pod: KubeObject): Allocation {
 }
 
 /** The pod as it may run now. */
-export function withAllocation(pod: KubeObject, allocation: Allocation): KubeObject {
+export function withAllocation(pod: Pod, allocation: Allocation): Pod {
   if (isSame(allocationOf(pod), allocation)) return pod;
-  const give = (list: Spec[] | undefined) =>
-    list?.map((one) => ({ ...one, resources: allocation.containers[one.name] ?? one.resources }));
+  const give = (list: Container[]) =>
+    list.map((one) => ({ ...one, resources: allocation.containers[one.name] ?? one.resources }));
   const { containers, initContainers, resources: _resources, ...rest } = pod.spec;
   return {
     ...pod,
@@ -88,13 +87,13 @@ function changedResources(a: Requirements = {}, b: Requirements = {}): ("cpu" | 
  * @returns why it has to wait; null = there is room
  */
 export function pendingResize(
-  pod: KubeObject,
-  others: readonly KubeObject[],
+  pod: Pod,
+  others: readonly Pod[],
   allocatable: Amounts,
 ): PendingResize | null {
   const amounts = [["cpu", milliOf], ["memory", unitsOf]] as const;
   const needs = amounts.map(([name, read]) => {
-    const requestOf = ({ spec }: KubeObject) => read(podTotalWithOverhead(spec, "requests")[name]);
+    const requestOf = ({ spec }: Pod) => read(podTotalWithOverhead(spec, "requests")[name]);
     const used = others.reduce((sum, other) => sum + requestOf(other), 0);
     return { name, requested: requestOf(pod), used, capacity: read(allocatable[name]) };
   });
@@ -118,16 +117,16 @@ export function pendingResize(
  * @param spec as allocated
  * @param actual its current resources
  */
-export function resizeNeeded(spec: Spec, actual: Requirements): "none" | "update" | "restart" {
+export function resizeNeeded(spec: Container, actual: Requirements): "none" | "update" | "restart" {
   const changed = changedResources(spec.resources, actual);
   if (changed.length === 0) return "none";
-  const restarts = (spec.resizePolicy ?? []).some((one: Spec) =>
-    changed.includes(one.resourceName) && one.restartPolicy === "RestartContainer"
+  const restarts = (spec.resizePolicy ?? []).some((one) =>
+    changed.some((name) => name === one.resourceName) && one.restartPolicy === "RestartContainer"
   );
   return restarts ? "restart" : "update";
 }
 
 /** Init containers that end keep their size. */
-function sizedContainers(spec: Spec): Spec[] {
+function sizedContainers(spec: PodSpec): Container[] {
   return [...(spec.initContainers ?? []), ...(spec.containers ?? [])];
 }

@@ -1,7 +1,8 @@
 /** PURE. The conditions and Events of a pod that is resized. */
 import { findCondition } from "../../api/conditions.ts";
-import type { Condition, KubeObject } from "../../api/meta.ts";
+import type { Condition } from "../../api/meta.ts";
 import { formatTime } from "../../api/time.ts";
+import type { Pod, PodCondition, PodStatus } from "../../api/types.ts";
 import type { PodMemory } from "../pod_state.ts";
 import type { PendingResize } from "./plan_resize.ts";
 
@@ -10,7 +11,7 @@ const IN_PROGRESS = "PodResizeInProgress";
 
 /** The conditions that hold; they go with their cause. */
 export function resizeConditions(
-  pod: KubeObject,
+  pod: Pod,
   { pendingResize, resizeFailure }: Pick<PodMemory, "pendingResize" | "resizeFailure">,
   { isInProgress, nowMillis }: { readonly isInProgress: boolean; readonly nowMillis: number },
 ): Condition[] {
@@ -34,8 +35,8 @@ export function resizeConditions(
 }
 
 /** Conditions that the API server still has, and that no longer hold. */
-export function endedConditions(pod: KubeObject, status: Record<string, unknown>): string[] {
-  const holding = (status.conditions ?? []) as readonly Condition[];
+export function endedConditions(pod: Pod, status: PodStatus): string[] {
+  const holding = status.conditions ?? [];
   return [PENDING, IN_PROGRESS].filter((type) =>
     findCondition(pod.status?.conditions, type) !== undefined &&
     findCondition(holding, type) === undefined
@@ -49,8 +50,8 @@ export interface ResizeNote {
 }
 
 /** Changes in this status, for Events. */
-export function resizeNotes(pod: KubeObject, status: Record<string, unknown>): ResizeNote[] {
-  const holding = (status.conditions ?? []) as readonly Condition[];
+export function resizeNotes(pod: Pod, status: PodStatus): ResizeNote[] {
+  const holding = status.conditions ?? [];
   const notes: ResizeNote[] = [];
   for (const type of [PENDING, IN_PROGRESS]) {
     const before = findCondition(pod.status?.conditions, type);
@@ -65,7 +66,7 @@ export function resizeNotes(pod: KubeObject, status: Record<string, unknown>): R
   return notes;
 }
 
-function noteOf(type: string, { message, reason }: Condition): ResizeNote {
+function noteOf(type: string, { message, reason }: PodCondition): ResizeNote {
   if (type === PENDING) {
     return {
       type: "Warning",

@@ -3,20 +3,21 @@ import assert from "node:assert/strict";
 import { PodMachine } from "../../../tests/fakes/pod_machine.ts";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { endedConditions, resizeNotes } from "./resize_status.ts";
 import { allocate } from "./allocate.ts";
 import { pendingResize, resizeNeeded } from "./plan_resize.ts";
 
 const ALLOCATABLE = { cpu: "4", memory: "1Gi" };
 
-function sized(cpu: string, memory = "64Mi", container: object = {}): KubeObject {
+function sized(cpu: string, memory = "64Mi", container: object = {}): Pod {
   const amounts = { cpu, memory };
   const resources = { requests: amounts, limits: amounts };
   return pod({ containers: [{ name: "c", image: "busybox", resources, ...container }] });
 }
 
 Deno.test("a resize is Deferred until the node has room, or Infeasible", () => {
-  const rows: [KubeObject, KubeObject[], string | null][] = [
+  const rows: [Pod, Pod[], string | null][] = [
     [sized("2"), [sized("2")], null],
     [sized("3"), [sized("2")], "Deferred: cpu, requested: 3000, used: 2000, capacity: 4000"],
     [sized("5"), [], "Infeasible: cpu, requested: 5000, capacity: 4000"],
@@ -32,19 +33,19 @@ Deno.test("a resize is Deferred until the node has room, or Infeasible", () => {
 Deno.test("a container is updated in place, or restarted if its resizePolicy requires that", () => {
   const restart = { resizePolicy: [{ resourceName: "memory", restartPolicy: "RestartContainer" }] };
   const before = sized("1").spec.containers[0].resources;
-  const rows: [KubeObject, string][] = [
+  const rows: [Pod, string][] = [
     [sized("1000m"), "none"],
     [sized("2"), "update"],
     [sized("2", "64Mi", restart), "update"],
     [sized("1", "128Mi", restart), "restart"],
   ];
   for (const [{ spec }, expected] of rows) {
-    assert.equal(resizeNeeded(spec.containers[0], before), expected);
+    assert.equal(resizeNeeded(spec.containers[0], before!), expected);
   }
 });
 
 /** Lets the pod have its size and run with it; returns its conditions and events meanwhile. */
-async function settle(machine: PodMachine, wanted: KubeObject, others: KubeObject[] = []) {
+async function settle(machine: PodMachine, wanted: Pod, others: Pod[] = []) {
   const room = { others: () => others, allocatable: ALLOCATABLE };
   const given = allocate(wanted, machine.memory, room);
   const status = await machine.status(wanted);
@@ -90,7 +91,7 @@ Deno.test("a deferred resize leaves the pod unchanged, even after a restart of i
 Deno.test("a container with the resizePolicy RestartContainer is restarted immediately", async () => {
   await using machine = await PodMachine.start();
   const container = { resizePolicy: [{ resourceName: "cpu", restartPolicy: "RestartContainer" }] };
-  const onFailure = (cpu: string) => {
+  const onFailure = (cpu: string): Pod => {
     const one = sized(cpu, "64Mi", container);
     return { ...one, spec: { ...one.spec, restartPolicy: "OnFailure" } };
   };

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { request } from "node:http";
 import { join } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { Histogram } from "../../runtime/metrics/series.ts";
 import { negotiateMetrics } from "../../runtime/metrics/metrics_protobuf.ts";
 import { serveHollow } from "../hollow/hollow_server.ts";
@@ -15,12 +16,19 @@ const NODE: KubeObject = {
   metadata: { name: "n1" },
   status: { capacity: { cpu: "4", memory: "1000Mi", pods: "110" } },
 };
-const POD: KubeObject = {
+const POD: Pod = {
   metadata: { name: "web", namespace: "default", uid: "u1" },
   spec: { containers: [{ name: "c", image: "nginx", resources: { limits: { memory: "64Mi" } } }] },
   status: {
     startTime: "2026-01-02T03:04:05Z",
-    containerStatuses: [{ name: "c", image: "nginx:1", containerID: "containerd://abc" }],
+    containerStatuses: [{
+      name: "c",
+      image: "nginx:1",
+      imageID: "",
+      ready: true,
+      restartCount: 0,
+      containerID: "containerd://abc",
+    }],
   },
 };
 const MIB = 1024 * 1024;

@@ -2,11 +2,11 @@
  * Documents of a node's kubelet over HTTP: the node, its pods and their resource usage.
  * Source: pkg/kubelet/server/server.go (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
 import { formatCheck, formatHealth, type HealthChecks } from "../../api/text/health.ts";
 import { HealthMetrics } from "../../api/text/health_metrics.ts";
 import { queryFlag } from "../../api/text/query_flag.ts";
 import { routerOf } from "../../api/text/router.ts";
+import type { Pod } from "../../api/types.ts";
 import { processMetrics } from "../../runtime/serving/process_metrics.ts";
 import { formatResourceMetrics } from "../usage/resource_metrics.ts";
 import type { KubeletBehind, NodeDescription, NodeUsage } from "./node_server.ts";
@@ -45,8 +45,7 @@ export const documentAt = routerOf<Call, KubeletDocument | Promise<KubeletDocume
   "/runningpods": ({ pods, server }) => {
     const containers = server.containerStates().filter(({ state }) => state === "running");
     const running = new Set(containers.map((one) => `${one.namespace}/${one.pod}`));
-    const isRunning = ({ metadata }: KubeObject) =>
-      running.has(`${metadata.namespace}/${metadata.name}`);
+    const isRunning = ({ metadata }: Pod) => running.has(`${metadata.namespace}/${metadata.name}`);
     return json(podList(pods().filter(isRunning).map(runningPod)));
   },
   "/configz": async ({ server }) =>
@@ -98,13 +97,13 @@ export function healthAt(parts: readonly string[], query: string): KubeletDocume
   return health && { code: health.isGood ? 200 : 500, contentType: TEXT, text: health.text };
 }
 
-function podList(items: readonly KubeObject[]) {
+function podList(items: readonly Pod[]) {
   return { kind: "PodList", apiVersion: "v1", metadata: {}, items };
 }
 
 /** The runtime's state of a pod. */
-function runningPod({ metadata: { name, namespace, uid }, spec }: KubeObject): KubeObject {
-  const containers = spec.containers.map((one: { name: string; image?: string }) => ({
+function runningPod({ metadata: { name, namespace, uid }, spec }: Pod): Pod {
+  const containers = spec.containers.map((one) => ({
     name: one.name,
     image: one.image,
     resources: {},

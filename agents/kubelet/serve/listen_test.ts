@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { request as plainRequest } from "node:http";
 import { request } from "node:https";
+import type { Pod } from "../../api/types.ts";
 import { issueCertificate, makeAuthority } from "../../apiserver/auth/certificates.ts";
 import {
   DEFAULT_KUBELET_CLIENT,
@@ -24,7 +25,7 @@ const MINUTES = 60_000;
 const encode = (text: string) => new TextEncoder().encode(text);
 const streamOf = (...texts: string[]) => ReadableStream.from(texts.map(encode));
 
-const POD: KubeObject = {
+const POD: Pod = {
   metadata: { name: "web", namespace: "default", uid: "u" },
   spec: { nodeName: "n1", containers: [{ name: "c" }] },
 };

@@ -1,5 +1,6 @@
 /** The HTTP handlers that every node has, with or without containers. */
 import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import type { ByteDuplex, ExecOutcome, ExecStreams } from "../../spdy/streams.ts";
 import type { NodeLimits } from "../node/limits.ts";
 import type { ContainerCounts } from "../usage/count_containers.ts";
@@ -7,7 +8,7 @@ import type { ContainerUsage, Usage } from "../usage/resource_metrics.ts";
 import type { MachineState } from "./machine_state.ts";
 
 export interface PodRequest {
-  readonly pod: KubeObject;
+  readonly pod: Pod;
   /** "" = the pod's only or default container. */
   readonly container: string;
   readonly query: URLSearchParams;
@@ -65,5 +66,5 @@ export interface NodeServer {
 /** The functions of a running kubelet that this server uses. */
 export interface KubeletBehind {
   readonly server: NodeServer;
-  readonly pods: () => readonly KubeObject[];
+  readonly pods: () => readonly Pod[];
 }

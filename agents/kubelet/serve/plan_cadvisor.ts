@@ -5,6 +5,7 @@
  */
 import type { KubeObject } from "../../api/meta.ts";
 import { milliOf, unitsOf } from "../../api/quantity.ts";
+import type { Pod } from "../../api/types.ts";
 import {
   formatLabels,
   formatMetric,
@@ -165,7 +166,7 @@ interface Subject<T> {
 /** Lines of `/metrics/cadvisor`. The node itself is the control group `/`. */
 export function cadvisorMetrics(
   { node }: NodeDescription,
-  pods: readonly KubeObject[],
+  pods: readonly Pod[],
   { containers, networks, node: whole }: DetailedUsage,
 ): string[] {
   const rows = rowsOf(pods, containers);
@@ -258,7 +259,7 @@ function machineMetrics({ status }: KubeObject): string[] {
   ];
 }
 
-function rowsOf(pods: readonly KubeObject[], containers: readonly CountedContainer[]): Row[] {
+function rowsOf(pods: readonly Pod[], containers: readonly CountedContainer[]): Row[] {
   const byName = new Map(
     pods.map((pod) => [`${pod.metadata.namespace}/${pod.metadata.name}`, pod]),
   );
@@ -270,7 +271,7 @@ function rowsOf(pods: readonly KubeObject[], containers: readonly CountedContain
 
 function labelsOf(
   { container, group, namespace, pod: name }: CountedContainer,
-  pod: KubeObject | undefined,
+  pod: Pod | undefined,
 ) {
   const statuses: { name: string; image?: string; containerID?: string }[] = [
     ...pod?.status?.containerStatuses ?? [],
@@ -295,7 +296,7 @@ function networkLabels({ namespace, pod, podUid, sandboxId }: PodNetwork): strin
   return formatLabels({ container: "", id, image: "", name: sandboxId, namespace, pod });
 }
 
-function limitsOf({ container }: CountedContainer, pod: KubeObject | undefined) {
+function limitsOf({ container }: CountedContainer, pod: Pod | undefined) {
   const { containers = [], initContainers = [] } = pod?.spec ?? {};
   const spec = [...containers, ...initContainers].find(({ name }) => name === container);
   const { cpu, memory } = spec?.resources?.limits ?? {};

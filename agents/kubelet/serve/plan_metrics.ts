@@ -3,6 +3,7 @@
  * Source: pkg/kubelet/metrics/metrics.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { formatLabels, formatMetric } from "../../runtime/metrics/metrics_text.ts";
 import type { ContainerState } from "./node_server.ts";
 
@@ -11,7 +12,7 @@ const MIRROR = "kubernetes.io/config.mirror";
 
 export function kubeletMetrics(
   node: KubeObject,
-  pods: readonly KubeObject[],
+  pods: readonly Pod[],
   containers: readonly ContainerState[],
 ): string[] {
   const gauge = (name: string, help: string, samples: readonly [string, number][]) =>
@@ -22,7 +23,7 @@ export function kubeletMetrics(
   const running = containers.filter(({ state }) => state === "running");
   const runningPods = new Set(running.map(({ namespace, pod }) => `${namespace}/${pod}`));
   const states = Map.groupBy(containers, ({ state }) => state);
-  const isStatic = ({ metadata }: KubeObject) => metadata.annotations?.[MIRROR] !== undefined;
+  const isStatic = ({ metadata }: Pod) => metadata.annotations?.[MIRROR] !== undefined;
   const staticPods = pods.filter(isStatic).length;
   return [
     ...gauge("kubelet_node_name", "The node's name. The count is always 1.", [

@@ -3,16 +3,16 @@
  * are left out, as readers of this document expect.
  * Source: k8s.io/kubelet's pkg/apis/stats/v1alpha1 (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
 import { unitsOf } from "../../api/quantity.ts";
 import { formatTime } from "../../api/time.ts";
+import type { Pod } from "../../api/types.ts";
 import { type ContainerUsage, sumOf, type Usage } from "../usage/resource_metrics.ts";
 import type { MachineState } from "./machine_state.ts";
 import type { NodeDescription, NodeUsage } from "./node_server.ts";
 
 export interface SummaryParts {
   readonly about: NodeDescription;
-  readonly pods: readonly KubeObject[];
+  readonly pods: readonly Pod[];
   readonly usage: NodeUsage;
   /** Usage at an earlier time, to compute rates; null = none. */
   readonly before: NodeUsage | null;
@@ -77,8 +77,8 @@ function figures(now: Usage, before: Usage | undefined, limitBytes: number): Doc
   };
 }
 
-function limitOf(pod: KubeObject, container: string): number {
-  const spec = pod.spec.containers.find((one: { name: string }) => one.name === container);
+function limitOf(pod: Pod, container: string): number {
+  const spec = pod.spec.containers.find((one) => one.name === container);
   return unitsOf(spec?.resources?.limits?.memory);
 }
 

@@ -8,13 +8,13 @@ import { ProtoReader, ProtoWriter } from "../../../store/base/protobuf.ts";
 import { GrpcServer, type Method, type StreamingCall } from "../../../store/base/grpc/server.ts";
 import { GrpcCode } from "../../../store/base/grpc/status.ts";
 import { Http2Server } from "../../../store/base/http2/server.ts";
-import type { KubeObject } from "../../api/meta.ts";
 import { pods } from "../../api/resources.ts";
 import { encodeMessage } from "../../api/schema/protobuf_encode.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Informer } from "../../client/informer.ts";
 import type { Clock } from "../../machine/clock.ts";
 
-type Pods = Pick<Informer, "addHandler" | "hasSynced" | "lister">;
+type Pods = Pick<Informer<Pod>, "addHandler" | "hasSynced" | "lister">;
 
 const EVENT_TYPES = { add: 1, update: 2, delete: 3 } as const;
 const INITIAL_SYNC_COMPLETE = 4;
@@ -84,7 +84,7 @@ function watch(source: Pods, call: StreamingCall): void {
   if (!source.hasSynced) return call.fail(NOT_SYNCED);
   // The initial state is sent regardless of its size.
   let queued = -Infinity;
-  const send = (type: number, pod?: KubeObject) => {
+  const send = (type: number, pod?: Pod) => {
     const writer = new ProtoWriter();
     writer.int64Field(1, type);
     if (pod !== undefined) writer.bytesField(2, encodePod(pod));
@@ -100,6 +100,6 @@ function watch(source: Pods, call: StreamingCall): void {
   call.onDrain = () => void (queued = 0);
 }
 
-function encodePod(pod: KubeObject): Uint8Array {
+function encodePod(pod: Pod): Uint8Array {
   return encodeMessage(pods.typeName, pod);
 }

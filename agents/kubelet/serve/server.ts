@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
 import { badRequest } from "../../api/status.ts";
 import { queryFlag } from "../../api/text/query_flag.ts";
+import type { Pod } from "../../api/types.ts";
 import { openPort, runSession } from "../../spdy/client_sessions.ts";
 import type { ByteDuplex, ExecOutcome, ExecStreams } from "../../spdy/streams.ts";
 import { openLog, parseLogOptions } from "../logs/read_log.ts";
@@ -35,7 +36,7 @@ export interface KubeletServerOptions {
   readonly hidesMachineLogs?: boolean;
   readonly nowMillis: () => number;
   /** The runtime's state of one pod as of the last look. */
-  readonly observe: (pod: KubeObject) => Observed;
+  readonly observe: (pod: Pod) => Observed;
   /** Every container of the machine's pods as of the last look, by id. */
   readonly containers: () => ReadonlyMap<string, PodContainer>;
   /** The current usage of the machine itself. */
@@ -44,7 +45,7 @@ export interface KubeletServerOptions {
   readonly node: () => KubeObject;
   readonly limits?: NodeLimits;
   /** Control group of a pod; "" = the runtime chose one. */
-  readonly cgroupOf: (pod: KubeObject) => string;
+  readonly cgroupOf: (pod: Pod) => string;
   /** Lines of `/metrics/probes`. */
   readonly probeMetrics: () => readonly string[];
   /** Lines of `/metrics` about the kubelet's own work. */
@@ -56,7 +57,7 @@ const LOG_DIRECTORY = "/var/log";
 
 /** A container of one of this machine's pods. */
 export interface PodContainer {
-  readonly pod: KubeObject;
+  readonly pod: Pod;
   readonly container: Container;
 }
 
@@ -197,7 +198,7 @@ function containerName({ container, pod }: PodRequest): string {
   return annotated ?? pod.spec.containers[0].name;
 }
 
-function waitingReason(pod: KubeObject, name: string): string {
-  const statuses: KubeObject["status"][] = pod.status?.containerStatuses ?? [];
+function waitingReason(pod: Pod, name: string): string {
+  const statuses = pod.status?.containerStatuses ?? [];
   return statuses.find((one) => one.name === name)?.state?.waiting?.reason ?? "ContainerCreating";
 }

@@ -3,7 +3,7 @@
  * shutdown is cancelled.
  * Source: pkg/kubelet/nodeshutdown/nodeshutdown_manager_linux.go (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { type Clock, sleep, within } from "../../machine/clock.ts";
 import type { PodEnding } from "../pod_state.ts";
 import type { ShutdownLock, ShutdownManager } from "./logind.ts";
@@ -21,8 +21,8 @@ export interface NodeShutdownOptions {
   readonly manager: ShutdownManager;
   readonly clock: Clock;
   /** Pods of this node that are not over. */
-  readonly pods: () => readonly KubeObject[];
-  readonly evict: (pod: KubeObject, ending: PodEnding) => void;
+  readonly pods: () => readonly Pod[];
+  readonly evict: (pod: Pod, ending: PodEnding) => void;
   /** Unmounts the volumes of terminated pods; volume drivers are in a later group. */
   readonly unmount: () => Promise<void>;
   /** Called when a shutdown begins or is cancelled. */

@@ -3,7 +3,7 @@
  * in its share of the time.
  * Source: pkg/kubelet/nodeshutdown/nodeshutdown_manager.go (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import type { PodEnding } from "../pod_state.ts";
 import { CRITICAL_PRIORITY } from "../pressure/plan_pressure.ts";
 
@@ -36,16 +36,16 @@ export function shutdownPeriods(
 
 export interface ShutdownGroup {
   readonly seconds: number;
-  readonly pods: readonly KubeObject[];
+  readonly pods: readonly Pod[];
 }
 
 /** @param periods from low priority to high @returns in the order in which they end */
 export function groupPods(
   periods: readonly ShutdownPeriod[],
-  pods: readonly KubeObject[],
+  pods: readonly Pod[],
 ): readonly ShutdownGroup[] {
   // Pods below the lowest priority end with it.
-  const indexOf = ({ spec }: KubeObject) =>
+  const indexOf = ({ spec }: Pod) =>
     Math.max(0, periods.findLastIndex(({ priority }) => priority <= (spec.priority ?? 0)));
   const groups = Map.groupBy(pods, indexOf);
   return periods.flatMap(({ seconds }, index) => {
@@ -58,7 +58,7 @@ const TERMINATED = "Terminated";
 const REFUSED = "NodeShutdown";
 
 /** A pod's grace period within its group's time. */
-export function shutdownEnding({ spec }: KubeObject, groupSeconds: number): PodEnding {
+export function shutdownEnding({ spec }: Pod, groupSeconds: number): PodEnding {
   return {
     reason: TERMINATED,
     message: "Pod was terminated in response to imminent node shutdown.",
@@ -74,6 +74,6 @@ export const SHUTDOWN_REFUSAL: PodEnding = {
 };
 
 /** True if the pod is not running only because of a shutdown. */
-export function endedByShutdown({ status }: KubeObject): boolean {
-  return status?.phase === "Failed" && [TERMINATED, REFUSED].includes(status.reason);
+export function endedByShutdown({ status }: Pod): boolean {
+  return status?.phase === "Failed" && [TERMINATED, REFUSED].includes(status.reason ?? "");
 }

@@ -3,7 +3,7 @@
  * shutdown.
  */
 import assert from "node:assert/strict";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import type { ShutdownManager } from "./logind.ts";
 import { NodeShutdown } from "./node_shutdown.ts";
@@ -11,8 +11,8 @@ import { groupPods, shutdownEnding, shutdownPeriods } from "./plan_shutdown.ts";
 
 const CRITICAL = 2_000_000_000;
 
-function pod(name: string, priority?: number, grace = 30): KubeObject {
-  const spec = { priority, terminationGracePeriodSeconds: grace };
+function pod(name: string, priority?: number, grace = 30): Pod {
+  const spec = { containers: [], priority, terminationGracePeriodSeconds: grace };
   return { metadata: { name, uid: name }, spec };
 }
 
@@ -101,7 +101,7 @@ async function withNode(
     readonly clock: ManualClock;
     readonly machine: Machine;
     readonly node: NodeShutdown;
-    readonly pods: Set<KubeObject>;
+    readonly pods: Set<Pod>;
     readonly told: string[];
   }) => Promise<void>,
 ): Promise<void> {

@@ -5,6 +5,7 @@
  */
 import { MIRROR_ANNOTATION } from "../../api/kinds/pod/subresources.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { objectKey } from "../../client/lister.ts";
 import { endedByShutdown } from "../shutdown/plan_shutdown.ts";
 
@@ -21,7 +22,7 @@ export interface Origin {
  * The pod for a file.
  * @returns a sentence with the problem instead, if the pod is invalid
  */
-export function mirrorOf(object: KubeObject, { hash, node }: Origin): KubeObject | string {
+export function mirrorOf(object: KubeObject, { hash, node }: Origin): Pod | string {
   const { kind, metadata, spec } = object;
   if (kind !== "Pod") return `a static pod must be a Pod, not ${kind ?? "without a kind"}`;
   if (!metadata?.name) return "it needs metadata.name";
@@ -45,8 +46,8 @@ export function mirrorOf(object: KubeObject, { hash, node }: Origin): KubeObject
 }
 
 export interface StaticPodChanges {
-  readonly create: readonly KubeObject[];
-  readonly remove: readonly KubeObject[];
+  readonly create: readonly Pod[];
+  readonly remove: readonly Pod[];
 }
 
 /**
@@ -55,10 +56,10 @@ export interface StaticPodChanges {
  * @param present pods of this node; those without the annotation are ignored
  */
 export function planStaticPods(
-  wanted: readonly KubeObject[],
-  present: readonly KubeObject[],
+  wanted: readonly Pod[],
+  present: readonly Pod[],
 ): StaticPodChanges {
-  const hashOf = ({ metadata }: KubeObject) => metadata.annotations?.[MIRROR_ANNOTATION];
+  const hashOf = ({ metadata }: Pod) => metadata.annotations?.[MIRROR_ANNOTATION];
   const hashes = new Map(wanted.map((pod) => [objectKey(pod), hashOf(pod)]));
   const taken = new Set(present.map(objectKey));
   return {

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import type { KubeObject } from "../../api/meta.ts";
 import { pods } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { objectKey } from "../../client/lister.ts";
 import { objectsIn } from "../../api/text/manifest_objects.ts";
@@ -22,7 +23,7 @@ export interface StaticPodDeps {
   /** This node as the API server has it. */
   readonly node: () => KubeObject;
   /** The pods of this node. */
-  readonly present: () => readonly KubeObject[];
+  readonly present: () => readonly Pod[];
 }
 
 /** Editors replace a file by deleting it first. */
@@ -33,7 +34,7 @@ interface PodFile {
   readonly text: string;
   /** Of the node that the pods were made for. */
   readonly nodeUid: string | undefined;
-  readonly pods: readonly KubeObject[];
+  readonly pods: readonly Pod[];
 }
 
 export class StaticPods {
@@ -139,7 +140,7 @@ export class StaticPods {
 }
 
 /** Errors: throws an error that names the line. */
-function podsIn(file: string, text: string, node: KubeObject): readonly KubeObject[] {
+function podsIn(file: string, text: string, node: KubeObject): readonly Pod[] {
   const hash = createHash("sha256").update(`${file}\0${text}`).digest("hex").slice(0, 32);
   return Array.from(objectsIn(file, text), ({ line, object }) => {
     const pod = mirrorOf(object, { hash, node });

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ADMIN, type FakeApi, withApi } from "../../../tests/fakes/api_server.ts";
-import type { KubeObject } from "../../api/meta.ts";
 import { nodes, pods } from "../../api/resources.ts";
+import type { Pod } from "../../api/types.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { mirrorOf, planStaticPods } from "./plan_static_pods.ts";
 import { StaticPods } from "./static_pods.ts";
@@ -27,8 +27,8 @@ async function withDirectory(api: FakeApi, run: (parts: Parts) => Promise<void>)
   const found = await client.create(nodes, { metadata: { name: "n1" } });
   const logged: string[] = [];
   const everybody = createInProcessClient({ port: api.server.port, user: ADMIN });
-  const list = async () => (await everybody.list(pods)).items;
-  let present: readonly KubeObject[] = [];
+  const list = async () => (await everybody.list<Pod>(pods)).items;
+  let present: readonly Pod[] = [];
   const ports = {
     client,
     log: (_: string, message: string) => logged.push(message),
@@ -63,7 +63,7 @@ interface Parts {
   readonly finish: () => Promise<void>;
   readonly logged: string[];
   /** The pods of the node after a sync of the directory. */
-  readonly look: () => Promise<readonly KubeObject[]>;
+  readonly look: () => Promise<readonly Pod[]>;
   /** Clears the cached files, like a restarted kubelet. */
   readonly restart: () => void;
   readonly write: (name: string, text: string) => Promise<void>;
@@ -152,8 +152,11 @@ Deno.test("an emptied file or directory deletes no static pods", () =>
 
 Deno.test("pods without the mirror annotation are not changed, regardless of their names", () => {
   const object = { kind: "Pod", metadata: { name: "web" }, spec: { containers: [] } };
-  const wanted = mirrorOf(object, { hash: "h", node }) as KubeObject;
-  const foreign = { metadata: { name: "web-n1", namespace: "default", uid: "1" } };
+  const wanted = mirrorOf(object, { hash: "h", node }) as Pod;
+  const foreign = {
+    spec: wanted.spec,
+    metadata: { name: "web-n1", namespace: "default", uid: "1" },
+  };
   assert.deepEqual(planStaticPods([wanted], [foreign]), { create: [], remove: [] });
   assert.deepEqual(planStaticPods([], [foreign]), { create: [], remove: [] });
 });
@@ -162,7 +165,7 @@ Deno.test("a static pod that a shutdown terminated is created again, and an evic
   const wanted = mirrorOf(
     { kind: "Pod", metadata: { name: "web" }, spec: {} },
     { hash: "1", node },
-  ) as KubeObject;
+  ) as Pod;
   const removed = (reason: string) =>
     planStaticPods([wanted], [{ ...wanted, status: { phase: "Failed", reason } }]).remove.length;
   assert.deepEqual(["Terminated", "NodeShutdown", "Evicted"].map(removed), [1, 1, 0]);

@@ -1,6 +1,12 @@
 /** PURE. The status that the kubelet reports of one container. */
-import type { KubeObject } from "../../api/meta.ts";
 import { formatDuration, formatTime } from "../../api/time.ts";
+import type {
+  ContainerStateTerminated,
+  ContainerStateWaiting,
+  ContainerStatus,
+  Pod,
+  PodStatus,
+} from "../../api/types.ts";
 import {
   backOffKey,
   isTerminal,
@@ -12,25 +18,8 @@ import {
   type SpecContainer,
 } from "../pod_state.ts";
 import { actualSize } from "../resize/allocate.ts";
-import type { Requirements } from "../resize/plan_resize.ts";
 import { shouldRestart } from "../restarts.ts";
 import type { Container } from "../runtime_port.ts";
-
-type JsonObject = Record<string, unknown>;
-
-export interface ContainerStatus {
-  readonly name: string;
-  readonly state: Readonly<Record<"waiting" | "running" | "terminated", JsonObject | undefined>>;
-  readonly lastState: JsonObject;
-  readonly ready: boolean;
-  readonly restartCount: number;
-  readonly image: string;
-  readonly imageID: string;
-  readonly containerID?: string;
-  readonly started: boolean;
-  readonly allocatedResources?: Requirements["requests"];
-  readonly resources?: Requirements;
-}
 
 /** Facts of the machine that a status shows, and the time. */
 export interface StatusContext {
@@ -48,7 +37,7 @@ export interface StatusInput {
 }
 
 export function containerStatus(
-  pod: KubeObject,
+  pod: Pod,
   spec: SpecContainer,
   { observed, memory, context }: StatusInput,
 ): ContainerStatus {
@@ -58,7 +47,7 @@ export function containerStatus(
   if (latest === undefined && known?.state?.terminated) return known;
   const base = {
     name: spec.name,
-    image: latest?.image || spec.spec.image,
+    image: latest?.image || spec.spec.image || "",
     imageID: latest?.imageId ?? "",
     restartCount: Math.max(latest?.attempt ?? 0, known?.restartCount ?? 0),
     ...(latest === undefined ? {} : { containerID: `${context.runtimeName}://${latest.id}` }),
@@ -70,7 +59,7 @@ export function containerStatus(
     const startedAt = formatTime(latest.startedAtMillis);
     return {
       ...base,
-      state: stateOf("running", { startedAt }),
+      state: { running: { startedAt } },
       lastState: last,
       ready: probe?.ready ?? spec.spec.readinessProbe === undefined,
       started: probe?.started ?? spec.spec.startupProbe === undefined,
@@ -81,7 +70,7 @@ export function containerStatus(
     const isDone = spec.role === "init" && latest.exitCode === 0;
     return {
       ...base,
-      state: stateOf("terminated", terminated(latest, context)),
+      state: { terminated: terminated(latest, context) },
       lastState: last,
       ready: isDone,
       started: false,
@@ -89,7 +78,7 @@ export function containerStatus(
   }
   return {
     ...base,
-    state: stateOf("waiting", waiting ?? { reason: firstReason(pod) }),
+    state: { waiting: waiting ?? { reason: firstReason(pod) } },
     lastState: latest?.state === "exited" ? { terminated: terminated(latest, context) } : last,
     ready: false,
     started: false,
@@ -114,14 +103,14 @@ function sizeOf(
 
 /** Why a container that does not run will run later; null when it won't. */
 function waitingReason(
-  pod: KubeObject,
+  pod: Pod,
   spec: SpecContainer,
   { latest, memory, nowMillis }: {
     readonly latest: Container | undefined;
     readonly memory: PodMemory;
     readonly nowMillis: number;
   },
-): JsonObject | null {
+): ContainerStateWaiting | null {
   const hasEnded = latest?.state === "exited";
   const isPodEnding = isTerminal(pod.status?.phase) || pod.metadata.deletionTimestamp !== undefined;
   if (hasEnded && (isPodEnding || !shouldRestart(pod, spec, latest.exitCode))) return null;
@@ -148,28 +137,21 @@ function waitingReason(
 }
 
 /** The statuses of all containers in the API. */
-export function statusesOf(pod: KubeObject): readonly ContainerStatus[] {
+export function statusesOf(pod: Pod): readonly ContainerStatus[] {
   const { containerStatuses = [], initContainerStatuses = [], ephemeralContainerStatuses = [] } =
     pod.status ?? {};
   return [...containerStatuses, ...initContainerStatuses, ...ephemeralContainerStatuses];
 }
 
-function statusBefore(pod: KubeObject, name: string): ContainerStatus | undefined {
+function statusBefore(pod: Pod, name: string): ContainerStatus | undefined {
   return statusesOf(pod).find((one) => one.name === name);
 }
 
-function firstReason(pod: KubeObject): string {
+function firstReason(pod: Pod): string {
   return (pod.spec.initContainers ?? []).length > 0 ? "PodInitializing" : "ContainerCreating";
 }
 
-function stateOf(
-  kind: "waiting" | "running" | "terminated",
-  value: JsonObject,
-): ContainerStatus["state"] {
-  return { [kind]: value } as unknown as ContainerStatus["state"];
-}
-
-function terminated(container: Container, context: StatusContext): JsonObject {
+function terminated(container: Container, context: StatusContext): ContainerStateTerminated {
   const { exitCode, message } = container;
   return {
     exitCode,
@@ -182,13 +164,10 @@ function terminated(container: Container, context: StatusContext): JsonObject {
 }
 
 /** Containers whose back-off began after this status, for Events. */
-export function newBackOffs(pod: KubeObject, status: JsonObject) {
-  const { initContainerStatuses = [], containerStatuses = [] } = status as Record<
-    string,
-    ContainerStatus[]
-  >;
+export function newBackOffs(pod: Pod, status: PodStatus) {
+  const { initContainerStatuses = [], containerStatuses = [] } = status;
   return [...initContainerStatuses, ...containerStatuses].flatMap(({ image, name, state }) => {
-    const reason = state.waiting?.reason;
+    const reason = state?.waiting?.reason;
     const isBackOff = reason === "CrashLoopBackOff" || reason === "ImagePullBackOff";
     if (!isBackOff || statusBefore(pod, name)?.state?.waiting?.reason === reason) return [];
     const { name: podName, namespace, uid } = pod.metadata;

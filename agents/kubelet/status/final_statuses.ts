@@ -3,23 +3,23 @@
  * waits.
  * Source: TerminatePod of pkg/kubelet/status/status_manager.go (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
-import { type ContainerStatus, containerStatus, type StatusInput } from "./container_status.ts";
+import type { ContainerState, ContainerStatus, Pod, PodStatus } from "../../api/types.ts";
+import { containerStatus, type StatusInput } from "./container_status.ts";
 import { hasMainRun, incompleteContainers } from "./phase.ts";
 import { containersOf } from "../pod_state.ts";
 
-const NEVER_STARTED: ContainerStatus["state"] = {
+const NEVER_STARTED: ContainerState = {
   terminated: {
     reason: "ContainerStatusUnknown",
     message: "The container could not be located when the pod was terminated",
     exitCode: 137,
   },
-} as unknown as ContainerStatus["state"];
+};
 
 /** @returns by container name; those after an incomplete init container still wait */
 export function finalStatuses(
-  pod: KubeObject,
-  phase: string,
+  pod: Pod,
+  phase: PodStatus["phase"],
   input: StatusInput,
 ): ReadonlyMap<string, ContainerStatus> {
   const ended = { ...pod, status: { ...pod.status, phase } };
@@ -27,11 +27,11 @@ export function finalStatuses(
   const statuses = new Map(specs.map((spec) => [spec.name, containerStatus(ended, spec, input)]));
   const isInitialized = hasMainRun(pod, statuses) ||
     incompleteContainers(pod, statuses).length === 0;
-  const lastStarted = specs.findLastIndex(({ name }) => !statuses.get(name)!.state.waiting);
+  const lastStarted = specs.findLastIndex(({ name }) => !statuses.get(name)!.state?.waiting);
   const due = isInitialized ? specs : specs.slice(0, Math.max(0, lastStarted) + 1);
   for (const { name } of due) {
     const status = statuses.get(name)!;
-    if (status.state.waiting) statuses.set(name, { ...status, state: NEVER_STARTED });
+    if (status.state?.waiting) statuses.set(name, { ...status, state: NEVER_STARTED });
   }
   return statuses;
 }

@@ -2,12 +2,11 @@
  * PURE. A pod's phase, as it follows from its containers' statuses.
  * Source: pkg/kubelet/kubelet_pods.go (getPhase, v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
-import type { ContainerStatus } from "./container_status.ts";
+import type { ContainerStatus, Pod, PodStatus } from "../../api/types.ts";
 import { containersOf, isTerminal, type SpecContainer } from "../pod_state.ts";
 import { shouldRestart } from "../restarts.ts";
 
-export type Phase = "Pending" | "Running" | "Succeeded" | "Failed";
+export type Phase = NonNullable<PodStatus["phase"]>;
 
 export interface PhaseInput {
   /** By container name. */
@@ -16,15 +15,15 @@ export interface PhaseInput {
   readonly isEnding: boolean;
 }
 
-export function phaseOf(pod: KubeObject, { statuses, isEnding }: PhaseInput): Phase {
+export function phaseOf(pod: Pod, { statuses, isEnding }: PhaseInput): Phase {
   const phase = nextPhase(pod, { statuses, isEnding });
-  const isRunning = [...statuses.values()].some((one) => one.state.running !== undefined);
+  const isRunning = [...statuses.values()].some((one) => one.state?.running !== undefined);
   // Clients that wait for the end of a pod rely on this: no container runs any more.
   if (isTerminal(phase) && isRunning) return pod.status?.phase ?? "Running";
   return phase;
 }
 
-function nextPhase(pod: KubeObject, { statuses, isEnding }: PhaseInput): Phase {
+function nextPhase(pod: Pod, { statuses, isEnding }: PhaseInput): Phase {
   const specs = containersOf(pod);
   const mains = specs.filter(({ role }) => role === "main");
   const statusOf = ({ name }: SpecContainer) => statuses.get(name)!;
@@ -41,41 +40,41 @@ function nextPhase(pod: KubeObject, { statuses, isEnding }: PhaseInput): Phase {
   }
   const hasWaiting = specs.some((spec) => spec.role !== "init" && !hasRun(statusOf(spec)));
   if (hasWaiting) return "Pending";
-  if (specs.some((spec) => spec.role !== "init" && statusOf(spec).state.running)) return "Running";
+  if (specs.some((spec) => spec.role !== "init" && statusOf(spec).state?.running)) return "Running";
   if (!mains.every(hasEndedForGood)) return "Running";
   return mains.every((spec) => lastExitCode(statusOf(spec)) === 0) ? "Succeeded" : "Failed";
 }
 
 /** Names of the init containers that are not done, and of the sidecars that have not started. */
 export function incompleteContainers(
-  pod: KubeObject,
+  pod: Pod,
   statuses: ReadonlyMap<string, ContainerStatus>,
 ): readonly string[] {
   const isComplete = ({ name, role }: SpecContainer) => {
     const status = statuses.get(name)!;
     if (role === "main") return true;
     if (role === "sidecar") return status.started;
-    return status.state.terminated?.exitCode === 0;
+    return status.state?.terminated?.exitCode === 0;
   };
   return containersOf(pod).filter((one) => !isComplete(one)).map(({ name }) => name);
 }
 
 /** True if a container without a current run has ever run, during initialization. */
 export function hasMainRun(
-  pod: KubeObject,
+  pod: Pod,
   statuses: ReadonlyMap<string, ContainerStatus>,
 ): boolean {
   return containersOf(pod).some(({ name, role }) => role === "main" && hasRun(statuses.get(name)!));
 }
 
 function hasRun({ state, lastState }: ContainerStatus): boolean {
-  return state.running !== undefined || state.terminated !== undefined ||
-    lastState.terminated !== undefined;
+  return state?.running !== undefined || state?.terminated !== undefined ||
+    lastState?.terminated !== undefined;
 }
 
 /** null while it runs, or has never run. */
 function lastExitCode({ state, lastState }: ContainerStatus): number | null {
-  if (state.running !== undefined) return null;
-  const ended = state.terminated ?? lastState.terminated;
-  return (ended as { readonly exitCode: number } | undefined)?.exitCode ?? null;
+  if (state?.running !== undefined) return null;
+  const ended = state?.terminated ?? lastState?.terminated;
+  return ended?.exitCode ?? null;
 }

@@ -4,11 +4,12 @@
  * Source: pkg/kubelet/kubelet_pods.go (generateAPIPodStatus, v1.36).
  */
 import { datedCondition, isConditionTrue } from "../../api/conditions.ts";
-import type { Condition, KubeObject } from "../../api/meta.ts";
+import type { Condition } from "../../api/meta.ts";
 import { formatTime } from "../../api/time.ts";
-import { type ContainerStatus, containerStatus, type StatusContext } from "./container_status.ts";
+import type { ContainerStatus, Pod, PodStatus } from "../../api/types.ts";
+import { containerStatus, type StatusContext } from "./container_status.ts";
 import { finalStatuses } from "./final_statuses.ts";
-import { hasMainRun, incompleteContainers, phaseOf } from "./phase.ts";
+import { hasMainRun, incompleteContainers, type Phase, phaseOf } from "./phase.ts";
 import {
   containersOf,
   currentSandbox,
@@ -22,14 +23,12 @@ import { isResizing } from "../resize/allocate.ts";
 import { resizeConditions } from "../resize/resize_status.ts";
 import { endingOf } from "../restarts.ts";
 
-type JsonObject = Record<string, unknown>;
-
 export function podStatus(
-  pod: KubeObject,
+  pod: Pod,
   observed: Observed,
   memory: PodMemory,
   context: StatusContext,
-): JsonObject {
+): PodStatus {
   const sandbox = currentSandbox(observed);
   const specs = containersOf(pod);
   const statuses = new Map(
@@ -84,7 +83,7 @@ export function podStatus(
 }
 
 /** Allocated and actual resources of the pod, if it has requirements as a whole. */
-function podSize({ allocation, sized }: PodMemory): JsonObject {
+function podSize({ allocation, sized }: PodMemory): PodStatus {
   if (allocation?.pod === undefined) return {};
   const { requests } = allocation.pod;
   return {
@@ -97,18 +96,18 @@ function podSize({ allocation, sized }: PodMemory): JsonObject {
  * The generation of the spec that the status belongs to, so that clients that wait for a change can
  * recognise an outdated status.
  */
-function observedGeneration({ metadata }: KubeObject): { readonly observedGeneration?: number } {
+function observedGeneration({ metadata }: Pod): { readonly observedGeneration?: number } {
   const { generation } = metadata;
   return generation === undefined ? {} : { observedGeneration: generation };
 }
 
 /** The phase, and the reason why a running pod was ended. */
 function outcomeOf(
-  pod: KubeObject,
+  pod: Pod,
   observed: Observed,
   statuses: ReadonlyMap<string, ContainerStatus>,
   ending: PodEnding | null,
-) {
+): Pick<PodStatus, "message" | "reason"> & { readonly phase: Phase } {
   const before = pod.status?.phase;
   // A final phase never changes, whatever happens to the containers.
   if (isTerminal(before)) return { phase: before };
@@ -136,7 +135,7 @@ interface ConditionInput {
 
 /** The kubelet's own conditions; those of others (PodScheduled, gates) are left as they are. */
 function conditionsOf(
-  pod: KubeObject,
+  pod: Pod,
   containers: readonly ContainerStatus[],
   { phase, incomplete, sandboxReady, hasSandbox, disruption, nowMillis }: ConditionInput,
 ): Condition[] {
@@ -148,8 +147,8 @@ function conditionsOf(
     ? "PodFailed"
     : "ContainersNotReady";
   const message = done ? "" : `containers with unready status: [${unready.join(" ")}]`;
-  const old: Condition[] = pod.status?.conditions ?? [];
-  const gates: { conditionType: string }[] = pod.spec.readinessGates ?? [];
+  const old = pod.status?.conditions ?? [];
+  const gates = pod.spec.readinessGates ?? [];
   const openGates = gates.filter((gate) => !isConditionTrue(old, gate.conditionType));
   const allReady = unready.length === 0 && !done;
   const make = (type: string, holds: boolean, details: Partial<Condition> = {}): Condition =>

@@ -88,7 +88,7 @@ Deno.test("the status of a running pod: ready, with address and container", () =
     "Ready=True",
     "ContainersReady=True",
   ]);
-  const [only] = status.containerStatuses as Record<string, unknown>[];
+  const [only] = status.containerStatuses!;
   assert.equal(only.containerID, "containerd://c0");
   assert.equal(only.ready, true);
   assert.deepEqual(only.state, { running: { startedAt: "1970-01-01T00:15:40Z" } });
@@ -144,14 +144,14 @@ Deno.test("a crashing container is waiting in CrashLoopBackOff, with its last st
   noteRestart(memory, containersOf(pod())[0], NOW - 2_000);
   const observed = { sandboxes: [sandbox()], containers: [exited(3)] };
   const status = podStatus(pod(), observed, memory, CONTEXT);
-  const [only] = status.containerStatuses as Record<string, Record<string, unknown>>[];
+  const [only] = status.containerStatuses!;
   assert.deepEqual(only.state, {
     waiting: {
       reason: "CrashLoopBackOff",
       message: "back-off 10s restarting failed container=c pod=web_default(u1)",
     },
   });
-  assert.equal((only.lastState.terminated as { exitCode: number }).exitCode, 3);
+  assert.equal(only.lastState?.terminated?.exitCode, 3);
 });
 
 Deno.test("a back-off is reported in one event", () => {
@@ -199,7 +199,7 @@ Deno.test("a terminated pod keeps its status after its containers are removed", 
 Deno.test("PodReadyToStartContainers has a reason and a message while it is False", () => {
   const shown = (sandboxes: Observed["sandboxes"]) => {
     const { conditions } = podStatus(pod(), { sandboxes, containers: [] }, newPodMemory(), CONTEXT);
-    const [{ status, reason, message }] = conditions as Record<string, string>[];
+    const [{ status, reason, message }] = conditions!;
     return [status, reason, message];
   };
   assert.deepEqual(shown([]), ["False", "PodSandboxNotReady", "no pod sandbox exists"]);

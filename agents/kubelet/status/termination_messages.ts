@@ -5,29 +5,27 @@
  * (v1.36).
  */
 import { dirname, join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Container as ContainerSpec, Pod } from "../../api/types.ts";
 import { readFully, readLogTail } from "../logs/read_log.ts";
 import { containersOf, ephemeralContainersOf, type Observed } from "../pod_state.ts";
 import { containerLogPath, podLogDirectory } from "../container_config/runtime_config.ts";
 import type { Container, ContainerConfig } from "../runtime_port.ts";
 import { podDirectory } from "../volumes/pod_volumes.ts";
 
-type Spec = KubeObject["spec"];
-
 const MAX_BYTES = 4096;
 const MAX_LOG_BYTES = 2048;
 const MAX_LOG_LINES = 80;
 
 /** The file of one run on this machine. */
-export function messagePath(root: string, pod: KubeObject, name: string, attempt: number): string {
+export function messagePath(root: string, pod: Pod, name: string, attempt: number): string {
   return join(podDirectory(root, pod), "termination-messages", `${name}-${attempt}`);
 }
 
 /** Creates the file, and mounts it where the container expects it. */
 export function messageMount(
   root: string,
-  pod: KubeObject,
-  container: Spec,
+  pod: Pod,
+  container: ContainerSpec,
   attempt: number,
 ): ContainerConfig["mounts"] {
   const path: string = container.terminationMessagePath ?? "";
@@ -53,7 +51,7 @@ export class TerminationMessages {
   }
 
   /** @returns the same with the messages of containers that have ended. */
-  async addTo(pod: KubeObject, observed: Observed): Promise<Observed> {
+  async addTo(pod: Pod, observed: Observed): Promise<Observed> {
     if (observed.containers.every((one) => one.state !== "exited")) return observed;
     const containers = await Promise.all(observed.containers.map(async (one) => {
       if (one.state !== "exited") return one;
@@ -65,7 +63,7 @@ export class TerminationMessages {
     return { ...observed, containers };
   }
 
-  async #read(pod: KubeObject, { attempt, exitCode, name }: Container): Promise<string> {
+  async #read(pod: Pod, { attempt, exitCode, name }: Container): Promise<string> {
     const spec = [...containersOf(pod), ...ephemeralContainersOf(pod)]
       .find((one) => one.name === name)?.spec;
     if (spec === undefined) return "";

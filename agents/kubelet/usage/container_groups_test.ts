@@ -1,7 +1,7 @@
 /** Tests of container metrics: read from cgroup files, and written as cAdvisor does. */
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Hierarchy } from "../cgroups/hierarchy.ts";
 import type { Container } from "../runtime_port.ts";
 import { cadvisorMetrics } from "../serve/plan_cadvisor.ts";
@@ -10,10 +10,19 @@ import { countContainers } from "./count_containers.ts";
 
 const ID = "0123abcd";
 const PARENT = "/kubepods/burstable/podu1";
-const POD: KubeObject = {
+const POD: Pod = {
   metadata: { name: "web", namespace: "default", uid: "u1" },
   spec: { containers: [{ name: "c", resources: { limits: { cpu: "500m", memory: "64Mi" } } }] },
-  status: { containerStatuses: [{ name: "c", image: "web:1", containerID: `containerd://${ID}` }] },
+  status: {
+    containerStatuses: [{
+      name: "c",
+      image: "web:1",
+      imageID: "",
+      ready: true,
+      restartCount: 0,
+      containerID: `containerd://${ID}`,
+    }],
+  },
 };
 const CONTAINER: Container = {
   ...{ id: ID, sandboxId: "sandbox", podUid: "u1", name: "c", attempt: 0, state: "running" },

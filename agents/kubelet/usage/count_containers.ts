@@ -2,7 +2,7 @@
  * Statistics of a node's running containers: from their cgroups, or from the runtime if a cgroup
  * can't be read, such as that of a virtual machine.
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Container, ContainerRuntime, RuntimeUsage } from "../runtime_port.ts";
 import type { ContainerGroup, ContainerGroups } from "./container_groups.ts";
 import type { Traffic } from "./plan_traffic.ts";
@@ -28,14 +28,14 @@ export interface ContainerCounts {
 }
 
 export interface RunningContainer {
-  readonly pod: KubeObject;
+  readonly pod: Pod;
   readonly container: Container;
 }
 
 export interface CountDeps {
   readonly groups: ContainerGroups;
   /** Control group of a pod; "" = the runtime chose one. */
-  readonly parentOf: (pod: KubeObject) => string;
+  readonly parentOf: (pod: Pod) => string;
   readonly runtime: Pick<ContainerRuntime, "listUsage">;
   readonly nowMillis: () => number;
 }

@@ -3,7 +3,7 @@
  * before the pod starts, so that a restarted kubelet does not give it to another pod.
  */
 import { join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { writeDurably } from "../durable_file.ts";
 import { MAX_PODS } from "../node/node.ts";
 import { type ContainerRuntime, offers } from "../runtime_port.ts";
@@ -75,7 +75,7 @@ export class UserNamespaces {
    * @param runtimeHandler of the pod. Errors: rejects if the runtime doesn't support them, or if no
    *   IDs are left.
    */
-  async of(pod: KubeObject, runtimeHandler: () => Promise<string>): Promise<IdRange | null> {
+  async of(pod: Pod, runtimeHandler: () => Promise<string>): Promise<IdRange | null> {
     if (pod.spec.hostUsers !== false) return null;
     const uid = String(pod.metadata.uid);
     const known = this.#ranges.get(uid);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fakeRuntime } from "../../../tests/fakes/container_runtime.ts";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
 import { PodMachine } from "../../../tests/fakes/pod_machine.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import {
   formatRange,
   freeRange,
@@ -94,7 +94,7 @@ const HANDLER = {
   features: { recursiveReadOnlyMounts: false, userNamespaces: true },
 };
 
-const named = (uid: string, spec: object = { hostUsers: false }): KubeObject => {
+const named = (uid: string, spec: object = { hostUsers: false }): Pod => {
   const made = pod(spec);
   return { ...made, metadata: { ...made.metadata, uid } };
 };

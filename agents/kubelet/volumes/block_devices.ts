@@ -3,9 +3,8 @@
  * Source: makeBlockVolumes of pkg/kubelet/kubelet_pods.go, pkg/kubelet/volumemanager/populator,
  * pkg/volume/local (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Container, PersistentVolume, Pod } from "../../api/types.ts";
 import type { DeviceAccess } from "../devices/protocol.ts";
-import type { Source } from "./contract.ts";
 
 /**
  * Devices for a container's `volumeDevices`.
@@ -14,11 +13,11 @@ import type { Source } from "./contract.ts";
  * Errors: throws if the container names a volume that the pod lacks.
  */
 export function blockDevicesOf(
-  container: Source,
+  container: Container,
   volumes: ReadonlyMap<string, unknown>,
   readOnly: ReadonlySet<string>,
 ): DeviceAccess {
-  const devices = (container.volumeDevices ?? []).map(({ devicePath, name }: Source) => {
+  const devices = (container.volumeDevices ?? []).map(({ devicePath, name }) => {
     const hostPath = volumes.get(name);
     // An image has no path; the API server takes none for a device.
     if (typeof hostPath !== "string") throw new Error(`volume "${name}" is not declared`);
@@ -28,12 +27,12 @@ export function blockDevicesOf(
 }
 
 /** Errors: throws where containers mount a device, or take files for one. */
-export function checkVolumeMode(pod: KubeObject, name: string, { spec }: KubeObject): void {
+export function checkVolumeMode(pod: Pod, name: string, { spec }: PersistentVolume): void {
   const isBlock = spec.volumeMode === "Block";
   const wrong = isBlock ? "volumeMounts" : "volumeDevices";
-  const all = ["initContainers", "containers", "ephemeralContainers"]
-    .flatMap((list): Source[] => pod.spec[list] ?? []);
-  const user = all.find((one) => one[wrong]?.some((use: Source) => use.name === name));
+  const all = (["initContainers", "containers", "ephemeralContainers"] as const)
+    .flatMap((list): Container[] => pod.spec[list] ?? []);
+  const user = all.find((one) => one[wrong]?.some((use) => use.name === name));
   if (user === undefined) return;
   const mode = isBlock ? "Block" : "Filesystem";
   throw new Error(`it has volumeMode ${mode}, and is in ${wrong} of container ${user.name}`);
@@ -43,7 +42,7 @@ export function checkVolumeMode(pod: KubeObject, name: string, { spec }: KubeObj
  * The device behind a volume of this node.
  * Errors: rejects if there is none, or if the volume's type has none.
  */
-export async function localDevice({ spec }: KubeObject): Promise<string> {
+export async function localDevice({ spec }: PersistentVolume): Promise<string> {
   if (spec.local === undefined) {
     throw new Error("of volumes with volumeMode Block, this node has those of local and csi");
   }

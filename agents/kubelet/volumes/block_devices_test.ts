@@ -21,7 +21,7 @@ Deno.test("a container gets its block devices, and those of read-only claims wit
 });
 
 const mounts = { name: "m", volumeMounts: [{ name: "data", mountPath: "/data" }] };
-const MODES: [string, object, string, RegExp | null][] = [
+const MODES: [string, object, "Block" | "Filesystem", RegExp | null][] = [
   ["block volume as a device", { containers: [wants("data")] }, "Block", null],
   ["file system as a mount", { containers: [mounts] }, "Filesystem", null],
   ["nothing", { containers: [{ name: "c" }] }, "Block", null],

@@ -3,7 +3,11 @@
  * Source: createVolumeSpec of pkg/kubelet/volumemanager/populator (v1.36).
  */
 import { directoryNodeOf } from "../../api/kinds/storage/local_path.ts";
-import type { KubeObject } from "../../api/meta.ts";
+import type {
+  EphemeralVolumeSource,
+  PersistentVolume,
+  PersistentVolumeClaimVolumeSource,
+} from "../../api/types.ts";
 import { type CsiVolume, persistentVolume } from "../csi/mount_request.ts";
 import { checkVolumeMode, localDevice } from "./block_devices.ts";
 import { type BoundClaim, type ClaimQuestion, growthOf } from "./claimed_volumes.ts";
@@ -54,7 +58,7 @@ async function setUp(volume: ClaimVolume, context: VolumeContext): Promise<strin
     const kind = Object.keys(spec).find((name) => SOURCES.includes(name)) ?? "unknown";
     throw new Error(`volume kind ${kind} is not supported on this node`);
   }
-  const path: string = isLocalPath ? await context.claims.directoryOf(found) : spec.local.path;
+  const path: string = isLocalPath ? await context.claims.directoryOf(found) : spec.local!.path;
   const { isBlockDevice, isDirectory } = await Deno.stat(path);
   if (isBlockDevice) throw new Error(`${path} is a device: its volume needs volumeMode Block`);
   if (!isDirectory) throw new Error(`${path} is not a directory`);
@@ -85,7 +89,7 @@ function tearDown({ directory, pod }: ClaimVolume, { csi }: VolumeContext): Prom
   return csi.takeDown(directory, String(pod.metadata.uid));
 }
 
-function driverVolume({ source }: ClaimVolume, found: KubeObject): CsiVolume {
+function driverVolume({ source }: ClaimVolume, found: PersistentVolume): CsiVolume {
   return persistentVolume(found, source.readOnly === true);
 }
 

@@ -9,10 +9,10 @@ import {
   HAS_DIRECTORY,
   isDirectoryDeletable,
 } from "../../api/kinds/storage/local_path.ts";
-import type { KubeObject } from "../../api/meta.ts";
 import { persistentVolumeClaims, persistentVolumes } from "../../api/resources.ts";
 import { unitsOf } from "../../api/quantity.ts";
 import { ApiError } from "../../api/status.ts";
+import type { PersistentVolume, PersistentVolumeClaim, Pod } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { settleAll } from "../try_each.ts";
 import { namesIn, removeTree } from "./remove_tree.ts";
@@ -25,8 +25,8 @@ export interface ClaimQuestion {
 
 /** A claim, and the volume that it is bound to. */
 export interface BoundClaim {
-  readonly claim: KubeObject;
-  readonly volume: KubeObject;
+  readonly claim: PersistentVolumeClaim;
+  readonly volume: PersistentVolume;
 }
 
 /** @returns the size in bytes that the claim's files should have by now; null = they have it */
@@ -50,17 +50,20 @@ export class ClaimedVolumes {
   }
 
   /** The last result of `read`; it is called if there is none. */
-  async find(pod: KubeObject, question: ClaimQuestion): Promise<BoundClaim> {
+  async find(pod: Pod, question: ClaimQuestion): Promise<BoundClaim> {
     return this.#bound.get(String(pod.metadata.uid))?.get(question.claimName) ??
       await this.read(pod, question);
   }
 
   /** Errors: rejects if the pod has no such volume yet, or not any more. */
-  async read(pod: KubeObject, { claimName: name, isOwn }: ClaimQuestion): Promise<BoundClaim> {
+  async read(pod: Pod, { claimName: name, isOwn }: ClaimQuestion): Promise<BoundClaim> {
     const { namespace, uid } = pod.metadata;
     const ofPod = this.#bound.get(String(uid)) ?? new Map<string, BoundClaim>();
     this.#bound.set(String(uid), ofPod);
-    const claim = await this.#client.get<KubeObject>(persistentVolumeClaims, { namespace, name });
+    const claim = await this.#client.get<PersistentVolumeClaim>(persistentVolumeClaims, {
+      namespace,
+      name,
+    });
     const owner = claim.metadata.ownerReferences?.find(({ controller }) => controller);
     if (isOwn && owner?.uid !== uid) {
       throw new Error(
@@ -70,7 +73,9 @@ export class ClaimedVolumes {
     }
     const volumeName: string | undefined = claim.spec.volumeName;
     if (claim.status?.phase !== "Bound" || !volumeName) throw new Error("PVC is not bound");
-    const volume = await this.#client.get<KubeObject>(persistentVolumes, { name: volumeName });
+    const volume = await this.#client.get<PersistentVolume>(persistentVolumes, {
+      name: volumeName,
+    });
     if (volume.spec.claimRef?.uid !== claim.metadata.uid) {
       throw new Error(`volume ${volumeName} is bound to another claim`);
     }
@@ -91,7 +96,7 @@ export class ClaimedVolumes {
       type: "application/strategic-merge-patch+json",
       body: {
         status: {
-          capacity: { storage: spec.capacity.storage },
+          capacity: { storage: spec.capacity?.storage },
           conditions: ["FileSystemResizePending", "Resizing"]
             .map((type) => ({ type, $patch: "delete" })),
         },
@@ -104,11 +109,11 @@ export class ClaimedVolumes {
    * time; after a data directory was moved, it is at another one.
    * Errors: rejects if the directory is missing: an empty one would look like lost data.
    */
-  async directoryOf(volume: KubeObject): Promise<string> {
+  async directoryOf(volume: PersistentVolume): Promise<string> {
     const name = volume.metadata.name!;
     const place = join(this.#directory, name);
     const hadDirectory = volume.metadata.finalizers?.includes(HAS_DIRECTORY) ?? false;
-    for (const path of new Set([place, volume.spec.hostPath.path])) {
+    for (const path of new Set([place, volume.spec.hostPath?.path ?? place])) {
       if (!await Deno.stat(path).then(() => true, () => false)) continue;
       if (!hadDirectory) await this.#setFinalizers(volume, true);
       return path;
@@ -147,16 +152,16 @@ export class ClaimedVolumes {
   }
 
   /** @returns null if the API server has no such volume, or this node can't read it */
-  async #volume(name: string): Promise<KubeObject | null> {
+  async #volume(name: string): Promise<PersistentVolume | null> {
     try {
-      return await this.#client.get(persistentVolumes, { name });
+      return await this.#client.get<PersistentVolume>(persistentVolumes, { name });
     } catch (error) {
       if (error instanceof ApiError && (error.code === 404 || error.code === 403)) return null;
       throw error;
     }
   }
 
-  async #setFinalizers(volume: KubeObject, hasDirectory: boolean): Promise<void> {
+  async #setFinalizers(volume: PersistentVolume, hasDirectory: boolean): Promise<void> {
     const { name, uid, resourceVersion } = volume.metadata;
     const finalizers = finalizersOf(volume, hasDirectory);
     // The copies are outdated after this write, and also if it has a conflict.

@@ -2,15 +2,12 @@
  * The interface of a volume type. Each type is one file in this directory and one entry of
  * `kinds.ts`.
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod, VolumeSource } from "../../api/types.ts";
 import type { PodCredentials } from "../credentials/pod_credentials.ts";
 import type { CsiVolumes } from "../csi/csi_volumes.ts";
 import type { EnvironmentContext, Lookup } from "../container_config/environment.ts";
 import type { Renew } from "../references/renewals.ts";
 import type { ClaimedVolumes } from "./claimed_volumes.ts";
-
-/** A volume's source as the pod gives it; the API server has checked it. */
-export type Source = KubeObject["spec"];
 
 export interface TokenRequest {
   /** Absent = the API server. */
@@ -23,9 +20,10 @@ export interface MountedToken {
   readonly renewAtMillis: RenewAt;
 }
 
-export interface PodVolume {
-  readonly pod: KubeObject;
+export interface PodVolume<Source = unknown> {
+  readonly pod: Pod;
   readonly name: string;
+  /** As the pod gives it; the API server has checked it. */
   readonly source: Source;
   /** The volume's own path: a directory, or a mount point. */
   readonly directory: string;
@@ -55,7 +53,7 @@ export interface VolumeContext
   /** Set once the pod has had a container; from then on no request may delay its volumes. */
   readonly renew?: Renew;
   /** A token that is bound to the pod. */
-  readonly token: (pod: KubeObject, request: TokenRequest) => Promise<MountedToken>;
+  readonly token: (pod: Pod, request: TokenRequest) => Promise<MountedToken>;
   /** Absent: `clusterTrustBundle` and `podCertificate` are rejected. */
   readonly credentials?: Pick<PodCredentials, "certificate" | "trustBundle">;
 }
@@ -68,9 +66,9 @@ export interface MountedImage {
 /** When contents have to be renewed though nothing changes, milliseconds since 1970. */
 export type RenewAt = number;
 
-export interface VolumeKind {
+export interface VolumeKind<Source = unknown> {
   /** The field of a pod's volume that selects this type. */
-  readonly name: string;
+  readonly name: keyof VolumeSource;
   /** True if its files must never be written to the node's disk. */
   readonly isInMemory?: boolean;
   /**
@@ -79,22 +77,22 @@ export interface VolumeKind {
    * @returns the source to mount into containers: a path, or an image. Errors: rejects with the
    *   missing dependency.
    */
-  setUp(volume: PodVolume, context: VolumeContext): Promise<string | MountedImage>;
+  setUp(volume: PodVolume<Source>, context: VolumeContext): Promise<string | MountedImage>;
   /**
    * Updates the contents of a volume that was set up for the present sandbox.
    * Absent: they never change.
    * @returns the latest time to do so; Infinity = when the pod or an object that it references
    *   changes
    */
-  refresh?(volume: PodVolume, context: VolumeContext): Promise<RenewAt>;
+  refresh?(volume: PodVolume<Source>, context: VolumeContext): Promise<RenewAt>;
   /**
    * True if a volume that is set up, and that other pods can use too, needs the pod's SELinux label.
    * Absent: never.
    */
-  needsLabel?(volume: PodVolume, context: VolumeContext): Promise<boolean>;
+  needsLabel?(volume: PodVolume<Source>, context: VolumeContext): Promise<boolean>;
   /**
    * Reverts effects of `setUp` other than files in the directory, such as mounts. Can be called
    * repeatedly.
    */
-  tearDown?(volume: PodVolume, context: VolumeContext): Promise<void>;
+  tearDown?(volume: PodVolume<Source>, context: VolumeContext): Promise<void>;
 }

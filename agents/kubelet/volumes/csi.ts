@@ -1,4 +1,5 @@
 /** A volume that a CSI driver makes for one pod. */
+import type { CSIVolumeSource } from "../../api/types.ts";
 import { inlineVolume } from "../csi/mount_request.ts";
 import type { PodVolume, RenewAt, VolumeContext, VolumeKind } from "./contract.ts";
 
@@ -8,12 +9,13 @@ import type { PodVolume, RenewAt, VolumeContext, VolumeKind } from "./contract.t
  */
 export const REPEAT_MILLIS = 60_000;
 
-const volumeOf = ({ name, pod, source }: PodVolume) => inlineVolume(pod, name, source);
+const volumeOf = ({ name, pod, source }: PodVolume<CSIVolumeSource>) =>
+  inlineVolume(pod, name, source);
 
-export const csi: VolumeKind = {
+export const csi: VolumeKind<CSIVolumeSource> = {
   name: "csi",
   setUp: (volume, context) => context.csi.setUp(volume, volumeOf(volume), context),
-  async refresh(volume: PodVolume, context: VolumeContext): Promise<RenewAt> {
+  async refresh(volume: PodVolume<CSIVolumeSource>, context: VolumeContext): Promise<RenewAt> {
     await context.csi.adopt(volume);
     context.renew?.(volume.name, async () => {
       await context.csi.republish(volume, volumeOf(volume), context);

@@ -1,29 +1,29 @@
 /** Fields of the pod itself. */
-import type { KubeObject } from "../../api/meta.ts";
+import type { DownwardAPIVolumeSource, Pod } from "../../api/types.ts";
 import { fieldValue, resourceValue } from "../container_config/environment.ts";
-import type { Source, VolumeContext } from "./contract.ts";
+import type { VolumeContext } from "./contract.ts";
 import { fileVolume } from "./file_volume.ts";
 import { DEFAULT_MODE } from "./object_files.ts";
 import type { VolumeFile } from "./write_files.ts";
 
-export const downwardApi = fileVolume(
+export const downwardApi = fileVolume<DownwardAPIVolumeSource>(
   { name: "downwardAPI", isInMemory: true },
   ({ pod, source }, context) => Promise.resolve({ files: downwardFiles(pod, source, context) }),
 );
 
 /** Errors: throws on a field that volumes don't offer. */
 export function downwardFiles(
-  pod: KubeObject,
-  source: Source,
+  pod: Pod,
+  source: DownwardAPIVolumeSource,
   context: VolumeContext,
 ): VolumeFile[] {
   const encoder = new TextEncoder();
-  return (source.items ?? []).map((item: Source) => ({
+  return (source.items ?? []).map((item) => ({
     path: item.path,
     bytes: encoder.encode(
       item.fieldRef !== undefined
         ? fieldValue(pod, item.fieldRef.fieldPath, context)
-        : resourceValue(pod, null, item.resourceFieldRef, context.allocatable),
+        : resourceValue(pod, null, item.resourceFieldRef!, context.allocatable),
     ),
     mode: item.mode ?? source.defaultMode ?? DEFAULT_MODE,
   }));

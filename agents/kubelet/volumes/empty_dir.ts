@@ -1,11 +1,11 @@
 /** emptyDir: a directory with the pod's lifetime, on disk or in memory. */
-import type { KubeObject } from "../../api/meta.ts";
 import { unitsOf } from "../../api/quantity.ts";
+import type { EmptyDirVolumeSource, Pod } from "../../api/types.ts";
 import type { PodVolume, VolumeContext, VolumeKind } from "./contract.ts";
 import { mountMemory, unmountMemory } from "./memory_mounts.ts";
 import { giveToGroup } from "./ownership.ts";
 
-export const emptyDir: VolumeKind = {
+export const emptyDir: VolumeKind<EmptyDirVolumeSource> = {
   name: "emptyDir",
   async setUp(volume, context) {
     const { directory, source } = volume;
@@ -35,7 +35,7 @@ async function setUpOnDisk({ directory, pod }: PodVolume, context: VolumeContext
 }
 
 async function setUpInMemory(
-  { directory, pod, source }: PodVolume,
+  { directory, pod, source }: PodVolume<EmptyDirVolumeSource>,
   { allocatable }: VolumeContext,
 ): Promise<void> {
   await Deno.mkdir(directory, { recursive: true });
@@ -50,10 +50,8 @@ async function setUpInMemory(
 }
 
 /** The sum of all containers' memory limits; undefined if one has no limit. */
-function memoryLimit({ spec }: KubeObject): string | undefined {
-  const limits = (spec.containers ?? []).map((one: KubeObject["spec"]) =>
-    unitsOf(one.resources?.limits?.memory)
-  );
+function memoryLimit({ spec }: Pod): string | undefined {
+  const limits = (spec.containers ?? []).map((one) => unitsOf(one.resources?.limits?.memory));
   if (limits.includes(0)) return undefined;
   return String(limits.reduce((sum: number, one: number) => sum + one, 0));
 }

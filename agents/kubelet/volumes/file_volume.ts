@@ -11,11 +11,11 @@ export interface FileContents {
 }
 
 /** @param contentsOf returns the current contents of the volume; rejects with the missing object */
-export function fileVolume(
+export function fileVolume<Source>(
   { isInMemory, name }: Required<Pick<VolumeKind, "isInMemory" | "name">>,
-  contentsOf: (volume: PodVolume, context: VolumeContext) => Promise<FileContents>,
-): VolumeKind {
-  const refresh = async (volume: PodVolume, context: VolumeContext) => {
+  contentsOf: (volume: PodVolume<Source>, context: VolumeContext) => Promise<FileContents>,
+): VolumeKind<Source> {
+  const refresh = async (volume: PodVolume<Source>, context: VolumeContext) => {
     const { directory, pod } = volume;
     const { files, renewAtMillis = Infinity } = await contentsOf(volume, context);
     await Deno.mkdir(directory, { recursive: true });

@@ -1,7 +1,8 @@
 /** hostPath: a file or directory of the node. */
+import type { HostPathVolumeSource } from "../../api/types.ts";
 import type { VolumeKind } from "./contract.ts";
 
-export const hostPath: VolumeKind = {
+export const hostPath: VolumeKind<HostPathVolumeSource> = {
   name: "hostPath",
   async setUp({ source }) {
     await prepare(source);

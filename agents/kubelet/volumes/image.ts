@@ -1,22 +1,22 @@
 /** The files of an image, read-only. The runtime mounts them; `startContainer` pulls the image. */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Container, ImageVolumeSource, Pod } from "../../api/types.ts";
 import { type ContainerConfig, isContainerdBefore, type RuntimeVersion } from "../runtime_port.ts";
-import type { Source, VolumeKind } from "./contract.ts";
+import type { VolumeKind } from "./contract.ts";
 
-export const image: VolumeKind = {
+export const image: VolumeKind<ImageVolumeSource> = {
   name: "image",
-  setUp: ({ source }) => Promise.resolve({ image: source.reference }),
+  setUp: ({ source }) => Promise.resolve({ image: source.reference ?? "" }),
 };
 
 /** PURE. The image volumes that a container mounts, for `ensureImage`. */
-export function mountedImages(pod: KubeObject, container: Source): readonly Source[] {
-  const names = new Set((container.volumeMounts ?? []).map(({ name }: Source) => name));
+export function mountedImages(pod: Pod, container: Container): readonly Container[] {
+  const names = new Set((container.volumeMounts ?? []).map(({ name }) => name));
   return (pod.spec.volumes ?? [])
-    .filter((one: Source) => one.image !== undefined && names.has(one.name))
-    .map((one: Source) => ({
+    .filter((one) => one.image !== undefined && names.has(one.name))
+    .map((one) => ({
       name: container.name,
-      image: one.image.reference,
-      imagePullPolicy: one.image.pullPolicy,
+      image: one.image?.reference,
+      imagePullPolicy: one.image?.pullPolicy,
     }));
 }
 
@@ -25,7 +25,7 @@ export function mountedImages(pod: KubeObject, container: Source): readonly Sour
  * @param ids by the names in the pod's spec
  */
 export function withImageIds(
-  { metadata: { annotations } }: KubeObject,
+  { metadata: { annotations } }: Pod,
   mounts: ContainerConfig["mounts"],
   ids: ReadonlyMap<string, string>,
 ): ContainerConfig["mounts"] {

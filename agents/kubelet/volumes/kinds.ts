@@ -1,8 +1,8 @@
 /** The kinds of volumes that this node offers. */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod, Volume } from "../../api/types.ts";
 import { ephemeral, persistentVolumeClaim } from "./claim.ts";
 import { configMap } from "./config_map.ts";
-import type { Source, VolumeKind } from "./contract.ts";
+import type { VolumeKind } from "./contract.ts";
 import { csi } from "./csi.ts";
 import { downwardApi } from "./downward_api.ts";
 import { emptyDir } from "./empty_dir.ts";
@@ -28,12 +28,12 @@ const KINDS: readonly VolumeKind[] = [
 const WRITTEN = [configMap, secret, downwardApi, projected];
 
 /** Names of the volumes that no other pod uses. */
-export function ownVolumes(pod: KubeObject): ReadonlySet<string> {
+export function ownVolumes(pod: Pod): ReadonlySet<string> {
   return namesOf(pod, (one) => isOneOf([emptyDir, ...WRITTEN], one));
 }
 
 /** Names of the volumes that are read-only, regardless of the containers' mounts. */
-export function readOnlyVolumes(pod: KubeObject): ReadonlySet<string> {
+export function readOnlyVolumes(pod: Pod): ReadonlySet<string> {
   return namesOf(
     pod,
     (one) => isOneOf(WRITTEN, one) || (one.persistentVolumeClaim ?? one.csi)?.readOnly === true,
@@ -41,26 +41,26 @@ export function readOnlyVolumes(pod: KubeObject): ReadonlySet<string> {
 }
 
 /** Names of the volumes whose files must not be on the node's disk. */
-export function memoryVolumes(pod: KubeObject): ReadonlySet<string> {
+export function memoryVolumes(pod: Pod): ReadonlySet<string> {
   const kinds = KINDS.filter(({ isInMemory }) => isInMemory);
   return namesOf(pod, (one) => isOneOf(kinds, one) || one.emptyDir?.medium === "Memory");
 }
 
-function namesOf({ spec }: KubeObject, matches: (volume: Source) => boolean): ReadonlySet<string> {
-  const volumes: Source[] = spec.volumes ?? [];
+function namesOf({ spec }: Pod, matches: (volume: Volume) => boolean): ReadonlySet<string> {
+  const volumes = spec.volumes ?? [];
   return new Set(volumes.filter(matches).map(({ name }) => name));
 }
 
-function isOneOf(kinds: readonly VolumeKind[], volume: Source): boolean {
+function isOneOf(kinds: readonly VolumeKind[], volume: Volume): boolean {
   return kinds.some(({ name }) => volume[name] !== undefined);
 }
 
-export function isSupported(volume: Source): boolean {
+export function isSupported(volume: Volume): boolean {
   return isOneOf(KINDS, volume);
 }
 
 /** @param volume as the pod lists it. Errors: throws naming a kind that isn't offered. */
-export function kindOf(volume: Source): VolumeKind {
+export function kindOf(volume: Volume): VolumeKind {
   const kind = KINDS.find(({ name }) => volume[name] !== undefined);
   if (kind !== undefined) return kind;
   const name = Object.keys(volume).find((key) => key !== "name") ?? "none";

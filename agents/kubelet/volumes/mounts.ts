@@ -1,8 +1,9 @@
 /** The mounts of one container. */
 import { join } from "node:path";
+import type { Container } from "../../api/types.ts";
 import { propagationOf } from "../container_config/runtime_config.ts";
 import type { ContainerConfig } from "../runtime_port.ts";
-import type { MountedImage, Source } from "./contract.ts";
+import type { MountedImage } from "./contract.ts";
 import { mountPart, namesOfPart } from "./sub_path.ts";
 
 export interface MountOptions {
@@ -22,13 +23,13 @@ export interface MountOptions {
  * Errors: rejects when the container names a volume that the pod lacks, or a path outside of one.
  */
 export async function mountsOf(
-  container: Source,
+  container: Container,
   volumes: ReadonlyMap<string, string | MountedImage>,
   { expandPath, partsDirectory, readOnly = new Set(), relabelled = new Set(), canRecurse = false }:
     MountOptions,
 ): Promise<ContainerConfig["mounts"]> {
   return await Promise.all(
-    (container.volumeMounts ?? []).map(async (mount: Source, index: number) => {
+    (container.volumeMounts ?? []).map(async (mount, index: number) => {
       const content = volumes.get(mount.name);
       if (content === undefined) throw new Error(`volume "${mount.name}" is not declared`);
       if (mount.recursiveReadOnly === "Enabled" && !canRecurse) {

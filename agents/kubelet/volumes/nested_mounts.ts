@@ -3,14 +3,13 @@
  * Source: pkg/volume/util/nested_volumes.go (v1.36).
  */
 import { join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
-import type { Source } from "./contract.ts";
+import type { Pod, VolumeMount } from "../../api/types.ts";
 
 /** @returns the paths, relative to a volume, at which the pod's containers mount other volumes */
-export function nestedMountPoints({ spec }: KubeObject, volumeName: string): readonly string[] {
+export function nestedMountPoints({ spec }: Pod, volumeName: string): readonly string[] {
   const { containers = [], ephemeralContainers = [], initContainers = [] } = spec;
-  return [...initContainers, ...containers, ...ephemeralContainers].flatMap((container: Source) => {
-    const mounts: readonly Source[] = container.volumeMounts ?? [];
+  return [...initContainers, ...containers, ...ephemeralContainers].flatMap((container) => {
+    const mounts = container.volumeMounts ?? [];
     const paths = mounts.map(directoryOf);
     const whole = mounts.filter((one) =>
       one.name === volumeName && !one.subPath && !one.subPathExpr
@@ -24,7 +23,7 @@ export function nestedMountPoints({ spec }: KubeObject, volumeName: string): rea
 }
 
 /** Absolute, without `..`, and with a final slash. */
-function directoryOf({ mountPath }: Source): string {
+function directoryOf({ mountPath }: VolumeMount): string {
   return join("/", mountPath, "/");
 }
 

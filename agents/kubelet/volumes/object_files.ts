@@ -1,6 +1,7 @@
 /** The keys of a ConfigMap or Secret as files. */
 import type { KubeObject } from "../../api/meta.ts";
-import type { Source, VolumeContext } from "./contract.ts";
+import type { ConfigMapVolumeSource } from "../../api/types.ts";
+import type { VolumeContext } from "./contract.ts";
 import type { VolumeFile } from "./write_files.ts";
 
 export const DEFAULT_MODE = 0o644;
@@ -8,7 +9,7 @@ export const DEFAULT_MODE = 0o644;
 /** Errors: rejects naming the object or key that is missing and not optional. */
 export async function objectFiles(
   kind: "configMap" | "secret",
-  source: Source,
+  source: ConfigMapVolumeSource,
   { lookup }: Pick<VolumeContext, "lookup">,
 ): Promise<VolumeFile[]> {
   const object = await lookup(kind, source.name);
@@ -21,7 +22,7 @@ export async function objectFiles(
   if (source.items === undefined) {
     return [...bytes].map(([path, value]) => ({ path, bytes: value, mode }));
   }
-  return source.items.flatMap((item: Source) => {
+  return source.items.flatMap((item) => {
     const value = bytes.get(item.key);
     if (value !== undefined) return [{ path: item.path, bytes: value, mode: item.mode ?? mode }];
     if (source.optional) return [];

@@ -4,7 +4,7 @@
  */
 import { closeSync, fstatSync } from "node:fs";
 import { join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import { mustRun } from "../../machine/program.ts";
 import { isInexact } from "./inexact_name.ts";
 import { namesIn } from "./remove_tree.ts";
@@ -20,7 +20,7 @@ interface Use {
 }
 
 /** Changes the group of a volume to the pod's fsGroup, according to its `fsGroupChangePolicy`. */
-export async function giveToPod(path: string, { spec }: KubeObject, use: Use): Promise<void> {
+export async function giveToPod(path: string, { spec }: Pod, use: Use): Promise<void> {
   const { fsGroup, fsGroupChangePolicy } = spec.securityContext ?? {};
   if (fsGroup === undefined) return;
   const isEnough = fsGroupChangePolicy === "OnRootMismatch";

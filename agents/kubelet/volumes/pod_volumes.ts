@@ -1,22 +1,22 @@
 /** Sets up, refreshes and tears down all volumes of a pod. */
 import { join } from "node:path";
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod, Volume } from "../../api/types.ts";
 import { messageOf } from "../../machine/log.ts";
 import { markWithoutRecord } from "../csi/volume_records.ts";
 import { pluginOf } from "../metrics/plan_volume_metrics.ts";
 import { settleAll, tryEach } from "../try_each.ts";
-import type { MountedImage, PodVolume, RenewAt, Source, VolumeContext } from "./contract.ts";
+import type { MountedImage, PodVolume, RenewAt, VolumeContext } from "./contract.ts";
 import { isSupported, kindOf, memoryVolumes, ownVolumes } from "./kinds.ts";
 import { removeIfOnDisk, unmountAllMemory, unmountMemory } from "./memory_mounts.ts";
 import { namesIn, removeTree } from "./remove_tree.ts";
 import { unmountParts } from "./sub_path.ts";
 
 /** Directory of all files of a pod on this machine's disk. */
-export function podDirectory(root: string, pod: KubeObject): string {
+export function podDirectory(root: string, pod: Pod): string {
   return join(root, "pods", String(pod.metadata.uid));
 }
 
-export function makePodDirectory(root: string, pod: KubeObject): string {
+export function makePodDirectory(root: string, pod: Pod): string {
   const directory = podDirectory(root, pod);
   // Other users of this machine can't read a pod's Secrets.
   Deno.mkdirSync(directory, { recursive: true, mode: 0o750 });
@@ -29,7 +29,7 @@ export function makePodDirectory(root: string, pod: KubeObject): string {
  * Errors: rejects with the volume's name and the missing dependency.
  */
 export async function setUpVolumes(
-  pod: KubeObject,
+  pod: Pod,
   context: VolumeContext,
 ): Promise<Map<string, string | MountedImage>> {
   const paths = new Map<string, string | MountedImage>();
@@ -50,9 +50,9 @@ export async function setUpVolumes(
  * @returns when to do so again at the latest
  * Errors: rejects as `setUpVolumes`, once the others are up to date.
  */
-export async function refreshVolumes(pod: KubeObject, context: VolumeContext): Promise<RenewAt> {
+export async function refreshVolumes(pod: Pod, context: VolumeContext): Promise<RenewAt> {
   markOwnVolumes(context.root, pod);
-  const renewals = (pod.spec.volumes ?? []).map((source: Source) =>
+  const renewals = (pod.spec.volumes ?? []).map((source) =>
     about(
       source,
       async () =>
@@ -64,7 +64,7 @@ export async function refreshVolumes(pod: KubeObject, context: VolumeContext): P
 
 /** Names of the volumes, once set up, whose files the runtime gives the pod's SELinux label. */
 export async function relabelledVolumes(
-  pod: KubeObject,
+  pod: Pod,
   context: VolumeContext,
 ): Promise<ReadonlySet<string>> {
   const names = new Set(ownVolumes(pod));
@@ -76,7 +76,7 @@ export async function relabelledVolumes(
 }
 
 /** Marks the volumes whose contents the pod chooses, if it has a directory for volumes. */
-export function markOwnVolumes(root: string, pod: KubeObject): void {
+export function markOwnVolumes(root: string, pod: Pod): void {
   for (const name of ownVolumes(pod)) markWithoutRecord(volumeDirectory(root, pod, name));
 }
 
@@ -84,12 +84,12 @@ export function markOwnVolumes(root: string, pod: KubeObject): void {
  * Deletes files on the disk that belong in memory, so that the next set-up mounts a tmpfs. No
  * container of the pod may be running.
  */
-export async function removeFilesOnDisk(root: string, pod: KubeObject): Promise<void> {
+export async function removeFilesOnDisk(root: string, pod: Pod): Promise<void> {
   for (const name of memoryVolumes(pod)) await removeIfOnDisk(volumeDirectory(root, pod, name));
 }
 
 /** Frees the volumes in memory of a pod that has ended, with its Secrets and tokens. */
-export async function removeMemoryVolumes(root: string, pod: KubeObject): Promise<void> {
+export async function removeMemoryVolumes(root: string, pod: Pod): Promise<void> {
   await tryEach(memoryVolumes(pod), async (name) => {
     await unmountMemory(volumeDirectory(root, pod, name));
     await removeTree(volumeDirectory(root, pod, name));
@@ -100,9 +100,9 @@ export async function removeMemoryVolumes(root: string, pod: KubeObject): Promis
  * Tears the volumes down and removes the pod's directory.
  * Errors: rejects if something is still mounted in it, which is left unchanged.
  */
-export async function tearDownVolumes(pod: KubeObject, context: VolumeContext): Promise<void> {
+export async function tearDownVolumes(pod: Pod, context: VolumeContext): Promise<void> {
   await unmountParts(podDirectory(context.root, pod));
-  const sources: readonly Source[] = pod.spec.volumes ?? [];
+  const sources = pod.spec.volumes ?? [];
   await tryEach(
     sources.filter(isSupported),
     async (source) => await kindOf(source).tearDown?.(volumeOf(pod, source, context.root), context),
@@ -133,20 +133,20 @@ export async function removeDirectoriesExcept(
   });
 }
 
-function volumeOf(pod: KubeObject, volume: Source, root: string): PodVolume {
+function volumeOf(pod: Pod, volume: Volume, root: string): PodVolume {
   const { name } = volume;
   const directory = volumeDirectory(root, pod, name);
   return { pod, name, source: volume[kindOf(volume).name], directory };
 }
 
-function volumeDirectory(root: string, pod: KubeObject, name: string): string {
+function volumeDirectory(root: string, pod: Pod, name: string): string {
   return join(podDirectory(root, pod), "volumes", name);
 }
 
 /** A volume is not ready. */
 export class VolumeError extends Error {}
 
-async function about<T>({ name }: Source, work: () => Promise<T>): Promise<T> {
+async function about<T>({ name }: Volume, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

@@ -3,8 +3,8 @@
  * certificates, which expire.
  * Source: pkg/volume/projected/projected.go (v1.36).
  */
-import type { KubeObject } from "../../api/meta.ts";
-import type { PodVolume, RenewAt, Source, VolumeContext } from "./contract.ts";
+import type { Pod, ProjectedVolumeSource, VolumeProjection } from "../../api/types.ts";
+import type { PodVolume, RenewAt, VolumeContext } from "./contract.ts";
 import { downwardFiles } from "./downward_api.ts";
 import { type FileContents, fileVolume } from "./file_volume.ts";
 import { DEFAULT_MODE, objectFiles } from "./object_files.ts";
@@ -14,7 +14,7 @@ const DEFAULT_TOKEN_SECONDS = 3600;
 /** A credential for one user is not readable for others. */
 const PRIVATE_MODE = 0o600;
 
-export const projected = fileVolume(
+export const projected = fileVolume<ProjectedVolumeSource>(
   { name: "projected", isInMemory: true },
   async (volume, context) => {
     const files: VolumeFile[] = [];
@@ -29,50 +29,46 @@ export const projected = fileVolume(
 );
 
 async function contentsOf(
-  source: Source,
+  source: VolumeProjection,
   index: number,
-  { name, pod, source: { defaultMode = DEFAULT_MODE } }: PodVolume,
+  { name, pod, source: { defaultMode = DEFAULT_MODE } }: PodVolume<ProjectedVolumeSource>,
   context: VolumeContext,
 ): Promise<FileContents> {
-  const [[kind, own]] = Object.entries<Source>(source);
+  const { clusterTrustBundle, downwardAPI, podCertificate, serviceAccountToken } = source;
   const { credentials } = context;
   const fileOf = (path: string, text: string) => credentialFile(pod, { path, text, defaultMode });
-  switch (kind) {
-    case "configMap":
-    case "secret":
-      return { files: await objectFiles(kind, { defaultMode, ...own }, context) };
-    case "downwardAPI":
-      return { files: downwardFiles(pod, { defaultMode, ...own }, context) };
-    case "serviceAccountToken": {
-      const { audience, expirationSeconds = DEFAULT_TOKEN_SECONDS } = own;
-      const { token, renewAtMillis } = await context.token(pod, { audience, expirationSeconds });
-      return { files: [fileOf(own.path, token)], renewAtMillis };
-    }
-    case "clusterTrustBundle":
-      if (credentials === undefined) break;
-      return { files: [fileOf(own.path, await credentials.trustBundle(pod, own))] };
-    case "podCertificate": {
-      if (credentials === undefined) break;
-      const { chain, key, renewAtMillis } = await credentials.certificate(
-        pod,
-        `${name}/${index}`,
-        own,
-        context.renew,
-      );
-      const texts = [
-        [own.credentialBundlePath, key + chain],
-        [own.keyPath, key],
-        [own.certificateChainPath, chain],
-      ];
-      const files = texts.filter(([path]) => path).map(([path, text]) => fileOf(path, text));
-      return { files, renewAtMillis };
-    }
+  for (const kind of ["configMap", "secret"] as const) {
+    if (!source[kind]) continue;
+    return { files: await objectFiles(kind, { defaultMode, ...source[kind] }, context) };
   }
+  if (downwardAPI) return { files: downwardFiles(pod, { defaultMode, ...downwardAPI }, context) };
+  if (serviceAccountToken) {
+    const { audience, expirationSeconds = DEFAULT_TOKEN_SECONDS, path } = serviceAccountToken;
+    const { token, renewAtMillis } = await context.token(pod, { audience, expirationSeconds });
+    return { files: [fileOf(path, token)], renewAtMillis };
+  }
+  if (clusterTrustBundle && credentials) {
+    const anchors = await credentials.trustBundle(pod, clusterTrustBundle);
+    return { files: [fileOf(clusterTrustBundle.path, anchors)] };
+  }
+  if (podCertificate && credentials) {
+    const { chain, key, renewAtMillis } = await credentials
+      .certificate(pod, `${name}/${index}`, podCertificate, context.renew);
+    const texts = [
+      [podCertificate.credentialBundlePath, key + chain],
+      [podCertificate.keyPath, key],
+      [podCertificate.certificateChainPath, chain],
+    ] as const;
+    const files = texts.flatMap(([path, text]) => path ? [fileOf(path, text)] : []);
+    return { files, renewAtMillis };
+  }
+  const [kind] = Object.keys(source);
+  if (kind === undefined) return { files: [] };
   throw new Error(`projected source ${kind} is not supported on this node`);
 }
 
 function credentialFile(
-  pod: KubeObject,
+  pod: Pod,
   { path, text, defaultMode }: { path: string; text: string; defaultMode: number },
 ): VolumeFile {
   const owner = onlyUser(pod);
@@ -82,8 +78,8 @@ function credentialFile(
 }
 
 /** The common user of all containers; undefined if one has none, or they differ. */
-function onlyUser({ spec }: KubeObject): number | undefined {
-  const users = [...spec.initContainers ?? [], ...spec.containers ?? []].map((container: Source) =>
+function onlyUser({ spec }: Pod): number | undefined {
+  const users = [...spec.initContainers ?? [], ...spec.containers ?? []].map((container) =>
     container.securityContext?.runAsUser ?? spec.securityContext?.runAsUser
   );
   return users.every((user) => user === users[0]) ? users[0] : undefined;

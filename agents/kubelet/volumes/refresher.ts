@@ -2,7 +2,7 @@
  * Schedules the refresh of running pods' volumes: when a source has changed, and before a token
  * expires.
  */
-import type { KubeObject } from "../../api/meta.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Cancel, Clock } from "../../machine/clock.ts";
 import type { VolumeContext } from "./contract.ts";
 import { refreshVolumes } from "./pod_volumes.ts";
@@ -40,7 +40,7 @@ export class VolumeRefresher {
    * Updates a running pod's volumes if they are due.
    * Errors: rejects with the missing dependency; it is retried a minute later.
    */
-  async refresh(pod: KubeObject, context: VolumeContext): Promise<void> {
+  async refresh(pod: Pod, context: VolumeContext): Promise<void> {
     const { clock } = this.#options;
     const uid = String(pod.metadata.uid);
     let turn = this.#turns.get(uid);

@@ -4,6 +4,7 @@
  */
 import type { KubeObject } from "../../api/meta.ts";
 import { serviceAccounts } from "../../api/resources.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import type { Clock } from "../../machine/clock.ts";
 import type { Renew } from "../references/renewals.ts";
@@ -36,7 +37,7 @@ export class ServiceAccountTokens {
    * @param renew if set, the last token is returned while it is renewed, even if it has expired
    * Errors: rejects if there is no token that is still good.
    */
-  async get(pod: KubeObject, request: TokenRequest, renew?: Renew): Promise<MountedToken> {
+  async get(pod: Pod, request: TokenRequest, renew?: Renew): Promise<MountedToken> {
     const podUid = String(pod.metadata.uid);
     const key = JSON.stringify([podUid, request.audience, request.expirationSeconds]);
     const known = this.#known.get(key);
@@ -62,7 +63,7 @@ export class ServiceAccountTokens {
     for (const [key, known] of this.#known) if (known.podUid === podUid) this.#known.delete(key);
   }
 
-  async #request(pod: KubeObject, { audience, expirationSeconds }: TokenRequest) {
+  async #request(pod: Pod, { audience, expirationSeconds }: TokenRequest) {
     const { name, namespace, uid } = pod.metadata;
     const account = pod.spec.serviceAccountName ?? "default";
     const { spec, status } = await this.#client.create<KubeObject>(serviceAccounts, {

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { closeSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
+import type { Pod, Volume } from "../../api/types.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { NO_CSI } from "../../../tests/fakes/pod_fixtures.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
@@ -148,7 +149,7 @@ Deno.test("volume files: of a ConfigMap, all keys or the selected ones with thei
   await assert.rejects(filesOf({}, null), /configmap "c" not found/);
 });
 
-const POD = (volumes: unknown[], fields: KubeObject["metadata"] = {}): KubeObject => ({
+const POD = (volumes: Volume[], fields: KubeObject["metadata"] = {}): Pod => ({
   metadata: { name: "p", namespace: "default", uid: "u1", ...fields },
   spec: { serviceAccountName: "builder", containers: [{ name: "c" }], volumes },
 });
@@ -157,6 +158,7 @@ const ACCESS = {
   name: "access",
   projected: {
     sources: [
+      {},
       { serviceAccountToken: { expirationSeconds: 3607, path: "token" } },
       { configMap: { name: "root", items: [{ key: "ca.crt", path: "ca.crt" }] } },
       { downwardAPI: { items: [{ path: "labels", fieldRef: { fieldPath: "metadata.labels" } }] } },
@@ -255,7 +257,7 @@ Deno.test("only the user of the containers can read a service account token, if 
     await start();
     const pod = POD([ACCESS]);
     const modeWith = async (uid: string, ...users: readonly (number | undefined)[]) => {
-      const containers = users.map((runAsUser) => ({ securityContext: { runAsUser } }));
+      const containers = users.map((runAsUser) => ({ name: "c", securityContext: { runAsUser } }));
       const one = { metadata: { ...pod.metadata, uid }, spec: { ...pod.spec, containers } };
       const directory = String((await setUpVolumes(one, context)).get("access"));
       return (await Deno.stat(join(directory, "token"))).mode! & 0o777;
@@ -459,7 +461,7 @@ Deno.test("fsGroupChangePolicy: a claim's files get the fsGroup of each new pod,
     const path = join(root, "volumes/v");
     const secret = join(path, "secret");
     /** @returns the mode of a file that only its owner could access before the pod was set up */
-    const modeAfter = async (uid: string, fsGroupChangePolicy?: string) => {
+    const modeAfter = async (uid: string, fsGroupChangePolicy?: "OnRootMismatch") => {
       const pod = POD([{ name: "d", persistentVolumeClaim: { claimName: "data" } }]);
       pod.metadata.uid = uid;
       pod.spec.securityContext = { fsGroup: GROUP, fsGroupChangePolicy };
@@ -482,7 +484,7 @@ Deno.test("fsGroupChangePolicy: a claim's files get the fsGroup of each new pod,
 Deno.test("an ephemeral claim of another owner, or an unbound claim, is rejected", () =>
   withDirectory(async (root) => {
     const { client, context } = world(root);
-    const ephemeral = POD([{ name: "d", ephemeral: { volumeClaimTemplate: {} } }]);
+    const ephemeral = POD([{ name: "d", ephemeral: { volumeClaimTemplate: { spec: {} } } }]);
     const metadata = { namespace: "default", name: "p-d" };
     await client.create(persistentVolumeClaims, { ...CLAIM, metadata });
     await assert.rejects(setUpVolumes(ephemeral, context), /pod is not owner/);
@@ -494,7 +496,10 @@ Deno.test("an ephemeral claim of another owner, or an unbound claim, is rejected
 Deno.test("writable local and CSI volumes are relabelled for SELinux, and host paths never", async () => {
   const { client, context } = world("");
   const sources = { local: { path: "/" }, hostPath: { path: "/" }, csi: { driver: "d" } };
-  const volumes: object[] = [{ name: "inline", csi: {} }, { name: "host", hostPath: {} }];
+  const volumes: Volume[] = [{ name: "inline", csi: sources.csi }, {
+    name: "host",
+    hostPath: sources.hostPath,
+  }];
   for (const [name, source] of Object.entries(sources)) {
     const { metadata: claimRef } = await client.create(persistentVolumeClaims, {
       metadata: { namespace: "default", name },
@@ -532,7 +537,7 @@ Deno.test("a claim with readOnly is mounted read-only in every container", async
 });
 
 Deno.test("an image volume is mounted read-only by the runtime, and pulled according to its pullPolicy", async () => {
-  const image = { reference: "registry.example/site:2", pullPolicy: "Never" };
+  const image = { reference: "registry.example/site:2", pullPolicy: "Never" } as const;
   const pod = POD([{ name: "site", image }, { name: "unused", image }]);
   const container = {
     name: "c",

@@ -5,6 +5,7 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { leases, nodes, pods } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
+import type { Pod } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import type { Cancel, Clock } from "../../machine/clock.ts";
 import type { Change, Informer } from "../../client/informer.ts";
@@ -177,7 +178,7 @@ export class SimulatedNodes {
     const nowMillis = this.#options.clock.nowMillis();
     node.usage ??= newUsageMemory(nowMillis);
     const bound = this.#options.pods.lister.byIndex(BY_NODE, name);
-    const usage = planUsage(bound, node.usage, nowMillis, this.#options.usage);
+    const usage = planUsage(bound as readonly Pod[], node.usage, nowMillis, this.#options.usage);
     return formatResourceMetrics(usage.node, usage.containers);
   }
 
@@ -224,7 +225,7 @@ export class SimulatedNodes {
     const seen = view === undefined ? pod : view(pod);
     if (seen === null || (this.#rules !== null && this.#isHeld(pod, this.#rules))) return;
     const nowMillis = clock.nowMillis();
-    const action = planPod(seen, {
+    const action = planPod(seen as Pod, {
       hostAddress: node.address,
       podAddress: pod.status?.podIP ?? this.#nextAddress(true),
       nowMillis,

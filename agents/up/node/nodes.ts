@@ -4,6 +4,7 @@ import { nodeUser } from "../../api/component_users.ts";
 import { isSimulated } from "../../api/diagnose.ts";
 import type { KubeObject, UserInfo } from "../../api/meta.ts";
 import { nodes as nodeResource } from "../../api/resources.ts";
+import type { Pod } from "../../api/types.ts";
 import type {
   ByteDuplex,
   ExecOutcome,
@@ -224,24 +225,27 @@ export class KubeletDirectory implements KubeletPort {
   }
 
   logs(request: KubeletRequest, signal: AbortSignal): Promise<ReadableStream<Uint8Array>> {
-    return this.#with(request, (server) => server.logs(request, signal));
+    return this.#with(request, (server, target) => server.logs(target, signal));
   }
 
   exec(request: KubeletRequest, streams: ExecStreams): Promise<ExecOutcome> {
-    return this.#with(request, (server) => server.exec(request, streams));
+    return this.#with(request, (server, target) => server.exec(target, streams));
   }
 
   attach(request: KubeletRequest, streams: ExecStreams): Promise<ExecOutcome> {
-    return this.#with(request, (server) => server.attach(request, streams));
+    return this.#with(request, (server, target) => server.attach(target, streams));
   }
 
   portForward(request: KubeletRequest, port: number): Promise<ByteDuplex> {
-    return this.#with(request, (server) => server.portForward(request, port));
+    return this.#with(request, (server, target) => server.portForward(target, port));
   }
 
-  #with<T>(request: KubeletRequest, use: (server: KubeletServer) => Promise<T>): Promise<T> {
+  #with<T>(
+    request: KubeletRequest,
+    use: (server: KubeletServer, target: KubeletRequest & { readonly pod: Pod }) => Promise<T>,
+  ): Promise<T> {
     const server = this.#servers.get(request.nodeName);
-    if (server !== undefined) return use(server);
+    if (server !== undefined) return use(server, { ...request, pod: request.pod as Pod });
     return Promise.reject(new Error(`node ${request.nodeName} has no kubelet in this process`));
   }
 }

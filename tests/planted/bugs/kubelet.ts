@@ -194,8 +194,8 @@ export const KUBELET_BUGS: readonly PlantedBug[] = [
   {
     effect: "A pod with a container without a memory limit is killed at the limits of the others.",
     file: "agents/kubelet/cgroups/plan_cgroups.ts",
-    old: "    .every((one: Spec) => milliOf(one.resources?.limits?.[resource]) > 0);",
-    new: "    .some((one: Spec) => milliOf(one.resources?.limits?.[resource]) > 0);",
+    old: "    .every((one) => milliOf(one.resources?.limits?.[resource]) > 0);",
+    new: "    .some((one) => milliOf(one.resources?.limits?.[resource]) > 0);",
     testFile: "agents/kubelet/cgroups/cgroups_test.ts",
     test: "the limits of a pod are the sum of those of its containers",
   },
