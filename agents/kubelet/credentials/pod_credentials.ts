@@ -209,7 +209,11 @@ export class PodCredentials {
     projection.issued = {
       key: pending.key,
       chain: certificatesOf(certificateChain).join(""),
-      renewAtMillis: Date.parse(beginRefreshAt) + clock.random() * JITTER_MILLIS,
+      // On a node whose clock is ahead, each new certificate is due already.
+      renewAtMillis: Math.max(
+        Date.parse(beginRefreshAt) + clock.random() * JITTER_MILLIS,
+        clock.nowMillis() + RETRY_MILLIS,
+      ),
       notAfterMillis: Date.parse(notAfter),
     };
   }

@@ -82,7 +82,11 @@ export class ServiceAccountTokens {
       expiresMillis - LAST_PART * lifeMillis,
       expiresMillis - lifeMillis + LONGEST_USE_MILLIS,
     );
-    const renewAtMillis = dueMillis - this.#clock.random() * JITTER_MILLIS;
+    // On a node whose clock is ahead, each new token is due already.
+    const renewAtMillis = Math.max(
+      dueMillis - this.#clock.random() * JITTER_MILLIS,
+      this.#clock.nowMillis() + RETRY_MILLIS,
+    );
     return { token: String(status.token), expiresMillis, renewAtMillis };
   }
 }

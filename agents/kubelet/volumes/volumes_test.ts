@@ -274,6 +274,13 @@ Deno.test("a token with a long lifetime is renewed after a day", async () => {
   assert.ok(afterMillis > 86_390_000 && afterMillis <= 86_400_000, `${afterMillis}`);
 });
 
+Deno.test("a node whose clock is ahead does not request tokens in a loop", async () => {
+  const { client, clock, requests } = world("");
+  const tokens = new ServiceAccountTokens(client, new ManualClock(clock.nowMillis() + 7_200_000));
+  for (let i = 0; i < 2; i++) await tokens.get(POD([]), { expirationSeconds: 3_600 });
+  assert.equal(requests.length, 1);
+});
+
 Deno.test("running pods get changes of ConfigMaps, Secrets and labels in their volumes", () =>
   withDirectory(async (root) => {
     const { client, clock, context, requests, setRoot, start } = world(root);
