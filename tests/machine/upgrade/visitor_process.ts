@@ -31,7 +31,7 @@ async function repeat(kind: string, millis: number, options: RequestOptions): Pr
 
 for (const host of hosts) {
   void repeat("page", 100, { host, agent: new Agent({ keepAlive: true }) });
-  void repeat("page", 100, { host, agent: false });
+  void repeat("page", 300, { host, agent: false });
   const headers = { ...site.headers, connection: "upgrade", upgrade: "websocket" };
   void repeat("socket", 500, { host, agent: false, path: "/socket", headers });
 }

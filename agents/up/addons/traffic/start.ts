@@ -30,6 +30,7 @@ export async function startTraffic(
   const ownOf = async (units: readonly string[]) =>
     units.find((unit) => unit.startsWith(prefix)) ?? await startUnit(prefix);
   const earlier = await listUnits();
+  await prepareDowngrade();
   let own: string;
   try {
     own = await ownOf(earlier);
@@ -40,7 +41,6 @@ export async function startTraffic(
     await removeTraffic();
     return undefined;
   }
-  await prepareDowngrade();
   const feed = new TrafficFeed({
     clock,
     log,
