@@ -34,6 +34,8 @@ import { PROVISIONER, SELECTED_NODE } from "./names.ts";
 
 /** Index of volumes by the node that has them. */
 const BY_NODE = "node";
+/** Index of the claims that wait for this provisioner, by class. */
+const BY_CLASS = "localPathClass";
 const HOSTNAME = "kubernetes.io/hostname";
 /** Default directory of volumes on nodes. */
 const DEFAULT_DIRECTORY = "/var/lib/balsa/volumes";
@@ -46,6 +48,7 @@ export const localPathProvisioner: Controller = {
     {
       resource: persistentVolumeClaims,
       keysOf: (claim) => isForUs(claim) ? [objectKey(claim)] : [],
+      indexes: { [BY_CLASS]: (claim) => isForUs(claim) ? [storageClassOf(claim)] : [] },
     },
     {
       resource: persistentVolumes,
@@ -53,13 +56,18 @@ export const localPathProvisioner: Controller = {
       indexes: { [BY_NODE]: (volume) => [directoryNodeOf(volume) ?? []].flat() },
     },
     { resource: nodes, keysOf: volumesOfNode, ignoreUpdate: () => true },
-    { resource: storageClasses },
+    { resource: storageClasses, keysOf: claimsOfClass },
   ],
   plan: planLocalPath,
 };
 
 function isForUs({ metadata, spec }: KubeObject): boolean {
   return !spec.volumeName && metadata.annotations?.[PROVISIONER] === LOCAL_PATH;
+}
+
+function claimsOfClass({ metadata }: KubeObject, view: View): readonly string[] {
+  const at = { index: BY_CLASS, value: metadata.name! };
+  return view.byIndex(persistentVolumeClaims, at).map(objectKey);
 }
 
 function volumesOfNode({ metadata }: KubeObject, view: View): readonly string[] {

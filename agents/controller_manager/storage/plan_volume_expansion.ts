@@ -27,7 +27,11 @@ export const volumeExpansionController: Controller = {
       keysOf: (claim) => wantsMore(claim) ? [objectKey(claim)] : [],
       ignoreUpdate: (claim, old) => wantsMore(old) && requestOf(claim) === requestOf(old),
     },
-    { resource: persistentVolumes },
+    {
+      resource: persistentVolumes,
+      keysOf: ({ spec: { claimRef } }) => claimRef?.name ? [objectKey({ metadata: claimRef })] : [],
+      ignoreUpdate: (volume, old) => volume.spec.claimRef?.uid === old.spec.claimRef?.uid,
+    },
   ],
   plan: planVolumeExpansion,
 };

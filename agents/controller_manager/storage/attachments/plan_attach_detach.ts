@@ -18,6 +18,7 @@ import {
   volumeAttachments,
 } from "../../../api/resources.ts";
 import type { Node, VolumeAttachment } from "../../../api/types.ts";
+import { objectKey } from "../../../client/lister.ts";
 import type { Action, Call, Controller, PlanInput, View } from "../../../runtime/controller.ts";
 import { patchStatus } from "../../../runtime/status_write.ts";
 import { BY_NODE, nodeIndex } from "../../nodes/plan_node_lifecycle.ts";
@@ -52,8 +53,19 @@ export function attachDetachController(): Controller {
         indexes: { [BY_NODE]: nodeIndex, [BY_CLAIM]: claimKeysOf },
       },
       { resource: persistentVolumeClaims, keysOf: nodesOfClaim, ignoreUpdate: isSameBinding },
-      { resource: persistentVolumes },
-      { resource: csiDrivers },
+      {
+        resource: persistentVolumes,
+        keysOf: ({ metadata }, view) => nodesOfVolume(metadata.name, view),
+        ignoreUpdate: (volume, old) => volume.spec.claimRef?.uid === old.spec.claimRef?.uid,
+      },
+      {
+        resource: csiDrivers,
+        keysOf: ({ spec }, view) =>
+          spec.attachRequired === false ? view.list(nodes).map(objectKey) : [],
+        keysIn: nodes,
+        // `attachRequired` is immutable, and true without a CSIDriver.
+        ignoreUpdate: (driver, old) => driver.metadata.uid === old.metadata.uid,
+      },
       {
         resource: volumeAttachments,
         keysOf: (attachment, view) => [
