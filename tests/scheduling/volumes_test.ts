@@ -74,6 +74,15 @@ schedulingTest("a claim with a selected node and no provisioner gets a volume", 
   assert.equal(claim.metadata.annotations?.[SELECTED_NODE], undefined);
 });
 
+schedulingTest("a claim can name its class by the beta annotation", async (world) => {
+  const cluster = await withDisks(world, "b");
+  const { storageClassName, ...spec } = CLAIM.spec;
+  const annotations = { "volume.beta.kubernetes.io/storage-class": storageClassName };
+  await cluster.create(persistentVolumeClaims, "data", { spec }, { annotations });
+  await world.pod("p", mounting("data"));
+  assert.deepEqual(await complete(world, cluster), ["p@b"]);
+});
+
 schedulingTest("a ReadWriteOncePod claim that arrives after its pod is in use", async (world) => {
   const cluster = await withDisks(world, "a");
   await world.pod("first", { ...mounting("data"), nodeName: "a" });

@@ -4,6 +4,7 @@
  * Source: Kubernetes v1.37 scheduler plugins VolumeBinding, VolumeZone, NodeVolumeLimits,
  * VolumeRestrictions.
  */
+import { storageClassOf } from "../../api/kinds/storage/persistent_volume.ts";
 import { claimNameOf } from "../../api/kinds/pod/claims.ts";
 import { NO_VOLUMES, ZONE_LABELS } from "../../../scheduler/mod.ts";
 import type { ClaimSupply, NodeTerm, VolumeNeeds } from "../../../scheduler/mod.ts";
@@ -132,7 +133,7 @@ function addSupply(
   },
 ): void {
   (resolving.supplies ??= []).push({
-    storageClass: claim.spec?.storageClassName ?? "",
+    storageClass: storageClassOf(claim),
     requestBytes: bytesOf(sizeOf(claim)),
     volumeBytes: free.bytes,
     pools: pools?.items ?? [],
@@ -173,7 +174,7 @@ function nodeTerm(name: string): NodeTerm {
 function addWaiting(resolving: Resolving, claim: PersistentVolumeClaim): string {
   const { draft, lookup } = resolving;
   resolving.isOpen = true;
-  const storageClass = lookup.storageClass(claim.spec?.storageClassName ?? "");
+  const storageClass = lookup.storageClass(storageClassOf(claim));
   if (storageClass?.volumeBindingMode !== "WaitForFirstConsumer") return UNBOUND;
   // The volume controller is binding it to the volume that it names.
   if (claim.spec?.volumeName) return UNBOUND;

@@ -1,4 +1,5 @@
 /** PURE. The assumptions on which one verdict rests, because a fork can't know the facts. */
+import { storageClassOf } from "../../api/kinds/storage/persistent_volume.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
@@ -72,7 +73,7 @@ export function uncopiedOf(workload: KubeObject, copy: Copy): string[] {
   const notes = [
     ...noteOf(rows.serviceAccounts, spec.serviceAccountName),
     ...requiredBy(spec, "configMap").flatMap(({ name }) => noteOf(rows.configMaps, name)),
-    ...unbound.flatMap((claim) => noteOf(rows.storageClasses, claim.spec.storageClassName)),
+    ...unbound.flatMap((claim) => noteOf(rows.storageClasses, storageClassOf(claim) || undefined)),
   ];
   return [...new Set(notes)];
 }
@@ -119,7 +120,7 @@ export function newPodCaveats(origin: Origin, image: Image) {
 
 /** @returns the reason why a complete rollout does not show that an applied object works */
 export function untriedOf(object: KubeObject, { entries }: Image): string[] {
-  const { kind, spec, status } = object;
+  const { kind, status } = object;
   const name = `${kind} ${nameOf(object)}`;
   if (kind === "CronJob") return [`no Job of ${name} was tried; balsa advise fit tries one`];
   if (["StatefulSet", "DaemonSet"].includes(kind!) && heldPodsOf(object) > 0) {
@@ -129,7 +130,7 @@ export function untriedOf(object: KubeObject, { entries }: Image): string[] {
     ];
   }
   if (kind !== "PersistentVolumeClaim" || status?.phase === "Bound") return [];
-  const { storageClassName } = spec;
+  const storageClassName = storageClassOf(object);
   return storageClassName && !findObject(entries, rows.storageClasses, { name: storageClassName })
     ? [`${name} is not bound: the copy has no StorageClass ${storageClassName}`]
     : [];

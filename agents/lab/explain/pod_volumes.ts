@@ -1,4 +1,5 @@
 /** The state of a pod's claims and their volumes. */
+import { storageClassOf } from "../../api/kinds/storage/persistent_volume.ts";
 import { claimKeys, isBound } from "../../kube_scheduler/storage/encode_volumes.ts";
 import type { PersistentVolumeClaim, Pod } from "../../api/types.ts";
 import { SELECTED_NODE } from "../../kube_scheduler/storage/encode_volumes.ts";
@@ -25,7 +26,7 @@ function stateOf(claim: PersistentVolumeClaim, lookup: VolumeLookup): string {
       : ", which only some nodes can access";
     return `is bound to ${spec?.volumeName}${reach}`;
   }
-  const className = spec?.storageClassName ?? "";
+  const className = storageClassOf(claim);
   const storageClass = lookup.storageClass(className);
   if (storageClass === undefined) {
     return className === ""

@@ -1,4 +1,5 @@
 /** Stands in for the provisioners of a cluster: each claim gets a volume in the zone of its pod. */
+import { storageClassOf } from "../../api/kinds/storage/persistent_volume.ts";
 import { LOCAL_PATH } from "../../api/kinds/storage/local_path.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import {
@@ -52,7 +53,7 @@ function isToDelete({ metadata, spec, status }: KubeObject): boolean {
 
 function planVolume({ metadata, spec }: KubeObject, view: View): Action[] {
   const { namespace, name, uid, annotations = {} } = metadata;
-  const storageClass = view.get(storageClasses, { name: spec.storageClassName ?? "" });
+  const storageClass = view.get(storageClasses, { name: storageClassOf({ metadata, spec }) });
   if (storageClass === undefined || storageClass.provisioner === "kubernetes.io/no-provisioner") {
     return [];
   }
@@ -65,7 +66,7 @@ function planVolume({ metadata, spec }: KubeObject, view: View): Action[] {
       capacity: { storage: spec.resources?.requests?.storage },
       accessModes: spec.accessModes,
       volumeMode: spec.volumeMode,
-      storageClassName: spec.storageClassName,
+      storageClassName: storageClass.metadata.name,
       persistentVolumeReclaimPolicy: storageClass.reclaimPolicy ?? "Delete",
       claimRef: { apiVersion: "v1", kind: "PersistentVolumeClaim", namespace, name, uid },
       csi: { driver: driver.replaceAll("/", "."), volumeHandle: uid },

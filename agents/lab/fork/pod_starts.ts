@@ -3,6 +3,7 @@
  * its admission of pods that bypass the scheduler, missing ConfigMaps, and volumes that are attached
  * to another node.
  */
+import { storageClassOf } from "../../api/kinds/storage/persistent_volume.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import * as rows from "../../api/resources.ts";
@@ -137,9 +138,9 @@ export function missingStorageOf(pod: KubeObject, entries: Image["entries"]): st
   const ephemeral = (pod.spec.volumes ?? []).filter((it: KubeObject) => it.ephemeral)
     .map((it: KubeObject) => `${podName}-${it.name}`);
   for (const name of [...claimsOf(pod), ...ephemeral]) {
-    const spec = findObject(entries, rows.persistentVolumeClaims, { namespace, name })?.spec;
-    if (spec === undefined || spec.volumeName) continue;
-    const { storageClassName: wanted } = spec;
+    const claim = findObject(entries, rows.persistentVolumeClaims, { namespace, name });
+    if (claim === undefined || claim.spec.volumeName) continue;
+    const wanted = storageClassOf(claim) || claim.spec.storageClassName;
     const head = `no volume matches the claim ${name}`;
     if (wanted === undefined) return `${head}, and there is no default StorageClass`;
     if (wanted === "") return `${head}, which has no StorageClass`;

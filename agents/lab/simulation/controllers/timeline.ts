@@ -2,6 +2,7 @@
  * PURE. Kubernetes objects from manifests or a cluster, with the time at which each is applied to a
  * new cluster. Omits objects that controllers create.
  */
+import { storageClassOf } from "../../../api/kinds/storage/persistent_volume.ts";
 import { MIRROR_ANNOTATION } from "../../../api/kinds/pod/subresources.ts";
 import { LOCAL_PATH } from "../../../api/kinds/storage/local_path.ts";
 import type { KubeObject } from "../../../api/meta.ts";
@@ -199,18 +200,16 @@ function missingClasses(timeline: readonly TimedObject[]): KubeObject[] {
   const known = new Set(
     objects.filter(({ kind }) => kind === "StorageClass").map(({ metadata }) => metadata.name),
   );
-  const claims = objects.flatMap(({ kind, spec }) =>
-    kind === "PersistentVolumeClaim" ? [spec] : spec?.volumeClaimTemplates?.map(specOf) ?? []
+  const claims = objects.flatMap((object) =>
+    object.kind === "PersistentVolumeClaim" ? [object] : object.spec?.volumeClaimTemplates ?? []
   );
-  const wanted = new Set<string>(claims.flatMap((claim) => claim?.storageClassName || []));
+  const wanted = new Set<string>(
+    claims.flatMap((it) => storageClassOf({ metadata: {}, ...it }) || []),
+  );
   return [...wanted].filter((name) => !known.has(name)).map((name) => ({
     apiVersion: "storage.k8s.io/v1",
     kind: "StorageClass",
     metadata: { name },
     ...LOCAL_CLASS,
   }));
-}
-
-function specOf({ spec }: KubeObject): KubeObject["spec"] {
-  return spec;
 }
