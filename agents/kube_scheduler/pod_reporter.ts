@@ -11,7 +11,7 @@ import { ApiError } from "../api/status.ts";
 import type { Client } from "../client/client.ts";
 import { type Clock, within } from "../machine/clock.ts";
 import { type EventNote, EventRecorder } from "../runtime/events.ts";
-import type { Lister } from "../client/lister.ts";
+import { type Lister, parseObjectKey } from "../client/lister.ts";
 import { truncateNote } from "../../scheduler/mod.ts";
 import type { GroupVerdict, PodRow } from "../../scheduler/mod.ts";
 import type { Pod, PodGroup } from "../api/types.ts";
@@ -37,6 +37,8 @@ export interface Explanation {
 export interface Consequences {
   /** Pods to preempt. */
   readonly victims?: readonly PodRow[];
+  /** Those of the victims that return to the queue, and are not deleted. */
+  readonly requeued?: readonly PodRow[];
   /** Pods that lose their nomination for the node. */
   readonly displaced?: readonly PodRow[];
   /** Maximum delay of the report if it only repeats that the pod is unschedulable. Default 0. */
@@ -159,7 +161,7 @@ export class PodReporter {
     pod: PodRow,
     schedulerName: string,
     explanation: Explanation,
-    { victims = [], displaced = [], repeatMillis = 0 }: Consequences = {},
+    { victims = [], requeued = [], displaced = [], repeatMillis = 0 }: Consequences = {},
   ): Promise<void> {
     const { reason, message, nominatedNode } = explanation;
     const recorder = this.#recorder(schedulerName);
@@ -171,8 +173,9 @@ export class PodReporter {
       action: "Scheduling",
       message: truncateNote(message),
     };
-    const staying = victims.filter(({ terminating }) => !terminating);
-    const evictions = staying.map((victim) => this.#eviction(victim, preemptedBy(schedulerName)));
+    const staying = victims.filter((victim) => !victim.terminating && !requeued.includes(victim));
+    const disruption = preemptedBy(schedulerName, pod.group === "" ? "pod" : "podgroup");
+    const evictions = staying.map((victim) => this.#eviction(victim, disruption));
     const wanted = { type: "PodScheduled", status: "False", reason, message } as const;
     const own = this.#report(pod, wanted, nominatedNode ?? pod.nominatedNode);
     const affectsOthers = victims.length + displaced.length > 0 || pod.nominatedNode !== "" ||
@@ -184,6 +187,10 @@ export class PodReporter {
     }
     this.endRepeats(pod.uid);
     recorder.record(note);
+    for (const victim of requeued) {
+      const event = this.#preempted(victim, pod, nominatedNode);
+      recorder.record({ ...event, message: `${event.message} (in kube-scheduler memory).` });
+    }
     const statuses = [
       ...own === null ? [] : [own],
       ...displaced.map((one) => ({ ...nameOf(one), nominatedNodeName: "", evicts: false })),
@@ -191,15 +198,9 @@ export class PodReporter {
     if (evictions.length + statuses.length === 0) return;
     const outcomes = await this.#send(statuses, evictions);
     for (let i = 0; i < staying.length; i++) {
-      if (outcomes[statuses.length + i] !== null) continue;
-      recorder.record({
-        about: aboutPod(staying[i]),
-        type: "Normal",
-        reason: "Preempted",
-        action: "Preempting",
-        message: `Preempted by pod ${pod.uid} on node ${nominatedNode}`,
-        related: aboutPod(pod),
-      });
+      if (outcomes[statuses.length + i] === null) {
+        recorder.record(this.#preempted(staying[i], pod, nominatedNode));
+      }
     }
     const failed = outcomes.find((outcome, i) =>
       !(i < statuses.length ? isGone : isMissing)(outcome)
@@ -207,11 +208,23 @@ export class PodReporter {
     if (failed !== undefined) throw failed;
     for (const name of new Set(staying.map(({ group }) => group))) {
       if (name === "") continue;
-      await this.#patchGroup(
-        name,
-        (group, now) => planGroupDisruption(group, preemptedBy(schedulerName), now),
-      );
+      await this.#patchGroup(name, (group, now) => planGroupDisruption(group, disruption, now));
     }
+  }
+
+  #preempted(victim: PodRow, preemptor: PodRow, nodeName: string | null): EventNote {
+    const group = this.#groups.get(parseObjectKey(preemptor.group));
+    return {
+      about: aboutPod(victim),
+      type: "Normal",
+      reason: "Preempted",
+      action: "Preempting",
+      // Upstream names no node for a group, whose victims can be on any.
+      message: group === undefined
+        ? `Preempted by pod ${preemptor.uid} on node ${nodeName}`
+        : `Preempted by podgroup ${group.metadata.uid} on node cluster`,
+      related: group ?? aboutPod(preemptor),
+    };
   }
 
   /** The call for the first of the combined failures resolves when all are reported. */
@@ -324,8 +337,8 @@ export class PodReporter {
   }
 }
 
-function preemptedBy(schedulerName: string): WantedCondition {
-  const message = `${schedulerName}: preempting to accommodate a higher priority pod`;
+function preemptedBy(schedulerName: string, kind: "pod" | "podgroup" = "pod"): WantedCondition {
+  const message = `${schedulerName}: preempting to accommodate a higher priority ${kind}`;
   return { type: "DisruptionTarget", status: "True", reason: "PreemptionByScheduler", message };
 }
 

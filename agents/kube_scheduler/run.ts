@@ -11,7 +11,7 @@ import type { Cancel, Clock } from "../machine/clock.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { InformerSet } from "../client/informer_set.ts";
 import { Scheduler } from "../../scheduler/mod.ts";
-import type { Action, SchedulerConfig } from "../../scheduler/mod.ts";
+import type { Action, PodRow, SchedulerConfig } from "../../scheduler/mod.ts";
 import {
   type BindAction,
   type BindingBatch,
@@ -49,6 +49,7 @@ const SLICE_MILLIS = 8;
 /** Maximum number of pods bound by one request. */
 const BATCH = 512;
 const PLANNING = { component: "scheduler", object: "" };
+const PREEMPTED = "preempted by DefaultPreemption";
 const BINDER = 'running Bind plugin "DefaultBinder"';
 
 /** Called with the result of an attempt to schedule a pod, and its duration in milliseconds. */
@@ -159,6 +160,7 @@ class Runner implements RunningKubeScheduler {
       volumes,
       devices: this.#deviceBinder,
       lookUp: (pod) => this.#reporter.lookUp(pod),
+      announce: (actions) => this.#reporter.announceNodes(actions),
       announceWait: ({ entry: { pod, profile }, nodeName }) =>
         this.#reporter.announceWait(pod, profile.schedulerName, nodeName),
     });
@@ -362,7 +364,6 @@ class Runner implements RunningKubeScheduler {
 
   /** Prepares volumes and devices of scheduled pods; afterwards `#settleBatches` continues. */
   async #prepare(batch: BindingBatch): Promise<void> {
-    await this.#reporter.announceNodes(batch.actions);
     await this.#waiting.start(batch);
     this.#wake(0);
   }
@@ -432,6 +433,19 @@ class Runner implements RunningKubeScheduler {
     this.#write(this.#reject({ kind: "reject", entry, ...failure }));
   }
 
+  /**
+   * Returns a victim to the queue instead of deleting it, if its binding has not been sent.
+   * @returns false if it has to be deleted
+   */
+  #cancelBinding(victim: PodRow, preemptor: PodRow): boolean {
+    // A group counts on the devices of its victims, which only their deletion deallocates.
+    const [claim] = this.scheduler.devices.freedBy(victim);
+    if (preemptor.group !== "" && claim !== undefined) return false;
+    if (!this.#waiting.cancel(victim.uid, PREEMPTED)) return false;
+    this.#wake(0);
+    return true;
+  }
+
   async #reject(action: RejectAction): Promise<void> {
     const { entry, message, nominatedNode, victims, displaced = [], isError, idleClaim = "" } =
       action;
@@ -439,7 +453,9 @@ class Runner implements RunningKubeScheduler {
     const reason = isError ? "SchedulerError" : "Unschedulable";
     const explanation = { reason, message, nominatedNode } as const;
     const canWait = pod.group !== "" && !isError && idleClaim === "";
-    const consequences = { victims, displaced, repeatMillis: canWait ? this.#repeatMillis : 0 };
+    const requeued = victims.filter((victim) => this.#cancelBinding(victim, pod));
+    const repeatMillis = canWait ? this.#repeatMillis : 0;
+    const consequences = { victims, requeued, displaced, repeatMillis };
     try {
       await this.#reporter.explain(pod, schedulerName, explanation, consequences);
       if (idleClaim !== "") await this.#deviceBinder.deallocate(idleClaim);

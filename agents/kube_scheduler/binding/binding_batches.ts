@@ -16,6 +16,8 @@ export class BindingFault extends Error {}
 export interface Preparation {
   /** True if the pod needs any preparation. */
   needs(action: BindAction): boolean;
+  /** Publishes the nodes of a batch, before any `start`. */
+  announce(actions: readonly BindAction[]): Promise<void>;
   /** Starts it. Errors: rejects with ApiError or BindingFault. */
   start(action: BindAction): Promise<void>;
   /**
@@ -23,6 +25,8 @@ export interface Preparation {
    * Errors: throws BindingFault if it failed, or takes longer than the profile allows.
    */
   isComplete(action: BindAction, waitedMillis: number): boolean;
+  /** Errors: throws BindingFault if the pod is terminating, or if it or its node was deleted. */
+  verify(action: BindAction): void;
   /**
    * @returns delays in milliseconds after which `isComplete` must be called, because a timeout can
    *   have expired
@@ -81,6 +85,8 @@ export function toBindingBatches(
 export class WaitingBatches {
   readonly #preparation: Preparation;
   readonly #waiting = new Set<BindingBatch>();
+  /** By the uid of each of their pods. */
+  readonly #batchOf = new Map<string, BindingBatch>();
 
   constructor(preparation: Preparation) {
     this.#preparation = preparation;
@@ -103,12 +109,14 @@ export class WaitingBatches {
    */
   async start(batch: BindingBatch): Promise<void> {
     this.#waiting.add(batch);
+    for (const { entry } of batch.actions) this.#batchOf.set(entry.pod.uid, batch);
     const needing = batch.actions.filter((action) => this.#preparation.needs(action));
     for (const { entry } of needing) batch.waiting.add(entry.pod.uid);
     batch.inProgress = needing.length;
+    await this.#preparation.announce(batch.actions);
     await Promise.all(needing.map(async (action) => {
       try {
-        await this.#preparation.start(action);
+        if (batch.error === null) await this.#preparation.start(action);
       } catch (error) {
         if (!(error instanceof ApiError || error instanceof BindingFault)) throw error;
         batch.error ??= error;
@@ -116,6 +124,13 @@ export class WaitingBatches {
         batch.inProgress--;
       }
     }));
+  }
+
+  /** Lets the batch of a pod fail. @returns false if the pod is in none */
+  cancel(uid: string, message: string): boolean {
+    const batch = this.#batchOf.get(uid);
+    if (batch !== undefined) batch.error ??= new BindingFault(message);
+    return batch !== undefined;
   }
 
   /** @returns batches that are complete or have failed, and removes them. */
@@ -129,6 +144,7 @@ export class WaitingBatches {
       if (batch.error === null) this.#check(batch, nowMillis);
       if (batch.error === null && batch.waiting.size > 0) continue;
       this.#waiting.delete(batch);
+      for (const { entry } of batch.actions) this.#batchOf.delete(entry.pod.uid);
       (batch.error === null ? complete : failed).push(batch);
     }
     return { complete, failed };
@@ -137,10 +153,10 @@ export class WaitingBatches {
   #check(batch: BindingBatch, nowMillis: number): void {
     for (const action of batch.actions) {
       const { uid } = action.entry.pod;
-      if (!batch.waiting.has(uid)) continue;
       try {
         const waitedMillis = nowMillis - batch.startedMillis;
-        if (this.#preparation.isComplete(action, waitedMillis)) batch.waiting.delete(uid);
+        if (!batch.waiting.has(uid)) this.#preparation.verify(action);
+        else if (this.#preparation.isComplete(action, waitedMillis)) batch.waiting.delete(uid);
       } catch (error) {
         if (!(error instanceof BindingFault)) throw error;
         batch.error = error;

@@ -21,6 +21,8 @@ function preparation(ready: Set<string>, faults: readonly string[] = []): Prepar
   const uidOf = ({ entry }: BindAction) => entry.pod.uid;
   return {
     needs: (one) => uidOf(one) !== uidOf(one).toLowerCase(),
+    announce: () => Promise.resolve(),
+    verify: () => {},
     start: (one) =>
       faults.includes(uidOf(one))
         ? Promise.reject(new BindingFault(`${uidOf(one)} can't have it`))

@@ -20,6 +20,7 @@ export interface PreparationParts {
   readonly devices: DeviceBinder;
   /** The last known version of the pod, undefined if it was deleted. */
   readonly lookUp: (pod: PodRow) => Pod | undefined;
+  readonly announce: Preparation["announce"];
   /** Called for each pod that waits for its devices. */
   readonly announceWait: (action: BindAction) => void;
 }
@@ -71,7 +72,7 @@ async function bindClaims(
 }
 
 export function createPreparation(parts: PreparationParts): Preparation {
-  const { scheduler, clock, volumes, devices, lookUp, announceWait } = parts;
+  const { scheduler, clock, volumes, devices, lookUp, announce, announceWait } = parts;
   const podOf = ({ entry: { pod } }: BindAction): Pod => {
     const object = lookUp(pod);
     if (object === undefined) throw new BindingFault(`pod ${pod.name} no longer exists`);
@@ -98,6 +99,7 @@ export function createPreparation(parts: PreparationParts): Preparation {
 
   return {
     needs: (action) => waitsForVolumes(action) || usesDevices(action),
+    announce,
     async start(action) {
       const { pod } = action.entry;
       const [{ name }, choices] = [nodeOf(action), choicesOf(action, scheduler)];
@@ -124,6 +126,10 @@ export function createPreparation(parts: PreparationParts): Preparation {
         failIn("VolumeBinding", new BindingFault("timed out waiting for volumes to be bound"));
       }
       return devicesReady(action) && areBound;
+    },
+    verify(action) {
+      podOf(action);
+      nodeOf(action);
     },
     timeouts: ({ entry: { profile } }) => [
       profile.bindTimeoutMs,
