@@ -4,6 +4,7 @@
  * to another node.
  */
 import { storageClassOf } from "../../api/kinds/storage/persistent_volume.ts";
+import type { Pod } from "../../api/types.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import * as rows from "../../api/resources.ts";
@@ -81,8 +82,8 @@ export class PodStarts implements PodRules {
       it.metadata.uid !== pod.metadata.uid &&
       (this.#isStarted(it) || (isPending(it) && isScheduled(it)))
     );
-    const refusal = refusalByPlacement(pod, node) ??
-      refusalByRoom(pod, others, node.status?.allocatable ?? {});
+    const refusal = refusalByPlacement(pod as Pod, node) ??
+      refusalByRoom(pod as Pod, others as Pod[], node.status?.allocatable ?? {});
     // Other controllers replace a rejected pod without a delay, so virtual time would never pass.
     const isFinal = [undefined, "Job"].includes(controllerOf(pod)?.kind);
     return refusal && { reason: refusal.reason, message: refusal.message, isFinal };
