@@ -132,9 +132,9 @@ async function startPod(
     attempt: 0,
     envs: [],
     mounts: [],
-    command: spec.command,
+    command: spec.command ?? [],
     args: [],
-    security: { ids: null, seccompRoot: "", image: { id: spec.image, uid: 0, username: "" } },
+    security: { ids: null, seccompRoot: "", image: { id: spec.image!, uid: 0, username: "" } },
     devices: [],
     machineBytes: 0,
   });

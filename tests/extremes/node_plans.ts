@@ -5,7 +5,6 @@ import { CLASS_IN, TYPE } from "../../agents/addons/dns/wire/message.ts";
 import { followEndpoints } from "../../agents/addons/ingress/follow_endpoints.ts";
 import { followRoutes } from "../../agents/addons/ingress/follow_routes.ts";
 import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
-import type { Pod } from "../../agents/api/types.ts";
 import {
   configMaps,
   endpointSlices,
@@ -107,7 +106,7 @@ async function planStart(pod: Pod, { client, clock }: Deps): Promise<void> {
   await resolveEnvironment(pod, container, {
     ...{ hostIPs: ["10.0.0.1"], podIPs: ["10.0.0.2"], allocatable: {} },
     lookup: (kind) => Promise.resolve(kind === "configMap" ? peer : null),
-    services: async () => (await client.list(services, { namespace })).items,
+    services: async () => (await client.list<Service>(services, { namespace })).items,
     volumeFile: () => Promise.resolve(null),
   }).then((variables) => {
     const values = new Map(variables.map(({ name, value }) => [name, value]));
