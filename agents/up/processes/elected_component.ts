@@ -40,6 +40,8 @@ export interface ElectedComponent {
    * @param work null before it leads
    */
   readonly documents?: (work: () => Work | null) => ComponentEndpoints["documents"];
+  /** A second name of the check `informer-sync`, if upstream's component has one. */
+  readonly syncCheck?: string;
   /** Resolves when all its informers have synced. */
   readonly start: (context: ComponentContext) => Promise<Work>;
 }
@@ -48,6 +50,7 @@ export interface ElectedComponent {
 interface ComponentState {
   leadership: Leadership | null;
   isLost: boolean;
+  isStopping: boolean;
   work: Work | null;
 }
 
@@ -74,7 +77,7 @@ async function serveAndElect(
 ): Promise<string> {
   const { election, name, port: defaultPort, serving, start } = component;
   const { client, clock, log, parts, print } = context;
-  const state: ComponentState = { leadership: null, isLost: false, work: null };
+  const state: ComponentState = { leadership: null, isLost: false, isStopping: false, work: null };
   const endpoints = endpointsOf(component, state);
   const open = await serveComponent(serving, { defaultPort, endpoints, client, log });
   if (open !== null) parts.push({ name: "health", stop: () => open.close() });
@@ -102,6 +105,7 @@ async function serveAndElect(
   };
   work().catch((error) => failed.resolve(error instanceof Error ? error : new Error(`${error}`)));
   const stop = async () => {
+    state.isStopping = true;
     giveUp.abort();
     await state.work?.stop();
     await state.leadership?.resign();
@@ -114,7 +118,7 @@ async function serveAndElect(
 
 /** The endpoints of a component. */
 function endpointsOf(
-  { name, documents, election: { leaderElect } }: ElectedComponent,
+  { name, documents, syncCheck, election: { leaderElect } }: ElectedComponent,
   state: ComponentState,
 ): ComponentEndpoints {
   const leads = () => leaderElect ? state.leadership !== null && !state.isLost : null;
@@ -125,7 +129,12 @@ function endpointsOf(
     health: {
       healthz: lead,
       livez: {},
-      readyz: { ...lead, "informer-sync": isSynced },
+      readyz: {
+        ...lead,
+        "informer-sync": isSynced,
+        ...(syncCheck && { [syncCheck]: isSynced }),
+        shutdown: () => state.isStopping ? "process is shutting down" : null,
+      },
     },
     documents: {
       "/metrics": () =>

@@ -50,6 +50,7 @@ export async function bringUpScheduler(
   return await bringUpElected({
     name,
     port: 10_259,
+    syncCheck: "sched-handler-sync",
     options: { ...await readKubeconfig(kubeconfig), unread },
     election,
     serving: config.serving,

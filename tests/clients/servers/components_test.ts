@@ -117,6 +117,8 @@ async function tellsOfItself(
   for (const port of [leader, standby]) assert.equal((await ask(port, "/healthz")).text, "ok");
   await until(async () => (await ask(leader, "/readyz")).code === 200, 50);
   assert.equal((await ask(standby, "/readyz")).code, 500);
+  const { text: checks } = await ask(leader, "/readyz?verbose");
+  assert.match(checks, /\[\+\]sched-handler-sync ok\n\[\+\]shutdown ok/);
   for (const path of ["/metrics", "/configz", "/readyz/informer-sync"]) {
     assert.equal((await ask(leader, path)).code, 403, path);
   }
