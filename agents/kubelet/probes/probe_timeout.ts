@@ -3,7 +3,7 @@
  * while it did other work, or had no CPU. A container that hangs still uses it up, only later.
  */
 import { type Cancel, systemClock } from "../../machine/clock.ts";
-import { socketsPolled } from "./socket_poll.ts";
+import { afterPoll } from "../../../store/base/deno/polling_turns.ts";
 
 /**
  * The most that the time between two polls of the sockets takes from a timeout. The shortest one, a
@@ -36,7 +36,7 @@ export class ProbeTimeout implements Disposable {
   /** The timers of all checks fire together, and share one wait for a poll. */
   #schedule(): Cancel {
     const delayMillis = Math.ceil(TIMER_MILLIS - performance.now() % TIMER_MILLIS);
-    return systemClock.after(delayMillis, () => socketsPolled().then(() => this.#step()));
+    return systemClock.after(delayMillis, () => afterPoll(() => this.#step()));
   }
 
   #step(): void {

@@ -37,10 +37,15 @@ export function afterTurns(count: number, action: () => void): void {
   next();
 }
 
+/** A timer does not show that the sockets were polled: Deno runs timers in every turn. */
+export function afterPoll(action: () => void): void {
+  afterTurns(TURNS_PER_POLL, action);
+}
+
 /** Lets long work continue after a poll. Busy sockets get their share of the thread meanwhile. */
 export function yieldToSockets(action: () => void): void {
   release(CATCH_UP_MILLIS);
-  afterTurns(TURNS_PER_POLL, action);
+  afterPoll(action);
 }
 
 /** The work of one socket. */
@@ -87,7 +92,7 @@ function countTurn(): void {
 function nextSlice(): Promise<void> {
   if (held === null) {
     const own = held = [];
-    afterTurns(TURNS_PER_POLL, () => held === own && release(SLICE_MILLIS));
+    afterPoll(() => held === own && release(SLICE_MILLIS));
   }
   return new Promise((resume) => held!.push(resume));
 }
