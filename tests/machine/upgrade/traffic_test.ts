@@ -114,7 +114,10 @@ async function testTraffic(t: Deno.TestContext, cluster: InstalledCluster): Prom
       await cluster.kubectl(runPod("later", { command: ["sleep", "3600"] }));
       assert.match(await untilPasses(() => resolves("later"), 1_000), /169\.254\.20\.53/);
       await upgrade("--undo");
-      assert.deepEqual(await onNodes(`${PIDS}; ls /run/systemd/system`), ["", ""]);
+      const left = await onNodes(
+        "ls /run/systemd/system; systemctl is-active 'balsa-traffic-*' || :",
+      );
+      assert.match(left.join(), /^(deactivating)?,(deactivating)?$/);
       await resolves("later");
       await visitor.isServed();
       await upgrade(archives.own.path);
@@ -123,7 +126,7 @@ async function testTraffic(t: Deno.TestContext, cluster: InstalledCluster): Prom
     assert.equal(await containers(), started);
   });
   await step("the service is not root, and can only bind ports", async () => {
-    const status = await node.ok(`cat /proc/$(${PIDS})/status`);
+    const status = await untilPasses(() => node.ok(`cat "/proc/$(${PIDS})/status"`), 1_000);
     for (const line of [/^Uid:\t[1-9]/m, /^CapBnd:\t0+400$/m, /^NoNewPrivs:\t1/m]) {
       assert.match(status, line);
     }

@@ -12,7 +12,7 @@ import { formatCommand, TRAFFIC_VARIABLE } from "../../../machine/service_manage
 import { startCommand } from "../../../machine/start_command.ts";
 import { stopTransient, unitState } from "../../transient_unit.ts";
 import { POD_DNS_SOCKET, redirectDnsAddress } from "../dns_address.ts";
-import { connectUnit, listUnits, stopUnits } from "./units.ts";
+import { connectUnit, drainUnits, listUnits, stopUnits } from "./units.ts";
 
 /** The DNS server that those agents start before they stop. */
 const STANDBY = "balsa-dns-standby";
@@ -46,7 +46,8 @@ export async function prepareDowngrade(): Promise<void> {
 
 /** @param isStarted false = the earlier agent is about to start, and needs the TCP ports */
 export async function releaseTraffic(isStarted: boolean): Promise<void> {
-  for (const unit of await listUnits()) {
+  const units = await listUnits();
+  for (const unit of units) {
     using connection = await connectUnit(unit).catch(() => null);
     if (connection === null) continue;
     const { sockets } = await sendUpdate(connection, { ingress: null });
@@ -57,12 +58,17 @@ export async function releaseTraffic(isStarted: boolean): Promise<void> {
     }
     if (isStarted && open.length > 1) await redirectDnsAddress(open[1].address);
   }
-  if (isStarted) await removeTraffic();
+  // The agent's start ends only with this command.
+  if (isStarted) await drainUnits(units).then(removeDropIn);
 }
 
 /** Does nothing on a machine without the service, or without systemd. */
 export async function removeTraffic(): Promise<void> {
   await Promise.all([stopUnits(), stopTransient(STANDBY)]);
+  await removeDropIn();
+}
+
+async function removeDropIn(): Promise<void> {
   if (!await Deno.remove(DROP_IN).then(() => true, () => false)) return;
   // Only if it contains no other files.
   await Deno.remove(dirname(DROP_IN)).catch(() => {});

@@ -2,10 +2,9 @@
 import { TrafficFeed } from "../../../addons/traffic/feed.ts";
 import type { Clock } from "../../../machine/clock.ts";
 import { type Log, messageOf } from "../../../machine/log.ts";
-import { mustRun } from "../../../machine/program.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { prepareDowngrade, removeTraffic } from "./earlier_releases.ts";
-import { connectUnit, listUnits, startUnit, unitPrefix } from "./units.ts";
+import { connectUnit, drainUnits, listUnits, startUnit, unitPrefix } from "./units.ts";
 
 /** Without it, a listener that closes resets the connections that it has not accepted yet. */
 const MIGRATE_REQUESTS = "/proc/sys/net/ipv4/tcp_migrate_req";
@@ -51,7 +50,7 @@ export async function startTraffic(
       await Deno.writeTextFile(MIGRATE_REQUESTS, "1").catch((reason) =>
         log("warn", "this kernel can reset new connections while a proxy is replaced", { reason })
       );
-      await mustRun(["systemctl", "stop", "--no-block", ...others]);
+      await drainUnits(others);
     },
   });
   return { feed, wasRunning: earlier.length > 0 };

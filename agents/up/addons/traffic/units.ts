@@ -56,6 +56,11 @@ export function stopUnits(): Promise<void> {
   return stopTransient(`${NAME}-*`);
 }
 
+/** Stops units without waiting for their connections. */
+export async function drainUnits(units: readonly string[]): Promise<void> {
+  if (units.length > 0) await mustRun(["systemctl", "stop", "--no-block", ...units]);
+}
+
 export function connectUnit(unit: string): Promise<Deno.Conn> {
   return Deno.connect({ transport: "unix", path: join("/run", unit, SOCKET_FILE) });
 }
