@@ -4,6 +4,7 @@ import { defineCommand } from "./command.ts";
 import { nextStopSignal } from "./keep_running.ts";
 import { stderrLog } from "../machine/log.ts";
 import { returnFreedMemory } from "../../store/base/deno/returned_memory.ts";
+import { reportToWatchdog } from "../machine/service_manager.ts";
 
 export const upgradeStep = defineCommand({
   description: "Performs the step of balsa upgrade that a service has accepted.",
@@ -21,6 +22,9 @@ export const upgradeStep = defineCommand({
   },
 });
 
+/** As long as a pod that fails the default liveness probe three times. */
+const HUNG_MILLIS = 20_000;
+
 export const traffic = defineCommand({
   description:
     "Serves the DNS queries and Ingresses of a node, with the state that its agent sends.",
@@ -30,8 +34,10 @@ export const traffic = defineCommand({
     const { TrafficService } = await import("../addons/traffic/service.ts");
     const service = new TrafficService(directory, stderrLog("warn"));
     const stopReturning = returnFreedMemory();
+    const stopReporting = reportToWatchdog(HUNG_MILLIS);
     await Promise.all([nextStopSignal(), service.start()]);
     await Promise.all([service.stop(), stopReturning()]);
+    stopReporting();
     return 0;
   },
 });

@@ -38,6 +38,25 @@ export async function notifyReady(): Promise<void> {
   if (problem !== null) console.error(`can't report to systemd that this is ready: ${problem}`);
 }
 
+/**
+ * Makes systemd restart this unit if its thread is blocked for that long.
+ * @returns ends the reports
+ */
+export function reportToWatchdog(limitMillis: number): () => void {
+  const path = Deno.env.get(VARIABLE)?.replace(/^@/, "\0");
+  if (path === undefined) return () => {};
+  const transport = "unixpacket";
+  const sender = Deno.listenDatagram({ transport, path: `\0balsa-${crypto.randomUUID()}` });
+  const message = new TextEncoder().encode(`WATCHDOG_USEC=${limitMillis * 1000}\nWATCHDOG=1`);
+  const report = () => void sender.send(message, { transport, path }).catch(() => {});
+  report();
+  const timer = setInterval(report, limitMillis / 8);
+  return () => {
+    clearInterval(timer);
+    sender.close();
+  };
+}
+
 /** @returns the value of a line such as `ExecStart=` */
 export function formatCommand(words: readonly string[]): string {
   return words.map((word) => quote(word).replaceAll("$", "$$$$")).join(" ");

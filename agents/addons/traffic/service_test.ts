@@ -39,9 +39,9 @@ async function startService(stack: AsyncDisposableStack, used?: string) {
     stack.adopt(Deno.makeTempDirSync(), (path) => Deno.remove(path, { recursive: true }));
   const { command: [program, ...args], environment: env } = startCommand(["traffic", directory]);
   const child = new Deno.Command(program, { args, env, stdin: "null" }).spawn();
-  let status;
+  let status: Promise<Deno.CommandStatus> | undefined;
   const stop = (signal: Deno.Signal) => status ??= (child.kill(signal), child.status);
-  stack.defer(() => stop("SIGKILL"));
+  stack.defer(async () => void await stop("SIGKILL"));
   (await untilPasses(() => connectTo(directory))).close();
   const has = (text: string) => Deno.readTextFileSync(join(directory, "state")).includes(text);
   return { directory, has, stop };
@@ -89,7 +89,10 @@ async function startSite(stack: AsyncDisposableStack) {
     Deno.resolveDns(`${name}.cluster.local.`, "A", { nameServer: { ipAddr: HOST, port: dnsPort } });
   const serves = async () => {
     using client = Deno.createHttpClient({ caCerts: [pair.ca] });
-    const response = await fetch(`https://localhost:${settings.httpsPort}/`, { client });
+    const response = await fetch(
+      `https://localhost:${settings.httpsPort}/`,
+      { client } as RequestInit,
+    );
     assert.equal((await response.json()).name, "web");
     assert.deepEqual(await lookUp("db.shop.svc"), ["10.96.0.7"]);
   };
@@ -172,7 +175,7 @@ Deno.test("the service keeps its state without an agent, through its restart, an
   let isLoading = false;
   api.beforeCall = ({ resource }) => {
     isLoading ||= resource.kind === "Secret";
-    if (resource.kind === "Secret") return loaded.promise;
+    return resource.kind === "Secret" ? loaded.promise : undefined;
   };
   const next = site.startAgent(directory);
   await until(() => isLoading);
@@ -213,7 +216,9 @@ Deno.test("a connection to a replaced service gets one more response, which clos
   site.agent.stop();
   await site.startAgent((await startService(stack)).directory).complete;
   const stopped = site.service.stop("SIGTERM");
-  await until(() => connectTo(site.service.directory).then((one) => one.close(), () => true));
+  await untilPasses(() =>
+    assert.rejects(connectTo(site.service.directory).then((one) => one.close()))
+  );
   for (let i = 0; i < 3; i++) assert.equal(await send(port, { agent }), "200 web/");
   await idle.write(new TextEncoder().encode("POST / HTTP/1.1\r\nhost: a\r\n\r\n"));
   assert.match(await new Response(idle.readable).text(), /^HTTP\/1.1 200 .*connection: close/s);

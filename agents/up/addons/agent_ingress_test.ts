@@ -33,6 +33,7 @@ Deno.test("the command that lets a node serve is shown once, and not while the s
   const stop = startAgentIngress({
     httpPort: 80,
     httpsPort: 443,
+    accessLog: false,
     idleTimeout: 75,
     trustedProxies: [],
   }, {

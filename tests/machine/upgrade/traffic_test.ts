@@ -182,10 +182,10 @@ async function testTraffic(t: Deno.TestContext, cluster: InstalledCluster): Prom
       assert.match(metrics, /^coredns_dns_requests_total\{.*\} [1-9]/m);
     });
   });
-  await step("a killed service returns without its agent, and a stopped one with it", async () => {
-    await node.ok(`systemctl stop balsa-agent; kill -KILL $(${PIDS})`);
+  await step("a hung service returns without its agent; a restart leaves one", async () => {
+    await node.ok(`systemctl stop balsa-agent; kill -STOP $(${PIDS})`);
     await visitor.isServed();
-    await node.ok(`systemctl start balsa-agent; systemctl stop --no-block 'balsa-traffic-*'
+    await node.ok(`systemctl start balsa-agent; systemctl restart --no-block 'balsa-traffic-*'
       nft delete table ip balsa-dns`);
     await until(
       () => /restored the address/.test(Deno.readTextFileSync(`${node.directory}/log`)),
@@ -193,6 +193,7 @@ async function testTraffic(t: Deno.TestContext, cluster: InstalledCluster): Prom
     );
     await visitor.isServed();
     await untilPasses(() => resolves("later"));
+    await untilPasses(async () => assert.match(await node.ok(PIDS), /^\d+$/), 1_000);
   });
   await step("a pod with the host port 53 does not get the queries of other pods", async () => {
     const ports = [{ containerPort: 53, hostPort: 53, protocol: "UDP" }];

@@ -45,7 +45,10 @@ export async function startTraffic(
     log,
     connect: async () => connectUnit(own = await ownOf(await listUnits())),
     async onComplete() {
-      const others = (await listUnits()).filter((unit) => unit !== own);
+      // One that drains after `systemctl restart` would start again.
+      const others = (await listUnits("active,activating,deactivating")).filter((unit) =>
+        unit !== own
+      );
       if (others.length === 0) return;
       await Deno.writeTextFile(MIGRATE_REQUESTS, "1").catch((reason) =>
         log("warn", "this kernel can reset new connections while a proxy is replaced", { reason })

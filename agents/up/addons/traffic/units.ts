@@ -28,6 +28,8 @@ const PROPERTIES = [
   "RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX AF_NETLINK",
   ...["RuntimeDirectoryMode=0700", "RuntimeDirectoryPreserve=restart", "LimitNOFILE=1048576"],
   ...["Restart=always", "RestartSec=200ms", "StartLimitIntervalSec=0"],
+  // The default signal would write the keys to a core dump.
+  ...["NotifyAccess=main", "WatchdogSignal=SIGKILL"],
 ];
 
 /** @returns the start of the name of a unit with this code and these settings */
@@ -44,9 +46,9 @@ export function unitPrefix(settings: unknown): string {
   return `${NAME}-${hash.digest("hex").slice(0, 8)}`;
 }
 
-/** @returns the units that run or restart, without `.service` */
-export async function listUnits(): Promise<readonly string[]> {
-  const flags = ["--plain", "--no-legend", "--state=active,activating"];
+/** @returns the names without `.service` */
+export async function listUnits(states = "active,activating"): Promise<readonly string[]> {
+  const flags = ["--plain", "--no-legend", `--state=${states}`];
   const text = await mustRun(["systemctl", "list-units", ...flags, `${NAME}-*`]);
   return Array.from(text.matchAll(/^\s*(\S+)\.service\s/gm), ([, unit]) => unit);
 }
