@@ -116,6 +116,8 @@ export class ValueReads implements ValueSource {
     if (value) into.set(value);
     else if (task?.isRepeatable && this.#defers(task, place, checksum, into.length)) into.fill(0);
     else this.#readNow(place, checksum, into);
+    // Each delta of this value would block the thread again.
+    if (value === null) task!.loaded!.set(place, into.slice());
   }
 
   isReady(place: number, checksum: number, length: number): boolean {

@@ -23,6 +23,7 @@ const KEPT: readonly Omit<RunOptions, "minutes">[] = [
   { seed: 20097, members: 3, faults: FAULTS },
   { seed: 5901911, members: 3, faults: FAULTS },
   { seed: 5901958, members: 3, faults: FAULTS },
+  { seed: 7600293, members: 3, faults: FAULTS },
 ];
 
 Deno.test("one seed gives one run, event by event", async () => {
