@@ -8,7 +8,7 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { Http1Client } from "../agents/addons/ingress/http/client_http1.ts";
 import { listenSecurely } from "../agents/runtime/serving/listen.ts";
 import { enablePacedReads, paceDatagrams } from "../store/base/deno/paced_reads.ts";
-import { afterTurns, hasHeldSockets } from "../store/base/deno/polling_turns.ts";
+import { afterTurns, hasHeldSockets, useSliceClock } from "../store/base/deno/polling_turns.ts";
 import { Http1Connection } from "../store/base/http/http1.ts";
 import {
   type ByteSocket,
@@ -74,10 +74,8 @@ Deno.test("a TCP stream shares the thread, and loses nothing", () =>
 for (const action of ["pause", "destroy"] as const) {
   Deno.test(`the next slice does not undo a ${action} of a TCP stream`, () =>
     withStream(async (socket, client) => {
-      const realNow = performance.now;
-      using _clock = { [Symbol.dispose]: () => void (performance.now = realNow) };
-      let nowMillis = performance.now();
-      performance.now = () => nowMillis += 1_000;
+      let nowMillis = 0;
+      using _clock = { [Symbol.dispose]: useSliceClock(() => nowMillis += 1_000) };
       writeAll(client, BODY).catch(ignore);
       await new Promise((resolve) =>
         socket.on("data", () => hasHeldSockets() && resolve(socket[action]()))

@@ -35,7 +35,7 @@ const MEASURES: readonly (readonly [key: string, name: string, unit: string])[] 
 
 /** True if less is better. */
 export function isCost(unit: string): boolean {
-  return /^(ns|µs|ms|s|bytes|kB|MB|MiB|% of a core|requests per)\b(?!\/s)/.test(unit);
+  return /^(ns|µs|ms|s|bytes|kB|MB(?!\/s)|MiB|% of a core|requests per)\b/.test(unit);
 }
 
 export function mainOf({ data }: DataItem): number | undefined {

@@ -1,6 +1,6 @@
 /** Measures how long a quiet socket waits next to a busy one, on a clock that only work advances. */
 import assert from "node:assert/strict";
-import { yieldToSockets } from "../../store/base/deno/polling_turns.ts";
+import { useSliceClock, yieldToSockets } from "../../store/base/deno/polling_turns.ts";
 
 export const HOST = "127.0.0.1";
 /** Of the whole work. */
@@ -36,8 +36,7 @@ export async function assertShares(
   let [done, sentMillis] = [0, 0];
   const now = () => done / total * WORK_MILLIS;
   const waited = quiet.far.read(new Uint8Array(2)).then(() => now() - sentMillis);
-  const realNow = performance.now;
-  performance.now = now;
+  const restoreClock = useSliceClock(now);
   try {
     // Replaces a slice of the real clock.
     await new Promise<void>(yieldToSockets);
@@ -52,6 +51,6 @@ export async function assertShares(
     assert.equal(done, total);
     assert(await waited <= LIMIT_MILLIS, `a socket waited for ${await waited} % of the work`);
   } finally {
-    performance.now = realNow;
+    restoreClock();
   }
 }

@@ -214,18 +214,13 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
     }
     return response = answered;
   } catch (error) {
-    const headers = isTerminated
-      ? flow!.headersOf(request.user, destination!.access)
-      : pass?.headers;
-    return response = withFlow(failed(deps.log, request, error), headers);
+    const rejected = isTerminated ? flow!.headersOf(request.user, destination!.access) : null;
+    return response = withFlow(failed(deps.log, request, error), rejected ?? pass?.headers);
   } finally {
     pass?.leave();
     const code = response?.status ?? 500;
-    parts.requests.count(request, destination, {
-      code,
-      isTerminated,
-      millis: deps.clock.nowMillis() - startMillis,
-    });
+    const millis = deps.clock.nowMillis() - startMillis;
+    parts.requests.count(request, destination, { code, isTerminated, millis });
   }
 }
 

@@ -71,22 +71,21 @@ async function bindClaims(
   }
 }
 
+function podOf({ entry: { pod } }: BindAction, { lookUp }: PreparationParts): Pod {
+  const object = lookUp(pod);
+  if (object === undefined) throw new BindingFault(`pod ${pod.name} no longer exists`);
+  if (object.metadata.deletionTimestamp) throw new BindingFault(`pod ${pod.name} is terminating`);
+  return object;
+}
+
+function nodeOf({ nodeName }: BindAction, { scheduler: { table } }: PreparationParts): NodeRow {
+  const node = table.nodes[table.rowOf(nodeName)];
+  if (node === undefined) throw new BindingFault(`node ${nodeName} no longer exists`);
+  return node;
+}
+
 export function createPreparation(parts: PreparationParts): Preparation {
   const { scheduler, clock, volumes, devices, lookUp, announce, announceWait } = parts;
-  const podOf = ({ entry: { pod } }: BindAction): Pod => {
-    const object = lookUp(pod);
-    if (object === undefined) throw new BindingFault(`pod ${pod.name} no longer exists`);
-    if (object.metadata.deletionTimestamp) throw new BindingFault(`pod ${pod.name} is terminating`);
-    return object;
-  };
-
-  const nodeOf = ({ nodeName }: BindAction): NodeRow => {
-    const { table } = scheduler;
-    const node = table.nodes[table.rowOf(nodeName)];
-    if (node === undefined) throw new BindingFault(`node ${nodeName} no longer exists`);
-    return node;
-  };
-
   const usesDevices = ({ entry: { pod } }: BindAction) =>
     pod.template.spec.devices.claims.length > 0 ||
     scheduler.devices.bindingsOf(pod.uid).length > 0;
@@ -102,8 +101,8 @@ export function createPreparation(parts: PreparationParts): Preparation {
     announce,
     async start(action) {
       const { pod } = action.entry;
-      const [{ name }, choices] = [nodeOf(action), choicesOf(action, scheduler)];
-      const bindings = scheduler.devices.bindingsOf(podOf(action).metadata.uid!);
+      const [{ name }, choices] = [nodeOf(action, parts), choicesOf(action, scheduler)];
+      const bindings = scheduler.devices.bindingsOf(podOf(action, parts).metadata.uid!);
       const release = scheduler.retain(pod.uid);
       try {
         await volumes.write(choices, name).catch((error) => failIn("VolumeBinding", error));
@@ -117,10 +116,10 @@ export function createPreparation(parts: PreparationParts): Preparation {
     },
     isComplete(action, waitedMillis) {
       const { bindTimeoutMs } = action.entry.profile;
-      const [pod, choices] = [podOf(action), choicesOf(action, scheduler)];
+      const [pod, choices] = [podOf(action, parts), choicesOf(action, scheduler)];
       const areBound = checkIn(
         "VolumeBinding",
-        () => volumes.isComplete(pod, choices, nodeOf(action)),
+        () => volumes.isComplete(pod, choices, nodeOf(action, parts)),
       );
       if (!areBound && waitedMillis >= bindTimeoutMs) {
         failIn("VolumeBinding", new BindingFault("timed out waiting for volumes to be bound"));
@@ -128,8 +127,8 @@ export function createPreparation(parts: PreparationParts): Preparation {
       return devicesReady(action) && areBound;
     },
     verify(action) {
-      podOf(action);
-      nodeOf(action);
+      podOf(action, parts);
+      nodeOf(action, parts);
     },
     timeouts: ({ entry: { profile } }) => [
       profile.bindTimeoutMs,

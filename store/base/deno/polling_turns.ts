@@ -32,6 +32,15 @@ let leftTurns = 0;
 /** Resumes the sockets that wait for a poll; null = none waits. */
 let held: (() => void)[] | null = null;
 
+let readMillis = (): number => performance.now();
+
+/** Measures this thread's slices on another clock. @returns restores the previous one */
+export function useSliceClock(nowMillis: () => number): () => void {
+  const previous = readMillis;
+  [readMillis, sliceEndMillis] = [nowMillis, 0];
+  return () => void ([readMillis, sliceEndMillis] = [previous, 0]);
+}
+
 export function afterTurns(count: number, action: () => void): void {
   const next = () => count-- === 0 ? action() : setImmediate(next);
   next();
@@ -75,7 +84,7 @@ export function hasHeldSockets(): boolean {
 }
 
 function isSliceOver(): boolean {
-  const nowMillis = performance.now();
+  const nowMillis = readMillis();
   if (leftTurns === 0) {
     sliceNumber++;
     sliceEndMillis = Math.max(sliceEndMillis, nowMillis + SLICE_MILLIS);
@@ -98,7 +107,7 @@ function nextSlice(): Promise<void> {
 }
 
 function release(millis: number): void {
-  sliceEndMillis = performance.now() + millis;
+  sliceEndMillis = readMillis() + millis;
   if (held === null) return;
   // The first one might have had the whole slice.
   const [first, ...others] = held;
