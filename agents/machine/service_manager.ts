@@ -2,7 +2,7 @@
  * The systemd unit of `Type=notify` that started this process, if there is one.
  * Source: sd_notify(3).
  */
-import { messageOf } from "./log.ts";
+import { logOnce, messageOf } from "./log.ts";
 import { runProgram } from "./program.ts";
 
 const VARIABLE = "NOTIFY_SOCKET";
@@ -48,7 +48,9 @@ export function reportToWatchdog(limitMillis: number): () => void {
   const transport = "unixpacket";
   const sender = Deno.listenDatagram({ transport, path: `\0balsa-${crypto.randomUUID()}` });
   const message = new TextEncoder().encode(`WATCHDOG_USEC=${limitMillis * 1000}\nWATCHDOG=1`);
-  const report = () => void sender.send(message, { transport, path }).catch(() => {});
+  const warn = logOnce((reason) => console.error(`can't report to systemd's watchdog: ${reason}`));
+  const report = () =>
+    void sender.send(message, { transport, path }).catch((error) => warn(messageOf(error)));
   report();
   const timer = setInterval(report, limitMillis / 8);
   return () => {

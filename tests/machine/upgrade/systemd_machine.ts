@@ -65,6 +65,8 @@ export class SystemdMachine {
       // Before that, commands would run in the host's namespaces.
       await until(() => Deno.readTextFileSync(`/proc/${pid}/comm`) === "systemd\n", 20);
       await untilPasses(() => machine.ok("systemctl is-active multi-user.target"));
+      // As that of the system manager, for services of other users.
+      await machine.ok("chmod 777 /run/systemd/notify");
     } catch (error) {
       await machine.stop();
       throw new Error(`systemd did not start: ${error}\n${machine.log()}`);

@@ -71,11 +71,12 @@ function startVisitor(cluster: InstalledCluster, ca: string) {
   const exited = once(child, "close");
   const lines: string[] = [];
   createInterface(child.stdout).on("line", (line) => lines.push(line));
-  /** Resolves after a run of successes of both kinds. */
+  /** Resolves after a run of successes of both kinds, on all nodes. */
   const isServed = (from = lines.length) =>
     until(() => {
       const last = lines.slice(from).slice(-60);
-      return last.length === 60 && [...new Set(last)].sort().join() === "page ok,socket ok";
+      return last.length === 60 && last.every((line) => / ok /.test(line)) &&
+        new Set(last).size === 2 * NODES.length;
     }, 100);
   return {
     isServed,
@@ -183,7 +184,8 @@ async function testTraffic(t: Deno.TestContext, cluster: InstalledCluster): Prom
     });
   });
   await step("a hung service returns without its agent; a restart leaves one", async () => {
-    await node.ok(`systemctl stop balsa-agent; kill -STOP $(${PIDS})`);
+    await node.ok(`systemctl stop balsa-agent; pid=$(${PIDS}); kill -STOP $pid
+      timeout 120 tail --pid=$pid -f /dev/null`);
     await visitor.isServed();
     await node.ok(`systemctl start balsa-agent; systemctl restart --no-block 'balsa-traffic-*'
       nft delete table ip balsa-dns`);

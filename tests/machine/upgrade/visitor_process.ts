@@ -18,13 +18,18 @@ async function repeat(kind: string, millis: number, options: RequestOptions): Pr
         },
       );
       sent.on("upgrade", (_, socket) => {
-        socket.on("data", () => console.log(`${kind} ok`)).on("error", resolve).on(
-          "close",
-          resolve,
-        );
+        socket.on("data", () => console.log(`${kind} ok at ${options.host}`)).on("error", resolve)
+          .on(
+            "close",
+            resolve,
+          );
       }).on("error", resolve).on("timeout", () => resolve("timeout")).end();
     });
-    console.log(outcome === 200 ? `${kind} ok` : `${kind} failed at ${options.host}: ${outcome}`);
+    console.log(
+      outcome === 200
+        ? `${kind} ok at ${options.host}`
+        : `${kind} failed at ${options.host}: ${outcome}`,
+    );
     await new Promise((resolve) => setTimeout(resolve, millis));
   }
 }
