@@ -76,6 +76,8 @@ export const OTHER_SOCKETS: Readonly<Record<string, string>> = {
   "agents/runtime/grpc/service_server.ts": "unix sockets in the kubelet's directory",
   "agents/kubelet/serve/in_process.ts": "has no socket; called by the API server of its process",
   "agents/lab/benchmark/virtual/socket_turns.ts": "accepts only its own connection, then closes",
+  "agents/addons/traffic/service.ts": "a unix socket in a directory of the service's own user",
+  "agents/machine/service_manager.ts": "only sends to systemd",
   "agents/up/listen_address.ts": "only checks that a port is free",
   "store/start_server.ts": "only checks that a port is free",
 };
