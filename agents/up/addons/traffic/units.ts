@@ -82,8 +82,9 @@ export async function startUnit(prefix: string): Promise<string> {
     ...Object.fromEntries(INHERITED.map((name) => [name, Deno.env.get(name)])),
     DENO_DIR: cache ?? "/var/tmp/deno",
   });
-  for (const end = performance.now() + START_MILLIS; performance.now() < end;) {
-    await sleep(systemClock, POLL_MILLIS);
+  for (const start = performance.now(); performance.now() < start + START_MILLIS;) {
+    // Each check starts a process, which takes time from the service on a slow machine.
+    await sleep(systemClock, POLL_MILLIS + (performance.now() - start) / 4);
     using connection = await connectUnit(unit).catch(() => null);
     if (connection !== null) return unit;
     if (await unitProperty(unit, "NRestarts") !== "0") break;
