@@ -16,8 +16,8 @@ export const DEADLINE_SECONDS: Readonly<Record<Tier, number>> = {
   unit: 300,
   clients: 600,
   node: 600,
-  // The first run builds the guest's disk.
-  machine: 1200,
+  // The first run builds the guest's disk, and an emulated boot starts three services.
+  machine: 1800,
   soak: 3600,
 };
 
