@@ -41,6 +41,7 @@ Deno.test("the command that lets a node serve is shown once, and not while the s
     clock,
     log: (_, message) => assert.fail(message),
     nodeName: "n1",
+    addMetrics() {},
     print: (line) => void printed.push(line),
   });
   await clock.advance(12_000);
