@@ -71,7 +71,7 @@ export function addressOf({ remoteAddress, remotePort }: Socket): string | undef
 
 /** A socket whose certificate is not trusted is destroyed before the reason is reported. */
 export function handshakeProblem({ message }: Error): string {
-  return message === "socket hang up"
+  return message === "socket hang up" || message === "write EPIPE"
     ? "TLS handshake not finished: the client disconnected, or its certificate was rejected " +
       "(unknown CA, expired, or X.509 version 1, as openssl x509 -req makes without -extfile)"
     : message;
