@@ -32,7 +32,7 @@ export type ChangeHandler<T extends KubeObject = KubeObject> = (
   changes: readonly Change<T>[],
 ) => void;
 
-/** What a reader needs of an informer. */
+/** The part of an informer that its readers use. */
 export type Watched<T extends KubeObject = KubeObject> = Pick<
   Informer<T>,
   "addHandler" | "addIndex" | "lister"

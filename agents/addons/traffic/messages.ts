@@ -20,7 +20,7 @@ export interface ObjectChanges {
   readonly objects: Map<string, KubeObject | null>;
 }
 
-/** What the service serves. Absent = as before; null = nothing. */
+/** The settings of both servers. Absent = unchanged; null = stopped. */
 export interface Served {
   readonly dns?: { readonly clusterDomain: string; readonly sockets: readonly DnsSocket[] } | null;
   readonly ingress?: { readonly settings: ProxySettings; readonly routes: ServedRoutes } | null;
