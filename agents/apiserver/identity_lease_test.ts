@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { apiTest, startFakeApi } from "../../tests/fakes/api_server.ts";
+import { apiTest, startRealApi } from "../../tests/fakes/api_server.ts";
 import { untilPasses } from "../../tests/until.ts";
 import { formatMicroTime } from "../api/time.ts";
 import { hasEnded } from "./identity_lease.ts";
@@ -9,7 +9,7 @@ const LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
 const SHOWN = `${LEASES}?labelSelector=apiserver.kubernetes.io/identity=kube-apiserver`;
 
 Deno.test("identity lease: an API server renews its Lease until it stops", async () => {
-  const api = await startFakeApi({ port: 0, hostname: "machine-1" });
+  const api = await startRealApi({ port: 0, hostname: "machine-1" });
   try {
     await api.server.listen();
     const [lease] = (await api.ask("GET", SHOWN)).json.items;
@@ -31,7 +31,7 @@ Deno.test("identity lease: an API server renews its Lease until it stops", async
   } finally {
     await api.close();
   }
-  const left = await startFakeApi({ store: api.store });
+  const left = await startRealApi({ store: api.store });
   assert.deepEqual((await left.ask("GET", SHOWN)).json.items, []);
   await left.close();
 });

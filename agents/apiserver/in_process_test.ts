@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import {
   ADMIN,
   apiTest,
-  type FakeApi,
   podNamed,
-  startFakeApi,
+  type RealApi,
+  startRealApi,
   withApi,
 } from "../../tests/fakes/api_server.ts";
 import { startWebhookServer } from "../../tests/fakes/webhook_server.ts";
@@ -36,7 +36,7 @@ const APPLY = "application/apply-patch+yaml";
 const RBAC = "/apis/rbac.authorization.k8s.io/v1/namespaces/default";
 const ADMISSION = "/apis/admissionregistration.k8s.io/v1";
 
-const clientOf = (api: FakeApi, user: UserInfo) =>
+const clientOf = (api: RealApi, user: UserInfo) =>
   createInProcessClient({ port: api.server.port, user });
 
 const codeOf = (outcome: unknown) => outcome instanceof ApiError ? outcome.code : outcome;
@@ -94,7 +94,7 @@ async function useEveryVerb(client: Client): Promise<void> {
 async function recordsOf(way: "https" | "in-process", level: string) {
   const path = await Deno.makeTempFile();
   const audit = level === "" ? null : auditOf([{ level, users: [ADMIN.name] }], path);
-  const api = await startFakeApi({ audit, port: 0, startMillis: Date.now() });
+  const api = await startRealApi({ audit, port: 0, startMillis: Date.now() });
   const { ca, admin } = api.server.pki;
   const https = createHttpsClient({
     server: `https://127.0.0.1:${await api.server.listen()}`,

@@ -9,7 +9,7 @@ import type { Json } from "../api/patch/outcome.ts";
 import type { Resource } from "../api/resource.ts";
 import { deployments, jobs, pods } from "../api/resources.ts";
 import { decodeObject, hasMagic } from "../api/schema/protobuf.ts";
-import { ADMIN, apiTest, type FakeApi, podNamed, withApi } from "../../tests/fakes/api_server.ts";
+import { ADMIN, apiTest, podNamed, type RealApi, withApi } from "../../tests/fakes/api_server.ts";
 import { seededNumbers } from "../../tests/fakes/random_objects.ts";
 import { bodiesOf } from "../../tests/support/warm_parts.ts";
 
@@ -109,7 +109,7 @@ function makeWrites(count: number): Write[] {
   });
 }
 
-async function createNamespaces(api: FakeApi): Promise<void> {
+async function createNamespaces(api: RealApi): Promise<void> {
   for (const name of LEVELS) {
     const labels = {
       "pod-security.kubernetes.io/enforce": name,
@@ -127,7 +127,7 @@ async function createNamespaces(api: FakeApi): Promise<void> {
   });
 }
 
-async function perform(api: FakeApi, { row, namespace, object, way, patch }: Write) {
+async function perform(api: RealApi, { row, namespace, object, way, patch }: Write) {
   const { name } = object.metadata;
   const path = `${
     row === pods ? "/api" : `/apis/${row.group}`

@@ -1,7 +1,7 @@
 /** Tests that background tasks of the server tolerate invalid values in the store. */
 import assert from "node:assert/strict";
 import { resources } from "../api/resources.ts";
-import { startFakeApi } from "../../tests/fakes/api_server.ts";
+import { startRealApi } from "../../tests/fakes/api_server.ts";
 import { prefixOf } from "./cache/lookup.ts";
 import { encodeKey } from "./registry.ts";
 
@@ -20,7 +20,7 @@ const VALUES: readonly unknown[] = [
 ];
 
 Deno.test("background tasks: invalid values of every kind in the store don't stop the server", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const settle = () => new Promise((resolve) => setTimeout(resolve, 20));
   const keys = resources.map((resource) =>
     encodeKey(`${prefixOf(resource)}${resource.namespaced ? "default/" : ""}odd`)

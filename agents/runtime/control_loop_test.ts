@@ -5,14 +5,14 @@ import { createInProcessClient } from "../client/in_process.ts";
 import { systemClock } from "../machine/clock.ts";
 import { InformerSet } from "../client/informer_set.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
-import { ADMIN, startFakeApi } from "../../tests/fakes/api_server.ts";
+import { ADMIN, startRealApi } from "../../tests/fakes/api_server.ts";
 import { MemoryApi } from "../../tests/fakes/memory_api.ts";
 import type { Controller } from "./controller.ts";
 import { ControlLoop } from "./control_loop.ts";
 import { until } from "../../tests/until.ts";
 
 Deno.test("errors in a plan or in its keys are reported, and other objects are planned", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const client = createInProcessClient({ port: api.server.port, user: ADMIN });
   const informers = new InformerSet({ client, clock: systemClock });
   const [planned, failures]: [Set<string>, Set<string>] = [new Set(), new Set()];
@@ -53,7 +53,7 @@ Deno.test("errors in a plan or in its keys are reported, and other objects are p
 });
 
 Deno.test("a changed object queues the keys of its old and its new state", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const client = createInProcessClient({ port: api.server.port, user: ADMIN });
   const informers = new InformerSet({ client, clock: systemClock });
   const planned: string[] = [];

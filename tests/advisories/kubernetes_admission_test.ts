@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { DEFAULT_ADMISSION } from "../../agents/apiserver/admission/settings.ts";
 import {
   apiTest,
-  type FakeApi,
   podNamed,
+  type RealApi,
   type TestResponse,
   withApi,
 } from "../fakes/api_server.ts";
@@ -27,7 +27,7 @@ const env = (name: string) => ({
 });
 const envFrom = (name: string) => ({ envFrom: [{ secretRef: { name } }] });
 
-async function created(api: FakeApi, url: string, object: object): Promise<Json> {
+async function created(api: RealApi, url: string, object: object): Promise<Json> {
   const response = await api.ask("POST", url, object);
   assert.equal(response.status, 201, response.text);
   return response.json;
@@ -38,13 +38,13 @@ function assertForbidden({ status, text, json }: TestResponse, reason: string): 
   assert.ok(json.message.includes(reason), json.message);
 }
 
-function addEphemeral(api: FakeApi, more: object, spec: object = {}): Promise<TestResponse> {
+function addEphemeral(api: RealApi, more: object, spec: object = {}): Promise<TestResponse> {
   const patch = { spec: { ...spec, ephemeralContainers: [container(more, "debug")] } };
   return api.ask("PATCH", `${PODS}/p/ephemeralcontainers`, patch, { headers: MERGE });
 }
 
 /** The service account `limited` can mount the Secret `own`, and pull with `pull`. */
-function createLimitedAccount(api: FakeApi, enforce = "true", name = "limited"): Promise<Json> {
+function createLimitedAccount(api: RealApi, enforce = "true", name = "limited"): Promise<Json> {
   return created(api, `${DEFAULT}/serviceaccounts`, {
     metadata: { name, annotations: { "kubernetes.io/enforce-mountable-secrets": enforce } },
     secrets: [{ name: "own" }],
@@ -192,7 +192,7 @@ apiTest("a node can't create a mirror pod that uses a ResourceClaim", async (api
   assert.equal((await create({})).status, 201);
 });
 
-const readAsNode = async (api: FakeApi, secret: string) =>
+const readAsNode = async (api: RealApi, secret: string) =>
   (await api.ask("GET", `${DEFAULT}/secrets/${secret}`, undefined, { user: NODE })).status;
 
 apiTest("a node can't read the Secrets of a CSI driver's controller", async (api) => {
@@ -255,7 +255,7 @@ apiTest("endpoints can't have loopback, link-local or unspecified addresses", as
 });
 
 /** The writes among `resources` that the admin of a namespace is allowed to make. */
-async function writesOfAdmin(api: FakeApi, resources: readonly object[]): Promise<string[]> {
+async function writesOfAdmin(api: RealApi, resources: readonly object[]): Promise<string[]> {
   // Aggregation of roles is not needed for the roles that contain the rules.
   for (const name of ["system:aggregate-to-admin", "system:aggregate-to-edit"]) {
     await created(api, "/apis/rbac.authorization.k8s.io/v1/namespaces/default/rolebindings", {

@@ -13,9 +13,9 @@ import { isReachable } from "../../agents/apiserver/kubelets/node_connection.ts"
 import { RemoteKubelets } from "../../agents/apiserver/kubelets/remote_kubelets.ts";
 import type { KubeletPort } from "../../agents/apiserver/mod.ts";
 import {
-  type FakeApi,
   podNamed,
-  startFakeApi,
+  type RealApi,
+  startRealApi,
   storeLocalEndpoint,
   type TestResponse,
 } from "../fakes/api_server.ts";
@@ -27,7 +27,7 @@ const NODE_PROXY = "/api/v1/nodes/n1/proxy";
 
 /** An API server, and one HTTPS server that acts as kubelet, aggregated server and webhook. */
 interface Scene {
-  readonly api: FakeApi;
+  readonly api: RealApi;
   readonly apiPort: number;
   readonly backendPort: number;
   /** Paths of the backend's requests. */
@@ -40,7 +40,7 @@ interface Scene {
 function sceneTest(name: string, run: (scene: Scene) => Promise<void>, allowsLoopback = true) {
   const fn = async () => {
     const kubelets = {} as { -readonly [K in keyof KubeletPort]: KubeletPort[K] };
-    const api = await startFakeApi({ port: 0, startMillis: Date.now(), kubelets });
+    const api = await startRealApi({ port: 0, startMillis: Date.now(), kubelets });
     const { ca, admin } = api.server.pki;
     const trust = { ca: ca.certificate, addressTypes: ["InternalIP"] };
     const remote = new RemoteKubelets(trust, admin, allowsLoopback ? () => true : undefined);
@@ -61,7 +61,7 @@ function sceneTest(name: string, run: (scene: Scene) => Promise<void>, allowsLoo
 }
 
 /** Serves discovery, rejects `…/denied` with 403, and redirects all else to `/target`. */
-async function startBackend(api: FakeApi) {
+async function startBackend(api: RealApi) {
   const { certificate: cert, key } = await issueCertificate(api.server.pki.ca, {
     subject: { commonName: "backend" },
     usage: "server",
@@ -94,12 +94,12 @@ async function startBackend(api: FakeApi) {
   return { backendPort, paths, afterUpgrade, close };
 }
 
-async function created(api: FakeApi, url: string, object: object): Promise<void> {
+async function created(api: RealApi, url: string, object: object): Promise<void> {
   const response = await api.ask("POST", url, object);
   assert.equal(response.status, 201, response.text);
 }
 
-async function placePod(api: FakeApi, Port: number): Promise<void> {
+async function placePod(api: RealApi, Port: number): Promise<void> {
   const addresses = [{ type: "InternalIP", address: "127.0.0.1" }];
   const status = { addresses, daemonEndpoints: { kubeletEndpoint: { Port } } };
   await created(api, "/api/v1/nodes", { metadata: { name: "n1" }, status });
@@ -107,7 +107,7 @@ async function placePod(api: FakeApi, Port: number): Promise<void> {
   await created(api, PODS, { ...pod, spec: { ...pod.spec, nodeName: "n1" } });
 }
 
-async function setAddress(api: FakeApi, address: string): Promise<void> {
+async function setAddress(api: RealApi, address: string): Promise<void> {
   const patch = { status: { addresses: [{ type: "InternalIP", address }] } };
   const headers = { "content-type": "application/merge-patch+json" };
   const response = await api.ask("PATCH", "/api/v1/nodes/n1/status", patch, { headers });

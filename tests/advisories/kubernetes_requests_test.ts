@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { issueCertificate } from "../../agents/apiserver/auth/certificates.ts";
 import { encodeContinue } from "../../agents/apiserver/verbs/continue_token.ts";
-import { apiTest, type FakeApi, withApi } from "../fakes/api_server.ts";
+import { apiTest, type RealApi, withApi } from "../fakes/api_server.ts";
 import { define, definition, widget, WIDGETS } from "../fakes/widgets.ts";
 import { until } from "../until.ts";
 
@@ -14,7 +14,7 @@ const GROUP = "/apis/example.com/v1";
 const typed = (type: string) => ({ headers: { "content-type": `application/${type}` } });
 
 /** Defines widgets, and gadgets with the scope; creates a gadget with the name `hidden`. */
-async function defineGadgets(api: FakeApi, scope: "Cluster" | "Namespaced"): Promise<void> {
+async function defineGadgets(api: RealApi, scope: "Cluster" | "Namespaced"): Promise<void> {
   await define(api);
   const names = { plural: "gadgets", kind: "Gadget" };
   await define(api, definition((spec) => Object.assign(spec, { scope, names })));
@@ -83,7 +83,7 @@ apiTest("a JSON patch is limited in operations and in the size of its copies", a
 });
 
 /** Sends YAML in a create, an apply and a delete. */
-async function statusesOfYaml(api: FakeApi, text: string): Promise<number[]> {
+async function statusesOfYaml(api: RealApi, text: string): Promise<number[]> {
   const body = `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: m}\n${text}`;
   const responses = [
     await api.ask("POST", MAPS, body, typed("yaml")),
@@ -159,7 +159,7 @@ apiTest("requests can't add series to the metrics without limit", async (api) =>
 /** Opens a connection, and resolves with all that the server sends until it closes. */
 type Exchange = (bytes: string | Uint8Array, options?: ConnectionOptions) => Promise<Buffer>;
 
-function socketTest(name: string, run: (exchange: Exchange, api: FakeApi) => Promise<void>): void {
+function socketTest(name: string, run: (exchange: Exchange, api: RealApi) => Promise<void>): void {
   const fn = () =>
     withApi(async (api) => {
       const place = { host: "127.0.0.1", port: await api.server.listen() };

@@ -4,13 +4,13 @@ import { once } from "node:events";
 import { Agent, request } from "node:https";
 import type { IncomingMessage } from "node:http";
 import { connect } from "node:tls";
-import { type FakeApi, startFakeApi } from "../fakes/api_server.ts";
+import { type RealApi, startRealApi } from "../fakes/api_server.ts";
 import { steadyTimer } from "../fakes/steady_timer.ts";
 
 /** Half of the time after which a stopping server closes all connections. */
 const SOON_MILLIS = 1_500;
 
-async function closeSoon(api: FakeApi, problem: string): Promise<void> {
+async function closeSoon(api: RealApi, problem: string): Promise<void> {
   let isLate = false;
   const cancel = steadyTimer().after(SOON_MILLIS, () => isLate = true);
   await api.close().finally(cancel);
@@ -22,7 +22,7 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
-    const api = await startFakeApi({ port: 0, startMillis: Date.now() });
+    const api = await startRealApi({ port: 0, startMillis: Date.now() });
     const agent = new Agent({ keepAlive: true });
     try {
       const port = await api.server.listen();
@@ -73,7 +73,7 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
-    const api = await startFakeApi({ port: 0, startMillis: Date.now() });
+    const api = await startRealApi({ port: 0, startMillis: Date.now() });
     const port = await api.server.listen();
     const { ca: { certificate: ca }, admin: { certificate: cert, key } } = api.server.pki;
     const socket = connect({ host: "127.0.0.1", port, ca, cert, key });

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { encodeObject } from "../../agents/api/schema/protobuf_encode.ts";
 import { decodeObject } from "../../agents/api/schema/protobuf.ts";
-import { apiTest, type FakeApi, type TestResponse } from "../fakes/api_server.ts";
+import { apiTest, type RealApi, type TestResponse } from "../fakes/api_server.ts";
 
 const SECRETS = "/api/v1/namespaces/default/secrets";
 const DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments";
@@ -71,7 +71,7 @@ interface Ask {
   ): Promise<TestResponse>;
 }
 
-function helmTest(name: string, replay: (ask: Ask, api: FakeApi) => Promise<void>): void {
+function helmTest(name: string, replay: (ask: Ask, api: RealApi) => Promise<void>): void {
   apiTest(name, (api) =>
     replay((method, url, body, type, accept = "application/json") => {
       const headers = {

@@ -12,7 +12,7 @@ import type { TLSSocket } from "node:tls";
 import type { UserInfo } from "../../agents/api/meta.ts";
 import { issueCertificate, makeAuthority } from "../../agents/apiserver/auth/certificates.ts";
 import type { ApiResponse } from "../../agents/apiserver/requests/message.ts";
-import { type FakeApi, startFakeApi } from "./api_server.ts";
+import { type RealApi, startRealApi } from "./api_server.ts";
 import { define, type Json } from "./widgets.ts";
 
 export const WARDLE = "/apis/wardle.example.com/v1alpha1";
@@ -25,7 +25,7 @@ export interface AggregatedServer {
   /** PEM of the authority behind its certificate, in base64. */
   readonly caBundle: string;
   /** The backend behind it. */
-  readonly api: FakeApi;
+  readonly api: RealApi;
   /** `user path` of each request whose peer was the front proxy, with `groups`. */
   readonly seen: { readonly path: string; readonly user: UserInfo; readonly headers: Json }[];
   /** Behaves like an old server without OpenAPI v3. */
@@ -66,7 +66,7 @@ export function flunders(more: Json = {}): Json {
 
 /** @param frontProxyCa PEM of the authority of the front proxy's certificate */
 export async function startAggregatedServer(frontProxyCa: string): Promise<AggregatedServer> {
-  const api = await startFakeApi({ startMillis: Date.now() });
+  const api = await startRealApi({ startMillis: Date.now() });
   await define(api, flunders());
   const nowMillis = Date.now();
   const lifetimeMillis = 3_600_000;

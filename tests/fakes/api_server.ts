@@ -1,4 +1,4 @@
-/** An API server over a `MemoryStore` with a manual clock, for tests of components. */
+/** The real API server over a `MemoryStore` with a manual clock, for tests of components. */
 import {
   type ApiServer,
   type ApiServerConfig,
@@ -87,7 +87,7 @@ export class HandClock {
   }
 }
 
-export interface FakeApi {
+export interface RealApi {
   readonly server: ApiServer;
   readonly store: MemoryStore;
   readonly clock: HandClock;
@@ -119,7 +119,7 @@ const NO_KUBELETS: KubeletPort = {
   portForward: noKubelet,
 };
 
-export async function startFakeApi(
+export async function startRealApi(
   overrides: Partial<ApiServerConfig> & {
     readonly kubelets?: KubeletPort;
     readonly components?: ApiServerPorts["components"];
@@ -133,7 +133,7 @@ export async function startFakeApi(
     /** False = creates are sent as they are, whatever `PARTS_VARIABLE` selects. */
     readonly warmsParts?: boolean;
   } = {},
-): Promise<FakeApi> {
+): Promise<RealApi> {
   const {
     kubelets = NO_KUBELETS,
     components,
@@ -158,7 +158,7 @@ export async function startFakeApi(
     await Deno.remove(directory, { recursive: true });
     throw error;
   });
-  const fake: FakeApi = {
+  const api: RealApi = {
     server,
     store,
     clock,
@@ -176,12 +176,12 @@ export async function startFakeApi(
     },
   };
   const account = { metadata: { name: "default", namespace: "default" } };
-  await fake.ask("POST", "/api/v1/namespaces/default/serviceaccounts", account);
-  return fake;
+  await api.ask("POST", "/api/v1/namespaces/default/serviceaccounts", account);
+  return api;
 }
 
 /** Stores an object unchanged, bypassing validation. @param key below /registry/ */
-export async function storeObject(api: FakeApi, key: string, object: object): Promise<void> {
+export async function storeObject(api: RealApi, key: string, object: object): Promise<void> {
   const encoder = new TextEncoder();
   await api.store.put({
     kind: "put",
@@ -195,7 +195,7 @@ export async function storeObject(api: FakeApi, key: string, object: object): Pr
  * Lets a Service of the default namespace refer to this machine, which the API's validation
  * forbids.
  */
-export function storeLocalEndpoint(api: FakeApi, service: string, port: number): Promise<void> {
+export function storeLocalEndpoint(api: RealApi, service: string, port: number): Promise<void> {
   const name = `${service}-1`;
   return storeObject(api, `endpointslices/default/${name}`, {
     apiVersion: "discovery.k8s.io/v1",
@@ -211,14 +211,14 @@ export function storeLocalEndpoint(api: FakeApi, service: string, port: number):
   });
 }
 
-type FakeApiOptions = Parameters<typeof startFakeApi>[0];
+type RealApiOptions = Parameters<typeof startRealApi>[0];
 
-/** Runs a function with a fake API server, which is always closed afterwards. */
+/** Runs a function with an API server, which is always closed afterwards. */
 export async function withApi(
-  run: (api: FakeApi) => Promise<void>,
-  options: FakeApiOptions = {},
+  run: (api: RealApi) => Promise<void>,
+  options: RealApiOptions = {},
 ): Promise<void> {
-  const api = await startFakeApi(options);
+  const api = await startRealApi(options);
   try {
     await run(api);
   } finally {
@@ -226,11 +226,11 @@ export async function withApi(
   }
 }
 
-/** A test with a fake API server of its own. */
+/** A test with an API server of its own. */
 export function apiTest(
   name: string,
-  run: (api: FakeApi) => Promise<void>,
-  options: FakeApiOptions = {},
+  run: (api: RealApi) => Promise<void>,
+  options: RealApiOptions = {},
 ): void {
   Deno.test(name, () => withApi(run, options));
 }

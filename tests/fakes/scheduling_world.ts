@@ -8,7 +8,7 @@ import type { Client } from "../../agents/client/client.ts";
 import type { Clock } from "../../agents/machine/clock.ts";
 import { createInProcessClient } from "../../agents/client/in_process.ts";
 import { runKubeScheduler, type RunningKubeScheduler } from "../../agents/kube_scheduler/run.ts";
-import { ADMIN, type FakeApi, startFakeApi } from "./api_server.ts";
+import { ADMIN, type RealApi, startRealApi } from "./api_server.ts";
 import { settle } from "./timer.ts";
 
 /** There is no controller that creates service accounts, or sets nodes to ready. */
@@ -20,11 +20,11 @@ const SCHEDULER = { name: "system:kube-scheduler", groups: ["system:authenticate
 export const PODS = "/api/v1/namespaces/default/pods";
 
 export class SchedulingWorld {
-  readonly api: FakeApi;
+  readonly api: RealApi;
   readonly clock: Clock;
   scheduler!: RunningKubeScheduler;
 
-  constructor(api: FakeApi) {
+  constructor(api: RealApi) {
     this.api = api;
     this.clock = {
       nowMillis: () => api.clock.nowMillis(),
@@ -105,7 +105,7 @@ export function schedulingTest(
   body: (world: SchedulingWorld) => Promise<void>,
 ): void {
   Deno.test(name, async () => {
-    const world = new SchedulingWorld(await startFakeApi({ disabledAdmission: DISABLED }));
+    const world = new SchedulingWorld(await startRealApi({ disabledAdmission: DISABLED }));
     await world.startScheduler();
     try {
       await body(world);

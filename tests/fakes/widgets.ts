@@ -1,6 +1,6 @@
 /** Widgets: a CustomResourceDefinition with many features, and helpers to request its objects. */
 import assert from "node:assert/strict";
-import type { FakeApi, TestResponse } from "./api_server.ts";
+import type { RealApi, TestResponse } from "./api_server.ts";
 
 export const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 export const WIDGETS = "/apis/example.com/v1/namespaces/default/widgets";
@@ -119,7 +119,7 @@ export async function settled(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setTimeout(resolve, 0));
 }
 
-export async function define(api: FakeApi, crd: Json = definition()): Promise<TestResponse> {
+export async function define(api: RealApi, crd: Json = definition()): Promise<TestResponse> {
   const response = await api.ask("POST", CRDS, crd);
   assert.equal(response.status, 201, response.text);
   await settled();

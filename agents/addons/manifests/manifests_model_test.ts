@@ -4,7 +4,7 @@
  * matches the files. `MANIFESTS_SEED=7` repeats one history.
  */
 import assert from "node:assert/strict";
-import { ADMIN, type FakeApi, withApi } from "../../../tests/fakes/api_server.ts";
+import { ADMIN, type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { configMaps } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
@@ -107,7 +107,7 @@ interface ModelServer {
 
 class History {
   readonly log: string[] = [];
-  readonly #api: FakeApi;
+  readonly #api: RealApi;
   readonly #random: SeededRandom;
   readonly #servers: readonly ModelServer[];
   /** The server whose files are changed now. */
@@ -119,7 +119,7 @@ class History {
   /** Objects of deleted files, which are kept. */
   readonly #left = new Set<string>();
 
-  constructor(api: FakeApi, seed: number) {
+  constructor(api: RealApi, seed: number) {
     this.#api = api;
     this.#random = new SeededRandom(seed);
     this.#client = createInProcessClient({ port: api.server.port, user: ADMIN });
@@ -388,7 +388,7 @@ class History {
   }
 }
 
-async function removeAll(api: FakeApi): Promise<void> {
+async function removeAll(api: RealApi): Promise<void> {
   const client = createInProcessClient({ port: api.server.port, user: ADMIN });
   for (const namespace of ["default", "kube-system"]) {
     await client.deleteCollection(configMaps, { namespace });

@@ -2,7 +2,7 @@
  * Tests of the manifests directory with a real API server: upgrades, data of users, other servers.
  */
 import assert from "node:assert/strict";
-import { ADMIN, apiTest, type FakeApi } from "../../../tests/fakes/api_server.ts";
+import { ADMIN, apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { configMaps, namespaces } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
@@ -20,10 +20,10 @@ class Server {
   readonly files = new Map<string, string>();
   readonly logged: string[] = [];
   readonly client;
-  readonly #api: FakeApi;
+  readonly #api: RealApi;
   readonly #manifests: Manifests;
 
-  constructor(api: FakeApi, server = "") {
+  constructor(api: RealApi, server = "") {
     this.#api = api;
     this.client = createInProcessClient({ port: api.server.port, user: ADMIN });
     this.#manifests = new Manifests("dir", {

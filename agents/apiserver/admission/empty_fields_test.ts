@@ -1,6 +1,6 @@
 /** Tests of the places where `[]` and `{}` differ from an unset field, through all verbs. */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi, type TestResponse } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi, type TestResponse } from "../../../tests/fakes/api_server.ts";
 
 const CORE = "/api/v1/namespaces/default";
 const DEVICES = "/apis/resource.k8s.io/v1";
@@ -11,7 +11,7 @@ const podWith = (spec: object) => ({ metadata, spec: { containers: [container], 
 const fieldsOf = ({ json }: TestResponse): string[] =>
   (json.details?.causes ?? []).map(({ field }: { field: string }) => field);
 
-function patch(api: FakeApi, url: string, type: string, body: unknown): Promise<TestResponse> {
+function patch(api: RealApi, url: string, type: string, body: unknown): Promise<TestResponse> {
   const suffix = type === "apply" ? "yaml" : "json";
   const headers = { "content-type": `application/${type}-patch+${suffix}` };
   return api.ask("PATCH", `${url}?fieldManager=m`, body, { headers });

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import {
   apiTest,
-  type FakeApi,
   podNamed,
+  type RealApi,
   storeObject,
   type TestResponse,
 } from "../../../tests/fakes/api_server.ts";
@@ -14,7 +14,7 @@ const PODS = "/api/v1/namespaces/default/pods";
 const NODES = "/api/v1/nodes";
 const REQUESTS = "/apis/certificates.k8s.io/v1/certificatesigningrequests";
 
-async function made(api: FakeApi, url: string, body: unknown): Promise<TestResponse["json"]> {
+async function made(api: RealApi, url: string, body: unknown): Promise<TestResponse["json"]> {
   const { status, json, text } = await api.ask("POST", url, body);
   assert.equal(status, 201, text);
   return json;

@@ -7,8 +7,8 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import {
   ADMIN,
-  type FakeApi,
-  startFakeApi,
+  type RealApi,
+  startRealApi,
   storeLocalEndpoint,
   type TestResponse,
 } from "../../../tests/fakes/api_server.ts";
@@ -95,7 +95,7 @@ async function startMetrics(authorityOfClients: string, fixedPort = 0) {
   };
 }
 
-async function register(api: FakeApi, port: number, spec: Json): Promise<void> {
+async function register(api: RealApi, port: number, spec: Json): Promise<void> {
   await api.ask("POST", "/api/v1/namespaces/default/services", {
     metadata: { name: "metrics" },
     spec: { ports: [{ port: 443, targetPort: port }] },
@@ -115,7 +115,7 @@ async function register(api: FakeApi, port: number, spec: Json): Promise<void> {
   assert.equal(made.status, 201, made.text);
 }
 
-const available = async (api: FakeApi) => {
+const available = async (api: RealApi) => {
   const { json } = await api.ask("GET", `${SERVICES}/v1beta1.metrics.k8s.io`);
   const condition = json.status.conditions?.find((one: Json) => one.type === "Available");
   return condition === undefined ? undefined : `${condition.status} ${condition.reason}`;
@@ -129,7 +129,7 @@ async function bodyOf({ response: { body } }: TestResponse): Promise<Json> {
 }
 
 Deno.test("aggregation: proxies and discovers a group, and returns 503 if its server is unavailable", async () => {
-  const api = await startFakeApi({ startMillis: Date.now() });
+  const api = await startRealApi({ startMillis: Date.now() });
   const metrics = await startMetrics(api.server.pki.frontProxy.ca.certificate);
   try {
     // The API server itself serves the group until an APIService refers to another server.
@@ -188,7 +188,7 @@ Deno.test("aggregation: proxies and discovers a group, and returns 503 if its se
 });
 
 Deno.test("aggregation: checks an unavailable server again within a second", async () => {
-  const api = await startFakeApi({ startMillis: Date.now() });
+  const api = await startRealApi({ startMillis: Date.now() });
   const { port, close } = await startMetrics("");
   await close();
   let metrics: { close(): Promise<void> } | undefined;
@@ -205,7 +205,7 @@ Deno.test("aggregation: checks an unavailable server again within a second", asy
 });
 
 Deno.test("aggregation: sends no request to a server with an untrusted certificate", async () => {
-  const api = await startFakeApi({ startMillis: Date.now() });
+  const api = await startRealApi({ startMillis: Date.now() });
   const metrics = await startMetrics("");
   try {
     await register(api, metrics.port, {});
@@ -225,7 +225,7 @@ Deno.test("aggregation: sends no request to a server with an untrusted certifica
 });
 
 Deno.test("aggregation: registers an APIService for each local group version and custom resource", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   try {
     const names = async () =>
       (await api.ask("GET", SERVICES)).json.items.map((one: Json) => one.metadata.name);

@@ -12,7 +12,7 @@ import {
   startAggregatedServer,
   WARDLE,
 } from "../../../tests/fakes/aggregated_server.ts";
-import { type FakeApi, startFakeApi, type TestResponse } from "../../../tests/fakes/api_server.ts";
+import { type RealApi, startRealApi, type TestResponse } from "../../../tests/fakes/api_server.ts";
 import { CRDS, type Json } from "../../../tests/fakes/widgets.ts";
 import { until } from "../../../tests/until.ts";
 
@@ -32,9 +32,9 @@ async function bodyOf({ response: { body } }: TestResponse): Promise<Json> {
 }
 
 async function withWardle(
-  run: (api: FakeApi, wardle: AggregatedServer) => Promise<void>,
+  run: (api: RealApi, wardle: AggregatedServer) => Promise<void>,
 ): Promise<void> {
-  const api = await startFakeApi({ startMillis: Date.now(), port: 0 });
+  const api = await startRealApi({ startMillis: Date.now(), port: 0 });
   const wardle = await startAggregatedServer(api.server.pki.frontProxy.ca.certificate);
   try {
     await run(api, wardle);
@@ -44,7 +44,7 @@ async function withWardle(
   }
 }
 
-async function register(api: FakeApi, wardle: AggregatedServer): Promise<void> {
+async function register(api: RealApi, wardle: AggregatedServer): Promise<void> {
   for (const object of registrationOf(wardle)) {
     const made = await api.ask("POST", PLACES[object.kind], object);
     assert.equal(made.status, 201, made.text);
@@ -52,13 +52,13 @@ async function register(api: FakeApi, wardle: AggregatedServer): Promise<void> {
   await until(async () => (await versionOf(api))?.freshness === "Current");
 }
 
-async function versionOf(api: FakeApi): Promise<Json> {
+async function versionOf(api: RealApi): Promise<Json> {
   const { json } = await api.ask("GET", "/apis", undefined, { headers: AGGREGATED });
   const group = json.items.find((one: Json) => one.metadata.name === "wardle.example.com");
   return group?.versions[0];
 }
 
-const indexed = async (api: FakeApi) => {
+const indexed = async (api: RealApi) => {
   const { json } = await api.ask("GET", "/openapi/v3");
   return json.paths["apis/wardle.example.com/v1alpha1"]?.serverRelativeURL ?? "";
 };
@@ -150,7 +150,7 @@ Deno.test("aggregation: OpenAPI v2 of a server without v3 is converted", () =>
  * @returns everything received
  */
 async function speak(
-  { server: { pki: { ca, admin } } }: FakeApi,
+  { server: { pki: { ca, admin } } }: RealApi,
   port: number,
   { head, texts = [] }: { readonly head: string; readonly texts?: readonly string[] },
 ): Promise<string> {

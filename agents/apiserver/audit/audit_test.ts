@@ -7,7 +7,7 @@ import {
   HandClock,
   podNamed,
   readEvents,
-  startFakeApi,
+  startRealApi,
   withApi,
 } from "../../../tests/fakes/api_server.ts";
 import { AuditEvent } from "../requests/event.ts";
@@ -118,7 +118,7 @@ async function auditedApi(policy = POLICY) {
   const directory = await Deno.makeTempDir();
   const path = `${directory}/audit.log`;
   const log = { path, maxSizeMegabytes: 1, maxAgeDays: 0, maxBackups: 0 };
-  const api = await startFakeApi({ audit: { policy: policyOf(policy), log, webhook: null } });
+  const api = await startRealApi({ audit: { policy: policyOf(policy), log, webhook: null } });
   return {
     api,
     path,

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { createHash, generateKeyPairSync } from "node:crypto";
 import { calculateJwkThumbprint, decodeJwt, SignJWT, UnsecuredJWT } from "jose";
-import { ADMIN, type FakeApi, podNamed, withApi } from "../../../tests/fakes/api_server.ts";
+import { ADMIN, podNamed, type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import { Authenticator, staticTokenSource } from "./authenticate.ts";
 import { impersonate } from "./impersonate.ts";
 
@@ -14,14 +14,14 @@ const TOKEN_PATH = "/api/v1/namespaces/default/serviceaccounts/default/token";
 const ISSUER = "https://kubernetes.default.svc.cluster.local";
 
 /** The status of a TokenReview. */
-async function review(api: FakeApi, token: string, audiences?: string[]) {
+async function review(api: RealApi, token: string, audiences?: string[]) {
   const spec = { token, ...(audiences ? { audiences } : {}) };
   const response = await api.ask("POST", "/apis/authentication.k8s.io/v1/tokenreviews", { spec });
   assert.equal(response.status, 201, response.text);
   return response.json.status;
 }
 
-async function issue(api: FakeApi, spec: Record<string, unknown> = {}): Promise<string> {
+async function issue(api: RealApi, spec: Record<string, unknown> = {}): Promise<string> {
   const response = await api.ask("POST", TOKEN_PATH, { spec });
   assert.equal(response.status, 201, response.text);
   return response.json.status.token;
@@ -210,7 +210,7 @@ Deno.test("service account token: rejects forged tokens", () =>
     assert.equal((await review(api, good)).authenticated, true);
   }));
 
-async function jwks(api: FakeApi) {
+async function jwks(api: RealApi) {
   return (await api.ask("GET", "/openid/v1/jwks")).json;
 }
 

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:http2";
 import { Agent, request } from "node:https";
-import { type FakeApi, podNamed, withApi } from "../../../tests/fakes/api_server.ts";
+import { podNamed, type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import { startWebhookServer } from "../../../tests/fakes/webhook_server.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { delegateAccess } from "../../runtime/serving/delegated_access.ts";
@@ -19,7 +19,7 @@ const SECRET = `${DEFAULT}/secrets/s`;
 type Headers = Readonly<Record<string, string>>;
 
 interface Scene {
-  readonly api: FakeApi;
+  readonly api: RealApi;
   /** The token file. */
   readonly tokens: StaticToken[];
   /** Tokens that the webhook accepts. */
@@ -55,7 +55,7 @@ function revocationTest(name: string, run: (scene: Scene) => Promise<void>): voi
   Deno.test({ name, sanitizeOps: false, sanitizeResources: false, fn });
 }
 
-function openConnections(api: FakeApi, port: number) {
+function openConnections(api: RealApi, port: number) {
   const ca = api.server.pki.ca.certificate;
   const session = connect(`https://127.0.0.1:${port}`, { ca }).on("error", () => {});
   const agent = new Agent({ ca, keepAlive: true, maxSockets: 1 });

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { createHash, X509Certificate } from "node:crypto";
 import { Agent, request } from "node:https";
 import { connect } from "node:http2";
-import { startFakeApi } from "../../../tests/fakes/api_server.ts";
-import type { FakeApi } from "../../../tests/fakes/api_server.ts";
+import { startRealApi } from "../../../tests/fakes/api_server.ts";
+import type { RealApi } from "../../../tests/fakes/api_server.ts";
 import { asVersion1 } from "../../../tests/support/version_1_certificate.ts";
 import { openPki } from "./ca.ts";
 import { issueCertificate, makeAuthority, type PemPair } from "./certificates.ts";
@@ -81,8 +81,8 @@ function statusOverHttp2(port: number, asked: Http2Request): Promise<number> {
 
 const logged: { readonly message: string; readonly fields?: Record<string, unknown> }[] = [];
 
-async function withListener(run: (api: FakeApi, port: number) => Promise<void>): Promise<void> {
-  const api = await startFakeApi({
+async function withListener(run: (api: RealApi, port: number) => Promise<void>): Promise<void> {
+  const api = await startRealApi({
     port: 0,
     startMillis: Date.now(),
     log: (level, message, fields) => {
@@ -100,7 +100,7 @@ async function withListener(run: (api: FakeApi, port: number) => Promise<void>):
   }
 }
 
-function tlsTest(name: string, run: (api: FakeApi, port: number) => Promise<void>): void {
+function tlsTest(name: string, run: (api: RealApi, port: number) => Promise<void>): void {
   // Sockets close shortly after their streams.
   Deno.test({ name, sanitizeOps: false, sanitizeResources: false, fn: () => withListener(run) });
 }

@@ -1,6 +1,6 @@
 /** Tests of the work for many CustomResourceDefinitions, also deleted ones that wait for finalizers. */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
 import { CRDS } from "../../../tests/fakes/widgets.ts";
 import { settle } from "../../machine/manual_clock.ts";
 import { ResourceCache } from "../cache/resource_cache.ts";
@@ -10,7 +10,7 @@ const objectsOf = (index: number, group = "example.com") =>
   `/apis/${group}/v1/namespaces/default/k${index}s`;
 
 /** Creates a definition and one object with a finalizer. */
-async function define(api: FakeApi, index: number, group = "example.com"): Promise<void> {
+async function define(api: RealApi, index: number, group = "example.com"): Promise<void> {
   const schema = { openAPIV3Schema: { type: "object" } };
   await api.ask("POST", CRDS, {
     metadata: { name: `k${index}s.${group}` },
@@ -30,12 +30,12 @@ async function define(api: FakeApi, index: number, group = "example.com"): Promi
   assert.equal(created.status, 201, created.text);
 }
 
-async function passSecond(api: FakeApi): Promise<void> {
+async function passSecond(api: RealApi): Promise<void> {
   api.clock.advance(1_000);
   await settle();
 }
 
-const countDefinitions = async (api: FakeApi) => (await api.ask("GET", CRDS)).json.items.length;
+const countDefinitions = async (api: RealApi) => (await api.ask("GET", CRDS)).json.items.length;
 
 for (const count of [1, 2, 100]) {
   apiTest(`definitions: ${count} that wait for finalizers need one timer`, async (api) => {

@@ -1,6 +1,6 @@
 /** Tests of an API server that starts on a store with compacted history. */
 import assert from "node:assert/strict";
-import { startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { startRealApi } from "../../../tests/fakes/api_server.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
@@ -22,7 +22,7 @@ class CompactedStore extends MemoryStore {
 /** Writes 1,500 objects, which are two pages of the API server's list, and 500 changes of one. */
 async function filledStore(): Promise<CompactedStore> {
   const store = new CompactedStore();
-  const api = await startFakeApi({ store });
+  const api = await startRealApi({ store });
   const create = (name: string) => api.ask("POST", MAPS, { metadata: { name } });
   for (let i = 0; i < 1500; i++) assert.equal((await create(`m${i}`)).status, 201);
   for (let i = 0; i < 500; i++) {
@@ -33,7 +33,7 @@ async function filledStore(): Promise<CompactedStore> {
 }
 
 async function assertComplete(store: CompactedStore): Promise<void> {
-  const api = await startFakeApi({ store, consistentReads: "quorum" });
+  const api = await startRealApi({ store, consistentReads: "quorum" });
   const { json } = await api.ask("GET", MAPS);
   assert.equal(json.items.length, 1500);
   assert.equal((await api.ask("GET", `${MAPS}/m0`)).json.data.i, "499");

@@ -1,13 +1,13 @@
 /** Tests of reads after a request for a resourceVersion that the store does not have. */
 import assert from "node:assert/strict";
-import { type FakeApi, withApi } from "../../../tests/fakes/api_server.ts";
+import { type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import { settle } from "../../machine/manual_clock.ts";
 import { encodeKey } from "../registry.ts";
 
 const PODS = "/api/v1/pods";
 
 /** Reads after a write that the caches' watch does not deliver, without advancing the clock. */
-async function assertReadable(api: FakeApi): Promise<void> {
+async function assertReadable(api: RealApi): Promise<void> {
   await api.store.put({ kind: "put", key: encodeKey("/other"), value: Uint8Array.of(1) });
   const status = api.ask("GET", PODS).then(({ status }) => status);
   assert.equal(await Promise.race([status, settle().then(() => "waiting")]), 200);

@@ -1,6 +1,6 @@
 /** Tests of a store that is restored from an earlier state while an API server uses it. */
 import assert from "node:assert/strict";
-import { ADMIN, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { ADMIN, startRealApi } from "../../../tests/fakes/api_server.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
 import type { WatchHandle, WatchNotice, WatchRequest } from "../../../store/mod.ts";
@@ -68,7 +68,7 @@ async function withStore(
   run: (parts: { store: RestoredStore; client: Client }) => Promise<void>,
 ): Promise<void> {
   const store = new RestoredStore();
-  const api = await startFakeApi({ store, consistentReads: "quorum" });
+  const api = await startRealApi({ store, consistentReads: "quorum" });
   try {
     await run({ store, client: createInProcessClient({ port: api.server.port, user: ADMIN }) });
   } finally {

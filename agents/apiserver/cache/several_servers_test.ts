@@ -1,6 +1,6 @@
 /** Tests of two API servers with one store, one of which receives changes late. */
 import assert from "node:assert/strict";
-import { type FakeApi, readEvents, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { readEvents, type RealApi, startRealApi } from "../../../tests/fakes/api_server.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
 import { settle } from "../../machine/manual_clock.ts";
 import { encodeKey } from "../registry.ts";
@@ -59,13 +59,13 @@ class LateStore extends MemoryStore {
 }
 
 async function withTwo(
-  test: (servers: { prompt: FakeApi; late: FakeApi; store: LateStore }) => Promise<void>,
+  test: (servers: { prompt: RealApi; late: RealApi; store: LateStore }) => Promise<void>,
 ): Promise<void> {
   // A small range, so that two servers often choose the same random number.
   const ranges = { serviceCidr: "10.96.0.0/25", nodePorts: [30_000, 30_099] } as const;
-  const prompt = await startFakeApi(ranges);
+  const prompt = await startRealApi(ranges);
   const store = new LateStore(prompt.store);
-  const late = await startFakeApi({ ...ranges, store, consistentReads: "quorum" });
+  const late = await startRealApi({ ...ranges, store, consistentReads: "quorum" });
   try {
     await test({ prompt, late, store });
   } finally {
@@ -172,12 +172,12 @@ Deno.test("several API servers: a later page fails with the store", () =>
   }));
 
 Deno.test("a watch of a resource without objects resumes on a server that started later", async () => {
-  const first = await startFakeApi();
+  const first = await startRealApi();
   const url = "/api/v1/namespaces/default/limitranges";
   const { resourceVersion } = (await first.ask("GET", url)).json.metadata;
   await first.ask("POST", MAPS, map("later"));
   await first.close();
-  const second = await startFakeApi({ store: first.store });
+  const second = await startRealApi({ store: first.store });
   try {
     await second.ask("POST", url, { ...map("new"), spec: { limits: [] } });
     const watch = await second.ask("GET", `${url}?watch=1&resourceVersion=${resourceVersion}`);
@@ -254,9 +254,9 @@ Deno.test({
   sanitizeResources: false,
   async fn() {
     const place = { port: 0, startMillis: Date.now() };
-    const first = await startFakeApi({ ...place, advertiseAddress: "10.0.0.2" });
+    const first = await startRealApi({ ...place, advertiseAddress: "10.0.0.2" });
     const { store } = first;
-    const second = await startFakeApi({ ...place, store, advertiseAddress: "10.0.0.1" });
+    const second = await startRealApi({ ...place, store, advertiseAddress: "10.0.0.1" });
     const published = async () => {
       const url = "/api/v1/namespaces/default/endpoints/kubernetes";
       const { json } = await first.ask("GET", url);
@@ -281,7 +281,7 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
-    const api = await startFakeApi({
+    const api = await startRealApi({
       port: 0,
       startMillis: Date.now(),
       advertiseAddress: "10.0.0.2",

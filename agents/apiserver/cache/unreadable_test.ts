@@ -3,7 +3,7 @@
  * else.
  */
 import assert from "node:assert/strict";
-import { ADMIN, readEvents, startFakeApi, watchCode } from "../../../tests/fakes/api_server.ts";
+import { ADMIN, readEvents, startRealApi, watchCode } from "../../../tests/fakes/api_server.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { configMaps, pods } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
@@ -22,7 +22,7 @@ for (
   ]
 ) {
   Deno.test(`undecodable value: reads under ${prefix} fail with its key until it is deleted`, async () => {
-    const api = await startFakeApi({});
+    const api = await startRealApi({});
     const client = createInProcessClient({ port: api.server.port, user: ADMIN });
     const all = `/api/v1/namespaces/default/${url}`;
     const other = "/api/v1/namespaces/default";
@@ -45,7 +45,7 @@ for (
 }
 
 Deno.test("undecodable value: ends watches, and none can resume from before it", async () => {
-  const api = await startFakeApi({});
+  const api = await startRealApi({});
   const put = (text: string) =>
     api.store.put({
       kind: "put",
@@ -79,7 +79,7 @@ Deno.test("undecodable value: ends watches, and none can resume from before it",
 });
 
 Deno.test("stored object: a missing spec is read as an empty one with its defaults", async () => {
-  const api = await startFakeApi({});
+  const api = await startRealApi({});
   const value = new TextEncoder().encode('{"kind":"Pod","metadata":{"name":"bare"}}');
   const key = encodeKey("/registry/pods/default/bare");
   await api.store.put({ kind: "put", key, value, lease: 0n });

@@ -1,6 +1,6 @@
 /** Tests of resources that are written to the store in an older version than the served one. */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi, storeObject, withApi } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi, storeObject, withApi } from "../../../tests/fakes/api_server.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
 import { decodeStoredValue } from "../../api/stored_value.ts";
 import { encodeKey } from "../registry.ts";
@@ -20,13 +20,13 @@ const GROUP = {
   },
 };
 
-async function storedValue(api: FakeApi, key: string): Promise<Uint8Array> {
+async function storedValue(api: RealApi, key: string): Promise<Uint8Array> {
   const found = await api.store.range({ kind: "range", key: encodeKey(`/registry/${key}`) });
   assert.ok(found.kind === "range");
   return found.kvs[0].value;
 }
 
-const storedAt = async (api: FakeApi, key: string) =>
+const storedAt = async (api: RealApi, key: string) =>
   decodeStoredValue(await storedValue(api, key))!;
 
 apiTest("a PodGroup is written as v1alpha2, and read as v1beta1 without loss", async (api) => {

@@ -3,7 +3,7 @@
  * immediately.
  */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi, startRealApi } from "../../../tests/fakes/api_server.ts";
 import {
   conditions,
   CRDS,
@@ -85,7 +85,7 @@ apiTest("custom resources: status gets its defaults, invalid nulls are dropped",
   assert.deepEqual((await api.ask("GET", `${WIDGETS}/w`)).json.status, { phase: "Pending" });
 });
 
-async function storedText(api: FakeApi, key: string): Promise<string> {
+async function storedText(api: RealApi, key: string): Promise<string> {
   const response = await api.store.range(
     {
       kind: "range",
@@ -93,7 +93,7 @@ async function storedText(api: FakeApi, key: string): Promise<string> {
       rangeEnd: new Uint8Array(0),
       revision: 0,
       limit: 0,
-    } as Parameters<FakeApi["store"]["range"]>[0],
+    } as Parameters<RealApi["store"]["range"]>[0],
   );
   assert(response.kind === "range" && response.kvs.length === 1, key);
   return new TextDecoder().decode(response.kvs[0].value);
@@ -448,10 +448,10 @@ apiTest(
 );
 
 Deno.test("custom resources: another server on the same store serves existing and new definitions", async () => {
-  const first = await startFakeApi();
+  const first = await startRealApi();
   await define(first);
   await first.ask("POST", WIDGETS, widget({ size: "large" }));
-  const second = await startFakeApi({ store: first.store });
+  const second = await startRealApi({ store: first.store });
   assert.equal((await second.ask("GET", `${WIDGETS}/w`)).json.spec.size, "large");
   await define(
     first,

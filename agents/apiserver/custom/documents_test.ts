@@ -3,7 +3,7 @@
  * responses of Kubernetes 1.36 for the same definitions.
  */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
 import {
   conditions,
   CRDS,
@@ -16,7 +16,7 @@ import {
 
 const GROUP = "example.com";
 
-async function documentsOf(api: FakeApi): Promise<readonly [v2: Json, v3: Json]> {
+async function documentsOf(api: RealApi): Promise<readonly [v2: Json, v3: Json]> {
   const v2 = (await api.ask("GET", "/openapi/v2")).json;
   return [v2, (await api.ask("GET", `/openapi/v3/apis/${GROUP}/v1`)).json];
 }

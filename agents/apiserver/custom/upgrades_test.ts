@@ -1,6 +1,6 @@
 /** Tests of custom resources whose definition is upgraded or removed. */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
 import { startWebhookServer } from "../../../tests/fakes/webhook_server.ts";
 import { conditions, CRDS, type Json, settled } from "../../../tests/fakes/widgets.ts";
 
@@ -15,7 +15,7 @@ const RENAMED = [{ size: INTEGER, n: INTEGER }, { replicas: INTEGER, n: INTEGER 
 const urlOf = (version: string) => `/apis/example.com/${version}/namespaces/default/pools`;
 
 /** @param specs the fields of v1, v2 and so on */
-async function define(api: FakeApi, specs: Json[], more: Json = {}) {
+async function define(api: RealApi, specs: Json[], more: Json = {}) {
   const { clientConfig, storage = 0, scale } = more;
   const versions = specs.map((properties, at) => ({
     name: `v${at + 1}`,
@@ -44,7 +44,7 @@ async function define(api: FakeApi, specs: Json[], more: Json = {}) {
   return response;
 }
 
-function apply(api: FakeApi, manager: string, version: string, spec: Json) {
+function apply(api: RealApi, manager: string, version: string, spec: Json) {
   const body = {
     apiVersion: `example.com/${version}`,
     kind: "Pool",
@@ -54,7 +54,7 @@ function apply(api: FakeApi, manager: string, version: string, spec: Json) {
   return api.ask("PATCH", `${urlOf(version)}/a?fieldManager=${manager}`, body, APPLY);
 }
 
-function patch(api: FakeApi, version: string, body: Json, subresource = "") {
+function patch(api: RealApi, version: string, body: Json, subresource = "") {
   return api.ask("PATCH", `${urlOf(version)}/a${subresource}?fieldManager=operator`, body, MERGE);
 }
 
@@ -69,7 +69,7 @@ interface Hook {
 }
 
 /** With both versions, a webhook, and an object that `git` has applied in v1. */
-function webhookTest(name: string, run: (api: FakeApi, hook: Hook) => Promise<void>): void {
+function webhookTest(name: string, run: (api: RealApi, hook: Hook) => Promise<void>): void {
   apiTest(name, async (api) => {
     const server = await startWebhookServer(({ objects, desiredAPIVersion: apiVersion }) => {
       if (hook.isBroken) return { status: 503, text: "" };

@@ -3,13 +3,13 @@
  * objects.
  */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
 import { define, definition, type Json, widget, WIDGETS } from "../../../tests/fakes/widgets.ts";
 
 const MERGE = { headers: { "content-type": "application/merge-patch+json" } };
 
 /** Defines widgets with additional properties. */
-const defineWith = (api: FakeApi, properties: Json, status: Json = {}) =>
+const defineWith = (api: RealApi, properties: Json, status: Json = {}) =>
   define(
     api,
     definition((spec) => {

@@ -1,6 +1,6 @@
 /** Tests of conversion webhooks: reads, writes, lists, watches, and invalid responses. */
 import assert from "node:assert/strict";
-import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { type RealApi, startRealApi } from "../../../tests/fakes/api_server.ts";
 import { startWebhookServer, type WebhookServer } from "../../../tests/fakes/webhook_server.ts";
 import { define, definition, type Json, widget, WIDGETS } from "../../../tests/fakes/widgets.ts";
 
@@ -17,7 +17,7 @@ function converted(object: Json, desired: string): Json {
 
 async function withWebhook(
   change: (response: Json) => Json,
-  run: (api: FakeApi, hook: WebhookServer) => Promise<void>,
+  run: (api: RealApi, hook: WebhookServer) => Promise<void>,
 ): Promise<void> {
   const hook = await startWebhookServer((request) => {
     const objects = request.objects.map((one: Json) => converted(one, request.desiredAPIVersion));
@@ -31,7 +31,7 @@ async function withWebhook(
       }),
     } as Json;
   }, ["hook.default.svc"]);
-  const api = await startFakeApi();
+  const api = await startRealApi();
   try {
     await define(
       api,

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { createDecipheriv } from "node:crypto";
 import fc from "fast-check";
-import { type FakeApi, readEvents, withApi } from "../../../tests/fakes/api_server.ts";
+import { readEvents, type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
 import { decodeStoredValue } from "../../api/stored_value.ts";
 import { aesCbc, aesGcm, openCipher } from "./ciphers.ts";
@@ -53,7 +53,7 @@ const KEY = "/registry/secrets/default/s";
 const withEncryption = (
   store: MemoryStore,
   encryption: readonly EncryptionRule[] | null,
-  run: (api: FakeApi) => Promise<void>,
+  run: (api: RealApi) => Promise<void>,
 ) => withApi(run, { store, encryption });
 
 Deno.test("encryption: a value is decrypted only with the same key and at the same path", () => {

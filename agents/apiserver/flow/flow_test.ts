@@ -9,7 +9,7 @@ import type {
   FlowSchema,
   PriorityLevelConfiguration,
 } from "../../api/schema/generated/flowcontrol_v1.ts";
-import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { type RealApi, startRealApi } from "../../../tests/fakes/api_server.ts";
 import { encodeKey } from "../registry.ts";
 import { headersOf } from "../requests/message.ts";
 import { defaultLevels, defaultSchemas } from "../bootstrap/flow.ts";
@@ -113,7 +113,7 @@ Deno.test("priority levels: lent seats stay within limits, keep their sum, and f
 });
 
 Deno.test("priority levels: a new cluster has the defaults, and metrics report their seats", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const path = "/apis/flowcontrol.apiserver.k8s.io/v1";
   const levels = (await api.ask("GET", `${path}/prioritylevelconfigurations`)).json.items;
   assert.equal(levels.length, 8);
@@ -124,7 +124,7 @@ Deno.test("priority levels: a new cluster has the defaults, and metrics report t
 });
 
 /** Holds requests to the store until the test releases them one by one. */
-function gateOf(api: FakeApi) {
+function gateOf(api: RealApi) {
   const waiting: (() => void)[] = [];
   const txn = api.store.txn.bind(api.store);
   api.store.txn = async (request) => {
@@ -154,7 +154,7 @@ const LEASE_PATH = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leas
 const TEN_SEATS = { maxRequestsInflight: 20, maxMutatingRequestsInflight: 20 };
 
 Deno.test("flow control: a busy client delays neither node leases nor other clients", async () => {
-  const api = await startFakeApi(TEN_SEATS);
+  const api = await startRealApi(TEN_SEATS);
   for (const name of ["hog", "mouse"]) {
     await api.ask("POST", "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings", {
       metadata: { name },
@@ -209,7 +209,7 @@ Deno.test("flow control: a busy client delays neither node leases nor other clie
 });
 
 Deno.test("flow control: a request that waits too long gets status 429 with Retry-After", async () => {
-  const api = await startFakeApi(TEN_SEATS);
+  const api = await startRealApi(TEN_SEATS);
   const gate = gateOf(api);
   const path = "/api/v1/namespaces/default/serviceaccounts/default/token";
   const review = { spec: { resourceAttributes: { verb: "get", resource: "pods" } } };
@@ -243,7 +243,7 @@ Deno.test("flow control: a request that waits too long gets status 429 with Retr
 });
 
 Deno.test("FlowSchema: the condition Dangling reports a missing priority level", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const path = "/apis/flowcontrol.apiserver.k8s.io/v1";
   const dangling = async (name: string) => {
     await settled();
@@ -266,7 +266,7 @@ Deno.test("FlowSchema: the condition Dangling reports a missing priority level",
 });
 
 Deno.test("FlowSchema: a new one applies to matching requests", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const path = "/apis/flowcontrol.apiserver.k8s.io/v1";
   const level = await api.ask("POST", `${path}/prioritylevelconfigurations`, {
     metadata: { name: "slow" },
@@ -298,7 +298,7 @@ Deno.test("FlowSchema: a new one applies to matching requests", async () => {
 });
 
 Deno.test("flow control: new settings apply although a stored object can't be decoded", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const isKnown = async (name: string) => {
     const { text } = await api.ask("GET", "/metrics");
     return text.includes(`priority_level="${name}"`);

@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import { connect, type TLSSocket } from "node:tls";
-import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { type RealApi, startRealApi } from "../../../tests/fakes/api_server.ts";
 import { Http2Client } from "../../../store/base/http2/client.ts";
 import { encodeStateless } from "../../../store/base/http2/hpack.ts";
 import { BODY_MILLIS, HEAD_MILLIS, IDLE_MILLIS } from "../serving/overdue.ts";
@@ -50,7 +50,7 @@ interface Raw {
   readonly closed: Promise<void>;
 }
 
-function dial(api: FakeApi, port: number): Promise<Raw> {
+function dial(api: RealApi, port: number): Promise<Raw> {
   const { ca, admin } = api.server.pki;
   const closed = Promise.withResolvers<void>();
   let text = "";
@@ -70,14 +70,14 @@ function dial(api: FakeApi, port: number): Promise<Raw> {
   );
 }
 
-function listenerTest(name: string, run: (api: FakeApi, port: number) => Promise<void>): void {
+function listenerTest(name: string, run: (api: RealApi, port: number) => Promise<void>): void {
   Deno.test({
     name,
     // Sockets close shortly after their streams.
     sanitizeOps: false,
     sanitizeResources: false,
     async fn() {
-      const api = await startFakeApi({ port: 0, startMillis: Date.now() });
+      const api = await startRealApi({ port: 0, startMillis: Date.now() });
       try {
         await run(api, await api.server.listen());
       } finally {

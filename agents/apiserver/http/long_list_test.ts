@@ -3,7 +3,7 @@
  * delaying other requests.
  */
 import assert from "node:assert/strict";
-import { type FakeApi, readEvents, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { readEvents, type RealApi, startRealApi } from "../../../tests/fakes/api_server.ts";
 import { MemoryStore } from "../../../store/memory_store.ts";
 import { countedTurns } from "../../../tests/fakes/turns.ts";
 import { systemClock } from "../../machine/clock.ts";
@@ -25,10 +25,10 @@ function put(store: MemoryStore, name: string, value: string): void {
   });
 }
 
-async function withMany(test: (api: FakeApi) => Promise<void>): Promise<void> {
+async function withMany(test: (api: RealApi) => Promise<void>): Promise<void> {
   const store = new MemoryStore();
   for (const name of names) put(store, name, "before");
-  const api = await startFakeApi({ store });
+  const api = await startRealApi({ store });
   api.clock.turns = countedTurns(systemClock, 4);
   try {
     await test(api);

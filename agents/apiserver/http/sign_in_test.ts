@@ -1,7 +1,7 @@
 /** Tests of the sign-in at OpenID Connect issuers, with a provider in the test process. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { type RealApi, startRealApi } from "../../../tests/fakes/api_server.ts";
 import { type OidcProvider, providerTest } from "../../../tests/fakes/oidc_provider.ts";
 import { serveSignIn } from "../../../tests/fakes/oidc_sign_in.ts";
 import { fetchTrusting } from "../../client/transport/fetch.ts";
@@ -15,9 +15,9 @@ const VERIFIER = "v".repeat(43);
 const withServer = async (
   provider: OidcProvider,
   signInClient: SignInClient,
-  run: (api: FakeApi) => Promise<void>,
+  run: (api: RealApi) => Promise<void>,
 ) => {
-  const api = await startFakeApi({
+  const api = await startRealApi({
     startMillis: Date.now(),
     signInClient,
     oidc: {
@@ -34,7 +34,7 @@ const withServer = async (
 };
 
 /** Signs in as a browser does. @returns the parameters with which the issuer sends it back */
-async function visitIssuer(api: FakeApi, provider: OidcProvider): Promise<URLSearchParams> {
+async function visitIssuer(api: RealApi, provider: OidcProvider): Promise<URLSearchParams> {
   const { issuers: [offer] } = (await api.ask("GET", "/ui/sign-in")).json;
   const url = new URL(offer.url);
   const code_challenge = createHash("sha256").update(VERIFIER).digest("base64url");
@@ -44,13 +44,13 @@ async function visitIssuer(api: FakeApi, provider: OidcProvider): Promise<URLSea
   return new URL(response.headers.get("location")!).searchParams;
 }
 
-const redeem = async (api: FakeApi, provider: OidcProvider, change: object = {}) => {
+const redeem = async (api: RealApi, provider: OidcProvider, change: object = {}) => {
   const code = (await visitIssuer(api, provider)).get("code");
   const body = { issuer: provider.url, code, nonce: "n", verifier: VERIFIER, ...change };
   return await api.ask("POST", "/ui/sign-in", body, { headers: { origin: ORIGIN } });
 };
 
-const userOf = async (api: FakeApi, token: string) => {
+const userOf = async (api: RealApi, token: string) => {
   const path = "/apis/authentication.k8s.io/v1/tokenreviews";
   const { username, groups } = (await api.ask("POST", path, { spec: { token } })).json.status.user;
   return username && [username, ...groups].join();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { namespaces } from "../../api/resources.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
-import { podNamed, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { podNamed, startRealApi } from "../../../tests/fakes/api_server.ts";
 import type { AskOptions } from "../../../tests/fakes/api_server.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
@@ -271,7 +271,7 @@ const CASES: readonly Case[] = [
 
 for (const row of CASES) {
   Deno.test(`rejected request: ${row.name}`, async () => {
-    const api = await startFakeApi();
+    const api = await startRealApi();
     const response = await api.ask(row.method, row.url, row.body, row.options);
     await api.close();
     assert.equal(response.status, row.code, response.text);
@@ -285,7 +285,7 @@ for (const row of CASES) {
 }
 
 Deno.test("unknown paths: text outside of API groups, a Status within them", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const text = [
     "/nowhere",
     "/healthz/x",
@@ -313,7 +313,7 @@ Deno.test("unknown paths: text outside of API groups, a Status within them", asy
 });
 
 Deno.test("authorization: a role in a namespace can allow reading the namespace itself", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const roles = "/apis/rbac.authorization.k8s.io/v1/namespaces/default/rolebindings";
   const made = await api.ask("POST", roles, {
     metadata: { name: "viewers" },
@@ -339,7 +339,7 @@ Deno.test("authorization: a role in a namespace can allow reading the namespace 
 });
 
 Deno.test("discovery: the format depends on the Accept header", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const form = (v: string) =>
     `application/json;g=apidiscovery.k8s.io;v=${v};as=APIGroupDiscoveryList`;
   const cases = [
@@ -362,7 +362,7 @@ Deno.test("discovery: the format depends on the Accept header", async () => {
 });
 
 Deno.test("methods: PUT and PATCH need an object's name, POST a collection", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const requests = [["PUT", MAPS], ["PATCH", MAPS], ["POST", `${MAPS}/a`]];
   for (const [method, path] of requests) {
     assert.equal((await api.ask(method, path, map({}))).status, 405, `${method} ${path}`);
@@ -373,7 +373,7 @@ Deno.test("methods: PUT and PATCH need an object's name, POST a collection", asy
 });
 
 Deno.test("fieldValidation Warn: an unknown field is dropped with a warning", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const response = await api.ask("POST", MAPS, map({ dta: {} }));
   await api.close();
   assert.equal(response.status, 201);
@@ -382,7 +382,7 @@ Deno.test("fieldValidation Warn: an unknown field is dropped with a warning", as
 });
 
 Deno.test("authorization: anonymous users can read health and version", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const user = { name: "system:anonymous", groups: ["system:unauthenticated"] };
   for (const path of ["/healthz", "/livez", "/readyz?verbose", "/version"]) {
     assert.equal((await api.ask("GET", path, undefined, { user })).status, 200, path);
@@ -393,7 +393,7 @@ Deno.test("authorization: anonymous users can read health and version", async ()
 });
 
 Deno.test("discovery: lists each resource, in the plain and the aggregated format", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const plain = await api.ask("GET", "/api/v1");
   const names = plain.json.resources.map((row: { name: string }) => row.name);
   assert(names.includes("pods") && names.includes("pods/status"));
@@ -408,7 +408,7 @@ Deno.test("discovery: lists each resource, in the plain and the aggregated forma
 });
 
 Deno.test("tables: a list as Table has the requested rows", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   await api.ask("POST", MAPS, map({}));
   const headers = { accept: "application/json;as=Table;v=v1;g=meta.k8s.io,application/json" };
   const table = await api.ask("GET", MAPS, undefined, { headers });
@@ -421,7 +421,7 @@ Deno.test("tables: a list as Table has the requested rows", async () => {
 });
 
 Deno.test("impersonation: a cluster admin has only the permissions of the impersonated user", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const headers = { "impersonate-user": "eve", "impersonate-group": "devs" };
   const review = "/apis/authentication.k8s.io/v1/selfsubjectreviews";
   const who = await api.ask("POST", review, {}, { headers });
@@ -441,7 +441,7 @@ Deno.test("impersonation: a cluster admin has only the permissions of the impers
 });
 
 Deno.test("metrics: requests are counted with the names that Kubernetes dashboards use", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   await api.ask("POST", MAPS, map({}));
   await api.ask("POST", MAPS, map({}));
   await api.ask("GET", `${MAPS}/a`);
@@ -470,7 +470,7 @@ Deno.test("metrics: requests are counted with the names that Kubernetes dashboar
 });
 
 Deno.test("warnings: a deprecated resource is reported although the body can't be decoded", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   const path = "/api/v1/namespaces/default/endpoints";
   const response = await api.ask("POST", path, { metadata: { name: 5 } });
   assert.equal(response.status, 400, response.text);

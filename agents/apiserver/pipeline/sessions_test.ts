@@ -4,7 +4,7 @@ import { once } from "node:events";
 // @ts-types="@types/ws"
 import { WebSocket } from "ws";
 import { MemoryStore } from "../../../store/memory_store.ts";
-import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { type RealApi, startRealApi } from "../../../tests/fakes/api_server.ts";
 import { fetchTrusting } from "../../client/transport/fetch.ts";
 
 const SECRETS = "/api/v1/secrets";
@@ -12,7 +12,7 @@ const WATCH = `${SECRETS}?watch=true&timeoutSeconds=100000`;
 const SIGN_IN = "/ui/sign-in";
 const HOUR_MILLIS = 3_600_000;
 
-interface Server extends FakeApi {
+interface Server extends RealApi {
   readonly port: number;
   send(token: string, path: string, method?: string): Promise<Response>;
   code(token: string, path: string, method?: string): Promise<number>;
@@ -22,10 +22,10 @@ interface Server extends FakeApi {
 function clusterTest(name: string, run: (start: () => Promise<Server>) => Promise<void>): void {
   const fn = async () => {
     const shared = { store: new MemoryStore(), pkiDirectory: await Deno.makeTempDir(), port: 0 };
-    const started: FakeApi[] = [];
+    const started: RealApi[] = [];
     try {
       await run(async () => {
-        const api = await startFakeApi({ ...shared, startMillis: Date.now() });
+        const api = await startRealApi({ ...shared, startMillis: Date.now() });
         started.push(api);
         return serverOf(api, await api.server.listen());
       });
@@ -37,7 +37,7 @@ function clusterTest(name: string, run: (start: () => Promise<Server>) => Promis
   Deno.test({ name, sanitizeOps: false, sanitizeResources: false, fn });
 }
 
-function serverOf(api: FakeApi, port: number): Server {
+function serverOf(api: RealApi, port: number): Server {
   const send = (token: string, path: string, method = "GET") =>
     fetchTrusting(`https://127.0.0.1:${port}${path}`, {
       ca: api.server.pki.ca.certificate,
@@ -58,7 +58,7 @@ function serverOf(api: FakeApi, port: number): Server {
   };
 }
 
-async function signOutsOf(api: FakeApi): Promise<string[]> {
+async function signOutsOf(api: RealApi): Promise<string[]> {
   const { json } = await api.ask("GET", "/apis/coordination.k8s.io/v1/leases");
   const names: string[] = json.items.map((one: typeof json) => one.metadata.name);
   return names.filter((name) => name.startsWith("balsa-signed-out-"));

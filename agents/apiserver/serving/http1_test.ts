@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { Agent, request } from "node:https";
 import type { IncomingMessage } from "node:http";
 import { BODY_LIMIT_BYTES } from "../body_limit.ts";
-import { type FakeApi, podNamed, startFakeApi, withApi } from "../../../tests/fakes/api_server.ts";
+import { podNamed, type RealApi, startRealApi, withApi } from "../../../tests/fakes/api_server.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
 const ADMIN = { isAdmin: true };
@@ -30,7 +30,7 @@ const CASES: readonly Case[] = [
   { path: PODS, authorization: "Bearer wrong", status: 401, text: /"reason":"Unauthorized"/ },
 ];
 
-function listeningTest(name: string, run: (api: FakeApi, port: number) => Promise<void>): void {
+function listeningTest(name: string, run: (api: RealApi, port: number) => Promise<void>): void {
   Deno.test(
     name,
     { sanitizeOps: false, sanitizeResources: false },
@@ -75,7 +75,7 @@ Deno.test({
   sanitizeOps: false,
   sanitizeResources: false,
   async fn() {
-    const api = await startFakeApi({ port: 0, startMillis: Date.now() });
+    const api = await startRealApi({ port: 0, startMillis: Date.now() });
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
     try {
       const port = await api.server.listen();

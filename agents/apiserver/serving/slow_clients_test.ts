@@ -1,6 +1,6 @@
 /** Tests of clients that don't finish their requests or don't read responses, over real sockets. */
 import assert from "node:assert/strict";
-import { type FakeApi, withApi } from "../../../tests/fakes/api_server.ts";
+import { type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import {
   type Exchange,
   type Protocol,
@@ -16,7 +16,7 @@ const MAPS = "/api/v1/namespaces/default/configmaps";
 const NOTHING = new Uint8Array(0);
 
 interface Served {
-  readonly api: FakeApi;
+  readonly api: RealApi;
   readonly anonymous: Target;
   /** A service account that can edit the default namespace. */
   readonly editor: Target;
@@ -54,7 +54,7 @@ async function statusOf(exchange: Exchange): Promise<number> {
 }
 
 /** A metric of flow control for service accounts. */
-async function flowMetric(api: FakeApi, name: string): Promise<number> {
+async function flowMetric(api: RealApi, name: string): Promise<number> {
   const { text } = await api.ask("GET", "/metrics");
   const line = new RegExp(`^apiserver_flowcontrol_${name}{.*"service-accounts".*} (\\d+)`, "m");
   return Number(line.exec(text)?.[1] ?? 0);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 // @ts-types="@types/ws"
 import { WebSocket } from "ws";
-import { type FakeApi, podNamed, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { podNamed, type RealApi, startRealApi } from "../../../tests/fakes/api_server.ts";
 import type { KubeletPort } from "../interfaces.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
@@ -15,9 +15,9 @@ const kubelets: KubeletPort = {
   portForward: none,
 };
 
-async function withApi(run: (api: FakeApi, open: Open) => Promise<void>): Promise<void> {
+async function withApi(run: (api: RealApi, open: Open) => Promise<void>): Promise<void> {
   const user = { name: "page", groups: ["system:masters"] };
-  const api = await startFakeApi({
+  const api = await startRealApi({
     port: 0,
     startMillis: Date.now(),
     kubelets,
@@ -48,7 +48,7 @@ async function messagesOf(socket: WebSocket): Promise<(string | Uint8Array)[]> {
   return messages;
 }
 
-function socketTest(name: string, run: (api: FakeApi, open: Open) => Promise<void>): void {
+function socketTest(name: string, run: (api: RealApi, open: Open) => Promise<void>): void {
   Deno.test({ name, sanitizeOps: false, sanitizeResources: false, fn: () => withApi(run) });
 }
 

@@ -1,6 +1,6 @@
 /** Tests of Services with more node ports than a transaction has operations. */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
 import { settle } from "../../machine/manual_clock.ts";
 import { encodeKey, encodePrefixEnd } from "../registry.ts";
 
@@ -13,7 +13,7 @@ const specOf = (length: number, first = 30_000) => ({
   ports: Array.from({ length }, (_, i) => ({ name: `p${i}`, port: i + 1, nodePort: first + i })),
 });
 
-async function countReserved({ store }: FakeApi): Promise<number> {
+async function countReserved({ store }: RealApi): Promise<number> {
   const range = { key: encodeKey(RESERVED), rangeEnd: encodePrefixEnd(RESERVED) };
   const response = await store.range({ kind: "range", ...range, countOnly: true });
   assert(response.kind === "range");

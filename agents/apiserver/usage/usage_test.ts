@@ -3,7 +3,7 @@
  * responses of the API.
  */
 import assert from "node:assert/strict";
-import { type FakeApi, podNamed, withApi } from "../../../tests/fakes/api_server.ts";
+import { podNamed, type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { KubeletPort } from "../interfaces.ts";
@@ -84,7 +84,7 @@ const absent = () => Promise.reject(new Error("no"));
  * Runs a test with a node and a running pod; each measurement adds 1 s of time and 0.25 s of CPU
  * time.
  */
-async function withPod(run: (api: FakeApi) => Promise<void>): Promise<void> {
+async function withPod(run: (api: RealApi) => Promise<void>): Promise<void> {
   let look = 0;
   const kubelets: KubeletPort = {
     logs: absent,
@@ -108,7 +108,7 @@ async function withPod(run: (api: FakeApi) => Promise<void>): Promise<void> {
 }
 
 /** Sends a request, and advances the clock by the second that the first one takes. */
-async function askSlowly(api: FakeApi, path: string, headers: Record<string, string> = {}) {
+async function askSlowly(api: RealApi, path: string, headers: Record<string, string> = {}) {
   const request = api.ask("GET", METRICS + path, undefined, { headers });
   for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setTimeout(resolve, 0));
   api.clock.advance(1_000);

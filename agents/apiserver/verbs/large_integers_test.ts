@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import {
   apiTest,
-  type FakeApi,
-  startFakeApi,
+  type RealApi,
+  startRealApi,
   type TestResponse,
 } from "../../../tests/fakes/api_server.ts";
 import { define, definition, type Json, widget, WIDGETS } from "../../../tests/fakes/widgets.ts";
@@ -56,7 +56,7 @@ const WIDGET: Subject = {
   patchTypes: ["merge-patch+json", "apply-patch+yaml"],
 };
 
-function defineWidgets(api: FakeApi, count: Json = {}): Promise<TestResponse> {
+function defineWidgets(api: RealApi, count: Json = {}): Promise<TestResponse> {
   const spec = { type: "object", properties: { count: { type: "integer", ...count } } };
   return define(
     api,
@@ -69,7 +69,7 @@ function defineWidgets(api: FakeApi, count: Json = {}): Promise<TestResponse> {
   );
 }
 
-async function checkVerbs(api: FakeApi, { path, make, pointer, patchTypes }: Subject) {
+async function checkVerbs(api: RealApi, { path, make, pointer, patchTypes }: Subject) {
   const own = `${path}/w`;
   let integer = MAX;
   assertHas(await api.ask("POST", path, make(integer)), integer);
@@ -86,7 +86,7 @@ async function checkVerbs(api: FakeApi, { path, make, pointer, patchTypes }: Sub
   assert.equal((await patch("test", integer + 1n)).status, 422);
   assertHas(await patch("test", integer), integer);
   await checkReads(api, path, integer);
-  const restarted = await startFakeApi({ store: api.store });
+  const restarted = await startRealApi({ store: api.store });
   try {
     await checkReads(restarted, path, integer);
     const labels = { metadata: { labels: { a: "b" } } };
@@ -97,7 +97,7 @@ async function checkVerbs(api: FakeApi, { path, make, pointer, patchTypes }: Sub
   }
 }
 
-async function checkReads(api: FakeApi, path: string, integer: bigint): Promise<void> {
+async function checkReads(api: RealApi, path: string, integer: bigint): Promise<void> {
   for (const url of [path, `${path}/w`, `${path}/w?pretty=true`]) {
     for (const accept of ["application/json", "application/yaml"]) {
       assertHas(await api.ask("GET", url, undefined, { headers: { accept } }), integer);

@@ -1,7 +1,7 @@
 /** Tests of deeply nested objects: new ones are rejected, and stored ones can be read and deleted. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { apiTest, type FakeApi } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
 import { startWebhookServer } from "../../../tests/fakes/webhook_server.ts";
 import { until } from "../../../tests/until.ts";
 import { foldDeepParts, MAX_NESTING, MAX_STORED_NESTING } from "../../api/nesting.ts";
@@ -49,7 +49,7 @@ function objectOf(
   return `${head},"data":{"a":${nested(depth - 2, shape)}}}`;
 }
 
-async function defineThings(api: FakeApi): Promise<void> {
+async function defineThings(api: RealApi): Promise<void> {
   const openAPIV3Schema = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
   const made = await api.ask("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
     metadata: { name: "things.example.com" },
@@ -67,7 +67,7 @@ function assertTooDeep({ status, text }: { status: number; text: string }, what:
   assert.match(text, /exceeded max (depth|nested level)/, what);
 }
 
-async function assertReadable(api: FakeApi, path: string, name: string): Promise<void> {
+async function assertReadable(api: RealApi, path: string, name: string): Promise<void> {
   for (const accept of FORMATS) {
     for (const url of [path, `${path}?pretty=true&includeObject=Object`, `${path}/${name}`]) {
       const { status, text } = await api.ask("GET", url, undefined, { headers: { accept } });

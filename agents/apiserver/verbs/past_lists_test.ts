@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { MemoryStore } from "../../../store/memory_store.ts";
 import type { RangeRequest } from "../../../store/mod.ts";
-import { type FakeApi, withApi } from "../../../tests/fakes/api_server.ts";
+import { type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import { settle } from "../../machine/manual_clock.ts";
 
 const TEAM = "/api/v1/namespaces/team";
@@ -32,7 +32,7 @@ class StoreWithHistory extends MemoryStore {
   }
 }
 
-async function create(api: FakeApi, path: string, name: string, more = {}): Promise<number> {
+async function create(api: RealApi, path: string, name: string, more = {}): Promise<number> {
   const { status, text } = await api.ask("POST", path, { metadata: { name }, ...more });
   assert.equal(status, 201, text);
   return api.store.revision;

@@ -1,7 +1,7 @@
 /** Tests of paginated lists, lists of earlier revisions, and watches from any revision. */
 import assert from "node:assert/strict";
 import { apiTest, podNamed, readEvents, storeObject } from "../../../tests/fakes/api_server.ts";
-import type { FakeApi } from "../../../tests/fakes/api_server.ts";
+import type { RealApi } from "../../../tests/fakes/api_server.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
 
@@ -11,7 +11,7 @@ interface Named {
 
 const namesOf = (list: { items: Named[] }) => list.items.map((item) => item.metadata.name);
 
-async function makePods(api: FakeApi, names: readonly string[]): Promise<void> {
+async function makePods(api: RealApi, names: readonly string[]): Promise<void> {
   for (const name of names) await api.ask("POST", PODS, podNamed(name, { app: name[0] }));
 }
 

@@ -5,9 +5,9 @@
 import assert from "node:assert/strict";
 import {
   apiTest,
-  type FakeApi,
   podNamed,
-  startFakeApi,
+  type RealApi,
+  startRealApi,
   type TestResponse,
 } from "../../../tests/fakes/api_server.ts";
 
@@ -25,13 +25,13 @@ function refused(response: TestResponse, expected: string | RegExp): void {
   else assert.match(response.json.message, expected);
 }
 
-function merge(api: FakeApi, url: string, patch: unknown): Promise<TestResponse> {
+function merge(api: RealApi, url: string, patch: unknown): Promise<TestResponse> {
   return api.ask("PATCH", url, patch, {
     headers: { "content-type": "application/merge-patch+json" },
   });
 }
 
-const strategic = (api: FakeApi, url: string, patch: unknown) =>
+const strategic = (api: RealApi, url: string, patch: unknown) =>
   api.ask("PATCH", url, patch, {
     headers: { "content-type": "application/strategic-merge-patch+json" },
   });
@@ -283,7 +283,7 @@ const PATCH_CASES = [
 ] as const;
 
 Deno.test("patch: the result is decoded as strictly as a body", async (test) => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   try {
     const url = "/apis/apps/v1/namespaces/default/deployments";
     const containers = [{ name: "c", image: "busybox" }];

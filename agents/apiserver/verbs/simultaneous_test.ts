@@ -1,7 +1,7 @@
 /** Tests of many simultaneous writes: their turns, their order and their attempts. */
 import assert from "node:assert/strict";
 import { setImmediate } from "node:timers/promises";
-import { apiTest, type FakeApi, podNamed } from "../../../tests/fakes/api_server.ts";
+import { apiTest, podNamed, type RealApi } from "../../../tests/fakes/api_server.ts";
 import { countedTurns } from "../../../tests/fakes/turns.ts";
 import { CRDS } from "../../../tests/fakes/widgets.ts";
 import { configMaps } from "../../api/resources.ts";
@@ -21,11 +21,11 @@ const map = (name: string, data = {}) => ({
   ...{ apiVersion: "v1", kind: "ConfigMap", data },
   metadata: { name, namespace: "default" },
 });
-const clientOf = ({ server }: FakeApi) => createInProcessClient({ port: server.port, user: USER });
+const clientOf = ({ server }: RealApi) => createInProcessClient({ port: server.port, user: USER });
 const each = (write: (name: string) => Promise<unknown>) => Promise.all(NAMES.map(write));
 
 /** Each writes once for each name. */
-const BURSTS: Record<string, (api: FakeApi) => Promise<unknown>> = {
+const BURSTS: Record<string, (api: RealApi) => Promise<unknown>> = {
   creates: (api) => each((name) => api.ask("POST", MAPS, map(`${name}-new`))),
   updates: (api) => each((name) => api.ask("PUT", `${MAPS}/${name}`, map(name, { a: "" }))),
   patches: (api) => each((name) => api.ask("PATCH", `${MAPS}/${name}`, { data: { a: "" } }, MERGE)),
@@ -79,7 +79,7 @@ apiTest("100 patches of one object need two attempts each", async (api) => {
 });
 
 /** Deletes an object while a create waits for its last stage. @returns the create's status */
-async function createDuringDelete(api: FakeApi, url: string, type: object, deleted: string) {
+async function createDuringDelete(api: RealApi, url: string, type: object, deleted: string) {
   let [stages, last] = [0, Infinity];
   api.clock.turns = {
     isSpent: false,

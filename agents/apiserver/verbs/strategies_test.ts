@@ -3,7 +3,7 @@
  * strategies.
  */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi } from "../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
 
 const RBAC = "/apis/rbac.authorization.k8s.io/v1";
 const ROLES = `${RBAC}/namespaces/default/roles`;
@@ -11,7 +11,7 @@ const LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases";
 const ANN = { name: "ann", groups: ["system:authenticated"] };
 
 /** Grants Ann some permissions for roles and ConfigMaps. */
-async function grant(api: FakeApi, verbs: readonly string[]): Promise<void> {
+async function grant(api: RealApi, verbs: readonly string[]): Promise<void> {
   const name = `ann-${verbs.join("-")}`;
   await api.ask("POST", ROLES, {
     metadata: { name },
@@ -187,7 +187,7 @@ apiTest("errors: name a missing, existing or different object", async (api) => {
   const MAPS = "/api/v1/namespaces/default/configmaps";
   const metadata = { name: "m", finalizers: ["a.b/c"] };
   const { json: made } = await api.ask("POST", MAPS, { metadata });
-  const messageOf = async (...call: Parameters<FakeApi["ask"]>) =>
+  const messageOf = async (...call: Parameters<RealApi["ask"]>) =>
     (await api.ask(...call)).json.message;
   assert.equal(
     await messageOf("PUT", `${MAPS}/m`, {}),

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { ADMIN, type FakeApi, withApi } from "../../../tests/fakes/api_server.ts";
+import { ADMIN, type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import { nodes, pods } from "../../api/resources.ts";
 import type { Pod } from "../../api/types.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
@@ -20,7 +20,7 @@ function manifest(name: string, image: string, more = ""): string {
     `spec:\r\n  containers: [{name: c, image: "${image}"}]\r\n${more}`;
 }
 
-async function withDirectory(api: FakeApi, run: (parts: Parts) => Promise<void>): Promise<void> {
+async function withDirectory(api: RealApi, run: (parts: Parts) => Promise<void>): Promise<void> {
   const directory = await Deno.makeTempDir({ prefix: "balsa-static-" });
   const user = { name: "system:node:n1", groups: ["system:nodes", "system:authenticated"] };
   const client = createInProcessClient({ port: api.server.port, user });

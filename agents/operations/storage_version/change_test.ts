@@ -1,7 +1,7 @@
 /** Tests of the storage version, with API servers that share a store in memory. */
 import assert from "node:assert/strict";
 import { MemoryStore } from "../../../store/memory_store.ts";
-import { type FakeApi, startFakeApi } from "../../../tests/fakes/api_server.ts";
+import { type RealApi, startRealApi } from "../../../tests/fakes/api_server.ts";
 import { until } from "../../../tests/until.ts";
 import { hasMagic } from "../../api/schema/protobuf.ts";
 import { formatMicroTime } from "../../api/time.ts";
@@ -14,7 +14,7 @@ import { systemClock } from "../../machine/clock.ts";
 import { encode } from "../../apiserver/shared_values/shared_keys.ts";
 import { changeVersion, readVersion, type VersionAccess } from "./change.ts";
 
-type Options = Parameters<typeof startFakeApi>[0];
+type Options = Parameters<typeof startRealApi>[0];
 
 const DEFAULT = "/api/v1/namespaces/default";
 const AS_JSON = { storageMediaType: "application/json" } as const;
@@ -27,7 +27,7 @@ const ENCRYPTED = { encryption: [{ resources: ["secrets"], providers: [secretbox
 class Cluster implements AsyncDisposable, VersionAccess {
   readonly store = new MemoryStore();
   readonly clock = systemClock;
-  readonly #running = new Set<FakeApi>();
+  readonly #running = new Set<RealApi>();
   stoppedMembers: Awaited<ReturnType<VersionAccess["members"]>> = [];
   #objects = 0;
 
@@ -41,14 +41,14 @@ class Cluster implements AsyncDisposable, VersionAccess {
     return cluster;
   }
 
-  async start(options: Options = {}): Promise<FakeApi> {
-    const api = await startFakeApi({ ...options, store: this.store, port: 0 });
+  async start(options: Options = {}): Promise<RealApi> {
+    const api = await startRealApi({ ...options, store: this.store, port: 0 });
     this.#running.add(api);
     await api.server.listen();
     return api;
   }
 
-  async stop(api: FakeApi): Promise<void> {
+  async stop(api: RealApi): Promise<void> {
     this.#running.delete(api);
     await api.close();
   }
@@ -63,7 +63,7 @@ class Cluster implements AsyncDisposable, VersionAccess {
     return `${version} ${step}`.trim();
   }
 
-  async writesProtobuf(api: FakeApi): Promise<boolean> {
+  async writesProtobuf(api: RealApi): Promise<boolean> {
     const name = `object-${++this.#objects}`;
     const { status } = await api.ask("POST", `${DEFAULT}/configmaps`, { metadata: { name } });
     assert.equal(status, 201);
@@ -227,7 +227,7 @@ Deno.test("a change that ends at any step can be completed or reversed, also aft
 
 Deno.test("a server that starts while the version is lowered rewrites its own writes", async () => {
   await using cluster = new Cluster();
-  const api = await startFakeApi({ store: cluster.store, port: 0 });
+  const api = await startRealApi({ store: cluster.store, port: 0 });
   try {
     await cluster.put(VERSION_KEY, '{"version":1}');
     await api.server.listen();

@@ -4,7 +4,7 @@
  */
 import type { Resource } from "../../../agents/api/resource.ts";
 import { apiVersionOf } from "../../../agents/api/resource_names.ts";
-import { type FakeApi, withApi } from "../../fakes/api_server.ts";
+import { type RealApi, withApi } from "../../fakes/api_server.ts";
 import { SimRandom } from "../../sim/world/random.ts";
 import { pause } from "../../system/store/member_process.ts";
 import { affectsOthers, leastObjects, richObjects } from "../field_cases.ts";
@@ -107,7 +107,7 @@ function collectionOf(row: Resource, namespace: string): string {
 }
 
 /** A small and a rich object of each kind, and both with each field empty in turn. */
-async function objectsOf(api: FakeApi, share: number): Promise<Applied[]> {
+async function objectsOf(api: RealApi, share: number): Promise<Applied[]> {
   const random = SimRandom.stream(1, "second applies");
   const documents = new Map<string, Json>();
   const objects: Applied[] = [];

@@ -1,7 +1,7 @@
 /** Tests of who can read and write ClusterTrustBundles and PodCertificateRequests. */
 import assert from "node:assert/strict";
 import { podCertificateParts } from "../../../../tests/control_plane/pod_certificates.ts";
-import { apiTest, type FakeApi, storeObject } from "../../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi, storeObject } from "../../../../tests/fakes/api_server.ts";
 import type { UserInfo } from "../../../api/meta.ts";
 
 const GROUP = "certificates.k8s.io";
@@ -13,7 +13,7 @@ const ANN: UserInfo = { name: "ann", groups: [] };
 const headers = { "content-type": "application/merge-patch+json" };
 const nodeUser = (name: string) => ({ name: `system:node:${name}`, groups: ["system:nodes"] });
 
-async function grant(api: FakeApi, user: UserInfo, rule: object): Promise<void> {
+async function grant(api: RealApi, user: UserInfo, rule: object): Promise<void> {
   const metadata = { name: crypto.randomUUID() };
   const rules = [{ apiGroups: [GROUP], ...rule }];
   assert.equal((await api.ask("POST", `${RBAC}/clusterroles`, { metadata, rules })).status, 201);
@@ -59,7 +59,7 @@ apiTest("ClusterTrustBundle: nodes and service accounts can only read them", asy
 });
 
 /** Stores the nodes n1 and n2 and their pods, each with its name as its UID. */
-async function prepare(api: FakeApi) {
+async function prepare(api: RealApi) {
   for (const name of ["n1", "n2"]) {
     await storeObject(api, `minions/${name}`, { metadata: { name, uid: name } });
   }

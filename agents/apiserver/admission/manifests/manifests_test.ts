@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import {
   apiTest,
-  type FakeApi,
-  startFakeApi,
+  type RealApi,
+  startRealApi,
   storeObject,
   withApi,
 } from "../../../../tests/fakes/api_server.ts";
@@ -122,13 +122,13 @@ async function directoryWith(text: string) {
   return { path, write, [Symbol.asyncDispose]: () => Deno.remove(path, { recursive: true }) };
 }
 
-const create = (api: FakeApi, name: string) =>
+const create = (api: RealApi, name: string) =>
   api.ask("POST", `${MAPS}?dryRun=All`, { metadata: { name, labels: { seen: "yes" } } });
 
 Deno.test("static manifests: a bad file, a missing directory or a disabled plugin stops the start", async () => {
   await using bad = await directoryWith(documents(binding()));
   const start = (path: string, disabledAdmission: string[] = []) =>
-    startFakeApi({ admission: settingsOf({ [VALIDATING]: path }), disabledAdmission });
+    startRealApi({ admission: settingsOf({ [VALIDATING]: path }), disabledAdmission });
   await assert.rejects(start(bad.path), StartupError);
   await assert.rejects(start(bad.path), /a.YAML: binding "a.static.k8s.io"/);
   await assert.rejects(start(join(bad.path, "none")), /staticManifestsDir of \w+:\s.*none: /);

@@ -1,6 +1,6 @@
 /** Tests of admission for custom resources whose versions a webhook converts. */
 import assert from "node:assert/strict";
-import { type FakeApi, startFakeApi } from "../../../../tests/fakes/api_server.ts";
+import { type RealApi, startRealApi } from "../../../../tests/fakes/api_server.ts";
 import { type HookResponse, startWebhookServer } from "../../../../tests/fakes/webhook_server.ts";
 import { define, definition, type Json } from "../../../../tests/fakes/widgets.ts";
 
@@ -50,7 +50,7 @@ function versionOf(name: string): Json {
 }
 
 interface Stage {
-  readonly api: FakeApi;
+  readonly api: RealApi;
   /** The requests of the AdmissionReviews so far. */
   reviews(): Json[];
   /** Registers a webhook for a version; it responds with the patch, if there is one. */
@@ -68,7 +68,7 @@ function stageTest(name: string, run: (stage: Stage) => Promise<void>): void {
       return { response: { allowed: true, ...change } };
     });
     const at = (path: string) => ({ url: `${server.url}/${path}`, caBundle: server.caBundle });
-    const api = await startFakeApi();
+    const api = await startRealApi();
     const create = async (plural: string, object: object) => {
       const { status, text } = await api.ask("POST", `${GROUP}/${plural}`, object);
       assert.equal(status, 201, text);

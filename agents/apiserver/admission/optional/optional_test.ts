@@ -4,19 +4,19 @@
  */
 import assert from "node:assert/strict";
 import {
-  type FakeApi,
   podNamed,
-  startFakeApi,
+  type RealApi,
+  startRealApi,
   type TestResponse,
 } from "../../../../tests/fakes/api_server.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
 
 /** Runs a test without the plugin, then with it. */
-function switched(name: string, run: (api: FakeApi, isOn: boolean) => Promise<void>): void {
+function switched(name: string, run: (api: RealApi, isOn: boolean) => Promise<void>): void {
   Deno.test(name, async () => {
     for (const isOn of [false, true]) {
-      const api = await startFakeApi({ enabledAdmission: isOn ? [name] : [] });
+      const api = await startRealApi({ enabledAdmission: isOn ? [name] : [] });
       await run(api, isOn);
       await api.close();
     }

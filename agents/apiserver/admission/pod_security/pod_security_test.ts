@@ -3,7 +3,7 @@
  * messages.
  */
 import assert from "node:assert/strict";
-import { startFakeApi } from "../../../../tests/fakes/api_server.ts";
+import { startRealApi } from "../../../../tests/fakes/api_server.ts";
 import { describeViolations, type Level, POD_CHECKS, violations } from "./checks.ts";
 
 const latest = (level: Level) => ({ level, minor: Infinity });
@@ -136,7 +136,7 @@ Deno.test("pod security: a restricted pod passes all levels, and every check has
 });
 
 Deno.test("pod security: the enforce label of a namespace is applied", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   try {
     const labels = { "pod-security.kubernetes.io/enforce": "baseline" };
     await api.ask("POST", "/api/v1/namespaces", {
@@ -201,7 +201,7 @@ Deno.test("pod security: applies the selected version of the standards", () => {
 
 Deno.test("pod security: warnings, audit annotations and exemptions", async () => {
   const lax = { level: "privileged" as const, minor: Infinity };
-  const api = await startFakeApi({
+  const api = await startRealApi({
     podSecurity: {
       defaults: { enforce: lax, audit: lax, warn: lax },
       exempt: { usernames: ["trusted"], runtimeClasses: [], namespaces: ["free"] },

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import {
   apiTest,
-  type FakeApi,
-  startFakeApi,
+  type RealApi,
+  startRealApi,
   type TestResponse,
 } from "../../../../tests/fakes/api_server.ts";
 
@@ -25,7 +25,7 @@ interface PolicyParts {
 }
 
 /** Creates a policy and its binding. */
-async function enact(api: FakeApi, parts: PolicyParts): Promise<void> {
+async function enact(api: RealApi, parts: PolicyParts): Promise<void> {
   const { kind = "validating", name = "p", spec, binding = {} } = parts;
   const made = await api.ask("POST", `${GROUP}/${kind}admissionpolicies`, {
     metadata: { name },
@@ -47,7 +47,7 @@ async function enact(api: FakeApi, parts: PolicyParts): Promise<void> {
   assert.equal(bound.status, 201, bound.text);
 }
 
-const create = (api: FakeApi, name: string, data: object = {}, url = MAPS) =>
+const create = (api: RealApi, name: string, data: object = {}, url = MAPS) =>
   api.ask("POST", url, { metadata: { name }, data });
 const warningsOf = ({ response }: TestResponse) =>
   response.headers.filter((_, at) => response.headers[at - 1] === "warning");
@@ -485,7 +485,7 @@ Deno.test("admission policies: audit annotations are in the audit log, with thos
   const path = `${directory}/audit.log`;
   const rule = { level: "Metadata" as const, users: [], userGroups: [], verbs: ["create"] };
   const rest = { resources: [], namespaces: ["default"], nonResourceURLs: [], omitStages: [] };
-  const api = await startFakeApi({
+  const api = await startRealApi({
     audit: {
       policy: { rules: [{ ...rule, ...rest }], omitStages: [], omitManagedFields: false },
       log: { path, maxSizeMegabytes: 0, maxAgeDays: 0, maxBackups: 0 },

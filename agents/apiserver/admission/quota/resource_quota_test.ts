@@ -4,9 +4,9 @@
  */
 import assert from "node:assert/strict";
 import {
-  type FakeApi,
   podNamed,
-  startFakeApi,
+  type RealApi,
+  startRealApi,
   type TestResponse,
 } from "../../../../tests/fakes/api_server.ts";
 
@@ -14,7 +14,7 @@ const QUOTAS = "/api/v1/namespaces/default/resourcequotas";
 const PODS = "/api/v1/namespaces/default/pods";
 const MAPS = "/api/v1/namespaces/default/configmaps";
 
-async function existing(api: FakeApi, name: string, hard: object, used: object): Promise<void> {
+async function existing(api: RealApi, name: string, hard: object, used: object): Promise<void> {
   await api.ask("POST", QUOTAS, { metadata: { name }, spec: { hard } });
   const { json } = await api.ask("GET", `${QUOTAS}/${name}`);
   const { status, text } = await api.ask("PUT", `${QUOTAS}/${name}/status`, {
@@ -24,13 +24,13 @@ async function existing(api: FakeApi, name: string, hard: object, used: object):
   assert.equal(status, 200, text);
 }
 
-const usedOf = async (api: FakeApi, name: string) =>
+const usedOf = async (api: RealApi, name: string) =>
   (await api.ask("GET", `${QUOTAS}/${name}`)).json.status.used;
 const accepted = (responses: readonly TestResponse[]) =>
   responses.filter(({ status }) => status === 201);
 
 Deno.test("ResourceQuota: requests are charged until the limit, then rejected", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   await api.ask("POST", QUOTAS, { metadata: { name: "q" }, spec: { hard: { pods: "1" } } });
   const early = await api.ask("POST", PODS, podNamed("a"));
   // A quota has no effect until the controller has set its status.
@@ -50,8 +50,8 @@ Deno.test("ResourceQuota: requests are charged until the limit, then rejected", 
 });
 
 Deno.test("ResourceQuota: concurrent requests to two servers never exceed the limit", async () => {
-  const one = await startFakeApi();
-  const two = await startFakeApi({ store: one.store });
+  const one = await startRealApi();
+  const two = await startRealApi({ store: one.store });
   await existing(one, "q", { "count/configmaps": "25", configmaps: "40" }, {
     "count/configmaps": "0",
     configmaps: "0",
@@ -74,7 +74,7 @@ Deno.test("ResourceQuota: concurrent requests to two servers never exceed the li
 });
 
 Deno.test("ResourceQuota: quotas of other namespaces have no effect", async () => {
-  const api = await startFakeApi();
+  const api = await startRealApi();
   await existing(api, "q", { configmaps: "0" }, { configmaps: "0" });
   await api.ask("POST", "/api/v1/namespaces", { metadata: { name: "free" } });
   const url = MAPS.replace("default", "free");

@@ -1,9 +1,9 @@
 /** Tests of admission webhooks: which are called, what they can change and deny, and failures. */
 import assert from "node:assert/strict";
 import {
-  type FakeApi,
   podNamed,
-  startFakeApi,
+  type RealApi,
+  startRealApi,
   storeLocalEndpoint,
   storeObject,
   type TestResponse,
@@ -33,11 +33,11 @@ type Json = any;
 function hookTest(
   name: string,
   reply: (request: Json, path: string) => HookResponse,
-  run: (api: FakeApi, hook: WebhookServer) => Promise<void>,
+  run: (api: RealApi, hook: WebhookServer) => Promise<void>,
 ): void {
   Deno.test(name, async () => {
     const hook = await startWebhookServer(reply, ["hook.default.svc"]);
-    const api = await startFakeApi();
+    const api = await startRealApi();
     try {
       await run(api, hook);
     } finally {
@@ -48,7 +48,7 @@ function hookTest(
 }
 
 async function configure(
-  api: FakeApi,
+  api: RealApi,
   hook: WebhookServer,
   parts: { kind: "mutating" | "validating"; name?: string; hooks?: readonly object[] },
 ): Promise<void> {
@@ -67,7 +67,7 @@ async function configure(
 }
 
 const map = (name: string, more: object = {}) => ({ metadata: { name }, ...more });
-const create = (api: FakeApi, name: string, more: object = {}, query = "") =>
+const create = (api: RealApi, name: string, more: object = {}, query = "") =>
   api.ask("POST", `${MAPS}${query}`, map(name, more));
 const patched = (operations: readonly object[]): HookResponse => ({
   response: { allowed: true, patchType: "JSONPatch", patch: btoa(JSON.stringify(operations)) },
@@ -583,7 +583,7 @@ hookTest(
 
 Deno.test("a webhook can write the object of a retry, even if its own write has to retry", async () => {
   await using stack = new AsyncDisposableStack();
-  const api = stack.adopt(await startFakeApi(), (api) => api.close());
+  const api = stack.adopt(await startRealApi(), (api) => api.close());
   const add = (key: string) =>
     api.ask("PATCH", `${MAPS}/m`, { data: { [key]: "" } }, {
       headers: { "content-type": "application/merge-patch+json" },
@@ -608,7 +608,7 @@ Deno.test("a webhook can write the object of a retry, even if its own write has 
 Deno.test("ignored failures of a webhook are logged once a minute, with their number", async () => {
   const hook = await startWebhookServer(() => ({ status: 500, text: "" }), ["hook.default.svc"]);
   const counts: unknown[] = [];
-  const api = await startFakeApi({
+  const api = await startRealApi({
     log(_level, message, fields) {
       if (message.includes("Ignore")) counts.push(fields?.repeated);
     },
@@ -627,7 +627,7 @@ Deno.test("ignored failures of a webhook are logged once a minute, with their nu
 
 Deno.test("a silent webhook does not delay the start, and renewals don't overlap", async () => {
   const hook = await startWebhookServer(() => "silence", ["hook.default.svc"]);
-  const api = await startFakeApi({ port: 0 });
+  const api = await startRealApi({ port: 0 });
   try {
     const onLeases = { operations: ["CREATE"], apiGroups: ["*"], resources: ["leases"] };
     const hooks = [{ rules: [{ ...ON_MAPS, ...onLeases }, ON_MAPS], timeoutSeconds: 30 }];

@@ -3,7 +3,7 @@
  * while the server runs.
  */
 import assert from "node:assert/strict";
-import { startFakeApi } from "../../../../tests/fakes/api_server.ts";
+import { startRealApi } from "../../../../tests/fakes/api_server.ts";
 import {
   type OidcProvider,
   providerTest,
@@ -225,7 +225,7 @@ providerTest(
         return () => {};
       };
       const startMillis = Date.now();
-      const api = await startFakeApi({
+      const api = await startRealApi({
         startMillis,
         jwtIssuers: { initial: issuers(one), onReload },
       });

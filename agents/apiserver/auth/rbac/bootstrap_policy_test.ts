@@ -9,7 +9,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { parse } from "yaml";
-import { type FakeApi, startFakeApi, withApi } from "../../../../tests/fakes/api_server.ts";
+import { type RealApi, startRealApi, withApi } from "../../../../tests/fakes/api_server.ts";
 import { eventually } from "../../../../tests/system/eventually.ts";
 import { MemoryStore } from "../../../../store/memory_store.ts";
 import type { ClusterRole, PolicyRule } from "../../../api/schema/generated/rbac_v1.ts";
@@ -85,11 +85,11 @@ Deno.test("bootstrap policy: all default roles and bindings equal upstream's, an
 
 /** Prepares a cluster, then starts a new server on its store. */
 async function restarted(
-  prepare: (api: FakeApi) => Promise<void>,
-  check: (api: FakeApi) => Promise<void>,
+  prepare: (api: RealApi) => Promise<void>,
+  check: (api: RealApi) => Promise<void>,
 ): Promise<void> {
   const store = new MemoryStore();
-  const first = await startFakeApi({ store });
+  const first = await startRealApi({ store });
   try {
     await prepare(first);
   } finally {
@@ -98,7 +98,7 @@ async function restarted(
   await withApi(check, { store });
 }
 
-async function sent(api: FakeApi, method: string, url: string, body?: unknown): Promise<void> {
+async function sent(api: RealApi, method: string, url: string, body?: unknown): Promise<void> {
   const headers = { "content-type": "application/merge-patch+json" };
   const { status, text } = await api.ask(method, url, body, method === "PATCH" ? { headers } : {});
   assert.ok(status < 300, text);
@@ -161,7 +161,7 @@ const binding = (kind: string, name: string) => ({
 
 const RETIRED_CASES: readonly (readonly [
   name: string,
-  change: ((api: FakeApi) => Promise<void>) | null,
+  change: ((api: RealApi) => Promise<void>) | null,
   status: number,
 ])[] = [
   ["is deleted if it is unchanged", null, 404],

@@ -5,7 +5,7 @@
  * Source: the documented default roles (v1.36).
  */
 import assert from "node:assert/strict";
-import { type FakeApi, withApi } from "../../../../tests/fakes/api_server.ts";
+import { type RealApi, withApi } from "../../../../tests/fakes/api_server.ts";
 import { defaultClusterRoles } from "../../bootstrap/bootstrap_roles.ts";
 import { parseRoles } from "./parse_policy.ts";
 import { NAMESPACE_ROLES } from "./policy/namespace_roles.ts";
@@ -69,7 +69,7 @@ interface Question {
   readonly namespace: string;
 }
 
-async function may(api: FakeApi, { thing, verb, namespace, ...user }: Question): Promise<boolean> {
+async function may(api: RealApi, { thing, verb, namespace, ...user }: Question): Promise<boolean> {
   const spec = { ...user, ...attributesOf(thing, verb, namespace) };
   const { json, status, text } = await api.ask("POST", REVIEWS, { spec });
   assert.equal(status, 201, text);
@@ -79,7 +79,7 @@ async function may(api: FakeApi, { thing, verb, namespace, ...user }: Question):
 const holderOf = (role: string) => `holder of ${role}`;
 
 /** Binds each default role to its own user. */
-async function bindHolders(api: FakeApi, roles: readonly string[]): Promise<void> {
+async function bindHolders(api: RealApi, roles: readonly string[]): Promise<void> {
   for (const [i, role] of roles.entries()) {
     const [namespace, name] = role.includes("/") ? role.split("/") : ["", role];
     const kind = namespace === "" ? "ClusterRole" : "Role";

@@ -7,7 +7,7 @@ import { localPathMarks } from "../../../api/kinds/storage/local_path.ts";
 import "reflect-metadata";
 import { Pkcs10CertificateRequestGenerator } from "@peculiar/x509";
 import type { UserInfo } from "../../../api/meta.ts";
-import { type FakeApi, podNamed, withApi } from "../../../../tests/fakes/api_server.ts";
+import { podNamed, type RealApi, withApi } from "../../../../tests/fakes/api_server.ts";
 
 const RBAC = "/apis/rbac.authorization.k8s.io/v1";
 const DEFAULT = "/api/v1/namespaces/default";
@@ -27,7 +27,7 @@ const roleRef = (kind: string, name: string) => ({
 });
 const subjectEve = { apiGroup: "rbac.authorization.k8s.io", kind: "User", name: "eve" };
 
-async function give(api: FakeApi, role: string, namespace = ""): Promise<void> {
+async function give(api: RealApi, role: string, namespace = ""): Promise<void> {
   const path = namespace === ""
     ? `${RBAC}/clusterrolebindings`
     : `${RBAC}/namespaces/${namespace}/rolebindings`;
@@ -41,7 +41,7 @@ async function give(api: FakeApi, role: string, namespace = ""): Promise<void> {
 
 /** Checks that each request is denied. */
 async function refused(
-  api: FakeApi,
+  api: RealApi,
   caller: UserInfo,
   attempts: readonly (readonly [method: string, path: string, body?: unknown, type?: string])[],
 ): Promise<void> {
@@ -329,7 +329,7 @@ Deno.test("privilege escalation: a node accesses only its own objects, and can't
   }));
 
 /** For volumes on its own disk, a node can only report whether the directory exists. */
-async function refuseForeignDirectories(api: FakeApi): Promise<void> {
+async function refuseForeignDirectories(api: RealApi): Promise<void> {
   const type = "application/merge-patch+json";
   const path = (node: string) => `/api/v1/persistentvolumes/folder-${node}`;
   for (const node of ["n1", "n2"]) {
@@ -357,7 +357,7 @@ async function refuseForeignDirectories(api: FakeApi): Promise<void> {
   ]);
 }
 
-async function refuseMirrors(api: FakeApi): Promise<void> {
+async function refuseMirrors(api: RealApi): Promise<void> {
   const uid = (await api.ask("GET", "/api/v1/nodes/n1")).json.metadata.uid;
   const mirror = (spec: object, owner: object = {}) => ({
     metadata: {
@@ -395,7 +395,7 @@ async function refuseMirrors(api: FakeApi): Promise<void> {
   assert.equal(made.status, 201, made.text);
 }
 
-async function refuseTokens(api: FakeApi): Promise<void> {
+async function refuseTokens(api: RealApi): Promise<void> {
   const path = `${DEFAULT}/serviceaccounts/default/token`;
   const pod = async (name: string) =>
     (await api.ask("GET", `${DEFAULT}/pods/${name}`)).json.metadata.uid;
@@ -420,7 +420,7 @@ async function refuseTokens(api: FakeApi): Promise<void> {
   }
 }
 
-async function refuseNodeChanges(api: FakeApi): Promise<void> {
+async function refuseNodeChanges(api: RealApi): Promise<void> {
   const merge = "application/merge-patch+json";
   const labels = (name: string) => ({ metadata: { labels: { [name]: "x" } } });
   await refused(api, NODE, [

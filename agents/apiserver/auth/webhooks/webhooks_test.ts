@@ -3,7 +3,7 @@
  * authorizers, cached results, and failures.
  */
 import assert from "node:assert/strict";
-import { type FakeApi, HandClock, startFakeApi } from "../../../../tests/fakes/api_server.ts";
+import { HandClock, type RealApi, startRealApi } from "../../../../tests/fakes/api_server.ts";
 import { startWebhookServer, type WebhookServer } from "../../../../tests/fakes/webhook_server.ts";
 import type { WebhookEndpoint } from "../../outgoing/remote_webhook.ts";
 import { type AccessAttributes, AUTHENTICATED_GROUP } from "../authorize.ts";
@@ -228,7 +228,7 @@ Deno.test("authorizer chain: the first opinion applies, and system:masters bypas
       return text({ status: { allowed: resource === "secrets" } });
     },
     async (hook) => {
-      const api: FakeApi = await startFakeApi({
+      const api: RealApi = await startRealApi({
         authorizers: [
           { type: "Webhook", webhook: accessConfig(hook) },
           { type: "Node" },

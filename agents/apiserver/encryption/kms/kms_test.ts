@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import protobuf from "protobufjs";
-import { type FakeApi, HandClock, withApi } from "../../../../tests/fakes/api_server.ts";
+import { HandClock, type RealApi, withApi } from "../../../../tests/fakes/api_server.ts";
 import { FakeKmsPlugin } from "../../../../tests/fakes/kms_plugin.ts";
 import { MemoryStore } from "../../../../store/memory_store.ts";
 import { aesGcm, derivedAesGcm } from "../ciphers.ts";
@@ -64,7 +64,7 @@ async function withPlugin(
 }
 
 /** Advances the clock until a condition holds, because the plugin responds in real time. */
-function advanceUntil(api: FakeApi, stepMillis: number, holds: () => Promise<boolean>) {
+function advanceUntil(api: RealApi, stepMillis: number, holds: () => Promise<boolean>) {
   return until(async () => {
     if (await holds()) return true;
     api.clock.advance(stepMillis);
@@ -72,7 +72,7 @@ function advanceUntil(api: FakeApi, stepMillis: number, holds: () => Promise<boo
   }, 10);
 }
 
-const passwordOf = async (api: FakeApi) => {
+const passwordOf = async (api: RealApi) => {
   const { status, json } = await api.ask("GET", `${SECRETS}/s`);
   return status === 200 ? atob(json.data.password) : String(status);
 };

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { connect } from "node:tls";
 // @ts-types="@types/ws"
 import { WebSocket } from "ws";
-import { type FakeApi, podNamed, startFakeApi } from "../../../../tests/fakes/api_server.ts";
+import { podNamed, type RealApi, startRealApi } from "../../../../tests/fakes/api_server.ts";
 import type { KubeletPort } from "../../interfaces.ts";
 
 const none = () => Promise.reject(new Error("not here"));
@@ -27,7 +27,7 @@ const echo: KubeletPort = {
 };
 
 /** Serves the API, with a pod `p` on the node `n1`. @returns the port */
-async function listenWithPod({ ask, server }: FakeApi): Promise<number> {
+async function listenWithPod({ ask, server }: RealApi): Promise<number> {
   const port = await server.listen();
   await ask("POST", "/api/v1/namespaces/default/pods", podNamed("p"));
   const user = { name: "system:kube-scheduler", groups: [] };
@@ -40,7 +40,7 @@ async function session(
   input: string,
   protocols = ["v5.channel.k8s.io"],
 ): Promise<{ out: string; error: string }> {
-  const api = await startFakeApi({ port: 0, startMillis: Date.now(), kubelets: echo });
+  const api = await startRealApi({ port: 0, startMillis: Date.now(), kubelets: echo });
   try {
     const port = await listenWithPod(api);
     const { ca, admin } = api.server.pki;
@@ -115,7 +115,7 @@ Deno.test("logs: streamed from the pod's kubelet, for an existing container", as
       return Promise.resolve(new Blob([line]).stream());
     },
   };
-  const api = await startFakeApi({ kubelets });
+  const api = await startRealApi({ kubelets });
   const url = "/api/v1/namespaces/default/pods/p/log";
   await api.ask("POST", "/api/v1/namespaces/default/pods", podNamed("p"));
   const early = await api.ask("GET", url);
@@ -143,7 +143,7 @@ Deno.test({
   name: "port-forward: a WebSocket negotiates the subprotocol by its name with a slash",
   ...options,
   async fn() {
-    const api = await startFakeApi({ port: 0, startMillis: Date.now(), kubelets: echo });
+    const api = await startRealApi({ port: 0, startMillis: Date.now(), kubelets: echo });
     try {
       const port = await listenWithPod(api);
       const { ca, admin } = api.server.pki;

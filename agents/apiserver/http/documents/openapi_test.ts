@@ -1,7 +1,7 @@
 /** Tests of the OpenAPI documents of many custom resources, which are built in time slices. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { apiTest, type FakeApi } from "../../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../../tests/fakes/api_server.ts";
 import { CRDS } from "../../../../tests/fakes/widgets.ts";
 import { countedTurns } from "../../../../tests/fakes/turns.ts";
 import { systemClock } from "../../../machine/clock.ts";
@@ -12,7 +12,7 @@ import { encodeJson } from "./in_steps.ts";
 
 const COUNT = 20;
 
-async function define(api: FakeApi, index: number, group = "example.com"): Promise<void> {
+async function define(api: RealApi, index: number, group = "example.com"): Promise<void> {
   const schema = { openAPIV3Schema: { type: "object" } };
   await api.ask("POST", CRDS, {
     metadata: { name: `k${index}s.${group}` },
@@ -27,7 +27,7 @@ async function define(api: FakeApi, index: number, group = "example.com"): Promi
 }
 
 /** Requests a document with the shortest slices. @returns also the turns of other work meanwhile */
-async function readInTurns(api: FakeApi, path: string) {
+async function readInTurns(api: RealApi, path: string) {
   let turns = 0;
   const other = setInterval(() => turns++, 0);
   api.clock.turns = countedTurns(systemClock, 1);

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { constants, gunzipSync } from "node:zlib";
-import { apiTest, type FakeApi } from "../../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../../tests/fakes/api_server.ts";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
 const WATCH_LIST = "&sendInitialEvents=true&resourceVersionMatch=NotOlderThan";
 
-async function watch(api: FakeApi, query: string, encoding: string) {
+async function watch(api: RealApi, query: string, encoding: string) {
   const headers = { "accept-encoding": encoding };
   const { response } = await api.ask("GET", `${MAPS}?watch=true${query}`, undefined, { headers });
   assert.ok(response.body.kind === "stream");

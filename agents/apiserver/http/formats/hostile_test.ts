@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { type FakeApi, type TestResponse, withApi } from "../../../../tests/fakes/api_server.ts";
+import { type RealApi, type TestResponse, withApi } from "../../../../tests/fakes/api_server.ts";
 import { encodeCbor } from "../../../api/schema/cbor.ts";
 import { encodeObject } from "../../../api/schema/protobuf_encode.ts";
 import { scaled } from "../../../../tests/scale.ts";
@@ -20,7 +20,7 @@ const JSON_PATCH = "application/json-patch+json";
 const LEAKS = /\.ts\b|\bat \w+ \(|node_modules|file:\/\/|Deno|undefined is not|RangeError|hunter2/;
 
 interface Tried {
-  readonly api: FakeApi;
+  readonly api: RealApi;
   readonly failures: unknown[];
 }
 

@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { type FakeApi, podNamed, withApi } from "../../../../tests/fakes/api_server.ts";
+import { podNamed, type RealApi, withApi } from "../../../../tests/fakes/api_server.ts";
 import { encodeCbor } from "../../../api/schema/cbor.ts";
 import { joinBytes } from "../../../../store/base/join_bytes.ts";
 import { slabsOf } from "../../requests/slabs.ts";
@@ -63,7 +63,7 @@ Deno.test("lists in chunks: YAML repeats shared values without aliases", () => {
   for (const item of items) assert.ok(!/[&*]/.test(decode(item)), decode(item));
 });
 
-async function turnsOf(api: FakeApi, accept: string, query = ""): Promise<[number, number]> {
+async function turnsOf(api: RealApi, accept: string, query = ""): Promise<[number, number]> {
   const response = await api.ask("GET", `${PODS}${query}`, undefined, { headers: { accept } });
   assert.equal(response.status, 200, response.text);
   const { body } = response.response;

@@ -1,13 +1,13 @@
 /** Tests of bodies in YAML and JSON: Kubernetes' dialect, encodings, and `fieldValidation`. */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi } from "../../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../../tests/fakes/api_server.ts";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
 const PODS = "/api/v1/namespaces/default/pods";
 const HEAD = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: x}\n";
 const YAML = { headers: { "content-type": "application/yaml" } };
 
-const warningsOf = ({ response }: Awaited<ReturnType<FakeApi["ask"]>>) =>
+const warningsOf = ({ response }: Awaited<ReturnType<RealApi["ask"]>>) =>
   response.headers.filter((_, at) => response.headers[at - 1] === "warning");
 
 apiTest("YAML body: modes can be octal, and booleans can be yes or on", async (api) => {

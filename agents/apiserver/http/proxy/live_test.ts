@@ -12,7 +12,7 @@ import type { AddressInfo } from "node:net";
 import { gzipSync } from "node:zlib";
 // @ts-types="@types/ws"
 import { WebSocket, WebSocketServer } from "ws";
-import { type FakeApi, podNamed, startFakeApi } from "../../../../tests/fakes/api_server.ts";
+import { podNamed, type RealApi, startRealApi } from "../../../../tests/fakes/api_server.ts";
 import { issueCertificate } from "../../auth/certificates.ts";
 import type { KubeletPort } from "../../interfaces.ts";
 
@@ -44,7 +44,7 @@ function answer(message: IncomingMessage, response: ServerResponse): void {
 }
 
 interface Live {
-  readonly api: FakeApi;
+  readonly api: RealApi;
   readonly port: number;
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string };
 }
@@ -57,7 +57,7 @@ async function withPod(run: (live: Live) => Promise<void>): Promise<void> {
     attach: none,
     portForward: (_request, port) => Deno.connect({ port: ports[port === 443 ? 1 : 0] }),
   };
-  const api = await startFakeApi({ port: 0, startMillis: Date.now(), kubelets });
+  const api = await startRealApi({ port: 0, startMillis: Date.now(), kubelets });
   const { ca, admin } = api.server.pki;
   const { certificate: cert, key } = await issueCertificate(ca, {
     subject: { commonName: "pod" },

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { duplexPair } from "node:stream";
-import { podNamed, startFakeApi, type TestResponse } from "../../../../tests/fakes/api_server.ts";
+import { podNamed, startRealApi, type TestResponse } from "../../../../tests/fakes/api_server.ts";
 import type { ByteDuplex, KubeletPort } from "../../interfaces.ts";
 
 const none = () => Promise.reject(new Error("not here"));
@@ -66,7 +66,7 @@ async function bodyOf(response: TestResponse): Promise<string> {
 
 Deno.test("proxy: HTTP to pods and services is forwarded through their kubelets", async () => {
   const requests: string[] = [];
-  const api = await startFakeApi({ kubelets: webServer(requests) });
+  const api = await startRealApi({ kubelets: webServer(requests) });
   const get = (url: string) => api.ask("GET", url);
   try {
     const pod = podNamed("p");
@@ -154,7 +154,7 @@ Deno.test("proxy: a node's proxy reaches its kubelet, with permission", async ()
       return Promise.resolve(Object.assign(client, { setTimeout: () => {} }));
     },
   };
-  const api = await startFakeApi({ kubelets });
+  const api = await startRealApi({ kubelets });
   try {
     await api.ask("POST", "/api/v1/nodes", { metadata: { name: "n1" } });
     const get = (path: string) => api.ask("GET", `/api/v1/nodes/${path}`);

@@ -3,7 +3,7 @@
  * status, scale, and managedFields after other writes.
  */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi, podNamed } from "../../../../tests/fakes/api_server.ts";
+import { apiTest, podNamed, type RealApi } from "../../../../tests/fakes/api_server.ts";
 import { ADMIN } from "../../../../tests/fakes/api_server.ts";
 import { deployments } from "../../../api/resources.ts";
 
@@ -25,7 +25,7 @@ spec:
 `;
 
 const APPLY = { headers: { "content-type": "application/apply-patch+yaml" } };
-const apply = (api: FakeApi, manager: string, body: string, more = "") =>
+const apply = (api: RealApi, manager: string, body: string, more = "") =>
   api.ask("PATCH", `${WEB}?fieldManager=${manager}${more}`, body, APPLY);
 
 interface Entry {
@@ -213,7 +213,7 @@ apiTest("managedFields: reset by a client's request", async (api) => {
 const CONFIG_MAP = "/api/v1/namespaces/default/configmaps/shared";
 const configMap = (data: string) =>
   `{apiVersion: v1, kind: ConfigMap, metadata: {name: shared}${data}}`;
-const applyTo = (api: FakeApi, path: string, manager: string, body: string, more = "") =>
+const applyTo = (api: RealApi, path: string, manager: string, body: string, more = "") =>
   api.ask("PATCH", `${path}?fieldManager=${manager}${more}`, body, APPLY);
 
 apiTest("apply: sets fields to empty values, and owns them", async (api) => {

@@ -1,6 +1,6 @@
 /** Tests of the spelling of keys and values in managed fields, which is that of kube-apiserver. */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi, storeObject } from "../../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi, storeObject } from "../../../../tests/fakes/api_server.ts";
 
 const PATH = "/api/v1/namespaces/default/podtemplates/t";
 const NAME = "a<b>&c";
@@ -13,7 +13,7 @@ const template = (env: readonly object[]) => ({
   template: { spec: { containers: [{ name: "c", image: "i", env }] } },
 });
 
-const apply = (api: FakeApi, manager: string, env: readonly object[]) =>
+const apply = (api: RealApi, manager: string, env: readonly object[]) =>
   api.ask("PATCH", `${PATH}?fieldManager=${manager}`, template(env), {
     headers: { "content-type": "application/apply-patch+yaml" },
   });

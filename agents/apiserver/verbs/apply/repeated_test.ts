@@ -1,12 +1,12 @@
 /** Tests of applies that are repeated, also in another API version. */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi } from "../../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../../tests/fakes/api_server.ts";
 import type { Json } from "../../../../tests/fakes/widgets.ts";
 
 const APPLY = { headers: { "content-type": "application/apply-patch+yaml" } };
 
 /** Two seconds after the previous one. */
-function apply(api: FakeApi, manager: string, object: Json) {
+function apply(api: RealApi, manager: string, object: Json) {
   const root = object.apiVersion === "v1" ? "/api" : "/apis";
   const path = `${root}/${object.apiVersion}/namespaces/default/${object.kind.toLowerCase()}s/a`;
   api.clock.advance(2_000);

@@ -1,12 +1,12 @@
 /** Tests of the warning about schedulers that compete for the same pods. */
 import assert from "node:assert/strict";
-import { podNamed, startFakeApi } from "../../../../tests/fakes/api_server.ts";
+import { podNamed, startRealApi } from "../../../../tests/fakes/api_server.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
 
 Deno.test("binding: the first attempt of a client to bind a bound pod is logged", async () => {
   const logged: string[] = [];
-  const api = await startFakeApi({ log: (_level, message) => void logged.push(message) });
+  const api = await startRealApi({ log: (_level, message) => void logged.push(message) });
   try {
     await api.ask("POST", PODS, podNamed("p"));
     const binding = { metadata: { name: "p" }, target: { kind: "Node", name: "n" } };

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import {
   apiTest,
-  type FakeApi,
   podNamed,
+  type RealApi,
   type TestResponse,
 } from "../../../../tests/fakes/api_server.ts";
 import type { Pod } from "../../../api/schema/generated/core_v1.ts";
@@ -109,13 +109,13 @@ async function must(response: Promise<TestResponse>): Promise<TestResponse> {
   return found;
 }
 
-function report(api: FakeApi, path: string, status: object): Promise<TestResponse> {
+function report(api: RealApi, path: string, status: object): Promise<TestResponse> {
   const headers = { "content-type": "application/merge-patch+json" };
   return must(api.ask("PATCH", `${path}/status`, { status }, { headers }));
 }
 
 /** Creates a running but unready pod on a node, and a budget without a status. */
-async function prepare(api: FakeApi, spec: object): Promise<void> {
+async function prepare(api: RealApi, spec: object): Promise<void> {
   const pod = podNamed("p", { app: "a" });
   await must(api.ask("POST", PODS, { ...pod, spec: { ...pod.spec, nodeName: "n1" } }));
   await report(api, `${PODS}/p`, {
@@ -127,7 +127,7 @@ async function prepare(api: FakeApi, spec: object): Promise<void> {
   await must(api.ask("POST", BUDGETS, made));
 }
 
-const evict = (api: FakeApi, query = "") =>
+const evict = (api: RealApi, query = "") =>
   api.ask("POST", `${PODS}/p/eviction${query}`, {
     apiVersion: "policy/v1",
     kind: "Eviction",

@@ -1,6 +1,6 @@
 /** Tests of server-side apply to the scale subresource, and of the owners of the replica count. */
 import assert from "node:assert/strict";
-import { apiTest, type FakeApi } from "../../../../tests/fakes/api_server.ts";
+import { apiTest, type RealApi } from "../../../../tests/fakes/api_server.ts";
 import { define, WIDGETS } from "../../../../tests/fakes/widgets.ts";
 
 const APPS = "/apis/apps/v1/namespaces/default";
@@ -12,7 +12,7 @@ const template = {
 };
 const SPEC = { replicas: 1, selector: { matchLabels: { app: "a" } }, template };
 
-const applyScale = (api: FakeApi, path: string, replicas: number, query = "") =>
+const applyScale = (api: RealApi, path: string, replicas: number, query = "") =>
   api.ask("PATCH", `${path}/scale?fieldManager=scaler${query}`, {
     apiVersion: "autoscaling/v1",
     kind: "Scale",
@@ -29,7 +29,7 @@ interface Entry {
 }
 
 /** Managers that own the replica count. */
-async function owners(api: FakeApi, path: string): Promise<readonly string[]> {
+async function owners(api: RealApi, path: string): Promise<readonly string[]> {
   const { json } = await api.ask("GET", path);
   return (json.metadata.managedFields as Entry[])
     .filter(({ fieldsV1 }) => fieldsV1["f:spec"]?.["f:replicas"] !== undefined)

@@ -3,7 +3,7 @@
  * store.
  */
 import assert from "node:assert/strict";
-import { apiTest, podNamed, startFakeApi } from "../../../../tests/fakes/api_server.ts";
+import { apiTest, podNamed, startRealApi } from "../../../../tests/fakes/api_server.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 
 const PODS = "/api/v1/namespaces/default/pods";
@@ -80,7 +80,7 @@ apiTest("access reviews: return the decision of the authorizer", async (api) => 
 });
 
 Deno.test("componentstatuses: return the health of components, with a deprecation warning", async () => {
-  const api = await startFakeApi({
+  const api = await startRealApi({
     components: () => [
       { name: "scheduler", problem: null },
       { name: "controller-manager", problem: "not started" },
