@@ -9,7 +9,7 @@ import { requireTool } from "../../system/tools.ts";
 import { REGISTRY } from "./registry.ts";
 
 const DEBIAN_PACKAGES = ("bash bind9-dnsutils conntrack curl iproute2 libc-bin " +
-  "netcat-openbsd nginx perl util-linux wget").split(" ");
+  "netcat-openbsd nginx perl stress util-linux wget").split(" ");
 
 /** The contents of an image. */
 interface Recipe {
@@ -19,7 +19,7 @@ interface Recipe {
   readonly program?: string;
   readonly programPath?: string;
   readonly isSetuid?: boolean;
-  /** Copied to `/` if it is next to the suite. */
+  /** The path in the image of a second program, which is copied if it is next to the suite. */
   readonly extra?: string;
   /** Becomes `/bin/sh` if it is next to the suite. */
   readonly shell?: string;
@@ -70,6 +70,12 @@ const RECIPES: Readonly<Record<string, Recipe>> = {
     program: "regression-issue-74839",
     config: { Entrypoint: ["/regression-issue-74839"] },
   },
+  "resource-consumer": {
+    base: "debian",
+    program: "consumer",
+    extra: "consume-cpu/consume-cpu",
+    config: { Entrypoint: ["/consumer"] },
+  },
   "sample-apiserver": {
     base: "busybox",
     program: "sample-apiserver",
@@ -119,8 +125,9 @@ async function makeLayer(
   const target = join(layer, programPath, program);
   await Deno.copyFile(source, target);
   await Deno.chmod(target, isSetuid ? 0o4755 : 0o755);
-  if (extra !== undefined && await isThere(join(programs, extra))) {
-    await Deno.copyFile(join(programs, extra), join(layer, extra));
+  if (extra !== undefined && await isThere(join(programs, basename(extra)))) {
+    await Deno.mkdir(dirname(join(layer, extra)), { recursive: true });
+    await Deno.copyFile(join(programs, basename(extra)), join(layer, extra));
   }
   // The suite uses the other name to distinguish its command from the image's.
   if (program === "agnhost") await Deno.symlink("agnhost", join(layer, "agnhost-2"));
