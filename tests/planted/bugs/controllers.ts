@@ -69,6 +69,14 @@ export const CONTROLLER_BUGS: readonly PlantedBug[] = [
       "daemon set: of two pods on a node the older one is kept, and pods of deleted nodes are deleted",
   },
   {
+    effect: "The rollout of a DaemonSet exceeds maxUnavailable while a new pod terminates.",
+    file: "agents/controller_manager/apps/daemon_set/census.ts",
+    old: "=== hash && !isLeaving(pod)",
+    new: "=== hash",
+    testFile: "agents/controller_manager/apps/daemon_set/census_test.ts",
+    test: "daemon set: a plan from the changed nodes equals a plan from all nodes",
+  },
+  {
     effect: "A PodDisruptionBudget allows evictions after one of its pods has become unready.",
     file: "agents/controller_manager/apps/plan_disruption_budget.ts",
     old: "isReady(pod as Pod) === isReady(old as Pod) &&",

@@ -54,7 +54,8 @@ export class Census {
   static take(basis: Basis, input: PlanInput): Census {
     const { set: { metadata: { uid, generation } }, hash } = basis;
     const update = (last?: Census) => Census.#update(basis, input, last);
-    return input.recall?.([uid, generation, hash], update) ?? update();
+    // Without memory, finding the complete nodes saves nothing.
+    return input.recall?.([uid, generation, hash], update) ?? new Census(basis, input.view);
   }
 
   static #update(basis: Basis, { view, changed, nowMillis }: PlanInput, last?: Census): Census {

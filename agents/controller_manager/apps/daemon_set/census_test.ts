@@ -78,7 +78,7 @@ function sorted(actions: readonly Action[]): string[] {
     .map((it) => JSON.stringify(it)).sort();
 }
 
-/** Compares each plan with one without memory. */
+/** Compares each plan with one without memory, which examines complete nodes like all others. */
 function compared(own: Controller): Controller {
   const whole = daemonSetController();
   return {

@@ -386,3 +386,11 @@ Deno.test("daemon set: an empty selector is reported, and a set that is being de
   leaving.world.delete(daemonSets, leaving.set, true);
   assert.equal(leaving.plan().pods, "");
 });
+
+Deno.test("daemon set: a new pod that is ready but terminating counts against maxUnavailable", () => {
+  const stage = new Stage(2).settle().edit({ template: template("agent:2") });
+  for (let round = 0; round < 5; round++) stage.plan();
+  assert.equal(stage.ready().pods, "n0:2 n1:1");
+  stage.world.delete(pods, stage.all.find((pod) => targetNode(pod) === "n0")!, true);
+  assert.equal(stage.plan().plan().pods, "n0:2~ n1:1");
+});
