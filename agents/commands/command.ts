@@ -6,6 +6,7 @@ import {
   formatFlags,
   type ParsedFlags,
   parseFlags,
+  wrapLine,
 } from "../../store/base/flags/flag_table.ts";
 import { CONFIG_FLAGS, type Configuration, readConfiguration } from "./configuration.ts";
 
@@ -100,9 +101,10 @@ export function defineCommand<const Sections extends FlagSections>(
   return command;
 }
 
-/** Usage, description, and one line per flag. */
+/** Usage, description, and flags. */
 export function formatHelp(name: string, { description, operands, sections }: Command): string {
   const hasFlags = Object.keys(sections).length > 0;
   const usage = ["balsa", name, ...operands, ...hasFlags ? ["[flags]"] : []].join(" ");
-  return [`Usage: ${usage}\n`, `${description}\n`, formatFlags(sections)].join("\n").trimEnd();
+  const about = description.replace(/.+/g, (line) => wrapLine(line));
+  return [`Usage: ${usage}\n`, `${about}\n`, formatFlags(sections)].join("\n").trimEnd();
 }

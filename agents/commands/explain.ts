@@ -2,7 +2,7 @@
 import { file, integer, optional } from "../../store/base/flags/flag_types.ts";
 import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
 import { outputFlag } from "../flags/types.ts";
-import { type Command, defineCommand } from "./command.ts";
+import { defineCommand } from "./command.ts";
 import { NAMESPACE_FLAG } from "./source_flags.ts";
 
 /** The workloads that stand for one of their pods, by the names that kubectl accepts. */
@@ -13,13 +13,25 @@ const WORKLOADS = {
   Job: /^jobs?$/,
 };
 
-const defined = defineCommand({
+const POD = /^po(ds?)?$/;
+
+/** Accepts `KIND NAME`, `KIND/NAME`, and a pod's name alone, as `kubectl logs` does. */
+function kindAndName(operands: readonly string[]): readonly string[] {
+  if (operands.length > 1) return operands;
+  const [only] = operands;
+  if (/^\w+\/[^/]+$/.test(only)) return only.split("/");
+  return [POD, ...Object.values(WORKLOADS)].some((kind) => kind.test(only))
+    ? [only]
+    : ["pod", only];
+}
+
+export const command = defineCommand({
   description:
     "Explains a scheduling decision: the nodes that were filtered out, with reasons, and the scores\n" +
     "of the others. Works for running and pending pods. Example: balsa explain pod web-0\n" +
     "deployment/NAME, statefulset/NAME, daemonset/NAME or job/NAME selects one of its pods,\n" +
     "preferably a pending one.",
-  operands: ["pod", "NAME"],
+  operands: ["[KIND]", "NAME"],
   sections: {
     "Flags": {
       ...KUBECONFIG_FLAG,
@@ -38,9 +50,14 @@ const defined = defineCommand({
       ...outputFlag("json", "html"),
     },
   },
-  async run(flags, [kind, name]) {
+  async run(flags, operands) {
+    const [kind, name] = kindAndName(operands);
+    if (name === undefined) {
+      console.error("balsa explain: NAME is missing");
+      return 1;
+    }
     const [workload] = Object.entries(WORKLOADS).find(([, names]) => names.test(kind)) ?? [];
-    if (workload === undefined && !["pod", "pods", "po"].includes(kind)) {
+    if (workload === undefined && !POD.test(kind)) {
       console.error(
         `balsa explain: "${kind}" can't be explained, only pods: balsa explain pod NAME`,
       );
@@ -70,13 +87,3 @@ const defined = defineCommand({
     return 0;
   },
 });
-
-/** Accepts `KIND/NAME` as the first argument, too. */
-export const command: Command = {
-  ...defined,
-  run: (name, args) =>
-    defined.run(
-      name,
-      args.flatMap((arg, at) => at === 0 && /^\w+\/[^/]+$/.test(arg) ? arg.split("/") : [arg]),
-    ),
-};

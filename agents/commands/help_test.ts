@@ -1,7 +1,9 @@
 /** Tests that the command line is coherent: the overview, and the names of flags. */
 import assert from "node:assert/strict";
 import { flagsOf } from "../../store/base/flags/flag_table.ts";
-import { OVERVIEW } from "./help.ts";
+import { formatHelp as formatStoreHelp } from "../../store/server_flags.ts";
+import { formatHelp } from "./command.ts";
+import { formatCommands, OVERVIEW } from "./help.ts";
 import { COMMANDS } from "./list.ts";
 
 Deno.test("balsa help names every command once, within 24 lines of 80 characters", () => {
@@ -15,6 +17,21 @@ Deno.test("balsa help names every command once, within 24 lines of 80 characters
   ];
   const firstWords = new Set(Object.keys(COMMANDS).map((name) => name.split(" ")[0]));
   assert.deepEqual(shown.sort(), [...firstWords].sort());
+});
+
+Deno.test("balsa help describes one command per line, in one column", () => {
+  const starts = OVERVIEW.match(/^ {2}\S.* {2}(?=\S)/gm)!;
+  assert.deepEqual(starts.filter((start) => start.includes(",")), []);
+  assert.equal(new Set(starts.map(({ length }) => length)).size, 1);
+});
+
+Deno.test("no line of any help exceeds 100 columns, unless it has only one value", async () => {
+  const texts = [formatCommands(""), formatStoreHelp()];
+  for (const [name, { load }] of Object.entries(COMMANDS)) {
+    texts.push(formatHelp(name, (await load()).command));
+  }
+  const long = texts.flatMap((text) => text.split("\n")).filter(({ length }) => length > 100);
+  assert.deepEqual(long.filter((line) => !/^ +(--\S+ )?\S+$/.test(line)), []);
 });
 
 /** Flags with one meaning, for which some commands accept more values than others. */

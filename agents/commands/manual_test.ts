@@ -29,20 +29,23 @@ const commands = await Promise.all(
 );
 
 function formatLists(): string {
+  const row = (...cells: string[]) =>
+    `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |\n`;
+  const head = (...cells: string[]) => row(...cells) + row(...cells.map(() => "---"));
   const listed = commands.map(({ name, summary, command }) =>
-    `- \`${[name, ...command.operands].join(" ")}\`: ${summary}\n`
+    row(`\`${[name, ...command.operands].join(" ")}\``, summary)
   );
-  const aliases = [
+  const aliases = new Set([
     ...Object.entries(ALIASES).map(([name, { summary }]) =>
-      `- \`balsa ${name}\`: \`balsa ${summary}\`\n`
+      row(`\`balsa ${name}\``, `\`balsa ${summary}\``, "")
     ),
     ...commands.flatMap(({ flags }) => flags).flatMap(({ names: [name, ...others] }) =>
       others.filter((alias) => alias.length > 1)
-        .map((alias) => `- \`--${alias}\`: \`--${name}\`${onlyIn(name, alias)}\n`)
+        .map((alias) => row(`\`--${alias}\``, `\`--${name}\``, onlyIn(name, alias)))
     ).sort(),
-  ];
-  const about = "Commands that have the name on the right also accept the one on the left.";
-  return `\n${listed.join("")}\n## Aliases\n\n${about}\n\n${[...new Set(aliases)].join("")}\n`;
+  ]);
+  return `\n${head("command", "purpose")}${listed.join("")}\n## Aliases\n\n` +
+    `${head("alias", "stands for", "only in")}${[...aliases].join("")}\n`;
 }
 
 /** @returns the commands that have an alias, unless all commands with its flag do */
@@ -52,7 +55,7 @@ function onlyIn(name: string, alias: string): string {
       flags.some(({ names }) => names[0] === name && names.includes(wanted))
     ).map((command) => `\`${command.name}\``);
   const some = having(alias);
-  return some.length === having(name).length ? "" : `, only in ${some.join(", ")}`;
+  return some.length === having(name).length ? "" : some.join(", ");
 }
 
 /** One line for each flag with its value and default, and the commands that have it. */
@@ -66,9 +69,9 @@ function formatGolden(): string {
     .sort().join("");
 }
 
-/** Removes the line breaks that the formatter adds. */
+/** Removes the line breaks and the padding that the formatter adds. */
 function squeeze(text: string): string {
-  return text.replace(/\s+/g, " ");
+  return text.replace(/\s+/g, " ").replace(/-{3,}/g, "---");
 }
 
 const isUpdate = Deno.env.get("UPDATE") === "1";

@@ -95,7 +95,7 @@ export type ParsedFlags<Sections extends FlagSections> =
   | { readonly kind: "problems"; readonly problems: readonly string[] };
 
 export interface ParseOptions {
-  /** Names of the required operands; a last `NAME...` can repeat, and `[NAME...]` be absent. */
+  /** Names of the operands; a last `NAME...` can repeat, and one in brackets can be absent. */
   readonly operands?: readonly string[];
   /** A flag's value from elsewhere, by its first name; the command line wins. */
   readonly environment?: (name: string) => string | readonly string[] | undefined;
@@ -123,7 +123,7 @@ export function parseFlags<const Sections extends FlagSections>(
     if ("value" in parsed) values[flag.member] = parsed.value;
     else problems.push(describeProblem(name, texts, parsed.problem));
   }
-  const missing = wanted.slice(operands.length).filter((name) => !name.startsWith("["));
+  const missing = wanted.filter((name) => !name.startsWith("[")).slice(operands.length);
   if (missing.length > 0) problems.push(`${missing.join(" ")} is missing`);
   const extra = wanted.at(-1)?.includes("...") ? [] : operands.slice(wanted.length);
   for (const word of extra) problems.push(`unexpected argument "${word}"`);
@@ -234,17 +234,46 @@ function editsBetween(a: string, b: string): number {
   return row[b.length];
 }
 
-/** One line a flag, under the headings of their sections. */
+/** Of a help text. With 80, the column of meanings would be narrower than half a sentence. */
+const MAX_COLUMNS = 100;
+/** A longer usage gets its own line, so that it does not narrow the meanings of all other flags. */
+const MAX_USAGE_COLUMNS = 34;
+
+/** The flags with their meanings in a second column, under the headings of their sections. */
 export function formatFlags(sections: FlagSections): string {
   return Object.entries(sections).map(([title, table]) => {
-    const lines = flagsOf(table).map((flag) => [usageOf(flag), meaningOf(flag)] as const);
-    const width = Math.max(...lines.map(([usage]) => usage.length));
-    const indent = `\n${" ".repeat(width + 6)}`;
-    const text = lines.map(([usage, meaning]) =>
-      `  ${usage.padEnd(width)}  ${meaning.replaceAll("\n", indent)}\n`
-    );
-    return `${title}:\n${text.join("")}`;
+    const flags = flagsOf(table);
+    const lengths = flags.map((flag) => usageOf(flag).length);
+    const width = Math.max(0, ...lengths.filter((length) => length <= MAX_USAGE_COLUMNS));
+    const lines = flags.flatMap((flag) => {
+      const [first, ...details] = meaningOf(flag).split("\n");
+      return [
+        formatEntry(usageOf(flag), first, width),
+        ...details.map((detail) => wrapLine(" ".repeat(width + 6) + detail, width + 8)),
+      ];
+    });
+    return [wrapLine(`${title}:`), ...lines, ""].join("\n");
   }).join("\n");
+}
+
+/** One entry of a list in a help text. @param width of the column of names */
+export function formatEntry(name: string, text: string, width: number): string {
+  if (name.length > width) return `  ${name}\n${formatEntry("", text, width)}`;
+  return wrapLine(`  ${name.padEnd(width)}  ${text}`, width + 4);
+}
+
+/**
+ * Breaks a line of a help text at spaces. A word that is too long, such as an example to copy, stays
+ * whole.
+ * @param indent of the further lines
+ */
+export function wrapLine(line: string, indent = 0): string {
+  if (line.length <= MAX_COLUMNS) return line;
+  const last = line.lastIndexOf(" ", MAX_COLUMNS);
+  const end = last > indent ? last : line.indexOf(" ", MAX_COLUMNS);
+  if (end < 0) return line;
+  const rest = " ".repeat(indent) + line.slice(end).trimStart();
+  return `${line.slice(0, end).trimEnd()}\n${wrapLine(rest, indent)}`;
 }
 
 /** `-n, --namespace NAME` */

@@ -164,6 +164,24 @@ Deno.test("further lines of a flag's help are indented below its first line", ()
   );
 });
 
+Deno.test("a long meaning continues in its column, and a long usage has its own line", () => {
+  const words = (count: number) => Array(count).fill("word").join(" ");
+  const Ports = {
+    "port": [port, "1", words(20)],
+    "port-of-a-server-with-a-very-long-name": [port, "2", "x".repeat(90)],
+  } as const;
+  assert.equal(
+    formatFlags({ Ports }),
+    `Ports:
+  --port N  ${words(17)}
+            ${words(3)} (default: 1)
+  --port-of-a-server-with-a-very-long-name N
+            ${"x".repeat(90)}
+            (default: 2)
+`,
+  );
+});
+
 Deno.test("suggests a known word that differs in few letters", () => {
   const known = ["data-dir", "datastore-endpoint", "port", "bind"];
   assert.deepEqual(
