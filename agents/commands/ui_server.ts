@@ -9,6 +9,7 @@ import { PortForwards } from "../addons/ui/local/port_forwards.ts";
 import { RecordedCluster } from "../addons/ui/local/recorded_cluster.ts";
 import { RemoteCluster } from "../addons/ui/local/remote_cluster.ts";
 import { type Backend, serveLocalUi } from "../addons/ui/local/serve.ts";
+import { browserLines } from "../up/browser_lines.ts";
 import { Progress, type RunningCluster } from "../up/progress.ts";
 
 type Print = (line: string) => void;
@@ -22,7 +23,7 @@ interface Served {
 
 async function serve({ backends, features, subject }: Served, port: number, progress: Progress) {
   const { link, stop } = await serveLocalUi(backends, features, port);
-  progress.ready([subject, ["browser", link], ["stop", "Ctrl-C"]]);
+  progress.ready([subject, ...browserLines(link), ["stop", "Ctrl-C"]]);
   return { failed: new Promise<Error>(() => {}), stop };
 }
 

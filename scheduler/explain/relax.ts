@@ -10,8 +10,8 @@ import type { Taint } from "../rows/node_row.ts";
 import type { PodSpecRow } from "../rows/pod_row.ts";
 import type { RowRange } from "../rows/selector.ts";
 import { FEASIBLE } from "../plugins/plugin.ts";
-import { type AmountKey, formatAmount, offeredAt } from "../rows/amounts.ts";
-import { demandsOf } from "./demands.ts";
+import { formatAmount, offeredAt } from "../rows/amounts.ts";
+import { type Demand, demandsOf } from "./demands.ts";
 
 /** Finds the constraints whose removal would make nodes feasible. */
 export interface Relaxation {
@@ -22,6 +22,8 @@ export interface Relaxation {
   readonly nodes: number;
   /** The amount that would still fit; "" if it is all or nothing. */
   readonly instead: string;
+  /** The change and its effect, as a sentence. */
+  readonly remedy: string;
 }
 
 /** The verdict on a node. */
@@ -61,10 +63,37 @@ function distinctTaints({ nodes }: NodeTable): Taint[] {
   return [...byText.values()];
 }
 
-function instead(table: NodeTable, key: AmountKey | undefined, rows: readonly number[]): string {
-  if (key === undefined) return "";
-  const most = rows.reduce((best, row) => Math.max(best, offeredAt(table, key, row).free), 0);
-  return most > 0 ? `${formatAmount(key, most)} would fit` : NONE_FREE;
+function countNodes(count: number): string {
+  return count === 1 ? "1 node" : `${count} nodes`;
+}
+
+/** @param rows those that take the pod without the demand */
+function remedyOf(
+  table: NodeTable,
+  demand: Demand,
+  rows: readonly number[],
+): Pick<Relaxation, "instead" | "remedy"> {
+  const { amount, text } = demand;
+  const fits = `it fits on ${countNodes(rows.length)}`;
+  if (amount === undefined) return { instead: "", remedy: `${changeOf(demand)}, ${fits}.` };
+  const free = rows.map((row) => offeredAt(table, amount, row).free);
+  const most = free.reduce((a, b) => Math.max(a, b), 0);
+  if (most === 0) {
+    return { instead: NONE_FREE, remedy: `It ${text}; without that, ${fits}, where none is free.` };
+  }
+  const less = formatAmount(amount, most);
+  // The other rows need a still smaller request.
+  const roomiest = countNodes(free.filter((one) => one === most).length);
+  return {
+    instead: `${less} would fit`,
+    remedy: `It ${text}; with ${less} or less, it fits on ${roomiest}.`,
+  };
+}
+
+function changeOf({ plugin, subject, text }: Demand): string {
+  if (plugin === "NodeUnschedulable") return "After kubectl uncordon";
+  if (plugin === "TaintToleration") return `With a toleration of the taint ${subject}`;
+  return `Without the requirement "${text}"`;
 }
 
 interface Objection {
@@ -74,6 +103,10 @@ interface Objection {
 
 function objectionsOf({ filters }: EvaluatedNode): Objection[] {
   return filters.flatMap(({ plugin, reasons }) => reasons.map((reason) => ({ plugin, reason })));
+}
+
+function reasonsOf(objections: readonly Objection[], separator: string): string {
+  return objections.map(({ reason }) => reason).join(separator);
 }
 
 /** The nodes with the fewest rejections, grouped by those rejections. */
@@ -91,9 +124,12 @@ function byObjections(nodes: readonly EvaluatedNode[]): Relaxation[] {
   return all.filter(({ objections }) => objections.length === fewest)
     .map(({ objections, nodes }) => ({
       plugin: [...new Set(objections.map(({ plugin }) => plugin))].join(" + "),
-      demand: objections.map(({ reason }) => reason).join(" + "),
+      demand: reasonsOf(objections, " + "),
       nodes,
       instead: "",
+      remedy: `It fits on ${countNodes(nodes)} once this is resolved: ${
+        reasonsOf(objections, "; ")
+      }.`,
     }));
 }
 
@@ -118,9 +154,8 @@ export function relax(input: DecideInput, nodes: readonly EvaluatedNode[]): Rela
     const rows = rowsThatTake(input, demand.without);
     if (rows.length === 0) continue;
     for (const row of rows) freed.add(table.nodeName(row));
-    const { plugin, text, amount } = demand;
-    const more = instead(table, amount, rows);
-    alone.push({ plugin, demand: text, nodes: rows.length, instead: more });
+    const { plugin, text } = demand;
+    alone.push({ plugin, demand: text, nodes: rows.length, ...remedyOf(table, demand, rows) });
   }
   const left = nodes.filter(({ nodeName }) => !freed.has(nodeName));
   const single = left.filter((node) => objectionsOf(node).length === 1);

@@ -128,6 +128,27 @@ Deno.test("reports each constraint with the nodes that it alone excludes", () =>
   }
 });
 
+Deno.test("each remedy is a sentence, and counts only the nodes on which it works", () => {
+  const remedies = (world: World, spec: Partial<PodSpecRow> = {}) =>
+    tell(world, spec).relaxations.map(({ remedy }) => remedy);
+  const nodes = [node("a"), node("b"), node("c")];
+  const used: World = { nodes, placed: [[cpu(2500), "a"]] };
+  assert.equal(tell(used, cpu(4000)).feasibleCount, 2);
+  assert.deepEqual([
+    ...remedies(used, cpu(6000)),
+    ...remedies({ nodes: [node("a")], placed: [[cpu(4000), "a"]] }, cpu(1)),
+    ...remedies({ nodes }, { nodeSelector: { disk: "ssd" } }),
+    ...remedies({ nodes: [node("a", { unschedulable: true })] }),
+    ...remedies({ nodes: [node("a", { allowedPods: 0 })] }),
+  ], [
+    "It requests cpu 6; with 4 or less, it fits on 2 nodes.",
+    "It requests cpu 1m; without that, it fits on 1 node, where none is free.",
+    'Without the requirement "nodeSelector disk=ssd", it fits on 3 nodes.',
+    "After kubectl uncordon, it fits on 1 node.",
+    "It fits on 1 node once this is resolved: Too many pods.",
+  ]);
+});
+
 Deno.test("a toleration is suggested before doing without a resource", () => {
   const taints = [{ key: "db", value: "", effect: "NoSchedule" }];
   const nodes = [node("a"), node("b"), node("c", { taints })];

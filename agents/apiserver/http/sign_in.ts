@@ -20,8 +20,7 @@ import {
 export const SIGN_IN = "/ui/sign-in";
 /** To be registered at the issuers, after the server's address. */
 const REDIRECT_PATH = "/ui/";
-const USED =
-  "this sign-in link was used already or has expired; restart balsa up for a new one, or " +
+const USED = "this sign-in link was used already or has expired; run balsa ui for a new one, or " +
   "sign in with a token";
 
 export async function handleSignIn(

@@ -66,8 +66,11 @@ Deno.test("the selected node is listed with the difference in scores", async () 
 Deno.test("for an unschedulable pod, each requirement is listed with the number of excluded nodes", async () => {
   const text = await textOf("huge", "text");
   assert.match(text, /0 of 3 nodes are feasible/);
-  assert.match(text, /NodeResourcesFit +requests cpu 6 +2 +4 would fit\n/);
-  assert.match(text, /TaintToleration +untolerated taint k<b>:NoSchedule +1\n/);
+  assert.match(text, /NodeResourcesFit +It requests cpu 6; with 4 or less, it fits on 1 node\.\n/);
+  assert.match(
+    text,
+    /TaintToleration +With a toleration of the taint k<b>:NoSchedule, it fits on 1 node\.\n/,
+  );
   assert.match(
     text,
     /large +NodeResourcesFit +Insufficient cpu \(cpu 4 of 8 free\)\n/,

@@ -153,16 +153,11 @@ export function formatScore({ raw, normalised, weight }: ScoreAccount): string {
   return `${Number(raw.toFixed(2))} -> ${normalised} x ${weight}`;
 }
 
-export const RELAXATION_HEADER = ["PLUGIN", "WITHOUT", "NODES IT WOULD OPEN", "AVAILABLE"];
+export const RELAXATION_HEADER = ["PLUGIN", "REMEDY"];
 
 /** @returns one row per requirement that excludes nodes. */
 export function relaxationRows({ relaxations }: Account): string[][] {
-  return relaxations.map(({ plugin, demand, nodes, instead }) => [
-    plugin,
-    plugin === "NodeUnschedulable" ? "the cordon of nodes (kubectl uncordon)" : demand,
-    `${nodes}`,
-    instead,
-  ]);
+  return relaxations.map(({ plugin, remedy }) => [plugin, remedy]);
 }
 
 export const MEMBER_HEADER = ["POD", "NODE", "OUTCOME"];

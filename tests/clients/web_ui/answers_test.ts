@@ -36,6 +36,7 @@ async function populate(kubectl: Kubectl): Promise<void> {
 async function problemIsNamed(page: Page, { dataDir, kubeconfig }: TestCluster): Promise<void> {
   await shows(page, new RegExp(`Deployment default/web: ${STUCK} \\S+\\s+no node has disk=nvme`));
   await shows(page, /Requested\s+CPU\s+\d+ % \d+ of \d+\s+Memory\s[^]*GPUs\s+0 % 0 of 8/);
+  await shows(page, /12 of 12 nodes are simulated: their pods become Running, but no container/);
   assert.equal((await page.$$(".problems > li")).length, 1);
   assert.equal(await page.title(), `overview – ${new URL(page.url()).host} – Balsa`);
   const { stdout } = await balsa("status", "--data-dir", dataDir);
@@ -43,13 +44,10 @@ async function problemIsNamed(page: Page, { dataDir, kubeconfig }: TestCluster):
   const explained = await balsa("explain", "deploy/web", "--kubeconfig", kubeconfig);
   assert.match(explained.stdout, /^Pod default\/web-[^]*0 of 12 nodes/, explained.stderr);
   await click(page, ".problems a::-p-text(Explain)");
-  await shows(page, /0 of 12 nodes are feasible[^]*nodeSelector disk=nvme\s+Remove selector/);
-  const lines = await page.$eval("th::-p-text(Nodes it would open)", (cell) => {
-    const range = new Range();
-    range.selectNodeContents(cell);
-    return range.getClientRects().length;
-  });
-  assert.equal(lines, 1, "a header does not wrap");
+  await shows(
+    page,
+    /0 of 12 nodes are feasible[^]*disk=nvme", it fits on \d+ nodes\. NodeAffinity\s+Remove selector/,
+  );
   assert.deepEqual(await violationsOf(page), []);
 }
 

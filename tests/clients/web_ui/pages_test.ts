@@ -112,7 +112,7 @@ systemTest(
         await press(page, "Sign out");
         await page.goto("about:blank");
         await page.goto(link);
-        await shows(page, "this sign-in link was used already");
+        await shows(page, "this sign-in link was used already or has expired; run balsa ui");
       })),
 );
 

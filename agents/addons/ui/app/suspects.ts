@@ -28,6 +28,12 @@ export function statesOf(list: Table): (readonly [status: string, rows: readonly
     .sort(([, a], [, b]) => b.length - a.length);
 }
 
+/** The number of nodes that a hollow kubelet has registered. */
+export function countSimulated(nodes: Table): number {
+  const at = columnOf(nodes, "Container-Runtime");
+  return nodes.view.shown.filter(({ cells }) => String(cells[at]).startsWith("hollow:")).length;
+}
+
 /** Workloads with fewer pods in a column than they should have. */
 export function shortRows(list: Table, column: "Ready" | "Up-to-date"): Row[] {
   const [at, ready, desired] = [column, "Ready", "Desired"].map((name) => columnOf(list, name));

@@ -1,4 +1,5 @@
 /** The requests that pages send to the scheduler's worker, and its responses. */
+import type { Relaxation } from "../../../../scheduler/mod.ts";
 import type { WorkloadName } from "../../../api/workload_problems.ts";
 
 export interface ExplainedPod {
@@ -10,7 +11,7 @@ export interface ExplainedPod {
   /** Why a change of its workload's template does not replace the pod; "" = it does. */
   readonly staleNote: string;
   /** Requirements that exclude nodes, and how many nodes each of them excludes. */
-  readonly relaxations: readonly (readonly string[])[];
+  readonly relaxations: readonly Relaxation[];
   readonly nodes: readonly ExplainedNode[];
 }
 

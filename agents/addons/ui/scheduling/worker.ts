@@ -17,7 +17,6 @@ import {
   formatScore,
   nodesOf,
   objectionOf,
-  relaxationRows,
   summaryOf,
 } from "../../../lab/explain/explanation.ts";
 import { publishedPolicy } from "../../../kube_scheduler/config/published.ts";
@@ -131,7 +130,7 @@ function configOf(text: string): SchedulerConfig {
 function explainedPod(explanation: Explanation, mismatch: string) {
   return {
     sentences: summaryOf(explanation, mismatch).map((text) => filterMessage(text)),
-    relaxations: relaxationRows(explanation.account),
+    relaxations: explanation.account.relaxations,
     nodes: nodesOf(explanation).map(({ filters, nodeName, scores, total }) => ({
       name: nodeName,
       total,

@@ -85,29 +85,14 @@ function Relaxations({ pendingOf, relaxations: rows, staleNote }: ExplainedPod) 
   return (
     <>
       <h2>What would make it fit</h2>
-      <table class="numbers">
-        <thead>
-          <tr>
-            <th>Without</th>
-            <th>Nodes it would open</th>
-            <th>Available</th>
-            <th>Plugin</th>
-          </tr>
-        </thead>
-        <tbody>
-          {rows.map(([plugin, demand, nodes, instead]) => (
-            <tr key={demand}>
-              <td>
-                {demand}
-                {pendingOf && !staleNote && <FixButton demand={demand} {...pendingOf} />}
-              </td>
-              <td>{nodes}</td>
-              <td>{instead}</td>
-              <td>{plugin}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <ul>
+        {rows.map(({ demand, plugin, remedy }) => (
+          <li key={demand}>
+            {remedy} <small>{plugin}</small>
+            {pendingOf && !staleNote && <FixButton demand={demand} {...pendingOf} />}
+          </li>
+        ))}
+      </ul>
     </>
   );
 }

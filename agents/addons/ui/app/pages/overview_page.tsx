@@ -14,7 +14,7 @@ import {
 } from "../components/recent_changes.tsx";
 import { Requests } from "../components/requests.tsx";
 import { linkTo } from "../route.ts";
-import { statesOf } from "../suspects.ts";
+import { countSimulated, statesOf } from "../suspects.ts";
 import { filterMessage } from "../../../../api/workload_problems.ts";
 
 const MAX_WARNINGS = 10;
@@ -50,6 +50,7 @@ export function OverviewPage() {
     <section class="overview">
       <h1>Overview</h1>
       {lost && <p class="problem" role="status">{lost}</p>}
+      <Simulated nodes={nodes} />
       <div class="counts">
         <Part name="The counts">
           <Counts title="Nodes" id="nodes" list={nodes} />
@@ -71,6 +72,18 @@ export function OverviewPage() {
         <Warnings list={warnings} />
       </Part>
     </section>
+  );
+}
+
+function Simulated({ nodes }: { readonly nodes: LiveList }) {
+  const count = useMemo(() => countSimulated(nodes), [nodes.view.shown, nodes.version]);
+  if (count === 0) return null;
+  const [are, their] = count === 1 ? ["is", "its"] : ["are", "their"];
+  return (
+    <p>
+      <b>{count} of {nodes.view.size} nodes {are} simulated:</b> {their}{" "}
+      pods become Running, but no container runs.
+    </p>
   );
 }
 
