@@ -8,6 +8,7 @@ import { type BalsaProcess, startBalsa } from "../../system/cluster.ts";
 import { startRuntime, type TestRuntime } from "../../system/runtime/start.ts";
 import { Machines, NETWORK } from "../../system/servers/machines.ts";
 import { requireTool } from "../../system/tools.ts";
+import { openNodeMounts } from "./node_mounts.ts";
 import { REGISTRY } from "./registry.ts";
 
 const SERVICES = ["10.96.0.0/16", "fd00:96::/112"];
@@ -35,6 +36,7 @@ export async function withSuiteCluster<T>(
 ): Promise<T> {
   const names = Array.from({ length: nodeCount }, (_, index) => `node${index + 1}`);
   return await Machines.with([...names, CLIENT.name], async (machines) => {
+    await using mounts = new AsyncDisposableStack();
     const running: BalsaProcess[] = [];
     const runtimes: TestRuntime[] = [];
     try {
@@ -44,8 +46,11 @@ export async function withSuiteCluster<T>(
       const dataDir = join(machines.directory, "server");
       running.push(await startServer(machines, names[0], dataDir));
       for (const [index, name] of names.entries()) {
-        const inside = [...machines.inside(name), ...withHostname(name)];
-        const runtime = await startRuntime(inside, {
+        const own = nodeCount === 1
+          ? []
+          : mounts.use(await openNodeMounts(join(machines.directory, `${name}-root`))).inside;
+        const inside = [...own, ...machines.inside(name)];
+        const runtime = await startRuntime([...inside, ...withHostname(name)], {
           hasNetwork: false,
           insecureRegistry: REGISTRY,
         });
@@ -58,7 +63,7 @@ export async function withSuiteCluster<T>(
           ...["--cni-conf-dir", runtime.networkDirectory, "--ingress", "on"],
           ...["--node-labels", `topology.kubernetes.io/zone=zone${index % ZONES + 1}`],
         ];
-        running.push(await startBalsa(flags, machines.inside(name)));
+        running.push(await startBalsa(flags, inside));
       }
       const kubeconfig = join(dataDir, "kubeconfig");
       const nodes = names.map((name) => machines.inside(name));

@@ -51,6 +51,7 @@ const RECIPES: Readonly<Record<string, Recipe>> = {
   "distroless-iptables": { base: "debian", config: { Cmd: ["sh"] } },
   etcd: { base: "debian", program: "etcd", programPath: "usr/local/bin", config: {} },
   "glibc-dns-testing": { base: "debian", config: { Cmd: ["bash"] } },
+  hostpathplugin: { base: "debian", program: "hostpathplugin", config: {} },
   "ipc-utils": { base: "debian", config: { Cmd: ["bash"] } },
   kitten: picture("kitten"),
   nautilus: picture("nautilus"),
@@ -98,9 +99,10 @@ export async function makeSuiteImages(
   const bases = { busybox: await makeBusybox(directory), debian: await makeDebian(directory) };
   const images: TestImage[] = [];
   const missing: string[] = [];
-  for (const name of names) {
-    const recipe = RECIPES[basename(name).split(":")[0]];
+  for (const listed of names) {
     // Images of the storage drivers' manifests are listed with their public registry.
+    const name = listed.replace(/^[^/]+\/sig-storage\//, `${REGISTRY}/sigstorage/`);
+    const recipe = RECIPES[basename(name).split(":")[0]];
     const isLocal = name.startsWith(`${REGISTRY}/`);
     const layer = recipe && isLocal && !name.includes("/private/")
       ? await makeLayer(recipe, { directory, programs: dirname(suite) })
