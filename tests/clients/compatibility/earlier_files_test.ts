@@ -3,8 +3,8 @@
  *
  * Each testdata/files_COMMIT.tar.gz was made with that release: `simulate --resume`, `trace sample`
  * and `experiment` on its `data/`; `install server`; `record` and `snapshot save` on a cluster with
- * two hollow nodes, a Deployment, an encrypted Secret and, from 0.3.0 on, a PodGroup. That of 0.4.0
- * also has the cluster's history. The pack lacks its copy of Balsa's sources, and the paths in the
+ * two hollow nodes, a Deployment, an encrypted Secret and, from 0.3.0 on, a PodGroup. From 0.4.0 on,
+ * it has the cluster's history. The pack lacks its copy of Balsa's sources, and the paths in the
  * unit are replaced. 0.1.0 wrote only data directories (`../released_data_test.ts`).
  */
 import assert from "node:assert/strict";
@@ -17,6 +17,7 @@ import {
   decodeFile,
   parseName,
 } from "../../../agents/apiserver/history/format.ts";
+import { applyCheckedDelta, resultLengthOf } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { balsa, clientOf, HOLLOW, run, startCluster } from "../../system/cluster.ts";
@@ -84,19 +85,48 @@ async function experimentsAreRead(at: At): Promise<void> {
   assert.match(stdout + stderr, /4 of 4 runs were repeated|: the result differs/);
 }
 
-/** The ConfigMap `past` was created and deleted. */
-function historyIsRead(at: At): void {
-  const [{ name }] = Deno.readDirSync(at("history"));
-  assert.notEqual(parseName(name), null);
-  const { index, values } = decodeFile(Deno.readFileSync(at(`history/${name}`)));
-  const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
-  const [created, { length, start }] = [...changesOf(index)]
-    .filter(({ key }) => text(key) === "/registry/configmaps/default/past");
-  assert.equal(created.before, BEFORE.absent);
-  assert.deepEqual(JSON.parse(text(values().subarray(start, start + length))).data, { k: "first" });
+const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
+
+/** @returns what each change of a ConfigMap has replaced */
+function historyOf(at: At, configMap: string): { before: number; bytes: Uint8Array }[] {
+  const names = Array.from(Deno.readDirSync(at("history")), ({ name }) => name);
+  for (const name of names) assert.notEqual(parseName(name), null);
+  return names.sort((a, b) => parseName(a)!.after - parseName(b)!.after).flatMap((name) => {
+    const { index, values } = decodeFile(Deno.readFileSync(at(`history/${name}`)));
+    return [...changesOf(index)]
+      .filter(({ key }) => text(key) === `/registry/configmaps/default/${configMap}`)
+      .map(({ before, length, start }) => ({
+        before,
+        bytes: values().subarray(start, start + length),
+      }));
+  });
 }
 
-for (const release of ["0.2.0", "0.3.0", "0.4.0"] as const) {
+/** The ConfigMap `past` was created and deleted. */
+function historyIsRead(at: At): void {
+  const [created, deleted] = historyOf(at, "past");
+  assert.equal(created.before, BEFORE.absent);
+  assert.deepEqual(JSON.parse(text(deleted.bytes)).data, { k: "first" });
+}
+
+/** The ConfigMap `edited`, in protobuf, was created with `first`, changed to `second`, and deleted. */
+function deltasAreRead(at: At): void {
+  const changes = historyOf(at, "edited");
+  assert.deepEqual(changes.map(({ before }) => before), [
+    BEFORE.absent,
+    BEFORE.delta,
+    BEFORE.value,
+  ]);
+  const [, delta, last] = changes.map(({ bytes }) => bytes);
+  const first = new Uint8Array(resultLengthOf(delta));
+  assert(applyCheckedDelta(delta, last, first));
+  assert.deepEqual([first, last].map((value) => /first|second/.exec(text(value))?.[0]), [
+    "first",
+    "second",
+  ]);
+}
+
+for (const release of ["0.2.0", "0.3.0", "0.4.0", "1.0.0"] as const) {
   systemTest(
     `the files of ${release} are still read`,
     [],
@@ -114,7 +144,8 @@ for (const release of ["0.2.0", "0.3.0", "0.4.0"] as const) {
         if (release === "0.2.0") return;
         await test.step("parts and a pack of an experiment", () => experimentsAreRead(at));
         if (release === "0.3.0") return;
-        await test.step("the history", () => historyIsRead(at));
+        await test.step("the history", () =>
+          release === "0.4.0" ? historyIsRead(at) : deltasAreRead(at));
       }),
   );
 }
