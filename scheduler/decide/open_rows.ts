@@ -1,7 +1,13 @@
 /**
- * One decision in lanes. The feasible rows are a mask, and the totals a column of 16 bits. A plugin
- * runs on one row of each of its kinds and on the rows that it sets apart, and the kernels apply
- * the results to all rows. Without few kinds, that plugin alone runs on every open row.
+ * One decision in lanes. The feasible rows are a mask, and the totals a column of 16 bits.
+ *
+ * Most nodes look alike to a plugin. If 5,000 nodes have four sets of taints, TaintToleration sees
+ * four kinds: it runs on one row of each, and a mask applies the result to the others. Rows that
+ * are special for the pod are set apart, and checked singly.
+ *
+ * Kinds are cached until the nodes change, and their number has no limit. A plugin runs on every
+ * open row instead if it has too many kinds to gain, or if the nodes change between nearly all
+ * decisions.
  */
 
 import type { Lanes } from "../kernels/lanes.ts";

@@ -16,6 +16,7 @@ export interface RowClass {
 /** Sharing does not pay off: nearly every row would be a class of its own. */
 export class TooManyClasses extends Error {}
 
+/** Each decision runs plugins once per class, so many classes cost as much as a full decision. */
 const MAX_CLASSES = 1024;
 /** Values are packed in pairs with a class id into one exact number. */
 const VALUE_SPAN = 2 ** 26;

@@ -3,6 +3,16 @@
  * updated when that row changes. Results that depend on other rows (spreading, pod affinity) or are
  * normalised are the same for all rows of a class, so each decision computes them again for one row
  * of each class.
+ *
+ * A class is a tuple of numbers: the label IDs of the topology keys (or the count on the row, if
+ * each row is its own domain), and the raw scores that are normalised. It has its rows by score, as
+ * bit sets. The seed picks among the best rows of all classes in the order of rows, as a full
+ * decision does.
+ *
+ * A column is rebuilt when a node or namespace changes, when a term that matches the template
+ * appears or disappears, or when it has too many classes. The nomination of another pod is part of
+ * its row's verdict. If filters depend on other rows, a pod is decided in full while pods of the
+ * same or a higher priority are nominated.
  */
 
 import { diagnose, filterRows, pickRank, prepareFilters, prepareScores } from "./decide.ts";

@@ -2,6 +2,10 @@
  * Decides which templates get a shared column. A column costs several full decisions to create, and
  * must be updated for every row that changed since its last use. If many templates interleave, that
  * costs more than a full decision.
+ *
+ * So a template gets a column in a series, and among others only if it is frequent. If a full
+ * decision can be expensive (rejections, devices, volumes on small tables, optional plugins), the
+ * second equal pod always gets one, unless it is nominated or the first was too long ago.
  */
 
 import type { Profile } from "../plugins/profile.ts";
@@ -26,7 +30,10 @@ const ROW_COST_IN_LANES = 1 / 200;
 const ROW_COST_IN_PLUGIN = 1 / 30;
 /** Cost of creating a column, in full decisions in the loops. */
 const CREATION = 6;
-/** A decision in lanes is so cheap that a column must first have been missed for this cost by row. */
+/**
+ * A decision in lanes is so cheap that a short series would not repay a column. So a template's
+ * full decisions must first have cost half as much as a new column; this is that cost per row.
+ */
 const CREATION_PER_ROW = CREATION * ROW_COST / 2;
 
 export type Advice = "create" | "keep" | "drop";

@@ -1,6 +1,9 @@
 /**
  * Pods that differ only in the names of unused volumes share one template for their decisions. A
  * pod is decided by its own if a placed or nominated pod has its volume, exclusive claim or disk.
+ *
+ * If their volumes are in different places, the decision takes the shared column of everything
+ * else, and runs the two filters for volume topology.
  */
 
 import { TemplateTable } from "../rows/intern.ts";

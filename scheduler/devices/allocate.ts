@@ -2,6 +2,9 @@
  * Finds devices for the claims of a pod on one node: the first solution of an exhaustive search.
  * Incomplete and inconsistent pools are skipped. The arguments are not modified. Devices are tried
  * in the order of pools, slices and devices, requests and alternatives in theirs.
+ *
+ * Pools whose devices need preparation are tried last. No set of devices is tried twice for a
+ * request.
  * Source: structured parameters of Kubernetes v1.36 (dynamic-resource-allocation).
  */
 

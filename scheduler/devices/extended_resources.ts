@@ -1,6 +1,9 @@
 /**
  * Extended resources that devices provide: the requests of a pod's containers as a claim. A node
  * that has the resource itself (by a device plugin) needs no devices.
+ *
+ * On any other node the pod passes NodeResourcesFit, and needs the claim. Binding creates the
+ * claim; a failed attempt deletes it.
  * Source: DRAExtendedResource of Kubernetes v1.36 (KEP-5004), scheduler plugin DynamicResources.
  */
 

@@ -1,6 +1,12 @@
 /**
  * Places a group where its topology allows: on any nodes, or within one domain. A pod is tried in a
  * domain as a copy with `groupDomain`; its own spec stays as it is.
+ *
+ * Domains are tried in the order of their best possible score, until one takes all pods. Victims
+ * are searched only if the group starts in none. Domains are then compared by the costs of their
+ * victims, as nodes are, but terminating pods cost nothing. Nominations keep a group in their
+ * domain, also across a restart, unless that can no longer take it or another one can without
+ * evictions.
  * Source: schedule_one_podgroup.go (placement algorithm) and the plugin TopologyPlacementGenerator
  * of Kubernetes v1.36.
  */

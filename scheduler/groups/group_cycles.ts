@@ -2,6 +2,9 @@
  * Scheduling cycles of pod groups, a few pods at a time, so that a large group does not block other
  * work. No other pod is placed between the steps of a cycle. If the cluster changes meanwhile, the
  * cycle is undone before the change is applied, and started again.
+ *
+ * That applies to changes of a node, a placed pod or a pod of the group. An event that changes no
+ * placement repeats a cycle only if the cycle fails.
  */
 
 import type { GroupVerdict } from "../action.ts";

@@ -1,23 +1,37 @@
 /**
  * The amounts of the rows in 16 bits, so that the kernels read eight rows at once.
  *
- * A key orders free amounts: a larger key is a larger amount, and equal keys decide nothing.
+ * A key is a free amount as a 16-bit float, for the filter. A larger key is a larger amount. Equal
+ * keys decide nothing: 2,000 and 2,001 millicores both have the key 6120, so the kernel then
+ * compares the doubles.
  *
- * Shares are in 256ths of a percent. A request is given as a share of the smallest node, divided by
- * a scale, and each row has the ratio of the smallest node to its own. Request, ratio and product
- * are rounded, so the product is off by less than 1.5 × scale, and a stored share by 0.5. A free
- * share is therefore off by less than 2 × scale, and a difference of two shares by less than 4 ×
- * scale. The kernel adds that, and doubts a score that subtracting it would lower.
+ * A share is a part of a node, for the scores, which count whole percentages. A rounded share gives
+ * the exact score unless it is close to one. Shares are in 256ths of a percent. With an error of
+ * less than 2:
+ *
+ *   free share   lowest..highest   percentage
+ *   9,600        9,598..9,602      37 in any case
+ *   12,800       12,798..12,802    49 or 50
+ *
+ * The kernel scores both ends. The higher score is an upper bound. If the lower one differs, the row
+ * is in doubt, and is computed again from the doubles if it can still win.
+ *
+ * The error: a request is given as a share of the smallest node, divided by a scale so that it fits
+ * into a lane. The kernel multiplies it by the ratio of the smallest node to the row's. Request,
+ * ratio and product are rounded, so the product is off by less than 1.5 × scale, and a stored share
+ * by 0.5. A free share is therefore off by less than 2 × scale, and a difference of two shares by
+ * less than 4 × scale.
  */
 
 import { hasRow, putRow } from "../rows/masks.ts";
 import { type AmountColumns, evennessOf } from "./amount_columns.ts";
 import { BLOCK_ROWS, type Layout } from "./layout.ts";
 
+/** The share of a whole node: 100 × 256, so that the high byte of a share is its percentage. */
 const WHOLE = 25_600;
 /** The highest value of a lane, and the ratio of the smallest node. */
 const HIGHEST = 2 ** 15 - 1;
-/** With more, most rows would be in doubt. */
+/** The error grows with the scale. Beyond this, most rows would be in doubt. */
 const MAX_SCALE = 32;
 
 /** The vectors of a step, as distances in lanes. */

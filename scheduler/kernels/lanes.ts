@@ -12,7 +12,7 @@ import { LANES_WASM } from "./lanes_wasm.ts";
 import { BALANCE_AT, BLOCK_ROWS, CURVE_AT, type Layout, layoutOf } from "./layout.ts";
 import { MAX_RESOURCES, MEAN_AT, RESOURCE_BYTES, TABLE_AT } from "./layout.ts";
 
-/** Totals have 16 bits, which hold scores whose weights add up to this. */
+/** A score is at most 100, so with this sum of weights a total fits into a lane: 30,000 < 2^15. */
 export const MAX_WEIGHTS = 300;
 /** Bytes between two percentages of cpu in `MeanFormula.byPercents`. */
 export const TABLE_STRIDE = 128;

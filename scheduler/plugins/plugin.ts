@@ -80,8 +80,9 @@ export function zerosFor({ lender }: Cycle, length: number): Int32Array {
 }
 
 /**
- * Lets a decision in lanes run a plugin on few rows: those with equal values in the columns are of
- * one kind and have equal results, unless they are set apart.
+ * Lets a decision in lanes run a plugin on few rows. Rows with equal values in `columns`, such as
+ * the nodes of one zone, are of one kind: the plugin runs on one, and its result holds for all.
+ * Rows in `apart` are exceptions, such as nodes with related pods, and are checked singly.
  */
 export interface Kinds {
   /** Columns of the table, or from `table.derived`, whose values only change with the nodes. */

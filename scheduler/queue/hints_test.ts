@@ -2,6 +2,18 @@
  * Table tests of each plugin's queueing hints: the rejected pod, the event, and whether to retry.
  * The cases are those that upstream documents for its queueing hints; a case that differs here
  * states why.
+ *
+ * The differences, without which a pod would wait for five minutes, or be tried in vain:
+ * - InterPodAffinity: a pod that others repel is tried again when a node joins or leaves their
+ *   domain. A deleted node and the labels of a namespace count. The loss of a match counts if the
+ *   pod has an affinity to itself.
+ * - PodTopologySpread: a pod that begins to terminate counts, as does a node that starts or stops
+ *   matching the pod's node affinity.
+ * - NodeResourcesFit: a deleted pod counts only if a node then has room (`room_hint.ts`).
+ * - NodeVolumeLimits: a new node and a removed limit count.
+ * - VolumeRestrictions: a new node does not help if an exclusive claim is in use. A disk counts as
+ *   free whatever the namespace of the pod that used it.
+ * - Without nodes, a pod waits for one instead of being retried by time.
  * Source: EventsToRegister and the hint functions of the Kubernetes v1.36 plugins.
  */
 

@@ -2,6 +2,8 @@
  * Pods waiting for a node: active, backing off, unschedulable until something changes, gated. A pod
  * is tried again after an event that the hints of its rejecting plugins find helpful, or after five
  * minutes. `tick` sets the time.
+ *
+ * No event can arrive during the decision for a single pod, so none is kept for it.
  * Source: the scheduling queue of Kubernetes v1.37, feature gates at their defaults.
  */
 

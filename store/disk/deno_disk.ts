@@ -18,7 +18,10 @@ const COPYING_TYPES: readonly number[] = [0x9123683e, 0x2fc12fc1, 0xca451a4e];
 /** Name of the file whose lock claims a data directory. */
 const LOCK_NAME = "lock";
 
-/** A sync on the thread may take this long, milliseconds. */
+/**
+ * A quicker sync runs on the member's thread, which saves the switch to another one. A slower one
+ * would delay reads, so another thread makes it while the next batch gathers.
+ */
 const QUICK_SYNC_MILLIS = 2;
 /** This many slow syncs in a row indicate a slow disk rather than a busy machine. */
 const SLOW_SYNCS = 8;

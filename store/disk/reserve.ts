@@ -2,6 +2,8 @@
  * Files that are deleted when the disk is full: the reserve for a snapshot, and for the log on a file
  * system that copies on write, where overwriting zeros needs space. The log deletes one at a time,
  * because the program that filled the disk can take the freed space too.
+ *
+ * After that, the log accepts new data only when it has all of its reserve files again.
  */
 import type { Disk } from "../interfaces.ts";
 import { isDiskFull } from "./disk_full.ts";

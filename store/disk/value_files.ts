@@ -2,6 +2,9 @@
  * The segments and snapshots that values are read from, by place. Every read is checked.
  *
  *   place := number of the file * FILE_BYTES + offset
+ *
+ * If a leader's snapshot replaces the state during a backup, a hash or a list, that reader's files
+ * stay open until it ends.
  */
 import { crc32 } from "node:zlib";
 import type { Disk, DiskFile } from "../interfaces.ts";

@@ -33,6 +33,10 @@ const WRITES_PER_PIECE = 16;
 const MIN_ALLOCATE_BYTES = 256 * 1024;
 /** Zeros that follow each write, unless the segment ends before or the disk is full. */
 export const ZEROS_AHEAD_BYTES = ALLOCATE_BYTES / 2;
+/**
+ * Ahead of writes of this size the zeros are a hole, so that the bytes are written once. If a write
+ * into the hole finds no space, the segment ends there, and the spare is the reserve.
+ */
 const HOLE_FROM_BYTES = 64 * 1024;
 /** Up to this position, the first zeros of a segment have room for the largest request. */
 const SPARE_FROM_BYTES = ALLOCATE_BYTES / 4;

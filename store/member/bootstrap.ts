@@ -34,7 +34,7 @@ import { confOf, type MemberRecord, Membership } from "./membership.ts";
 
 const LOG_DIRECTORY = "log";
 const SNAPSHOT_DIRECTORY = "snapshots";
-/** The thread yields after this long. */
+/** As a turn of `member.ts`: the thread's sockets and timers wait until a slice ends. */
 const SLICE_MILLIS = 8;
 const FIRST: SnapshotMarker = { index: 1, term: 1 };
 

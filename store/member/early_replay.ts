@@ -11,7 +11,7 @@ import type { Entry, SnapshotMeta } from "../raft/types.ts";
 import type { Membership } from "./membership.ts";
 import { ENTRY_HEADER_BYTES } from "./proposals.ts";
 
-/** The thread yields after this long. */
+/** As a turn of `member.ts`: the thread's sockets and timers wait until a slice ends. */
 const SLICE_MILLIS = 8;
 /** More than an entry can have made obsolete, so compactions keep pace. */
 const COMPACT_KEYS = 20_000;

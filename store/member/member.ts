@@ -33,16 +33,20 @@ import { type ReadDone, Reads } from "./reads.ts";
 import { Snapshotter } from "./snapshotter.ts";
 import { ReadTask, type ValueReads } from "./value_reads.ts";
 
-/** The thread yields after this long. */
+/**
+ * A turn stops applying entries after this long, because no socket is read and no heartbeat is sent
+ * meanwhile. With a sync on this thread (2 ms, `disk/deno_disk.ts`) that makes about 10 ms: a tenth
+ * of the default heartbeat interval, and a hundredth of the election timeout.
+ */
 const TURN_MILLIS = 8;
-/** Entries of one write. */
+/** A turn stops proposing at this size, which bounds one write to the log and the wait for it. */
 const WRITE_BYTES = 4 * 1024 * 1024;
 /**
  * Records that lagging watchers read in one turn. They must outpace writes; otherwise fewer are
  * better, because a watcher in this process decodes them within the turn.
  */
 const CATCH_UP_RECORDS = { busy: 8_000, idle: 1_000 } as const;
-/** Keys per slice of compaction; a quarter of this while writes are pending. */
+/** Keys per slice of compaction. Pending writes wait for a slice, so it is then shorter. */
 const COMPACT_KEYS = { idle: 2_000, busy: 500 } as const;
 
 /** A former leader that takes longer may be partitioned, and still hold its proposals. */

@@ -2,6 +2,10 @@
  * Runs the state machine's synchronous work so that a slow disk does not block the thread. While the
  * disk is slow, a step only collects the values that it needs. Other threads read them, and the
  * step is then repeated.
+ *
+ * Two reads still block. One is the read that exceeds the limit of `disk/read_pace.ts`, because
+ * only its duration shows that it missed the page cache. The other is any read of a deleted file,
+ * by a backup that outlasts a snapshot from the leader.
  */
 import { ReadPace } from "../disk/read_pace.ts";
 import { checksumOf, type ValueFiles, ValueUnreadable } from "../disk/value_files.ts";

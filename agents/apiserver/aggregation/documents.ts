@@ -1,6 +1,11 @@
 /**
  * Discovery and OpenAPI documents of aggregated API servers, fetched and cached. Keeps the schemas
  * of a server that is unavailable; deletes those of a deleted APIService.
+ *
+ * They are fetched when a server becomes available, and every minute. Discovery has both formats.
+ * OpenAPI 2 is merged into this server's document, where conflicting definitions get the suffix
+ * `_v2`. OpenAPI 3 is listed with hashes and fetched with the user's identity, or converted from
+ * version 2.
  * Source: kube-aggregator's apiserver/handler_discovery.go, controllers/openapi{,v3} (v1.36).
  */
 import { equalJson } from "../../api/json_values.ts";

@@ -1,5 +1,8 @@
 /**
  * Watches and logs as messages of a WebSocket, as pages in a browser read them.
+ *
+ * A browser sends its token as a subprotocol. Each event of a watch, in JSON, and each piece of a
+ * log is one message.
  * Source: HandleWS of apiserver's endpoints/handlers/watch.go, and streaming's
  * httpstream/wsstream/stream.go (v1.36).
  */
