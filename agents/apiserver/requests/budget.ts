@@ -12,11 +12,11 @@ import { type ApiError, tooManyRequests } from "../../api/status.ts";
 import { formatSize } from "../../machine/memory_limit.ts";
 import type { Limits } from "../../runtime/limits.ts";
 
-/** Bodies and responses up to this size are small. */
+/** Bodies and responses up to this size are small: it covers a delete, and most single objects. */
 export const SMALL_BYTES = 64 * 1024;
 /** Measured memory of an idle watch, with its stream and its timers. */
 export const STREAM_BYTES = 9 * 1024;
-/** Each user can hold this much, regardless of other users. */
+/** Each user can hold this much regardless of others, so that they can't lock an operator out. */
 const GUARANTEED_BYTES = 1024 * 1024;
 /** For small amounts a user can hold this multiple of the free bytes: three quarters of all. */
 const SMALL_FACTOR = 3;

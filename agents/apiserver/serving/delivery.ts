@@ -12,7 +12,10 @@ export const RESPONSE_MILLIS = 60_000;
  * of a priority level. The budget of memory still limits such responses.
  */
 const SEATS_MILLIS = 1_000;
-/** If memory is nearly used up, a response ends when its client has read nothing for this time. */
+/**
+ * If memory is nearly used up, a response ends when its client has read nothing for this time: it
+ * retains objects that were replaced or deleted since.
+ */
 const STALLED_MILLIS = 2_000;
 /** A response of this size is sent beyond the budget: it can be the 429 that reports the budget. */
 const STATUS_BYTES = 1_024;

@@ -23,7 +23,10 @@ import { estimateMillisOf } from "./job_attributes.ts";
 import { Arrivals, createdMillisOf, isExempt } from "./plan_arrivals.ts";
 import { Evictions, isInTheWay, replacementKeyOf, type Terminating } from "./plan_evictions.ts";
 
-/** Interval at which the reasons of pending pods are updated, and the pods of one update. */
+/**
+ * Interval at which the reasons of pending pods are updated, and the pods of one update. Each
+ * reason is a write, so a long queue costs at most 20 writes per second.
+ */
 const REPORT_MILLIS = 10_000;
 const MAX_REPORTS = 200;
 

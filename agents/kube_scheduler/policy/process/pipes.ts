@@ -19,7 +19,10 @@ const MAX_LINE_CHARACTERS = 2 ** 26;
 /** Longest wait in the C library. */
 const POLL_MILLIS = 100;
 
-/** Longest wait without sleeping, and the most waits between two attempts at that. */
+/**
+ * Longest wait without sleeping, and the most waits between two attempts at that. A quick response
+ * then needs no wake-up by the kernel; the price is a busy core.
+ */
 const SPIN_MILLIS = 0.2;
 const MAX_PAUSE = 256;
 

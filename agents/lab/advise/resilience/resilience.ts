@@ -45,7 +45,10 @@ type Services = ReadonlyMap<string, readonly KubeObject[]>;
 /** `place` is the name of the node or zone. */
 type Exposure = Failure & { readonly place: string };
 
-/** The share of the nodes whose single failures are performed at the same time. */
+/**
+ * The share of the nodes whose single failures are performed at the same time: about 50 batches
+ * cover a cluster of any size, and each takes little room from the replacements.
+ */
 const BATCH_SHARE = 0.02;
 const ZONE = "topology.kubernetes.io/zone";
 const KEYS = { node: "kubernetes.io/hostname", zone: ZONE };

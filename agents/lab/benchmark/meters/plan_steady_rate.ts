@@ -3,6 +3,7 @@
  * arrive at fixed intervals.
  */
 
+/** Fewer requests, or those of a shorter span, can be evenly spaced without a limit or a timer. */
 const MIN_REQUESTS = 20;
 const MIN_SPAN_MICROS = 1_500_000;
 /** Of the measured phase. */

@@ -15,6 +15,7 @@ const BUSY_SHARE = 0.7;
 const BACKLOG_MICROS = 250_000;
 /** Below this, the kernel's ticks of 10 ms and the start of compilers dominate. */
 const MIN_PHASE_MICROS = 500_000;
+/** Other processes that use more of the machine compete with the measured ones for cores. */
 const OTHERS_SHARE = 0.2;
 
 export function warningsOf(run: Measurements, settings: Pick<Results, "qps" | "time">): Warning[] {

@@ -32,7 +32,10 @@ interface Probes {
 
 /** The patience covers two cycles of a scheduler that has one per second, as Volcano does. */
 const LIMITS = { patienceMillis: 2_500, busyMillis: 600_000, quietMillis: 0, gangMillis: 0 };
-/** A scheduler that never bound a pod after a sleep gets no more patience after this many tries. */
+/**
+ * A scheduler that never bound a pod after a sleep gets no more patience after this many tries.
+ * Otherwise one that holds pods back would cost seconds of real time for each event.
+ */
 const MAX_FUTILE_WAITS = 4;
 const POLL_MILLIS = 1;
 /** Most reactions of a scheduler are shorter than the shortest timer, so the first waits block. */
