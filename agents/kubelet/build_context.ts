@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { Pod } from "../api/types.ts";
 import type { CompleteConfig } from "./config.ts";
 import type { PodCredentials } from "./credentials/pod_credentials.ts";
+import { PullQueue } from "./images/pull_queue.ts";
 import { PullRecords } from "./images/pull_records.ts";
 import { type PerformContext, podIPsOf } from "./perform_context.ts";
 import type { PodApi } from "./pod_api.ts";
@@ -24,6 +25,7 @@ export class PerformContexts {
   readonly #parts: PodSyncParts;
   readonly #sources: PodSources;
   readonly #slots: StartSlots;
+  readonly #pullQueue = new PullQueue();
   readonly #pullRecords: PullRecords;
 
   constructor(config: CompleteConfig, parts: PodSyncParts, sources: PodSources) {
@@ -55,6 +57,7 @@ export class PerformContexts {
       podIPs: podIPsOf(pod, observed, facts.addresses),
       nowMillis: () => clock.nowMillis(),
       signal: new AbortController().signal,
+      pullQueue: this.#pullQueue,
       pullRecords: this.#pullRecords,
       nodeLogins: this.#config.images?.logins,
       runtimeHandler: (target) => api.runtimeHandlerOf(target),

@@ -145,3 +145,39 @@ Deno.test("a private image stays private if the runtime fails right after its pu
   const other = ensureImage(pod(), { ...spec, imagePullPolicy: "Never" }, SANDBOX, machine.context);
   await assert.rejects(other, { reason: "ErrImageNeverPull" });
 });
+
+Deno.test("pods that start together share one pull of their image, if they have its login", async () => {
+  await using machine = await PodMachine.start();
+  const present = new Set<string>();
+  const pulls: string[] = [];
+  const download = Promise.withResolvers<void>();
+  machine.runtime.findImage = ({ image }) =>
+    Promise.resolve(present.has(image) ? { id: image, uid: 0, username: "" } : null);
+  machine.runtime.pullImage = async ({ image }, _sandbox, as) => {
+    pulls.push(`${image} as ${as?.username}`);
+    if (image !== "small") await download.promise;
+    if (image !== "small" && as === undefined) throw new Error("denied");
+    present.add(image);
+  };
+  const start = (image: string, names: string[], signal = machine.context.signal) => {
+    const own = pod({ imagePullSecrets: names.map((name) => ({ name })) });
+    const lookup = () => Promise.resolve(secret({ "registry.example": login("right") }));
+    const context = { ...machine.context, lookup, signal };
+    return ensureImage(own, { name: "c", image } as Container, SANDBOX, context);
+  };
+  const large = "registry.example/large";
+  const deletion = new AbortController();
+  const replicas = Array.from({ length: 20 }, () => start(large, ["right"]));
+  const deleted = assert.rejects(start(large, [], deletion.signal));
+  const stranger = assert.rejects(start(large, []), { message: "denied" });
+  await start("small", []);
+  deletion.abort();
+  await deleted;
+  download.resolve();
+  await Promise.all([...replicas, stranger]);
+  assert.deepEqual(pulls.sort(), [
+    `${large} as right`,
+    `${large} as undefined`,
+    "small as undefined",
+  ]);
+});

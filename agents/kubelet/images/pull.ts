@@ -14,18 +14,19 @@ export async function ensureImage(
   sandbox: SandboxConfig,
   context: PerformContext,
 ): Promise<ImageFacts> {
-  const { events, nowMillis, pullRecords, runtime, signal } = context;
+  const { events, nowMillis, pullQueue, pullRecords, runtime, signal } = context;
   const { image = "", name } = spec;
   if (context.runsPrograms) return { id: image, uid: DEFAULT_ID, username: "" };
   const policy = spec.imagePullPolicy ?? "IfNotPresent";
   const wanted = { image, userSpecifiedImage: image, annotations: pod.metadata.annotations };
   const logins = async () => credentialsFor(image, await pullSecrets(pod, context));
-  const present = policy === "Always" ? null : await runtime.findImage(wanted);
-  const isAllowed = present !== null &&
-    await pullRecords.allows(present.id, image, logins).catch((error) => {
+  const findPresent = async () => policy === "Always" ? null : await runtime.findImage(wanted);
+  const isAllowed = ({ id }: ImageFacts) =>
+    pullRecords.allows(id, image, logins).catch((error) => {
       throw new StartError("ImageInspectError", error);
     });
-  if (isAllowed) {
+  const present = await findPresent();
+  if (present !== null && await isAllowed(present)) {
     const message = `Container image "${image}" already present on machine`;
     recordContainer(events, pod, name, { reason: "Pulled", message });
     return present;
@@ -39,7 +40,13 @@ export async function ensureImage(
   }
   recordContainer(events, pod, name, { reason: "Pulling", message: `Pulling image "${image}"` });
   const started = nowMillis();
-  const pulled = await orAborted(pull(wanted, sandbox, logins, context), signal).catch((error) => {
+  const pulling = pullQueue.run(image, async (hasWaited) => {
+    signal.throwIfAborted();
+    const arrived = hasWaited ? await findPresent() : null;
+    if (arrived !== null && await isAllowed(arrived)) return arrived;
+    return await pull(wanted, sandbox, logins, context);
+  });
+  const pulled = await orAborted(pulling, signal).catch((error) => {
     throw new StartError("ErrImagePull", error);
   });
   const seconds = ((nowMillis() - started) / 1000).toFixed(3);
