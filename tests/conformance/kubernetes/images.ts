@@ -11,6 +11,12 @@ import { REGISTRY } from "./registry.ts";
 const DEBIAN_PACKAGES = ("bash bind9-dnsutils conntrack curl iproute2 libc-bin " +
   "netcat-openbsd nginx perl stress util-linux wget").split(" ");
 
+/** Debian's busybox lacks this applet, and coreutils would replace those that the specs expect. */
+const PRINTENV = `#!/bin/sh
+[ $# = 0 ] && exec env
+env | sed -n "s/^$1=//p" | grep ""
+`;
+
 /** The contents of an image. */
 interface Recipe {
   /** The lowest layer: busybox alone, or Debian's packages too. */
@@ -191,6 +197,7 @@ async function makeDebian(directory: string): Promise<string> {
   await Deno.symlink("bash", join(files, "bin/sh"));
   await addBusybox(files);
   await addSettings(files);
+  await Deno.writeTextFile(join(files, "bin/printenv"), PRINTENV, { mode: 0o755 });
   await addNginx(files);
   await addCertificate(files);
   return files;
