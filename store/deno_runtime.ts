@@ -6,6 +6,7 @@ import type { Disk, Log, LogLevel, PeerNetwork, Timer } from "./interfaces.ts";
 import { lineWriter } from "./base/process_output.ts";
 import type { Random } from "./raft/types.ts";
 import { readThreadLimits } from "./base/threads/cores.ts";
+import { isLogged } from "./base/verbosity.ts";
 
 /** The host services that a member needs. */
 export interface StoreDeps {
@@ -18,8 +19,6 @@ export interface StoreDeps {
   /** @deprecated Has no effect: the member's thread serves all connections. */
   readonly socketThreads?: number;
 }
-
-const LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error"];
 
 /**
  * @param options.logLevel least level written to standard error, default "warn"
@@ -66,13 +65,12 @@ function createDenoRandom(): Random {
 }
 
 /** One JSON object per line. */
-function createDenoLog(least: LogLevel): Log {
+export function createDenoLog(least: LogLevel): Log {
   const write = lineWriter((lines, reason) => {
     return formatJsonLine("warn", "dropped log lines that could not be written", { lines, reason });
   });
   return (level, message, fields = {}) => {
-    if (LEVELS.indexOf(level) < LEVELS.indexOf(least)) return;
-    write(formatJsonLine(level, message, fields));
+    if (isLogged(level, least)) write(formatJsonLine(level, message, fields));
   };
 }
 

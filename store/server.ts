@@ -5,6 +5,8 @@ import { ETCD_VERSION } from "./member/etcd/etcd_api.ts";
 import { runRestore } from "./restore_command.ts";
 import { findStrayVariables, formatHelp, parseServerFlags } from "./server_flags.ts";
 import { startServer } from "./start_server.ts";
+import { startVerbosity } from "./base/verbosity.ts";
+import { createDenoLog } from "./deno_runtime.ts";
 
 /** Shutdown is aborted after this time, because a failing disk can hang forever. */
 const STOP_MILLIS = 5_000;
@@ -29,6 +31,8 @@ async function main(args: readonly string[]): Promise<number> {
       break;
   }
   guardConsole();
+  const log = createDenoLog("warn");
+  startVerbosity(parsed.settings.verbosity, (message, fields) => log("warn", message, fields));
   for (const line of findStrayVariables(environment)) console.error(line);
   try {
     const signal = untilSignal();

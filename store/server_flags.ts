@@ -41,6 +41,7 @@ export interface ServerSettings {
   readonly clientTls: TlsFiles | null;
   readonly http: AccessOptions & { readonly gateway: boolean };
   readonly logLevel: LogLevel;
+  readonly verbosity: number;
   /** True if writes are not synced. Default false. */
   readonly unsafeNoFsync?: boolean;
 }
@@ -88,6 +89,7 @@ export const MEMBER_FLAGS = {
   "storage-version": [optional(integer(1, 2)), "", "change the data format of all members: 2 = with deltas, 1 = for earlier releases (default: unchanged; 2 for a new store)"],
   "unsafe-no-fsync": [boolean, "false", "never sync the disk, for tests: a crash of the machine can lose or damage the data"],
   "log-level": [choice(["debug", "info", "warn", "error"]), "info", "lowest level that is logged"],
+  "v": [integer(0), "0", "log more than --log-level: 1 = info, 3 = every rejection, 4 = debug; SIGUSR2 changes it", "verbosity"],
 } as const satisfies FlagTable;
 
 // deno-fmt-ignore
@@ -238,6 +240,7 @@ export function settingsOf(flags: ServerFlags): ServerSettings {
       hostWhitelist: flags.hostWhitelist,
     },
     logLevel: flags.logLevel,
+    verbosity: flags.verbosity,
     unsafeNoFsync: flags.unsafeNoFsync,
   };
 }

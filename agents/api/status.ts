@@ -66,6 +66,8 @@ export class ApiError extends Error {
   override readonly name = "ApiError";
   /** Known only to callers in the server's process. */
   declare quota?: QuotaCause;
+  /** The cause of a rejection for the server's log, instead of the message. Not sent to clients. */
+  declare detail?: string;
 
   /** @param status sent to the client; its message becomes the error's. */
   constructor(readonly status: Status) {

@@ -12,6 +12,7 @@ import type { CallDependencies } from "./storage/calls.ts";
 import type { UsageCollector } from "./usage/usage_collector.ts";
 import type { ListQueue } from "./storage/list_queue.ts";
 import type { RetryQueue } from "./storage/retry_queue.ts";
+import type { RejectionLog } from "../../store/base/rejection_log.ts";
 
 /** One step of a plugin; a plain function, so that calling all of them takes a microsecond. */
 export type AdmissionStep = (
@@ -38,6 +39,7 @@ export interface Dependencies extends RuleContext, CallDependencies {
   readonly log: Log;
   /** For failures that each request can repeat: once a minute, with their number. */
   readonly limitedLog: Log;
+  readonly logRejection: RejectionLog;
   readonly isCallingWebhook: () => boolean;
   /** Receives the limits that the server reaches. */
   readonly limits: Limits;

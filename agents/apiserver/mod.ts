@@ -86,6 +86,7 @@ export type * from "./interfaces.ts";
 export { randomFrom } from "./interfaces.ts";
 import { limitLog } from "../../store/base/log_limit.ts";
 import { waitAtStart, writeAtStart } from "../client/write_at_start.ts";
+import { rejectionLog } from "../../store/base/rejection_log.ts";
 
 export interface ApiServerPorts {
   readonly store: Store;
@@ -435,10 +436,9 @@ async function openDependencies(
   const definitions = watchCache.cache(prefixOf(customResourceDefinitions));
   const deps: Dependencies = {
     served: new ServedResources(definitions, config.runtimeConfig),
-    store,
-    watchCache,
-    ...{ clock, random, log },
+    ...{ store, watchCache, clock, random, log },
     limitedLog: limitLog(log, () => clock.nowMillis()),
+    logRejection: rejectionLog(log, () => clock.nowMillis()),
     isCallingWebhook: () => deps.webhooks.isAdmitting,
     ...{ capacity, limits, retries: new RetryQueue(clock), writeMetrics: new WriteMetrics() },
     admission: openAdmission({ ...config, admission: switchesOf(config) }, {

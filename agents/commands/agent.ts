@@ -22,6 +22,6 @@ export const command = defineCommand({
     const { bringUpAgent } = await import("../up/server/agent.ts");
     const operations = [upgradeOrders("agent", flags.dataDir)];
     const config = { ...flags, node: nodeSettingsOf(flags), operations };
-    return await keepRunning((print) => bringUpAgent(config, print));
+    return await keepRunning(flags.verbosity, (print) => bringUpAgent(config, print));
   },
 });

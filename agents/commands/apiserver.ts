@@ -17,6 +17,7 @@ import {
 } from "../flags/apiserver_command_flags.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
+import { LOG_FLAGS } from "../flags/log_flags.ts";
 
 const { port, ...otherServerFlags } = API_SERVER_SECTIONS["API server"];
 
@@ -34,6 +35,7 @@ export const command = defineCommand({
     ...API_SERVER_SECTIONS,
     "API server": { "port secure-port": port, ...otherServerFlags },
     "Tests": TEST_FLAGS,
+    "Logging": LOG_FLAGS,
   },
   check: (flags) => [
     ...unpaired({
@@ -62,6 +64,6 @@ export const command = defineCommand({
       settings: settingsOf(flags),
       security: securityOf(flags),
     };
-    return await keepRunning((print) => bringUpApiServer(config, print));
+    return await keepRunning(flags.verbosity, (print) => bringUpApiServer(config, print));
   },
 });

@@ -20,6 +20,7 @@ import {
 } from "../flags/controller_manager_flags.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
+import { LOG_FLAGS } from "../flags/log_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -34,6 +35,7 @@ export const command = defineCommand({
     "Certificate signing": SIGNING_FLAGS,
     "Leader election": ELECTION_FLAGS,
     "Health and metrics": SERVING_FLAGS,
+    "Logging": LOG_FLAGS,
   },
   check: (flags) => [
     ...electionProblems(flags),
@@ -58,6 +60,6 @@ export const command = defineCommand({
       cloud: sectionOf(CLOUD_FLAGS, flags),
       settings: controllerSettings(flags),
     };
-    return await keepRunning((print) => bringUpControllerManager(config, print));
+    return await keepRunning(flags.verbosity, (print) => bringUpControllerManager(config, print));
   },
 });

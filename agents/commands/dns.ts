@@ -3,6 +3,7 @@ import { defineCommand } from "./command.ts";
 import { CONNECTION_FLAGS } from "../flags/component_flags.ts";
 import { DNS_FLAGS, DNS_HEALTH_FLAGS } from "../flags/dns_flags.ts";
 import { keepRunning } from "./keep_running.ts";
+import { LOG_FLAGS } from "../flags/log_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -13,9 +14,10 @@ export const command = defineCommand({
     "Cluster": CONNECTION_FLAGS,
     "Serving": DNS_FLAGS,
     "Health and metrics": DNS_HEALTH_FLAGS,
+    "Logging": LOG_FLAGS,
   },
   async run(flags) {
     const { bringUpDns } = await import("../up/addons/dns_process.ts");
-    return await keepRunning((print) => bringUpDns(flags, print));
+    return await keepRunning(flags.verbosity, (print) => bringUpDns(flags, print));
   },
 });

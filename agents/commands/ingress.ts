@@ -3,6 +3,7 @@ import { defineCommand } from "./command.ts";
 import { CONNECTION_FLAGS } from "../flags/component_flags.ts";
 import { INGRESS_FLAGS, INGRESS_HEALTH_FLAGS } from "../flags/ingress_flags.ts";
 import { keepRunning } from "./keep_running.ts";
+import { LOG_FLAGS } from "../flags/log_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -12,9 +13,10 @@ export const command = defineCommand({
     "Cluster": CONNECTION_FLAGS,
     "Serving": INGRESS_FLAGS,
     "Health and metrics": INGRESS_HEALTH_FLAGS,
+    "Logging": LOG_FLAGS,
   },
   async run(flags) {
     const { bringUpIngress } = await import("../up/addons/ingress_process.ts");
-    return await keepRunning((print) => bringUpIngress(flags, print));
+    return await keepRunning(flags.verbosity, (print) => bringUpIngress(flags, print));
   },
 });

@@ -1,10 +1,11 @@
 /** Runs a command until a signal, or until it fails. */
-import { guardConsole } from "../machine/log.ts";
+import { guardConsole, stderrLog } from "../machine/log.ts";
 import { notifyReady, takeNotifySocket } from "../machine/service_manager.ts";
 import { returnFreedMemory, trimFreedMemory } from "../../store/base/deno/returned_memory.ts";
 import type { RunningCluster } from "../up/progress.ts";
 import type { ExitCode } from "./command.ts";
 import { watchMainThread } from "../machine/turns/watchdog.ts";
+import { startVerbosity } from "../../store/base/verbosity.ts";
 
 /** Time limit for stopping; acknowledged writes are never lost. */
 const STOP_MILLIS = 5_000;
@@ -14,9 +15,12 @@ const STOP_MILLIS = 5_000;
  * @param start prints its progress line by line; rejects if it can't start
  */
 export async function keepRunning(
+  verbosity: number,
   start: (print: (line: string) => void) => Promise<RunningCluster>,
 ): Promise<ExitCode> {
   guardConsole();
+  const log = stderrLog("warn");
+  startVerbosity(verbosity, (message, fields) => log("warn", message, fields));
   takeNotifySocket();
   const stopReturning = returnFreedMemory();
   const stopWatching = watchMainThread();

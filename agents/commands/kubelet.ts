@@ -6,10 +6,11 @@ import { KUBELET_FILE_FLAGS, KUBELET_FLAGS, servingProblems } from "../flags/kub
 import { shutdownProblems } from "../flags/shutdown_flags.ts";
 import { readKubeletConfiguration } from "./kubelet_configuration.ts";
 import { keepRunning } from "./keep_running.ts";
+import { LOG_FLAGS } from "../flags/log_flags.ts";
 
 export const command = defineCommand({
   description: "Registers this machine as a node and runs the pods that are scheduled to it.",
-  sections: { "Flags": { ...KUBELET_FILE_FLAGS, ...KUBELET_FLAGS } },
+  sections: { "Flags": { ...KUBELET_FILE_FLAGS, ...KUBELET_FLAGS }, "Logging": LOG_FLAGS },
   configuration: (args) => {
     guardConsole();
     return readKubeletConfiguration(args, (line) => console.error(`balsa kubelet: ${line}`));
@@ -24,6 +25,6 @@ export const command = defineCommand({
   ],
   async run(flags) {
     const { bringUpKubelet } = await import("../up/processes/kubelet_process.ts");
-    return await keepRunning((print) => bringUpKubelet(flags, print));
+    return await keepRunning(flags.verbosity, (print) => bringUpKubelet(flags, print));
   },
 });

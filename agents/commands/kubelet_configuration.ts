@@ -44,6 +44,7 @@ const FLAGS: Readonly<Record<string, string>> = {
   cgroupsPerQOS: "cgroups-per-qos",
   cgroupDriver: "cgroup-driver",
   cgroupRoot: "cgroup-root",
+  "logging.verbosity": "v",
   maxPods: "max-pods",
   oomScoreAdj: "oom-score-adj",
   singleProcessOOMKill: "single-process-oom-kill",
@@ -97,7 +98,8 @@ const WITHOUT_EFFECT = `
   featureGates fileCheckFrequency hairpinMode healthzBindAddress healthzPort httpCheckFrequency
   imageMaximumGCAge
   imageServiceEndpoint iptablesDropBit iptablesMasqueradeBit kernelMemcgNotification kubeAPIBurst
-  kubeAPIQPS kubeletCgroups kubeReservedCgroup localStorageCapacityIsolation logging
+  kubeAPIQPS kubeletCgroups kubeReservedCgroup localStorageCapacityIsolation
+  logging.flushFrequency logging.format logging.options logging.vmodule
   makeIPTablesUtilChains maxOpenFiles maxParallelImagePulls memoryManagerPolicy
   memoryReservationPolicy memorySwap memoryThrottlingFactor
   nodeLeaseDurationSeconds nodeStatusMaxImages nodeStatusReportFrequency nodeStatusUpdateFrequency

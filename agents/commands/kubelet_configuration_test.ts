@@ -39,6 +39,8 @@ registerWithTaints:
 - {key: new, effect: NoExecute}
 logging:
   flushFrequency: 0
+  format: json
+  verbosity: 2
 rotateCertificates: true
 staticPodPath: /etc/kubernetes/manifests
 userNamespaces: {idsPerPod: 131072}
@@ -63,9 +65,10 @@ Deno.test("the command line overrides --config-dir, which overrides --config", a
       (line) => warnings.push(line),
     );
     assert.deepEqual(problems, []);
+    assert.deepEqual(values.get("v")?.texts, ["2"]);
     assert.deepEqual(
       warnings.map((line) => line.slice(file.length + 2)),
-      ["healthzPort", "logging", "rotateCertificates"]
+      ["healthzPort", "logging.format", "rotateCertificates"]
         .map((name) => `${name} has no effect here`),
     );
     const { sections } = (await COMMANDS.kubelet.load()).command;

@@ -2,6 +2,7 @@
 import { KUBECONFIG_FLAG } from "../flags/kubeconfig_flag.ts";
 import { defineCommand } from "./command.ts";
 import { keepRunning } from "./keep_running.ts";
+import { LOG_FLAGS } from "../flags/log_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -13,9 +14,13 @@ export const command = defineCommand({
     "Flags": {
       ...KUBECONFIG_FLAG,
     },
+    "Logging": LOG_FLAGS,
   },
-  async run({ kubeconfig, context }, [file]) {
+  async run({ verbosity, kubeconfig, context }, [file]) {
     const { startRecording } = await import("../lab/simulation/recording/command.ts");
-    return await keepRunning((print) => startRecording({ file, kubeconfig, context }, print));
+    return await keepRunning(
+      verbosity,
+      (print) => startRecording({ file, kubeconfig, context }, print),
+    );
   },
 });

@@ -12,6 +12,7 @@ import {
 import { POLICY_FLAG } from "../flags/policy_flag.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
+import { LOG_FLAGS } from "../flags/log_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -34,6 +35,7 @@ export const command = defineCommand({
     },
     "Leader election": ELECTION_FLAGS,
     "Health and metrics": SERVING_FLAGS,
+    "Logging": LOG_FLAGS,
   },
   check: (flags) => [
     // A configuration file, if any, provides the settings that the flags omit.
@@ -57,6 +59,6 @@ export const command = defineCommand({
       election: electionOf(flags),
       serving: sectionOf(SERVING_FLAGS, flags),
     };
-    return await keepRunning((print) => bringUpScheduler(config, print));
+    return await keepRunning(flags.verbosity, (print) => bringUpScheduler(config, print));
   },
 });

@@ -14,12 +14,14 @@ import { stderrLog } from "../machine/log.ts";
 import { setOwnOomScoreAdj } from "../machine/oom_score_adj.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
+import { LOG_FLAGS } from "../flags/log_flags.ts";
 
 export const SECTIONS = {
   ...SERVER_SECTIONS,
   "Configuration": CONFIG_FLAGS,
   "Snapshots": SCHEDULE_FLAGS,
   "Cloud": CLOUD_FLAGS,
+  "Logging": LOG_FLAGS,
 } as const;
 
 export const command = defineCommand({
@@ -59,7 +61,7 @@ export const command = defineCommand({
       etcdPort: null,
       etcdClientCertAuth: true,
     };
-    return await keepRunning((print) => {
+    return await keepRunning(flags.verbosity, (print) => {
       setOwnOomScoreAdj(flags.oomScoreAdj, stderrLog("warn"));
       return bringUpServer(config, print);
     });

@@ -5,6 +5,7 @@ import { PIPED_GATEWAY } from "../lab/fork/fork_files.ts";
 import { StartupError } from "../machine/startup_error.ts";
 import { defineCommand } from "./command.ts";
 import { keepRunning } from "./keep_running.ts";
+import { LOG_FLAGS } from "../flags/log_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -17,8 +18,9 @@ export const command = defineCommand({
       "recording": [file, "", "show a file of balsa record instead of a cluster"],
       "port": [integer(0, 65_535), "0", "port on 127.0.0.1; 0 = any free port"],
     },
+    "Logging": LOG_FLAGS,
   },
-  async run({ kubeconfig, context, port, recording }) {
+  async run({ verbosity, kubeconfig, context, port, recording }) {
     if (Deno.env.has(PIPED_GATEWAY)) {
       return await (await import("../lab/fork/serving/gateway_pipe.ts")).servePipedGateway();
     }
@@ -26,10 +28,10 @@ export const command = defineCommand({
     if (recording !== null) {
       const other = kubeconfig ? "--kubeconfig" : context ? "--context" : null;
       if (other !== null) throw new StartupError(`set either ${other} or --recording, not both`);
-      return await keepRunning((print) => serveRecording(recording, port, print));
+      return await keepRunning(verbosity, (print) => serveRecording(recording, port, print));
     }
     const { connectionOf } = await import("../lab/sources/source.ts");
     const cluster = await connectionOf({ kubeconfig, context });
-    return await keepRunning((print) => serveCluster(cluster, port, print));
+    return await keepRunning(verbosity, (print) => serveCluster(cluster, port, print));
   },
 });

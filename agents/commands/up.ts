@@ -21,6 +21,7 @@ import { SCHEDULE_FLAGS } from "../flags/snapshot_flags.ts";
 import { CLUSTER_FLAGS } from "../flags/up_flags.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
+import { LOG_FLAGS } from "../flags/log_flags.ts";
 
 export const command = defineCommand({
   description:
@@ -35,6 +36,7 @@ export const command = defineCommand({
     "Simulated nodes": HOLLOW_FLAGS,
     "Local programs": LOCAL_PROGRAM_FLAGS,
     ...API_SERVER_SECTIONS,
+    "Logging": LOG_FLAGS,
   },
   check: (flags) => [
     ...(flags.etcdPort !== null && flags.datastoreEndpoint.length > 0
@@ -76,6 +78,6 @@ export const command = defineCommand({
       settings: settingsOf(flags),
       security: securityOf(flags),
     };
-    return await keepRunning((print) => bringUp(config, print));
+    return await keepRunning(flags.verbosity, (print) => bringUp(config, print));
   },
 });

@@ -74,6 +74,7 @@ import { type KindsController, ServedKinds } from "./kinds/served_kinds.ts";
 import { ControlLoop } from "../runtime/control_loop.ts";
 import type { Controller, Failure } from "../runtime/controller.ts";
 import { QueueMetrics } from "../runtime/metrics/queue_metrics.ts";
+import type { Log } from "../machine/log.ts";
 
 export interface ControllerManagerConfig {
   /** PEM of the authority behind the API server's certificate; absent: none is published. */
@@ -121,6 +122,8 @@ export interface ControllerManagerOptions {
   readonly config?: ControllerManagerConfig;
   /** Informers that other components of the process share; the manager starts and stops them. */
   readonly informers?: InformerSet;
+  /** Receives the actions of each plan, from verbosity 2. */
+  readonly log?: Log;
   /** Called with failed actions and failed watches. */
   readonly onFailure?: (where: string, failure: Failure | ApiError) => void;
 }
@@ -216,6 +219,7 @@ export function runControllerManager(options: ControllerManagerOptions): Control
   const queueMetrics = new QueueMetrics(clock);
   const loopOf = (controller: Controller) =>
     new ControlLoop({
+      log: options.log,
       queueMetrics,
       client: clientOf(controller.name),
       clock,

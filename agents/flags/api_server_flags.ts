@@ -74,7 +74,7 @@ const SERVER_FLAGS = {
   "service-cluster-ip-range": [serviceRange, "10.96.0.0/16", "IP range for cluster IPs of Services; for dual-stack Services append an IPv6 range, such as fd00:96::/112", "serviceCidr"],
   "service-node-port-range": [portRange, "30000-32767", "ports that Services of type NodePort get", "nodePorts"],
   "runtime-config": [list(apiSwitch), "", "APIs to enable or disable: GROUP/VERSION=true|false, or api/all, api/ga, api/beta, api/alpha"],
-  "profiling": [boolean, "true", "serve /debug/pprof and /debug/api_priority_and_fairness to authorized users"],
+  "profiling": [boolean, "true", "serve /debug/pprof, /debug/flags/v and /debug/api_priority_and_fairness to authorized users"],
   "event-ttl": [seconds, "1h", "how long Events are kept", "eventTtlSeconds"],
   "storage-media-type": [choice(STORAGE_MEDIA_TYPES, "TYPE"), "application/vnd.kubernetes.protobuf", "encoding of built-in kinds in the store from storage version 2; application/json is for programs that read the store"],
   "default-watch-cache-size": [integer(16, 10_000_000), "16384", "maximum number of recent changes cached per resource, from which watches can resume; fewer for large objects", "watchHistory"],

@@ -4,7 +4,6 @@ import {
   boolean,
   choice,
   file,
-  integer,
   list,
   optional,
   path,
@@ -80,7 +79,6 @@ export const TEST_FLAGS = {
   ...OWN_CONTROLLER_FLAGS,
   "allow-privileged": [boolean, "true", "allow privileged containers; false is rejected: forbid them with Pod Security Admission"],
   "feature-gates": [list(featureGate), "", "logged as having no effect; gates that affect security are rejected"],
-  "v": [integer(0), "0", "verbosity of the log: from 1 with information, from 4 with debug messages", "verbosity"],
 } as const satisfies FlagTable;
 
 export type GivenPkiFlags = TableValues<typeof GIVEN_PKI_FLAGS>;

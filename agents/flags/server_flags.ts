@@ -20,6 +20,7 @@ import { KUBELET_FLAGS } from "./kubelet_flags.ts";
 import { OOM_FLAGS } from "./oom_flags.ts";
 import { address, endpoints, seconds, socket } from "./types.ts";
 import { CLUSTER_FLAGS } from "./up_flags.ts";
+import { LOG_FLAGS } from "./log_flags.ts";
 
 const { "datastore-endpoint": _endpoint, ...datastoreFiles } = DATASTORE_FLAGS;
 
@@ -107,6 +108,7 @@ export const AGENT_SECTIONS = {
     "network-policy": CLUSTER_FLAGS["network-policy"],
   },
   "Ingress": AGENT_INGRESS_FLAGS,
+  "Logging": LOG_FLAGS,
 } as const;
 
 // deno-fmt-ignore

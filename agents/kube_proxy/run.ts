@@ -24,6 +24,7 @@ import { planService, type ServicePlan } from "./plan_service.ts";
 import { planStaleFlows } from "./plan_stale_flows.ts";
 import { ProxyMetrics } from "./proxy_metrics.ts";
 import { MAX_TARGETS } from "./limit_endpoints.ts";
+import { logPlan, logsPlans } from "../runtime/plan_log.ts";
 
 /** Services of another proxy, and those that need none. */
 const SELECTOR = "!service.kubernetes.io/service-proxy-name,!service.kubernetes.io/headless";
@@ -284,6 +285,9 @@ class KubeProxy implements RunningKubeProxy {
     this.#changed = new Set();
     this.#triggers = [];
     const plans = new Map(Array.from(keys, (key) => [key, this.#plan(key)]));
+    if (logsPlans()) {
+      for (const [key, plan] of plans) logPlan(this.#config.log, "kube-proxy", key, describe(plan));
+    }
     try {
       if (kind === "full") await dataPlane.replace(this.#nodePlan.network, plans);
       else await dataPlane.change(plans);
@@ -351,6 +355,13 @@ class KubeProxy implements RunningKubeProxy {
       this.#reportFlows(messageOf(error));
     }
   }
+}
+
+function describe(plan: ServicePlan | null): readonly string[] {
+  return plan?.frontends.map(({ address, port, protocol, targets, whenEmpty }) => {
+    const verb = targets.length === 0 ? whenEmpty : "forward";
+    return `${verb} ${address ?? "node"} port ${port}/${protocol} (endpoints: ${targets.length})`;
+  }) ?? ["remove rules"];
 }
 
 function serviceOf({ metadata: { labels, namespace } }: KubeObject): readonly string[] {

@@ -8,6 +8,7 @@ import { MemoryApi } from "../../tests/fakes/memory_api.ts";
 import type { DataPlane, NodeNetwork, ServiceChanges } from "./data_plane.ts";
 import { handleHealth } from "./health_ports.ts";
 import { runKubeProxy, type RunningKubeProxy } from "./run.ts";
+import { verbosityOf } from "../../tests/support/verbosity.ts";
 
 /** `replace a/b=2`: the services of a change, each with its number of targets. */
 class NotedPlane implements DataPlane {
@@ -94,7 +95,7 @@ async function withProxy(work: (world: World) => Promise<void>): Promise<void> {
     nodeName: "n1",
     nodePortAddresses: [],
     clusterCidr: [],
-    log: (_, message) => logged.push(message),
+    log: (_, message, fields) => logged.push(String(fields?.actions ?? message)),
   });
   const seen = () => new Promise<void>((resolve) => setTimeout(resolve, 0));
   try {
@@ -219,5 +220,14 @@ Deno.test("/healthz fails while rules are outdated or the node is being deleted,
     await seen();
     await clock.advance(60_000);
     assert.deepEqual(codes(), [503, 503]);
+  });
+});
+
+Deno.test("verbosity 2 logs the rules of each changed Service", async () => {
+  using _ = verbosityOf(2);
+  await withProxy(async ({ api, logged, seen }) => {
+    await api.delete(services, { namespace: "default", name: "web" });
+    await seen();
+    assert.deepEqual(logged, ["forward 10.96.0.1 port 80/TCP (endpoints: 2)", "remove rules"]);
   });
 });

@@ -41,6 +41,9 @@ import { EventHandlers } from "./event_handlers.ts";
 import { VolumeBinder } from "./storage/volume_binder.ts";
 import { runAs } from "../machine/turns/current_work.ts";
 import type { SchedulerLog } from "./scheduler_log.ts";
+import { logsPlans } from "../runtime/plan_log.ts";
+import type { Log } from "../machine/log.ts";
+import { logDecisions } from "./log_decisions.ts";
 
 /** Number of decisions between two reads of the clock. */
 const CHUNK = 32;
@@ -73,6 +76,8 @@ export interface KubeSchedulerOptions {
   /** Called with each error of a policy that is given by its path or name. */
   readonly onPolicyError?: (problem: string) => void;
   readonly log?: SchedulerLog;
+  /** Receives the actions of each plan, from verbosity 2. */
+  readonly planLog?: Log;
   readonly onAttempt?: AttemptObserver;
   /**
    * Each pod that ends lets all waiting gangs try again. Their repeated failures are reported
@@ -102,6 +107,7 @@ class Runner implements RunningKubeScheduler {
   readonly #client: Client;
   readonly #clock: Clock;
   readonly #log: SchedulerLog;
+  readonly #planLog: Log | undefined;
   readonly #onAttempt: AttemptObserver;
   readonly #repeatMillis: number;
   readonly #informers: InformerSet;
@@ -131,6 +137,7 @@ class Runner implements RunningKubeScheduler {
     this.#client = options.client;
     this.#clock = options.clock;
     this.#log = options.log ?? (() => {});
+    this.#planLog = options.planLog;
     this.#onAttempt = options.onAttempt ?? (() => {});
     this.#repeatMillis = options.repeatMillis ?? 1_000;
     this.#ownsInformers = options.informers === undefined;
@@ -321,6 +328,7 @@ class Runner implements RunningKubeScheduler {
 
   /** @param startedMillis when planning of the first action started */
   #perform(actions: readonly Action[], startedMillis: number): void {
+    if (logsPlans()) logDecisions(this.#planLog, actions);
     const bindings = actions.filter((action) => action.kind === "bind");
     for (const { entry } of bindings) this.#reporter.endRepeats(entry.pod.uid);
     const { free, batches } = toBindingBatches(bindings, this.#preparation, startedMillis);

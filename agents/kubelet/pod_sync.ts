@@ -43,6 +43,8 @@ import { TerminationMessages } from "./status/termination_messages.ts";
 import { tryEach } from "./try_each.ts";
 import { VolumeRefresher } from "./volumes/refresher.ts";
 import { ServiceAccountTokens } from "./volumes/service_account_tokens.ts";
+import { logPlan, logsPlans } from "../runtime/plan_log.ts";
+import { describeAction } from "./describe_action.ts";
 
 const RETRY_MILLIS = 1_000;
 /** Delay between a container's end and the next read, so that several ends share one. */
@@ -351,6 +353,9 @@ export class PodSync {
     });
     this.#probe(known, observed);
     const plan = planPod(sized, observed, memory, clock.nowMillis());
+    if (logsPlans()) {
+      logPlan(this.#config.log, "kubelet", objectKey(pod), plan.actions.map(describeAction));
+    }
     if (plan.actions.length === 0) await this.#reporter.reportBefore(known, observed, plan);
     const isStopping = plan.actions.some(({ kind }) => kind === "stopSandbox");
     if (hasMountedVolumes(observed) && !isStopping) await this.#refresh(pod);

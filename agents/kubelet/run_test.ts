@@ -21,6 +21,7 @@ import { ServiceClient } from "../runtime/grpc/service_client.ts";
 import { runKubelet } from "./run.ts";
 import type { NodeServer } from "./serve/node_server.ts";
 import { until } from "../../tests/until.ts";
+import { verbosityOf } from "../../tests/support/verbosity.ts";
 
 const WEB = { namespace: "default", name: "web" };
 
@@ -77,7 +78,7 @@ class Machine implements AsyncDisposable {
       mountForFiles: () => Promise.resolve(true),
       dns: { clusterServers: [], clusterDomain: "cluster.local" },
       apiServer: { host: "127.0.0.1", port: 6443 },
-      log: (_, message) => void this.logged.push(message),
+      log: (_, message, fields) => void this.logged.push(String(fields?.actions ?? message)),
     });
     this.server = kubelet.server;
     this.stop = () => kubelet.stop();
@@ -505,4 +506,12 @@ Deno.test("a container's back-off ends when the trust bundle of its volume is cr
     await machine.pass(0);
     return machine.calls.some((call) => call.startsWith("startContainer"));
   });
+});
+
+Deno.test("verbosity 2 logs the actions on a pod", async () => {
+  await using machine = await Machine.start();
+  using _ = verbosityOf(2);
+  await machine.create();
+  await until(() => machine.calls.includes("startContainer"));
+  assert.match(machine.logged.join(), /runSandbox \(attempt 0\),.*startContainer c \(attempt 0\)/);
 });

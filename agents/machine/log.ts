@@ -1,20 +1,25 @@
 /** The log of every component. Values must not contain secrets. */
 import { escapeControls, lineWriter } from "../../store/base/process_output.ts";
+import { isLogged } from "../../store/base/verbosity.ts";
 
 export { droppedLines, escapeControls, guardConsole } from "../../store/base/process_output.ts";
+export {
+  currentVerbosity,
+  isVerbose,
+  setVerbosity,
+  VERBOSITY,
+} from "../../store/base/verbosity.ts";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
 /** Writes a structured log line; values must not contain secrets. */
 export type Log = (level: LogLevel, message: string, fields?: Record<string, unknown>) => void;
 
-const RANK: Record<LogLevel, number> = { debug: 0, info: 1, warn: 2, error: 3 };
-
 /**
  * Writes each message as one line to standard error: time, level, message, fields as key=value. A
  * line that can't be written is dropped; the number of dropped lines is logged when writing works
  * again.
- * @param least minimum level
+ * @param least minimum level at verbosity 0
  */
 export function stderrLog(least: LogLevel): Log {
   const format = (level: LogLevel, message: string, fields?: Record<string, unknown>) =>
@@ -23,7 +28,7 @@ export function stderrLog(least: LogLevel): Log {
     return format("warn", "dropped log lines that could not be written", { lines, reason });
   });
   return (level, message, fields) => {
-    if (RANK[level] >= RANK[least]) write(format(level, message, fields));
+    if (isLogged(level, least)) write(format(level, message, fields));
   };
 }
 

@@ -3,20 +3,24 @@ import { systemClock } from "../machine/clock.ts";
 import { serviceUnit } from "../machine/service_manager.ts";
 import type { Operation } from "../up/progress.ts";
 import type { SnapshotPolicy } from "./snapshots/schedule.ts";
+import type { Problem } from "../api/diagnose.ts";
 
 /** @param namedFiles files of flags, by their names in snapshots */
 export function scheduledSnapshots(
   config: SnapshotPolicy & { readonly dataDir: string },
   namedFiles: ReadonlyMap<string, string>,
 ): Operation {
+  let problem: Problem | null = null;
+  const report = (found: Problem | null) => void (problem = found);
   return {
     name: "snapshots",
+    problem: () => problem,
     async start({ log }) {
       const { linkConfiguration } = await import("./snapshots/link_configuration.ts");
       const { preparePassphrase, startSnapshots } = await import("./snapshots/schedule.ts");
       await linkConfiguration(config.dataDir, namedFiles);
       await preparePassphrase(config.dataDir, log);
-      return startSnapshots(config.dataDir, config, { clock: systemClock, log });
+      return startSnapshots(config.dataDir, config, { clock: systemClock, log, report });
     },
   };
 }

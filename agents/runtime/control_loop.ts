@@ -22,6 +22,8 @@ import { ReplacementBackoff } from "./replacement_backoff.ts";
 import type { ApiError } from "../api/status.ts";
 import { FailureLog } from "./failure_log.ts";
 import { PlanMemory } from "./plan_memory.ts";
+import { describeAction, logPlan, logsPlans } from "./plan_log.ts";
+import type { Log } from "../machine/log.ts";
 
 export interface ControlLoopOptions {
   readonly client: Client;
@@ -32,6 +34,8 @@ export interface ControlLoopOptions {
   readonly controller: Controller;
   /** Measures the queue of the controller's keys. Default: no metrics. */
   readonly queueMetrics?: QueueMetrics;
+  /** Receives the actions of each plan, from verbosity 2. */
+  readonly log?: Log;
   /** Called with failures; repeated ones are counted (`failure_log.ts`). */
   readonly onFailure?: (controller: string, key: string, failure: Failure) => void;
 }
@@ -268,6 +272,9 @@ export class ControlLoop {
         controller.plan(key, { view: this.#view, nowMillis, changed, recall, failure }),
     );
     const actions = this.#replacements.limit(key, planned, nowMillis);
+    if (logsPlans()) {
+      logPlan(this.#options.log, controller.name, key, actions.flatMap(describeAction));
+    }
     this.#reportBackoff(key);
     if (!actions.some(needsServer)) {
       return this.#conclude(key, performHere(actions, this.#recorder), 0);

@@ -12,6 +12,7 @@ import { formatMicroTime, formatTime } from "../api/time.ts";
 import type { Client } from "../client/client.ts";
 import { type Clock, sleep, within } from "../machine/clock.ts";
 import { EventCorrelator, type Occurrence, type Series } from "./event_correlator.ts";
+import { addDroppedEvents } from "./dropped_events.ts";
 
 export interface EventNote extends Occurrence {
   /** The action in progress, such as Binding. */
@@ -84,7 +85,7 @@ export class EventRecorder {
   }
 
   record(note: EventNote): void {
-    if (!this.#hasRoom()) return;
+    if (!this.#hasRoom(1)) return;
     const nowMillis = this.#options.clock.nowMillis();
     const series = this.#correlator.correlate(note, nowMillis);
     if (series !== null) this.#enqueue(note, series, nowMillis);
@@ -92,18 +93,24 @@ export class EventRecorder {
 
   /** Like `record`, but each Event is written only once, with its total count. */
   recordAll(notes: readonly EventNote[]): void {
-    if (!this.#hasRoom()) return;
+    if (!this.#hasRoom(notes.length)) return;
     const nowMillis = this.#options.clock.nowMillis();
     const last = new Map(notes.map((note) => [this.#correlator.correlate(note, nowMillis), note]));
     for (const [series, note] of last) if (series !== null) this.#enqueue(note, series, nowMillis);
   }
 
-  #hasRoom(): boolean {
+  #hasRoom(count: number): boolean {
     if (this.#stopped) return false;
     if (this.#queuedBytes < QUEUE_BYTES) return true;
     if (!this.#hasWarned) this.#options.warn(FULL_QUEUE);
     this.#hasWarned = true;
+    this.#drop(count, "its queue is full");
     return false;
+  }
+
+  #drop(count: number, reason: string): void {
+    const { clock, component } = this.#options;
+    addDroppedEvents({ count, component, reason, lastMillis: clock.nowMillis() });
   }
 
   #enqueue(note: EventNote, series: Series, nowMillis: number): void {
@@ -212,6 +219,7 @@ export class EventRecorder {
     for (const next of events) {
       for (let attempt = 1; attempt <= TRIES && !this.#stopped; attempt++) {
         if (await this.#write(next)) break;
+        if (attempt === TRIES) this.#drop(1, "the API server was unavailable or overloaded");
         await sleep(this.#options.clock, RETRY_MILLIS);
       }
       this.#queuedBytes -= bytesOf(next);
@@ -245,9 +253,16 @@ export class EventRecorder {
       if (error.code === 503 || error.code === 504 || error.code === 429) return false;
       // Rejected, for example in a terminating namespace: a retry would fail too.
       [series.count, series.name] = [0, null];
+      if (isLoss(error)) this.#drop(1, error.message);
       return true;
     }
   }
+}
+
+/** False if the Event exists already, or if its namespace is deleted. */
+function isLoss({ code, status }: ApiError): boolean {
+  return code !== 404 && code !== 409 &&
+    !status.details?.causes?.some(({ reason }) => reason === "NamespaceTerminating");
 }
 
 /** Builds one key for consecutive events of an object. */

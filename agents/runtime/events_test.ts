@@ -4,6 +4,7 @@ import { events } from "../api/resources.ts";
 import { failure, MemoryApi } from "../../tests/fakes/memory_api.ts";
 import { ManualClock, settle } from "../machine/manual_clock.ts";
 import { type EventNote, EventRecorder } from "./events.ts";
+import { droppedEvents } from "./dropped_events.ts";
 
 const about = {
   apiVersion: "v1",
@@ -229,6 +230,7 @@ Deno.test("events: only recent objects are remembered", async () => {
 Deno.test("events: a full queue drops new ones, with one warning each time", async () => {
   const { api, recorder, note, warnings } = world();
   const large = note("A", "x".repeat(1024 * 1024));
+  const before = droppedEvents()?.count ?? 0;
   for (const round of [1, 2]) {
     for (let index = 0; index < 40; index++) {
       recorder.record({ ...large, about: { ...about, metadata: { name: `${round}-${index}` } } });
@@ -238,4 +240,5 @@ Deno.test("events: a full queue drops new ones, with one warning each time", asy
     assert.deepEqual([api.all("events").length, warnings.length], [32 * round, round]);
   }
   assert.match(warnings[0], /^dropping new Events/);
+  assert.equal(droppedEvents()?.count, before + 16);
 });

@@ -18,6 +18,8 @@ export interface ReachedLimit extends Problem {
 interface Entry {
   /** Set by `hold`. */
   held: Problem | null;
+  /** Set by `follow`. */
+  read?: () => Problem | null;
   /** Of the last `hit`. */
   describe: (() => Problem) | null;
   hits: number;
@@ -72,6 +74,11 @@ export class Limits {
     }
   }
 
+  /** Shows the problem of a part that logs it itself, and that does not affect readiness. */
+  follow(limit: string, read: () => Problem | null): void {
+    this.#entry(limit).read = read;
+  }
+
   /** The limits that are held, or were hit in the last minute. */
   reached(): readonly ReachedLimit[] {
     return [...this.#entries].flatMap(([limit, entry]) => {
@@ -107,9 +114,9 @@ export class Limits {
     ];
   };
 
-  #problemOf({ describe, held, hitMillis }: Entry): Problem | null {
+  #problemOf({ describe, held, hitMillis, read }: Entry): Problem | null {
     const isRecent = this.#clock.nowMillis() - hitMillis < SHOWN_MILLIS;
-    return held ?? (isRecent ? describe?.() ?? null : null);
+    return held ?? read?.() ?? (isRecent ? describe?.() ?? null : null);
   }
 
   #warn(limit: string, entry: Entry, describe: () => Problem, stage = ""): void {

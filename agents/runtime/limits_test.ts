@@ -40,3 +40,13 @@ Deno.test("a held limit is shown until it ends, and a flapping one does not fill
   }
   assert.deepEqual(logged, ["warn it is full", "info the server is below a limit again"]);
 });
+
+Deno.test("a followed problem is shown while it lasts, and does not affect readiness", () => {
+  const limits = new Limits({ clock: { nowMillis: () => 0 }, log: () => {} });
+  const problems = [{ what: "failed", advice: "repair it" }];
+  limits.follow("snapshots", () => problems[0] ?? null);
+  assert.deepEqual(limits.reached(), [{ limit: "snapshots", ...problems[0] }]);
+  assert.equal(limits.held().size, 0);
+  problems.pop();
+  assert.deepEqual(limits.reached(), []);
+});

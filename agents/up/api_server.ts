@@ -29,7 +29,7 @@ import { ServerCapacity } from "../apiserver/capacity/capacity.ts";
 import type { Datastore } from "./datastore/datastore.ts";
 import { readKubeletClient } from "./files/kubelet_client_files.ts";
 import { checkAddress } from "./listen_address.ts";
-import type { Step } from "./progress.ts";
+import type { Operation, Step } from "./progress.ts";
 import { ReloadCounters } from "./files/reloadable_file.ts";
 import { followRing, hadOwnFile, noteOwnFile } from "../apiserver/shared_values/follow_ring.ts";
 import { readSecurity } from "./files/security_files.ts";
@@ -66,6 +66,8 @@ export interface ServingDeps {
   readonly components?: ApiServerPorts["components"];
   readonly metrics?: ApiServerPorts["metrics"];
   readonly forks?: ApiServerPorts["forks"];
+  /** The server reports their problems with its limits. */
+  readonly operations?: readonly Operation[];
   readonly log: Log;
 }
 
@@ -210,7 +212,7 @@ export function checkConfig(server: ApiServerConfig, log: Log): void {
 async function create(
   config: ApiServerConfig,
   tokenAuthFile: string | null,
-  { datastore, kubelets, components, forks, metrics, log, onRenewal }:
+  { datastore, kubelets, components, forks, metrics, log, onRenewal, operations = [] }:
     & ServingDeps
     & Pick<ApiServerPorts, "onRenewal">,
 ): Promise<ApiServer> {
@@ -220,6 +222,7 @@ async function create(
     : await watchTokenFile(tokenAuthFile, { every, log });
   const { consistentReads, store, thread } = datastore;
   const limits = new Limits({ clock: systemClock, log });
+  for (const { name, problem } of operations) if (problem) limits.follow(name, problem);
   const name = formatHostPort(config.advertiseAddress, config.port);
   const sharesAs = consistentReads === "quorum" ? name : null;
   const capacity = new ServerCapacity({ store, thread, sharesAs, limits, clock: systemClock });

@@ -259,8 +259,7 @@ async function startControlPlane(
   const forks = new ForkProcess(() => access());
   const server = await progress.step("API server", () =>
     prepared.startServer({
-      datastore,
-      kubelets,
+      ...{ datastore, kubelets, operations: config.operations },
       components: () => Array.from(health, ([name, problem]) => ({ name, problem })),
       metrics: () => metrics.flatMap((lines) => lines()),
       // A fork's UI listens on 127.0.0.1, and a server is rarely the browser's machine.

@@ -102,6 +102,7 @@ async function startControllers(
         serviceCidrs: config.settings.serviceCidr.split(","),
       },
     },
+    log,
     onFailure: (where, failure) => log("warn", `${where}: ${failure.message}`),
   });
   await manager.ready;
@@ -150,6 +151,7 @@ async function startScheduler(
     document,
     extenders,
     policy,
+    planLog: log,
     log: (message, fields) => log("warn", message, fields),
   });
   const profiles = [...running.scheduler.profiles.keys()].join(", ");

@@ -4,6 +4,7 @@
  */
 import type { Client } from "../client/client.ts";
 import type { Log } from "../machine/log.ts";
+import type { Problem } from "../api/diagnose.ts";
 
 export interface OperationContext {
   /** Name of this server or node; null = `balsa up`. */
@@ -16,6 +17,8 @@ export interface OperationContext {
 export interface Operation {
   readonly name: string;
   readonly start: (context: OperationContext) => Promise<Part["stop"]>;
+  /** Its current failure on a server, for `balsa status` and the metrics. */
+  readonly problem?: () => Problem | null;
 }
 
 export interface RunningCluster {

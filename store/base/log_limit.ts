@@ -1,7 +1,8 @@
 /**
  * Rate limit for log messages that clients can trigger. The first message of a kind is logged
  * immediately, then at most one per minute, with the number of suppressed ones. Kinds are limited
- * independently, up to a maximum number of kinds. It uses no timers.
+ * independently, up to a maximum number of kinds; the next line counts those beyond it as `omitted`.
+ * It uses no timers.
  */
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
@@ -15,6 +16,8 @@ const PERIOD_MILLIS = 60_000;
 /** Most kinds that are limited separately, as a client may be able to invent new ones. */
 const MAX_KINDS = 64;
 const MAX_TEXT = 200;
+/** Fields that show one occurrence, and don't distinguish kinds. */
+const EXAMPLES: readonly string[] = ["address", "request", "userAgent"];
 
 interface Kind {
   /** Held back until then, milliseconds. */
@@ -24,30 +27,34 @@ interface Kind {
 
 /**
  * @param now monotonic milliseconds
- * @returns a log whose lines count as one kind when all but `address` is the same
+ * @param maxText longer values are truncated
+ * @returns a log whose lines count as one kind if they differ only in the fields of EXAMPLES
  */
-export function limitLog(log: Log, now: () => number): Log {
+export function limitLog(log: Log, now: () => number, maxText: number = MAX_TEXT): Log {
   const kinds = new Map<string, Kind>();
+  let omitted = 0;
   return (level, message, fields = {}) => {
-    const { address, ...rest } = fields;
-    const short = Object.fromEntries(
-      Object.entries(rest).map(([name, value]) => [name, String(value).slice(0, MAX_TEXT)]),
-    );
-    const name = `${message} ${JSON.stringify(short)}`;
+    const short = Object.entries(fields).filter(([, value]) => value !== undefined)
+      .map(([name, value]) => [name, String(value).slice(0, maxText)]);
+    const name = `${message} ${JSON.stringify(short.filter(([name]) => !EXAMPLES.includes(name)))}`;
     const moment = now();
     const known = kinds.get(name);
     if (known !== undefined && moment < known.until) {
       known.repeated++;
       return;
     }
-    if (known === undefined && kinds.size >= MAX_KINDS && !forgetOne(kinds, moment)) return;
+    if (known === undefined && kinds.size >= MAX_KINDS && !forgetOne(kinds, moment)) {
+      omitted++;
+      return;
+    }
     kinds.set(name, { until: moment + PERIOD_MILLIS, repeated: 0 });
     const repeated = known?.repeated ?? 0;
     log(level, message, {
-      ...short,
-      ...(address === undefined ? {} : { address }),
+      ...Object.fromEntries(short),
       ...(repeated === 0 ? {} : { repeated }),
+      ...(omitted === 0 ? {} : { omitted }),
     });
+    omitted = 0;
   };
 }
 

@@ -33,4 +33,5 @@ Deno.test("the number of kinds is bounded, and expired kinds free their slots", 
   wait(60_000);
   log("warn", "refused", { detail: "another" });
   equal(lines.length, 65);
+  equal(lines[64], 'warn refused {"detail":"another","omitted":936}');
 });

@@ -22,6 +22,7 @@ import { parseListenUrl } from "./listen_url.ts";
 import { Http2Server, type Listening, type TlsServerConfig } from "../base/http2/server.ts";
 import { commonNameOf, type PeerIdentity } from "../base/http2/socket.ts";
 import type { Http2Stream } from "../base/http2/stream.ts";
+import { type RejectionLog, rejectionLog } from "../base/rejection_log.ts";
 
 /** etcd accepts messages this much larger than a request, for their other fields. */
 const MESSAGE_OVERHEAD_BYTES = 512 * 1024;
@@ -75,7 +76,12 @@ export async function serveEtcd(
   const refused = (detail: string, address?: string) =>
     log("warn", "rejected a client connection", { detail, address });
   const parts = { timer: deps.timer, refused, warn: (detail: string) => log("warn", detail) };
-  const clients = clientServer(config, member, parts);
+  const clients = clientServer(
+    config,
+    member,
+    parts,
+    rejectionLog(deps.log, () => deps.timer.now()),
+  );
   const scrapers = httpServer(metricsHandler(member, config), parts);
   const { tls } = config;
   const listening: Listening[] = [];
@@ -119,6 +125,7 @@ function clientServer(
   config: ServeConfig,
   member: MemberApi,
   { timer, refused, warn }: ServerParts,
+  logRejection: RejectionLog,
 ): Http2Server {
   const maxRequestBytes = config.maxRequestBytes ?? DEFAULT_MAX_REQUEST_BYTES;
   const maxMessageBytes = maxRequestBytes + MESSAGE_OVERHEAD_BYTES;
@@ -126,6 +133,7 @@ function clientServer(
     maxRequestBytes,
     maxTxnOps: config.maxTxnOps ?? 128,
     certificateUsers: config.tls?.requireCert === true,
+    logRejection,
   };
   const methods = etcdMethods(member, options);
   const grpc = new GrpcServer(methods, {

@@ -7,7 +7,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import type { Watched } from "../../client/informer.ts";
 import { objectKey } from "../../client/lister.ts";
 import { type Clock, within } from "../../machine/clock.ts";
-import type { Log } from "../../machine/log.ts";
+import { currentVerbosity, type Log } from "../../machine/log.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
 import type { DnsServer, DnsSources } from "../dns/serve.ts";
 import type { ProxyContext, ProxyServer, ProxySettings, ProxyState } from "../ingress/serve.ts";
@@ -154,7 +154,7 @@ export class TrafficFeed {
     [this.#unsent, this.#changes, this.#next] = [{}, new Map(), Promise.withResolvers()];
     const cancel = this.options.clock.after(RESPONSE_MILLIS, () => this.#disconnect());
     try {
-      const status = await sendUpdate(connection, update);
+      const status = await sendUpdate(connection, { ...update, verbosity: currentVerbosity() });
       const before = this.#proxy;
       this.#proxy = status.proxy ?? CLOSED;
       if (!equalJson(before, this.#proxy)) this.#onPorts();

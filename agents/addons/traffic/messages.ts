@@ -29,6 +29,8 @@ export interface Served {
 export interface Update extends Served {
   readonly changes?: ReadonlyMap<SourceName, ObjectChanges>;
   readonly wantsMetrics?: boolean;
+  /** That of the agent, which the service adopts. */
+  readonly verbosity?: number;
 }
 
 export interface Status {

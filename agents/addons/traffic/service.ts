@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { deserialize, serialize } from "node:v8";
 import type { ConfigMap, EndpointSlice, Pod, Service } from "../../api/types.ts";
 import { systemClock as clock } from "../../machine/clock.ts";
-import { type Log, messageOf } from "../../machine/log.ts";
+import { isVerbose, type Log, messageOf, setVerbosity, VERBOSITY } from "../../machine/log.ts";
 import { followResolvConf } from "../../machine/resolv_conf.ts";
 import { LocalDns, type OpenedSocket } from "../dns/serve.ts";
 import { LocalProxy } from "../ingress/serve.ts";
@@ -86,11 +86,17 @@ export class TrafficService {
     }
   }
 
-  async #apply({ changes, wantsMetrics, ...served }: Update): Promise<Status> {
+  async #apply({ changes, verbosity, wantsMetrics, ...served }: Update): Promise<Status> {
+    if (verbosity !== undefined) setVerbosity(verbosity);
     const { dns, ingress } = served;
     const context = { clock, log: this.log, sources: this.#sources };
     this.#served = { ...this.#served, ...served };
     changes?.forEach((ofSource, name) => this.#sources[name].apply(ofSource));
+    if (isVerbose(VERBOSITY.plans)) {
+      for (const [source, { objects }] of changes ?? []) {
+        this.log("info", "received changes from the agent", { source, objects: objects.size });
+      }
+    }
     if (ingress) {
       this.#proxy ??= new LocalProxy(ingress.settings, {
         ...context,

@@ -13,6 +13,7 @@ import { runIngress } from "../ingress/run.ts";
 import { TrafficFeed } from "./feed.ts";
 import { sendUpdate, SOCKET_FILE } from "./messages.ts";
 import { startCommand } from "../../machine/start_command.ts";
+import { verbosityOf } from "../../../tests/support/verbosity.ts";
 
 const { HOST, keepSecret, pairFor, pathTo, route } = world;
 const log = () => {};
@@ -34,17 +35,21 @@ async function newSettings() {
 const connectTo = (directory: string) =>
   Deno.connect({ transport: "unix", path: join(directory, SOCKET_FILE) });
 
-async function startService(stack: AsyncDisposableStack, used?: string) {
+async function startService(
+  stack: AsyncDisposableStack,
+  used?: string,
+  stderr: "inherit" | "piped" = "inherit",
+) {
   const directory = used ??
     stack.adopt(Deno.makeTempDirSync(), (path) => Deno.remove(path, { recursive: true }));
   const { command: [program, ...args], environment: env } = startCommand(["traffic", directory]);
-  const child = new Deno.Command(program, { args, env, stdin: "null" }).spawn();
+  const child = new Deno.Command(program, { args, env, stdin: "null", stderr }).spawn();
   let status: Promise<Deno.CommandStatus> | undefined;
   const stop = (signal: Deno.Signal) => status ??= (child.kill(signal), child.status);
   stack.defer(async () => void await stop("SIGKILL"));
   (await untilPasses(() => connectTo(directory))).close();
   const has = (text: string) => Deno.readTextFileSync(join(directory, "state")).includes(text);
-  return { directory, has, stop };
+  return { child, directory, has, stop };
 }
 
 async function startSite(stack: AsyncDisposableStack) {
@@ -241,4 +246,18 @@ Deno.test("a successor opens the TCP ports of Gateways beside its predecessor, a
   assert.deepEqual(await closedPorts(second, { ingress: { settings, routes } }), [`udp ${port}`]);
   await first.stop("SIGTERM");
   await untilPasses(async () => assert.deepEqual(await closedPorts(second), []));
+});
+
+Deno.test("the service adopts the verbosity of its agent", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { child, directory, stop } = await startService(stack, undefined, "piped");
+  const names = watchNames({ client: new MemoryApi(clock).client(), clock, log });
+  const connect = () => connectTo(directory);
+  const feed = new TrafficFeed({ clock, log, connect, onComplete: () => Promise.resolve() });
+  stack.defer(() => [names, feed].forEach((one) => one.stop()));
+  using _ = verbosityOf(2);
+  await names.ready;
+  await feed.serve({}, names.sources);
+  await stop("SIGKILL");
+  assert.match(await new Response(child.stderr).text(), /from the agent source=services/);
 });

@@ -8,7 +8,7 @@ import { groupResourceOf } from "../../api/resource_names.ts";
 import type { AdmissionChain, AdmissionStep, WriteDependencies } from "../dependencies.ts";
 import type { AdmissionRequest, AdmissionRound } from "../requests/admission_request.ts";
 import { sizeError } from "../../api/kinds/size_limits.ts";
-import { type ApiError, forbidden, invalid } from "../../api/status.ts";
+import { ApiError, forbidden, invalid } from "../../api/status.ts";
 
 export interface AdmissionPlugin {
   readonly name: string;
@@ -140,13 +140,31 @@ function runFrom(
   request: AdmissionRequest,
   deps: WriteDependencies,
 ): void | Promise<void> {
-  for (let at = from; at < looks.length; at++) {
-    const pending = looks[at](request, deps);
-    if (pending !== undefined) {
-      return pending.then(() => runFrom(at + 1, looks, request, deps));
+  try {
+    for (let at = from; at < looks.length; at++) {
+      const pending = looks[at](request, deps);
+      if (pending !== undefined) {
+        return pending.then(
+          () => runFrom(at + 1, looks, request, deps),
+          (error) => rethrow(request, error),
+        );
+      }
     }
+  } catch (error) {
+    rethrow(request, error);
   }
-  return undefined;
+}
+
+/** Adds the cause for the log to a plugin's error. */
+function rethrow({ resource }: AdmissionRequest, error: unknown): never {
+  if (!(error instanceof ApiError)) throw error;
+  let cause = error.message;
+  if (resource.plural === "secrets" && error.quota === undefined) {
+    const [author = "a plugin"] = /(webhook|[Pp]olicy) ["'][\w.-]+["']/.exec(cause) ?? [];
+    cause = `${author}; its message is omitted, as it can quote the Secret`;
+  }
+  error.detail = `admission: ${cause}`;
+  throw error;
 }
 
 /**

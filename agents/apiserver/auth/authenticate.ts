@@ -20,7 +20,17 @@ export type TokenVerdict =
     /** Audiences of the token, if it contains any. */
     readonly audiences?: readonly string[];
   }
-  | { readonly kind: "refused"; readonly reason: string };
+  | {
+    readonly kind: "refused";
+    /** For the client of a TokenReview. */
+    readonly reason: string;
+    /** The exact cause, only for the log; it never contains the token. Absent = the reason. */
+    readonly detail?: string;
+  };
+
+export function invalidToken(detail: string): TokenVerdict {
+  return { kind: "refused", reason: "invalid bearer token", detail };
+}
 
 /** A source that verifies one type of bearer token. */
 export interface TokenSource {
@@ -34,6 +44,8 @@ export interface TokenSource {
     token: string,
     audiences: readonly string[],
   ): TokenVerdict | null | Promise<TokenVerdict | null>;
+  /** For the log, if no source recognises a token: why this one did not; null = it has no hint. */
+  explain?(token: string): string | null;
   /** Closes its connections; absent if it has none. */
   close?(): void;
 }
@@ -46,11 +58,17 @@ export type AnonymousAccess = "all" | "health" | "none" | readonly string[];
 
 export type Authentication =
   | { readonly kind: "user"; readonly user: UserInfo }
-  | { readonly kind: "refused" };
+  | { readonly kind: "refused"; readonly reason: string };
 
 const ANONYMOUS_RESPONSE: Authentication = { kind: "user", user: ANONYMOUS };
-const REFUSED: Authentication = { kind: "refused" };
-const INVALID: TokenVerdict = { kind: "refused", reason: "invalid bearer token" };
+const UNVERIFIED: Authentication = {
+  kind: "refused",
+  reason: "the client certificate has expired or was rejected",
+};
+const NO_CREDENTIALS: Authentication = {
+  kind: "refused",
+  reason: "no bearer token or client certificate names a user, and this path is not anonymous",
+};
 const CREDENTIAL_ID = "authentication.kubernetes.io/credential-id";
 const HEALTH_PATH = /^\/(healthz|livez|readyz)$/;
 
@@ -97,7 +115,7 @@ export class Authenticator {
   ): Authentication | Promise<Authentication> {
     if (peerUser !== null) return { kind: "user", user: peerUser };
     const match = authorization ? /^ *bearer +(\S+)/i.exec(authorization) : null;
-    if (match === null) return isUnverified ? REFUSED : this.#nameless(path);
+    if (match === null) return isUnverified ? UNVERIFIED : this.#nameless(path);
     const verdict = this.verify(match[1], []);
     return verdict instanceof Promise ? verdict.then(authenticationOf) : authenticationOf(verdict);
   }
@@ -131,7 +149,10 @@ export class Authenticator {
       }
       if (verdict !== null) return verdict;
     }
-    return INVALID;
+    const hints = sources.flatMap((source) =>
+      source.knowsAudiences || isForUs ? source.explain?.(token) ?? [] : []
+    );
+    return invalidToken(["no authenticator accepts the bearer token", ...hints].join("; "));
   }
 
   #nameless(path: string): Authentication {
@@ -139,12 +160,14 @@ export class Authenticator {
     const isLetIn = typeof anonymous === "string"
       ? anonymous === "all" || (anonymous === "health" && HEALTH_PATH.test(path))
       : anonymous.includes(path);
-    return isLetIn ? ANONYMOUS_RESPONSE : REFUSED;
+    return isLetIn ? ANONYMOUS_RESPONSE : NO_CREDENTIALS;
   }
 }
 
 function authenticationOf(verdict: TokenVerdict): Authentication {
-  return verdict.kind === "accepted" ? { kind: "user", user: verdict.user } : REFUSED;
+  return verdict.kind === "accepted"
+    ? { kind: "user", user: verdict.user }
+    : { kind: "refused", reason: verdict.detail ?? verdict.reason };
 }
 
 /**
@@ -157,6 +180,7 @@ export function staticTokenSource(tokens: () => readonly StaticToken[]): TokenSo
       const known = tokens().find((entry) => isSame(entry.token, token));
       return known === undefined ? null : { kind: "accepted", user: known.user };
     },
+    explain: () => tokens().length === 0 ? null : "it is not in --token-auth-file",
   };
 }
 

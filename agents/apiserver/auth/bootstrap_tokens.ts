@@ -10,6 +10,7 @@ import { isSame, type TokenSource } from "./authenticate.ts";
 const TOKEN = /^([a-z0-9]{6})\.([a-z0-9]{16})$/;
 const SECRET_PREFIX = "bootstrap-token-";
 const SECRET_TYPE = "bootstrap.kubernetes.io/token";
+const USAGE = "usage-bootstrap-authentication";
 const DEFAULT_GROUP = "system:bootstrappers";
 const GROUP = /^system:bootstrappers:[a-z0-9:-]{0,255}[a-z0-9]$/;
 
@@ -26,7 +27,7 @@ export function bootstrapTokenSource({ secret, nowMillis }: BootstrapOptions): T
       if (match === null) return null;
       const [, id, secretPart] = match;
       const found = secret(SECRET_PREFIX + id);
-      if (found === undefined || !isUsable(found, id, nowMillis())) return null;
+      if (found === undefined || problemOf(found, id, nowMillis()) !== null) return null;
       if (!isSame(dataOf(found, "token-secret"), secretPart)) return null;
       const groups = extraGroupsOf(found);
       if (groups === null) return null;
@@ -38,16 +39,30 @@ export function bootstrapTokenSource({ secret, nowMillis }: BootstrapOptions): T
         },
       };
     },
+    explain(token) {
+      const [, id] = TOKEN.exec(token) ?? [];
+      if (id === undefined) return null;
+      const found = secret(SECRET_PREFIX + id);
+      // The ID is public only if this is a bootstrap token.
+      if (found === undefined) {
+        return "no bootstrap token has its ID: it has expired or was deleted";
+      }
+      const problem = problemOf(found, id, nowMillis()) ??
+        (extraGroupsOf(found) === null ? "has invalid auth-extra-groups" : "has another secret");
+      return `bootstrap token ${id} ${problem}`;
+    },
   };
 }
 
-function isUsable(secret: KubeObject, id: string, nowMillis: number): boolean {
-  if (secret.metadata.deletionTimestamp !== undefined || secret.type !== SECRET_TYPE) return false;
-  if (dataOf(secret, "token-id") !== id) return false;
-  if (dataOf(secret, "usage-bootstrap-authentication") !== "true") return false;
+/** @returns why the Secret's token can't be used; null if it can */
+function problemOf(secret: KubeObject, id: string, nowMillis: number): string | null {
+  if (secret.metadata.deletionTimestamp !== undefined) return "is being deleted";
+  if (secret.type !== SECRET_TYPE) return `is not in a Secret of type ${SECRET_TYPE}`;
+  if (dataOf(secret, "token-id") !== id) return "has another token-id in its Secret";
+  if (dataOf(secret, USAGE) !== "true") return `lacks ${USAGE}`;
   const expiration = dataOf(secret, "expiration");
   // A time that can't be read has passed.
-  return expiration === "" || Date.parse(expiration) > nowMillis;
+  return expiration === "" || Date.parse(expiration) > nowMillis ? null : "has expired";
 }
 
 /** @returns null if one of them is not allowed for such a token */

@@ -60,9 +60,12 @@ providerTest("OIDC: accepts valid ID tokens, rejects others", async (provider) =
     ["early", await tokenOf(provider, { ...good, nbf: past + 3600 })],
   ];
   for (const [name, bad] of refused) {
-    assert.equal((await source.verify(bad))?.kind, "refused", name);
+    const found = await source.verify(bad);
+    assert.equal(found?.kind, "refused", name);
+    said.push(found);
     assert(!JSON.stringify(said).includes(bad), "a log holds no token");
   }
+  assert.match(JSON.stringify(said), /expected audience \[balsa\], got \[other\]/);
   assert.equal(source.verify(await tokenOf(provider, { ...good, iss: "https://x" })), null);
   for (const odd of ["", "a.b.c", "opaque"]) assert.equal(source.verify(odd), null);
   const discoveries = provider.asked.filter((path) => path.includes("well-known"));

@@ -170,6 +170,7 @@ tlsTest("client certificate: an invalid one returns 401 with a log message", asy
   const ca = api.server.pki.ca.certificate;
   for (const [name, client, reason] of await unverified(api.server.pki.ca)) {
     logged.length = 0;
+    api.clock.jump(60_000);
     for (const path of ["/api/v1/namespaces", "/healthz"]) {
       const response = await get(port, { ca, client, path });
       assert.equal(response.status, 401, `${name} ${path}`);
@@ -177,13 +178,13 @@ tlsTest("client certificate: an invalid one returns 401 with a log message", asy
     }
     assert.equal(await statusOverHttp2(port, { ca, client }), 401, name);
     assert.equal((await get(port, { ca, client, token: "let-me-in" })).status, 200, name);
-    await until(() => logged.length >= 4);
-    for (const { message, fields } of logged) {
-      assert.equal(message, "client certificate rejected");
-      assert.match(String(fields?.reason), reason);
-      assert.match(String(fields?.subject), /CN=kubernetes-admin/);
-      assert.equal(fields?.address, "127.0.0.1");
-    }
+    await until(() => logged.length >= 2);
+    const messages = logged.map(({ message }) => message);
+    assert.deepEqual(messages, ["client certificate rejected", "rejected a request"], "each once");
+    const [{ fields }] = logged;
+    assert.match(String(fields?.reason), reason);
+    assert.match(String(fields?.subject), /CN=kubernetes-admin/);
+    assert.equal(fields?.address, "127.0.0.1");
   }
 });
 

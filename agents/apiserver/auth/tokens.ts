@@ -6,9 +6,10 @@
 import { compactVerify, decodeJwt, decodeProtectedHeader, jwtVerify, SignJWT } from "jose";
 import { TextCache } from "../../api/text/text_cache.ts";
 import type { UserInfo } from "../../api/meta.ts";
-import type { TokenSource, TokenVerdict } from "./authenticate.ts";
+import { invalidToken, type TokenSource, type TokenVerdict } from "./authenticate.ts";
 import { AUTHENTICATED_GROUP } from "./authorize.ts";
 import { readTokenKey, readVerificationKey, type VerificationKey } from "./token_keys.ts";
+import { jwtProblem } from "./jwt/jwt_problem.ts";
 
 /** The object that the token is bound to: the token is valid as long as it exists. */
 export interface BoundObject {
@@ -94,7 +95,9 @@ const MAX_VERIFIED = { entries: 4096, chars: 8 * 1024 * 1024 } as const;
  */
 const RENEWED_SECONDS = 3607;
 const EXTENDED_SECONDS = 365 * 24 * 3600;
-export const REFUSED: TokenVerdict = { kind: "refused", reason: "invalid bearer token" };
+export const UNSIGNED: TokenVerdict = invalidToken(
+  "service account token: no key of this cluster has signed it",
+);
 
 /** Signs and verifies the tokens of one cluster. */
 export class TokenAuthority implements TokenSource {
@@ -198,20 +201,22 @@ export class TokenAuthority implements TokenSource {
     return false;
   }
 
+  explain(token: string): string | null {
+    const issuer = issuerOf(token);
+    return issuer === null ? null : `its issuer ${issuer} is not configured`;
+  }
+
   #isOurs(token: string): boolean {
-    try {
-      return this.#options.issuers.includes(decodeJwt(token).iss ?? "");
-    } catch {
-      return false;
-    }
+    return this.#options.issuers.includes(issuerOf(token) ?? "");
   }
 
   async #verifyOurs(token: string, requested: readonly string[]): Promise<TokenVerdict> {
+    const audience = [...requested.length > 0 ? requested : this.audiences];
     for (const { key, algorithm } of this.#keysFor(token)) {
       try {
         const { payload } = await jwtVerify(token, key, {
           issuer: [...this.#options.issuers],
-          audience: [...requested.length > 0 ? requested : this.audiences],
+          audience,
           algorithms: [algorithm],
           currentDate: new Date(this.#options.nowMillis()),
         });
@@ -224,11 +229,13 @@ export class TokenAuthority implements TokenSource {
         const verified = { claims, user, audiences, untilMillis };
         if (requested.length === 0) this.#verified.set(token, verified);
         return await this.#admitSurely(verified);
-      } catch {
-        // Another key may have signed it.
+      } catch (error) {
+        // Without verified claims, another key can have signed it.
+        if (!("payload" in Object(error))) continue;
+        return invalidToken(`service account token: ${jwtProblem(error, audience)}`);
       }
     }
-    return REFUSED;
+    return UNSIGNED;
   }
 
   /** The key that a token refers to; if it is unknown, all keys for the token's algorithm. */
@@ -257,15 +264,27 @@ export class TokenAuthority implements TokenSource {
     const isAlive = (kind: string, of: Named | undefined, at = namespace) =>
       this.#options.isAlive({ kind, namespace: at, name: of?.name ?? "", uid: of?.uid ?? "" });
     if (!isAlive("ServiceAccount", serviceaccount)) {
-      return { kind: "refused", reason: "service account has been deleted" };
+      const detail = `token of ${user.name}: its ServiceAccount was deleted or recreated`;
+      return { kind: "refused", reason: "service account has been deleted", detail };
     }
     // In a pod's token, the node is only informative; a token without a pod is bound to its node.
     const isBound = (pod === undefined || isAlive("Pod", pod)) &&
       (secret === undefined || isAlive("Secret", secret)) &&
       (node === undefined || pod !== undefined || isAlive("Node", node, ""));
-    return isBound
-      ? { kind: "accepted", user, audiences }
-      : { kind: "refused", reason: "service account token has been invalidated" };
+    if (isBound) return { kind: "accepted", user, audiences };
+    const bound = `${pod ? "Pod" : secret ? "Secret" : "Node"} ${(pod ?? secret ?? node)?.name}`;
+    const detail = `token of ${user.name}: it is bound to ${bound}, which was deleted or recreated`;
+    return { kind: "refused", reason: "service account token has been invalidated", detail };
+  }
+}
+
+/** Not verified. Null if the token is not a JWT with an issuer. */
+function issuerOf(token: string): string | null {
+  try {
+    const { iss } = decodeJwt(token);
+    return typeof iss === "string" ? iss : null;
+  } catch {
+    return null;
   }
 }
 

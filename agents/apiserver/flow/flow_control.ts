@@ -59,6 +59,7 @@ interface UserFlows {
 
 /** Requests that wait in the same queues. */
 interface Flow {
+  readonly match: FlowMatch;
   readonly level: LevelState;
   readonly counts: SchemaCounts;
   readonly fair: FairLevel<WaitingRun>;
@@ -157,7 +158,7 @@ export class FlowControl {
     let run!: WaitingRun;
     const turn = new Promise<number>((resolve) => run = resolve);
     const arrival = fair.arrive(run, seats, hand);
-    if (arrival.kind === "refuse") throw refusal(counts, arrival.reason);
+    if (arrival.kind === "refuse") throw refusal(flow, arrival.reason);
     if (arrival.kind === "run") throw new Error("a request that found no seat found one");
     const { waiting } = arrival;
     counts.waitingRequests++;
@@ -170,7 +171,7 @@ export class FlowControl {
       stopTimer();
       counts.waitingRequests--;
       counts.waitingSeats -= seats;
-      if (started < 0) throw refusal(counts, "time-out");
+      if (started < 0) throw refusal(flow, "time-out");
       counts.waited++;
       counts.waitedMillis += started - now;
       return new Pass(this.#clock, flow, seats, started, waiting);
@@ -209,7 +210,7 @@ export class FlowControl {
       ? NO_HAND
       : dealHand(`${match.schema}\0${match.distinguisher}`, fair.shape);
     const headers = this.#headers.get(match.schema);
-    return { level, fair, counts: level.countsOf(match.schema), hand, headers };
+    return { match, level, fair, counts: level.countsOf(match.schema), hand, headers };
   }
 
   /** Reads the current settings; mandatory ones are added if the store lacks them. */
@@ -333,9 +334,19 @@ function dispatch(level: LevelState, fair: FairLevel<WaitingRun>, now: number): 
   for (let waiting = fair.next(); waiting !== null; waiting = fair.next()) waiting.item(now);
 }
 
-function refusal(counts: SchemaCounts, reason: RefusalReason): Error {
+const CAUSES: Readonly<Record<RefusalReason, string>> = {
+  "concurrency-limit": "it has no queues",
+  "queue-full": "the queue is full",
+  "time-out": `the request has waited for ${WAIT_MILLIS / 1000} s`,
+};
+
+function refusal({ counts, level, match }: Flow, reason: RefusalReason): Error {
   counts.refused[reason]++;
-  return tooManyRequests("Too many requests, please try again later.");
+  const detail = `${reason}: priority level ${match.level} has no free seat ` +
+    `(nominal seats: ${level.bounds.nominal}), and ${
+      CAUSES[reason]
+    }; FlowSchema ${match.schema} selected it`;
+  return Object.assign(tooManyRequests("Too many requests, please try again later."), { detail });
 }
 
 /** The stored objects, and those defaults that are mandatory. */

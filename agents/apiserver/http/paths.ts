@@ -24,6 +24,8 @@ import {
 } from "../requests/message.ts";
 import { ARCHIVES_PATH, serveArchivePart } from "./release_archives.ts";
 import defer * as profiles from "./profiles/profiles.ts";
+import { serveVerbosity, VERBOSITY_PATH } from "../../runtime/serving/verbosity_route.ts";
+import { droppedEvents } from "../../runtime/dropped_events.ts";
 
 /** Clients before 1.30 only support v2beta1: they use the discovery documents of each group. */
 const AGGREGATED =
@@ -85,7 +87,12 @@ export function createPaths(parts: PathParts): (request: ApiRequest) => PathResp
     const { bytes, contentType } = negotiateMetrics(header("accept"), parts.metrics);
     return bytesResponse(200, bytes, contentType);
   });
-  get("/debug/limits", () => jsonResponse(200, { items: parts.deps.limits.reached() }));
+  get("/debug/limits", () => {
+    return jsonResponse(200, {
+      items: parts.deps.limits.reached(),
+      droppedEvents: droppedEvents(),
+    });
+  });
   const { archivesDirectory, debugged } = parts;
   if (archivesDirectory !== undefined) {
     get(`${ARCHIVES_PATH}/:sha256/:offset`, (_, part) => serveArchivePart(archivesDirectory, part));
@@ -93,6 +100,10 @@ export function createPaths(parts: PathParts): (request: ApiRequest) => PathResp
   if (debugged !== undefined) {
     get("/debug/api_priority_and_fairness/dump_priority_levels", () => {
       return textResponse(200, debugged.dump(), "text/plain; charset=utf-8");
+    });
+    get(VERBOSITY_PATH, async ({ body, method }) => {
+      const { code, contentType, text } = await serveVerbosity(method, [body]);
+      return textResponse(code, text, contentType);
     });
     get("/debug/pprof/:kind", ({ method, query }, { kind }) => {
       if (method !== "GET") return textResponse(405, "", "text/plain");

@@ -9,7 +9,6 @@ import { encodeResponse, encodeValue, withWarnings } from "../http/formats/encod
 import { negotiate, negotiateStatus, OFFERS, wantsPretty } from "../http/formats/negotiate.ts";
 import { hasProtobuf } from "../http/formats/protobuf.ts";
 import { readLongYaml } from "../http/formats/yaml_thread.ts";
-import type { Log } from "../interfaces.ts";
 import { type ApiRequest, type ApiResponse, errorResponse } from "../requests/message.ts";
 import { inTurn, isTurnSpent, nextStage } from "../stages.ts";
 import type { VerbResponse } from "../storage/responses.ts";
@@ -18,6 +17,7 @@ import { answeredObject, recordRequest } from "./audit_response.ts";
 import { holdVerbResponse } from "./hold_response.ts";
 import { runAs } from "../../machine/turns/current_work.ts";
 import { workOfCall, workOfRequest } from "./noted_work.ts";
+import { logIfRejected } from "./log_request.ts";
 
 type Target = Pick<ResourceDestination, "query" | "route" | "verb">;
 
@@ -71,7 +71,7 @@ async function respond(
     if (isTurnSpent(deps)) await nextStage(deps, tenant);
     call = decodeCall(request, destination, parsed);
   } catch (error) {
-    return withWarnings(failed(deps.log, request, error), withDeprecation(destination));
+    return withWarnings(failed(deps, request, error), withDeprecation(destination));
   }
   if (request.incoming !== undefined || isTurnSpent(deps)) await nextStage(deps, tenant);
   if (request.trail !== undefined) recordRequest(request.trail, call);
@@ -82,7 +82,7 @@ async function respond(
     answered = await runAs(workOfCall(call), () => perform(deps, call));
     holdVerbResponse(request, answered);
   } catch (error) {
-    return withWarnings(failed(deps.log, request, error), warnings());
+    return withWarnings(failed(deps, request, error), warnings());
   }
   if (isTurnSpent(deps)) await nextStage(deps, tenant);
   request.trail?.responded(() => answeredObject(destination.route.resource, answered));
@@ -107,7 +107,11 @@ export function withDeprecation(
 }
 
 /** The response to an error of a step; one that is not an ApiError is a bug in this server. */
-export function failed(log: Log, request: ApiRequest, error: unknown): ApiResponse {
+export function failed(
+  deps: Pick<Dependencies, "log" | "logRejection">,
+  request: ApiRequest,
+  error: unknown,
+): ApiResponse {
   const encode = (code: number, status: unknown) =>
     encodeValue(code, status, {
       format: negotiateStatus(request.header("accept")),
@@ -115,9 +119,10 @@ export function failed(log: Log, request: ApiRequest, error: unknown): ApiRespon
     });
   if (error instanceof ApiError) {
     request.trail?.failed(error.status);
+    logIfRejected(deps, request, error);
     return errorResponse(error, encode);
   }
-  log("error", "request failed", {
+  deps.log("error", "request failed", {
     method: request.method,
     path: request.path,
     error: error instanceof Error ? error.stack ?? error.message : String(error),

@@ -51,6 +51,9 @@ import type { Dependencies } from "../dependencies.ts";
 import { watchObjects } from "../verbs/watch.ts";
 import { runAs } from "../../machine/turns/current_work.ts";
 import { workOfRequest } from "./noted_work.ts";
+import { requestFields } from "./log_request.ts";
+import { isVerbose, VERBOSITY } from "../../machine/log.ts";
+import { VERBOSITY_PATH } from "../../runtime/serving/verbosity_route.ts";
 
 /** An authenticated request to its response, without a socket. */
 export type Handler = (request: ApiRequest) => Promise<ApiResponse>;
@@ -111,12 +114,21 @@ async function servePage(
   try {
     const body = await request.incoming?.read(PAGE_BODY_BYTES) ?? request.body;
     const response = await pages.answer({ ...request, body });
+    if (response.status === 401 && response.body.kind === "bytes") {
+      const { message: reason } = JSON.parse(new TextDecoder().decode(response.body.bytes));
+      deps.logRejection({ code: 401, reason, ...requestFields(request) });
+    }
     holdResponse(request, response);
     return response;
   } catch (error) {
-    return failed(deps.log, request, error);
+    return failed(deps, request, error);
   }
 }
+
+const FORGED: Authentication = {
+  kind: "refused",
+  reason: "a browser sent its client certificate for a page of another site",
+};
 
 function authenticate(
   { deps, audit, pages, requests }: PipelineParts,
@@ -124,10 +136,6 @@ function authenticate(
   { expiresAtMillis, isUnverified, user }: Peer,
 ): UserInfo | null | Promise<UserInfo | null> {
   if (pages.has(head)) return ANONYMOUS;
-  if (user !== null && isForged(head.method, head.header)) {
-    audit?.refused({ ...head, user: null }, 401);
-    return null;
-  }
   const take = (found: Authentication): UserInfo | null => {
     if (found.kind === "user") {
       if (found.user === user && expiresAtMillis !== undefined) {
@@ -136,8 +144,10 @@ function authenticate(
       return found.user;
     }
     audit?.refused({ ...head, user: null }, 401);
+    deps.logRejection({ code: 401, reason: found.reason, ...requestFields(head) });
     return null;
   };
+  if (user !== null && isForged(head.method, head.header)) return take(FORGED);
   const proof = head.header("authorization") ??
     (user === null ? webSocketAuthorization(head.header) : undefined);
   const found = deps.authenticator.authenticate(user, proof, head.path, isUnverified);
@@ -215,13 +225,28 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
     return response = answered;
   } catch (error) {
     const rejected = isTerminated ? flow!.headersOf(request.user, destination!.access) : null;
-    return response = withFlow(failed(deps.log, request, error), rejected ?? pass?.headers);
+    return response = withFlow(failed(deps, request, error), rejected ?? pass?.headers);
   } finally {
     pass?.leave();
-    const code = response?.status ?? 500;
     const millis = deps.clock.nowMillis() - startMillis;
-    parts.requests.count(request, destination, { code, isTerminated, millis });
+    record(parts, request, destination, { code: response?.status ?? 500, isTerminated, millis });
   }
+}
+
+function record(
+  { deps, requests }: PipelineParts,
+  request: ApiRequest,
+  destination: Destination | undefined,
+  outcome: Parameters<RequestMetrics["count"]>[2],
+): void {
+  requests.count(request, destination, outcome);
+  if (!isVerbose(VERBOSITY.requests)) return;
+  const fields = {
+    code: outcome.code,
+    millis: Math.round(outcome.millis),
+    user: request.user.name,
+  };
+  deps.log("info", "served a request", { ...fields, ...requestFields(request) });
 }
 
 /** Returns a copy, because requests can share a response. */
@@ -259,6 +284,7 @@ function dispatch(
       }
       const response = parts.paths(request);
       if (response === null) return notFoundAt(request.path, parts.deps.served.builtIn);
+      if (request.path.startsWith(VERBOSITY_PATH)) return response;
       if (request.method !== "GET" && request.method !== "HEAD") throw methodNotServed();
       return response;
     }

@@ -12,6 +12,7 @@ import { http2Limits, serveStream } from "./http2.ts";
 import { IDLE_MILLIS, Overdue } from "./overdue.ts";
 import type { Pipeline } from "../pipeline/pipeline.ts";
 import type { Clock, Log } from "../interfaces.ts";
+import { limitLog } from "../../../store/base/log_limit.ts";
 
 export interface ListenOptions {
   readonly bindAddress: string;
@@ -44,7 +45,7 @@ export async function listen(options: ListenOptions): Promise<Listener> {
   const { clock, log, pipeline } = options;
   const streams = new Set<ByteStream>();
   const overdue = new Overdue(clock);
-  const peers = new Peers(log);
+  const peers = new Peers(limitLog(log, () => clock.nowMillis()));
   const endpoint = { pipeline, peers, streams, overdue, clock, log };
   const http1 = createHttp1(endpoint);
   const endHttp1 = drainHttp1(http1);

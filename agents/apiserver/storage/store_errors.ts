@@ -28,7 +28,9 @@ export function storeError(failure: StoreFailure, of: GroupResource, operation: 
     case "requestTooLarge":
       return requestEntityTooLarge("the object exceeds the store's limit, 1.5 MiB by default");
     case "tooManyRequests":
-      return tooManyRequests("Too many requests, please try again later.");
+      return Object.assign(tooManyRequests("Too many requests, please try again later."), {
+        detail: "too many writes wait for the store: check its disk and its other members",
+      });
     case "timeout":
       return serverTimeout(of, operation, 1);
     case "noLeader":

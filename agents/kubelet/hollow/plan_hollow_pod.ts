@@ -277,3 +277,9 @@ function isReadyNow(pod: Pod, conditions: readonly PodCondition[]): boolean {
   const gates = pod.spec.readinessGates ?? [];
   return gates.every((gate) => isConditionTrue(conditions, gate.conditionType));
 }
+
+/** For the log. */
+export function describeAction(action: PodAction): readonly string[] {
+  if (action.kind === "none") return [];
+  return [action.kind === "report" ? `report ${action.status.phase ?? "status"}` : action.kind];
+}

@@ -25,7 +25,7 @@ import {
   podPrefixOf,
   validateHollowConfig,
 } from "./plan_hollow.ts";
-import { planPod } from "./plan_hollow_pod.ts";
+import { describeAction, planPod } from "./plan_hollow_pod.ts";
 import { extendedAllocatable } from "../node/extended_resources.ts";
 import type { KubeletBehind } from "../serve/node_server.ts";
 import { serveHollow } from "./hollow_server.ts";
@@ -34,6 +34,8 @@ import { StagePlayer } from "./stages/stage_player.ts";
 import { newUsageMemory, planUsage } from "./plan_usage.ts";
 import { ruledUsage, type UsageRule } from "./usage_rules.ts";
 import { formatResourceMetrics } from "../usage/resource_metrics.ts";
+import { logPlan, logsPlans } from "../../runtime/plan_log.ts";
+import type { Log } from "../../machine/log.ts";
 
 export interface HollowOptions {
   /** For the shared watches, and by default for the nodes. */
@@ -42,6 +44,8 @@ export interface HollowOptions {
   readonly clientOf?: (node: string) => Client;
   readonly clock: Clock;
   readonly config?: Partial<HollowConfig>;
+  /** Receives the actions of each plan, from verbosity 2. */
+  readonly log?: Log;
   /** Called with failed writes and watches; all are retried. */
   readonly onFailure?: (where: string, error: ApiError) => void;
 }
@@ -84,6 +88,7 @@ class Fleet {
   readonly #clock: Clock;
   readonly #config: HollowConfig;
   readonly #onFailure: (where: string, error: unknown) => void;
+  readonly #log: Log | undefined;
   readonly #nodes: FleetNodes;
   readonly #kwok: KwokWatch;
   #usageRules: readonly UsageRule[] = [];
@@ -107,6 +112,7 @@ class Fleet {
     const { client, clock } = options;
     this.#clock = clock;
     this.#config = config;
+    this.#log = options.log;
     this.#onFailure = (where, error) => {
       // Requests in progress when the fleet stops fail with their server.
       if (!this.#stopped) options.onFailure?.(where, apiErrorOf(error));
@@ -297,6 +303,7 @@ class Fleet {
       if (typeof played === "number") this.#queue.addAfter(key, played);
       if (played !== "default") return this.#queue.forget(key);
       const action = planPod(pod, place);
+      if (logsPlans()) logPlan(this.#log, "kubelet", key, describeAction(action));
       switch (action.kind) {
         case "none":
           break;

@@ -19,6 +19,7 @@ import type { PodRequest } from "./node_server.ts";
 import { documentAt, healthAt, type KubeletDocument, metricsWriter } from "./documents.ts";
 import { serveLogFile } from "./log_files.ts";
 import type { KubeletBehind } from "./node_server.ts";
+import { serveVerbosity, VERBOSITY_PATH } from "../../runtime/serving/verbosity_route.ts";
 
 export interface KubeletApiParts {
   /** Errors: throws `Refusal` with 503 while there is none. */
@@ -87,6 +88,9 @@ async function dispatch(
   const { path, query } = lineOf(request);
   if (path[0] === "healthz") return send(response, healthAt(path, query));
   await admit(request, path);
+  if (request.url?.split("?")[0] === VERBOSITY_PATH) {
+    return send(response, await serveVerbosity(request.method, request));
+  }
   if (request.method !== "GET" && request.method !== "HEAD") {
     throw new Refusal(405, "Method Not Allowed");
   }

@@ -6,9 +6,15 @@
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import type { UserInfo } from "../../api/meta.ts";
-import { type Access, ANONYMOUS, userOfToken } from "../../runtime/serving/delegated_access.ts";
+import {
+  type Access,
+  ANONYMOUS,
+  NO_CREDENTIALS,
+  userOfToken,
+} from "../../runtime/serving/delegated_access.ts";
 import {
   listenSecurely,
+  logRejected,
   provenUser,
   type SecureListener,
   type SecureOptions,
@@ -84,16 +90,18 @@ async function admit(
 ): Promise<void> {
   const user = provenUser(request.socket) ??
     await userOfToken(options, request.headers.authorization);
-  if (user === null || user === ANONYMOUS) throw new Refusal(401, "Unauthorized");
+  if (typeof user === "string" || user === ANONYMOUS) {
+    const reason = typeof user === "string" ? user : NO_CREDENTIALS;
+    logRejected(options, request, { code: 401, reason });
+    throw new Refusal(401, "Unauthorized");
+  }
   const verb = VERBS[request.method ?? ""] ?? "";
   const rights = [OWN_RIGHTS[first] ?? [], APART[first] ?? "proxy"].flat();
   for (const subresource of rights) {
     if (await options.authorize({ user, verb, subresource })) return;
   }
-  throw new Refusal(
-    403,
-    `Forbidden (user=${user.name}, verb=${verb}, resource=nodes, subresource(s)=[${
-      rights.join(" ")
-    }])`,
-  );
+  const reason = `Forbidden (user=${user.name}, verb=${verb}, resource=nodes, ` +
+    `subresource(s)=[${rights.join(" ")}])`;
+  logRejected(options, request, { code: 403, reason });
+  throw new Refusal(403, reason);
 }

@@ -60,6 +60,7 @@ async function withKubelet(
     /** Takes addresses of this machine for those of a node. */
     readonly lenient: RemoteKubelets;
     readonly asked: KubeletAccess[];
+    readonly logged: readonly string[];
     readonly node: KubeObject;
   }) => Promise<void>,
 ): Promise<void> {
@@ -78,6 +79,7 @@ async function withKubelet(
     issue("client", "kube-apiserver-kubelet-client"),
   ]);
   const asked: KubeletAccess[] = [];
+  const logged: string[] = [];
   const listener = await listenKubelet({
     bind: "127.0.0.1",
     port: 0,
@@ -94,6 +96,7 @@ async function withKubelet(
       return Promise.resolve(access.user.name !== "eve");
     },
     after: () => () => {},
+    logRejection: ({ code, reason }) => void logged.push(`${code} ${reason}`),
   });
   listener.serve({ server: SERVER, pods: () => [POD] });
   const trust = { ca: serving.ca, addressTypes: DEFAULT_KUBELET_CLIENT.addressTypes };
@@ -114,6 +117,7 @@ async function withKubelet(
       strangers: new RemoteKubelets(trust, stranger),
       lenient: new RemoteKubelets(trust, client, () => true),
       asked,
+      logged,
       node,
     });
   } finally {
@@ -278,3 +282,9 @@ Deno.test("the kubelet's address is the first one of a preferred type, and a mis
   assert.throws(() => base(node(undefined, "InternalIP=10.0.0.1")), /n is a simulated node/);
   assert.throws(() => base(null), /node n not found/);
 });
+
+Deno.test("a rejected certificate is logged with its problem", () =>
+  withKubelet(async ({ logged, node, strangers }) => {
+    await assert.rejects(strangers.logs(about(node), new AbortController().signal));
+    assert.match(logged.join(), /^401 .*client certificate rejected: \w/);
+  }));

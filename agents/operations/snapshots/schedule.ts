@@ -15,6 +15,8 @@ import { identifyCluster } from "./identify_cluster.ts";
 import { isSnapshotDue, ownSnapshots, SCHEDULED, type SnapshotName } from "./plan_snapshots.ts";
 import { pruneSnapshots, saveSnapshot } from "./save.ts";
 import { withStore } from "./store_access.ts";
+import type { Problem } from "../../api/diagnose.ts";
+import { formatTime } from "../../api/time.ts";
 
 const POLL_MILLIS = 60_000;
 /** Retry interval after a failure, such as a full disk. */
@@ -44,14 +46,22 @@ export async function preparePassphrase(dataDir: string, log: Log): Promise<void
   }
 }
 
+interface ScheduleDeps {
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Called with each failure, and with null once no snapshot is overdue. */
+  readonly report?: (problem: Problem | null) => void;
+}
+
 /** @returns stops it */
 export function startSnapshots(
   dataDir: string,
   policy: SnapshotPolicy,
-  { clock, log }: { readonly clock: Clock; readonly log: Log },
+  { clock, log, report }: ScheduleDeps,
 ): () => Promise<void> {
   const { snapshotSchedule: schedule, snapshotRetention: keep } = policy;
   if (schedule === null) return () => Promise.resolve();
+  const startMillis = clock.nowMillis();
   let place: SnapshotPlace | null = null;
   let cluster: string | null = null;
   // A bucket is not listed every minute.
@@ -76,6 +86,10 @@ export function startSnapshots(
       known = null;
       await pruneSnapshots(place, { label: SCHEDULED, keep, cluster });
     } catch (error) {
+      // A store without a quorum has not prevented a snapshot until one is due.
+      const isEarly = place !== null && cluster === null &&
+        !isSnapshotDue(schedule, [], { sinceMillis: startMillis, nowMillis });
+      if (!isEarly) report?.(problemOf(error, nowMillis));
       // The bucket's CA file can have changed, and snapshots can have been removed.
       [place, known] = [null, null];
       throw error;
@@ -83,12 +97,20 @@ export function startSnapshots(
   };
   const loop = new SyncLoop({
     clock,
-    sync,
+    sync: () => sync().then(() => report?.(null)),
     warn: (reason) => log("warn", `failed to save the scheduled snapshot: ${reason}`),
     retryMillis: RETRY_MILLIS,
     checkMillis: POLL_MILLIS,
   });
   return () => loop.stop();
+}
+
+function problemOf(error: unknown, nowMillis: number): Problem {
+  return {
+    what: `the scheduled snapshot failed at ${formatTime(nowMillis)}: ${messageOf(error)}`,
+    advice: "correct that, or the --snapshot flags of this server; " +
+      `it tries again every ${RETRY_MILLIS / 60_000} minutes`,
+  };
 }
 
 /** Creation time of the cluster's CA. */

@@ -108,7 +108,7 @@ export function observeStatus(
             informer.lister.list().map((object) => ({ ...object, kind }))
           ),
           ...times,
-          limits: await observeLimits(dataDir, urls),
+          ...await observeLimits(dataDir, urls),
           storage: await storage(),
           checks: planCheck(await readFacts(dataDir, null)),
           paths: await paths(),

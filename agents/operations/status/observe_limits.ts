@@ -1,11 +1,17 @@
-/** Reads the limits that the servers of a cluster have reached, for `balsa status`. */
+/** Reads the limits that the servers have reached, and their dropped Events, for `balsa status`. */
 import { join } from "node:path";
 import { openTransport } from "../../client/transport/https.ts";
 import type { ReachedLimit } from "../../runtime/limits.ts";
 import { readKubeconfig } from "../../up/processes/component.ts";
-import type { ServerLimit } from "./plan_status.ts";
+import type { ClusterFacts } from "./plan_status.ts";
+import type { DroppedEvents } from "../../runtime/dropped_events.ts";
 
 const TIMEOUT_MILLIS = 10_000;
+
+interface Report {
+  readonly items: readonly ReachedLimit[];
+  readonly droppedEvents?: DroppedEvents;
+}
 
 /**
  * A server that does not respond is omitted, as the status shows that by itself; so is one of an
@@ -15,22 +21,25 @@ const TIMEOUT_MILLIS = 10_000;
 export async function observeLimits(
   dataDir: string,
   urls: readonly string[],
-): Promise<readonly ServerLimit[]> {
+): Promise<Pick<ClusterFacts, "droppedEvents" | "limits">> {
   const options = await readKubeconfig(join(dataDir, "kubeconfig"));
   const servers = urls.length > 1 ? urls : [options.server];
-  const all = await Promise.all(servers.map(async (url) => {
+  const reports = await Promise.all(servers.map(async (url): Promise<Report & { url: string }> => {
     const transport = openTransport({ ...options, server: url, timeoutMillis: TIMEOUT_MILLIS });
     try {
       const request = { method: "GET", path: "/debug/limits" };
-      const { items } = await transport.send<{ items: readonly ReachedLimit[] }>(request);
-      return items.map((item) => ({ ...item, url }));
+      return { ...await transport.send<Report>(request), url };
     } catch {
-      return [];
+      return { items: [], url };
     } finally {
       transport.close();
     }
   }));
+  const all = reports.flatMap(({ items, url }) => items.map((item) => ({ ...item, url })));
   // Others repeat the report of a server that is out of memory.
-  const isReported = all.flat().some(({ limit }) => limit === "memory");
-  return all.flat().filter(({ limit }) => !isReported || limit !== "memory-of-peer");
+  const isReported = all.some(({ limit }) => limit === "memory");
+  return {
+    limits: all.filter(({ limit }) => !isReported || limit !== "memory-of-peer"),
+    droppedEvents: reports.flatMap(({ droppedEvents: one, url }) => one ? [{ ...one, url }] : []),
+  };
 }

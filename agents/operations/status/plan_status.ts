@@ -13,6 +13,7 @@ import type { CheckResult } from "../../machine/check_result.ts";
 import { describeVersion } from "../storage_version/plan_change.ts";
 import type { Report } from "../upgrade/orders.ts";
 import { formatBuild } from "../upgrade/release.ts";
+import type { DroppedEvents } from "../../runtime/dropped_events.ts";
 
 export interface ObservedServer {
   readonly name: string;
@@ -46,6 +47,8 @@ export interface ClusterFacts {
   readonly clocksAhead: readonly { readonly url: string; readonly aheadMillis: number }[];
   /** The limits that the servers have reached; absent = none. */
   readonly limits?: readonly ServerLimit[];
+  /** By server; absent = none. */
+  readonly droppedEvents?: readonly (DroppedEvents & { readonly url: string })[];
   readonly pods: readonly KubeObject[];
   /** Deployments, StatefulSets, DaemonSets and Jobs, each with its `kind`; absent = none. */
   readonly workloads?: readonly KubeObject[];
@@ -77,6 +80,7 @@ export interface ClusterStatus {
   readonly lastSnapshot: string | null;
   /** Recent snapshots that this server's passphrase file does not open; absent = none. */
   readonly lockedSnapshots?: readonly string[];
+  readonly droppedEvents?: ClusterFacts["droppedEvents"];
   /** The release of an upgrade that can still be undone; null = none. */
   readonly unconfirmedRelease: string | null;
   /** Null = unknown. */
@@ -128,6 +132,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
     certificates: checks.find(({ subject }) => subject === "certificates")?.detail ?? "unknown",
     lastSnapshot: lastSnapshotMillis === null ? null : formatTime(lastSnapshotMillis),
     ...facts.lockedSnapshots?.length ? { lockedSnapshots: facts.lockedSnapshots } : {},
+    ...facts.droppedEvents?.length ? { droppedEvents: facts.droppedEvents } : {},
     unconfirmedRelease: unconfirmed ? formatBuild(unconfirmed) : null,
     storage: facts.storage ?? null,
     problems: [
@@ -286,6 +291,11 @@ export function formatStatus(status: ClusterStatus): readonly string[] {
     ["storage", describeStorage(status)],
     ["directory", dataDir],
   ];
+  // Not a problem: the count remains after the cause is corrected.
+  for (const { component, count, lastMillis, reason, url } of status.droppedEvents ?? []) {
+    const last = `the last at ${formatTime(lastMillis)}, of ${component}: ${reason}`;
+    rows.push(["events", `${count} dropped by ${url}; ${last}`]);
+  }
   // Not a problem: the user can have that file, and then nothing is left to repair.
   for (const file of status.lockedSnapshots ?? []) {
     const advice = "keep the passphrase that its server had when it was saved";

@@ -21,14 +21,17 @@ import {
 import { HealthMetrics } from "../../api/text/health_metrics.ts";
 import { routerOf } from "../../api/text/router.ts";
 import { negotiateMetrics, TEXT_TYPE } from "../metrics/metrics_protobuf.ts";
-import { type Access, ANONYMOUS, userOfToken } from "./delegated_access.ts";
+import { type Access, ANONYMOUS, NO_CREDENTIALS, userOfToken } from "./delegated_access.ts";
 import {
   isUnverified,
   listenSecurely,
+  logRejected,
   provenUser,
   type SecureListener,
   type SecureOptions,
 } from "./listen.ts";
+import type { Rejection } from "../../../store/base/rejection_log.ts";
+import { serveVerbosity, VERBOSITY_PATH } from "./verbosity_route.ts";
 
 /** The endpoints of a component; called for each request. */
 export interface ComponentEndpoints {
@@ -50,6 +53,9 @@ export interface ComponentRequest {
   readonly peer: UserInfo | null;
   /** True if the client certificate could not be verified: such a client is not anonymous. */
   readonly isUnverified?: boolean;
+  readonly body?: AsyncIterable<Uint8Array>;
+  /** Called with the cause of a 401 or 403. */
+  readonly onRejected?: (rejection: Rejection) => void;
 }
 
 export interface ComponentResponse {
@@ -83,9 +89,10 @@ export async function handleComponentRequest(
   try {
     return await admitted(endpoints, access, request);
   } catch (error) {
-    const { code, status } = error instanceof ApiError
+    const { code, detail, message, status } = error instanceof ApiError
       ? error
       : internalError(`${request.url.split("?")[0]}: ${(error as Error).message}`);
+    if (code === 401 || code === 403) request.onRejected?.({ code, reason: detail ?? message });
     return jsonResponse(status, code);
   }
 }
@@ -101,6 +108,7 @@ async function admitted(
   // The overall health is public; the output of a single check is not.
   const isPublic = isRead && path[0] === "/" && Object.hasOwn(endpoints.health, path.slice(1));
   if (!isPublic) await admit(access, request, path);
+  if (path === VERBOSITY_PATH) return await serveVerbosity(request.method, request.body ?? []);
   if (!isRead) throw methodNotServed();
   return route({ ...request, ...endpoints, path, query }) ??
     { code: 404, contentType: PLAIN, text: "404 page not found\n" };
@@ -138,7 +146,10 @@ function healthResponse(health: Health | null): ComponentResponse | null {
 async function admit(access: Access, request: ComponentRequest, path: string): Promise<void> {
   const user = request.peer ?? await userOfToken(access, request.authorization);
   // Anonymous access can be allowed, but not to a client whose certificate could not be verified.
-  if (user === null || (user === ANONYMOUS && request.isUnverified)) throw unauthorized();
+  if (typeof user === "string" || (user === ANONYMOUS && request.isUnverified)) {
+    const detail = typeof user === "string" ? user : NO_CREDENTIALS;
+    throw Object.assign(unauthorized(), { detail });
+  }
   if (user.groups.includes(MASTERS_GROUP)) return;
   const verb = request.method.toLowerCase();
   const attributes = { nonResourceAttributes: { path, verb } };
@@ -157,8 +168,6 @@ export function listenComponent(
   { endpoints, access }: { readonly endpoints: ComponentEndpoints; readonly access: Access },
 ): Promise<SecureListener> {
   return listenSecurely(options, (request: IncomingMessage, response: ServerResponse) => {
-    // No endpoint reads a request body.
-    request.resume();
     handleComponentRequest(endpoints, access, {
       method: request.method ?? "",
       url: request.url ?? "",
@@ -166,7 +175,11 @@ export function listenComponent(
       accept: request.headers.accept,
       peer: provenUser(request.socket),
       isUnverified: isUnverified(request.socket),
+      body: request,
+      onRejected: (rejection) => logRejected(options, request, rejection),
     }).then(({ code, contentType, text, bytes }) => {
+      // Discards a body that was not read.
+      request.resume();
       response.writeHead(code, {
         "content-type": contentType,
         "x-content-type-options": "nosniff",

@@ -16,6 +16,8 @@ import {
 } from "./component_server.ts";
 import type { Access, AccessAttributes } from "./delegated_access.ts";
 import { processMetrics } from "./process_metrics.ts";
+import { verbosityOf } from "../../../tests/support/verbosity.ts";
+import { currentVerbosity } from "../../machine/log.ts";
 
 const MASTER = { name: "root", groups: ["system:masters"] };
 
@@ -173,4 +175,20 @@ Deno.test("metrics of a process contain the leader status only with leader elect
   const told = (leads: boolean | null) =>
     line.exec(processMetrics({ name: "kube-scheduler", leads }).join("\n"))?.[1];
   assert.deepEqual([told(true), told(false), told(null)], ["1", "0", undefined]);
+});
+
+Deno.test("changing the verbosity needs permission, and rejections report their cause", async () => {
+  using _ = verbosityOf(0);
+  const logged: string[] = [];
+  const put = (text: string, client: Partial<ComponentRequest>) =>
+    handleComponentRequest(endpointsOf(null), new Rules(), {
+      ...{ method: "PUT", url: "/debug/flags/v", peer: null, ...client },
+      body: ReadableStream.from([new TextEncoder().encode(text)]),
+      onRejected: ({ code, reason }) => void logged.push(`${code} ${reason}`),
+    });
+  await put("2", { peer: MASTER });
+  await put("4", ANN);
+  await put("4", { authorization: "Bearer bad" });
+  assert.equal(currentVerbosity(), 2);
+  assert.match(logged.join(), /^403 .*"ann" cannot put.*,401 the API server rejected the bearer/);
 });

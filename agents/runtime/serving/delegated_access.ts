@@ -31,20 +31,22 @@ export const ANONYMOUS: UserInfo = {
   groups: ["system:unauthenticated"],
 };
 
+export const NO_CREDENTIALS = "no bearer token or valid client certificate";
+
 /**
  * Authenticates the token in a request's `Authorization` header; ANONYMOUS without one.
- * @returns null for an unknown token, and for one that can't be sent in a TokenReview
+ * @returns the reason for an unknown token, and for one that can't be sent in a TokenReview
  */
 export async function userOfToken(
   access: Pick<Access, "identify">,
   authorization = "",
-): Promise<UserInfo | null> {
+): Promise<UserInfo | string> {
   const [, token] = /^ *bearer +(\S+)/i.exec(authorization) ?? [];
   if (token === undefined) return ANONYMOUS;
   return await access.identify(token).catch((error) => {
-    if (error instanceof ApiError) return null;
+    if (error instanceof ApiError) return `the TokenReview failed with status ${error.code}`;
     throw error;
-  });
+  }) ?? "the API server rejected the bearer token; its log has the cause";
 }
 
 /** Delegates to the API server by TokenReview and SubjectAccessReview. */

@@ -20,6 +20,7 @@ import {
   limitPipelining,
 } from "../../../store/base/node_server.ts";
 import type { UserInfo } from "../../api/meta.ts";
+import type { Rejection, RejectionLog } from "../../../store/base/rejection_log.ts";
 
 export interface SecureOptions {
   readonly bind: string;
@@ -30,6 +31,7 @@ export interface SecureOptions {
   readonly key: string;
   /** PEM of the CA for client certificates. */
   readonly clientCa: string;
+  readonly logRejection?: RejectionLog;
 }
 
 export interface SecureListener {
@@ -101,6 +103,23 @@ export async function listenSecurely(
 /** True if the client of a connection sent a certificate that is not valid. */
 export function isUnverified(connection: Socket): boolean {
   return clientCertificateOf(connection) !== null && validCertificateOf(connection) === null;
+}
+
+/** Logs a rejection with its request, and with the problem of the client's certificate. */
+export function logRejected(
+  { logRejection }: SecureOptions,
+  { headers, method, socket, url = "" }: IncomingMessage,
+  { code, reason }: Rejection,
+): void {
+  const verdict = isUnverified(socket) ? clientCertificateOf(socket) : null;
+  const problem = verdict?.kind === "verified" ? "it has expired" : verdict?.reason;
+  logRejection?.({
+    code,
+    reason: problem === undefined ? reason : `${reason}; client certificate rejected: ${problem}`,
+    request: `${method} ${url.split("?")[0]}`,
+    address: socket.remoteAddress,
+    userAgent: headers["user-agent"],
+  });
 }
 
 /** The user in a connection's valid client certificate; null without one. */

@@ -9,6 +9,7 @@ import { droppedLines } from "../../machine/log.ts";
 import { formatLabels, formatMetric } from "../metrics/metrics_text.ts";
 import { clientLines } from "./client_metrics.ts";
 import { longTurnCounts } from "../../machine/turns/long_turns.ts";
+import { droppedEvents } from "../dropped_events.ts";
 
 /** @param component.leads null for a component without leader election */
 export function processMetrics(
@@ -55,6 +56,11 @@ export function processLines(): string[] {
       type: "counter",
       help: "Lines that could not be written to standard output or error.",
     }, [{ labels: "", value: droppedLines() }]),
+    ...formatMetric({
+      name: "balsa_events_dropped_total",
+      type: "counter",
+      help: "Events that could not be written to the API server.",
+    }, [{ labels: "", value: droppedEvents()?.count ?? 0 }]),
     ...formatMetric({
       name: "balsa_long_turns_total",
       type: "counter",

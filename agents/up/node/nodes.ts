@@ -170,6 +170,7 @@ async function startHollow(
     clientOf: (node) => clientAs(nodeUser(node, { isSimulated: true })),
     clock,
     config,
+    log,
     onFailure(where, error) {
       logFailure(where, error);
       if (isAdmissionFailure(error)) rejected.resolve();

@@ -28,6 +28,7 @@ export function runOwnControllers(
     clientOf: (controller) => clientAs(controllerUser(controller)),
     clock: systemClock,
     config: { ...config, signing: signingBy(pki.ca) },
+    log,
     onFailure: (where, failure) => log("warn", `${where}: ${failure.message}`),
   });
 }

@@ -33,8 +33,8 @@ export async function bringUpApiServer(
   print: (line: string) => void,
 ): Promise<RunningCluster> {
   const progress = new Progress(print);
-  const { controllers, featureGates, verbosity } = config;
-  const log = stderrLog(verbosity >= 4 ? "debug" : verbosity >= 1 ? "info" : "warn");
+  const { controllers, featureGates } = config;
+  const log = stderrLog("warn");
   for (const gate of featureGates) {
     log(
       "warn",

@@ -16,6 +16,7 @@ import { openClientCa } from "../files/client_ca.ts";
 import { checkAddress } from "../listen_address.ts";
 import { followServingFiles, servingPair } from "../files/serving_pair.ts";
 import { systemClock } from "../../machine/clock.ts";
+import { rejectionLog } from "../../../store/base/rejection_log.ts";
 
 export interface ServingComponent {
   /** Used if the flags set no port. */
@@ -49,7 +50,8 @@ export async function serveComponent(
   const pair = await servingPair(config, names);
   const clientCa = await openClientCa(clientCaFile, { client, log });
   const parts = { endpoints, access: delegateAccess(client) };
-  const options = { ...pair, bind, port, clientCa: clientCa.initial };
+  const logRejection = rejectionLog(log, () => systemClock.nowMillis());
+  const options = { ...pair, bind, port, logRejection, clientCa: clientCa.initial };
   const listener = await listenComponent(options, parts).catch(
     (error: Error) => {
       const advice = "choose another port with --secure-port, or 0 to disable it";

@@ -51,6 +51,7 @@ export async function bringUpControllerManager(
         client,
         clock,
         config: { ...settings, others, caPem: options.ca, signing: signers },
+        log,
         onFailure: (where, failure) => log("warn", where, { failure: failure.message }),
       });
       await manager.ready;

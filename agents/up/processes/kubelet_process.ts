@@ -38,6 +38,7 @@ import { refusalOf, type ServerAdvice } from "./reach_server.ts";
 import { followServingFiles, servingPair } from "../files/serving_pair.ts";
 import type { StartingNode } from "../node/starting_node.ts";
 import { DEFAULT_DOMAIN } from "../node/existing_addons.ts";
+import { rejectionLog } from "../../../store/base/rejection_log.ts";
 
 const ACTION = "register nodes";
 
@@ -104,7 +105,7 @@ export async function bringUpKubelet(
       const clientCa = followsAuthority || config.clientCaFile !== null
         ? await openClientCa(config.clientCaFile, context)
         : kubeconfigCa(config, options.ca);
-      const listener = await listen(config, pair, { client, name, ca: clientCa.initial });
+      const listener = await listen(config, pair, { client, log, name, ca: clientCa.initial });
       parts.push({ name: "client CA", stop: clientCa.onReload(listener.trust) });
       parts.push({ name: "server", stop: () => listener.close() });
       parts.push({ name: "TLS files", stop: followServingFiles(config, pair, listener, context) });
@@ -165,7 +166,7 @@ function servicesOf(config: KubeletFlags): NodeServices {
 async function listen(
   config: KubeletFlags,
   pair: PemPair,
-  { ca, client, name }: Pick<ComponentContext, "client"> & {
+  { ca, client, log, name }: Pick<ComponentContext, "client" | "log"> & {
     readonly ca: string;
     readonly name: string;
   },
@@ -176,6 +177,7 @@ async function listen(
     bind: config.address,
     port: config.port,
     clientCa: ca,
+    logRejection: rejectionLog(log, () => systemClock.nowMillis()),
     identify: access.identify,
     authorize: (request) => access.allows(request.user, aboutNode(name, request)),
     after: systemClock.after,

@@ -74,6 +74,7 @@ export async function bringUpScheduler(
         extenders: loaded.extenders,
         policy: config.policy,
         onPolicyError: config.exitOnPolicyError ? exitWith : undefined,
+        planLog: log,
         log: (message, fields) => log("warn", message, fields),
       }),
   }, say);

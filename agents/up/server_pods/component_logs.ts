@@ -7,6 +7,7 @@ import { badRequest } from "../../api/status.ts";
 import { queryFlag } from "../../api/text/query_flag.ts";
 import { openLog, parseLogOptions } from "../../kubelet/logs/read_log.ts";
 import { formatLogLine, type Log } from "../../machine/log.ts";
+import { isLogged } from "../../../store/base/verbosity.ts";
 
 const MAX_BYTES = 4 * 2 ** 20;
 
@@ -29,13 +30,13 @@ export class ComponentLogs {
   }
 
   /**
-   * The log of a component: its file receives everything except `debug`, and `log` also receives
+   * The log of a component: its file receives `info` even at verbosity 0, and `log` also receives
    * each message.
    */
   of(component: string, log: Log): Log {
     return (level, message, fields) => {
       log(level, message, fields);
-      if (level === "debug" || this.#isClosed) return;
+      if (!isLogged(level, "info") || this.#isClosed) return;
       const time = new Date().toISOString();
       const line = formatLogLine(time, { level, message, fields });
       try {

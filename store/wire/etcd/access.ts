@@ -7,7 +7,6 @@ import { authFailure, type Identity } from "../../mvcc/outcome.ts";
 import type { StoreFailure, WatchRequest } from "../../mvcc/types.ts";
 import type { UnaryCall } from "../../base/grpc/unary_call.ts";
 import type { ServiceContext } from "./context.ts";
-import { statusOf } from "./errors.ts";
 
 /** As `context.asCaller`, for a call that needs a user, but no permission, while auth is enabled. */
 export function asUser(
@@ -17,7 +16,7 @@ export function asUser(
 ): void {
   context.asCaller(call, (caller) => {
     if (caller !== null || !context.member.auth.enabled()) body(caller);
-    else call.fail(statusOf(authFailure("userEmpty")));
+    else context.fail(call, authFailure("userEmpty"));
   });
 }
 

@@ -4,13 +4,14 @@ import type { Identity } from "../../mvcc/outcome.ts";
 import type { HeaderFields } from "../../mvcc/api.ts";
 import type { ProtoWriter } from "../../base/protobuf.ts";
 import { encodeResponse, HeaderEncoder } from "../../mvcc/response_codec.ts";
-import type { ResponseOp, StoreFailure } from "../../mvcc/types.ts";
+import type { AuthFailure, ResponseOp, StoreFailure } from "../../mvcc/types.ts";
 import type { UnaryCall } from "../../base/grpc/unary_call.ts";
 import type { Method } from "../../base/grpc/server.ts";
 import { GrpcCode } from "../../base/grpc/status.ts";
 import { writeAdminOutcome } from "./encode.ts";
 import { isMemberFailure, statusOf } from "./errors.ts";
 import type { MemberApi, MemberFailure, WireCommand } from "./member_api.ts";
+import type { RejectionLog } from "../../base/rejection_log.ts";
 
 export interface ServiceOptions {
   /** Largest request of a client, bytes; etcd's `--max-request-bytes`. */
@@ -19,11 +20,22 @@ export interface ServiceOptions {
   readonly maxTxnOps: number;
   /** True if a client certificate's common name counts as an auth user. */
   readonly certificateUsers: boolean;
+  readonly logRejection?: RejectionLog;
 }
 
 type Caller = { readonly kind: "caller"; readonly caller: Identity | null } | StoreFailure;
 
 const ANONYMOUS: Caller = { kind: "caller", caller: null };
+
+/** Failures that are logged, with their HTTP statuses. Others are normal results of requests. */
+const REJECTIONS: Partial<Record<AuthFailure | MemberFailure["kind"], number>> = {
+  authFailed: 401,
+  invalidAuthToken: 401,
+  noPasswordUser: 401,
+  userEmpty: 401,
+  permissionDenied: 403,
+  tooManyRequests: 429,
+};
 
 export class ServiceContext {
   readonly member: MemberApi;
@@ -61,6 +73,21 @@ export class ServiceContext {
     return { kind: "caller", caller: auth.callerOfCertificate(commonName) };
   }
 
+  /** Ends a call with etcd's status for a failure. */
+  fail(call: UnaryCall, failure: MemberFailure): void {
+    this.logRejection(call, failure);
+    call.fail(statusOf(failure));
+  }
+
+  logRejection(call: UnaryCall, failure: MemberFailure): void {
+    const code = REJECTIONS[failure.kind === "auth" ? failure.reason : failure.kind];
+    if (code === undefined) return;
+    const found = code === 403 ? this.callerOf(call) : ANONYMOUS;
+    const user = found.kind === "caller" ? found.caller?.user : undefined;
+    const reason = statusOf(failure).message;
+    this.options.logRejection?.({ code, reason, user, address: call.peer.address });
+  }
+
   /** True if the client requires a member with a leader. */
   requiresLeader(call: UnaryCall): boolean {
     return call.metadata("hasleader") === "true";
@@ -70,7 +97,7 @@ export class ServiceContext {
   lacksLeader(call: UnaryCall): boolean {
     if (!this.requiresLeader(call)) return false;
     if (this.member.status().leaderId !== 0n) return false;
-    call.fail(statusOf({ kind: "noLeader" }));
+    this.fail(call, { kind: "noLeader" });
     return true;
   }
 
@@ -78,7 +105,7 @@ export class ServiceContext {
   asCaller(call: UnaryCall, body: (caller: Identity | null) => void): void {
     if (this.lacksLeader(call)) return;
     const found = this.callerOf(call);
-    if (found.kind !== "caller") return call.fail(statusOf(found));
+    if (found.kind !== "caller") return this.fail(call, found);
     body(found.caller);
   }
 
@@ -86,7 +113,7 @@ export class ServiceContext {
   asAdmin(call: UnaryCall, body: (caller: Identity | null) => void): void {
     this.asCaller(call, (caller) => {
       const refused = this.member.auth.requireAdmin(caller);
-      if (refused !== null) call.fail(statusOf(refused));
+      if (refused !== null) this.fail(call, refused);
       else body(caller);
     });
   }
@@ -98,7 +125,7 @@ export class ServiceContext {
       run: (message, call) => {
         if (this.lacksLeader(call)) return;
         const found = this.callerOf(call);
-        if (found.kind !== "caller") call.fail(statusOf(found));
+        if (found.kind !== "caller") this.fail(call, found);
         else this.submit(call, { kind, message, caller: found.caller });
       },
     };
@@ -113,10 +140,10 @@ export class ServiceContext {
     },
   ): void {
     if (command.message.length > this.options.maxRequestBytes) {
-      return call.fail(statusOf({ kind: "requestTooLarge" }));
+      return this.fail(call, { kind: "requestTooLarge" });
     }
     this.member.submit(command.kind, command.message, command.caller, (outcome) => {
-      if (isMemberFailure(outcome)) return call.fail(statusOf(outcome));
+      if (isMemberFailure(outcome)) return this.fail(call, outcome);
       switch (outcome.kind) {
         case "put":
         case "range":
@@ -163,7 +190,7 @@ export class ServiceContext {
       const message = error instanceof Error ? error.message : "unknown";
       return call.fail({ code: GrpcCode.internal, message: `etcdserver: ${message}` });
     }
-    if (isMemberFailure(result)) return call.fail(statusOf(result));
+    if (isMemberFailure(result)) return this.fail(call, result);
     const response: T = result;
     this.reply(call, (writer) => body?.(writer, response), revision);
   }

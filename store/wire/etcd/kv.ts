@@ -11,7 +11,7 @@ import type { RequestOp, TxnRequest } from "../../mvcc/types.ts";
 import type { UnaryCall } from "../../base/grpc/unary_call.ts";
 import type { Method } from "../../base/grpc/server.ts";
 import type { ServiceContext } from "./context.ts";
-import { isMemberFailure, statusOf } from "./errors.ts";
+import { isMemberFailure } from "./errors.ts";
 import { openRangeStream } from "./range_stream.ts";
 
 /** @returns the service's methods by path */
@@ -48,7 +48,7 @@ function range(context: ServiceContext, message: Uint8Array, call: UnaryCall): v
   context.asCaller(call, (caller) => {
     context.member.range(message, caller, (result) => {
       if (result instanceof Uint8Array) call.reply(result);
-      else if ("kind" in result) call.fail(statusOf(result));
+      else if ("kind" in result) context.fail(call, result);
       else call.replyParts(result, () => releaseParts(result));
     });
   });
@@ -56,16 +56,16 @@ function range(context: ServiceContext, message: Uint8Array, call: UnaryCall): v
 
 function txn(context: ServiceContext, message: Uint8Array, call: UnaryCall): void {
   const request = decodeTxn(message);
-  if (request.kind !== "txn") return call.fail(statusOf(request));
+  if (request.kind !== "txn") return context.fail(call, request);
   const wrong = checkTxn(request, context.options.maxTxnOps);
-  if (wrong !== undefined) return call.fail(statusOf(wrong));
+  if (wrong !== undefined) return context.fail(call, wrong);
   context.asCaller(call, (caller) => {
     if (someOp(request, isWrite)) return context.submit(call, { kind: "txn", message, caller });
     // The request's keys are views of the read buffer, and the read index takes a while.
     const kept = decodeTxn(message.slice()) as TxnRequest;
     const options = { serializable: !someOp(kept, isLinearizable), caller };
     context.member.readTxn(kept, options, (result) => {
-      if (isMemberFailure(result)) return call.fail(statusOf(result));
+      if (isMemberFailure(result)) return context.fail(call, result);
       context.replyData(call, result);
     });
   });

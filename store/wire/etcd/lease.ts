@@ -8,7 +8,7 @@ import type { UnaryCall } from "../../base/grpc/unary_call.ts";
 import type { Method, StreamingCall } from "../../base/grpc/server.ts";
 import { asUser } from "./access.ts";
 import type { ServiceContext } from "./context.ts";
-import { isMemberFailure, statusOf } from "./errors.ts";
+import { isMemberFailure } from "./errors.ts";
 
 /** @returns the service's methods by path */
 export function leaseMethods(context: ServiceContext): [string, Method][] {
@@ -39,7 +39,7 @@ export function leaseMethods(context: ServiceContext): [string, Method][] {
 /** A grant without an id gets one here, because applying a command must not draw random numbers. */
 function grant(context: ServiceContext, message: Uint8Array, call: UnaryCall): void {
   const request = decodeLeaseGrant(message);
-  if ("kind" in request) return call.fail(statusOf(request));
+  if ("kind" in request) return context.fail(call, request);
   const bytes = request.id !== 0n
     ? message
     : encodeLeaseGrant({ ...request, id: context.member.newLeaseId() });
@@ -75,7 +75,7 @@ function keepAlive(context: ServiceContext, call: StreamingCall): void {
     const request = leaseId(message);
     if (request === null) return context.malformed(call);
     const found = context.callerOf(call);
-    if (found.kind !== "caller") return call.fail(statusOf(found));
+    if (found.kind !== "caller") return context.fail(call, found);
     // As in etcd, a renewal never counts for a later revision.
     const { revision } = context.member;
     waiting++;
@@ -83,7 +83,7 @@ function keepAlive(context: ServiceContext, call: StreamingCall): void {
       waiting--;
       // As in etcd, the response for a lease that does not exist has a TTL of 0.
       if (isMemberFailure(result) && result.kind !== "leaseNotFound") {
-        return call.fail(statusOf(result));
+        return context.fail(call, result);
       }
       const ttlSeconds = isMemberFailure(result) ? 0 : result.ttlSeconds;
       const writer = call.beginReply();

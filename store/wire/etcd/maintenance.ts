@@ -12,7 +12,7 @@ import { GrpcCode } from "../../base/grpc/status.ts";
 import { asUser } from "./access.ts";
 import type { ServiceContext } from "./context.ts";
 import { writeAdminOutcome } from "./encode.ts";
-import { isMemberFailure, statusOf } from "./errors.ts";
+import { isMemberFailure } from "./errors.ts";
 import type { SnapshotStream } from "./member_api.ts";
 
 const DOWNGRADE_ACTIONS = ["validate", "enable", "cancel"] as const;
@@ -57,7 +57,7 @@ export function maintenanceMethods(context: ServiceContext): [string, Method][] 
 /** Only a change of alarms goes through the log. */
 function alarm(context: ServiceContext, message: Uint8Array, call: UnaryCall): void {
   const request = decodeAlarm(message);
-  if ("kind" in request) return call.fail(statusOf(request));
+  if ("kind" in request) return context.fail(call, request);
   if (request.action !== "get") {
     return context.asAdmin(call, (caller) => {
       context.submit(call, { kind: "alarm", message, caller });
@@ -109,7 +109,7 @@ function moveLeader(context: ServiceContext, message: Uint8Array, call: UnaryCal
   if (target === null) return context.malformed(call);
   context.asAdmin(call, () => {
     if (context.member.status().leaderId !== context.member.memberId) {
-      return call.fail(statusOf({ kind: "notLeader" }));
+      return context.fail(call, { kind: "notLeader" });
     }
     void context.replyWith(call, context.member.moveLeader(BigInt.asUintN(64, target)));
   });
@@ -166,7 +166,7 @@ function openSnapshot(context: ServiceContext, call: StreamingCall): void {
 
 async function sendSnapshot(context: ServiceContext, call: StreamingCall): Promise<void> {
   const snapshot = await context.member.snapshot();
-  if (isMemberFailure(snapshot)) return call.fail(statusOf(snapshot));
+  if (isMemberFailure(snapshot)) return context.fail(call, snapshot);
   try {
     await sendSlices(context, call, snapshot);
     call.end();

@@ -12,7 +12,6 @@ import type { RangeRequest } from "../../mvcc/types.ts";
 import type { StreamingCall } from "../../base/grpc/server.ts";
 import { GrpcCode } from "../../base/grpc/status.ts";
 import type { ServiceContext } from "./context.ts";
-import { statusOf } from "./errors.ts";
 
 /** As in etcd, the first chunk is small, so that the client can begin, and the next ones double. */
 const FIRST_CHUNK_KEYS = 10;
@@ -29,7 +28,7 @@ export function openRangeStream(context: ServiceContext, call: StreamingCall): v
   call.onMessage = (message) => {
     call.onMessage = call.onEnd = () => {};
     const request = decodeRange(message.slice());
-    if (request.kind !== "range") return call.fail(statusOf(request));
+    if (request.kind !== "range") return context.fail(call, request);
     if (!isKeyOrder(request)) return unimplemented("custom sort orders");
     if (hasFilters(request)) return unimplemented("revision filters");
     context.asCaller(call, (caller) => void sendRange(context, call, request, caller));
@@ -43,7 +42,7 @@ async function sendRange(
   caller: Identity | null,
 ): Promise<void> {
   const cursor = await context.member.openRange(request, caller);
-  if ("kind" in cursor) return call.fail(statusOf(cursor));
+  if ("kind" in cursor) return context.fail(call, cursor);
   const maxBytes = Math.min(MAX_CHUNK_BYTES, context.options.maxRequestBytes);
   const slices = context.member.slices();
   let keysLeft = request.limit || Infinity;
@@ -54,7 +53,7 @@ async function sendRange(
     const keysStart = writer.length;
     const written = slices.run(() => encodeChunk(writer, cursor, keys, maxBytes));
     if (typeof written !== "number") {
-      call.fail(statusOf(written));
+      context.fail(call, written);
       break;
     }
     keysLeft -= written;
@@ -76,7 +75,7 @@ async function sendRange(
     if (!hasRoom) await new Promise<void>((resolve) => call.onDrain = call.onCancel = resolve);
     await slices.next();
     const failure = cursor.reopen();
-    if (failure !== undefined) call.fail(statusOf(failure));
+    if (failure !== undefined) context.fail(call, failure);
   }
   cursor.close();
 }

@@ -210,7 +210,9 @@ for (const version of VERSIONS) {
           await checkStop(ours);
           await etcd.stop();
         }
-        assert.doesNotMatch(ours.log, /"level":"(warn|error)"/);
+        assert.match(ours.log, /"code":"401","reason":"etcdserver: authentication failed/);
+        assert.match(ours.log, /"code":"403","reason":"[^"]*permission denied","user":"reader"/);
+        assert.doesNotMatch(ours.log, /"level":"(warn|error)"(?!.*a request","code":"40[13]")/);
       }),
   );
 }

@@ -5,18 +5,18 @@
 import { decodeJwt } from "jose";
 import { TextCache } from "../../../api/text/text_cache.ts";
 import type { Clock, Log } from "../../interfaces.ts";
-import type { TokenSource, TokenVerdict } from "../authenticate.ts";
+import { invalidToken, type TokenSource, type TokenVerdict } from "../authenticate.ts";
 import type { Identify } from "../sign_in.ts";
 import { ClaimReader } from "./claims.ts";
 import { CodeFlow, type CodeProof, type SignInClient, type SignInOffer } from "./code_flow.ts";
 import { IssuerSession } from "./issuer_session.ts";
 import type { JwtIssuer } from "./issuer.ts";
 import { issuerOf, Provider, type ProviderDeps } from "./provider.ts";
+import { jwtProblem } from "./jwt_problem.ts";
 
 /** A token that was verified is not verified again for this long. */
 const REMEMBER_MILLIS = 10_000;
 const MAX_REMEMBERED = { entries: 1024, chars: 8 * 1024 * 1024 } as const;
-const REFUSED: TokenVerdict = { kind: "refused", reason: "invalid bearer token" };
 const PUBLIC_CLIENT: SignInClient = { secret: null, scopes: [] };
 
 /** Tokens of one issuer. */
@@ -60,9 +60,7 @@ export class JwtSource implements TokenSource {
   async #verify(token: string): Promise<TokenVerdict> {
     const verdict = await this.check(token);
     if (verdict.kind === "accepted") return verdict;
-    const { reason } = verdict;
-    this.#deps.log("debug", "ID token rejected", { issuer: this.#issuer.url, reason });
-    return REFUSED;
+    return invalidToken(`ID token of ${this.#issuer.url}: ${verdict.detail ?? verdict.reason}`);
   }
 
   /**
@@ -81,7 +79,8 @@ export class JwtSource implements TokenSource {
       this.#remember(token, verdict, claims.exp! * 1000);
       return verdict;
     } catch (error) {
-      return { kind: "refused", reason: (error as Error).message };
+      const detail = jwtProblem(error, this.#issuer.audiences);
+      return { kind: "refused", reason: (error as Error).message, detail };
     }
   }
 

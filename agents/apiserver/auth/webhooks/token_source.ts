@@ -17,6 +17,7 @@ import {
 import type { Clock, Log } from "../../interfaces.ts";
 import type { TokenSource, TokenVerdict } from "../authenticate.ts";
 import { AUTHENTICATED_GROUP } from "../authorize.ts";
+import { limitLog } from "../../../../store/base/log_limit.ts";
 
 export interface TokenWebhookConfig {
   readonly endpoint: WebhookEndpoint;
@@ -48,7 +49,7 @@ export class WebhookTokenSource implements TokenSource {
   ) {
     this.#config = config;
     this.#webhook = new RemoteWebhook(config.endpoint, deps.clock);
-    this.#log = deps.log;
+    this.#log = limitLog(deps.log, () => deps.clock.nowMillis());
     this.#known = new ExpiringCache(() => deps.clock.nowMillis());
     this.#apiAudiences = deps.apiAudiences;
   }
@@ -69,6 +70,10 @@ export class WebhookTokenSource implements TokenSource {
       this.#log("warn", "the token webhook failed", { error: (error as Error).message });
       return null;
     }
+  }
+
+  explain(): string {
+    return "the token webhook did not authenticate it for this audience";
   }
 
   close(): void {

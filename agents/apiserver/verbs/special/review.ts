@@ -34,7 +34,7 @@ export async function createReview(
 }
 
 async function statusOf(
-  deps: Pick<Dependencies, "authenticator" | "authorizer" | "clock" | "tokens">,
+  deps: Pick<Dependencies, "authenticator" | "authorizer" | "clock" | "limitedLog" | "tokens">,
   target: CallTarget,
   review: KubeObject,
 ): Promise<Record<string, unknown>> {
@@ -75,14 +75,18 @@ function describeUser(user: UserInfo): Record<string, unknown> {
 }
 
 async function reviewToken(
-  deps: Pick<Dependencies, "authenticator" | "clock" | "tokens">,
-  { auditAnnotations }: CallTarget,
+  deps: Pick<Dependencies, "authenticator" | "clock" | "limitedLog" | "tokens">,
+  { auditAnnotations, user }: CallTarget,
   spec: { token?: string; audiences?: string[] },
 ): Promise<Record<string, unknown>> {
   const { token = "", audiences: requested = [] } = spec;
   if (token === "") throw badRequest("token is required for TokenReview in authentication");
   const verified = await deps.authenticator.verify(token, requested);
-  if (verified.kind === "refused") return { authenticated: false, error: verified.reason };
+  if (verified.kind === "refused") {
+    const reason = verified.detail ?? verified.reason;
+    deps.limitedLog("warn", "rejected the token of a TokenReview", { reason, user: user.name });
+    return { authenticated: false, error: verified.reason };
+  }
   const stale = staleTokenNote(verified.user, deps.clock.nowMillis());
   if (stale !== null) auditAnnotations?.set(STALE_TOKEN, stale);
   // A token that names no audience is for the API.

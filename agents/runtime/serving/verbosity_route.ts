@@ -1,0 +1,38 @@
+/**
+ * `PUT /debug/flags/v`, which changes the verbosity of the process. The caller authorizes it.
+ * Source: apiserver's server/routes/flags.go (v1.36).
+ */
+import { currentVerbosity, setVerbosity } from "../../machine/log.ts";
+
+export const VERBOSITY_PATH = "/debug/flags/v";
+
+/** More than any valid body has. */
+const MAX_CHARS = 64;
+
+export interface VerbosityResponse {
+  readonly code: number;
+  readonly contentType: string;
+  readonly text: string;
+}
+
+/** Errors: rejects if the client disconnects before the end of its body. */
+export async function serveVerbosity(
+  method: string | undefined,
+  body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+): Promise<VerbosityResponse> {
+  const respond = (code: number, text: string) => ({
+    code,
+    contentType: "text/plain",
+    text: `${text}\n`,
+  });
+  if (method !== "PUT") return respond(406, "unsupported http method");
+  let text = "";
+  for await (const bytes of body) {
+    if (text.length <= MAX_CHARS) text += new TextDecoder().decode(bytes);
+  }
+  if (text.length > MAX_CHARS || !/^\d{1,9}$/.test(text.trim())) {
+    return respond(400, "the body must be a verbosity, such as 2");
+  }
+  setVerbosity(Number(text));
+  return respond(200, `successfully set klog.logging.verbosity to ${currentVerbosity()}`);
+}
