@@ -65,7 +65,6 @@ Deno.test("the command line overrides --config-dir, which overrides --config", a
       (line) => warnings.push(line),
     );
     assert.deepEqual(problems, []);
-    assert.deepEqual(values.get("v")?.texts, ["2"]);
     assert.deepEqual(
       warnings.map((line) => line.slice(file.length + 2)),
       ["healthzPort", "logging.format", "rotateCertificates"]
@@ -79,7 +78,7 @@ Deno.test("the command line overrides --config-dir, which overrides --config", a
       `--config-dir ${directory}/more --pod-manifest-path /etc/kubernetes/manifests ` +
       "--max-pods 200 --pod-logs-dir /var/log/pods --user-namespaces-ids-per-pod 131072 " +
       "--node-taint dedicated=web:NoSchedule,new:NoExecute";
-    assert.deepEqual(parsed, parseFlags(sections, typed.split(" ")));
+    assert.deepEqual(parsed, parseFlags(sections, [...typed.split(" "), "--v=2"]));
   } finally {
     await Deno.remove(directory, { recursive: true });
   }

@@ -61,6 +61,7 @@ import { serveLogs } from "./server_pods/serve_logs.ts";
 import { refuseLostStore } from "./datastore/store_presence.ts";
 import { markRunning } from "../machine/turns/watchdog.ts";
 import { writeAtStart } from "../client/write_at_start.ts";
+import { browserLines } from "./browser_lines.ts";
 
 const RUN_ONCE = "run on the leading server";
 const PAUSED = "paused while another process holds its Lease";
@@ -126,7 +127,7 @@ export async function bringUp(
     const starting = { config, prepared, parts, progress, log, logs };
     const server = await startControlPlane(starting);
     // A server's output is usually a log, which must not contain the code.
-    if (config.candidate === null) links.push(["browser", server.signInLink()]);
+    if (config.candidate === null) links.push(...browserLines(server.signInLink()));
     const { context: entry, isCurrent } = await writeAccess(config, server.access());
     server.onRenewal(() => writeAccess(config, server.access()));
     const choice = isCurrent ? "" : ` --context ${shellWord(entry)}`;

@@ -18,6 +18,8 @@ const MAX_KINDS = 64;
 const MAX_TEXT = 200;
 /** Fields that show one occurrence, and don't distinguish kinds. */
 const EXAMPLES: readonly string[] = ["address", "request", "userAgent"];
+/** Times don't distinguish kinds either: the problem of a certificate names the current one. */
+const TIMES = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;
 
 interface Kind {
   /** Held back until then, milliseconds. */
@@ -36,7 +38,8 @@ export function limitLog(log: Log, now: () => number, maxText: number = MAX_TEXT
   return (level, message, fields = {}) => {
     const short = Object.entries(fields).filter(([, value]) => value !== undefined)
       .map(([name, value]) => [name, String(value).slice(0, maxText)]);
-    const name = `${message} ${JSON.stringify(short.filter(([name]) => !EXAMPLES.includes(name)))}`;
+    const own = short.filter(([name]) => !EXAMPLES.includes(name));
+    const name = `${message} ${JSON.stringify(own).replace(TIMES, "")}`;
     const moment = now();
     const known = kinds.get(name);
     if (known !== undefined && moment < known.until) {

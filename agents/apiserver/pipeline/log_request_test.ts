@@ -20,7 +20,11 @@ function logTest(name: string, run: (api: RealApi, take: () => string) => Promis
     };
     const staticTokens = [{ token: "known", ...ANN }];
     const config = { port: 0, startMillis: Date.now(), anonymous: "none", staticTokens } as const;
-    return withApi((api) => run(api, () => lines.splice(0).join("\n")), { ...config, log });
+    return withApi((api) => run(api, () => lines.splice(0).join("\n")), {
+      ...config,
+      log,
+      profiling: true,
+    });
   });
 }
 
