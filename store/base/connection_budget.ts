@@ -12,16 +12,23 @@ const LOW_SHARE = 7 / 8;
 export interface CountedConnection {
   /** Estimates the bytes that it holds now. */
   weigh(): number;
+  /** The part of that estimate which it might not use. It is not closed earlier for that. */
+  readonly reservedBytes?: number;
   /** Frees memory that is safe to drop. */
   trim?(): void;
   close(): void;
+}
+
+interface Entry {
+  readonly connection: CountedConnection;
+  bytes: number;
 }
 
 export class ConnectionBudget {
   readonly #bytes: number;
   readonly #onClosed: () => void;
   /** Oldest first. */
-  readonly #entries = new Map<object, { readonly connection: CountedConnection; bytes: number }>();
+  readonly #entries = new Map<object, Entry>();
   #usedBytes = 0;
 
   /** @param onClosed called for each connection that is closed because of the limit */
@@ -62,9 +69,10 @@ export class ConnectionBudget {
       this.#usedBytes += entry.bytes = entry.connection.weigh();
     }
     // Small differences must not make a new connection go before an old one.
-    const rank = (bytes: number) => Math.floor(bytes / (2 * CONNECTION_BYTES));
+    const rank = ({ bytes, connection }: Entry) =>
+      Math.floor((bytes - (connection.reservedBytes ?? 0)) / (2 * CONNECTION_BYTES));
     const largest = [...this.#entries].filter(([, { bytes }]) => bytes > 0)
-      .sort(([, a], [, b]) => rank(b.bytes) - rank(a.bytes));
+      .sort(([, a], [, b]) => rank(b) - rank(a));
     for (const [key, { connection }] of largest) {
       if (this.#usedBytes <= this.#bytes * LOW_SHARE) return;
       this.delete(key);

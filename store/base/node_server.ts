@@ -5,6 +5,7 @@ import { acceptedSocketOf, closeSlowHandshakes, resumeAccepting } from "./deno/s
 import { CONNECTION_BYTES, ConnectionBudget } from "./connection_budget.ts";
 import { enablePacedReads } from "./deno/paced_reads.ts";
 import { enableTlsBackpressure } from "./deno/tls_backpressure.ts";
+import { HEAD_LIMIT } from "./http/head_limit.ts";
 
 /**
  * How long a client may take to identify itself, milliseconds. Source: kube-apiserver's limit for
@@ -64,8 +65,8 @@ export function limitHandshakes(server: Server): (socket: Socket) => void {
 
 /** Requests of a connection without a complete response; `node:http` has no limit for them. */
 const PIPELINED_REQUESTS = 1_000;
-/** A request with the longest head that `node:http` accepts, and a short response. */
-const REQUEST_BYTES = 24 * 1024;
+/** A request with the longest head, and a short response. */
+const REQUEST_BYTES = HEAD_LIMIT.maxHeaderSize + 8 * 1024;
 /** Input in the buffers of a connection that is paused within a long body, also on its thread. */
 const PAUSED_BYTES = 1024 * 1024;
 
@@ -103,10 +104,12 @@ export function limitPipelining(server: Server, own?: ConnectionBudget): void {
       const requests = unanswered.get(socket) ?? 0;
       if (requests === 1 && own === undefined) return 0;
       const isPaused = requests > 1 || lastLongBody.get(socket)?.complete === false;
-      return CONNECTION_BYTES + requests * REQUEST_BYTES + (isPaused ? PAUSED_BYTES : 0);
+      // No event reports an unfinished head, so an idle connection counts with one.
+      return CONNECTION_BYTES + Math.max(1, requests) * REQUEST_BYTES +
+        (isPaused ? PAUSED_BYTES : 0);
     };
     socket.once("close", () => budget.delete(socket));
-    budget.add(socket, { weigh, close: () => void socket.destroy() });
+    budget.add(socket, { weigh, reservedBytes: REQUEST_BYTES, close: () => void socket.destroy() });
   });
   server.on("request", (message: IncomingMessage, response: ServerResponse) => {
     const { socket } = message;

@@ -7,6 +7,7 @@ import { createServer, type IncomingMessage, type Server, ServerResponse } from 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
+import { HEAD_LIMIT } from "../../../store/base/http/head_limit.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import { badRequest, unauthorized } from "../../api/status.ts";
 import { drained } from "../../spdy/drained.ts";
@@ -32,7 +33,7 @@ import { TimeSlice } from "../time_slice.ts";
 /** A server without a port: connections are accepted elsewhere, and passed to it as events. */
 export function createHttp1(endpoint: Endpoint): Server {
   const { log } = endpoint;
-  const server = createServer((message, response) => {
+  const server = createServer(HEAD_LIMIT, (message, response) => {
     serve(endpoint, message, response).catch((error) => {
       log("debug", "response failed", { error: String(error) });
       response.destroy();

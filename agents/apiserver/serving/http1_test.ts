@@ -24,6 +24,12 @@ const CASES: readonly Case[] = [
   { ...ADMIN, path: "/readyz", status: 200, text: /^ok$/ },
   { ...ADMIN, path: PODS, status: 200, text: /"kind":"PodList".*"name":"p"/ },
   { ...ADMIN, path: `${PODS}/p/exec?stdout=1`, status: 400, text: /does not have a host assigned/ },
+  {
+    ...ADMIN,
+    path: `${PODS}/p/exec?stdout=1&command=${"a".repeat(60_000)}`,
+    status: 400,
+    text: /does not have a host/,
+  },
   { ...ADMIN, path: "/nothing", status: 404, text: /^404 page not found\n$/ },
   { ...ADMIN, method: "POST", path: PODS, body: "{}", status: 400, text: /can't have a body/ },
   { path: PODS, status: 403, text: /system:anonymous/ },

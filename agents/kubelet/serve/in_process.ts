@@ -4,6 +4,7 @@
  */
 import { createServer, type IncomingMessage } from "node:http";
 import { type Duplex, duplexPair } from "node:stream";
+import { HEAD_LIMIT } from "../../../store/base/http/head_limit.ts";
 import { serveApi, serveApiUpgrade } from "./api.ts";
 import type { KubeletBehind } from "./node_server.ts";
 
@@ -13,7 +14,10 @@ export function serveInProcess(
   after: (delayMillis: number, callback: () => void) => () => void,
 ): () => Duplex {
   const parts = { kubelet: () => kubelet, admit: () => Promise.resolve(), after };
-  const server = createServer((request, response) => void serveApi(parts, request, response));
+  const server = createServer(
+    HEAD_LIMIT,
+    (request, response) => void serveApi(parts, request, response),
+  );
   server.on("upgrade", (request: IncomingMessage, socket: Duplex, head: Uint8Array) => {
     void serveApiUpgrade(parts, { request, socket, head });
   });

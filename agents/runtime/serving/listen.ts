@@ -19,6 +19,7 @@ import {
   keepAccepting,
   limitPipelining,
 } from "../../../store/base/node_server.ts";
+import { HEAD_LIMIT } from "../../../store/base/http/head_limit.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { Rejection, RejectionLog } from "../../../store/base/rejection_log.ts";
 
@@ -69,7 +70,7 @@ export async function listenSecurely(
       rejectUnauthorized: false,
     };
   };
-  const server = createServer({ ...HANDSHAKE_LIMIT, ...secure(current) }, handler);
+  const server = createServer({ ...HANDSHAKE_LIMIT, ...HEAD_LIMIT, ...secure(current) }, handler);
   verifyClients(server, { ca: current.clientCa, isRequired: false });
   limitPipelining(server);
   const change = (part: Partial<typeof current>) => {

@@ -4,6 +4,7 @@
  */
 import * as http from "node:http";
 import * as https from "node:https";
+import { HEAD_LIMIT } from "../http/head_limit.ts";
 
 export type OutgoingOptions =
   & https.RequestOptions
@@ -22,7 +23,7 @@ export function openRequest(
     OutgoingOptions,
   onResponse?: (response: http.IncomingMessage) => void,
 ): http.ClientRequest {
-  const options = { ...rest, method };
+  const options = { ...HEAD_LIMIT, ...rest, method };
   const { protocol } = url === undefined ? options : new URL(url);
   const { request } = protocol === "https:" ? https : http;
   const outgoing = url === undefined

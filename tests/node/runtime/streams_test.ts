@@ -100,6 +100,8 @@ async function execute(ask: Ask): Promise<void> {
   assert.match(failed.stderr, /^err\n/);
   const piped = await ask(["exec", "-i", "web", "--", "cat"], "typed\n".repeat(20_000));
   assert.equal(piped.stdout.length, 120_000, piped.stderr);
+  const long = await ask(["exec", "web", "--", "sh", "-c", `echo ${"a".repeat(50_000)}`]);
+  assert.equal(long.stdout.length, 50_001, long.stderr);
 }
 
 /** An attach ends with its process, or on request. */

@@ -24,7 +24,6 @@ import { type Backend, findBackend } from "./backend.ts";
 import { PageLinks, type ProxiedPlace, throughProxy } from "./links.ts";
 import { openRequest } from "../../../../store/base/deno/open_request.ts";
 
-const HEAD_LIMIT_BYTES = 64 * 1024;
 const FORBIDDEN_RESPONSE = /^access-control-allow-(?:credentials|headers|methods|origin)$/;
 
 /** Errors: rejects with ApiError. */
@@ -108,7 +107,6 @@ async function open(
     method,
     path: query === "" ? rest : `${rest}?${query}`,
     headers,
-    maxHeaderSize: HEAD_LIMIT_BYTES,
   });
 }
 
