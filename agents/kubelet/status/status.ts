@@ -49,8 +49,9 @@ export function podStatus(
     specs.filter((spec) => roles.includes(spec.role)).map((spec) => shown.get(spec.name)!);
   const inits = pick(["init", "sidecar"]);
   const mains = pick(["main"]);
+  const isOnlyDeleted = ending === null && !isTerminal(pod.status?.phase);
   // Tables show `reason` only if no container has one.
-  const isRejected = isTerminal(phase) && observed.sandboxes.length === 0 &&
+  const isRejected = isTerminal(phase) && !isOnlyDeleted && observed.sandboxes.length === 0 &&
     observed.containers.length === 0 && pod.status?.containerStatuses === undefined;
   const { hostIPs } = context;
   const ips = pod.spec.hostNetwork ? hostIPs : sandbox?.ips ?? [];
@@ -133,7 +134,7 @@ interface ConditionInput {
   readonly nowMillis: number;
 }
 
-/** The kubelet's own conditions; those of others (PodScheduled, gates) are left as they are. */
+/** The kubelet's own conditions; those of others (readiness gates) are left as they are. */
 function conditionsOf(
   pod: Pod,
   containers: readonly ContainerStatus[],
@@ -177,6 +178,8 @@ function conditionsOf(
     make("Initialized", incomplete.length === 0 || phase === "Succeeded", notInitialized),
     make("Ready", allReady && openGates.length === 0, allReady ? gateDetails : details),
     make("ContainersReady", allReady, details),
+    // A pod that was created with a `nodeName` has had no binding.
+    make("PodScheduled", true),
     ...(disruption === null ? [] : [{
       ...make("DisruptionTarget", true),
       reason: "TerminationByKubelet",

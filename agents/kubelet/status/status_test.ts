@@ -87,6 +87,7 @@ Deno.test("the status of a running pod: ready, with address and container", () =
     "Initialized=True",
     "Ready=True",
     "ContainersReady=True",
+    "PodScheduled=True",
   ]);
   const [only] = status.containerStatuses!;
   assert.equal(only.containerID, "containerd://c0");
@@ -231,6 +232,23 @@ Deno.test("a rejected pod has no container statuses, also for the next kubelet",
     assert.equal(one.phase, "Failed");
     assert.deepEqual(Object.keys(one).filter((name) => name.endsWith("Statuses")), []);
   }
+});
+
+Deno.test("a pod that is deleted before its first status gets container statuses", () => {
+  const { metadata, ...rest } = pod({});
+  const deleted = { ...rest, metadata: { ...metadata, deletionTimestamp: "2026-01-01T00:00:00Z" } };
+  const { phase, containerStatuses } = podStatus(deleted, NOTHING, newPodMemory(), CONTEXT);
+  assert.equal(phase, "Failed");
+  assert.equal(containerStatuses?.[0].state?.terminated?.reason, "ContainerStatusUnknown");
+});
+
+Deno.test("a pod without a binding gets the condition PodScheduled, with its generation", () => {
+  const { metadata, ...rest } = pod({});
+  const own = { ...rest, metadata: { ...metadata, generation: 3 } };
+  const scheduled = podStatus(own, NOTHING, newPodMemory(), CONTEXT).conditions?.find(({ type }) =>
+    type === "PodScheduled"
+  );
+  assert.deepEqual([scheduled?.status, scheduled?.observedGeneration], ["True", 3]);
 });
 
 Deno.test("containers that were due to start do not wait in a pod that has ended", () => {
