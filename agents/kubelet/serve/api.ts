@@ -130,7 +130,14 @@ function send(response: ServerResponse, document: KubeletDocument | null): void 
 async function sendLogFile({ kubelet, request, response }: Call): Promise<void> {
   const { logDirectory } = await kubelet.server.describe();
   if (logDirectory === null) throw new Refusal(405, "logs endpoint is disabled.\n");
-  const answered = await serveLogFile(logDirectory, lineOf(request).path.slice(1), response);
+  const { path, query } = lineOf(request);
+  if (new URLSearchParams(query).has("query")) {
+    throw new Refusal(
+      400,
+      "log queries are not supported: get a file below /logs/, or run journalctl on the node\n",
+    );
+  }
+  const answered = await serveLogFile(logDirectory, path.slice(1), response);
   if (answered === "not found") throw notFound();
   if (answered === "forbidden") throw new Refusal(403, "403 Forbidden\n");
 }

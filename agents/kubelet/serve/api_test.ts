@@ -162,6 +162,7 @@ Deno.test("/logs/ lists the log directory, and serves no file outside it", async
       "line\n",
       "line\n",
     ]);
+    assert.equal((await ask("/logs/?query=kubelet")).status, 400);
     const moved = await ask("/logs/pods%20%26%20co");
     assert.deepEqual([moved.status, moved.location], [301, "pods%20%26%20co/"]);
     assert.equal((await ask("/logs/pods%20%26%20co/%3Ca%3E")).text, "inner");
