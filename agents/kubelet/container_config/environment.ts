@@ -174,7 +174,7 @@ export function fieldValue(
   }
 }
 
-/** A container's own request or limit, divided and rounded up. */
+/** A container's request or limit, divided and rounded up. Without a limit, its pod's or node's. */
 export function resourceValue(
   pod: Pod,
   container: Container | null,
@@ -188,7 +188,9 @@ export function resourceValue(
   const [part, name] = String(reference.resource).split(/\.(.+)/);
   const own = target?.resources?.[part as "limits" | "requests"]?.[name];
   const isOpen = part === "limits" && milliOf(own) === 0 && !name.startsWith("hugepages-");
-  const quantity = isOpen ? allocatable[name] : own;
+  const ofPod = pod.spec.resources?.limits?.[name];
+  const fallback = milliOf(ofPod) > 0 ? ofPod : allocatable[name];
+  const quantity = isOpen ? fallback : own;
   const divisor = reference.divisor;
   if (name === "cpu") {
     const unit = divisor === undefined || divisor === "0" ? 1000 : milliOf(divisor);

@@ -16,12 +16,12 @@ const POD: Pod = {
   spec: { nodeName: "n1", containers: [] },
 };
 
-function resolve(container: object) {
+function resolve(container: object, pod = POD) {
   const objects: Record<string, KubeObject> = {
     "configMap/settings": { metadata: {}, data: { A: "1", B: "2" } },
     "secret/keys": { metadata: {}, data: { PASS: btoa("s3cret") } },
   };
-  return resolveEnvironment(POD, { name: "c", ...container }, {
+  return resolveEnvironment(pod, { name: "c", ...container }, {
     lookup: (kind, name) => Promise.resolve(objects[`${kind}/${name}`] ?? null),
     services: () => Promise.resolve([]),
     hostIPs: ["192.0.2.1", "2001:db8::1"],
@@ -79,6 +79,18 @@ Deno.test("without a limit, limits.memory is the node's allocatable amount, and 
     ],
   });
   assert.deepEqual(asObject(env), { CPU: "1", MEM: String(8 * 2 ** 30), ASKED: "0" });
+});
+
+Deno.test("the limit of a pod replaces the one that its container lacks", async () => {
+  const env = ["limits.cpu", "limits.memory"].map((resource) => ({
+    name: resource,
+    valueFrom: { resourceFieldRef: { resource } },
+  }));
+  const pod = { ...POD, spec: { ...POD.spec, resources: { limits: { memory: "2Ki" } } } };
+  const values = async (limits: object) =>
+    Object.values(asObject(await resolve({ env, resources: { limits } }, pod)));
+  assert.deepEqual(await values({}), ["4", "2048"]);
+  assert.deepEqual(await values({ memory: "1Ki" }), ["4", "1024"]);
 });
 
 Deno.test("a missing Secret, ConfigMap or key is reported by name", async () => {

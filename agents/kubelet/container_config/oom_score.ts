@@ -3,6 +3,7 @@
  * exceed their requests the most.
  * Source: pkg/kubelet/qos/policy.go (v1.36).
  */
+import { containersTotal } from "../../api/kinds/pod/totals.ts";
 import { unitsOf } from "../../api/quantity.ts";
 import type { Container, Pod } from "../../api/types.ts";
 
@@ -19,7 +20,11 @@ export function oomScoreAdj(pod: Pod, container: Container, machineBytes: number
   );
   // Sidecars outlive the containers that they serve.
   const least = isSidecar ? Math.min(...containers.map(requestBytes)) : 0;
-  const share = Math.max(requestBytes(container), least) / machineBytes;
+  // The containers share the part of their pod's request that none of them has requested.
+  const rest = unitsOf(pod.spec.resources?.requests?.memory) -
+    unitsOf(containersTotal(pod.spec, "requests").memory);
+  const ofPod = rest > 0 ? rest / (initContainers.length + containers.length) : 0;
+  const share = (Math.max(requestBytes(container), least) + ofPod) / machineBytes;
   return Math.min(FIRST - 1, Math.max(FIRST + LAST, FIRST - Math.floor(1000 * share)));
 }
 

@@ -125,6 +125,12 @@ Deno.test("out of memory: a sidecar's score is not higher than that of the main 
   assert.equal(oomScoreAdj(subject, sidecar, 10 * GIB), 500);
 });
 
+Deno.test("the OOM scores of containers share the rest of their pod's request", () => {
+  const containers = [{ name: "a", resources: { requests: { memory: "1Gi" } } }, { name: "b" }];
+  const subject = pod({ containers, resources: { requests: { memory: "5Gi" } } });
+  assert.deepEqual(containers.map((one) => oomScoreAdj(subject, one, 10 * GIB)), [700, 800]);
+});
+
 Deno.test("the runtime gets the resources of a pod, and the overhead of its RuntimeClass", () => {
   const resources = { requests: { cpu: "250m" }, limits: { cpu: "500m", memory: "1Mi" } };
   const containers = [{ name: "a", resources }, { name: "b", resources }];

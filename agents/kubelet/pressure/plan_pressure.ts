@@ -2,8 +2,9 @@
  * PURE. Detects memory and disk pressure, and selects the pod to evict.
  * Source: pkg/kubelet/eviction (defaults_linux.go, helpers.go, eviction_manager.go, v1.36).
  */
+import { podTotal } from "../../api/kinds/pod/totals.ts";
 import { unitsOf } from "../../api/quantity.ts";
-import type { Container, Pod } from "../../api/types.ts";
+import type { Pod } from "../../api/types.ts";
 import { DEFAULT_LIMITS, type EvictionLimits } from "../node/limits.ts";
 import type { PodEnding } from "../pod_state.ts";
 import { leastFree, type Resources, type Thresholds } from "./thresholds.ts";
@@ -120,11 +121,8 @@ export function evicted(message: string, signal?: string): PodEnding {
 }
 
 function requested({ spec }: Pod, resource: string): number {
-  return (spec.containers ?? []).reduce(
-    (sum: number, { resources }: Container) =>
-      sum + unitsOf(resources?.requests?.[resource] ?? resources?.limits?.[resource]),
-    0,
-  );
+  const own = unitsOf(podTotal(spec, "requests")[resource]);
+  return own === 0 ? 0 : own + unitsOf(spec.overhead?.[resource]);
 }
 
 /** @returns why a machine under pressure doesn't take a pod; null = it does */

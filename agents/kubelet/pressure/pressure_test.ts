@@ -80,6 +80,16 @@ Deno.test("pods above their requests are evicted first, then those with the lowe
   );
 });
 
+Deno.test("the requests of a whole pod and of its sidecars protect it from eviction", () => {
+  const resources = { requests: { memory: "600Mi" } };
+  const sidecar = { name: "s", restartPolicy: "Always", resources };
+  const greedy = using("greedy", 20, 10);
+  for (const spec of [{ resources }, { initContainers: [sidecar] }]) {
+    const modest = { ...using("modest", 500, 0), pod: pod(spec) };
+    assert.equal(chooseVictim([modest, greedy], "memory")?.pod, greedy.pod);
+  }
+});
+
 const best = { status: { qosClass: "BestEffort" } };
 const REFUSALS: [string, Pod, Parameters<typeof refusalUnderPressure>[1], boolean][] = [
   ["none", pod({}, best), [], false],

@@ -1,6 +1,7 @@
 /** emptyDir: a directory with the pod's lifetime, on disk or in memory. */
 import { unitsOf } from "../../api/quantity.ts";
-import type { EmptyDirVolumeSource, Pod } from "../../api/types.ts";
+import type { EmptyDirVolumeSource } from "../../api/types.ts";
+import { podLimits } from "../cgroups/plan_cgroups.ts";
 import type { PodVolume, VolumeContext, VolumeKind } from "./contract.ts";
 import { mountMemory, unmountMemory } from "./memory_mounts.ts";
 import { giveToGroup } from "./ownership.ts";
@@ -39,7 +40,8 @@ async function setUpInMemory(
   { allocatable }: VolumeContext,
 ): Promise<void> {
   await Deno.mkdir(directory, { recursive: true });
-  const limits = [allocatable.memory, memoryLimit(pod), source.sizeLimit].map(unitsOf)
+  const limits = [allocatable.memory, String(podLimits(pod, 0).memoryBytes ?? 0), source.sizeLimit]
+    .map(unitsOf)
     .filter((bytes) => bytes > 0);
   await mountMemory(directory, limits.length === 0 ? [] : [`size=${Math.min(...limits)}`]);
   const group = pod.spec.securityContext?.fsGroup;
@@ -47,11 +49,4 @@ async function setUpInMemory(
   if (group !== undefined && gid !== group) {
     await giveToGroup(directory, group, { isReadOnly: false });
   }
-}
-
-/** The sum of all containers' memory limits; undefined if one has no limit. */
-function memoryLimit({ spec }: Pod): string | undefined {
-  const limits = (spec.containers ?? []).map((one) => unitsOf(one.resources?.limits?.memory));
-  if (limits.includes(0)) return undefined;
-  return String(limits.reduce((sum: number, one: number) => sum + one, 0));
 }
