@@ -132,7 +132,7 @@ const BENCHES: readonly Bench[] = [
   {
     id: "soak",
     file: "cluster/soak.ts",
-    name: "memory of a busy cluster over two hours, and after its objects are deleted",
+    name: "memory of a busy cluster over 30 minutes; fails if it does not level off",
   },
   {
     id: "simulation",
@@ -157,7 +157,7 @@ const BENCHES: readonly Bench[] = [
 ];
 
 const USAGE = `Usage: deno task bench [--quick]    all published rows, beside their peers
-       deno task bench --write --openb DIRECTORY --kth FILE    and replace bench/results
+       deno task bench --write [--only NAME] [--openb DIRECTORY --kth FILE]    and replace bench/results
        deno task bench NAME [flags]
 
 ${formatChoices(BENCHES)}

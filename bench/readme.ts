@@ -3,6 +3,7 @@ import { basename, join } from "node:path";
 import { readResult } from "./harness/result.ts";
 import { formatChart } from "./publish/chart.ts";
 import { headlinesOf, type Results } from "./publish/comparisons.ts";
+import { findSamplingProblem } from "./publish/sampling.ts";
 import { fillSections } from "./publish/sections.ts";
 
 const ROOT = join(import.meta.dirname!, "..");
@@ -16,9 +17,10 @@ export function readResults(directory: string): Results {
   ));
 }
 
-/** @returns the texts by path. Errors: throws if a result or a row is missing. */
-export function generateFiles(): Map<string, string> {
-  const results = readResults(RESULTS);
+/** @returns the texts by path. Errors: throws if a row is missing, or has too few runs. */
+export function generateFiles(results: Results = readResults(RESULTS)): Map<string, string> {
+  const problems = [...results].flatMap(([id, result]) => findSamplingProblem(id, result) ?? []);
+  if (problems.length > 0) throw new Error(problems.join("\n"));
   return new Map([
     ...PAGES.map((path) => [path, fillSections(Deno.readTextFileSync(path), results)] as const),
     [join(ROOT, "bench/ratios.svg"), formatChart(headlinesOf(results))],

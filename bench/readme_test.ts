@@ -14,15 +14,15 @@ Deno.test("the READMEs and the chart match bench/results", () => {
   }
 });
 
-Deno.test("bench/results has only what the two measuring commands write", () => {
-  const expected = [...PUBLISHED.map(({ id }) => id), "schedulers"];
+Deno.test("bench/results has only what the measuring command writes", () => {
+  const expected = PUBLISHED.map(({ id }) => id);
   assert.deepEqual([...readResults(RESULTS).keys()].sort(), expected.sort());
 });
 
-Deno.test("the headlines name the commit of each bench", () => {
+Deno.test("the page names the commit of each bench", () => {
   const results = new Map(readResults(RESULTS));
   results.set("store", { ...results.get("store")!, commit: "0123abcd" });
-  const lines = fillSections("<!-- bench:headlines -->\n<!-- /bench:headlines -->", results).split(
+  const lines = fillSections("<!-- bench:places -->\n<!-- /bench:places -->", results).split(
     "\n",
   );
   for (const { id } of PUBLISHED) {

@@ -15,7 +15,8 @@ import { until } from "../../tests/until.ts";
 import type { Target } from "../harness/client_go/servers.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { CpuMeter } from "../harness/process_usage.ts";
-import { combineSamples, reportResult, type Sample } from "../harness/result.ts";
+import { reportResult, type Sample } from "../harness/result.ts";
+import { alternate, combineSamples } from "../harness/samples.ts";
 import { countObjects, deploy } from "./deployments_load.ts";
 
 const options = readFlags("deployments", {
@@ -73,6 +74,7 @@ async function measure(target: Target, hasNodes: boolean): Promise<Sample[]> {
 }
 
 async function measureBalsa(hasNodes: boolean): Promise<Sample[]> {
+  console.log("Balsa");
   let samples: Sample[] = [];
   const flags = [
     "--cri=none",
@@ -85,29 +87,25 @@ async function measureBalsa(hasNodes: boolean): Promise<Sample[]> {
 }
 
 const peer = options.alone ? null : testKubernetes();
-const [theirs, remote, inside]: Sample[][][] = [[], [], []];
-for (let sample = 0; sample < options.samples; sample++) {
-  if (peer !== null) {
-    console.log("Kubernetes");
-    theirs.push(
-      await withKubernetes(peer, (running) => {
-        running.startControllers();
-        running.startScheduler();
-        return measure(running, false);
-      }),
-    );
-  }
-  console.log("Balsa");
-  remote.push(await measureBalsa(false));
-  inside.push(await measureBalsa(true));
+const sides = [() => measureBalsa(false), () => measureBalsa(true)];
+if (peer !== null) {
+  sides.push(() =>
+    withKubernetes(peer, (running) => {
+      console.log("Kubernetes");
+      running.startControllers();
+      running.startScheduler();
+      return measure(running, false);
+    })
+  );
 }
+const [remote, inside, theirs = []] = await alternate(sides, options.samples, (run) => run());
 const named = peer && { Peer: `Kubernetes ${await versionOf(peer.apiserver)}` };
 const size = `${PODS.toLocaleString("en-US")} pods of Deployments`;
 const items = Object.entries({ "over HTTPS": remote, "inside `up`": inside }).flatMap((
   [where, ours],
 ) =>
   PHASES.map((phase, at) => ({
-    data: combineSamples("Seconds", ours.map((it) => it[at]), theirs.map((it) => it[at])),
+    ...combineSamples("Seconds", ours.map((it) => it[at]), theirs.map((it) => it[at])),
     unit: "s",
     labels: { Name: `${size}: ${phase}, nodes ${where}`, ...named },
   }))

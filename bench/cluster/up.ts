@@ -24,15 +24,16 @@ import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { hollowNodes } from "../harness/hollow_nodes.ts";
 import { describeKubernetes } from "../harness/peer_name.ts";
 import { cpuShare, residentBytes } from "../harness/process_usage.ts";
-import { type DataItem, reportResult, summarize } from "../harness/result.ts";
+import { type DataItem, reportResult, type Sample } from "../harness/result.ts";
+import { alternate, combineValues } from "../harness/samples.ts";
 import { untilReady, workloadOf } from "./rollout.ts";
 
 const SETTLE_MILLIS = 5_000;
 
 const options = readFlags("up", {
-  "idle-seconds": [integer(1), "30", "seconds over which CPU and memory of an idle cluster count"],
+  "idle-seconds": [integer(1), "10", "seconds over which CPU and memory of an idle cluster count"],
   "replicas": [integer(1), "1000", "pods of the Deployment that is applied"],
-  "samples": [integer(1), "5", "starts of each side; the median counts"],
+  "samples": [integer(1), "3", "times that each row is measured; the median counts"],
   "alone": [boolean, "false", "measure no peer"],
   "only-archive": [boolean, "false", "measure only the rows of the release archive"],
   "json": JSON_FLAG,
@@ -41,59 +42,43 @@ const options = readFlags("up", {
 /** Starts a side on an empty directory, calls `use` when it is ready, and stops it. */
 type Starter = (use: (pids: readonly number[]) => Promise<void>) => Promise<void>;
 
-interface Starts {
-  readonly millis: readonly number[];
-  /** Of the last start, when it is idle. */
-  readonly cpuPercent: number;
-  readonly mib: number;
-}
+/** One run of a side. */
+type Run = (isWarmUp: boolean) => Promise<Sample>;
 
-interface Peer extends Starts {
-  readonly name: string;
-  readonly testApiMillis: readonly number[];
-}
-
-/** The first start fills caches, and is not counted. */
-async function measureStarts(start: Starter, samples = options.samples): Promise<Starts> {
-  const found = { millis: [] as number[], cpuPercent: 0, mib: 0 };
-  for (let sample = 0; sample <= samples; sample++) {
-    const started = performance.now();
+/** Measures the start, and then the idle side. */
+function startOf(start: Starter): Run {
+  return async (isWarmUp) => {
+    const [sample, started] = [{ millis: 0, cpuPercent: 0, mib: 0 }, performance.now()];
     await start(async (pids) => {
-      if (sample > 0) found.millis.push(performance.now() - started);
-      if (sample < samples) return;
+      sample.millis = performance.now() - started;
+      if (isWarmUp) return;
       await sleep(SETTLE_MILLIS);
-      found.cpuPercent = 100 * await cpuShare(pids[0], options.idleSeconds);
-      found.mib = pids.reduce((sum, pid) => sum + residentBytes(pid), 0) / 2 ** 20;
+      sample.cpuPercent = 100 * await cpuShare(pids[0], options.idleSeconds);
+      sample.mib = pids.reduce((sum, pid) => sum + residentBytes(pid), 0) / 2 ** 20;
     });
-  }
-  return found;
+    return sample;
+  };
 }
 
-function starterOf(way: StartWay, nodes: number): Starter {
-  return (use) => withCluster(hollowNodes(nodes), ({ pid }) => use([pid]), way);
+function clusterOf(way: StartWay, nodes: number): Run {
+  return startOf((use) => withCluster(hollowNodes(nodes), ({ pid }) => use([pid]), way));
 }
 
-/** @param fill writes a directory for KUBEBUILDER_ASSETS */
-async function measureTestApi(fill: (assets: string) => Promise<unknown>): Promise<number[]> {
-  using assets = temporaryDirectory();
-  await fill(assets.path);
-  const millis: number[] = [];
-  while (millis.length < options.samples) {
-    await using api = await startTestApi(assets.path);
-    millis.push(api.startMillis);
-  }
-  return millis;
+/** @param assets a directory for KUBEBUILDER_ASSETS */
+function testApiOf(assets: string): Run {
+  return async () => {
+    await using api = await startTestApi(assets);
+    return { millis: api.startMillis };
+  };
 }
 
-async function measurePeer(): Promise<Peer> {
+async function peerRuns(assets: string): Promise<Record<string, Run>> {
   const programs = testKubernetes();
+  await Deno.symlink(programs.etcd, `${assets}/etcd`);
+  await Deno.symlink(programs.apiserver, `${assets}/kube-apiserver`);
   return {
-    ...await measureStarts((use) => withKubernetes(programs, ({ pids }) => use(pids))),
-    name: `only ${await describeKubernetes(programs)}`,
-    testApiMillis: await measureTestApi(async (assets) => {
-      await Deno.symlink(programs.etcd, `${assets}/etcd`);
-      await Deno.symlink(programs.apiserver, `${assets}/kube-apiserver`);
-    }),
+    peer: startOf((use) => withKubernetes(programs, ({ pids }) => use(pids))),
+    peerTestApi: testApiOf(assets),
   };
 }
 
@@ -122,34 +107,55 @@ async function unpackArchive(directory: string): Promise<StartWay> {
   return { command: [join(directory, basename(archive, ".tar.gz"), "bin/balsa")] };
 }
 
-async function benchUp(): Promise<DataItem[]> {
+/** @returns the samples by side */
+async function measureSides(): Promise<Map<string, Sample[]>> {
   using directory = temporaryDirectory();
+  using assets = temporaryDirectory();
+  using peerAssets = temporaryDirectory();
   const packed = await unpackArchive(directory.path);
-  const peer = options.alone ? undefined : await measurePeer();
-  const items: DataItem[] = [];
-  const add = (Name: string, unit: string, own: readonly number[], theirs?: readonly number[]) =>
-    items.push({
-      data: { ...summarize(own), ...theirs && { Peer: summarize(theirs).Perc50 } },
-      unit,
-      labels: { Name, ...theirs && { Peer: peer!.name } },
-    });
-  const addStarts = (origin: string, { millis, mib }: Starts) => {
-    add(`time to ready${origin}, 3 hollow nodes`, "ms", millis, peer?.millis);
-    add(`resident memory${origin}, 3 hollow nodes`, "MiB", [mib], peer && [peer.mib]);
-  };
-  addStarts(" from the release archive", await measureStarts(starterOf(packed, 3)));
-  const testApi = await measureTestApi((assets) => balsaBy(packed, [], ["envtest", assets]));
-  add("time to a test API, started and polled as by envtest", "ms", testApi, peer?.testApiMillis);
-  if (options.onlyArchive) return items;
-  const small = await measureStarts(starterOf(SOURCES, 3));
-  addStarts("", small);
-  add("idle CPU, 3 hollow nodes", "% of a core", [small.cpuPercent]);
-  const large = await measureStarts(starterOf(SOURCES, 1000), 0);
-  add("idle CPU, 1000 hollow nodes", "% of a core", [large.cpuPercent]);
-  add("resident memory, 1000 hollow nodes", "MiB", [large.mib]);
-  const applied = `kubectl apply of ${options.replicas} replicas on 100 hollow nodes, all Running`;
-  add(applied, "ms", [await applyReplicas(options.replicas)]);
-  return items;
+  await balsaBy(packed, [], ["envtest", assets.path]);
+  const sides = Object.entries<Run>({
+    ...!options.alone && await peerRuns(peerAssets.path),
+    archive: clusterOf(packed, 3),
+    testApi: testApiOf(assets.path),
+    ...!options.onlyArchive && {
+      small: clusterOf(SOURCES, 3),
+      large: clusterOf(SOURCES, 1000),
+      apply: async () => ({ millis: await applyReplicas(options.replicas) }),
+    },
+  });
+  // The first start fills the caches of files and of compiled code.
+  await alternate(sides, 1, ([, run]) => run(true));
+  const found = await alternate(sides, options.samples, ([, run]) => run(false));
+  return new Map(sides.map(([name], at) => [name, found[at]]));
+}
+
+const UNITS = { millis: "ms", mib: "MiB", cpuPercent: "% of a core" };
+const APPLY = `kubectl apply of ${options.replicas} replicas on 100 hollow nodes, all Running`;
+
+type Row = readonly [name: string, value: keyof typeof UNITS, side: string, peer?: string];
+
+const ROWS: readonly Row[] = [
+  ["time to ready from the release archive, 3 hollow nodes", "millis", "archive", "peer"],
+  ["resident memory from the release archive, 3 hollow nodes", "mib", "archive", "peer"],
+  ["time to a test API, started and polled as by envtest", "millis", "testApi", "peerTestApi"],
+  ["time to ready, 3 hollow nodes", "millis", "small", "peer"],
+  ["resident memory, 3 hollow nodes", "mib", "small", "peer"],
+  ["idle CPU, 3 hollow nodes", "cpuPercent", "small"],
+  ["idle CPU, 1000 hollow nodes", "cpuPercent", "large"],
+  ["resident memory, 1000 hollow nodes", "mib", "large"],
+  [APPLY, "millis", "apply"],
+];
+
+async function benchUp(): Promise<DataItem[]> {
+  const found = await measureSides();
+  const Peer = options.alone ? "" : `only ${await describeKubernetes(testKubernetes())}`;
+  return ROWS.flatMap(([Name, value, side, peer = ""]) => {
+    const [ours, theirs] = [side, peer].map((name) => found.get(name)?.map((run) => run[value]));
+    if (ours === undefined) return [];
+    const labels = { Name, ...theirs && { Peer } };
+    return [{ ...combineValues(ours, theirs), unit: UNITS[value], labels }];
+  });
 }
 
 await reportResult(options.json, await benchUp());

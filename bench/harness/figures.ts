@@ -1,5 +1,5 @@
 /** PURE. The figures of a result's rows beside those of the peer, and their tables. */
-import { formatNumber } from "./format_number.ts";
+import { formatMedian, formatNumber } from "./format_number.ts";
 import type { DataItem } from "./result.ts";
 
 /** One measured value of a row. */
@@ -10,11 +10,17 @@ export interface Figure {
   readonly unit: string;
   readonly own: number;
   readonly peer?: number;
+  /** The recorded values behind each median. */
+  readonly ownRuns?: readonly number[];
+  readonly peerRuns?: readonly number[];
   readonly peerName?: string;
 }
 
-/** Values in addition to a row's main one. The peer's have the prefix `Peer`. */
-const MEASURES: readonly (readonly [key: string, name: string, unit: string])[] = [
+/** The default of `peerKey` is `key` with the prefix `Peer`. */
+export type Measure = readonly [key: string, name: string, unit: string, peerKey?: string];
+
+/** Values in addition to a row's main one. */
+const MEASURES: readonly Measure[] = [
   ["CpuMicros", "CPU time", "µs"],
   ["CpuSeconds", "CPU time", "s"],
   ["ThreadMicros", "busiest thread", "µs"],
@@ -26,7 +32,8 @@ const MEASURES: readonly (readonly [key: string, name: string, unit: string])[] 
   ["LatencyPerc99", "p99 at full load", "ms"],
   ["HalfLoadPerc50", "p50 at half load", "ms"],
   ["HalfLoadPerc99", "p99 at half load", "ms"],
-  ["SameLoadPerc99", "p99 at the peer's half load", "ms"],
+  ["SameLoadPerc50", "p50 at equal rates", "ms", "PeerHalfLoadPerc50"],
+  ["SameLoadPerc99", "p99 at equal rates", "ms", "PeerHalfLoadPerc99"],
   ["EqualRatePerc50", "p50 at equal rates", "ms"],
   ["EqualRatePerc99", "p99 at equal rates", "ms"],
   ["OneClientPerc50", "p50 with one client", "ms"],
@@ -35,7 +42,7 @@ const MEASURES: readonly (readonly [key: string, name: string, unit: string])[] 
 
 /** True if less is better. */
 export function isCost(unit: string): boolean {
-  return /^(ns|µs|ms|s|bytes|kB|MB(?!\/s)|MiB|% of a core|requests per)\b/.test(unit);
+  return /^(ns|µs|ms|s|bytes|kB|MB(?!\/s)|MiB|% of a core|requests per|violations)\b/.test(unit);
 }
 
 export function mainOf({ data }: DataItem): number | undefined {
@@ -45,12 +52,17 @@ export function mainOf({ data }: DataItem): number | undefined {
 
 /** @returns the main value first */
 export function figuresOf(item: DataItem): Figure[] {
-  const { data, labels, unit } = item;
+  const { data, labels, samples, unit } = item;
   const names = { row: labels.Name, peerName: labels.Peer };
-  const others = MEASURES.filter(([key]) => key in data).map(([key, measure, unit]) => (
-    { ...names, measure, unit, own: data[key], peer: data[`Peer${key}`] }
-  ));
-  return [{ ...names, unit, own: mainOf(item)!, peer: data.Peer }, ...others];
+  const peerOf = (key: string) => ({ peer: data[key], peerRuns: samples?.[key] });
+  const others = MEASURES.filter(([key]) => key in data)
+    .map(([key, measure, unit, peerKey = `Peer${key}`]) => (
+      { ...names, measure, unit, own: data[key], ownRuns: samples?.[key], ...peerOf(peerKey) }
+    ));
+  const isRepeated = data.Min < data.Max || Number(labels.Samples) > 1;
+  const extremes = isRepeated ? [data.Min, data.Max] : undefined;
+  const ownRuns = samples?.Perc50 ?? samples?.Average ?? extremes;
+  return [{ ...names, unit, own: mainOf(item)!, ownRuns, ...peerOf("Peer") }, ...others];
 }
 
 /** Above 1 is in Balsa's favour; NaN without a peer. */
@@ -59,14 +71,14 @@ export function ratioOf({ own, peer = NaN, unit }: Figure): number {
 }
 
 export function formatRatio(ratio: number): string {
-  return Number.isFinite(ratio) ? `${ratio.toFixed(ratio < 1.1 ? 2 : 1)}×` : "";
+  if (!Number.isFinite(ratio)) return "";
+  return `${ratio < 10 ? ratio.toFixed(ratio < 1.1 ? 2 : 1) : formatNumber(ratio)}×`;
 }
 
 /** @returns the cells of Balsa, the peer and the ratio */
 export function cellsOf(figure: Figure): string[] {
-  const format = (value?: number) =>
-    value === undefined ? "" : `${formatNumber(value)} ${figure.unit}`.trim();
-  return [format(figure.own), format(figure.peer), formatRatio(ratioOf(figure))];
+  const [own, peer = ""] = formatSides(figure, figure.unit);
+  return [own, peer, formatRatio(ratioOf(figure))];
 }
 
 /** @returns the table of main values, and that of other values if there are any; with their heads */
@@ -88,6 +100,10 @@ export function resultTables(items: readonly DataItem[]): string[][][] {
 }
 
 function formatPair(figure: Figure | undefined): string {
-  return [figure?.own, figure?.peer].filter((value) => value !== undefined)
-    .map(formatNumber).join(" / ");
+  return figure === undefined ? "" : formatSides(figure, "").join(" / ");
+}
+
+function formatSides({ own, ownRuns, peer, peerRuns }: Figure, unit: string): string[] {
+  const ours = formatMedian(own, ownRuns, unit);
+  return peer === undefined ? [ours] : [ours, formatMedian(peer, peerRuns, unit)];
 }

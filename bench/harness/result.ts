@@ -8,6 +8,8 @@ import { resultTables } from "./figures.ts";
 export interface DataItem {
   /** Average, Perc50, Perc90, Perc99, Min, Max, … in `unit`. */
   readonly data: Readonly<Record<string, number>>;
+  /** For each median in `data`, its values in the order of the runs. */
+  readonly samples?: Readonly<Record<string, readonly number[]>>;
   readonly unit: string;
   readonly labels: Readonly<Record<string, string>>;
 }
@@ -18,6 +20,8 @@ export interface BenchResult {
   readonly commit: string;
   readonly deno: string;
   readonly date: string;
+  /** Of a published bench, without those that name files. */
+  readonly flags?: string;
   readonly dataItems: readonly DataItem[];
 }
 
@@ -40,24 +44,6 @@ export function summarize(samples: readonly number[]): Record<string, number> {
     Perc99: at(0.99),
     Max: sorted[sorted.length - 1],
   };
-}
-
-/**
- * @param main the name of the row's main value
- * @returns its summary, and the medians of all values; those of the peer with the prefix `Peer`
- */
-export function combineSamples(
-  main: string,
-  ours: readonly Sample[],
-  theirs: readonly Sample[],
-): DataItem["data"] {
-  const data = summarize(ours.map((sample) => sample[main]));
-  for (const [prefix, samples] of [["", ours], ["Peer", theirs]] as const) {
-    for (const name of Object.keys(samples[0] ?? {})) {
-      data[prefix + name] = summarize(samples.flatMap((sample) => sample[name] ?? [])).Perc50;
-    }
-  }
-  return theirs.length === 0 ? data : { ...data, Peer: data[`Peer${main}`] };
 }
 
 /** Prints the tables of a result, and writes it. */

@@ -10,7 +10,8 @@ import { requireTool } from "../../tests/system/tools.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { h2load } from "../harness/h2load.ts";
 import { CpuMeter } from "../harness/process_usage.ts";
-import { combineSamples, type DataItem, reportResult, type Sample } from "../harness/result.ts";
+import { type DataItem, reportResult } from "../harness/result.ts";
+import { alternate, combineSamples } from "../harness/samples.ts";
 import { childOf } from "../../tests/child_processes.ts";
 
 export interface IngressBenchOptions {
@@ -48,18 +49,17 @@ export function benchIngress(
     const proxies = [await startOurs(site), await startPeer(site)];
     const items: DataItem[] = [];
     for (const { name, ...load } of LOADS) {
-      const samples = proxies.map((): Sample[] => []);
-      for (let round = 0; round <= rounds; round++) {
-        for (const [side, { pid, port }] of proxies.entries()) {
-          const meter = new CpuMeter({ pids: [pid] });
-          const url = `https://${HOST}:${port}/`;
-          const { requestsPerSecond: Rate } = await h2load({ ...load, url, requests });
-          // The first round is for compilers and caches.
-          if (round > 0) samples[side].push({ Rate, CpuMicros: meter.per(requests)[1] });
-        }
-      }
-      const data = combineSamples("Rate", samples[0], samples[1]);
-      items.push({ data, unit: "requests/s", labels: { Name: name, Peer: await nginxVersion() } });
+      const measure = async ({ pid, port }: Proxy) => {
+        const meter = new CpuMeter({ pids: [pid] });
+        const url = `https://${HOST}:${port}/`;
+        const { requestsPerSecond: Rate } = await h2load({ ...load, url, requests });
+        return { Rate, CpuMicros: meter.per(requests)[1] };
+      };
+      // Warms up compilers and caches.
+      await alternate(proxies, 1, measure);
+      const [ours, theirs] = await alternate(proxies, rounds, measure);
+      const labels = { Name: name, Peer: await nginxVersion() };
+      items.push({ ...combineSamples("Rate", ours, theirs), unit: "requests/s", labels });
     }
     return items;
   });

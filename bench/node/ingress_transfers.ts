@@ -11,7 +11,8 @@ import { requireTool } from "../../tests/system/tools.ts";
 import { untilPasses } from "../../tests/until.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { CpuMeter } from "../harness/process_usage.ts";
-import { combineSamples, type DataItem, reportResult, type Sample } from "../harness/result.ts";
+import { type DataItem, reportResult, type Sample } from "../harness/result.ts";
+import { alternate, combineSamples } from "../harness/samples.ts";
 import { HOST, type Proxy, type Site, startOurs, withSite } from "./ingress.ts";
 
 const TRANSFERS = 4;
@@ -41,14 +42,10 @@ async function benchTransfers(site: Site, rounds: number, seconds: number): Prom
   }
   const items: DataItem[] = [];
   for (const [Name, flags] of Object.entries(LOADS)) {
-    const samples = proxies.map((): Sample[] => []);
-    for (let round = 0; round < rounds; round++) {
-      for (const [side, proxy] of proxies.entries()) {
-        samples[side].push(await measure(site, proxy, flags, seconds));
-      }
-    }
-    const data = combineSamples("PageMillis", samples[0], samples[1]);
-    items.push({ data, unit: "ms", labels: { Name, Peer: "Traefik 3.7" } });
+    const run = (proxy: Proxy) => measure(site, proxy, flags, seconds);
+    const [ours, theirs] = await alternate(proxies, rounds, run);
+    const labels = { Name, Peer: "Traefik 3.7" };
+    items.push({ ...combineSamples("PageMillis", ours, theirs), unit: "ms", labels });
   }
   return items;
 }

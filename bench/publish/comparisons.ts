@@ -1,24 +1,23 @@
 /** PURE. Selects from the results of all benches: the headlines, and the figures that Balsa loses. */
-import { type Figure, figuresOf, isCost, ratioOf } from "../harness/figures.ts";
+import { type Figure, figuresOf, type Measure, ratioOf } from "../harness/figures.ts";
 import type { BenchResult, DataItem } from "../harness/result.ts";
+import { isComplete, SCHEDULER_MEASURES, violationsOf } from "../scheduler/schedulers_table.ts";
 import { type Headline, HEADLINES, PUBLISHED } from "./published.ts";
 
 /** By the name of their bench. */
 export type Results = ReadonlyMap<string, BenchResult>;
 
-export interface Comparison extends Pick<Headline, "what" | "summary"> {
+export interface Comparison extends Pick<Headline, "id" | "what" | "summary"> {
   readonly figure: Figure;
 }
 
 /** Lower ratios are not rounded to 1.00. */
 const MIN_EVEN_RATIO = 0.995;
 
-const SCHEDULER_MEASURES: readonly (readonly [key: string, name: string, unit: string])[] = [
+/** Of one scheduler on Balsa and on kube-apiserver. */
+const SERVER_MEASURES: readonly Measure[] = [
   ["Average", "rate", "pods/s"],
-  ["latency_p99_ms", "p99", "ms"],
-  ["scheduler_cpu_micros", "CPU time", "µs"],
-  ["scheduler_peak_mib", "memory", "MiB"],
-  ["requests_per_pod", "requests", "requests per pod"],
+  ["control_plane_cpu_micros", "control plane's CPU time", "µs"],
 ];
 
 /** Errors: throws if a result lacks a row, or its peer. */
@@ -27,46 +26,41 @@ export function headlinesOf(results: Results): Comparison[] {
     const figure = results.get(id)?.dataItems.flatMap(figuresOf)
       .find((it) => it.row.endsWith(row) && it.measure === measure);
     if (figure?.peer === undefined) throw new Error(`${id}.json has no row "${row}" with a peer`);
-    return { what, summary, figure };
+    return { id, what, summary, figure };
   });
 }
 
-/** @returns every loss; of a measure that several rows of a bench have, the worst one */
+/** @returns every figure with a ratio below 1, the worst first */
 export function lossesOf(results: Results): Comparison[] {
-  const itemsOf = (id: string) => results.get(id)?.dataItems ?? [];
-  return [
-    ...PUBLISHED.flatMap(({ id, subject }) =>
-      subject === undefined ? [] : worstOf(subject, itemsOf(id).flatMap(figuresOf))
-    ),
-    ...worstOf("schedulers side by side", schedulerFigures(itemsOf("schedulers"))),
-  ];
+  return PUBLISHED.flatMap(({ id, subject }) => {
+    const items = subject === undefined ? [] : results.get(id)?.dataItems ?? [];
+    const figures = id === "schedulers" ? schedulerFigures(items) : items.flatMap(figuresOf);
+    return figures.filter((figure) => ratioOf(figure) < MIN_EVEN_RATIO).map((figure) => {
+      const measure = figure.measure === undefined ? "" : `, **${figure.measure}**`;
+      return { id, what: `${subject}${measure}: ${figure.row}`, figure };
+    });
+  }).sort((a, b) => ratioOf(a.figure) - ratioOf(b.figure));
 }
 
-function worstOf(subject: string, figures: readonly Figure[]): Comparison[] {
-  const compared = figures
-    .filter(({ peer, unit }) => peer !== undefined && (isCost(unit) || unit.endsWith("/s")));
-  return [...Map.groupBy(compared, ({ measure, row }) => measure ?? row).values()].flatMap(
-    (all) => {
-      const lost = all.filter((figure) => ratioOf(figure) < MIN_EVEN_RATIO);
-      const [figure] = lost.toSorted((a, b) => ratioOf(a) - ratioOf(b));
-      if (figure === undefined) return [];
-      const count = all.length > 1 ? ` (${lost.length} of ${all.length})` : "";
-      const measure = figure.measure === undefined ? "" : `**${figure.measure}**${count}: `;
-      return [{ what: `${subject}: ${measure}${figure.row}`, figure }];
-    },
-  );
-}
-
-/** Balsa's scheduler beside each other one that has bound all pods of the same workload. */
+/** Balsa's scheduler and server beside each other one that has bound all pods of the workload. */
 function schedulerFigures(items: readonly DataItem[]): Figure[] {
-  const complete = items
-    .filter(({ data, labels }) => labels.Server === "Balsa" && data.unbound_pods === 0);
-  return complete.flatMap(({ data, labels: { Name, Scheduler } }) => {
-    const own = complete.find(({ labels }) => labels.Name === Name && labels.Scheduler === "balsa");
-    if (own === undefined || Scheduler === "balsa") return [];
-    const names = { row: Name.split("/")[0], peerName: Scheduler };
-    return SCHEDULER_MEASURES.map(([key, measure, unit]) => (
-      { ...names, measure, unit, own: own.data[key], peer: data[key] }
-    ));
+  const complete = items.filter(isComplete);
+  return complete.flatMap((peer) => {
+    const { Name, Scheduler, Server } = peer.labels;
+    const isServer = Server !== "Balsa";
+    const own = complete.find(({ labels }) =>
+      labels.Name === Name && labels.Server === "Balsa" &&
+      labels.Scheduler === (isServer ? Scheduler : "balsa")
+    );
+    if (own === undefined || own === peer) return [];
+    const peerName = isServer ? Server : Scheduler;
+    const names = { row: `${Name.split("/")[0]}, beside ${peerName}`, peerName };
+    const figureOf = ([key, measure, unit]: Measure): Figure => ({
+      ...{ ...names, measure, unit, own: own.data[key], ownRuns: own.samples?.[key] },
+      ...{ peer: peer.data[key], peerRuns: peer.samples?.[key] },
+    });
+    if (isServer) return SERVER_MEASURES.map(figureOf);
+    const violations = { unit: "violations", own: violationsOf(own), peer: violationsOf(peer) };
+    return [...SCHEDULER_MEASURES.map(figureOf), { ...names, ...violations }];
   });
 }

@@ -13,7 +13,7 @@ function row(Name: string, unit: string, data: DataItem["data"], labels = {}): D
   return { data, unit, labels: { Name, ...labels } };
 }
 
-Deno.test("a lower rate and a higher cost are losses, and nothing else is", () => {
+Deno.test("every ratio below 1 is a loss, the worst first", () => {
   const losses = lossesIn(
     "store",
     row("slower", "requests/s", { Average: 1, Peer: 2 }),
@@ -22,29 +22,49 @@ Deno.test("a lower rate and a higher cost are losses, and nothing else is", () =
     row("smaller", "MB", { Average: 1, Peer: 4 }),
     row("even", "ms", { Average: 1001, Peer: 1000 }),
     row("alone", "ms", { Average: 1 }),
-    row("count", "", { Average: 1, Peer: 2 }),
+    row("count", "", { Average: 3, Peer: 4 }),
   );
   assert.deepEqual(losses, [
-    ["store, tiny values: slower", 0.5],
     ["store, tiny values: larger", 0.25],
+    ["store, tiny values: slower", 0.5],
+    ["store, tiny values: count", 0.75],
   ]);
 });
 
-Deno.test("a measure that several rows lose is listed once, with their number and the worst", () => {
+Deno.test("a measure that several rows lose is listed for each of them", () => {
   const rows = [2, 10, 0.5].map((CpuMicros, at) =>
     row(`row ${at}`, "requests/s", { Average: 2, Peer: 1, CpuMicros, PeerCpuMicros: 1 })
   );
-  assert.deepEqual(lossesIn("clients", ...rows), [[
-    "API server: **CPU time** (2 of 3): row 1",
-    0.1,
+  assert.deepEqual(lossesIn("clients", ...rows), [
+    ["API server, **CPU time**: row 1", 0.1],
+    ["API server, **CPU time**: row 0", 0.5],
+  ]);
+});
+
+Deno.test("a latency at the peer's half load is compared with the peer's at that load", () => {
+  const data = { Average: 2, Peer: 1, HalfLoadPerc99: 7, SameLoadPerc99: 200 };
+  const patch = row("patch", "requests/s", { ...data, PeerHalfLoadPerc99: 40 });
+  assert.deepEqual(lossesIn("clients", patch), [[
+    "API server, **p99 at equal rates**: patch",
+    0.2,
   ]]);
+});
+
+Deno.test("violations can be losses, and so can a scheduler's rate on Balsa's server", () => {
+  const run = (Scheduler: string, Server: string, Average: number, violations: number) =>
+    row("Burst", "pods/s", { Average, violations, unbound_pods: 0 }, { Scheduler, Server });
+  const runs = [run("balsa", "Balsa", 9, 1), run("a", "Balsa", 1, 0), run("a", "other", 2, 0)];
+  assert.deepEqual(lossesIn("schedulers", ...runs), [
+    ["schedulers: Burst, beside a", 0],
+    ["schedulers, **rate**: Burst, beside other", 0.5],
+  ]);
 });
 
 Deno.test("a scheduler is a peer only in a workload whose pods it has all bound", () => {
   const run = (Scheduler: string, Average: number, unbound_pods: number) =>
     row("Burst/5Nodes", "pods/s", { Average, unbound_pods }, { Scheduler, Server: "Balsa" });
   assert.deepEqual(lossesIn("schedulers", run("balsa", 1, 0), run("a", 2, 0), run("b", 9, 1)), [
-    ["schedulers side by side: **rate**: Burst", 0.5],
+    ["schedulers, **rate**: Burst, beside a", 0.5],
   ]);
 });
 

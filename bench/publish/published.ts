@@ -6,60 +6,93 @@ export interface Published {
   /** Its name in tables of several benches; absent if it measures no speed. */
   readonly subject?: string;
   readonly flags: string;
-  /** In addition, for the smallest sizes. */
+  /** In addition, for the published sizes and runs. */
+  readonly full?: string;
+  /** Instead of `full`, for the smallest sizes. */
   readonly quick: string;
-  /** On two idle cores. */
+  /** An estimate for two idle cores. */
   readonly minutes: number;
   /** The flag of the command that names its data, and the bench's own flag for it. */
   readonly data?: readonly ["openb" | "kth", string];
 }
 
-/** Of the benches with tiny objects, only the rows in which Balsa has lost a figure. */
+/**
+ * Rows and sizes fit into about half an hour. A bench keeps its headlines, and for each measure that
+ * Balsa has lost, at least the worst row.
+ */
 export const PUBLISHED: readonly Published[] = [
   {
     id: "up",
     subject: "`up`",
-    flags: "--idle-seconds 10",
+    flags: "",
+    full: "--samples 3",
     quick: "--samples 1 --replicas 20 --idle-seconds 1",
-    minutes: 2,
+    minutes: 5,
   },
   {
     id: "deployments",
     subject: "whole cluster",
     flags: "",
+    full: "--samples 3 --nodes 250 --deployments 10",
     quick: "--nodes 5 --deployments 3 --replicas 4",
-    minutes: 4,
+    minutes: 5,
   },
   {
     id: "store_kubernetes",
     subject: "store",
-    flags: "",
+    flags: "--only create,list,update-watched,create-three",
+    full: "--samples 3",
     quick: "--quick --samples 1",
-    minutes: 20,
+    minutes: 6,
   },
   {
     id: "store",
     subject: "store, tiny values",
     flags: "--only put1",
+    full: "--samples 3",
     quick: "--quick",
-    minutes: 1,
+    minutes: 0.5,
   },
   {
     id: "clients",
     subject: "API server",
-    flags: "--only create,bind,list,status,apply,create-watched,lease",
+    flags: "--only create,bind,list,status,lease",
+    full: "--samples 3 --requests 1500 --half-load 300",
     quick: "--quick",
     minutes: 5,
   },
   {
     id: "apiserver",
     subject: "API server, tiny objects",
-    flags: "--samples 1 --only list-delay,create-nodes,apply",
+    flags: "--only create-nodes",
+    full: "--samples 3",
+    quick: "--quick --samples 1",
+    minutes: 2,
+  },
+  {
+    id: "charts",
+    subject: "scheduler",
+    flags: "--only charts",
+    full: "--samples 3 --pods 1500",
     quick: "--quick",
     minutes: 4,
   },
-  { id: "charts", subject: "scheduler", flags: "--only charts", quick: "--quick", minutes: 3 },
-  { id: "ingress", subject: "ingress", flags: "--rounds 3", quick: "--requests 500", minutes: 1 },
+  {
+    id: "schedulers",
+    subject: "schedulers",
+    flags: "--alone",
+    full: "--samples 3 --only SchedulingBasic,JobBurst,GangBurst",
+    quick: "--only JobBurst",
+    minutes: 3.5,
+  },
+  {
+    id: "ingress",
+    subject: "ingress",
+    flags: "",
+    full: "--rounds 3",
+    quick: "--requests 500",
+    minutes: 1,
+  },
   {
     id: "simulation",
     flags: "--pods 0 --job-pods 0",
@@ -83,15 +116,17 @@ export interface Headline {
 
 const CHARTS = "mixed nodes, scheduler process";
 
-const [START, ROLLOUT] = ["start", "rollout"].map((phase) =>
-  `Deployments: ${phase}, nodes over HTTPS`
-);
+const ROLLOUT = "Deployments: rollout, nodes over HTTPS";
 
 export const HEADLINES: readonly Headline[] = [
   { id: "up", row: "time to ready, 3 hollow nodes", what: "`up`: time until ready" },
   { id: "up", row: "resident memory, 3 hollow nodes", what: "`up`: memory when idle" },
-  { id: "deployments", row: START, what: "Deployments: time until ready" },
-  { id: "deployments", row: ROLLOUT, what: "rollout: time" },
+  {
+    id: "deployments",
+    row: ROLLOUT,
+    what: "rollout: time",
+    summary: "it rolls out Deployments on simulated nodes RATIO as fast as Kubernetes",
+  },
   { id: "deployments", row: ROLLOUT, measure: "CPU time", what: "rollout: CPU time" },
   { id: "deployments", row: ROLLOUT, measure: "memory", what: "rollout: memory" },
   {
@@ -105,7 +140,6 @@ export const HEADLINES: readonly Headline[] = [
     row: "update a pod, watched with prev_kv",
     what: "store: pods updated",
   },
-  { id: "store_kubernetes", row: "get a pod", what: "store: pods read" },
   {
     id: "clients",
     row: "create a pod",
@@ -113,7 +147,6 @@ export const HEADLINES: readonly Headline[] = [
     summary: "the API server RATIO as fast as kube-apiserver",
   },
   { id: "clients", row: "create a pod", measure: "CPU time", what: "API server: CPU per create" },
-  { id: "clients", row: "patch a pod's status: running", what: "API server: status patches" },
   {
     id: "charts",
     row: CHARTS,
@@ -121,10 +154,25 @@ export const HEADLINES: readonly Headline[] = [
     summary: "the scheduler binds them RATIO as fast as kube-scheduler",
   },
   { id: "charts", row: CHARTS, measure: "CPU time", what: "scheduler: CPU per pod" },
+  { id: "ingress", row: "HTTP/2, 8 × 16", what: "ingress: requests over TLS" },
+];
+
+interface MainLoss extends Pick<Headline, "id" | "measure"> {
+  readonly text: string;
+}
+
+/** The README has each sentence while Balsa loses that measure; FACTOR is that of the worst row. */
+export const MAIN_LOSSES: readonly MainLoss[] = [
   {
-    id: "ingress",
-    row: "HTTP/2, 8 × 16",
-    what: "ingress: requests over TLS",
-    summary: "the ingress proxy is RATIO as fast as nginx",
+    id: "store_kubernetes",
+    measure: "busiest thread",
+    text: "For pods, the store's one thread needs up to FACTOR the time of etcd's busiest, so " +
+      "etcd might win on many cores.",
   },
+  {
+    id: "schedulers",
+    measure: "memory",
+    text: "With simple pods, the scheduler needs up to FACTOR the memory of its peers.",
+  },
+  { id: "ingress", text: "nginx is up to FACTOR as fast as the ingress proxy." },
 ];

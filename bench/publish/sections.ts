@@ -3,7 +3,8 @@ import { cellsOf, formatRatio, ratioOf, resultTables } from "../harness/figures.
 import type { BenchResult, DataItem } from "../harness/result.ts";
 import { formatSchedulers } from "../scheduler/schedulers_table.ts";
 import { type Comparison, headlinesOf, lossesOf, type Results } from "./comparisons.ts";
-import { PUBLISHED } from "./published.ts";
+import { MAIN_LOSSES, PUBLISHED } from "./published.ts";
+import { describeSampling, isSingleSample, isTimed } from "./sampling.ts";
 
 const MARK = /<!-- bench:([a-z_]+) -->\n[\s\S]*?<!-- \/bench:\1 -->/g;
 /** The head of a table with six or more columns, which would mostly be spaces if it were aligned. */
@@ -30,26 +31,58 @@ export function comparisonTable(comparisons: readonly Comparison[]): string[][] 
 
 function formatSection(name: string, results: Results): string {
   if (name === "summary") return formatSummary(results);
-  if (name === "losses") return formatTable(comparisonTable(lossesOf(results)));
-  if (name === "headlines") {
-    const place = formatPlaces(results);
-    return `${formatTable(comparisonTable(headlinesOf(results)))}\n${place}`;
+  if (name === "main_losses") return formatMainLosses(results);
+  if (name === "places") return formatPlaces(results);
+  if (name === "losses") {
+    return formatTable(comparisonTable(lossesOf(results)).map((cells) => cells.slice(0, -1)));
   }
-  const result = results.get(name);
-  if (result === undefined) throw new Error(`there is no result ${name}.json`);
-  const { dataItems } = result;
-  if (name === "schedulers") return `${formatSchedulers(dataItems)}\n${formatPlace(result)}.`;
-  if (name === "simulation") return formatTable(fragmentationTable(dataItems));
-  return resultTables(dataItems).map(formatTable).join("\n");
+  if (name === "headlines") {
+    const table = formatTable(comparisonTable(headlinesOf(results)));
+    return `${table}\n${describeSampling(headlineRows(results))}`;
+  }
+  const items = results.get(name)?.dataItems;
+  if (items === undefined) throw new Error(`there is no result ${name}.json`);
+  if (name === "simulation") return formatTable(fragmentationTable(items));
+  const tables = name === "schedulers"
+    ? formatSchedulers(items)
+    : resultTables(items).map(formatTable).join("\n");
+  if (!isTimed(name)) return tables;
+  const { Peer } = items[0].labels;
+  return `${tables}\n${describeSampling(items)}${Peer === undefined ? "" : ` Peer: ${Peer}.`}`;
+}
+
+function headlineRows(results: Results): DataItem[] {
+  return headlinesOf(results).flatMap(({ figure, id }) =>
+    results.get(id)!.dataItems.filter(({ labels }) => labels.Name === figure.row)
+  );
 }
 
 function formatSummary(results: Results): string {
   const headlines = headlinesOf(results);
-  const ratios = headlines.filter(({ summary }) => summary !== undefined)
+  const [whole, ...parts] = headlines.filter(({ summary }) => summary !== undefined)
     .map(({ figure, summary }) => summary!.replace("RATIO", `**${formatRatio(ratioOf(figure))}**`));
   const seconds = (headlines[0].figure.own / 1000).toFixed(1);
-  return `On ${results.get("up")!.machine.cores} cores, a cluster is ready in ${seconds} s, ` +
-    `${new Intl.ListFormat("en").format(ratios)} ([details](#performance)).`;
+  const runs = headlineRows(results).some(isSingleSample) ? "partly single samples" : "medians";
+  return `On ${results.get("up")!.machine.cores} cores, a cluster is ready in ${seconds} s, and ` +
+    `${whole}. Measured alone, ${
+      new Intl.ListFormat("en").format(parts)
+    } ([${runs}](#performance)).`;
+}
+
+/** Always names the worst loss, also if no sentence is about it. */
+function formatMainLosses(results: Results): string {
+  const losses = lossesOf(results);
+  if (losses.length === 0) return "Balsa loses no published figure.";
+  const sentences = MAIN_LOSSES.flatMap(({ id, measure, text }) => {
+    const worst = losses.find((it) => it.id === id && it.figure.measure === measure);
+    return worst ? [text.replace("FACTOR", formatRatio(1 / ratioOf(worst.figure)))] : [];
+  });
+  const [{ figure, id, what }] = losses;
+  const [own, peer] = cellsOf(figure);
+  const single = results.get(id)!.dataItems.every(isSingleSample) ? " in a single sample" : "";
+  return `**Where Balsa loses:** ${sentences.join(" ")} The worst of ` +
+    `[all ${losses.length} losses](bench/README.md#where-balsa-loses) is ` +
+    `"${what.replaceAll("*", "")}", with ${own} against ${peer}${single}.`;
 }
 
 /** Names the benches of each run, if the published results are from several runs. */

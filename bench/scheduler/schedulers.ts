@@ -1,12 +1,11 @@
 /**
  * Claim: `balsa benchmark` measures schedulers, not the control plane. Runs the command as users do,
- * and kube-scheduler also on a new kube-apiserver with etcd. Writes bench/results/schedulers.json.
+ * and kube-scheduler also on a new kube-apiserver with etcd.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { DISABLED_ADMISSION } from "../../agents/lab/benchmark/cluster.ts";
 import { rotated } from "../../agents/lab/benchmark/command.ts";
-import { spreadOf } from "../../agents/lab/simulation/statistics.ts";
 import { boolean, integer, list, name, repeatable } from "../../store/base/flags/flag_types.ts";
 import { balsaInside } from "../../tests/system/cluster.ts";
 import { requireTool } from "../../tests/system/tools.ts";
@@ -18,6 +17,7 @@ import {
 import { describeKubernetes } from "../harness/peer_name.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { type DataItem, writeResult } from "../harness/result.ts";
+import { alternate, mediansOf } from "../harness/samples.ts";
 import { formatSchedulers, isComplete } from "./schedulers_table.ts";
 
 export interface SchedulersOptions {
@@ -67,17 +67,19 @@ export async function benchSchedulers(options: SchedulersOptions): Promise<DataI
     const isOfJobs = name.includes("Burst/");
     const wanted = schedulers.filter((it) => isOfJobs || BINDERS.includes(it));
     const programs = [...wanted.includes(KUBE) ? kube : [], ...isOfJobs ? flags : []];
-    const [own, others]: Run[][] = [[], []];
-    for (let round = 0; round < repeat; round++) {
-      own.push(...await runCommand(rotated(wanted, round), [...load, ...programs], say));
-      if (peer === undefined || !wanted.includes(KUBE)) continue;
-      others.push(
-        ...await withKubernetes(peer, ({ kubeconfig, pids }) => {
+    const sides = [
+      (round: number) => runCommand(rotated(wanted, round), [...load, ...programs], say),
+    ];
+    if (peer !== undefined && wanted.includes(KUBE)) {
+      sides.push(() =>
+        withKubernetes(peer, ({ kubeconfig, pids }) => {
           const cluster = [`--kubeconfig=${kubeconfig}`, `--cluster-pids=${pids}`];
           return runCommand([KUBE], [...load, ...kube, ...cluster], say);
-        }, [`--disable-admission-plugins=${DISABLED_ADMISSION}`]),
+        }, [`--disable-admission-plugins=${DISABLED_ADMISSION}`])
       );
     }
+    const found = await alternate(sides, repeat, (run, round) => run(round));
+    const [own, others = []] = found.map((rounds) => rounds.flat());
     const Name = workload.replaceAll(",", " ");
     items.push(...itemsOf(own, { Name, Server: "Balsa" }));
     if (peer !== undefined) {
@@ -115,13 +117,17 @@ async function runCommand(
 /** One for each scheduler, with the median of each metric; without data if a run has failed. */
 function itemsOf(all: readonly Run[], labels: DataItem["labels"]): DataItem[] {
   return [...Map.groupBy(all, ({ scheduler }) => scheduler)].map(([Scheduler, runs]) => {
-    const medians = Object.keys(runs[0].metrics ?? {})
-      .filter((name) => runs.every(({ metrics }) => typeof metrics?.[name] === "number"))
-      .map((name) => [name, spreadOf(runs.map(({ metrics }) => metrics![name]!)).p50]);
-    const { pods_per_second: Average, ...data } = Object.fromEntries(medians);
-    const Warnings = runs[0].warnings?.join("\n") ?? "";
+    const names = Object.keys(runs[0].metrics ?? {})
+      .filter((name) => runs.every(({ metrics }) => typeof metrics?.[name] === "number"));
+    const keyOf = (name: string) => name === "pods_per_second" ? "Average" : name;
+    const { data, samples } = mediansOf(
+      runs.map(({ metrics }) =>
+        Object.fromEntries(names.map((name) => [keyOf(name), metrics![name]!]))
+      ),
+    );
+    const Warnings = [...new Set(runs.flatMap(({ warnings = [] }) => warnings))].join("\n");
     return {
-      data: Average === undefined ? {} : { Average, Samples: runs.length, ...data },
+      ..."Average" in data ? { data: { ...data, Samples: runs.length }, samples } : { data: {} },
       unit: "pods/s",
       labels: { ...labels, Scheduler, Warnings },
     };

@@ -1,6 +1,15 @@
 /** The tables of `bench/scheduler/schedulers.ts`, in Markdown. */
-import { formatNumber } from "../harness/format_number.ts";
+import type { Measure } from "../harness/figures.ts";
+import { formatMedian } from "../harness/format_number.ts";
 import type { DataItem } from "../harness/result.ts";
+
+export const SCHEDULER_MEASURES: readonly Measure[] = [
+  ["Average", "rate", "pods/s"],
+  ["latency_p99_ms", "p99", "ms"],
+  ["scheduler_cpu_micros", "CPU time", "µs"],
+  ["scheduler_peak_mib", "memory", "MiB"],
+  ["requests_per_pod", "requests", "requests per pod"],
+];
 
 const line = (cells: readonly string[]) => `| ${cells.join(" | ")} |\n`;
 
@@ -15,11 +24,17 @@ function nameOf({ labels: { Name } }: DataItem): string {
   return sizes === null ? name : name.replace(/\/\d+Nodes_\d+/, `/${sizes[1]}Nodes_${sizes[2]}`);
 }
 
-/** False if the run has failed, or ended with waiting pods. */
-export function isComplete({ data }: DataItem): boolean {
-  return data.unbound_pods === 0;
+/** False if a run has failed, or ended with waiting pods. */
+export function isComplete({ data, samples }: DataItem): boolean {
+  return (samples?.unbound_pods ?? [data.unbound_pods]).every((pods) => pods === 0);
 }
 
+/** Of the worst run: a median would hide a rare one. */
+export function violationsOf({ data, samples }: DataItem): number {
+  return Math.max(...samples?.violations ?? [data.violations]);
+}
+
+const cell = ({ data, samples }: DataItem, key: string) => formatMedian(data[key], samples?.[key]);
 const percent = ({ data }: DataItem) => `${Math.round(data.control_plane_percent)} %`;
 
 export function formatSchedulers(items: readonly DataItem[]): string {
@@ -30,15 +45,14 @@ export function formatSchedulers(items: readonly DataItem[]): string {
       ...["requests per pod", "violations", "control plane's share"],
     ],
     own.map((item, at) => {
-      const { data, labels } = item;
+      const { labels } = item;
       const name = own[at - 1]?.labels.Name === labels.Name ? "" : nameOf(item);
       if (!isComplete(item)) return [name, labels.Scheduler, "incomplete", ...Array(6).fill("")];
       return [
         name,
         labels.Scheduler + (/was the bottleneck/.test(labels.Warnings) ? " †" : ""),
-        ...[data.Average, data.latency_p99_ms, data.scheduler_cpu_micros].map(formatNumber),
-        ...[data.scheduler_peak_mib, data.requests_per_pod].map(formatNumber),
-        String(data.violations),
+        ...SCHEDULER_MEASURES.map(([key]) => cell(item, key)),
+        String(violationsOf(item)),
         percent(item),
       ];
     }),
@@ -67,10 +81,10 @@ export function formatSchedulers(items: readonly DataItem[]): string {
     ],
     pairs.map((pair) => [
       nameOf(pair[0]),
-      ...pair.map(({ data }) => formatNumber(data.Average)),
+      ...pair.map((item) => cell(item, "Average")),
       `${(pair[0].data.Average / pair[1].data.Average).toFixed(1)}×`,
       pair.map((item, side) => rankOf(side, item)).join(" / "),
-      pair.map(({ data }) => formatNumber(data.control_plane_cpu_micros)).join(" / "),
+      pair.map((item) => cell(item, "control_plane_cpu_micros")).join(" / "),
       pair.map(percent).join(" / "),
     ]),
   );

@@ -1,6 +1,7 @@
 /** Tests of the tables of schedulers. */
 import assert from "node:assert/strict";
 import type { DataItem } from "../harness/result.ts";
+import { mediansOf } from "../harness/samples.ts";
 import { formatSchedulers } from "./schedulers_table.ts";
 
 const FIGURES = {
@@ -32,4 +33,15 @@ Deno.test("schedulers: a failed run is named, and has no figures and no rank", (
   assert.match(text, /\| W1\/1Nodes_2Gangs \| kube-scheduler \| incomplete \|/);
   assert.match(text, /\| 2\.0× \| 1 \/ 1 \|/);
   assert.match(text, /incomplete: W1\/1Nodes_2Gangs, W2\/1Nodes_2Gangs\./);
+});
+
+Deno.test("schedulers: a median hides neither a violation nor an unbound pod of one run", () => {
+  const tableWith = (change: DataItem["data"]) => {
+    const runs = [{ Average: 1, ...change }, { Average: 2 }, { Average: 3 }];
+    const medians = mediansOf(runs.map((run) => ({ ...FIGURES, ...run })));
+    const labels = { Name: "W", Scheduler: "balsa", Server: "Balsa", Warnings: "" };
+    return formatSchedulers([{ ...medians, unit: "pods/s", labels }]);
+  };
+  assert.match(tableWith({ violations: 7 }), /\| 2\.0 \(1\.0–3\.0\) \|.*\| 7 \|/);
+  assert.match(tableWith({ unbound_pods: 1 }), /incomplete/);
 });

@@ -8,13 +8,13 @@ import { type CertificateFiles, writeCertificates } from "../../tests/system/sto
 import { requireTool } from "../../tests/system/tools.ts";
 import { JSON_FLAG, onlyFlag, readFlags } from "../harness/flags.ts";
 import {
-  combineSamples,
   type DataItem,
   QUICK_RUN,
   reportResult,
   type Sample,
   summarize,
 } from "../harness/result.ts";
+import { alternate, combineSamples, combineValues } from "../harness/samples.ts";
 import { CpuMeter } from "../harness/process_usage.ts";
 import { untilIdle } from "./cpu.ts";
 import { Calls, type Endpoint, FULL_LOAD, type Requests } from "./kubernetes_calls.ts";
@@ -147,20 +147,16 @@ async function sampleSides<T>(
 ): Promise<T[][]> {
   const [ca, cert, key] = [files.ca, files.cert, files.key].map(Deno.readTextFileSync);
   const flags = ["--client-cert-auth"];
-  const found = sides.map((): T[] => []);
-  for (let sample = 1; sample <= samples; sample++) {
-    for (const [i, side] of [...sides.entries()].reverse()) {
-      say(`${side.name}: sample ${sample} of ${samples}`);
-      const servers = await Servers.start(side, { tls: files, flags, members });
-      try {
-        const endpoint = { port: await servers.tlsPort(), tls: { ca, cert, key } };
-        found[i].push(await measure(servers, endpoint));
-      } finally {
-        await servers.stop();
-      }
+  const found = await alternate(sides.toReversed(), samples, async (side, round) => {
+    say(`${side.name}: sample ${round + 1} of ${samples}`);
+    const servers = await Servers.start(side, { tls: files, flags, members });
+    try {
+      return await measure(servers, { port: await servers.tlsPort(), tls: { ca, cert, key } });
+    } finally {
+      await servers.stop();
     }
-  }
-  return found;
+  });
+  return found.toReversed();
 }
 
 /** @returns the results of each row */
@@ -181,14 +177,14 @@ async function measureRows(run: Run, members: number, rows: readonly Row[]): Pro
       const [ours, theirs = []] = found.map((samples) => samples.map((one) => one[at][part]!));
       return combineSamples(main, ours, theirs);
     };
-    const data = combine("Rate", "full");
+    const { data, samples } = combine("Rate", "full");
     const busy = `${Math.round(data.LoadBusy * 100)} %`;
     const warning = data.LoadBusy > BUSY_SHARE ? ", and might have limited the rate" : "";
     say(`${row.name}: with Balsa the load generator used ${busy} of a core${warning}`);
-    const item = { data, unit: "requests/s", labels: { Name: row.name } };
+    const item = { data, samples, unit: "requests/s", labels: { Name: row.name } };
     if (!row.hasLowRate) return [item];
     const Name = `${row.name} at ${LOW_RATE.toLocaleString("en")}/s: CPU time`;
-    return [item, { data: combine("Value", "low"), unit: "µs per request", labels: { Name } }];
+    return [item, { ...combine("Value", "low"), unit: "µs per request", labels: { Name } }];
   });
 }
 
@@ -196,13 +192,11 @@ async function measureSize(run: Run): Promise<DataItem[]> {
   const found = await sampleSides(run, 1, (...to) => measureFullStore(...to, run.pods));
   return Object.entries(SIZE_FIGURES).flatMap(([figure, [name, unit]]) => {
     const [ours, theirs = []] = found.map((samples) =>
-      samples.filter((sample) => figure in sample).map((sample: Sample) => ({
-        Value: sample[figure],
-      }))
+      samples.flatMap((sample: Sample) => sample[figure] ?? [])
     );
     if (ours.length === 0) return [];
     const Name = `${run.pods.toLocaleString("en")} pods: ${name}`;
-    return [{ data: combineSamples("Value", ours, theirs), unit, labels: { Name } }];
+    return [{ ...combineValues(ours, theirs), unit, labels: { Name } }];
   });
 }
 

@@ -7,7 +7,8 @@ import { requireTool } from "../../tests/system/tools.ts";
 import { boolean, file, integer, optional } from "../../store/base/flags/flag_types.ts";
 import { JSON_FLAG, onlyFlag, readFlags } from "../harness/flags.ts";
 import { formatNumber } from "../harness/format_number.ts";
-import { type DataItem, QUICK_RUN, reportResult, summarize } from "../harness/result.ts";
+import { type DataItem, QUICK_RUN, reportResult } from "../harness/result.ts";
+import { alternate, combineValues } from "../harness/samples.ts";
 import { LATENCY_ROWS } from "./tiny_latency.ts";
 import type { ThreadUse } from "../harness/store_metrics.ts";
 import { type Figure, LOAD_ROWS, type Row, type Scale } from "./tiny_rows.ts";
@@ -110,19 +111,17 @@ async function measureRow(
   sides: readonly Side[],
   { scale, samples }: StoreBenchOptions,
 ): Promise<RowSamples> {
-  const found: (readonly number[])[][] = sides.map(() => []);
   const threads: ThreadUse[] = [];
-  for (let sample = 0; sample < Math.min(samples, row.maxSamples ?? samples); sample++) {
-    for (const [i, side] of sides.entries()) {
-      const servers = await Servers.start(side, { members: row.members, flags: row.flags ?? [] });
-      try {
-        found[i].push(await row.measure(servers, scale));
-      } finally {
-        await servers.stop();
-      }
+  const rounds = Math.min(samples, row.maxSamples ?? samples);
+  const found = await alternate(sides, rounds, async (side) => {
+    const servers = await Servers.start(side, { members: row.members, flags: row.flags ?? [] });
+    try {
+      return await row.measure(servers, scale);
+    } finally {
+      await servers.stop();
       threads.push(...servers.threadUse);
     }
-  }
+  });
   const most = (of: (use: ThreadUse) => number) => Math.max(...threads.map(of));
   return {
     samples: found,
@@ -143,16 +142,16 @@ function itemOf(
     readonly thread: ThreadUse;
   },
 ): DataItem {
-  const data: Record<string, number> = {
-    ...summarize(ours),
+  const medians = combineValues(ours, theirs);
+  const data = {
+    ...medians.data,
     LongestStallMillis: thread.longestStall,
     ThreadRunning: thread.running,
     ThreadSyncing: thread.syncing,
   };
   const labels = { Name: figure.name, Samples: String(ours.length) };
-  if (theirs === undefined || peerName === null) return { data, unit: figure.unit, labels };
-  const Peer = summarize(theirs).Perc50;
-  return { data: { ...data, Peer }, unit: figure.unit, labels: { ...labels, Peer: peerName } };
+  const peer = theirs && { Peer: peerName! };
+  return { ...medians, data, unit: figure.unit, labels: { ...labels, ...peer } };
 }
 
 /** A row's bottleneck: the thread if it was always busy, otherwise the disk or the client. */

@@ -18,7 +18,8 @@ import { API_ROWS, type ApiRow, type ApiScale, clean, prepare, type Side } from 
 import { boolean, file, integer } from "../../../store/base/flags/flag_types.ts";
 import { JSON_FLAG, onlyFlag, readFlags } from "../../harness/flags.ts";
 import { residentBytes } from "../../harness/process_usage.ts";
-import { combineSamples, type DataItem, reportResult, type Sample } from "../../harness/result.ts";
+import { type DataItem, reportResult, type Sample } from "../../harness/result.ts";
+import { alternate, combineSamples } from "../../harness/samples.ts";
 import { hollowNodes } from "../../harness/hollow_nodes.ts";
 
 export const FULL: ApiScale = {
@@ -64,16 +65,14 @@ export async function benchApiserver(options: ApiBenchOptions): Promise<DataItem
 
 async function measure(row: ApiRow, options: ApiBenchOptions): Promise<DataItem> {
   const { kubernetes, peerKubeconfig, scale } = options;
-  const ours: Sample[] = [];
-  const theirs: Sample[] = [];
-  const measurePeer = async (side: Side) => void theirs.push(await sampleOf(row, side, scale));
-  for (let sample = 0; sample < options.samples; sample++) {
-    ours.push(await withOwnSide(row, scale));
-    if (row.ownOnly) continue;
-    if (peerKubeconfig !== null) await withKubeconfig(peerKubeconfig, measurePeer);
-    else if (kubernetes !== undefined) await withKubernetes(kubernetes, measurePeer);
+  const sides = [() => withOwnSide(row, scale)];
+  const measurePeer = (side: Side) => sampleOf(row, side, scale);
+  if (!row.ownOnly) {
+    if (peerKubeconfig !== null) sides.push(() => withKubeconfig(peerKubeconfig, measurePeer));
+    else if (kubernetes !== undefined) sides.push(() => withKubernetes(kubernetes, measurePeer));
   }
-  const item = { data: combineSamples("Value", ours, theirs), unit: row.unit };
+  const [ours, theirs = []] = await alternate(sides, options.samples, (run) => run());
+  const item = { ...combineSamples("Value", ours, theirs), unit: row.unit };
   if (theirs.length === 0) return { ...item, labels: { Name: row.name } };
   const Peer = peerKubeconfig === null ? await describeKubernetes(kubernetes!) : "peer";
   return { ...item, labels: { Name: row.name, Peer } };

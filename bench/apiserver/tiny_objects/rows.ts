@@ -144,8 +144,10 @@ function createMany(
   shape: Shape & { readonly requests: number; readonly http1?: boolean },
 ): Promise<Measured> {
   const request = requestOf("POST", path, object);
-  return withBody(object, (bodyFile) => {
+  return withBody(object, async (bodyFile) => {
     const load = { ...shape, url: `${side.server}${path}`, headers: headers(side), bodyFile };
+    // Warms up compilers and caches.
+    await h2load({ ...load, requests: Math.ceil(shape.requests / 4) });
     const runFull = async () => ({ ...await h2load(load), requests: shape.requests });
     return measureCost(side, runFull, () => request);
   });

@@ -3,7 +3,8 @@ import { run } from "../../../tests/system/cluster.ts";
 import { buildGoDirectory } from "../../../tests/system/go_build.ts";
 import { type Kubernetes, versionOf } from "../../../tests/system/peer_kubernetes.ts";
 import { describeKubernetes } from "../peer_name.ts";
-import { combineSamples, type DataItem, QUICK_RUN } from "../result.ts";
+import { type DataItem, QUICK_RUN } from "../result.ts";
+import { alternate, combineSamples } from "../samples.ts";
 import type { Group } from "./rows.ts";
 import { type Target, withServer } from "./servers.ts";
 
@@ -35,24 +36,23 @@ export async function benchGroups(
     if (rows.length === 0) continue;
     const group = { ...all, rows };
     const peerName = peer === undefined ? "" : await describePeer(group, peer);
-    const measure = (side: Kubernetes | undefined, ofPeer: readonly Sample[]) => {
+    // The peer is first, because Balsa's latencies are also measured at half of its rates.
+    const sides = peer === undefined || group.ownOnly ? [undefined] : [peer, undefined];
+    let previous: Sample[] = [];
+    const found = await alternate(sides, options.samples, async (side) => {
       console.log(
         `${side === undefined ? "Balsa" : peerName}: ${rows.map(({ id }) => id).join(" ")}`,
       );
-      return withServer(group, side, (target) => runLoad(program, group, target, ofPeer));
-    };
-    const [ours, theirs]: Sample[][] = [[], []];
-    for (let sample = 0; sample < options.samples; sample++) {
-      const ofPeer = peer === undefined || group.ownOnly ? [] : await measure(peer, []);
-      theirs.push(...ofPeer);
-      ours.push(...await measure(undefined, ofPeer));
-    }
+      const ofPeer = side === sides[0] ? [] : previous;
+      previous = await withServer(group, side, (target) => runLoad(program, group, target, ofPeer));
+      return previous;
+    });
     for (const { id, name, unit = "requests/s" } of rows) {
-      const [own, others] = [ours, theirs]
-        .map((samples) => samples.filter((one) => one.id === id).map(({ data }) => data));
-      const data = combineSamples("Rate" in own[0] ? "Rate" : "KbPerPod", own, others);
-      const labels = { Name: (isQuick ? QUICK_RUN : "") + name };
-      items.push({ data, unit, labels: "Peer" in data ? { ...labels, Peer: peerName } : labels });
+      const [own, others] = found.toReversed()
+        .map((runs) => runs.flat().filter((one) => one.id === id).map(({ data }) => data));
+      const medians = combineSamples("Rate" in own[0] ? "Rate" : "KbPerPod", own, others);
+      const labels = { Name: (isQuick ? QUICK_RUN : "") + name, ...others && { Peer: peerName } };
+      items.push({ ...medians, unit, labels });
     }
   }
   return items;
