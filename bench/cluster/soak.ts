@@ -1,8 +1,7 @@
 /**
- * Claim: the memory of a busy cluster levels off once its first Events expire. The bar: after two
- * hours of rollouts, creates and deletes it is at most 10 % above its value after 20 minutes, and
- * it is back at that value or below once the objects are deleted. Measures `balsa up` from outside,
- * over HTTPS; prints a line per minute.
+ * Claim: the memory of a busy cluster levels off once its first Events expire. Measures `balsa up`
+ * from outside, during rollouts, creates and deletes; prints a line per minute. Exits with 1 if the
+ * memory exceeds a limit of `soak_verdict.ts`.
  */
 import { events, pods } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
@@ -13,6 +12,7 @@ import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { cpuSeconds, residentBytes } from "../harness/process_usage.ts";
 import { type DataItem, summarize, writeResult } from "../harness/result.ts";
 import { Churn, countObjects, sleep } from "./soak_churn.ts";
+import { evaluateSoak, type Minute, type Verdict } from "./soak_verdict.ts";
 import { hollowNodes } from "../harness/hollow_nodes.ts";
 
 export interface SoakOptions {
@@ -31,9 +31,10 @@ export interface SoakOptions {
 }
 
 const DEPLOYMENTS = 30;
-const ROUND_MILLIS = 20_000;
-/** Results have the rows of every such minute; the claim compares them with the first. */
-const RESULT_MINUTES = 20;
+/** 2,400 pods are replaced per minute, so a leak of 1 kB for each shows within ten minutes. */
+const ROUND_MILLIS = 5_000;
+/** Results have the rows of every such minute. */
+const RESULT_MINUTES = 5;
 /** The garbage collector runs between them; a row shows their median. */
 const SAMPLES_PER_MINUTE = 12;
 const EXIT_MILLIS = 5_000;
@@ -41,9 +42,10 @@ const PRINTED_CHARACTERS = 4_000;
 const COLUMNS = ["minute", "memory MB", "CPU s", "rounds", "pods", "Events"];
 
 /** Runs a busy cluster, then the same cluster without its objects, and measures every minute. */
-export async function benchSoak(options: SoakOptions): Promise<DataItem[]> {
+export async function benchSoak(options: SoakOptions): Promise<[DataItem[], Verdict]> {
   const { minutes, restMinutes, nodes, eventTtl, minuteMillis, say } = options;
   const items: DataItem[] = [];
+  const history: Minute[] = [];
   const flags = [...hollowNodes(nodes), "--event-ttl", `${eventTtl}s`];
   await withCluster(flags, async (cluster) => {
     const client = await clientOf(cluster);
@@ -64,6 +66,7 @@ export async function benchSoak(options: SoakOptions): Promise<DataItem[]> {
     };
     say(COLUMNS.join("  "));
     await churn.start();
+    const started = performance.now();
     const running = churn.run().catch(async (error) => {
       // A cluster that exited has printed why.
       const code = await Promise.race([cluster.exited, sleep(EXIT_MILLIS).then(() => "none")]);
@@ -72,6 +75,8 @@ export async function benchSoak(options: SoakOptions): Promise<DataItem[]> {
     });
     for (let minute = 1; minute <= minutes; minute++) {
       const data = await measure(minute);
+      const seconds = (performance.now() - started) / 1000;
+      history.push({ seconds, memoryMb: data.Perc50, replacedPods: churn.replacedPods });
       if (minute % RESULT_MINUTES !== 0 && minute !== minutes) continue;
       const Name = `memory after ${minute} minutes, ${options.pods} pods on ${nodes} hollow nodes`;
       items.push({ data, unit: "MB", labels: { Name } });
@@ -86,7 +91,7 @@ export async function benchSoak(options: SoakOptions): Promise<DataItem[]> {
     items.push({ data, unit: "MB", labels: { Name } });
     client.close();
   });
-  return items;
+  return [items, evaluateSoak(history, items.at(-1)!.data.Perc50, eventTtl)];
 }
 
 async function countBoth(client: Client): Promise<readonly [pods: number, events: number]> {
@@ -104,18 +109,20 @@ async function sampleMemory(pid: number, minuteMillis: number): Promise<Record<s
 
 if (import.meta.main) {
   const { json, ...options } = readFlags("soak", {
-    "minutes": [integer(1), "120", "duration of the changes"],
-    "rest-minutes": [integer(1), "10", "minutes that are measured after the objects are deleted"],
+    "minutes": [integer(1), "25", "duration of the changes"],
+    "rest-minutes": [integer(1), "5", "minutes that are measured after the objects are deleted"],
     "nodes": [integer(1), "1000", "hollow nodes"],
     "pods": [integer(1), "3000", "pods that run at a time"],
-    "event-ttl": [seconds, "1h", "how long the cluster keeps Events"],
+    "event-ttl": [seconds, "1m", "how long the cluster keeps Events"],
     "minute": [seconds, "1m", "length of a minute; a short one shows that the bench works"],
     "json": JSON_FLAG,
   });
-  const items = await benchSoak({
+  const [items, { kind, reason }] = await benchSoak({
     ...options,
     minuteMillis: options.minute * 1000,
     say: console.log,
   });
   await writeResult(json, items);
+  console.log(`${kind}: ${reason}`);
+  if (kind === "failed") Deno.exitCode = 1;
 }

@@ -40,6 +40,11 @@ export class Churn {
     return Math.ceil(this.#options.pods / this.#options.deployments);
   }
 
+  /** In complete rounds: all of one Deployment, and half of two others. */
+  get replacedPods(): number {
+    return this.rounds * 2 * this.#replicas;
+  }
+
   /** Creates the Deployments, each with a Service, and waits until all pods are ready. */
   async start(): Promise<void> {
     const { client } = this.#options;
@@ -166,6 +171,8 @@ function deploymentOf(at: number, replicas: number): KubeObject {
     metadata: { name: app, namespace, labels: LABELS },
     spec: {
       replicas,
+      // With the default of ten, ReplicaSets would accumulate until the end of a soak.
+      revisionHistoryLimit: 2,
       selector: { matchLabels: { app } },
       template: {
         metadata: { labels: { app } },
