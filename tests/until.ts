@@ -25,8 +25,12 @@ export async function until(
   }
 }
 
+/** A check that has taken longer was waiting, and has used little processor time. */
+const MAX_REST_MILLIS = 500;
+
 /**
  * Repeats assertions until they pass.
+ * @param pauseMillis at least; a slow check, such as a run of kubectl, pauses for twice its duration
  * @returns the result of the last check
  * Errors: rejects with the error of the last check if none passes in time.
  */
@@ -37,11 +41,13 @@ export async function untilPasses<T>(
 ): Promise<T> {
   const deadline = performance.now() + longestMillis;
   for (;;) {
+    const start = performance.now();
     try {
       return await check();
     } catch (error) {
       if (performance.now() > deadline) throw error;
     }
-    await new Promise((resolve) => setTimeout(resolve, pauseMillis));
+    const restMillis = Math.min(2 * (performance.now() - start), MAX_REST_MILLIS);
+    await new Promise((resolve) => setTimeout(resolve, Math.max(pauseMillis, restMillis)));
   }
 }

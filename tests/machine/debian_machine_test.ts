@@ -58,8 +58,7 @@ async function runSteps(t: Deno.TestContext, guest: Guest, runtime: GuestRuntime
     cluster = await installCluster(guest);
   });
   for (const [name, check] of Object.entries(STEPS)) await step(name, () => check(cluster));
-  // With containerd, the tests in `upgrade/` cover this without emulation.
-  if (runtime === CRIO) {
+  if (runtime.isUpgraded) {
     await step("balsa upgrade restarts no container, and the Deployment serves", async () => {
       await checkUpgrade(cluster);
       await checks.checkServes(cluster);

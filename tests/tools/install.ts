@@ -84,6 +84,8 @@ function prepareSuites(): string[] {
     // The machine's own packages must not affect the choice of versions.
     ["Dir::State::status", "/dev/null"],
     ["Dir::Cache", join(directory, "cache")],
+    // Images of containers disable this file, and each call then parses all lists again.
+    ["Dir::Cache::pkgcache", "pkgcache.bin"],
     ["Debug::NoLocking", "true"],
     ["APT::Sandbox::User", "root"],
   ].flatMap(([key, value]) => ["-o", `${key}=${value}`]);

@@ -8,6 +8,7 @@ import { hasMagic } from "../../../agents/api/schema/protobuf.ts";
 import { readRegistry } from "../../../agents/apiserver/cache/read_registry.ts";
 import { decodeKey } from "../../../agents/apiserver/registry.ts";
 import { identifyCluster } from "../../../agents/operations/snapshots/identify_cluster.ts";
+import { isSoak } from "../../scale.ts";
 import { BALSA, balsa, type StartWay } from "../../system/cluster.ts";
 import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
 import { assertHolds, Writer } from "../../system/servers/writer.ts";
@@ -17,11 +18,14 @@ import { systemTest } from "../../system/tools.ts";
 import { TIMEOUT, untilPasses } from "../../until.ts";
 import { withStore } from "../../../agents/operations/snapshots/store_access.ts";
 
+/** Between two writes of a client. Each restart reads all that was written. */
+const REST_MILLIS = isSoak ? 20 : 250;
+
 class Cluster {
   readonly #writers: Writer[];
 
   constructor(readonly group: ServerGroup, readonly servers: TestServer[]) {
-    this.#writers = servers.map((server) => new Writer(server));
+    this.#writers = servers.map((server) => new Writer(server, {}, REST_MILLIS));
   }
 
   /** Resolves when each server has acknowledged further writes. */

@@ -79,7 +79,7 @@ export class Guest implements AsyncDisposable {
     const key = join(directory, "key");
     await must(requireTool("ssh-keygen"), ["-q", "-t", "ed25519", "-N", "", "-f", key]);
     const base = await ensureBaseImage(additions);
-    await makePayload(join(directory, "payload"), `${key}.pub`, runtime.programs());
+    await makePayload(join(directory, "payload"), `${key}.pub`, runtime);
     const overlay = ["create", "-f", "qcow2", "-F", "raw", "-b", base.disk];
     await must(requireTool("qemu-img"), [...overlay, join(directory, "disk")]);
     return new Guest(directory, {

@@ -1,5 +1,5 @@
 /**
- * The guest's second disk: two release archives, Deno's cache, and the key for ssh. Deno's
+ * The guest's second disk: release archives, Deno's cache, and the key for ssh. Deno's
  * compiler runs on this machine, because the guest is slow.
  */
 import { basename, join } from "node:path";
@@ -7,7 +7,7 @@ import { BUNDLE } from "../../../agents/machine/start_command.ts";
 import { run } from "../../system/runtime/directory.ts";
 import { Archives } from "../upgrade/archives.ts";
 import { makeDisk, PAYLOAD } from "./base_image.ts";
-import { PROGRAMS } from "./runtimes.ts";
+import { type GuestRuntime, PROGRAMS } from "./runtimes.ts";
 
 /** The guest's directory with the archive. */
 export const DOWNLOADS = `${PAYLOAD}/downloads`;
@@ -20,7 +20,7 @@ export const USE_CACHE = `export DENO_DIR=${PAYLOAD}/deno`;
 const FILL_CACHE = `set -e
 mount --bind "$0" ${PAYLOAD}
 ${USE_CACHE}
-for archive in ${DOWNLOADS}/*.tar.gz ${NEXT_RELEASE.directory}/*.tar.gz; do
+for archive in ${PAYLOAD}/*/*.tar.gz; do
   tree=${PAYLOAD}/$(basename $archive .tar.gz)
   mkdir $tree; tar -C $tree --strip-components 1 -xf $archive; cd $tree
   for command in server agent setup teardown upgrade; do bin/balsa $command --help; done
@@ -29,23 +29,20 @@ for archive in ${DOWNLOADS}/*.tar.gz ${NEXT_RELEASE.directory}/*.tar.gz; do
 done
 rm -r ${DOWNLOADS}/*/`;
 
-/**
- * @param publicKey path of the key with which root can log in
- * @param programs paths of programs to copy
- */
+/** @param publicKey path of the key with which root can log in */
 export async function makePayload(
   disk: string,
   publicKey: string,
-  programs: readonly string[],
+  runtime: GuestRuntime,
 ): Promise<void> {
   const [files, built] = [`${disk}-files`, `${disk}-archives`];
   await Deno.mkdir(files, { mode: 0o755 });
   const archives = await Archives.build(built);
-  const next = await archives.variant(NEXT_RELEASE.commit, "");
+  const next = runtime.isUpgraded ? [await archives.variant(NEXT_RELEASE.commit, "")] : [];
   const copies = {
     [DOWNLOADS]: [archives.own.path],
-    [NEXT_RELEASE.directory]: [next.path],
-    [PROGRAMS]: programs,
+    [NEXT_RELEASE.directory]: next.map(({ path }) => path),
+    [PROGRAMS]: runtime.programs(),
   };
   for (const [inGuest, paths] of Object.entries(copies)) {
     const directory = join(files, basename(inGuest));

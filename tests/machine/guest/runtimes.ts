@@ -9,6 +9,8 @@ export interface GuestRuntime {
   readonly name: "containerd" | "cri-o";
   /** Programs of this machine for the guest's `PROGRAMS`. */
   readonly programs: () => readonly string[];
+  /** True if the guest gets a second release. `upgrade/` tests containerd without emulation. */
+  readonly isUpgraded: boolean;
   /** A script that turns the base image into a machine with only this runtime. */
   readonly prepare: string;
   /** A command that prints its configuration. */
@@ -28,6 +30,7 @@ export const PROGRAMS = `${PAYLOAD}/programs`;
 export const CONTAINERD: GuestRuntime = {
   name: "containerd",
   programs: () => [],
+  isUpgraded: false,
   prepare: "dpkg --purge conntrack",
   showConfig: "containerd config dump",
   listContainers: "ctr --namespace k8s.io containers list --quiet",
@@ -68,6 +71,7 @@ const REGISTRY_FILES: Readonly<Record<string, string>> = {
 export const CRIO: GuestRuntime = {
   name: "cri-o",
   programs: () => [requireTool("crio"), join(dirname(requireTool("crio")), "pinns")],
+  isUpgraded: true,
   prepare: [
     "dpkg --purge conntrack containerd containernetworking-plugins skopeo " +
     "golang-github-containers-common golang-github-containers-image",

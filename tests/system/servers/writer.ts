@@ -8,7 +8,6 @@ import type { HttpsClientOptions } from "../../../agents/client/https.ts";
 import { clientOf } from "../cluster.ts";
 import { until } from "../../until.ts";
 
-const REST_MILLIS = 20;
 const NAMESPACE = "default";
 
 /** Of whom a kubeconfig leads to the API. */
@@ -27,14 +26,18 @@ export class Writer {
   #longestMillis = 0;
   #lastAt = performance.now();
 
-  /** @param more about how the server is reached */
-  constructor(server: ServedApi, more: Partial<HttpsClientOptions> = {}) {
-    this.#running = this.#write(server, more);
+  /**
+   * @param more about how the server is reached
+   * @param restMillis between two writes
+   */
+  constructor(server: ServedApi, more: Partial<HttpsClientOptions> = {}, restMillis = 20) {
+    this.#running = this.#write(server, more, restMillis);
   }
 
   async #write(
     { kubeconfig, name }: ServedApi,
     more: Partial<HttpsClientOptions>,
+    restMillis: number,
   ): Promise<void> {
     const client = await clientOf({ kubeconfig }, more);
     const writer = `${name}-${++writers}`;
@@ -45,7 +48,7 @@ export class Writer {
         this.#longestMillis = this.longestMillis;
         this.#lastAt = performance.now();
       }
-      await new Promise((resolve) => setTimeout(resolve, REST_MILLIS));
+      await new Promise((resolve) => setTimeout(resolve, restMillis));
     }
     client.close();
   }
