@@ -14,7 +14,7 @@ import { Report } from "./runner/report.ts";
 import { inLanes } from "./runner/run_job.ts";
 import { isSoak } from "./scale.ts";
 import { listFiles, projectRoot } from "./source_tree.ts";
-import { isTier, type Tier, TIER_CONTENTS, tierOf, TIERS } from "./tiers.ts";
+import { isTier, needsOnlyDeno, type Tier, TIER_CONTENTS, tierOf, TIERS } from "./tiers.ts";
 
 const formatTiers = (tiers: readonly Tier[]): string =>
   tiers.map((tier) => `  ${tier.padEnd(10)} ${TIER_CONTENTS[tier]}`).join("\n");
@@ -28,7 +28,7 @@ ${formatTiers(TIERS)}
 No tier installs a program: "deno task tools" does.`;
 
 /** A soak repeats the tiers whose tests have a full size, or more runtimes. */
-const SOAKED: readonly Tier[] = ["unit", "clients", "node", "soak"];
+const SOAKED: readonly Tier[] = ["unit", "suites", "clients", "node", "soak"];
 
 const SOURCE_CHECKS: Readonly<Record<string, readonly string[]>> = {
   "types": ["check", "--quiet", ...LOCKED],
@@ -49,8 +49,8 @@ async function runJobs(jobs: readonly Job[], checksSources: boolean): Promise<vo
   const checks = Object.entries(checksSources ? SOURCE_CHECKS : {})
     .map(([name, args]) => async () => void await report.step(name, args));
   report.planned = jobs.length;
-  await inLanes([...checks, ...toRun(jobs.filter(({ tier }) => tier === "unit"))], cores + 1);
-  const system = jobs.filter(({ tier }) => tier !== "unit");
+  await inLanes([...checks, ...toRun(jobs.filter(({ tier }) => needsOnlyDeno(tier)))], cores + 1);
+  const system = jobs.filter(({ tier }) => !needsOnlyDeno(tier));
   if (system.length === 0) return;
   const { buildBundle } = await import("./system/build_bundle.ts");
   using bundle = await buildBundle();
@@ -78,7 +78,7 @@ async function runTiers(named: readonly Tier[]): Promise<number> {
   const tiers = options.isSoak ? [...named, ...SOAKED] : named;
   const files = listFiles(/_test\.ts$/).filter((path) => tiers.includes(tierOf(path)));
   report.say(`running ${files.length} files of the tiers: ${[...new Set(tiers)].join(", ")}`);
-  if (await downloadPackages()) await runJobs(planJobs(files, options), named.includes("unit"));
+  if (await downloadPackages()) await runJobs(planJobs(files, options), named.includes("suites"));
   const others = TIERS.filter((tier) => !tiers.includes(tier));
   const lacksCrio = tiers.includes("node") && !options.runtimes.includes("crio");
   return report.end([

@@ -16,7 +16,8 @@ export interface Run {
   readonly success: boolean;
   /** Standard output, then standard error. */
   readonly text: string;
-  /** User and system time, with that of all child processes. */
+  readonly seconds: number;
+  /** User and system time, with that of the child processes whose parents waited for them. */
   readonly cpuSeconds: number;
 }
 
@@ -54,6 +55,7 @@ export function endRunsOnSignals(): void {
 export async function runDeno(args: readonly string[], options: RunOptions): Promise<Run> {
   const { deadlineSeconds, env, inside = [], isShown = false } = options;
   const [program, ...rest] = [...TIMED, ...inside, Deno.execPath(), ...args];
+  const start = performance.now();
   const child = new Deno.Command(program, {
     ...{ args: rest, cwd: projectRoot(), env: { NO_COLOR: "1", ...env }, detached: true },
     ...{ stdin: "null", stdout: "piped", stderr: "piped" },
@@ -88,7 +90,8 @@ export async function runDeno(args: readonly string[], options: RunOptions): Pro
   await collected;
   [last, timer].forEach((one) => clearTimeout(one));
   const { text, cpuSeconds } = splitTimes(output.stdout);
-  return { success, text: text + output.stderr, cpuSeconds };
+  const seconds = (performance.now() - start) / 1000;
+  return { success, text: text + output.stderr, seconds, cpuSeconds };
 }
 
 /** PURE. True if new output ends a test. Its name and its result can arrive separately. */

@@ -1,7 +1,7 @@
 /** PURE. Divides test files into jobs. A job is one process of `deno test`. */
 import { SOAK_VARIABLE } from "../scale.ts";
 import { RUNTIME_VARIABLE, type RuntimeKind } from "../system/runtime/selection.ts";
-import { runsAlone, type Tier, tierOf, TIERS } from "../tiers.ts";
+import { needsOnlyDeno, runsAlone, type Tier, tierOf, TIERS } from "../tiers.ts";
 
 export interface Job {
   readonly name: string;
@@ -28,6 +28,9 @@ const RUNTIME_TESTS = "tests/node/runtime/";
 /** Outside of a soak, only these run on the second version of containerd too. */
 const POD_TESTS = "tests/node/runtime/pods/";
 
+/** Long jobs that would otherwise start near the end of their tier, and leave a processor idle. */
+const EARLY_JOBS = /^tests\/(sim|control_plane|clients\/web_ui\/pages_test)\b/;
+
 function runtimesOf(path: string, { isSoak, runtimes }: JobOptions): readonly RuntimeKind[] {
   if (isSoak || path.startsWith(POD_TESTS)) return runtimes;
   return runtimes.filter((runtime, index) => index === 0 || runtime === "crio");
@@ -50,14 +53,14 @@ function systemJobs(path: string, options: JobOptions): Job[] {
 }
 
 /** @returns one job per directory, and one for its files without a check of leaks; the largest first */
-function unitJobs(files: readonly string[], { checksLeaks }: JobOptions): Job[] {
+function unitJobs(tier: Tier, files: readonly string[], { checksLeaks }: JobOptions): Job[] {
   const nameOf = (path: string) => {
     const parts = path.split("/").slice(0, -1);
     const directory = parts.slice(0, ["agents", "tests"].includes(parts[0]) ? 2 : 1);
     return directory.join("/") + (checksLeaks(path) ? "" : " (no leak check)");
   };
   return Array.from(Map.groupBy(files, nameOf), ([name, files]): Job => (
-    { name, tier: "unit", files, isAlone: false, checksLeaks: checksLeaks(files[0]), env: {} }
+    { name, tier, files, isAlone: false, checksLeaks: checksLeaks(files[0]), env: {} }
   )).sort((a, b) => b.files.length - a.files.length);
 }
 
@@ -65,9 +68,12 @@ function unitJobs(files: readonly string[], { checksLeaks }: JobOptions): Job[] 
 export function planJobs(files: readonly string[], options: JobOptions): readonly Job[] {
   const jobs = TIERS.toReversed().flatMap((tier) => {
     const own = files.filter((path) => tierOf(path) === tier);
-    return tier === "unit"
-      ? unitJobs(own, options)
+    const planned = needsOnlyDeno(tier)
+      ? unitJobs(tier, own, options)
       : own.flatMap((one) => systemJobs(one, options));
+    return planned.sort((a, b) =>
+      Number(EARLY_JOBS.test(b.name)) - Number(EARLY_JOBS.test(a.name))
+    );
   });
   if (!options.isSoak) return jobs;
   return jobs.map((job) => ({ ...job, env: { ...job.env, [SOAK_VARIABLE]: "1" } }));

@@ -1,6 +1,6 @@
 /** Prints the progress of a run of the checks, and each failure as soon as it occurs. */
 import { TIERS } from "../tiers.ts";
-import { runDeno } from "./deno_process.ts";
+import { type Run, runDeno } from "./deno_process.ts";
 import { recordFailure } from "./failures.ts";
 import type { Job } from "./jobs.ts";
 import { type JobRun, runJob } from "./run_job.ts";
@@ -30,8 +30,8 @@ export class Report {
   async step(name: string, args: readonly string[]): Promise<boolean> {
     const run = await runDeno(args, { deadlineSeconds: STEP_DEADLINE_SECONDS });
     this.#steps[run.success ? "passed" : "failed"]++;
-    if (run.success) this.say(`ok   ${name} (${run.cpuSeconds.toFixed(0)} s CPU)`);
-    else this.#fail(name, run.text);
+    if (run.success) this.say(`ok   ${name} (${formatCost(run)})`);
+    else this.#fail(name, run);
     return run.success;
   }
 
@@ -40,15 +40,14 @@ export class Report {
     const run = await runJob(job, isShown);
     const count = this.#runs.push(run);
     const progress = this.planned === 0 ? "" : `${count}/${this.planned} `;
-    const cost = `${run.seconds.toFixed(0)} s, ${run.cpuSeconds.toFixed(0)} s CPU`;
     if (run.success && run.ignored === 0) {
-      this.say(`ok   ${progress}${job.name}: ${run.passed} passed (${cost})`);
+      this.say(`ok   ${progress}${job.name}: ${run.passed} passed (${formatCost(run)})`);
     } else {
       const skips = run.ignored === 0
         ? ""
         : `${run.ignored} tests were skipped, which is forbidden\n`;
       if (isShown && skips !== "") this.say(skips.trimEnd());
-      this.#fail(job.name, skips + run.text, isShown);
+      this.#fail(job.name, { ...run, text: skips + run.text }, isShown);
     }
   }
 
@@ -68,8 +67,9 @@ export class Report {
     return failed === 0 ? 0 : 1;
   }
 
-  #fail(name: string, text: string, wasShown = false): void {
-    this.say(wasShown ? `FAIL ${name}` : `FAIL ${name}\n${text}`);
+  #fail(name: string, run: Run, wasShown = false): void {
+    const { text } = run;
+    this.say(`FAIL ${name} (${formatCost(run)})${wasShown ? "" : `\n${text}`}`);
     const lines = text.slice(text.indexOf(" ERRORS ") + 1).split("\n").filter((one) => one.trim());
     const first = lines.slice(0, CAUSE.lines).map((line) => `  ${line.slice(0, CAUSE.columns)}`);
     if (!wasShown) this.#causes.push([`FAIL ${name}`, ...first].join("\n"));
@@ -79,6 +79,10 @@ export class Report {
       this.say(`     not saved: ${error}`);
     }
   }
+}
+
+function formatCost({ cpuSeconds, seconds }: Run): string {
+  return `${seconds.toFixed(0)} s, ${cpuSeconds.toFixed(0)} s CPU`;
 }
 
 function sum(runs: readonly JobRun[], key: "passed" | "failed" | "ignored" | "cpuSeconds"): number {

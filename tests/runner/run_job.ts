@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import { SOAK_VARIABLE } from "../scale.ts";
 import { projectRoot } from "../source_tree.ts";
 import { RUN_DIRECTORY_VARIABLE } from "../system/run_directory.ts";
-import type { Tier } from "../tiers.ts";
+import { needsOnlyDeno, type Tier } from "../tiers.ts";
 import { LOCKED, type Run, runDeno } from "./deno_process.ts";
 import type { Job } from "./jobs.ts";
 import { ownDirectories } from "./own_directories.ts";
@@ -14,6 +14,7 @@ import { ownNetwork } from "./own_network.ts";
 /** For each test, or each of its steps. */
 export const DEADLINE_SECONDS: Readonly<Record<Tier, number>> = {
   unit: 300,
+  suites: 300,
   clients: 600,
   node: 600,
   // The first run builds the guest's disk, and an emulated boot starts three services.
@@ -33,7 +34,6 @@ export interface Counts {
 
 export interface JobRun extends Counts, Run {
   readonly job: Job;
-  readonly seconds: number;
 }
 
 let runDirectory: string | null = null;
@@ -57,7 +57,7 @@ function moduleOf(files: readonly string[]): string {
 
 /** @returns a command prefix that separates a job from the machine and from other jobs */
 async function isolationOf({ files, tier }: Job): Promise<readonly string[]> {
-  if (tier === "unit") return [];
+  if (needsOnlyDeno(tier)) return [];
   // These download packages, and an emulated machine needs a whole processor.
   if (tier === "machine" || files[0].startsWith("tests/soak/machine/")) {
     return await ownDirectories();
@@ -67,7 +67,6 @@ async function isolationOf({ files, tier }: Job): Promise<readonly string[]> {
 
 /** @param isShown also prints its output */
 export async function runJob(job: Job, isShown = false): Promise<JobRun> {
-  const start = performance.now();
   const sanitizers = job.checksLeaks ? ["--sanitize-ops", "--sanitize-resources"] : [];
   const args = ["test", "-A", ...LOCKED, "--no-check", ...sanitizers, moduleOf(job.files)];
   const run = await runDeno(args, {
@@ -76,8 +75,7 @@ export async function runJob(job: Job, isShown = false): Promise<JobRun> {
     env: { ...job.env, [RUN_DIRECTORY_VARIABLE]: directoryOfRun() },
     isShown,
   });
-  const seconds = (performance.now() - start) / 1000;
-  return { ...run, ...countTests(run.success, run.text), job, seconds };
+  return { ...run, ...countTests(run.success, run.text), job };
 }
 
 /** Runs functions in their order, at most `lanes` at a time. */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { relative } from "node:path";
 import { settle } from "../../agents/machine/manual_clock.ts";
 import { listFiles, projectRoot, readSourceTree } from "../source_tree.ts";
-import { runsAlone, tierOf } from "../tiers.ts";
+import { needsOnlyDeno, runsAlone, tierOf } from "../tiers.ts";
 import { describeMissing } from "../tools/table.ts";
 import { until } from "../until.ts";
 import { affectedTests } from "./affected.ts";
@@ -23,6 +23,7 @@ Deno.test("directories decide the tiers, the order and the runtimes of jobs", ()
   const files = [
     ...["store/a", "store/b/c", "store/socket", "tests/clients/a", "tests/clients/b_alone"],
     ...["tests/machine/a", "tests/node/a", "tests/node/runtime/a", "tests/node/runtime/pods/a"],
+    ...["bench/a", "bench/b", "tests/sim/a"],
   ].map((name) => `${name}_test.ts`);
   const jobs = planJobs(files, OPTIONS);
   assert.deepEqual(jobs.map(({ files, name, tier }) => `${tier} ${files.length} ${name}`), [
@@ -35,6 +36,8 @@ Deno.test("directories decide the tiers, the order and the runtimes of jobs", ()
     "node 1 tests/node/runtime/pods/a_test.ts on crio",
     "clients 1 tests/clients/a_test.ts",
     "clients 1 tests/clients/b_alone_test.ts",
+    "suites 1 tests/sim",
+    "suites 2 bench",
     "unit 2 store",
     "unit 1 store (no leak check)",
   ]);
@@ -48,7 +51,7 @@ Deno.test("directories decide the tiers, the order and the runtimes of jobs", ()
 Deno.test("every file of tests is in a job, and no unit test runs alone", () => {
   const files = listFiles(/_test\.ts$/);
   assert.deepEqual(new Set(planJobs(files, OPTIONS).flatMap((job) => job.files)), new Set(files));
-  assert.deepEqual(files.filter((path) => runsAlone(path) && tierOf(path) === "unit"), []);
+  assert.deepEqual(files.filter((path) => runsAlone(path) && needsOnlyDeno(tierOf(path))), []);
 });
 
 Deno.test("leaks are checked in tests without real I/O", () => {
