@@ -1,9 +1,9 @@
-/** Tests of typical first steps with both versions of kubectl, on hollow nodes. */
-import { HOLLOW, Kubectl, withCluster } from "../system/cluster.ts";
+/** Tests of typical first steps with kubectl, on hollow nodes. */
+import { HOLLOW, Kubectl, KUBECTLS, withCluster } from "../system/cluster.ts";
 import { walk } from "./kubectl_walk.ts";
 import { systemTest } from "../system/tools.ts";
 
-for (const version of ["kubectl-1.32", "kubectl-1.36"] as const) {
+for (const version of KUBECTLS) {
   systemTest(
     `${version}: apply, scale, roll out and delete on hollow nodes`,
     [version],

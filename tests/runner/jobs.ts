@@ -23,16 +23,16 @@ export interface JobOptions {
   readonly checksLeaks: (path: string) => boolean;
 }
 
-/** Each file in it runs once per runtime. */
-const RUNTIME_TESTS = "tests/node/runtime/";
-/** Outside of a soak, only these run on the second version of containerd too. */
-const POD_TESTS = "tests/node/runtime/pods/";
+/** Each file in them runs once per runtime. */
+const RUNTIME_TESTS = /^tests\/(node|soak)\/runtime\//;
+/** Outside of a soak, only this file runs on the second version of containerd too. */
+const POD_TEST = "tests/node/runtime/pods/pod_test.ts";
 
 /** Long jobs that would otherwise start near the end of their tier, and leave a processor idle. */
 const EARLY_JOBS = /^tests\/(sim|control_plane|clients\/web_ui\/pages_test)\b/;
 
 function runtimesOf(path: string, { isSoak, runtimes }: JobOptions): readonly RuntimeKind[] {
-  if (isSoak || path.startsWith(POD_TESTS)) return runtimes;
+  if (isSoak || path === POD_TEST) return runtimes;
   return runtimes.filter((runtime, index) => index === 0 || runtime === "crio");
 }
 
@@ -46,7 +46,7 @@ function systemJobs(path: string, options: JobOptions): Job[] {
     checksLeaks: false,
     env: {},
   };
-  if (!path.startsWith(RUNTIME_TESTS)) return [job];
+  if (!RUNTIME_TESTS.test(path)) return [job];
   return runtimesOf(path, options).map((runtime) => (
     { ...job, name: `${path} on ${runtime}`, runtime, env: { [RUNTIME_VARIABLE]: runtime } }
   ));

@@ -22,7 +22,7 @@ const OPTIONS: JobOptions = {
 Deno.test("directories decide the tiers, the order and the runtimes of jobs", () => {
   const files = [
     ...["store/a", "store/b/c", "store/socket", "tests/clients/a", "tests/clients/b_alone"],
-    ...["tests/machine/a", "tests/node/a", "tests/node/runtime/a", "tests/node/runtime/pods/a"],
+    ...["tests/machine/a", "tests/node/a", "tests/node/runtime/a", "tests/node/runtime/pods/pod"],
     ...["bench/a", "bench/b", "tests/sim/a"],
   ].map((name) => `${name}_test.ts`);
   const jobs = planJobs(files, OPTIONS);
@@ -31,9 +31,9 @@ Deno.test("directories decide the tiers, the order and the runtimes of jobs", ()
     "node 1 tests/node/a_test.ts",
     "node 1 tests/node/runtime/a_test.ts on containerd-1.7",
     "node 1 tests/node/runtime/a_test.ts on crio",
-    "node 1 tests/node/runtime/pods/a_test.ts on containerd-1.7",
-    "node 1 tests/node/runtime/pods/a_test.ts on containerd-2.1",
-    "node 1 tests/node/runtime/pods/a_test.ts on crio",
+    "node 1 tests/node/runtime/pods/pod_test.ts on containerd-1.7",
+    "node 1 tests/node/runtime/pods/pod_test.ts on containerd-2.1",
+    "node 1 tests/node/runtime/pods/pod_test.ts on crio",
     "clients 1 tests/clients/a_test.ts",
     "clients 1 tests/clients/b_alone_test.ts",
     "suites 1 tests/sim",

@@ -14,8 +14,8 @@ import { Group } from "../../system/store/group.ts";
 import { connect, MemberProcess, pause, withDirectory } from "../../system/store/member_process.ts";
 import { isSoak } from "../../scale.ts";
 
-/** `servers/rolling_upgrade_alone_test.ts` upgrades members of both releases too. */
-const RELEASES: readonly Release[] = isSoak ? ["0.1.0", "0.2.0"] : ["0.2.0"];
+/** `servers/rolling_upgrade_alone_test.ts` upgrades members of 0.2.0 too. */
+const RELEASES: readonly Release[] = isSoak ? ["0.1.0", "0.2.0"] : ["0.1.0"];
 const LONGEST_MILLIS = 2_000;
 const TIMEOUT_MILLIS = 10_000;
 const PAUSE_MILLIS = 5;

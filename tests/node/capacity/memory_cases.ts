@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { configMaps, leases, pods } from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
+import { isSoak } from "../../scale.ts";
 import { until } from "../../until.ts";
 import { BALSA, clientOf, HOLLOW, Kubectl, run } from "../../system/cluster.ts";
 import { type LimitedCluster, occupy, withLimitedCluster } from "../../system/memory_cgroup.ts";
@@ -35,12 +36,14 @@ export interface MemorySize {
   readonly leastLargeObjects: number;
 }
 
-/** Declares the tests. */
+/** Declares the tests. Outside of a soak, only `server_memory_test.ts` fills a cgroup. */
 export function testMemory(size: MemorySize): void {
   const tests = {
     "updates of a large object take bounded memory, also at the next start": updateLargeObject,
-    "pods that fill the cgroup are rejected until some are deleted": fillCgroupWithPods,
-    "large objects that fill the cgroup can be listed and deleted at once": fillWithLargeObjects,
+    ...isSoak && {
+      "pods that fill the cgroup are rejected until some are deleted": fillCgroupWithPods,
+      "large objects that fill the cgroup can be listed and deleted at once": fillWithLargeObjects,
+    },
   };
   for (const [name, test] of Object.entries(tests)) {
     systemTest(`${name} (${size.limitMegabytes} MB)`, NEEDS, () => test(size));

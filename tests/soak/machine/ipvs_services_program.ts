@@ -3,24 +3,28 @@
  * client as namespaces, with this program in all of them. It prints one line of JSON.
  */
 import { createSocket } from "node:dgram";
-import type { KubeObject } from "../../agents/api/meta.ts";
-import type { EndpointSlice, Service, ServiceSpec } from "../../agents/api/types.ts";
-import { systemClock } from "../../agents/machine/clock.ts";
-import type { DataPlane, NodeNetwork, ServiceChanges } from "../../agents/kube_proxy/data_plane.ts";
-import { openIpvsDataPlane, removeIpvs } from "../../agents/kube_proxy/ipvs/data_plane.ts";
-import { openIpvs } from "../../agents/kube_proxy/ipvs/mod.ts";
-import { openNftables } from "../../agents/kube_proxy/nftables/nft.ts";
-import { planService } from "../../agents/kube_proxy/plan_service.ts";
-import { planPolicies } from "../../agents/addons/network_policy/plan_policies.ts";
+import type { KubeObject } from "../../../agents/api/meta.ts";
+import type { EndpointSlice, Service, ServiceSpec } from "../../../agents/api/types.ts";
+import { systemClock } from "../../../agents/machine/clock.ts";
+import type {
+  DataPlane,
+  NodeNetwork,
+  ServiceChanges,
+} from "../../../agents/kube_proxy/data_plane.ts";
+import { openIpvsDataPlane, removeIpvs } from "../../../agents/kube_proxy/ipvs/data_plane.ts";
+import { openIpvs } from "../../../agents/kube_proxy/ipvs/mod.ts";
+import { openNftables } from "../../../agents/kube_proxy/nftables/nft.ts";
+import { planService } from "../../../agents/kube_proxy/plan_service.ts";
+import { planPolicies } from "../../../agents/addons/network_policy/plan_policies.ts";
 import {
   KeyNames,
   renderPolicies,
   TABLE,
-} from "../../agents/addons/network_policy/render_policies.ts";
-import { formatTable } from "../../agents/addons/network_policy/table.ts";
-import { NAMESPACE_FUNCTIONS } from "../../agents/machine/netlink/namespace.ts";
-import { nftRunner } from "../../agents/machine/nft.ts";
-import { BOTH, CASES, NODE_NAME, serviceOf, sliceOf } from "../system/service_cases.ts";
+} from "../../../agents/addons/network_policy/render_policies.ts";
+import { formatTable } from "../../../agents/addons/network_policy/table.ts";
+import { NAMESPACE_FUNCTIONS } from "../../../agents/machine/netlink/namespace.ts";
+import { nftRunner } from "../../../agents/machine/nft.ts";
+import { BOTH, CASES, NODE_NAME, serviceOf, sliceOf } from "../../system/service_cases.ts";
 import {
   endCommands,
   NODE,
@@ -31,7 +35,7 @@ import {
   SERVICES,
   TCP_PORT,
   UDP_PORT,
-} from "../system/service_places.ts";
+} from "../../system/service_places.ts";
 
 const PLACES: readonly Place[] = ["client", "node", "a", "b"];
 /** This kernel is slow, as it runs on a machine made by a program. */

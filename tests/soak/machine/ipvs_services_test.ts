@@ -3,11 +3,11 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { projectRoot } from "../source_tree.ts";
-import { runInKernel } from "./kernel.ts";
-import { CASES, NODE_FOR_PODS } from "../system/service_cases.ts";
-import { CLIENT_ADDRESS, PODS } from "../system/service_places.ts";
-import { systemTest } from "../system/tools.ts";
+import { projectRoot } from "../../source_tree.ts";
+import { runInKernel } from "../../machine/kernel.ts";
+import { CASES, NODE_FOR_PODS } from "../../system/service_cases.ts";
+import { CLIENT_ADDRESS, PODS } from "../../system/service_places.ts";
+import { systemTest } from "../../system/tools.ts";
 
 const [OF_A, OF_B] = [`a ${NODE_FOR_PODS}`, `b ${NODE_FOR_PODS}`];
 
@@ -15,7 +15,7 @@ systemTest(
   "IPVS forwards connections to Services like nftables, and NetworkPolicies are enforced",
   ["root", "qemu", "kernel", "busybox", "ip", "nft"],
   async () => {
-    const program = join(projectRoot(), "tests/machine/ipvs_services_program.ts");
+    const program = join(projectRoot(), "tests/soak/machine/ipvs_services_program.ts");
     const output = await runInKernel(["ip_vs", "br_netfilter"], program);
     const [line] = /\{"answers".*\}/.exec(output) ?? [];
     assert(line !== undefined, output.slice(-3_000));

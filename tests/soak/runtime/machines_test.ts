@@ -113,7 +113,7 @@ class RemoteWriter {
   readonly #read: Promise<void>;
 
   constructor(machines: Machines, name: string, kubeconfig: string) {
-    const program = new URL("servers/writer_process.ts", import.meta.url).pathname;
+    const program = new URL("writer_process.ts", import.meta.url).pathname;
     const servers = SERVERS.map((server) => `https://${machines.addressOf(server)}:6443`);
     const [command, ...inside] = machines.inside(name);
     this.#child = new Deno.Command(command, {

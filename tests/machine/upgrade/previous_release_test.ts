@@ -1,7 +1,7 @@
 /** Tests of the traffic service on nodes that were installed with 1.0.0. */
 import { systemTest } from "../../system/tools.ts";
-import { NEEDS } from "../../machine/upgrade/installed_cluster.ts";
-import { testTraffic } from "../../machine/upgrade/traffic_steps.ts";
+import { NEEDS } from "./installed_cluster.ts";
+import { testTraffic } from "./traffic_steps.ts";
 
 systemTest(
   "nodes of 1.0.0 get the traffic service, and lose it in an undo, while their pods run",

@@ -4,7 +4,7 @@
  *
  *     deno run writer_process.ts NAME KUBECONFIG SERVER...
  */
-import { Writer } from "../../../system/servers/writer.ts";
+import { Writer } from "../../system/servers/writer.ts";
 
 const [name, kubeconfig, ...servers] = Deno.args;
 const writer = new Writer({ name, kubeconfig }, { otherServers: () => servers, pingMillis: 500 });

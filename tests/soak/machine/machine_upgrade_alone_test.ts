@@ -5,8 +5,8 @@ import { projectRoot } from "../../source_tree.ts";
 import { until, untilPasses } from "../../until.ts";
 import { COMMITS, unpackCommit } from "../../system/releases.ts";
 import { systemTest } from "../../system/tools.ts";
-import { Archives } from "./archives.ts";
-import { InstalledCluster, NEEDS } from "./installed_cluster.ts";
+import { Archives } from "../../machine/upgrade/archives.ts";
+import { InstalledCluster, NEEDS } from "../../machine/upgrade/installed_cluster.ts";
 
 const ROLES = ["server", "agent"] as const;
 

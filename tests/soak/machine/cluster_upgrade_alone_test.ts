@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { basename, join } from "node:path";
 import type { BalancedWrite } from "../../system/servers/balanced_writer.ts";
 import { systemTest } from "../../system/tools.ts";
-import { Archives, buildEarlierArchive, commitOf } from "./archives.ts";
-import { InstalledCluster, NEEDS } from "./installed_cluster.ts";
+import { Archives, buildEarlierArchive, commitOf } from "../../machine/upgrade/archives.ts";
+import { InstalledCluster, NEEDS } from "../../machine/upgrade/installed_cluster.ts";
 import { OFFLINE_DENO } from "../../system/offline_deno.ts";
 
 const SERVERS = ["s1", "s2", "s3"];
