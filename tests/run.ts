@@ -30,13 +30,16 @@ No tier installs a program: "deno task tools" does.`;
 /** A soak repeats the tiers whose tests have a full size, or more runtimes. */
 const SOAKED: readonly Tier[] = ["unit", "suites", "clients", "node", "soak"];
 
+const hasExample = (path: string): boolean =>
+  /^ *\* @example$/m.test(Deno.readTextFileSync(resolve(projectRoot(), path)));
+
 const SOURCE_CHECKS: Readonly<Record<string, readonly string[]>> = {
   "types": ["check", "--quiet", ...LOCKED],
   "format": ["fmt", "--check"],
   "lint": ["lint"],
   "examples in comments": [
     ...["test", "-A", ...LOCKED, "--no-check"],
-    ...["--doc", "store/mod.ts", "scheduler/mod.ts"],
+    ...["--doc", ...listFiles(/\.ts$/).filter(hasExample)],
   ],
 };
 
