@@ -164,7 +164,7 @@ function planRunning(
       nextToStop(pod, stale).map((container) => ({
         kind: "stopContainer",
         container,
-        graceSeconds: graceOf(pod),
+        graceSeconds: 0,
         reason: "restartAll",
       })),
     );
@@ -286,7 +286,7 @@ class Draft {
         graceSeconds: Number(own ?? graceOf(pod)),
         reason,
       });
-      return true;
+      return container.role === "main";
     }
     if (container.role !== "ephemeral") this.#considerSize(pod, container, latest);
     if (container.role === "init") return false;

@@ -289,3 +289,36 @@ Deno.test("plan: a failed start is retried after its own back-off", () => {
   memory.failures.set(backOffKey(main), { ...failure, atMillis: NOW - 10_000 });
   assert.deepEqual(words(plan(pod(), { sandboxes: [sandbox()] }, memory).actions), ["start c 0"]);
 });
+
+Deno.test("no container starts after a sidecar whose startup probe has failed", () => {
+  const subject = pod({
+    initContainers: [{ name: "s", restartPolicy: "Always", startupProbe: {} }],
+  });
+  const sidecar = container({ name: "s", specImage: "" });
+  const memory = newPodMemory();
+  memory.probes.set(sidecar.id, { started: false, ready: false, failedProbe: "startup" });
+  const { actions } = planPod(
+    subject,
+    { sandboxes: [sandbox()], containers: [sidecar] },
+    memory,
+    0,
+  );
+  assert.deepEqual(actions.map(({ kind }) => kind), ["stopContainer"]);
+});
+
+Deno.test("RestartAllContainers stops the other containers without a grace period", () => {
+  const restartPolicyRules = [{
+    action: "RestartAllContainers",
+    exitCodes: { operator: "In", values: [42] },
+  }];
+  const subject = pod({ containers: [{ name: "a", restartPolicyRules }, { name: "c" }] });
+  const running = container({ createdAtMillis: 1 });
+  const containers = [
+    running,
+    container({ id: "a", name: "a", state: "exited", exitCode: 42, finishedAtMillis: 2 }),
+  ];
+  assert.deepEqual(
+    planPod(subject, { sandboxes: [sandbox()], containers }, newPodMemory(), 3).actions,
+    [{ kind: "stopContainer", container: running, graceSeconds: 0, reason: "restartAll" }],
+  );
+});

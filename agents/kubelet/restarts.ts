@@ -50,6 +50,12 @@ export function allRestartedAtMillis(pod: Pod, observed: Observed): number {
   return newest;
 }
 
+/** True if a rule restarts all containers, and this one has not started again since. */
+export function awaitsRestartOfAll(pod: Pod, observed: Observed, name: string): boolean {
+  const [latest] = runsOf(observed, name);
+  return latest !== undefined && latest.createdAtMillis <= allRestartedAtMillis(pod, observed);
+}
+
 /**
  * True if no container of the pod will run again: an init container has failed permanently, or
  * every main container has ended.

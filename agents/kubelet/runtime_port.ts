@@ -3,6 +3,7 @@
  * `cri/cri_client.ts` speaks to a real one, tests use a fake.
  */
 
+import type { LinuxContainerUser } from "../api/types.ts";
 import type { CgroupDriver } from "./cgroups/plan_cgroups.ts";
 import type { IdMapping } from "./user_namespaces/id_ranges.ts";
 
@@ -100,6 +101,8 @@ export interface Container {
   /** Resource requirements at its creation; empty if they were not recorded. */
   readonly specImage: string;
   readonly logPath: string;
+  /** The identity of its first process, if the runtime reports it. */
+  readonly user?: LinuxContainerUser;
   /** True if only the pod's status has it: the runtime has lost it. */
   readonly isLost?: boolean;
 }

@@ -84,7 +84,15 @@ interface StatusMessage {
     message: string;
     annotations: Record<string, string>;
     logPath: string;
+    user: { linux: { uid: number; gid: number; supplementalGroups: number[] } | null } | null;
   };
+}
+
+/** Omits an empty list, as the API does: otherwise the status would always seem changed. */
+function userOf({ user }: StatusMessage["status"]): Pick<Container, "user"> {
+  if (!user?.linux) return {};
+  const { uid, gid, supplementalGroups } = user.linux;
+  return { user: supplementalGroups.length > 0 ? { uid, gid, supplementalGroups } : { uid, gid } };
 }
 
 /**
@@ -350,6 +358,7 @@ class CriClient implements ContainerRuntime {
       imageId: status.imageRef || status.imageId,
       specImage: status.annotations[SPEC_IMAGE_ANNOTATION] ?? "",
       logPath: status.logPath,
+      ...userOf(status),
     };
   }
 

@@ -52,6 +52,7 @@ export function containerStatus(
     restartCount: Math.max(latest?.attempt ?? 0, known?.restartCount ?? 0),
     ...(latest === undefined ? {} : { containerID: `${context.runtimeName}://${latest.id}` }),
     ...sizeOf(spec.name, latest, memory),
+    ...(latest?.user === undefined ? {} : { user: { linux: latest.user } }),
   };
   const last = previous === undefined ? {} : { terminated: terminated(previous, context) };
   if (latest?.state === "running") {

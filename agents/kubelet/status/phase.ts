@@ -13,23 +13,26 @@ export interface PhaseInput {
   readonly statuses: ReadonlyMap<string, ContainerStatus>;
   /** True if the pod ends, so that no container will be restarted. */
   readonly isEnding: boolean;
+  /** True if a container restarts with all others, whatever its own policy. */
+  readonly awaitsRestart: (name: string) => boolean;
 }
 
-export function phaseOf(pod: Pod, { statuses, isEnding }: PhaseInput): Phase {
-  const phase = nextPhase(pod, { statuses, isEnding });
-  const isRunning = [...statuses.values()].some((one) => one.state?.running !== undefined);
+export function phaseOf(pod: Pod, input: PhaseInput): Phase {
+  const phase = nextPhase(pod, input);
+  const isRunning = [...input.statuses.values()].some((one) => one.state?.running !== undefined);
   // Clients that wait for the end of a pod rely on this: no container runs any more.
   if (isTerminal(phase) && isRunning) return pod.status?.phase ?? "Running";
   return phase;
 }
 
-function nextPhase(pod: Pod, { statuses, isEnding }: PhaseInput): Phase {
+function nextPhase(pod: Pod, { statuses, isEnding, awaitsRestart }: PhaseInput): Phase {
   const specs = containersOf(pod);
   const mains = specs.filter(({ role }) => role === "main");
   const statusOf = ({ name }: SpecContainer) => statuses.get(name)!;
   const hasEndedForGood = (spec: SpecContainer) => {
     const exitCode = lastExitCode(statusOf(spec));
-    return exitCode !== null && (isEnding || !shouldRestart(pod, spec, exitCode));
+    return exitCode !== null &&
+      (isEnding || !shouldRestart(pod, spec, exitCode) && !awaitsRestart(spec.name));
   };
   const inits = specs.filter(({ role }) => role === "init");
   if (inits.some((spec) => hasEndedForGood(spec) && lastExitCode(statusOf(spec)) !== 0)) {

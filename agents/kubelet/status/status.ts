@@ -21,7 +21,7 @@ import {
 } from "../pod_state.ts";
 import { isResizing } from "../resize/allocate.ts";
 import { resizeConditions } from "../resize/resize_status.ts";
-import { endingOf } from "../restarts.ts";
+import { awaitsRestartOfAll, endingOf } from "../restarts.ts";
 
 export function podStatus(
   pod: Pod,
@@ -117,7 +117,11 @@ function outcomeOf(
     return { phase: "Failed", reason: ending.reason, message: ending.message };
   }
   const isDeleted = pod.metadata.deletionTimestamp !== undefined;
-  const phase = phaseOf(pod, { statuses, isEnding: isDeleted || ending !== null });
+  const phase = phaseOf(pod, {
+    statuses,
+    isEnding: isDeleted || ending !== null,
+    awaitsRestart: (name) => awaitsRestartOfAll(pod, observed, name),
+  });
   // Containers that have not started never will. A Job waits for this phase.
   const hasStopped = isDeleted && !isRunning && !observed.sandboxes.some(({ ready }) => ready);
   return { phase: hasStopped && !isTerminal(phase) ? "Failed" : phase };

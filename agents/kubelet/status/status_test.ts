@@ -251,6 +251,34 @@ Deno.test("a pod without a binding gets the condition PodScheduled, with its gen
   assert.deepEqual([scheduled?.status, scheduled?.observedGeneration], ["True", 3]);
 });
 
+Deno.test("a container's status has the user that the runtime reports", () => {
+  const user = { uid: 0, gid: 5, supplementalGroups: [5, 7] };
+  const observed = { sandboxes: [sandbox()], containers: [container({ user })] };
+  const { containerStatuses } = podStatus(pod(), observed, newPodMemory(), CONTEXT);
+  assert.deepEqual(containerStatuses?.[0].user, { linux: user });
+});
+
+Deno.test("a pod does not fail while a rule of its sidecar restarts all containers", () => {
+  const restartPolicyRules = [{
+    action: "RestartAllContainers",
+    exitCodes: { operator: "In", values: [42] },
+  }];
+  const subject = pod({
+    restartPolicy: "Never",
+    initContainers: [{ name: "s", restartPolicy: "Always", restartPolicyRules }],
+  });
+  const phaseAfter = (exitCode: number) => {
+    const containers = [ended("s", exitCode), ended("c", 137)].map((one) => ({
+      ...one,
+      createdAtMillis: 1,
+      finishedAtMillis: 2,
+    }));
+    return podStatus(subject, { sandboxes: [sandbox()], containers }, newPodMemory(), CONTEXT)
+      .phase;
+  };
+  assert.deepEqual([42, 1].map(phaseAfter), ["Running", "Failed"]);
+});
+
 Deno.test("containers that were due to start do not wait in a pod that has ended", () => {
   const unknown = "ContainerStatusUnknown";
   assert.deepEqual(finalReasons({}, []), [unknown]);
