@@ -21,6 +21,8 @@ import {
   type PressureCondition,
   type PressureHistory,
 } from "./plan_pressure.ts";
+import { usageOf } from "../usage/count_containers.ts";
+import { sumOf } from "../usage/resource_metrics.ts";
 import { readDisks } from "./read_disks.ts";
 import { formatThreshold, lowDisks, type Resources, SIGNALS } from "./thresholds.ts";
 
@@ -40,6 +42,8 @@ export interface PressureWatchOptions {
   readonly nowMillis: () => number;
   /** Pods of this machine that run. */
   readonly pods: () => readonly WatchedPod[];
+  /** The cgroup of a pod; by default, the runtime chose it. */
+  readonly cgroupOf?: (pod: Pod) => string;
   readonly evict: (pod: Pod, ending: PodEnding) => void;
   /** Names of images that are never removed. */
   readonly keptImages?: readonly string[];
@@ -190,17 +194,28 @@ export class PressureWatch {
     return { volumes, containers: written, hostsFile: await diskUse(hostsPath(root, pod)) };
   }
 
+  async #memoryUses(pods: readonly WatchedPod[]): Promise<PodUse[]> {
+    const { cgroupOf: parentOf = () => "", nowMillis, runtime } = this.#options;
+    const runs = pods.flatMap(({ containers, pod }) =>
+      containers.map((container) => ({ pod, container }))
+    );
+    const usages = await usageOf(runs, { nowMillis, parentOf, runtime });
+    const byPod = Map.groupBy(usages, ({ namespace, pod }) => `${namespace}/${pod}`);
+    return pods.map(({ pod }) => {
+      const own = byPod.get(`${pod.metadata.namespace}/${pod.metadata.name}`) ?? [];
+      return { pod, memoryBytes: sumOf(own).memoryBytes, diskBytes: 0 };
+    });
+  }
+
   async #uses(pods: readonly WatchedPod[], condition: PressureCondition): Promise<PodUse[]> {
+    if (condition === "MemoryPressure") return await this.#memoryUses(pods);
     const usages = await this.#usages();
     const sum = (numbers: Iterable<number>) => [...numbers].reduce((all, one) => all + one, 0);
     return await Promise.all(pods.map(async (watched) => {
-      const { containers, pod } = watched;
-      const memoryBytes = sum(containers.map(({ id }) => usages.get(id)?.memoryBytes ?? 0));
-      if (condition === "MemoryPressure") return { pod, memoryBytes, diskBytes: 0 };
       const use = await this.#diskUse(watched, usages);
       return {
-        pod,
-        memoryBytes,
+        pod: watched.pod,
+        memoryBytes: 0,
         diskBytes: sum(use.volumes.values()) + sum(use.containers.values()) + use.hostsFile,
       };
     }));

@@ -8,6 +8,7 @@ import type { PerformContext, PodWork } from "../perform_context.ts";
 import type { PodAction } from "../plan_pod.ts";
 import { noteFailure } from "../pod_state.ts";
 import { linuxResources } from "../container_config/runtime_config.ts";
+import { usageOf } from "../usage/count_containers.ts";
 import { withAllocation } from "./plan_resize.ts";
 
 type ResizeAction = Extract<PodAction, { kind: "resizePod" }>;
@@ -15,12 +16,13 @@ type ResizeAction = Extract<PodAction, { kind: "resizePod" }>;
 /** A failure is remembered, and left to the next plan. */
 export async function resizePod(
   { containers }: ResizeAction,
-  { memory, pod }: PodWork,
+  work: PodWork,
   context: PerformContext,
 ): Promise<void> {
+  const { memory, pod } = work;
   const { cgroups, nowMillis, runtime } = context;
   try {
-    await refuseBelowUse(containers, runtime);
+    await refuseBelowUse(containers, work, context);
     // At no moment can a container have more than its pod.
     const { sized } = memory;
     await cgroups.set(pod, sized === null ? pod : withAllocation(pod, sized));
@@ -41,16 +43,29 @@ export async function resizePod(
 /** The kernel would kill for it. */
 async function refuseBelowUse(
   containers: ResizeAction["containers"],
-  runtime: PerformContext["runtime"],
+  { observed, pod }: PodWork,
+  { cgroups, nowMillis, runtime }: PerformContext,
 ): Promise<void> {
   if (containers.length === 0) return;
-  const usage = new Map((await runtime.listUsage()).map((one) => [one.containerId, one]));
-  for (const { id, spec } of containers) {
-    const limit = unitsOf(spec.resources?.limits?.memory);
-    const used = usage.get(id)?.memoryBytes ?? 0;
+  const runs = observed.containers.map((container) => ({ pod, container }));
+  const usage = await usageOf(runs, { nowMillis, parentOf: () => cgroups.parentOf(pod), runtime });
+  const subjects = containers.map(({ spec: { name, resources } }) => ({
+    subject: `container "${name}"`,
+    resources,
+    parts: usage.filter(({ container }) => container === name),
+  }));
+  for (
+    const { subject, resources, parts } of [{
+      subject: "pod",
+      resources: pod.spec.resources,
+      parts: usage,
+    }, ...subjects]
+  ) {
+    const limit = unitsOf(resources?.limits?.memory);
+    const used = parts.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
     if (limit === 0 || used < limit) continue;
     throw new Error(
-      `cannot decrease memory limits: attempting to set container "${spec.name}" memory limit ` +
+      `cannot decrease memory limits: attempting to set ${subject} memory limit ` +
         `(${limit}) below current usage (${used})`,
     );
   }

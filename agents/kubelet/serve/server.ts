@@ -24,7 +24,7 @@ import type {
   PodRequest,
 } from "./node_server.ts";
 import { ContainerGroups } from "../usage/container_groups.ts";
-import { countContainers } from "../usage/count_containers.ts";
+import { countContainers, usageOf } from "../usage/count_containers.ts";
 import { formatResourceMetrics, type Usage } from "../usage/resource_metrics.ts";
 
 export interface KubeletServerOptions {
@@ -126,20 +126,12 @@ export class KubeletServer implements NodeServer {
   }
 
   async usage(): Promise<NodeUsage> {
-    const { containers, machineUsage, nowMillis, runtime } = this.#options;
+    const { cgroupOf: parentOf, containers, machineUsage, nowMillis, runtime } = this.#options;
     const [node, usages] = await Promise.all([
       machineUsage(nowMillis()),
-      runtime.listUsage().catch(() => null),
+      usageOf([...containers().values()], { nowMillis, parentOf, runtime }).catch(() => null),
     ]);
-    const known = containers();
-    const named = usages?.flatMap(({ containerId, ...usage }) => {
-      const found = known.get(containerId);
-      if (found?.container.state !== "running") return [];
-      const { name = "", namespace = "" } = found.pod.metadata;
-      const { name: container, startedAtMillis } = found.container;
-      return [{ ...usage, namespace, pod: name, container, startedAtMillis }];
-    });
-    return { node, containers: named ?? null };
+    return { node, containers: usages };
   }
 
   async detailedUsage(): Promise<DetailedUsage> {

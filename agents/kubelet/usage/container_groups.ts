@@ -103,7 +103,9 @@ function findGroup(
   for (const directory of parent === "" ? USUAL_PARENTS : [parent]) {
     try {
       for (const { isDirectory, name } of Deno.readDirSync(join(counters.memory, directory))) {
-        if (isDirectory && name.includes(containerId)) return join(directory, name);
+        // CRI-O's monitor of the container has a group with the same ID.
+        if (name.startsWith("crio-conmon-")) continue;
+        if (isDirectory && name.split(/[-.:]/).includes(containerId)) return join(directory, name);
       }
     } catch {
       // The pod has ended, or this parent does not exist.

@@ -151,3 +151,10 @@ Deno.test("usage is read from the container runtime if a cgroup is missing", asy
   assert.match(working[1], /container="c".* 2 4000$/);
   assert(!lines.some((line) => line.startsWith("container_memory_rss")));
 });
+
+Deno.test("the cgroup of CRI-O's monitor is not taken for that of its container", async () => {
+  const files = Object.entries(VERSION_2).map((
+    [path, text],
+  ) => [path.replace("cri-containerd-", "crio-conmon-"), text]);
+  assert.deepEqual(await linesOf(Object.fromEntries(files), 2), await linesOf({}, 2));
+});

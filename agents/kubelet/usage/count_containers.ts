@@ -1,10 +1,11 @@
 /**
  * Statistics of a node's running containers: from their cgroups, or from the runtime if a cgroup
- * can't be read, such as that of a virtual machine.
+ * can't be read, such as that of a virtual machine. The runtime is the last resort, because CRI-O
+ * walks through all files of all containers for each request, which takes seconds.
  */
 import type { Pod } from "../../api/types.ts";
 import type { Container, ContainerRuntime, RuntimeUsage } from "../runtime_port.ts";
-import type { ContainerGroup, ContainerGroups } from "./container_groups.ts";
+import { type ContainerGroup, ContainerGroups } from "./container_groups.ts";
 import type { Traffic } from "./plan_traffic.ts";
 import type { ContainerUsage } from "./resource_metrics.ts";
 
@@ -43,9 +44,11 @@ export interface CountDeps {
 /** Containers that are read without a break, so that other work of the process continues. */
 const BATCH = 25;
 
+/** @param onError replaces a failed response of the runtime */
 export async function countContainers(
   running: readonly RunningContainer[],
   { groups, nowMillis, parentOf, runtime }: CountDeps,
+  onError: (error: unknown) => readonly RuntimeUsage[] = () => [],
 ): Promise<ContainerCounts> {
   await groups.open();
   groups.keepOnly(new Set(running.map(({ container }) => container.id)));
@@ -67,9 +70,25 @@ export async function countContainers(
     const traffic = await groups.traffic(group);
     networks.set(sandboxId, { namespace, pod: name, podUid, sandboxId, traffic });
   }
-  const usages = others.length === 0 ? [] : await runtime.listUsage().catch(() => []);
+  const usages = others.length === 0 ? [] : await runtime.listUsage().catch(onError);
   containers.push(...ofRuntime(others, usages));
   return { containers, networks: [...networks.values()] };
+}
+
+/** The usage of all running containers among these. Errors: rejects if the runtime is needed and fails. */
+export async function usageOf(
+  all: readonly RunningContainer[],
+  deps: Omit<CountDeps, "groups">,
+): Promise<readonly ContainerUsage[]> {
+  const running = all.filter(({ container }) => container.state === "running");
+  const { containers } = await countContainers(
+    running,
+    { groups: new ContainerGroups(), ...deps },
+    (error) => {
+      throw error;
+    },
+  );
+  return containers;
 }
 
 function ofRuntime(
