@@ -22,13 +22,7 @@ import {
   runsOf,
   type SpecContainer,
 } from "./pod_state.ts";
-import {
-  allRestartedAtMillis,
-  deadlineMillis,
-  endingOf,
-  isOver,
-  shouldRestart,
-} from "./restarts.ts";
+import { deadlineMillis, endingOf, isOver, outdatedUntil, shouldRestart } from "./restarts.ts";
 
 export type PodAction =
   | { readonly kind: "runSandbox"; readonly attempt: number }
@@ -155,9 +149,9 @@ function planRunning(
   if (sandbox === null || !sandbox.ready) {
     return planSandbox(observed, memory, { sandbox, nowMillis });
   }
-  const restartedAtMillis = allRestartedAtMillis(pod, observed);
+  const restartedAtMillis = outdatedUntil(pod, observed);
   const stale = observed.containers.filter((one) =>
-    one.state === "running" && one.createdAtMillis <= restartedAtMillis
+    one.state === "running" && one.createdAtMillis <= restartedAtMillis(one.name)
   );
   if (stale.length > 0) {
     return planOf(
@@ -181,6 +175,7 @@ function planRunning(
     }
     // Init containers do not run again, even after another program has removed them.
     if (hasInitialized && container.role === "init") continue;
+    if (restartedAtMillis(container.name) === Infinity) break;
     const mayGoOn = draft.consider(pod, container, latest);
     if (!mayGoOn && !hasInitialized) break;
   }
@@ -199,12 +194,13 @@ function hasMainRun(
   pod: Pod,
   observed: Observed,
   sandboxId: string,
-  sinceMillis: number,
+  sinceMillis: (name: string) => number,
 ): boolean {
   return containersOf(pod).some(({ name, role }) =>
     role === "main" &&
     runsOf(observed, name).some((run) =>
-      run.sandboxId === sandboxId && run.createdAtMillis > sinceMillis && run.state !== "created"
+      run.sandboxId === sandboxId && run.createdAtMillis > sinceMillis(name) &&
+      run.state !== "created"
     )
   );
 }
@@ -236,7 +232,7 @@ interface DraftContext {
   readonly nowMillis: number;
   readonly sandboxId: string;
   /** Containers that started earlier have to be created again. */
-  readonly restartedAtMillis: number;
+  readonly restartedAtMillis: (name: string) => number;
 }
 
 /** Collects the actions of one pass over a pod's containers. */
@@ -261,7 +257,7 @@ class Draft {
       this.#start(container, undefined, latest.attempt);
       return !isInit;
     }
-    if (latest.createdAtMillis > this.context.restartedAtMillis) {
+    if (latest.createdAtMillis > this.context.restartedAtMillis(container.name)) {
       if (container.role === "init" && latest.exitCode === 0) return true;
       if (!shouldRestart(pod, container, latest.exitCode)) return !isInit;
     }

@@ -322,3 +322,36 @@ Deno.test("RestartAllContainers stops the other containers without a grace perio
     [{ kind: "stopContainer", container: running, graceSeconds: 0, reason: "restartAll" }],
   );
 });
+
+Deno.test("RestartAllContainers includes a container that started before the exit was noticed", () => {
+  const restartPolicyRules = [{
+    action: "RestartAllContainers",
+    exitCodes: { operator: "In", values: [42] },
+  }];
+  const subject = pod({
+    restartPolicy: "Never",
+    containers: [{ name: "a", restartPolicyRules }, { name: "c" }],
+  });
+  const run = (name: string, createdAtMillis: number, exitCode?: number) =>
+    container({
+      ...{
+        id: name + createdAtMillis,
+        name,
+        attempt: createdAtMillis,
+        createdAtMillis,
+        specImage: "",
+      },
+      ...exitCode === undefined
+        ? {}
+        : { state: "exited", exitCode, finishedAtMillis: createdAtMillis + 1 },
+    });
+  const next = (...containers: ReturnType<typeof run>[]) =>
+    planPod(subject, { sandboxes: [sandbox()], containers }, newPodMemory(), 99).actions.map((
+      one,
+    ) => "container" in one && `${one.kind} ${one.container.name}`);
+  assert.deepEqual(next(run("a", 1, 42), run("c", 3)), ["stopContainer c"]);
+  const ended = [run("a", 1, 42), run("c", 3, 137)];
+  assert.deepEqual(next(...ended), ["startContainer a"]);
+  assert.deepEqual(next(...ended, run("a", 6)), ["startContainer c"]);
+  assert.deepEqual(next(...ended, run("a", 6), run("c", 7)), []);
+});

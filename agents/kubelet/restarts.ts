@@ -34,26 +34,33 @@ export function shouldRestart(
 }
 
 /**
- * Time at which a container ended with a rule that restarts all, milliseconds since 1970. Earlier
- * runs are ignored. -1 = never.
+ * The runs of a container that were created until this time are outdated, because a container has
+ * ended with a rule that restarts all. Containers after that one can have started before its end
+ * was noticed, so their runs are outdated until it starts again.
+ * @returns by container, milliseconds since 1970; -1 = none is outdated, Infinity = it has to wait
  */
-export function allRestartedAtMillis(pod: Pod, observed: Observed): number {
-  let newest = -1;
+export function outdatedUntil(pod: Pod, observed: Observed): (name: string) => number {
+  const byName = new Map<string, number>();
+  let [endedMillis, resumedMillis] = [-1, -1];
   for (const container of containersOf(pod)) {
+    byName.set(container.name, resumedMillis);
     if (container.spec.restartPolicyRules === undefined) continue;
-    for (const run of runsOf(observed, container.name)) {
-      const asks = run.state === "exited" &&
-        ruleFor(container, run.exitCode)?.action === "RestartAllContainers";
-      if (asks) newest = Math.max(newest, run.finishedAtMillis);
-    }
+    const runs = runsOf(observed, container.name);
+    const index = runs.findIndex(({ exitCode, state }) =>
+      state === "exited" && ruleFor(container, exitCode)?.action === "RestartAllContainers"
+    );
+    if (index < 0) continue;
+    endedMillis = Math.max(endedMillis, runs[index].finishedAtMillis);
+    resumedMillis = Math.max(resumedMillis, (runs[index - 1]?.createdAtMillis ?? Infinity) - 1);
   }
-  return newest;
+  // Ephemeral containers never restart.
+  return (name) => byName.has(name) ? Math.max(endedMillis, byName.get(name)!) : -1;
 }
 
-/** True if a rule restarts all containers, and this one has not started again since. */
-export function awaitsRestartOfAll(pod: Pod, observed: Observed, name: string): boolean {
-  const [latest] = runsOf(observed, name);
-  return latest !== undefined && latest.createdAtMillis <= allRestartedAtMillis(pod, observed);
+/** @returns whether a container's latest run is outdated, so that it restarts with any policy */
+export function awaitedRestarts(pod: Pod, observed: Observed): (name: string) => boolean {
+  const until = outdatedUntil(pod, observed);
+  return (name) => until(name) >= 0 && runsOf(observed, name)[0]?.createdAtMillis <= until(name);
 }
 
 /**
@@ -61,12 +68,12 @@ export function awaitsRestartOfAll(pod: Pod, observed: Observed, name: string): 
  * every main container has ended.
  */
 export function isOver(pod: Pod, observed: Observed): boolean {
-  const restartedAt = allRestartedAtMillis(pod, observed);
+  const awaitsRestart = awaitedRestarts(pod, observed);
   let hasMain = false;
   for (const container of containersOf(pod)) {
     if (container.role === "sidecar") continue;
     const [latest] = runsOf(observed, container.name);
-    const hasEnded = latest?.state === "exited" && latest.createdAtMillis > restartedAt &&
+    const hasEnded = latest?.state === "exited" && !awaitsRestart(container.name) &&
       !shouldRestart(pod, container, latest.exitCode);
     if (container.role === "init") {
       if (hasEnded && latest.exitCode !== 0) return true;

@@ -21,7 +21,7 @@ import {
 } from "../pod_state.ts";
 import { isResizing } from "../resize/allocate.ts";
 import { resizeConditions } from "../resize/resize_status.ts";
-import { awaitsRestartOfAll, endingOf } from "../restarts.ts";
+import { awaitedRestarts, endingOf } from "../restarts.ts";
 
 export function podStatus(
   pod: Pod,
@@ -120,7 +120,7 @@ function outcomeOf(
   const phase = phaseOf(pod, {
     statuses,
     isEnding: isDeleted || ending !== null,
-    awaitsRestart: (name) => awaitsRestartOfAll(pod, observed, name),
+    awaitsRestart: awaitedRestarts(pod, observed),
   });
   // Containers that have not started never will. A Job waits for this phase.
   const hasStopped = isDeleted && !isRunning && !observed.sandboxes.some(({ ready }) => ready);

@@ -130,7 +130,7 @@ function validateRestarts(
   const now: readonly ContainerStatus[] | undefined = pod.status?.[list];
   if (before === undefined || now === undefined || before === now) return;
   const { spec } = old;
-  if (spec.restartPolicy === "Always" && list !== "ephemeralContainerStatuses") return;
+  if (list !== "ephemeralContainerStatuses" && mayAllRestart(spec)) return;
   before.forEach(({ name, state }, index) => {
     const exitCode = state?.terminated?.exitCode;
     if (exitCode === undefined) return;
@@ -143,6 +143,12 @@ function validateRestarts(
     const path = `status.${list}[${index}].state`;
     problems.forbidden(path, "may not be transitioned to non-terminated state");
   });
+}
+
+function mayAllRestart({ containers, initContainers = [], restartPolicy }: PodSpec): boolean {
+  const hasRule = ({ restartPolicyRules }: Container) =>
+    restartPolicyRules?.some(({ action }) => action === "RestartAllContainers");
+  return restartPolicy === "Always" || containers.some(hasRule) || initContainers.some(hasRule);
 }
 
 function mayRestart(container: Container, spec: PodSpec, exitCode: number): boolean {

@@ -35,6 +35,11 @@ function refusals(now: Pod, old: Pod): string {
 Deno.test("pod status: a container without further restarts can't leave the terminated state", () => {
   const rule = { action: "Restart" as const, exitCodes: { operator: "In" as const, values: [3] } };
   const withRule = { name: "c", restartPolicy: "Never", restartPolicyRules: [rule] };
+  const restartsAll = {
+    ...withRule,
+    name: "d",
+    restartPolicyRules: [{ ...rule, action: "RestartAllContainers" as const }],
+  };
   const cases: readonly (readonly [Partial<PodSpec>, exitCode: number, isRefused: boolean])[] = [
     [{ restartPolicy: "Always" }, 0, false],
     [{ restartPolicy: "Never" }, 1, true],
@@ -43,6 +48,7 @@ Deno.test("pod status: a container without further restarts can't leave the term
     [{ restartPolicy: "Never", containers: [{ name: "c", restartPolicy: "Always" }] }, 0, false],
     [{ restartPolicy: "Never", containers: [withRule] }, 3, false],
     [{ restartPolicy: "Never", containers: [withRule] }, 4, true],
+    [{ restartPolicy: "Never", containers: [{ name: "c" }, restartsAll] }, 137, false],
   ];
   for (const [spec, exitCode, isRefused] of cases) {
     const found = refusals(podOf(running, spec), podOf(ended(exitCode), spec));
