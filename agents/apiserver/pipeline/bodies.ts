@@ -1,4 +1,4 @@
-/** Reads bodies and limits responses for servers whose handlers take whole requests. */
+/** Authenticates, reads bodies and limits responses, for handlers that take whole requests. */
 import { ApiError } from "../../api/status.ts";
 import { readMemoryLimit } from "../../machine/memory_limit.ts";
 import { Limits } from "../../runtime/limits.ts";
@@ -8,10 +8,18 @@ import { Budget, budgetBytesOf } from "../requests/budget.ts";
 import { type ApiRequest, errorResponse } from "../requests/message.ts";
 import { holdResponse } from "./hold_response.ts";
 import type { Pipeline } from "./pipeline.ts";
+import type { Authenticator } from "../auth/authenticate.ts";
+import { ANONYMOUS } from "../auth/authorize.ts";
+import { webSocketAuthorization } from "../auth/web_socket_token.ts";
+import type { PageRequest } from "../http/pages.ts";
+import { requestFields } from "./log_request.ts";
+import { rejectionLog } from "../../../store/base/rejection_log.ts";
 
-export interface BodySteps extends Omit<Pipeline, "budget"> {
+export interface BodySteps extends Pick<Pipeline, "handle"> {
+  /** Only of bearer tokens. */
+  readonly authenticator: Authenticator;
   /** True if a request needs no credentials. */
-  isPublic(request: ApiRequest): boolean;
+  isPublic(request: PageRequest): boolean;
   /** True if the body of a path is passed on as a stream. */
   isForwarded(path: string): boolean;
 }
@@ -29,8 +37,16 @@ export function withBodies(
     if (steps.isForwarded(path)) return { ...read, upload: incoming.stream() };
     return { ...read, body: await incoming.read(BODY_LIMIT_BYTES) };
   };
+  const logRejection = rejectionLog(ports.log, () => ports.clock.nowMillis());
   return {
-    authenticate: steps.authenticate,
+    async authenticate(head) {
+      if (steps.isPublic(head)) return ANONYMOUS;
+      const proof = head.header("authorization") ?? webSocketAuthorization(head.header);
+      const found = await steps.authenticator.authenticate(null, proof, head.path);
+      if (found.kind === "user") return found.user;
+      logRejection({ code: 401, reason: found.reason, ...requestFields(head) });
+      return null;
+    },
     async handle(request) {
       try {
         const response = await steps.handle(await receive(request));

@@ -2,10 +2,12 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { request } from "node:https";
-import { type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
+import { HandClock, type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
 import { verbosityOf } from "../../../tests/support/verbosity.ts";
 import { currentVerbosity, formatLogLine, type Log } from "../../machine/log.ts";
 import { untilPasses } from "../../../tests/until.ts";
+import { Authenticator, staticTokenSource } from "../auth/authenticate.ts";
+import { withBodies } from "./bodies.ts";
 
 const DEFAULT = "/api/v1/namespaces/default";
 const ANN = { user: { name: "ann\nwarn forged", groups: ["system:authenticated"] } };
@@ -149,4 +151,21 @@ logTest("only an authorized PUT of a number changes the verbosity", async (api) 
     await api.ask("PUT", "/debug/flags/v", "loud"),
   ].map(({ status }) => status);
   assert.deepEqual([statuses, currentVerbosity()], [[200, 403, 406, 400], 2]);
+});
+
+Deno.test("the listeners of balsa ui and of forks log a 401", async () => {
+  const reasons: unknown[] = [];
+  const log: Log = (_level, _message, fields) => void reasons.push(fields?.reason);
+  const sources = [staticTokenSource(() => [{ token: "known", ...ANN }])];
+  const { authenticate } = withBodies({ clock: new HandClock(), log }, {
+    authenticator: new Authenticator({ sources, anonymous: "none", apiAudiences: [] }),
+    isPublic: () => false,
+    isForwarded: () => false,
+    handle: () => assert.fail(),
+  });
+  const peer = { user: null, isUnverified: false, address: "" };
+  const userOf = (token: string) =>
+    authenticate({ method: "GET", path: "/api", query: "", header: () => `Bearer ${token}` }, peer);
+  assert.deepEqual([await userOf("known"), await userOf("other")], [ANN.user, null]);
+  assert.match(reasons.join(), /^no authenticator accepts/);
 });

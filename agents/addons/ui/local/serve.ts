@@ -9,7 +9,6 @@ import {
   type PemPair,
 } from "../../../apiserver/auth/certificates.ts";
 import { SignIn } from "../../../apiserver/auth/sign_in.ts";
-import { webSocketAuthorization } from "../../../apiserver/auth/web_socket_token.ts";
 import { isPage, type PageRequest, servePage } from "../../../apiserver/http/pages.ts";
 import { withBodies } from "../../../apiserver/pipeline/bodies.ts";
 import type { Pipeline } from "../../../apiserver/pipeline/pipeline.ts";
@@ -101,12 +100,7 @@ function pipelineOf(
   }, () => errorResponse(unknownPath()));
   return withBodies({ clock: systemClock, log: stderrLog("warn") }, {
     isPublic,
-    async authenticate(head) {
-      if (isPublic(head)) return ANONYMOUS;
-      const proof = head.header("authorization") ?? webSocketAuthorization(head.header);
-      const found = await authenticator.authenticate(null, proof, head.path);
-      return found.kind === "user" ? found.user : null;
-    },
+    authenticator,
     async handle(request) {
       if (isPublic(request)) {
         const response = await servePage(request, signIn);

@@ -4,9 +4,7 @@ import { nodes, pods } from "../../../api/resources.ts";
 import { ApiError, badRequest, internalError, notFound } from "../../../api/status.ts";
 import { formatTime } from "../../../api/time.ts";
 import { Authenticator, type TokenSource } from "../../../apiserver/auth/authenticate.ts";
-import { ANONYMOUS } from "../../../apiserver/auth/authorize.ts";
 import { SignIn } from "../../../apiserver/auth/sign_in.ts";
-import { webSocketAuthorization } from "../../../apiserver/auth/web_socket_token.ts";
 import { isPage, servePage } from "../../../apiserver/http/pages.ts";
 import { openPki } from "../../../apiserver/auth/ca.ts";
 import type { PemPair } from "../../../apiserver/auth/certificates.ts";
@@ -160,12 +158,7 @@ export class ForkHost implements Forks {
     const subject = { name, fork };
     const steps = withBodies({ clock: systemClock, log: stderrLog("warn") }, {
       isPublic: isPage,
-      async authenticate(head) {
-        if (isPage(head)) return ANONYMOUS;
-        const proof = head.header("authorization") ?? webSocketAuthorization(head.header);
-        const found = await authenticator.authenticate(null, proof, head.path);
-        return found.kind === "user" ? found.user : null;
-      },
+      authenticator,
       handle: async (request) => {
         if (isPage(request)) return await servePage(request, this.#signIn);
         if (!request.path.startsWith(files.ROUTES)) return await fork.handle(request).catch(failed);
