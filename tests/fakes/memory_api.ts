@@ -1,6 +1,6 @@
 /**
  * An API server in memory, below HTTP, with enough of the semantics for controllers. It does not
- * validate, default or authorize.
+ * default, admit or authorize, and validates only the writes of a `validatedClient`.
  */
 import type {
   ApiCall,
@@ -15,12 +15,13 @@ import type {
   WatchStream,
 } from "../../agents/api/call.ts";
 import type { KubeObject, UserInfo, WatchEvent, WatchEventType } from "../../agents/api/meta.ts";
-import { ApiError, type StatusReason } from "../../agents/api/status.ts";
+import { ApiError, invalid, type StatusReason } from "../../agents/api/status.ts";
 import type { Client } from "../../agents/client/client.ts";
 import type { Clock } from "../../agents/machine/clock.ts";
 import { createInProcessClient } from "../../agents/client/in_process.ts";
 import { reportPods } from "../../agents/client/report_pods.ts";
 import { WatchPipe } from "../../agents/client/watch_pipe.ts";
+import { newErrors } from "./write_errors.ts";
 
 interface LoggedEvent {
   readonly revision: number;
@@ -41,6 +42,7 @@ export class MemoryApi implements ApiPort {
   beforeCall: (call: ApiCall) => void | Promise<void> = () => {};
   readonly #clock: Clock;
   readonly #objects = new Map<string, Map<string, KubeObject>>();
+  readonly #validatedUsers = new Set<string>();
   #events: LoggedEvent[] = [];
   #watchers = new Set<Watcher>();
   #revision = 1;
@@ -65,6 +67,12 @@ export class MemoryApi implements ApiPort {
   client(name = "system:test"): Client {
     const user: UserInfo = { name, groups: ["system:masters"] };
     return createInProcessClient({ port: this, user });
+  }
+
+  /** A Client for the tested component: its writes are rejected if they are invalid for their kind. */
+  validatedClient(name: string): Client {
+    this.#validatedUsers.add(name);
+    return this.client(name);
   }
 
   holdWatches(): void {
@@ -205,7 +213,7 @@ export class MemoryApi implements ApiPort {
     if (this.#table(plural).has(key)) {
       throw failure(409, "AlreadyExists", `${plural} "${name}" already exists`);
     }
-    return this.#put(plural, "ADDED", {
+    const created = {
       ...draft,
       apiVersion: group === "" ? version : `${group}/${version}`,
       kind,
@@ -217,7 +225,14 @@ export class MemoryApi implements ApiPort {
         creationTimestamp: new Date(this.#clock.nowMillis()).toISOString().slice(0, 19) + "Z",
         generation: 1,
       },
-    });
+    };
+    this.#validate(call, created);
+    return this.#put(plural, "ADDED", created);
+  }
+
+  #validate(call: CallTarget, next: KubeObject, old?: KubeObject): void {
+    const errors = this.#validatedUsers.has(call.user.name) ? newErrors(call, next, old) : [];
+    if (errors.length > 0) throw invalid(call.resource, next.metadata.name!, errors);
   }
 
   #update(call: CallTarget, draft: KubeObject): KubeObject {
@@ -249,6 +264,7 @@ export class MemoryApi implements ApiPort {
       generation: (old.metadata.generation ?? 1) + (specMoved ? 1 : 0),
     };
     if (JSON.stringify(next) === JSON.stringify(old)) return old;
+    this.#validate(call, next, old);
     if (isFinished(plural, next)) return this.#put(plural, "DELETED", next);
     return this.#put(plural, "MODIFIED", next);
   }

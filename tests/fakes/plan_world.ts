@@ -63,7 +63,7 @@ export class PlanWorld {
       nowMillis: this.clock.nowMillis(),
     });
     return await perform(actions, {
-      client: this.api.client(this.#controller.name),
+      client: this.api.validatedClient(this.#controller.name),
       recorder: { record: (note) => void this.events.push(note) },
       onWritten: () => {},
       onDeleted: () => {},

@@ -24,7 +24,10 @@ const OWNERS: readonly (readonly [Resource, string, Record<string, unknown>])[] 
     replicas: 3,
     podManagementPolicy: "Parallel",
     persistentVolumeClaimRetentionPolicy: { whenDeleted: "Delete", whenScaled: "Retain" },
-    volumeClaimTemplates: [{ metadata: { name: "data" }, spec: {} }],
+    volumeClaimTemplates: [{
+      metadata: { name: "data" },
+      spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } },
+    }],
   }],
   [daemonSets, "agent", {}],
   [replicationControllers, "old", { replicas: 2 }],
@@ -70,7 +73,7 @@ Deno.test("sets create no duplicates and leave no pods behind while the API serv
     await client.create(nodes, { metadata: { name, labels: {} } });
   }
   const manager = runControllerManager({
-    client: api.client("manager"),
+    client: api.validatedClient("manager"),
     clock,
     config: { disabled: ["node-controller", "taint-eviction-controller"] },
   });

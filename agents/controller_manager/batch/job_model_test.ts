@@ -59,7 +59,7 @@ class World {
 
   async start(): Promise<void> {
     const { clock } = this;
-    const client: Client = this.api.client(`manager-${++this.#life}`);
+    const client: Client = this.api.validatedClient(`manager-${++this.#life}`);
     const informers = new InformerSet({ client, clock });
     const loops = [jobController(), trackedPodController].map((controller) =>
       new ControlLoop({ client, clock, informers, events, controller })
@@ -169,7 +169,7 @@ async function live({ isIndexed, steps, ...spec }: History): Promise<void> {
       selector: { matchLabels: { job: "j" } },
       template: {
         metadata: { labels: { job: "j" } },
-        spec: { restartPolicy: "Never", containers: [] },
+        spec: { restartPolicy: "Never", containers: [{ name: "c", image: "i" }] },
       },
     },
   };
