@@ -118,8 +118,7 @@ Deno.test("with follow, reading continues in the new file after a rotation", asy
   await Deno.writeTextFile(path, line("one"));
   let ended = false;
   const options = { ...ALL, follow: true, hasEnded: () => ended };
-  const text = openLog(path, options, new AbortController().signal)
-    .then((log) => new Response(log).text());
+  const text = new Response(await openLog(path, options, new AbortController().signal)).text();
   const writer = await Deno.open(path, { append: true });
   const write = (words: string) => writer.write(new TextEncoder().encode(line(words)));
   const rotation = { containerId: "c", nowMillis: Date.parse("2026-01-02T03:04:09Z") };
@@ -132,7 +131,6 @@ Deno.test("with follow, reading continues in the new file after a rotation", asy
   await rotateLog(path, { ...rotation, runtime, limits: { mostBytes: 1e9, mostFiles: 5 } });
   await rotateLog(path, { ...rotation, runtime, limits: { mostBytes: 5, mostFiles: 5 } });
   writer.close();
-  await new Promise((resolve) => setTimeout(resolve, 50));
   ended = true;
   const expected = "one\nwritten to the old file, before the runtime takes the new one\ntwo\n";
   assert.equal(await text, expected);

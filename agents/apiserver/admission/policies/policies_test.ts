@@ -1,5 +1,6 @@
 /** Tests of admission policies: variables, denials, warnings, audit annotations and mutations. */
 import assert from "node:assert/strict";
+import { until } from "../../../../tests/until.ts";
 import {
   apiTest,
   type RealApi,
@@ -391,11 +392,7 @@ apiTest(
       apiVersions: ["v1"],
       resources: ["widgets"],
     };
-    let ready = await api.ask("GET", widgets("v1"));
-    for (let turn = 0; ready.status !== 200 && turn < 100; turn++) {
-      await new Promise((resolve) => setTimeout(resolve, 5));
-      ready = await api.ask("GET", widgets("v1"));
-    }
+    await until(async () => (await api.ask("GET", widgets("v1"))).status === 200);
     const type = { apiVersion: "example.com/v1", kind: "Widget" };
     const limit = { ...type, metadata: { name: "limit" }, spec: { size: 5 } };
     const made = await api.ask("POST", widgets("v1"), limit);
@@ -458,12 +455,9 @@ apiTest("ValidatingAdmissionPolicy: the status reports type errors in expression
       },
     });
     assert.equal(made.status, 201, made.text);
-    for (let turn = 0; turn < 200; turn++) {
-      const { json } = await api.ask("GET", `${url}/${name}`);
-      if (json.status?.observedGeneration === 1) return json.status.typeChecking;
-      await new Promise((resolve) => setTimeout(resolve, 1));
-    }
-    assert.fail("the status was never written");
+    const statusOf = async () => (await api.ask("GET", `${url}/${name}`)).json.status;
+    await until(async () => (await statusOf())?.observedGeneration === 1);
+    return (await statusOf()).typeChecking;
   };
   const fits = [
     "variables.meta.name != '' && object.metadata.creationTimestamp < timestamp('2099-01-01T00:00:00Z')",

@@ -3,6 +3,7 @@
  * is logged, and the response reveals no internals.
  */
 import assert from "node:assert/strict";
+import { cpuUsage } from "node:process";
 import fc from "fast-check";
 import { type RealApi, type TestResponse, withApi } from "../../../../tests/fakes/api_server.ts";
 import { encodeCbor } from "../../../api/schema/cbor.ts";
@@ -120,11 +121,11 @@ Deno.test("malicious bodies: rejected quickly and with the reason", () =>
     });
     for (const [name, method, type, body, status] of BOMBS) {
       const url = method === "POST" ? MAPS : `${MAPS}/p?fieldManager=m`;
-      const started = performance.now();
+      const started = cpuUsage();
       const headers = { "content-type": type, accept: "application/json" };
       const response = await api.ask(method, url, body, { headers });
-      // A generous limit for a busy machine: an algorithm with quadratic time would take minutes.
-      assert(performance.now() - started < 10_000, `${name} took too long`);
+      // CPU microseconds, so a busy machine does not matter. Quadratic work would take minutes.
+      assert(cpuUsage().user - started.user < 10_000_000, `${name} took too long`);
       checkResponse(response, name);
       assert.equal(response.status, status, `${name}: ${response.text.slice(0, 300)}`);
     }
