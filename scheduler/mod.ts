@@ -157,3 +157,38 @@ export type { Progress } from "./policy/jobs/progress.ts";
 export { isQueuePolicy, toPolicy } from "./policy/to_policy.ts";
 export { findFeasibleNode } from "./explain/feasible_node.ts";
 export { gpuDemandIn, gpuOfferIn, NVIDIA_GPU } from "./gpus/whole_gpus.ts";
+
+// Types that the signatures above refer to.
+export type { DecideInput } from "./decide/decide.ts";
+export type { AllocateOutcome } from "./devices/allocate.ts";
+export type {
+  AttributeConstraint,
+  CapacityRange,
+  DeviceTaint,
+  DeviceToleration,
+} from "./devices/device_row.ts";
+export type { ExtendedNeed, ExtendedNeeds } from "./devices/extended_resources.ts";
+export type { ClaimState } from "./devices/ledger.ts";
+export type { Taken } from "./gpus/fragmentation.ts";
+export type { GpuSelection } from "./gpus/gpu_table.ts";
+export type { GpuFragmentationArgs } from "./plugins/gpu_fragmentation.ts";
+export type { GpuShareArgs } from "./plugins/gpu_share.ts";
+export type { InterPodAffinityArgs } from "./plugins/inter_pod_affinity.ts";
+export type { NodeAffinityArgs } from "./plugins/node_affinity.ts";
+export type { BalancedArgs } from "./plugins/node_resources_balanced.ts";
+export type { FitArgs } from "./plugins/node_resources_fit.ts";
+export type {
+  Cycle,
+  Feasible,
+  FilterRun,
+  Normalisation,
+  PostFilterResult,
+  Rejection,
+  ScoreRun,
+} from "./plugins/plugin.ts";
+export type { SpreadArgs } from "./plugins/pod_topology_spread.ts";
+export type { DynamicResourcesArgs, VolumeBindingArgs, WeightedPlugin } from "./plugins/profile.ts";
+export type { Attempt } from "./policy/backlog.ts";
+export type { StopReason } from "./policy/jobs/progress.ts";
+export type { ExtendedDemand } from "./rows/pod_row.ts";
+export type { RowRange } from "./rows/selector.ts";

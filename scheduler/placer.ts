@@ -28,6 +28,7 @@ import type { SchedulerConfig } from "./scheduler_config.ts";
 
 const NO_RESULT: PostFilterResult = { message: "", idleClaim: "" };
 
+/** @internal */
 export class Placer {
   readonly table = new NodeTable();
   readonly templates = new TemplateTable();

@@ -98,7 +98,10 @@ export interface PeerConnection {
   readonly describe: () => Uint8Array;
 }
 
-/** How members find and reach each other; TCP unless a simulation brings its own. */
+/**
+ * How members find and reach each other; TCP unless a simulation brings its own.
+ * @internal
+ */
 export interface PeerNetwork {
   /** Errors: rejects when an address can't be bound or a certificate file can't be read. */
   connect(connection: PeerConnection): Promise<Peers>;

@@ -137,3 +137,15 @@ export async function openServedStore(
     throw error;
   }
 }
+
+// Types that the signatures above refer to.
+export type { TlsServerConfig } from "./base/http2/tls_server.ts";
+export type { Log, LogLevel } from "./base/log_limit.ts";
+export type { Disk, DiskFile, Timer } from "./interfaces.ts";
+export type { ClusterOutcome, ClusterRefusal, ClusterRequest } from "./member/cluster.ts";
+export type { InitialMember } from "./member/config.ts";
+export type { MemberRecord } from "./member/membership.ts";
+export type { ReleaseOutcome } from "./member/release_files.ts";
+export type { VersionOutcome } from "./member/version_change.ts";
+export type { StorageVersion } from "./mvcc/storage_version.ts";
+export type { Random } from "./raft/types.ts";

@@ -60,6 +60,7 @@ export interface SubresourceRules {
 /**
  * A kind's defaulting and validation; upstream calls this a strategy. All work on a private,
  * mutable draft and are synchronous.
+ * @internal
  */
 export interface Rules {
   /**
@@ -173,7 +174,10 @@ export interface Conversion {
   remember(object: KubeObject, converted: KubeObject): void;
 }
 
-/** A type without a generated table, defined by the schema in its CustomResourceDefinition. */
+/**
+ * A type without a generated table, defined by the schema in its CustomResourceDefinition.
+ * @internal
+ */
 export interface CustomType {
   /** The kind of a list, if it is not the kind with the suffix `List`. */
   readonly listKind?: string;

@@ -3,6 +3,7 @@ import "./libraries/newer_builtins.ts";
 import * as https from "../client/https.ts";
 import * as informer from "../client/informer.ts";
 import * as kubeconfig from "../client/kubeconfig.ts";
+import type { Client } from "../client/client.ts";
 import type { KubeObject } from "../api/meta.ts";
 import {
   callback,
@@ -34,9 +35,12 @@ const options = optional(object({}, { ...SELECTION, resourceVersion: string, lim
 const target = object({ name: string }, { namespace: string, subresource: string });
 const written = object({}, { metadata: object() });
 
-export const createHttpsClient: typeof https.createHttpsClient = (...args) => {
-  checkArguments("createHttpsClient", { options: object({ server: string }) }, args);
-  return withChecks(https.createHttpsClient(...args), {
+/** A client for the API server of `connection`, such as the `options` of `loadKubeconfig`. */
+export function createHttpsClient(
+  connection: https.HttpsClientOptions,
+): Client & { close(): void } {
+  checkArguments("createHttpsClient", { options: object({ server: string }) }, [connection]);
+  return withChecks(https.createHttpsClient(connection), {
     get: { resource, target },
     list: { resource, options },
     watch: { resource, options },
@@ -48,13 +52,17 @@ export const createHttpsClient: typeof https.createHttpsClient = (...args) => {
     bindMany: { bindings: listOf(object()) },
     reportMany: { reports: listOf(object()) },
   });
-};
+}
 
-export const loadKubeconfig: typeof kubeconfig.loadKubeconfig = (...args) => {
-  const choice = optional(object({}, { path: string, files: listOf(string), context: string }));
-  checkArguments("loadKubeconfig", { choice }, args);
-  return kubeconfig.loadKubeconfig(...args);
-};
+const CHOICE = optional(object({}, { path: string, files: listOf(string), context: string }));
+
+/** Reads a kubeconfig; by default that of `KUBECONFIG`, `~/.kube/config`, or of the pod. */
+export function loadKubeconfig(
+  choice?: kubeconfig.KubeconfigChoice,
+): Promise<kubeconfig.Connection> {
+  checkArguments("loadKubeconfig", { choice: CHOICE }, [choice]);
+  return kubeconfig.loadKubeconfig(choice);
+}
 
 const INFORMER_OPTIONS = object(
   { client: object({ list: callback }), resource, clock: object({ after: callback }) },
@@ -71,3 +79,37 @@ export class Informer<T extends KubeObject = KubeObject> extends informer.Inform
     });
   }
 }
+
+// Types that the signatures above refer to.
+export type {
+  Binding,
+  DeleteOptions,
+  ListOptions,
+  PatchType,
+  PodReport,
+  WatchOptions,
+  WatchStream,
+  WriteOptions,
+} from "../api/call.ts";
+export type {
+  Condition,
+  KubeList,
+  LabelSelector,
+  LabelSelectorRequirement,
+  ListMeta,
+  ManagedFieldsEntry,
+  ObjectMeta,
+  OwnerReference,
+  WatchEventType,
+} from "../api/meta.ts";
+export type { Subresource, TableColumn, Verb } from "../api/resource.ts";
+export type { LabelOperator, LabelRequirement, ParsedLabelSelector } from "../api/selector.ts";
+export type { QuotaCause, Status, StatusCause, StatusReason } from "../api/status.ts";
+export type { ObjectName } from "../client/client.ts";
+export type { ChangeHandler, Informer as BaseInformer } from "../client/informer.ts";
+export type { Connection, KubeconfigChoice } from "../client/kubeconfig/load.ts";
+export type { SelectorField, Subset } from "../client/label_indexes.ts";
+export type { IndexFunction, Lister, Selection } from "../client/lister.ts";
+export type { Credentials, CredentialSource } from "../client/transport/credentials.ts";
+export type { TransportOptions } from "../client/transport/transport.ts";
+export type { Cancel } from "../machine/clock.ts";

@@ -239,7 +239,10 @@ export class DeviceLedger {
    * @param timeoutMs how long its devices may take to be ready
    * @returns whether a claim holds devices that are of no use to it
    */
-  isGivenUp({ readiness: { isReady, failure, allocatedMs } }: ClaimRow, timeoutMs: number) {
+  isGivenUp(
+    { readiness: { isReady, failure, allocatedMs } }: ClaimRow,
+    timeoutMs: number,
+  ): boolean {
     if (failure !== "") return true;
     return !isReady && allocatedMs !== null && allocatedMs + timeoutMs < this.nowMs;
   }

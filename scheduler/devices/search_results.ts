@@ -21,6 +21,7 @@ export class RowResults {
   readonly stale: Set<string> = new Set();
 }
 
+/** @internal */
 export class SearchResults {
   readonly #byShape = new Map<string, RowResults>();
 

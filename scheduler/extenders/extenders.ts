@@ -37,6 +37,7 @@ interface PodState extends Responses {
   reviewed: ReadonlyMap<string, Victims> | string | null;
 }
 
+/** @internal */
 export class Extenders {
   /** The call that the scheduler waits for; null = none. */
   request: ExtenderRequest | null = null;

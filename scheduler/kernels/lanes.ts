@@ -49,6 +49,7 @@ export interface BalanceFormula {
   readonly columns: readonly ResourceColumn[];
 }
 
+/** @internal */
 export type Formula = MeanFormula | BalanceFormula;
 
 interface Kernels {

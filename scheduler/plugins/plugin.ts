@@ -55,7 +55,10 @@ export function copyRows(
   else out.set(scores.subarray(from, to), from);
 }
 
-/** Provides columns that are valid until the next decision, which is faster than allocating them. */
+/**
+ * Provides columns that are valid until the next decision, which is faster than allocating them.
+ * @internal
+ */
 export interface Lender {
   /** @returns a column that begins with this many zeros */
   zeros(length: number): Int32Array;
@@ -83,6 +86,7 @@ export function zerosFor({ lender }: Cycle, length: number): Int32Array {
  * Lets a decision in lanes run a plugin on few rows. Rows with equal values in `columns`, such as
  * the nodes of one zone, are of one kind: the plugin runs on one, and its result holds for all.
  * Rows in `apart` are exceptions, such as nodes with related pods, and are checked singly.
+ * @internal
  */
 export interface Kinds {
   /** Columns of the table, or from `table.derived`, whose values only change with the nodes. */
@@ -99,6 +103,7 @@ export function kindsBy(...columns: Column[]): Kinds {
 /**
  * Lets equal pods share a run that depends on other rows: rows are divided into classes with equal
  * results, and sums over other rows are updated row by row.
+ * @internal
  */
 export interface Classing {
   /** Rows with equal numbers in all of these have equal results. `Int32Array[rows]` each. */

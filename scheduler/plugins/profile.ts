@@ -66,6 +66,7 @@ function deviceTimeoutOf({ DynamicResources: args }: PluginArgs): number {
   return args?.bindTimeoutMs ?? BIND_TIMEOUT_MS;
 }
 
+/** @internal */
 interface PluginEntry {
   readonly name: string;
   /** Default weight of its score; 0 = has no score. */

@@ -7,7 +7,10 @@ import type { Filtering, PreparedFilter } from "../decide/decide.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodSpecRow } from "../rows/pod_row.ts";
 
-/** One resource that a pod requests and its profile checks. */
+/**
+ * One resource that a pod requests and its profile checks.
+ * @internal
+ */
 export interface Demand {
   readonly kind: "pods" | "cpu" | "memory" | "ephemeral" | "scalar";
   /** Of a scalar. */

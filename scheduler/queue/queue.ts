@@ -60,6 +60,7 @@ export interface QueueSizes {
   readonly gated: number;
 }
 
+/** @internal */
 export class SchedulingQueue {
   readonly #firstBackoffMs: number;
   readonly #longestBackoffMs: number;

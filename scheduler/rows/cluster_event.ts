@@ -30,7 +30,9 @@ const POD_LABELS = {
   update: "Update",
 };
 
+/** @internal */
 export type NodeChange = keyof typeof NODE_LABELS;
+/** @internal */
 export type PodChange = keyof typeof POD_LABELS;
 
 /** A change of a storage object, with the details that hints need. */

@@ -57,7 +57,10 @@ function lastingPartOf(node: NodeRow): string {
   return JSON.stringify({ ...node, images: null, attached: null });
 }
 
-/** The node table. Columns are public for reading; only this class writes them. */
+/**
+ * The node table. Columns are public for reading; only this class writes them.
+ * @internal
+ */
 export class NodeTable implements LabelColumns {
   /** One more than the highest row ever used; holes have `alive[row]` 0. */
   rows = 0;

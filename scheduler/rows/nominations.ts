@@ -8,7 +8,10 @@
 import type { NodeTable } from "./node_table.ts";
 import type { PodRow } from "./pod_row.ts";
 
-/** Pods that a preemption nominated a node, by node name. */
+/**
+ * Pods that a preemption nominated a node, by node name.
+ * @internal
+ */
 export type Nominations = ReadonlyMap<string, readonly PodRow[]>;
 
 export class NominatedPods {

@@ -40,7 +40,10 @@ export interface PodCounter {
 
 export type TermKind = "requiredAnti" | "required" | "preferred" | "preferredAnti";
 
-/** Pods carrying one affinity term, by row. */
+/**
+ * Pods carrying one affinity term, by row.
+ * @internal
+ */
 export interface TermColumn {
   readonly key: string;
   readonly kind: TermKind;

@@ -11,7 +11,10 @@ const TWO_32 = 4294967296;
 const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder();
 
-/** Appends protobuf fields to a buffer that grows; one writer serves many messages. */
+/**
+ * Appends protobuf fields to a buffer that grows; one writer serves many messages.
+ * @internal
+ */
 export class ProtoWriter {
   bytes: Uint8Array;
   length = 0;

@@ -12,6 +12,7 @@ export interface Tenant {
   readonly namespace: string;
 }
 
+/** @internal */
 export interface Turns {
   /** True if further work has to wait for `next`. */
   readonly isSpent: boolean;
