@@ -4,11 +4,11 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { projectRoot } from "../source_tree.ts";
 
-/** Introduces the entries whose tests are in this file. */
-const FILE = /^`([^`]+_test\.ts)`:$/;
+/** An empty cell stands for the file of the row above. */
+const FILE = /^`([^`]+_test\.ts)`$/;
 /** Introduces entries that have a reason instead of a test. */
 const WITHOUT_TEST = /^## (Open as upstream|Not applicable)$/;
-const ENTRY = /^- (.+?): (\S.*)$/;
+const RULE = /^[|\s-]+$/;
 /** A note can follow the name. */
 const TEST_NAME = /^"(.+)"(?:\. .+)?$/;
 
@@ -24,27 +24,30 @@ function hasTest(source: string, name: string): boolean {
   );
 }
 
-/** @param introduction the line before the entry's list */
-function problemOfEntry(line: string, introduction: string, read: ReadFile): string | null {
-  const text = ENTRY.exec(line)?.[2];
-  if (text === undefined) return "expected ADVISORY: TEXT";
-  if (WITHOUT_TEST.test(introduction)) return null;
-  const [file, name] = [FILE.exec(introduction)?.[1], TEST_NAME.exec(text)?.[1]];
-  if (file === undefined || name === undefined) return 'expected "NAME", below `FILE_test.ts`:';
+const cellsOf = (row: string) => row.split("|").slice(1, -1).map((cell) => cell.trim());
+
+/** @param above the lines of the page before the row */
+function problemOfRow(row: string, above: readonly string[], read: ReadFile): string | null {
+  const [advisory, text] = cellsOf(row).slice(-2);
+  if (!advisory || !text) return "expected an advisory and a text";
+  const isSame = (line: string) => `${cellsOf(line).slice(-2)}` === `${[advisory, text]}`;
+  if (above.some(isSame)) return "listed twice";
+  if (WITHOUT_TEST.test(above.findLast((line) => line.startsWith("#")) ?? "")) return null;
+  const first = [...above, row].map((line) => cellsOf(line)[0]).findLast(Boolean) ?? "";
+  const [file, name] = [FILE.exec(first)?.[1], TEST_NAME.exec(text)?.[1]];
+  if (file === undefined || name === undefined) return 'expected `FILE_test.ts` and "NAME"';
   const source = read(file);
   if (source === undefined) return `${file} does not exist`;
   return hasTest(source, name) ? null : `${file} has no such test`;
 }
 
 function problemsOfPage(text: string, read: ReadFile): string[] {
-  const lines = text.replaceAll("\n  ", " ").split("\n").filter((line) => line !== "");
-  const isEntry = (line: string) => line.startsWith("- ");
+  const lines = text.split("\n");
+  const isEntry = (line: string, at: number) =>
+    line.startsWith("|") && !RULE.test(line) && !RULE.test(lines[at + 1] ?? "");
   if (!lines.some(isEntry)) return ["the page has no entries"];
   return lines.flatMap((line, at) => {
-    if (!isEntry(line)) return [];
-    const introduction = lines.slice(0, at).findLast((other) => !isEntry(other)) ?? "";
-    const isRepeated = lines.indexOf(line) < at;
-    const problem = isRepeated ? "listed twice" : problemOfEntry(line, introduction, read);
+    const problem = isEntry(line, at) ? problemOfRow(line, lines.slice(0, at), read) : null;
     return problem === null ? [] : [`${line}: ${problem}`];
   });
 }
@@ -64,17 +67,18 @@ Deno.test("the check of advisories finds missing tests and malformed entries", (
   const source = 'Deno.test("one", () => {});\nawait t.step(\n  "two, too", f);\n// "three"';
   const check = (page: string) =>
     problemsOfPage(page, (path) => path === "a_test.ts" ? source : undefined);
-  const right = '`a_test.ts`:\n\n- A: "one". A note.\n- B, C: "two,\n  too"\n\n' +
-    "## Open as upstream\n\n- D: no fix\n\n## Not applicable\n\n- E: Windows";
+  const right =
+    '| file | advisory | test |\n| - | - | - |\n| `a_test.ts` | A | "one". A note. |\n' +
+    '| | B, C | "two, too" |\n## Open as upstream\n| D | no fix |\n## Not applicable\n| E | Windows |';
   assert.deepEqual(check(right), []);
   const wrong = [
-    '`a_test.ts`:\n- A: "on"',
-    '`a_test.ts`:\n- A: "three"',
-    "`a_test.ts`:\n- A: Windows",
-    '`a_test.ts`:\n- A: "one"\n- A: "one"',
-    '`b_test.ts`:\n- A: "one"',
-    '## Others\n- A: "one"',
-    "## Not applicable\n- A",
+    '| `a_test.ts` | A | "on" |',
+    '| `a_test.ts` | A | "three" |',
+    "| `a_test.ts` | A | Windows |",
+    '| `a_test.ts` | A | "one" |\n| | A | "one" |',
+    '| `b_test.ts` | A | "one" |',
+    '## Others\n| A | "one" |',
+    "## Not applicable\n| A | |",
     "# No entries",
   ];
   for (const page of wrong) assert.equal(check(page).length, 1, page);
