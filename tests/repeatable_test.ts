@@ -1,6 +1,7 @@
 /** Tests that the results of tests depend neither on chance nor on a replaced clock. */
 import assert from "node:assert/strict";
 import fc from "fast-check";
+import config from "../deno.json" with { type: "json" };
 import { parseSeed } from "./fast_check.ts";
 import { readSourceTree } from "./source_tree.ts";
 
@@ -24,4 +25,8 @@ Deno.test("no source replaces performance.now", () => {
     /\bperformance\.now\s*=[^=]|\bperformance\s*=[^=]|(defineProperty|assign)\(\s*performance\b/;
   const paths = readSourceTree().filter(({ code }) => replaces.test(code)).map(({ path }) => path);
   assert.deepEqual(paths, [], "inject a Clock");
+});
+
+Deno.test("no task runs tests outside of the runner, which isolates them from the machine", () => {
+  assert.deepEqual(Object.values(config.tasks).filter((task) => task.includes("deno test")), []);
 });

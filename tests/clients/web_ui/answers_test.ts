@@ -33,7 +33,9 @@ async function populate(kubectl: Kubectl): Promise<void> {
   await kubectl.ok("create cronjob report --image=x --schedule=@yearly");
 }
 
-async function problemIsNamed(page: Page, { dataDir, kubeconfig }: TestCluster): Promise<void> {
+async function problemIsNamed(page: Page, cluster: TestCluster): Promise<void> {
+  const { dataDir, kubeconfig } = cluster;
+  assert.match(cluster.printed(), /browser +https:\S+\s+your browser won't trust the certificate/);
   await shows(page, new RegExp(`Deployment default/web: ${STUCK} \\S+\\s+no node has disk=nvme`));
   await shows(page, /Requested\s+CPU\s+\d+ % \d+ of \d+\s+Memory\s[^]*GPUs\s+0 % 0 of 8/);
   await shows(page, /12 of 12 nodes are simulated: their pods become Running, but no container/);
