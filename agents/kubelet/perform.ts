@@ -85,7 +85,11 @@ async function removeContainer(id: string, { observed, pod }: PodWork, context: 
 }
 
 async function runSandbox(attempt: number, { pod, memory }: PodWork, context: PerformContext) {
+  let reason = "FailedPrepareDynamicResources";
   try {
+    // Drivers of network devices add them to the sandbox while it is created.
+    await context.deviceClaims.prepare(pod);
+    reason = "FailedCreatePodSandBox";
     const config = await sandboxConfigOf(pod, attempt, context);
     await Deno.mkdir(config.logDirectory, { recursive: true, mode: 0o755 });
     // The pod's directory shows a later kubelet whose control group it can remove.
@@ -97,14 +101,14 @@ async function runSandbox(attempt: number, { pod, memory }: PodWork, context: Pe
     memory.sandboxFailure = null;
   } catch (error) {
     memory.sandboxFailure = noteFailure(memory.sandboxFailure, {
-      reason: "FailedCreatePodSandBox",
+      reason,
       message: messageOf(error),
       atMillis: context.nowMillis(),
     });
     context.events.record({
       about: pod,
       type: "Warning",
-      reason: "FailedCreatePodSandBox",
+      reason,
       message: `Failed to create pod sandbox: ${memory.sandboxFailure.message}`,
     });
   }

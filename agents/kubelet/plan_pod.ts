@@ -89,6 +89,18 @@ export function planPod(
   return { ...plan, wakeAtMillis: wakeAtMillis === Infinity ? null : wakeAtMillis };
 }
 
+/** True if no container of the pod runs, and none will start. */
+export function hasStopped(
+  pod: Pod,
+  observed: Observed,
+  { eviction }: PodMemory,
+  nowMillis: number,
+): boolean {
+  if (observed.containers.some(({ state }) => state === "running")) return false;
+  return pod.metadata.deletionTimestamp !== undefined || isTerminal(pod.status?.phase) ||
+    endingOf(pod, observed, { eviction, nowMillis }) !== null || isOver(pod, observed);
+}
+
 interface Teardown {
   readonly memory: PodMemory;
   readonly nowMillis: number;

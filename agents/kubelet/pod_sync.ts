@@ -20,7 +20,7 @@ import { withLostRuns } from "./lost_runs.ts";
 import { perform, removeFiles, removeLogs } from "./perform.ts";
 import { type PerformContext, podIPsOf, recordContainer } from "./perform_context.ts";
 import { PerformContexts } from "./build_context.ts";
-import { planPod } from "./plan_pod.ts";
+import { hasStopped, planPod } from "./plan_pod.ts";
 import { PodApi } from "./pod_api.ts";
 import {
   containersOf,
@@ -352,6 +352,7 @@ export class PodSync {
       allocatable: this.#parts.node().status?.allocatable ?? {},
     });
     this.#probe(known, observed);
+    if (this.#parts.deviceClaims.isUsedBy(uid)) await this.#releaseIfStopped(uid, known, observed);
     const plan = planPod(sized, observed, memory, clock.nowMillis());
     if (logsPlans()) {
       logPlan(this.#config.log, "kubelet", objectKey(pod), plan.actions.map(describeAction));
@@ -376,6 +377,18 @@ export class PodSync {
       // Never synchronously: overdue pods must not delay the others.
       this.#queue.addAfter(uid, Math.max(1, plan.wakeAtMillis - clock.nowMillis()));
     }
+  }
+
+  /** Precedes the pod's final status and its deletion, after which other pods get its devices. */
+  async #releaseIfStopped(
+    uid: string,
+    { memory, pod }: KnownPod,
+    observed: Observed,
+  ): Promise<void> {
+    const { clock, runtime } = this.#config;
+    if (!hasStopped(pod, observed, memory, clock.nowMillis())) return;
+    for (const { id, ready } of observed.sandboxes) if (ready) await runtime.stopSandbox(id);
+    await this.#parts.deviceClaims.release(uid);
   }
 
   /** The other pods that can run here, with their allocated resources. */

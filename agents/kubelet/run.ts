@@ -11,6 +11,7 @@ import { PeriodicTasks } from "../runtime/periodic_tasks.ts";
 import { NO_CGROUPS } from "./cgroups/pod_cgroups.ts";
 import { CsiVolumes } from "./csi/csi_volumes.ts";
 import { CsiDrivers } from "./csi/drivers.ts";
+import { ClaimDrivers } from "./devices/claim_drivers.ts";
 import { DeviceClaims } from "./devices/device_claims.ts";
 import { DevicePlugins } from "./devices/device_plugins.ts";
 import { measureCgroups, measureRuntime } from "./metrics/measured.ts";
@@ -45,6 +46,7 @@ const COLLECT_MILLIS = 300_000;
 const LEASE_MILLIS = 10_000;
 const STATUS_MILLIS = 10_000;
 const PLUGINS_MILLIS = 1_000;
+const DRIVERS_MILLIS = 2_000;
 const STATIC_PODS_MILLIS = 2_000;
 
 export interface RunningKubelet {
@@ -81,6 +83,7 @@ class Kubelet implements RunningKubelet {
   readonly #node: NodeStatus;
   readonly #parts: PodSyncParts;
   readonly #csiDrivers: CsiDrivers;
+  readonly #claimDrivers: ClaimDrivers;
   readonly #plugins: PluginRegistry;
   readonly #pressure: PressureWatch;
   readonly #shutdown: NodeShutdown;
@@ -92,6 +95,7 @@ class Kubelet implements RunningKubelet {
     this.#config = config;
     const { client, clock, identity, log, logRoot, root, runtime } = config;
     this.#csiDrivers = new CsiDrivers(client, identity.name);
+    this.#claimDrivers = new ClaimDrivers(client, identity.name);
     this.#parts = {
       metrics,
       events: new EventRecorder({
@@ -117,17 +121,17 @@ class Kubelet implements RunningKubelet {
         report: () => this.#node.report(),
       }),
       devices: new DevicePlugins(root, { onChange: () => this.#reportNode("devices") }),
-      deviceClaims: new DeviceClaims(client, root),
+      deviceClaims: new DeviceClaims(client, root, this.#claimDrivers),
       userNamespaces: new UserNamespaces(config, identity.mostPods),
       node: () => this.#node.object,
       pressure: () => this.#pressure.conditions,
       shutdownRefusal: () => this.#shutdown.refusal,
       warn: (message, error) => this.#warn(message, error),
     };
-    const { csi, deviceClaims, devices } = this.#parts;
+    const { csi, devices } = this.#parts;
     this.#plugins = new PluginRegistry(root, {
       CSIPlugin: this.#csiDrivers,
-      DRAPlugin: deviceClaims,
+      DRAPlugin: this.#claimDrivers,
       DevicePlugin: devices,
     });
     this.#sync = new PodSync(config, this.#parts);
@@ -235,6 +239,8 @@ class Kubelet implements RunningKubelet {
     repeat("check memory and disk pressure", PRESSURE_MILLIS, () => this.#pressure.look());
     repeat("make room", COLLECT_MILLIS, () => this.#pressure.collectImages());
     repeat("register a plugin", PLUGINS_MILLIS, () => this.#plugins.sync());
+    const syncDrivers = () => this.#claimDrivers.sync(this.#config.clock.nowMillis());
+    repeat("check for ResourceSlices of absent drivers", DRIVERS_MILLIS, syncDrivers);
     this.#followStaticPods();
     this.#shutdown.start();
   }
@@ -266,7 +272,7 @@ class Kubelet implements RunningKubelet {
     await this.#sync.stop();
     this.#csiDrivers.close();
     await this.#parts.devices.stop();
-    this.#parts.deviceClaims.close();
+    this.#claimDrivers.close();
     this.#config.runtime.close();
   }
 

@@ -8,6 +8,7 @@ import { ManualClock } from "../machine/manual_clock.ts";
 import { serveOnSocket } from "../runtime/grpc/service_server.ts";
 import { connectCri } from "./cri/cri_client.ts";
 import { MESSAGES } from "./cri/messages.ts";
+import { ClaimDrivers } from "./devices/claim_drivers.ts";
 import { DeviceClaims } from "./devices/device_claims.ts";
 import { perform } from "./perform.ts";
 import type { PodAction } from "./plan_pod.ts";
@@ -57,7 +58,8 @@ Deno.test("a ResourceClaim whose driver is missing does not keep other claims pr
     drivers: name === "a" ? ["d"] : [],
   }));
   await Deno.writeTextFile(file, JSON.stringify(prepared));
-  const claims = new DeviceClaims(new MemoryApi(new ManualClock()).client(), root);
+  const client = new MemoryApi(new ManualClock()).client();
+  const claims = new DeviceClaims(client, root, new ClaimDrivers(client, "n1"));
   await claims.start();
   await assert.rejects(claims.keepOnly(new Set()), /driver d is not registered/);
   assert.deepEqual(JSON.parse(await Deno.readTextFile(file)), prepared.slice(0, 1));

@@ -4,6 +4,7 @@
  * Source: pkg/security/apparmor, pkg/kubelet/lifecycle (v1.36).
  */
 import type { Container, Pod, PodSpec } from "../../api/types.ts";
+import { claimNames } from "../devices/plan_claims.ts";
 import type { PodEnding } from "../pod_state.ts";
 import type { RuntimeFeatures } from "../runtime_port.ts";
 import { sysctlProblem } from "./sysctls.ts";
@@ -56,7 +57,8 @@ export function refusalOf(pod: Pod, machine: MachineFeatures): PodEnding | null 
     const message = "supplementalGroupsPolicy: Strict is not supported by the container runtime";
     return refuse("SupplementalGroupsPolicyNotSupported", message);
   }
-  if ((spec.resourceClaims ?? []).length > 0 && !machine.takesDevicesByName) {
+  const hasClaims = (spec.resourceClaims ?? []).length > 0 || claimNames(pod).size > 0;
+  if (hasClaims && !machine.takesDevicesByName) {
     const message = "resourceClaims are not supported by the container runtime: " +
       "it has no Container Device Interface";
     return refuse("ResourceClaimsNotSupported", message);

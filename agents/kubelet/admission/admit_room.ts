@@ -8,6 +8,7 @@ import { MIRROR_ANNOTATION } from "../../api/kinds/pod/subresources.ts";
 import { podTotalWithOverhead } from "../../api/kinds/pod/totals.ts";
 import { milliOf, unitsOf } from "../../api/quantity.ts";
 import type { Pod } from "../../api/types.ts";
+import { isProvidedByClaim } from "../devices/plan_claims.ts";
 import type { PodEnding } from "../pod_state.ts";
 import { CRITICAL_PRIORITY } from "../pressure/plan_pressure.ts";
 import type { Amounts } from "../resize/plan_resize.ts";
@@ -40,8 +41,12 @@ function shortage(
   others: readonly Pod[],
   allocatable: Amounts,
 ): PodEnding | null {
-  const needsOf = ({ spec }: Pod): Amounts => ({
-    ...podTotalWithOverhead(spec, "requests"),
+  const needsOf = (one: Pod): Amounts => ({
+    ...Object.fromEntries(
+      Object.entries(podTotalWithOverhead(one.spec, "requests")).filter(([name]) =>
+        !isProvidedByClaim(one, name)
+      ),
+    ),
     pods: "1",
   });
   const used = others.map(needsOf);

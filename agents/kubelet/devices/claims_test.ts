@@ -7,6 +7,7 @@ import { pod } from "../../../tests/fakes/pod_fixtures.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { resourceClaims } from "../../api/resources.ts";
 import { serveOnSocket } from "../../runtime/grpc/service_server.ts";
+import { ClaimDrivers } from "./claim_drivers.ts";
 import { CLAIM_SERVICES } from "./claim_protocol.ts";
 import { DeviceClaims } from "./device_claims.ts";
 import { takesDevicesByName } from "./plan_claims.ts";
@@ -26,6 +27,7 @@ Deno.test("ResourceClaims are prepared once, and unprepared after their last pod
   const root = await Deno.makeTempDir();
   const api = new MemoryApi(new ManualClock());
   const client = api.client();
+  const drivers = new ClaimDrivers(client, "n1");
   const results = [{ request: "one", driver: DRIVER, pool: "p", device: "d" }];
   const { metadata: { uid } } = await client.create<KubeObject>(resourceClaims, {
     metadata: { name: "shared", namespace: "default" },
@@ -56,29 +58,29 @@ Deno.test("ResourceClaims are prepared once, and unprepared after their last pod
   });
   const plugin = { type: "DRAPlugin", name: DRIVER, endpoint, supportedVersions: ["v1.DRAPlugin"] };
   const start = async () => {
-    const claims = new DeviceClaims(client, root);
+    const claims = new DeviceClaims(client, root, drivers);
     await claims.start();
     return claims;
   };
   let claims = await start();
   await assert.rejects(claims.prepare(podOf("u1"), container()), /driver .* is not registered/);
-  await claims.add(plugin);
+  await drivers.add(plugin);
   const idsOf = async (uid: string, request?: string) =>
     (await claims.prepare(podOf(uid), container(request)))[0].cdiDevices.map(({ name }) => name);
   assert.deepEqual(await idsOf("u1"), ["gpu.example.com/gpu=0", "gpu.example.com/gpu=1"]);
   assert.deepEqual(await idsOf("u2", "one"), ["gpu.example.com/gpu=0"]);
   await assert.rejects(idsOf("u3"), /not allowed to use ResourceClaim shared/);
-  claims.close();
+  await drivers.remove(plugin);
 
   claims = await start();
   await client.delete(resourceClaims, { namespace: "default", name: "shared" });
   assert.deepEqual(await idsOf("u2", "one"), ["gpu.example.com/gpu=0"], "a restart reads nothing");
-  await claims.add(plugin);
+  await drivers.add(plugin);
   await claims.keepOnly(new Set(["u2"]));
   assert.deepEqual(calls, ["prepare shared"]);
   await claims.keepOnly(new Set());
   assert.deepEqual(calls, ["prepare shared", "unprepare shared"]);
-  claims.close();
+  drivers.close();
   await stop();
   await Deno.remove(root, { recursive: true });
 });
@@ -87,6 +89,7 @@ Deno.test("the newest plugin of a driver is called, and the previous one after i
   const root = await Deno.makeTempDir();
   const api = new MemoryApi(new ManualClock());
   const client = api.client();
+  const drivers = new ClaimDrivers(client, "n1");
   const results = [{ request: "one", driver: DRIVER, pool: "p", device: "d" }];
   const uids = ["u1", "u2", "u3"];
   for (const uid of uids) {
@@ -100,7 +103,7 @@ Deno.test("the newest plugin of a driver is called, and the previous one after i
     });
   }
   const calls: string[] = [];
-  const claims = new DeviceClaims(client, root);
+  const claims = new DeviceClaims(client, root, drivers);
   const start = async (version: string) => {
     const endpoint = join(root, `${version}.sock`);
     const service = CLAIM_SERVICES.get(version)!;
@@ -113,7 +116,7 @@ Deno.test("the newest plugin of a driver is called, and the previous one after i
       },
     });
     const plugin = { type: "DRAPlugin", name: DRIVER, endpoint, supportedVersions: [version] };
-    await claims.add(plugin);
+    await drivers.add(plugin);
     return { plugin, stop };
   };
   const prepare = async (uid: string) => {
@@ -125,14 +128,14 @@ Deno.test("the newest plugin of a driver is called, and the previous one after i
   await prepare("u1");
   const next = await start("v1.DRAPlugin");
   await prepare("u2");
-  await claims.remove(next.plugin);
+  await drivers.remove(next.plugin);
   await prepare("u3");
   assert.deepEqual(calls, ["v1beta1.DRAPlugin", "v1.DRAPlugin", "v1beta1.DRAPlugin"]);
   await assert.rejects(
-    claims.add({ ...next.plugin, supportedVersions: ["1.0.0"] }),
+    drivers.add({ ...next.plugin, supportedVersions: ["1.0.0"] }),
     /supports v1.DRAPlugin, v1beta1.DRAPlugin, and the driver 1.0.0/,
   );
-  claims.close();
+  drivers.close();
   await Promise.all([former.stop(), next.stop()]);
   await Deno.remove(root, { recursive: true });
 });

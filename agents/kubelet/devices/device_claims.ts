@@ -6,11 +6,9 @@ import { join } from "node:path";
 import { resourceClaims } from "../../api/resources.ts";
 import type { Container, Pod, ResourceClaim } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
-import { ServiceClient } from "../../runtime/grpc/service_client.ts";
 import { readState, writeDurably } from "../durable_file.ts";
-import type { Plugin, PluginHandler } from "../plugins/registry.ts";
-import { tryEach } from "../try_each.ts";
-import { CLAIM_SERVICES } from "./claim_protocol.ts";
+import { settleAll } from "../try_each.ts";
+import type { ClaimDrivers } from "./claim_drivers.ts";
 import {
   accessOf,
   claimNames,
@@ -26,24 +24,18 @@ interface ClaimResponse {
   >;
 }
 
-interface DriverPlugin {
-  readonly driver: string;
-  readonly endpoint: string;
-  readonly client: ServiceClient;
-}
-
 const CALL_TIMEOUT_MILLIS = 45_000;
 
-export class DeviceClaims implements PluginHandler {
+export class DeviceClaims {
   readonly #client: Client;
   readonly #file: string;
-  /** In the order of their registration; a driver has several plugins during its update. */
-  #plugins: readonly DriverPlugin[] = [];
+  readonly #drivers: Pick<ClaimDrivers, "clientOf">;
   #claims: readonly PreparedClaim[] = [];
-  /** Claims are made ready and taken back one after the other. */
-  #last: Promise<unknown> = Promise.resolve();
+  /** The last work on each claim, and on the file: a slow driver delays only its own claims. */
+  readonly #last = new Map<string, Promise<void>>();
 
-  constructor(client: Client, root: string) {
+  constructor(client: Client, root: string, drivers: Pick<ClaimDrivers, "clientOf">) {
+    this.#drivers = drivers;
     this.#client = client;
     this.#file = join(root, "device-claims.json");
   }
@@ -56,41 +48,12 @@ export class DeviceClaims implements PluginHandler {
     this.#claims = await readState<PreparedClaim[]>(this.#file) ?? [];
   }
 
-  add({ endpoint, name, supportedVersions }: Plugin): Promise<void> {
-    const version = CLAIM_SERVICES.keys().find((one) => supportedVersions.includes(one));
-    if (version === undefined) {
-      const [given, known] = [supportedVersions, [...CLAIM_SERVICES.keys()]].map((list) =>
-        list.join(", ")
-      );
-      return Promise.reject(new Error(`the kubelet supports ${known}, and the driver ${given}`));
-    }
-    const client = new ServiceClient(`unix://${endpoint}`, CLAIM_SERVICES.get(version)!);
-    this.#forget(name, endpoint);
-    this.#plugins = [...this.#plugins, { driver: name, endpoint, client }];
-    return Promise.resolve();
-  }
-
-  remove({ endpoint, name }: Plugin): Promise<void> {
-    this.#forget(name, endpoint);
-    return Promise.resolve();
-  }
-
-  close(): void {
-    for (const { client } of this.#plugins) client.close();
-  }
-
-  #forget(driver: string, endpoint: string): void {
-    const isIt = (one: DriverPlugin) => one.driver === driver && one.endpoint === endpoint;
-    for (const { client } of this.#plugins.filter(isIt)) client.close();
-    this.#plugins = this.#plugins.filter((one) => !isIt(one));
-  }
-
   /**
    * Prepares the pod's ResourceClaims, unless they are prepared.
    * @returns the container's devices.
    * Errors: rejects with the driver's message.
    */
-  async prepare(pod: Pod, container: Container): Promise<DeviceAccess[]> {
+  async prepare(pod: Pod, container?: Container): Promise<DeviceAccess[]> {
     const names = claimNames(pod);
     if (names.size === 0) return [];
     const podUid = String(pod.metadata.uid);
@@ -98,27 +61,47 @@ export class DeviceClaims implements PluginHandler {
       this.#claims.filter(({ devices, pods }) => devices !== null && pods.includes(podUid));
     for (const name of names.values()) {
       if (prepared().some((one) => one.name === name)) continue;
-      await this.#inTurn(() => this.#prepareClaim(pod, name));
+      await this.#inTurn(`${pod.metadata.namespace}/${name}`, () => this.#prepareClaim(pod, name));
     }
-    return [accessOf(container, names, prepared())];
+    return container === undefined ? [] : [accessOf(pod, container, prepared())];
   }
 
-  /** Claims that only other pods used are taken back. Errors: rejects if a driver fails. */
-  async keepOnly(podUids: ReadonlySet<string>): Promise<void> {
-    if (this.#claims.every(({ pods }) => pods.every((uid) => podUids.has(uid)))) return;
-    await this.#inTurn(() =>
-      tryEach(this.#claims, async (claim) => {
-        const pods = claim.pods.filter((uid) => podUids.has(uid));
-        if (pods.length === claim.pods.length) return;
-        if (pods.length === 0) await this.#callAll("NodeUnprepareResources", claim);
-        await this.#save(claim, pods.length === 0 ? null : { ...claim, pods });
-      })
+  isUsedBy(podUid: string): boolean {
+    return this.#claims.some(({ pods }) => pods.includes(podUid));
+  }
+
+  /** Unprepares the claims that only this pod uses. Errors: rejects if a driver fails. */
+  release(podUid: string): Promise<void> {
+    return this.#keep((uid) => uid !== podUid);
+  }
+
+  /** Releases the claims of all other pods. Errors: rejects if a driver fails. */
+  keepOnly(podUids: ReadonlySet<string>): Promise<void> {
+    return this.#keep((uid) => podUids.has(uid));
+  }
+
+  async #keep(isKept: (podUid: string) => boolean): Promise<void> {
+    const changed = this.#claims.filter(({ pods }) => !pods.every(isKept));
+    await settleAll(
+      changed.map(({ name, namespace, uid }) =>
+        this.#inTurn(`${namespace}/${name}`, async () => {
+          const claim = this.#claims.find((one) => one.uid === uid);
+          if (claim === undefined) return;
+          const pods = claim.pods.filter(isKept);
+          if (pods.length === 0) await this.#callAll("NodeUnprepareResources", claim);
+          await this.#save(claim, pods.length === 0 ? null : { ...claim, pods });
+        })
+      ),
     );
   }
 
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const turn = this.#last.then(work);
-    this.#last = turn.catch(() => {});
+  #inTurn(key: string, work: () => Promise<void>): Promise<void> {
+    const turn: Promise<void> = (this.#last.get(key) ?? Promise.resolve()).then(work, work).finally(
+      () => {
+        if (this.#last.get(key) === turn) this.#last.delete(key);
+      },
+    );
+    this.#last.set(key, turn);
     return turn;
   }
 
@@ -126,9 +109,15 @@ export class DeviceClaims implements PluginHandler {
     const { namespace = "" } = pod.metadata;
     const object = await this.#client.get<ResourceClaim>(resourceClaims, { namespace, name });
     const drivers = driversOf(object, pod);
-    for (const driver of drivers) this.#driver(driver);
+    for (const driver of drivers) this.#drivers.clientOf(driver);
     const uid = String(object.metadata.uid);
-    const known = this.#claims.find((one) => one.uid === uid);
+    const known = this.#claims.find((one) => one.namespace === namespace && one.name === name);
+    if (known !== undefined && known.uid !== uid) {
+      throw new Error(
+        `old ResourceClaim with same name ${name} and different UID ${known.uid} still exists ` +
+          "on this node; the pod starts when its driver has unprepared that claim",
+      );
+    }
     const podUid = String(pod.metadata.uid);
     const before = known ?? { uid, name, namespace, drivers, pods: [], devices: null };
     const pods = [...new Set([...before.pods, podUid])];
@@ -146,7 +135,7 @@ export class DeviceClaims implements PluginHandler {
     const devices: PreparedDevice[] = [];
     for (const driver of claim.drivers) {
       const request = { claims: [{ name, namespace, uid }] };
-      const { claims } = await this.#driver(driver).call<ClaimResponse>(method, request, {
+      const { claims } = await this.#drivers.clientOf(driver).call<ClaimResponse>(method, request, {
         timeoutMillis: CALL_TIMEOUT_MILLIS,
       });
       const response = claims[uid];
@@ -159,15 +148,9 @@ export class DeviceClaims implements PluginHandler {
     return devices;
   }
 
-  #driver(name: string): ServiceClient {
-    const plugin = this.#plugins.findLast(({ driver }) => driver === name);
-    if (plugin !== undefined) return plugin.client;
-    throw new Error(`DRA driver ${name} is not registered`);
-  }
-
   async #save(before: PreparedClaim | undefined, now: PreparedClaim | null): Promise<void> {
     const others = this.#claims.filter((one) => one !== before);
     this.#claims = now === null ? others : [...others, now];
-    await writeDurably(this.#file, JSON.stringify(this.#claims));
+    await this.#inTurn(this.#file, () => writeDurably(this.#file, JSON.stringify(this.#claims)));
   }
 }

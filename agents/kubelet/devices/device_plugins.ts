@@ -10,6 +10,7 @@ import { ServiceClient } from "../../runtime/grpc/service_client.ts";
 import { serveOnSocket } from "../../runtime/grpc/service_server.ts";
 import { readState, writeDurably } from "../durable_file.ts";
 import type { Plugin, PluginHandler } from "../plugins/registry.ts";
+import { isProvidedByClaim } from "./plan_claims.ts";
 import {
   deviceAmounts,
   type DeviceRequest,
@@ -144,7 +145,8 @@ export class DevicePlugins implements PluginHandler {
    */
   async allocate(pod: Pod, spec: Container): Promise<DeviceAccess[]> {
     const wanted = Object.entries(spec.resources?.limits ?? {})
-      .filter(([name, amount]) => this.#offered.has(name) && unitsOf(amount) > 0);
+      .filter(([name, amount]) => this.#offered.has(name) && unitsOf(amount) > 0)
+      .filter(([name]) => !isProvidedByClaim(pod, name));
     const access: DeviceAccess[] = [];
     for (const [resource, amount] of wanted) {
       const podUid = String(pod.metadata.uid);

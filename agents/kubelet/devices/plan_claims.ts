@@ -2,6 +2,7 @@
  * PURE. The ResourceClaims of a pod, and the devices that each container gets from them.
  * Source: pkg/kubelet/cm/dra (manager.go, claiminfo.go), v1.36.
  */
+import type { ContainerExtendedResourceRequest } from "../../api/schema/generated/core_v1.ts";
 import type { Container, Pod, ResourceClaim } from "../../api/types.ts";
 import { isContainerdBefore, type RuntimeVersion } from "../runtime_port.ts";
 import type { DeviceAccess } from "./protocol.ts";
@@ -24,10 +25,26 @@ export interface PreparedClaim {
   readonly devices: readonly PreparedDevice[] | null;
 }
 
+/** Stands for the claim that the scheduler creates for extended resources; no valid name. */
+const EXTENDED = "/extended";
+
+/** The requests of that claim, which provide extended resources in place of device plugins. */
+function extendedRequests({ status }: Pod): readonly ContainerExtendedResourceRequest[] {
+  return status?.extendedResourceClaimStatus?.requestMappings ?? [];
+}
+
+export function isProvidedByClaim(pod: Pod, resource: string): boolean {
+  return extendedRequests(pod).some(({ resourceName }) => resourceName === resource);
+}
+
 /** Names of the claims' objects by the names that the pod has for them. */
 export function claimNames({ spec, status }: Pod): Map<string, string> {
   const made = status?.resourceClaimStatuses ?? [];
-  return new Map((spec.resourceClaims ?? []).flatMap((one) => {
+  const extended = {
+    name: EXTENDED,
+    resourceClaimName: status?.extendedResourceClaimStatus?.resourceClaimName,
+  };
+  return new Map([...spec.resourceClaims ?? [], extended].flatMap((one) => {
     const { resourceClaimName = made.find(({ name }) => name === one.name)?.resourceClaimName } =
       one;
     return resourceClaimName === undefined ? [] : [[one.name, resourceClaimName]];
@@ -47,11 +64,16 @@ export function driversOf(claim: ResourceClaim, { metadata }: Pod): string[] {
 
 /** Devices of a container from its pod's claims. */
 export function accessOf(
+  pod: Pod,
   container: Container,
-  names: ReadonlyMap<string, string>,
   claims: readonly PreparedClaim[],
 ): DeviceAccess {
-  const ids = (container.resources?.claims ?? []).flatMap(({ name, request }) => {
+  const names = claimNames(pod);
+  const extended = extendedRequests(pod).filter(({ containerName }) =>
+    containerName === container.name
+  )
+    .map(({ requestName }) => ({ name: EXTENDED, request: requestName }));
+  const ids = [...container.resources?.claims ?? [], ...extended].flatMap(({ name, request }) => {
     const claim = claims.find((one) => one.name === names.get(name));
     // A request may offer alternatives: the device then names `request/alternative`.
     const fits = ({ requestNames }: PreparedDevice) =>

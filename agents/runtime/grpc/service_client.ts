@@ -48,6 +48,11 @@ export class ServiceClient {
     }).catch((error: Error) => onEnd(error.message));
   }
 
+  /** Connects, if there is no connection. */
+  isReachable(timeoutMillis: number): Promise<boolean> {
+    return this.#connection.connect({ timeoutMillis }).then(() => true, () => false);
+  }
+
   close(): void {
     this.#connection.close();
   }
