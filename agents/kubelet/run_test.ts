@@ -11,6 +11,7 @@ import {
   persistentVolumeClaims,
   persistentVolumes,
   pods,
+  resourceClaims,
   runtimeClasses,
   secrets,
   services,
@@ -18,6 +19,9 @@ import {
 import { decodeMessage } from "../api/schema/protobuf.ts";
 import { ManualClock } from "../machine/manual_clock.ts";
 import { ServiceClient } from "../runtime/grpc/service_client.ts";
+import { serveOnSocket } from "../runtime/grpc/service_server.ts";
+import { CLAIM_SERVICES } from "./devices/claim_protocol.ts";
+import { REGISTRATION } from "./plugins/registry.ts";
 import { runKubelet } from "./run.ts";
 import type { NodeServer } from "./serve/node_server.ts";
 import { until } from "../../tests/until.ts";
@@ -514,4 +518,64 @@ Deno.test("verbosity 2 logs the actions on a pod", async () => {
   await machine.create();
   await until(() => machine.calls.includes("startContainer"));
   assert.match(machine.logged.join(), /runSandbox \(attempt 0\),.*startContainer c \(attempt 0\)/);
+});
+
+/** Starts a DRA driver, and the pod with a claim for its device. */
+async function runWithClaim(
+  machine: Machine,
+  unprepareError: () => string,
+): Promise<AsyncDisposable> {
+  const { calls, client, root } = machine;
+  const answer =
+    (call: string, error: () => string) => ({ claims }: { claims: { uid: string }[] }) => {
+      calls.push(call);
+      return { claims: { [claims[0].uid]: { error: error() } } };
+    };
+  const [endpoint, version] = [join(root, "d.sock"), "v1.DRAPlugin"];
+  const stops = [
+    await serveOnSocket(endpoint, CLAIM_SERVICES.get(version)!, {
+      answers: {
+        NodePrepareResources: answer("prepare", () => ""),
+        NodeUnprepareResources: answer("unprepare", unprepareError),
+      },
+    }),
+  ];
+  await machine.create({ resourceClaims: [{ name: "gpu", resourceClaimName: "web" }] });
+  const allocation = { devices: { results: [{ driver: "d" }] } };
+  await client.create<KubeObject>(resourceClaims, {
+    metadata: WEB,
+    status: { allocation, reservedFor: [{ uid: machine.pod?.metadata.uid }] },
+  });
+  await machine.passUntil(() =>
+    machine.api.all("events").some(({ reason }) => reason === "FailedPrepareDynamicResources")
+  );
+  stops.push(
+    await serveOnSocket(join(root, "plugins_registry/d"), REGISTRATION, {
+      answers: {
+        GetInfo: () => ({ type: "DRAPlugin", name: "d", endpoint, supportedVersions: [version] }),
+        NotifyRegistrationStatus: () => ({}),
+      },
+    }),
+  );
+  await machine.passUntil(() => machine.pod?.status.phase === "Running");
+  return { [Symbol.asyncDispose]: async () => void await Promise.all(stops.map((stop) => stop())) };
+}
+
+Deno.test("ResourceClaims are prepared before the sandbox, and a pod ends only after they are unprepared", async () => {
+  await using machine = await Machine.start();
+  const { calls, client } = machine;
+  let error = "busy";
+  await using _driver = await runWithClaim(machine, () => error);
+  assert.deepEqual(calls.splice(0, 4), [
+    "prepare",
+    "runSandbox",
+    "createContainer",
+    "startContainer",
+  ]);
+  await client.delete(pods, WEB, { gracePeriodSeconds: 30 });
+  await machine.passUntil(() => calls.filter((call) => call === "unprepare").length > 1);
+  assert.equal(calls[calls.indexOf("unprepare") - 1], "stopSandbox");
+  assert.equal(machine.pod?.status.phase, "Running");
+  error = "";
+  await machine.passUntil(() => machine.pod === undefined);
 });

@@ -5,12 +5,14 @@ import { ManualClock } from "../../machine/manual_clock.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { resourceClaims } from "../../api/resources.ts";
+import { resourceClaims, resourceSlices } from "../../api/resources.ts";
 import { serveOnSocket } from "../../runtime/grpc/service_server.ts";
+import { refusalByRoom } from "../admission/admit_room.ts";
 import { ClaimDrivers } from "./claim_drivers.ts";
 import { CLAIM_SERVICES } from "./claim_protocol.ts";
 import { DeviceClaims } from "./device_claims.ts";
-import { takesDevicesByName } from "./plan_claims.ts";
+import { DevicePlugins } from "./device_plugins.ts";
+import { accessOf, takesDevicesByName } from "./plan_claims.ts";
 
 const DRIVER = "gpu.example.com";
 const container = (request?: string) => ({
@@ -151,4 +153,91 @@ Deno.test("runtimes that ignore CDI devices are recognised by their version", ()
     [false, true, true],
   );
   assert(takes("cri-o", "1.36.0"));
+});
+
+Deno.test("the ResourceSlices of a driver are deleted when it has been away for 30 s", async () => {
+  const root = await Deno.makeTempDir();
+  const client = new MemoryApi(new ManualClock()).client();
+  await client.create<KubeObject>(resourceSlices, {
+    metadata: { name: "s" },
+    spec: { nodeName: "n1", driver: "earlier" },
+  });
+  const drivers = new ClaimDrivers(client, "n1");
+  const deletedAt = async (seconds: number) => {
+    const deleted: unknown[] = [];
+    client.deleteCollection = (_, { list }) =>
+      Promise.resolve(void deleted.push(list?.fieldSelector));
+    await drivers.sync(seconds * 1000);
+    return deleted;
+  };
+  const of = (driver: string) => `spec.nodeName=n1,spec.driver=${driver}`;
+  const endpoint = join(root, "gpu.sock");
+  const stop = await serveOnSocket(endpoint, CLAIM_SERVICES.get("v1.DRAPlugin")!, { answers: {} });
+  const plugin = { type: "DRAPlugin", name: DRIVER, endpoint, supportedVersions: ["v1.DRAPlugin"] };
+  await drivers.add(plugin);
+  const connected = drivers.clientOf(DRIVER);
+  for (const name of [DRIVER, "killed"]) {
+    await drivers.add({ ...plugin, name, endpoint: join(root, "dead.sock") });
+  }
+  assert.deepEqual(await deletedAt(0), []);
+  assert.equal(drivers.clientOf(DRIVER), connected);
+  await drivers.remove(plugin);
+  assert.deepEqual(await deletedAt(29), []);
+  await drivers.add(plugin);
+  assert.deepEqual(await deletedAt(30), [of("killed"), of("earlier")]);
+  assert.deepEqual(await deletedAt(100), []);
+  await drivers.remove(plugin);
+  client.deleteCollection = () => Promise.reject(new Error("away"));
+  await assert.rejects(drivers.sync(130_000), /away/);
+  assert.deepEqual(await deletedAt(131), [of(DRIVER)]);
+  drivers.close();
+  await stop();
+  await Deno.remove(root, { recursive: true });
+});
+
+Deno.test("a ResourceClaim waits until its predecessor of the same name is unprepared", async () => {
+  const root = await Deno.makeTempDir();
+  const client = new MemoryApi(new ManualClock()).client();
+  const claims = new DeviceClaims(client, root, new ClaimDrivers(client, "n1"));
+  const metadata = { name: "shared", namespace: "default" };
+  const prepare = async (uid: string) => {
+    await client.create<KubeObject>(resourceClaims, {
+      metadata,
+      status: { reservedFor: [{ uid }] },
+    });
+    await claims.prepare(podOf(uid)).finally(() => client.delete(resourceClaims, metadata));
+  };
+  await prepare("u1");
+  await assert.rejects(prepare("u2"), /same name shared and different UID/);
+  await claims.release("u1");
+  await prepare("u2");
+  await Deno.remove(root, { recursive: true });
+});
+
+Deno.test("an extended resource comes from its claim, even on a node that had a device plugin for it", async () => {
+  const resourceName = "example.com/gpu";
+  const amounts = { [resourceName]: "1" };
+  const spec = { name: "c", resources: { requests: amounts, limits: amounts } };
+  const names = ["c", "other"];
+  const requestMappings = names.map((name) => ({
+    containerName: name,
+    resourceName,
+    requestName: name,
+  }));
+  const status = { extendedResourceClaimStatus: { resourceClaimName: "x", requestMappings } };
+  const own = pod({ containers: [spec] }, { status });
+  const devices = names.map((name) => ({ requestNames: [name], cdiDeviceIds: [`gpu=${name}`] }));
+  const claim = { uid: "x", name: "x", namespace: "default", drivers: [], pods: [], devices };
+  assert.deepEqual(accessOf(own, spec, [claim]).cdiDevices, [{ name: "gpu=c" }]);
+  assert.equal(refusalByRoom(own, [], { [resourceName]: "0" }), null);
+
+  const root = await Deno.makeTempDir();
+  await Deno.mkdir(join(root, "device-plugins"));
+  const saved = JSON.stringify({ resources: [resourceName], given: [] });
+  await Deno.writeTextFile(join(root, "device-plugins/given.json"), saved);
+  const plugins = new DevicePlugins(root, { onChange: () => {} });
+  await plugins.start();
+  assert.deepEqual(await plugins.allocate(own, spec), []);
+  await plugins.stop();
+  await Deno.remove(root, { recursive: true });
 });
