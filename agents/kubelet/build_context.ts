@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { Pod } from "../api/types.ts";
 import type { CompleteConfig } from "./config.ts";
 import type { PodCredentials } from "./credentials/pod_credentials.ts";
-import { PullQueue } from "./images/pull_queue.ts";
+import { KeyedQueue } from "./keyed_queue.ts";
 import { PullRecords } from "./images/pull_records.ts";
 import { type PerformContext, podIPsOf } from "./perform_context.ts";
 import type { PodApi } from "./pod_api.ts";
@@ -25,7 +25,7 @@ export class PerformContexts {
   readonly #parts: PodSyncParts;
   readonly #sources: PodSources;
   readonly #slots: StartSlots;
-  readonly #pullQueue = new PullQueue();
+  readonly #pullQueue = new KeyedQueue();
   readonly #pullRecords: PullRecords;
 
   constructor(config: CompleteConfig, parts: PodSyncParts, sources: PodSources) {
@@ -52,6 +52,7 @@ export class PerformContexts {
       dns,
       machineBytes: facts.memoryBytes,
       memoryControl: this.#config.memoryControl,
+      node,
       allocatable: node().status?.allocatable ?? {},
       hostIPs: facts.addresses,
       podIPs: podIPsOf(pod, observed, facts.addresses),

@@ -6,7 +6,7 @@ import type { MemoryControl } from "./cgroups/memory_control.ts";
 import type { PodCgroups } from "./cgroups/pod_cgroups.ts";
 import type { DeviceClaims } from "./devices/device_claims.ts";
 import type { DevicePlugins } from "./devices/device_plugins.ts";
-import type { PullQueue } from "./images/pull_queue.ts";
+import type { KeyedQueue } from "./keyed_queue.ts";
 import type { PullRecords } from "./images/pull_records.ts";
 import type { Observed, PodMemory } from "./pod_state.ts";
 import type { DnsDefaults } from "./container_config/dns_config.ts";
@@ -30,7 +30,7 @@ export interface PerformContext extends VolumeContext, EnvironmentContext {
   readonly nowMillis: () => number;
   /** Reports to the API server that nothing of the pod remains on this node. */
   readonly deletePod: (pod: Pod) => Promise<void>;
-  readonly pullQueue: PullQueue;
+  readonly pullQueue: KeyedQueue;
   readonly pullRecords: PullRecords;
   /** The node's own logins for an image. */
   readonly nodeLogins?: (image: string) => Promise<readonly ImageCredentials[]>;

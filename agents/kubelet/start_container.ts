@@ -33,6 +33,7 @@ import {
   type SandboxConfig,
 } from "./runtime_port.ts";
 import { sandboxConfigOf } from "./container_config/sandbox_config.ts";
+import { withUsedVolumes } from "../api/kinds/pod/used_volumes.ts";
 import { StartError } from "./start_error.ts";
 import { stopContainer } from "./stop_container.ts";
 import { blockDevicesOf } from "./volumes/block_devices.ts";
@@ -104,8 +105,8 @@ export async function startContainer(
     memory.failures.set(key, noteFailure(memory.failures.get(key), failure));
     recordContainer(context.events, pod, name, {
       type: "Warning",
-      reason: reason === "ErrImageNeverPull" ? reason : "Failed",
-      message: reason === "ErrImageNeverPull"
+      reason: reason === "ErrImageNeverPull" ? reason : isOfVolume ? "FailedMount" : "Failed",
+      message: reason === "ErrImageNeverPull" || isOfVolume
         ? message
         : reason === "ErrImagePull"
         ? `Failed to pull image "${wanted.image}": ${message}`
@@ -201,7 +202,8 @@ async function configOf(
   { attempt, security }: Pick<ContainerInput, "attempt" | "security">,
   context: PerformContext,
 ): Promise<ContainerConfig> {
-  const volumes = await setUpVolumes(pod, context);
+  const used = withUsedVolumes(pod);
+  const volumes = await setUpVolumes(used, context);
   const ownMounts = prepareFiles(pod, spec, attempt, context);
   const volumeFile = (name: string, path: string) =>
     readVolumeFile(String(volumes.get(name)), path);
@@ -212,7 +214,7 @@ async function configOf(
       partsDirectory: context.runsPrograms ? null : partsDirectory(podDirectory(context.root, pod)),
       expandPath: (text) => expandSubPath(text, values),
       readOnly: readOnlyVolumes(pod),
-      relabelled: await relabelledVolumes(pod, context),
+      relabelled: await relabelledVolumes(used, context),
       canRecurse: await canRecurse(pod, spec, context),
     }),
     ...ownMounts,

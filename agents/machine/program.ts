@@ -2,12 +2,15 @@
 
 /** Debian's packages with programs that a machine may lack. */
 const PACKAGES: Readonly<Record<string, string>> = {
+  blkid: "util-linux",
   bridge: "iproute2",
   busctl: "systemd",
   ctr: "containerd",
   du: "coreutils",
   find: "findutils",
   ip: "iproute2",
+  "mkfs.ext4": "e2fsprogs",
+  "mkfs.xfs": "xfsprogs",
   mount: "mount",
   nft: "nftables",
   "systemd-notify": "systemd",

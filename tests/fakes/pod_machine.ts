@@ -6,7 +6,7 @@ import type { PerformContext } from "../../agents/kubelet/perform_context.ts";
 import { NO_CGROUPS } from "../../agents/kubelet/cgroups/pod_cgroups.ts";
 import { StartSlots } from "../../agents/kubelet/start_slots.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
-import { PullQueue } from "../../agents/kubelet/images/pull_queue.ts";
+import { KeyedQueue } from "../../agents/kubelet/keyed_queue.ts";
 import { PullRecords } from "../../agents/kubelet/images/pull_records.ts";
 import { withLostRuns } from "../../agents/kubelet/lost_runs.ts";
 import { perform } from "../../agents/kubelet/perform.ts";
@@ -32,7 +32,7 @@ export class PodMachine implements AsyncDisposable {
   interrupt = new AbortController();
   readonly #directory: string;
   readonly #messages: TerminationMessages;
-  readonly #pullQueue = new PullQueue();
+  readonly #pullQueue = new KeyedQueue();
   readonly #pullRecords: PullRecords;
   readonly #userNamespaces: UserNamespaces;
 

@@ -40,6 +40,8 @@ export async function ensureImage(
   }
   recordContainer(events, pod, name, { reason: "Pulling", message: `Pulling image "${image}"` });
   const started = nowMillis();
+  // CRI-O downloads and stores an image once for each concurrent pull, which can fill the disk.
+  // Other images don't wait: a large one, or a registry that hangs, would delay all pods.
   const pulling = pullQueue.run(image, async (hasWaited) => {
     signal.throwIfAborted();
     const arrived = hasWaited ? await findPresent() : null;

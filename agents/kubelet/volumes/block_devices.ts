@@ -35,7 +35,9 @@ export function checkVolumeMode(pod: Pod, name: string, { spec }: PersistentVolu
   const user = all.find((one) => one[wrong]?.some((use) => use.name === name));
   if (user === undefined) return;
   const mode = isBlock ? "Block" : "Filesystem";
-  throw new Error(`it has volumeMode ${mode}, and is in ${wrong} of container ${user.name}`);
+  throw new Error(
+    `it has volumeMode ${mode}, but is specified in ${wrong} of container ${user.name}`,
+  );
 }
 
 /**

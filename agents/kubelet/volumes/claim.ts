@@ -2,6 +2,8 @@
  * The volume behind a pod's claim: a directory of this node, or a CSI driver's volume.
  * Source: createVolumeSpec of pkg/kubelet/volumemanager/populator (v1.36).
  */
+import { join } from "node:path";
+import { nodeMatcher } from "../../api/kinds/pod/node_match.ts";
 import { directoryNodeOf } from "../../api/kinds/storage/local_path.ts";
 import type {
   EphemeralVolumeSource,
@@ -13,8 +15,10 @@ import { checkVolumeMode, localDevice } from "./block_devices.ts";
 import { type BoundClaim, type ClaimQuestion, growthOf } from "./claimed_volumes.ts";
 import type { MountedImage, PodVolume, RenewAt, VolumeContext, VolumeKind } from "./contract.ts";
 import { REPEAT_MILLIS } from "./csi.ts";
+import { mountDevice } from "./device_mount.ts";
 import { hostPath } from "./host_path.ts";
 import { giveToPod } from "./ownership.ts";
+import { partsDirectory } from "./sub_path.ts";
 
 type ClaimVolume = PodVolume<Partial<PersistentVolumeClaimVolumeSource> & EphemeralVolumeSource>;
 
@@ -44,6 +48,7 @@ async function setUp(volume: ClaimVolume, context: VolumeContext): Promise<strin
   const found = bound.volume;
   const { spec } = found;
   checkVolumeMode(pod, volume.name, found);
+  if (isFirst) checkNode(found, context);
   if (spec.csi !== undefined) {
     const path = await context.csi.setUp(volume, driverVolume(volume, found), context);
     if (isFirst) await grow(volume, bound, context);
@@ -58,18 +63,46 @@ async function setUp(volume: ClaimVolume, context: VolumeContext): Promise<strin
     const kind = Object.keys(spec).find((name) => SOURCES.includes(name)) ?? "unknown";
     throw new Error(`volume kind ${kind} is not supported on this node`);
   }
-  const path: string = isLocalPath ? await context.claims.directoryOf(found) : spec.local!.path;
-  const { isBlockDevice, isDirectory } = await Deno.stat(path);
-  if (isBlockDevice) throw new Error(`${path} is a device: its volume needs volumeMode Block`);
-  if (!isDirectory) throw new Error(`${path} is not a directory`);
+  const path = isLocalPath
+    ? await context.claims.directoryOf(found)
+    : await localDirectory(volume, found, context);
+  if (!(await Deno.stat(path)).isDirectory) throw new Error(`${path} is not a directory`);
   if (source.readOnly !== true) await giveOnce(path, volume);
   return path;
+}
+
+/** A pod with a `nodeName` bypasses the scheduler, and would get the path on the wrong machine. */
+function checkNode({ metadata, spec }: PersistentVolume, { node }: VolumeContext): void {
+  const required = spec.nodeAffinity?.required;
+  if (required === undefined || node === undefined) return;
+  const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: required };
+  if (nodeMatcher({ containers: [], affinity: { nodeAffinity } })(node())) return;
+  throw new Error(`this node does not match the nodeAffinity of volume ${metadata.name}`);
+}
+
+async function localDirectory(
+  { name, pod, source }: ClaimVolume,
+  found: PersistentVolume,
+  { root }: VolumeContext,
+): Promise<string> {
+  const { path } = found.spec.local!;
+  if (!(await Deno.stat(path)).isBlockDevice) return path;
+  // It is unmounted with the pod's subPaths. No container can have this name.
+  const target = join(
+    partsDirectory(join(root, "pods", String(pod.metadata.uid))),
+    name,
+    "_device",
+    "0",
+  );
+  await mountDevice(await Deno.realPath(path), target, found, source.readOnly === true);
+  return target;
 }
 
 /** An entry at the volume's path in the pod's directory shows that fsGroup was applied. */
 async function giveOnce(path: string, { directory, pod }: ClaimVolume): Promise<void> {
   if (await Deno.stat(directory).then(() => true, () => false)) return;
-  await giveToPod(path, pod, { isReadOnly: false });
+  // The administrator's path can be a link, unlike the files below it.
+  await giveToPod(await Deno.realPath(path), pod, { isReadOnly: false });
   await Deno.mkdir(directory);
 }
 

@@ -2,6 +2,7 @@
  * The interface of a volume type. Each type is one file in this directory and one entry of
  * `kinds.ts`.
  */
+import type { KubeObject } from "../../api/meta.ts";
 import type { Pod, VolumeSource } from "../../api/types.ts";
 import type { PodCredentials } from "../credentials/pod_credentials.ts";
 import type { CsiVolumes } from "../csi/csi_volumes.ts";
@@ -34,6 +35,8 @@ export interface VolumeContext
   /** Directory of the kubelet's own state. */
   readonly root: string;
   readonly lookup: Lookup;
+  /** For the node affinity of PersistentVolumes. */
+  readonly node?: () => KubeObject;
   readonly claims: Pick<ClaimedVolumes, "find" | "read" | "directoryOf" | "noteGrowth">;
   readonly csi: Pick<
     CsiVolumes,

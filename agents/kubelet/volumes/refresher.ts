@@ -2,6 +2,7 @@
  * Schedules the refresh of running pods' volumes: when a source has changed, and before a token
  * expires.
  */
+import { withUsedVolumes } from "../../api/kinds/pod/used_volumes.ts";
 import type { Pod } from "../../api/types.ts";
 import type { Cancel, Clock } from "../../machine/clock.ts";
 import type { VolumeContext } from "./contract.ts";
@@ -54,7 +55,7 @@ export class VolumeRefresher {
     turn.dueMillis = clock.nowMillis() + RETRY_MILLIS;
     const retryMillis = turn.dueMillis;
     try {
-      const renewAtMillis = await refreshVolumes(pod, context);
+      const renewAtMillis = await refreshVolumes(withUsedVolumes(pod), context);
       if (turn.dueMillis === retryMillis) turn.dueMillis = renewAtMillis;
     } finally {
       const delayMillis = Math.max(0, turn.dueMillis - clock.nowMillis());

@@ -91,7 +91,11 @@ export function openPart(base: string, names: readonly string[]): number {
       const next = openOrMake(`/proc/self/fd/${current}/${name}`, mode);
       closeSync(current);
       current = next;
-      if (fstatSync(next).isSymbolicLink()) throw new Error(`${name} has become a link`);
+      if (fstatSync(next).isSymbolicLink()) {
+        throw new Error(
+          `subPath ${names.join("/")}: ${name} has become a link, or links to nothing`,
+        );
+      }
     } catch (error) {
       closeSync(current);
       throw error;

@@ -5,6 +5,7 @@
  */
 import { storageClassOf } from "../../api/kinds/storage/persistent_volume.ts";
 import type { Pod } from "../../api/types.ts";
+import { withUsedVolumes } from "../../api/kinds/pod/used_volumes.ts";
 import { isConditionTrue } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import * as rows from "../../api/resources.ts";
@@ -89,7 +90,8 @@ export class PodStarts implements PodRules {
     return refusal && { reason: refusal.reason, message: refusal.message, isFinal };
   }
 
-  #missingData({ metadata, spec }: KubeObject, type: "configMap" | "secret"): Obstacle | null {
+  #missingData(pod: KubeObject, type: "configMap" | "secret"): Obstacle | null {
+    const { metadata, spec } = withUsedVolumes(pod as Pod);
     const { namespace } = metadata;
     const resource = type === "secret" ? rows.secrets : rows.configMaps;
     for (const { name, keys, isVolume } of requiredBy(spec, type)) {

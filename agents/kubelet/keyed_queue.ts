@@ -1,0 +1,14 @@
+/** Runs tasks with the same key one after another, and others in parallel. */
+export class KeyedQueue {
+  /** By key, the end of its last task. */
+  readonly #last = new Map<string, Promise<unknown>>();
+
+  /** `hasWaited` is true if another task ran first, which may have done the work. */
+  run<T>(key: string, task: (hasWaited: boolean) => Promise<T>): Promise<T> {
+    const result = this.#last.get(key)?.then(() => task(true)) ?? task(false);
+    const forget = (): boolean => this.#last.get(key) === ended && this.#last.delete(key);
+    const ended = result.then(forget, forget);
+    this.#last.set(key, ended);
+    return result;
+  }
+}
