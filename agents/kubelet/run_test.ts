@@ -91,7 +91,9 @@ class Machine implements AsyncDisposable {
   }
 
   async create(spec: object = {}, status: object = {}): Promise<void> {
-    const containers = [{ name: "c", image: "busybox" }];
+    const { volumes = [] } = spec as { volumes?: { name: string }[] };
+    const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/${name}` }));
+    const containers = [{ name: "c", image: "busybox", volumeMounts }];
     await this.client.create<KubeObject>(pods, {
       metadata: { ...WEB, uid: "u1" },
       spec: { containers, restartPolicy: "Always", nodeName: "n1", ...spec },
@@ -174,7 +176,7 @@ async function runWithReferences(machine: Machine): Promise<void> {
       image: "busybox",
       imagePullPolicy: "Always",
       envFrom: [{ configMapRef: own }, { secretRef: own }],
-      volumeMounts: [{ name: "data", mountPath: "/data" }],
+      volumeMounts: [{ name: "data", mountPath: "/data" }, { name: "v", mountPath: "/v" }],
     }],
     volumes: [
       { name: "data", persistentVolumeClaim: { claimName: "web" } },
@@ -492,6 +494,16 @@ Deno.test("a pod with an unsupported volume can be deleted", async () => {
   await machine.passUntil(() => [...Deno.readDirSync(join(machine.root, "pods"))].length === 0);
 });
 
+Deno.test("a volume that no container uses does not block its pod", async () => {
+  await using machine = await Machine.start();
+  await machine.create({
+    containers: [{ name: "c", image: "busybox" }],
+    volumes: [{ name: "v", configMap: { name: "absent" } }],
+  });
+  await machine.passUntil(() => machine.pod?.status?.phase === "Running");
+  assert.doesNotMatch(JSON.stringify(machine.api.all("events")), /FailedMount/);
+});
+
 Deno.test("a container's back-off ends when the trust bundle of its volume is created", async () => {
   await using machine = await Machine.start();
   const sources = [{ clusterTrustBundle: { name: "b", path: "ca.pem" } }];
@@ -500,7 +512,7 @@ Deno.test("a container's back-off ends when the trust bundle of its volume is cr
   // The clock stands still, so that no retry is running when the bundle is created.
   await until(async () => {
     await machine.pass(0);
-    return events().includes('"reason":"Failed"');
+    return events().includes('"reason":"FailedMount"');
   });
   assert.match(events(), /MountVolume.SetUp failed/);
   const trustBundle = "-----BEGIN CERTIFICATE-----\nQQ==\n-----END CERTIFICATE-----\n";

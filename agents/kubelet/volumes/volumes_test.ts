@@ -488,6 +488,33 @@ Deno.test("fsGroupChangePolicy: a claim's files get the fsGroup of each new pod,
     assert.equal(await modeAfter("d", "OnRootMismatch"), 0o660);
   }));
 
+Deno.test("a local volume is set up only on its node, and gets the fsGroup behind a link", () =>
+  withDirectory(async (root) => {
+    const { client, context } = world(root);
+    const [real, path] = [join(root, "real"), join(root, "link")];
+    await Deno.mkdir(real, { mode: 0o700 });
+    await Deno.symlink(real, path);
+    const { metadata: claimRef } = await client.create(persistentVolumeClaims, {
+      metadata: { namespace: "default", name: "data" },
+      spec: { volumeName: "v" },
+      status: { phase: "Bound" },
+    });
+    const nodeSelectorTerms = [{
+      matchExpressions: [{ key: "rack", operator: "In", values: ["a"] }],
+    }];
+    await client.create(persistentVolumes, {
+      metadata: { name: "v" },
+      spec: { claimRef, local: { path }, nodeAffinity: { required: { nodeSelectorTerms } } },
+    });
+    const pod = POD([{ name: "d", persistentVolumeClaim: { claimName: "data" } }]);
+    pod.spec.securityContext = { fsGroup: GROUP };
+    const setUpIn = (rack: string) =>
+      setUpVolumes(pod, { ...context, node: () => ({ metadata: { labels: { rack } } }) });
+    await assert.rejects(setUpIn("b"), /does not match the nodeAffinity of volume v/);
+    await setUpIn("a");
+    assert.equal((await Deno.stat(real)).mode! & 0o7777, 0o2770);
+  }));
+
 Deno.test("an ephemeral claim of another owner, or an unbound claim, is rejected", () =>
   withDirectory(async (root) => {
     const { client, context } = world(root);

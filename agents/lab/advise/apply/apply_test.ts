@@ -159,11 +159,17 @@ Deno.test("a rollout names the StorageClass that it lacks, and the Secrets that 
   );
 });
 
+const MOUNTING = [{ name: "i", image: "i", volumeMounts: [{ name: "v", mountPath: "/v" }] }];
+
 Deno.test("a rollout succeeds with objects that follow it, and with its own new budget", async () => {
   const volumes = [{ name: "v", configMap: { name: "web", items: [{ key: "k", path: "k" }] } }];
   const { report, budgets } = await adviceFor([], [
     budget("web", { maxUnavailable: 1 }),
-    deployment("web", 3, podSpec(1, { serviceAccountName: "web", volumes })),
+    deployment(
+      "web",
+      3,
+      podSpec(1, { serviceAccountName: "web", volumes, initContainers: MOUNTING }),
+    ),
     objectOf("v1", "ServiceAccount", "web"),
     objectOf("v1", "ConfigMap", "web", { data: { k: "v" } }),
   ]);
@@ -218,7 +224,9 @@ Deno.test("a CronJob and a claim without its class are named as not shown to wor
 
 Deno.test("a workload whose pods wait on their nodes has that cause", async () => {
   const volumes = [{ name: "v", configMap: { name: "absent" } }];
-  const { workloads } = await adviceFor([], [deployment("web", 1, podSpec(1, { volumes }))]);
+  const { workloads } = await adviceFor([], [
+    deployment("web", 1, podSpec(1, { volumes, initContainers: MOUNTING })),
+  ]);
   assert.match(workloads[0].cause, /FailedMount/);
   assert.equal(workloads[0].pods, "1 waiting");
 });
