@@ -50,6 +50,25 @@ Deno.test("resize: changes cpu and memory, but not the QoS class", () => {
   assert.match(worded(part.validateUpdate?.(bare, old)).join(), /requests cannot be removed/);
 });
 
+Deno.test("resize: other containers, and the removal of pod-level resources, are rejected", () => {
+  const { resize: part } = row.rules.subresourceRules ?? {};
+  const [a, b, c] = ["a", "b", "c"].map((name) => ({ ...container, name }));
+  const old = pod({ containers: [a, b], resources: { requests: { cpu: "8" } } });
+  const cases = [
+    [{}, /^$/],
+    [{ containers: [b, a] }, /containers\[0\].name: .* renamed or reordered/],
+    [{ containers: [a, b, c] }, /containers may not be added or removed/],
+    [{ initContainers: [c] }, /initContainers may not be added or removed/],
+    [{ resources: undefined }, /pod-level resources cannot be removed/],
+  ] as const;
+  for (const [change, expected] of cases) {
+    const draft = structuredClone(old);
+    Object.assign(draft.spec, change);
+    part.prepare(draft, old);
+    assert.match(worded(part.validateUpdate?.(draft, old)).join(), expected);
+  }
+});
+
 Deno.test("pod status: ResourceClaim names must match the spec", () => {
   const gpu = "example.com/gpu";
   const resources = { requests: { [gpu]: "1" }, limits: { [gpu]: "1" } };

@@ -47,10 +47,11 @@ function validateDebugging(draft: KubeObject, old: KubeObject): FieldError[] {
 function prepareResize(draft: KubeObject, old: KubeObject): void {
   const sent = (draft as Pod).spec ?? { containers: [] };
   const before = (old as Pod).spec;
-  const resized = (now: readonly Container[] | undefined, was: readonly Container[]) =>
-    was.map((container, index) => {
-      const same = now?.find((other) => other.name === container.name) ?? now?.[index];
-      if (same === undefined || same.name !== container.name) return container;
+  // The validation rejects other names.
+  const resized = (now: readonly Container[] = [], was: readonly Container[] = []) =>
+    now.map((same, index) => {
+      const container = was[index];
+      if (same.name !== container?.name) return same;
       const { resources: _resources, resizePolicy: _policy, ...rest } = container;
       return {
         ...rest,
@@ -59,11 +60,12 @@ function prepareResize(draft: KubeObject, old: KubeObject): void {
       };
     });
   restoreFields(draft, old, ["spec", "status"]);
-  const spec = { ...before, containers: resized(sent.containers, before.containers ?? []) };
-  if (before.initContainers !== undefined) {
+  const spec = { ...before, containers: resized(sent.containers, before.containers) };
+  if ((before.initContainers ?? sent.initContainers) !== undefined) {
     spec.initContainers = resized(sent.initContainers, before.initContainers);
   }
-  if (sent.resources !== undefined) spec.resources = sent.resources;
+  if (sent.resources === undefined) delete spec.resources;
+  else spec.resources = sent.resources;
   setPodLevelDefaults(spec);
   draft.spec = spec;
 }
@@ -95,9 +97,15 @@ function validateContainers(
   now: readonly Container[],
   before: readonly Container[],
 ): void {
+  if (now.length !== before.length) {
+    return problems.forbidden(`spec.${field}`, `${field} may not be added or removed on resize`);
+  }
   before.forEach((old, index) => {
     const container = now[index];
     const at = `spec.${field}[${index}]`;
+    if (container.name !== old.name) {
+      return problems.forbidden(`${at}.name`, `${field} may not be renamed or reordered on resize`);
+    }
     for (const list of ["requests", "limits"] as const) {
       if (isRemoved(container.resources, old.resources, list)) {
         const detail = `resource ${list} cannot be removed`;
@@ -112,6 +120,28 @@ function validateContainers(
       problems.forbidden(at, detail);
     }
   });
+}
+
+function validatePodLevel(
+  problems: Problems,
+  now?: ResourceRequirements,
+  before?: ResourceRequirements,
+): void {
+  if (now === undefined) {
+    if (before !== undefined) {
+      problems.forbidden("spec.resources", "pod-level resources cannot be removed");
+    }
+    return;
+  }
+  for (const list of ["requests", "limits"] as const) {
+    if (!isRemoved(now, before, list)) continue;
+    problems.forbidden(`spec.resources.${list}`, `pod-level resource ${list} cannot be removed`);
+  }
+  const [fixed, fixedBefore] = [now, before ?? {}].map((resources) =>
+    fixedPart({ name: "", resources })
+  );
+  if (semanticEqual(fixed, fixedBefore)) return;
+  problems.forbidden("spec", "only cpu and memory resources are mutable at pod-level");
 }
 
 function validateResize(draft: KubeObject, old: KubeObject): FieldError[] {
@@ -135,6 +165,7 @@ function validateResize(draft: KubeObject, old: KubeObject): FieldError[] {
   if (running !== undefined && running.resources === undefined) {
     problems.forbidden("spec", "Pod running on node without support for resize");
   }
+  validatePodLevel(problems, now.resources, before.resources);
   validateContainers(problems, "containers", now.containers ?? [], before.containers ?? []);
   validateContainers(
     problems,
