@@ -5,7 +5,7 @@
  */
 import type { Container as ContainerSpec, Pod } from "../api/types.ts";
 import { actualSize } from "./resize/allocate.ts";
-import { isSameSize, resizeNeeded } from "./resize/plan_resize.ts";
+import { resizeNeeded, withPodLimits } from "./resize/plan_resize.ts";
 import type { Container, Sandbox } from "./runtime_port.ts";
 import {
   backOffKey,
@@ -306,10 +306,14 @@ class Draft {
     const { spec } = container;
     const { allocation, sized } = this.memory;
     const actual = actualSize(this.memory, latest);
-    const need = actual === undefined ? "none" : resizeNeeded(spec, actual);
-    // The pod's limits hold for containers that have none.
-    const isPodResized = !isSameSize(allocation?.pod, sized?.pod);
-    if (need === "update" || (need === "none" && isPodResized)) {
+    if (actual === undefined) return;
+    const resources = withPodLimits(spec.resources, allocation?.pod);
+    const need = resizeNeeded(
+      { ...spec, resources },
+      withPodLimits(actual, this.memory.inherited.get(latest.id) ?? sized?.pod),
+    );
+    // A container can also get a limit of its own that equals its pod's.
+    if (need === "update" || need === "none" && resizeNeeded(spec, actual) !== "none") {
       this.#resized.push({ id: latest.id, spec });
     }
     if (need === "restart") this.#replace(pod, container, { latest, reason: "resize" });

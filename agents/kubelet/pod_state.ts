@@ -72,6 +72,8 @@ export interface PodMemory {
   sized: Allocation | null;
   /** The settings that each container runs with, by container ID. */
   readonly actual: Map<string, Requirements>;
+  /** The pod's resources at the time of these settings. */
+  readonly inherited: Map<string, Requirements>;
   pendingResize: PendingResize | null;
   resizeFailure: StartFailure | null;
   /** True if the pod was admitted on this machine. */
@@ -95,6 +97,7 @@ export function newPodMemory(): PodMemory {
     allocation: null,
     sized: null,
     actual: new Map(),
+    inherited: new Map(),
     pendingResize: null,
     resizeFailure: null,
     isAdmitted: false,

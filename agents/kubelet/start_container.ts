@@ -86,6 +86,7 @@ export async function startContainer(
     }
     const id = await create(action, { image, mountedIds, sandboxConfig }, work, context);
     memory.actual.set(id, spec.resources ?? {});
+    memory.inherited.set(id, pod.spec.resources ?? {});
     if (action.isRestart) noteRestart(memory, action.container, context.nowMillis());
     const start = () => context.runtime.startContainer(id);
     await context.slots.use("begun", start).catch((error) => {

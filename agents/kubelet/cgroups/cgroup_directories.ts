@@ -97,3 +97,21 @@ async function removeEmpty(directory: string): Promise<void> {
     }
   }
 }
+
+/**
+ * Removes the CPU quotas of the empty cgroups below one. CRI-O keeps the cgroup of a container
+ * that has exited, and version 1 rejects a quota that is lower than that of a child.
+ */
+export function clearUnusedQuotas(path: string, { directories, version }: Hierarchy): void {
+  if (version !== 1) return;
+  const parent = directories.cpu + path;
+  try {
+    for (const { isDirectory, name } of Deno.readDirSync(parent)) {
+      if (!isDirectory || Deno.readTextFileSync(`${parent}/${name}/cgroup.procs`) !== "") continue;
+      Deno.writeTextFileSync(`${parent}/${name}/cpu.cfs_quota_us`, "-1");
+    }
+  } catch (error) {
+    // The runtime has just removed one. If another one is in the way, the resize is repeated.
+    if (!(error instanceof Deno.errors.NotFound)) throw error;
+  }
+}

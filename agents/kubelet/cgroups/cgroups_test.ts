@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Pod } from "../../api/types.ts";
-import { makeDirectories } from "./cgroup_directories.ts";
+import { clearUnusedQuotas, makeDirectories } from "./cgroup_directories.ts";
 import { type Hierarchy, parseHierarchy } from "./hierarchy.ts";
 import { burstableLimits, cgroupFiles, cgroupPath, podCgroup, podLimits } from "./plan_cgroups.ts";
 import { openPodCgroups } from "./pod_cgroups.ts";
@@ -152,4 +152,17 @@ Deno.test("version 2: controllers are enabled for child groups, and a limit belo
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
+});
+
+Deno.test("with cgroup v1, only containers that have exited lose their CPU quota", async () => {
+  await using stack = new AsyncDisposableStack();
+  const cpu = stack.adopt(await Deno.makeTempDir(), (it) => Deno.remove(it, { recursive: true }));
+  const quotas = Object.entries({ exited: "", running: "7\n" }).map(([name, processes]) => {
+    Deno.mkdirSync(join(cpu, "pod", name), { recursive: true });
+    Deno.writeTextFileSync(join(cpu, "pod", name, "cgroup.procs"), processes);
+    return join(cpu, "pod", name, "cpu.cfs_quota_us");
+  });
+  for (const path of quotas) Deno.writeTextFileSync(path, "5000");
+  clearUnusedQuotas("/pod", { version: 1, directories: { cpu } } as Hierarchy);
+  assert.deepEqual(quotas.map((path) => Deno.readTextFileSync(path)), ["-1", "5000"]);
 });

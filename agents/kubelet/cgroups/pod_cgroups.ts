@@ -4,7 +4,12 @@
  */
 import type { Pod } from "../../api/types.ts";
 import { isTerminal } from "../pod_state.ts";
-import { makeDirectories, removeDirectories, setLimits } from "./cgroup_directories.ts";
+import {
+  clearUnusedQuotas,
+  makeDirectories,
+  removeDirectories,
+  setLimits,
+} from "./cgroup_directories.ts";
 import { findHierarchy, type Hierarchy } from "./hierarchy.ts";
 import {
   burstableLimits,
@@ -105,6 +110,7 @@ class MachineCgroups implements PodCgroups {
     this.#removed.delete(uid);
     await this.#weigh();
     const [now, old] = [pod, before].map((one) => podLimits(one, this.#settings.maxProcesses));
+    if (before !== pod) clearUnusedQuotas(this.parentOf(pod), this.#hierarchy);
     await this.#set(podCgroup(this.#root, pod), higherLimits(now, old));
   }
 

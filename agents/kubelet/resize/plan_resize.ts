@@ -126,6 +126,11 @@ export function resizeNeeded(spec: Container, actual: Requirements): "none" | "u
   return restarts ? "restart" : "update";
 }
 
+/** A pod's limits apply to each container that has none. */
+export function withPodLimits(own: Requirements = {}, ofPod: Requirements = {}): Requirements {
+  return { ...own, limits: { ...ofPod.limits, ...own.limits } };
+}
+
 /** Init containers that end keep their size. */
 function sizedContainers(spec: PodSpec): Container[] {
   return [...(spec.initContainers ?? []), ...(spec.containers ?? [])];

@@ -29,6 +29,7 @@ export async function resizePod(
     for (const { id, spec } of containers) {
       await runtime.updateContainer(id, linuxResources(pod, spec, context));
       memory.actual.set(id, spec.resources ?? {});
+      memory.inherited.set(id, pod.spec.resources ?? {});
     }
     await cgroups.set(pod);
     memory.sized = memory.allocation;
@@ -46,7 +47,7 @@ async function refuseBelowUse(
   { observed, pod }: PodWork,
   { cgroups, nowMillis, runtime }: PerformContext,
 ): Promise<void> {
-  if (containers.length === 0) return;
+  if (containers.length === 0 && pod.spec.resources === undefined) return;
   const runs = observed.containers.map((container) => ({ pod, container }));
   const usage = await usageOf(runs, { nowMillis, parentOf: () => cgroups.parentOf(pod), runtime });
   const subjects = containers.map(({ spec: { name, resources } }) => ({

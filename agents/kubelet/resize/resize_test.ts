@@ -128,3 +128,27 @@ Deno.test("a running init container is resized in place", async () => {
   const [{ resources, state }] = (await machine.status(withInit("2"))).initContainerStatuses;
   assert.deepEqual([resources.limits.cpu, Object.keys(state)], ["2", ["running"]]);
 });
+
+Deno.test("a container without resources follows its pod's limit, with its own resizePolicy", async () => {
+  await using machine = await PodMachine.start();
+  const resizePolicy = [{ resourceName: "memory", restartPolicy: "RestartContainer" }];
+  const callsFor = async (cpu: string, memory: string) => {
+    machine.calls.length = 0;
+    const { status } = await settle(
+      machine,
+      pod({
+        resources: { limits: { cpu, memory } },
+        containers: [{ name: "c", image: "busybox", resizePolicy }],
+      }),
+    );
+    assert.deepEqual(status.containerStatuses[0].resources, {});
+    return machine.calls;
+  };
+  await callsFor("1", "64Mi");
+  assert.deepEqual(await callsFor("2", "64Mi"), ["updateContainer"]);
+  assert.deepEqual(await callsFor("2", "96Mi"), [
+    "stopContainer",
+    "createContainer",
+    "startContainer",
+  ]);
+});

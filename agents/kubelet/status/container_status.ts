@@ -95,10 +95,11 @@ function sizeOf(
   const given = memory.allocation?.containers[name];
   if (given === undefined) return {};
   const resources = latest?.state === "running" ? actualSize(memory, latest) : given;
-  const hasSize = resources?.requests !== undefined || resources?.limits !== undefined;
+
   return {
     ...(given.requests === undefined ? {} : { allocatedResources: given.requests }),
-    ...(hasSize ? { resources } : {}),
+    // Also if it is empty: its presence shows the API server that the node can resize the pod.
+    resources: resources ?? {},
   };
 }
 
