@@ -36,6 +36,7 @@ import { Prober } from "./probes/prober.ts";
 import { PodReferences } from "./references/pod_references.ts";
 import { Renewals } from "./references/renewals.ts";
 import { allocate } from "./resize/allocate.ts";
+import { afterEarlierResizes } from "./resize/deferred.ts";
 import { NO_RUNTIME_STATE, RuntimeView } from "./runtime_view.ts";
 import type { PodContainer } from "./serve/server.ts";
 import { StatusReporter } from "./status/status_reporter.ts";
@@ -348,7 +349,7 @@ export class PodSync {
       await admit(known, observed, { ...deps, pods: () => [...this.#known.values()] });
     }
     const sized = allocate(pod, memory, {
-      others: () => this.#podsBeside(uid),
+      others: () => this.#podsBeside(known),
       allocatable: this.#parts.node().status?.allocatable ?? {},
     });
     this.#probe(known, observed);
@@ -392,10 +393,20 @@ export class PodSync {
   }
 
   /** The other pods that can run here, with their allocated resources. */
-  #podsBeside(uid: string): Pod[] {
-    return [...this.#known].filter(([other, { pod }]) =>
-      other !== uid && !isTerminal(pod.status?.phase)
-    ).map(([, known]) => allocatedPod(known));
+  #podsBeside(own: KnownPod): Pod[] {
+    const others = [...this.#known.values()].filter((one) =>
+      one !== own && !isTerminal(one.pod.status?.phase)
+    )
+      .map((one) => ({
+        allocated: allocatedPod(one),
+        deferred: one.memory.pendingResize ? one.pod : undefined,
+      }));
+    const allocatable = this.#parts.node().status?.allocatable ?? {};
+    return afterEarlierResizes(
+      { allocated: allocatedPod(own), deferred: own.pod },
+      others,
+      allocatable,
+    );
   }
 
   #probe(known: KnownPod, observed: Observed): void {

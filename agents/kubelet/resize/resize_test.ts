@@ -6,6 +6,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import type { Pod } from "../../api/types.ts";
 import { endedConditions, resizeNotes } from "./resize_status.ts";
 import { allocate } from "./allocate.ts";
+import { afterEarlierResizes } from "./deferred.ts";
 import { pendingResize, resizeNeeded } from "./plan_resize.ts";
 
 const ALLOCATABLE = { cpu: "4", memory: "1Gi" };
@@ -151,4 +152,17 @@ Deno.test("a container without resources follows its pod's limit, with its own r
     "createContainer",
     "startContainer",
   ]);
+});
+
+Deno.test("free room goes to the waiting resize with the highest priority that fits", () => {
+  const waiting = (cpu: string, priority: number) => {
+    const deferred = sized(cpu);
+    deferred.spec.priority = priority;
+    return { allocated: sized("1"), deferred };
+  };
+  const own = waiting("3", 5);
+  const reasons = [waiting("2", 9), waiting("2", 1), waiting("4", 9)].map((other) =>
+    pendingResize(own.deferred, afterEarlierResizes(own, [other], ALLOCATABLE), ALLOCATABLE)?.reason
+  );
+  assert.deepEqual(reasons, ["Deferred", undefined, undefined]);
 });

@@ -151,7 +151,14 @@ Deno.test("volume files: of a ConfigMap, all keys or the selected ones with thei
 
 const POD = (volumes: Volume[], fields: KubeObject["metadata"] = {}): Pod => ({
   metadata: { name: "p", namespace: "default", uid: "u1", ...fields },
-  spec: { serviceAccountName: "builder", containers: [{ name: "c" }], volumes },
+  spec: {
+    serviceAccountName: "builder",
+    containers: [{
+      name: "c",
+      volumeMounts: volumes.map(({ name }) => ({ name, mountPath: `/${name}` })),
+    }],
+    volumes,
+  },
 });
 
 const ACCESS = {
