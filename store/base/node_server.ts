@@ -5,7 +5,7 @@ import { acceptedSocketOf, closeSlowHandshakes, resumeAccepting } from "./deno/s
 import { CONNECTION_BYTES, ConnectionBudget } from "./connection_budget.ts";
 import { enablePacedReads } from "./deno/paced_reads.ts";
 import { enableTlsBackpressure } from "./deno/tls_backpressure.ts";
-import { HEAD_LIMIT } from "./http/head_limit.ts";
+import { HEAD_LIMIT } from "./deno/head_limit.ts";
 
 /**
  * How long a client may take to identify itself, milliseconds. Source: kube-apiserver's limit for

@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type Server, ServerResponse } from 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
-import { HEAD_LIMIT } from "../../../store/base/http/head_limit.ts";
+import { HEAD_LIMIT } from "../../../store/base/deno/head_limit.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import { badRequest, unauthorized } from "../../api/status.ts";
 import { drained } from "../../spdy/drained.ts";

@@ -4,7 +4,7 @@
  */
 import { createServer, type IncomingMessage } from "node:http";
 import { type Duplex, duplexPair } from "node:stream";
-import { HEAD_LIMIT } from "../../../store/base/http/head_limit.ts";
+import { HEAD_LIMIT } from "../../../store/base/deno/head_limit.ts";
 import { serveApi, serveApiUpgrade } from "./api.ts";
 import type { KubeletBehind } from "./node_server.ts";
 

@@ -19,7 +19,7 @@ import {
   keepAccepting,
   limitPipelining,
 } from "../../../store/base/node_server.ts";
-import { HEAD_LIMIT } from "../../../store/base/http/head_limit.ts";
+import { HEAD_LIMIT } from "../../../store/base/deno/head_limit.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { Rejection, RejectionLog } from "../../../store/base/rejection_log.ts";
 

@@ -4,7 +4,7 @@
  */
 import * as http from "node:http";
 import * as https from "node:https";
-import { HEAD_LIMIT } from "../http/head_limit.ts";
+import { HEAD_LIMIT } from "./head_limit.ts";
 
 export type OutgoingOptions =
   & https.RequestOptions
