@@ -144,7 +144,7 @@ class Kubelet implements RunningKubelet {
       memoryBytes: config.facts.memoryBytes,
       nowMillis: () => clock.nowMillis(),
       pods: () => this.#sync.running(),
-      cgroupOf: (pod) => cgroups.parentOf(pod),
+      cgroupOf: (pod) => config.cgroups.parentOf(pod),
       keptImages: config.images?.kept,
       warn: this.#parts.warn,
       evict: (pod, ending) => this.#sync.evict(pod, ending),

@@ -7,6 +7,7 @@ import { resourceClaims } from "../../api/resources.ts";
 import type { Container, Pod, ResourceClaim } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { readState, writeDurably } from "../durable_file.ts";
+import { KeyedQueue } from "../keyed_queue.ts";
 import { settleAll } from "../try_each.ts";
 import type { ClaimDrivers } from "./claim_drivers.ts";
 import {
@@ -31,8 +32,8 @@ export class DeviceClaims {
   readonly #file: string;
   readonly #drivers: Pick<ClaimDrivers, "clientOf">;
   #claims: readonly PreparedClaim[] = [];
-  /** The last work on each claim, and on the file: a slow driver delays only its own claims. */
-  readonly #last = new Map<string, Promise<void>>();
+  /** Orders the work on each claim, and on the file: a slow driver delays only its own claims. */
+  readonly #queue = new KeyedQueue();
 
   constructor(client: Client, root: string, drivers: Pick<ClaimDrivers, "clientOf">) {
     this.#drivers = drivers;
@@ -61,7 +62,10 @@ export class DeviceClaims {
       this.#claims.filter(({ devices, pods }) => devices !== null && pods.includes(podUid));
     for (const name of names.values()) {
       if (prepared().some((one) => one.name === name)) continue;
-      await this.#inTurn(`${pod.metadata.namespace}/${name}`, () => this.#prepareClaim(pod, name));
+      await this.#queue.run(
+        `${pod.metadata.namespace}/${name}`,
+        () => this.#prepareClaim(pod, name),
+      );
     }
     return container === undefined ? [] : [accessOf(pod, container, prepared())];
   }
@@ -84,7 +88,7 @@ export class DeviceClaims {
     const changed = this.#claims.filter(({ pods }) => !pods.every(isKept));
     await settleAll(
       changed.map(({ name, namespace, uid }) =>
-        this.#inTurn(`${namespace}/${name}`, async () => {
+        this.#queue.run(`${namespace}/${name}`, async () => {
           const claim = this.#claims.find((one) => one.uid === uid);
           if (claim === undefined) return;
           const pods = claim.pods.filter(isKept);
@@ -93,16 +97,6 @@ export class DeviceClaims {
         })
       ),
     );
-  }
-
-  #inTurn(key: string, work: () => Promise<void>): Promise<void> {
-    const turn: Promise<void> = (this.#last.get(key) ?? Promise.resolve()).then(work, work).finally(
-      () => {
-        if (this.#last.get(key) === turn) this.#last.delete(key);
-      },
-    );
-    this.#last.set(key, turn);
-    return turn;
   }
 
   async #prepareClaim(pod: Pod, name: string): Promise<void> {
@@ -151,6 +145,6 @@ export class DeviceClaims {
   async #save(before: PreparedClaim | undefined, now: PreparedClaim | null): Promise<void> {
     const others = this.#claims.filter((one) => one !== before);
     this.#claims = now === null ? others : [...others, now];
-    await this.#inTurn(this.#file, () => writeDurably(this.#file, JSON.stringify(this.#claims)));
+    await this.#queue.run(this.#file, () => writeDurably(this.#file, JSON.stringify(this.#claims)));
   }
 }

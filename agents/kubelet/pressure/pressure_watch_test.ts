@@ -27,6 +27,7 @@ class Machine implements AsyncDisposable {
   readonly warnings: string[] = [];
   disk = PLENTY;
   #nowMillis = NOW;
+  memory = PLENTY;
   readonly #watch = new PressureWatch({
     limits: DEFAULT_LIMITS,
     runtime: this.runtime,
@@ -38,7 +39,12 @@ class Machine implements AsyncDisposable {
     evict: ({ metadata }) => void this.evicted.push(String(metadata.uid)),
     warn: (message) => void this.warnings.push(message),
     readResources: () => {
-      const others = { memory: PLENTY, inodes: PLENTY, imageDisk: PLENTY, imageInodes: PLENTY };
+      const others = {
+        memory: this.memory,
+        inodes: PLENTY,
+        imageDisk: PLENTY,
+        imageInodes: PLENTY,
+      };
       return Promise.resolve({ ...others, disk: this.disk });
     },
   });
@@ -119,4 +125,22 @@ Deno.test("a pod that does not end delays the next eviction by 30 seconds only",
   assert.deepEqual(await machine.lookAfter(0), []);
   assert.deepEqual(await machine.lookAfter(20_000), []);
   assert.deepEqual(await machine.lookAfter(10_000), ["victim"]);
+});
+
+Deno.test("memory pressure evicts the pod that uses the most", async () => {
+  await using machine = new Machine();
+  const usages = Object.entries({ small: 1, large: 9, medium: 5 }).map(([id, megabytes]) => {
+    const own = { ...pod(), metadata: { namespace: "default", name: id, uid: id } };
+    machine.pods.push({ pod: own, containers: [container({ id })], isEnding: false });
+    return {
+      containerId: id,
+      atMillis: NOW,
+      cpuSeconds: 0,
+      memoryBytes: megabytes * MIB,
+      diskBytes: 0,
+    };
+  });
+  machine.runtime.listUsage = () => Promise.resolve(usages);
+  machine.memory = { ...PLENTY, available: MIB };
+  assert.deepEqual(await machine.lookAfter(0), ["large"]);
 });

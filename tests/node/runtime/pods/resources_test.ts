@@ -112,6 +112,14 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl): Promise<void> {
       `get pod small -o jsonpath=${conditions}`,
       (text) => !text.includes("PodResize"),
     );
+    // Usage comes from cgroups: for its statistics, CRI-O reads all files of all containers.
+    const node = await kubectl.ok("get pod small -o jsonpath={.spec.nodeName}");
+    const read = (path: string) => kubectl.ok(`get --raw /api/v1/nodes/${node}/proxy/${path}`);
+    const calls = async () =>
+      /operations_total\{.*"list_container_stats".*/.exec(await read("metrics"))?.[0];
+    const callsBefore = await calls();
+    assert.match(await read("metrics/resource"), /container_memory_working_set_bytes.*"small"/);
+    assert.equal(await calls(), callsBefore);
   });
 
   await test.step("after the resize the container still can't swap, and is killed as a whole", async () => {
