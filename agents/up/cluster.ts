@@ -157,8 +157,9 @@ export async function bringUp(
     );
     const context = { name: config.candidate, clientOf: server.clientOf, log };
     parts.push({ name: "manifests", stop: await startManifests(config.dataDir, context) });
+    const logged = { ...context, log: logs.of("kube-apiserver", log) };
     for (const { name, start } of config.operations) {
-      parts.push({ name, stop: await start(context) });
+      parts.push({ name, stop: await start(logged) });
     }
   });
   progress.ready([

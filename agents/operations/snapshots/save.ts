@@ -138,7 +138,11 @@ function writeProblem(error: unknown, snapshotDir: string): unknown {
   const isFull = isSystemError(error, "ENOSPC");
   const isFile = error instanceof Deno.errors.AlreadyExists ||
     error instanceof Deno.errors.NotADirectory;
-  const reason = isFull ? "the disk is full" : isFile ? "it is not a directory" : error.message;
+  const reason = isFull
+    ? "the disk is full"
+    : isFile
+    ? "its path has a file, or a link to a missing directory"
+    : error.message;
   return new StartupError(
     `can't write a snapshot into ${snapshotDir}: ${reason}`,
     `${isFull ? "free some space there, or " : ""}choose another directory with --snapshot-dir`,

@@ -48,7 +48,7 @@ Deno.test({
       await store.put({ kind: "put", key: Uint8Array.of(i), value: randomBytes(1e6) });
     }
     await Deno.writeTextFile(join(dataDir, "file"), "");
-    assert.match(await save("file"), /file: it is not a directory; choose another directory/);
+    assert.match(await save("file"), /file: its path has a file, .*; choose another directory/);
     assert.match(
       await save("saved"),
       /^the store sent no snapshot.*check that the datastore runs$/,
