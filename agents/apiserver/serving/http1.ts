@@ -56,8 +56,13 @@ export function createHttp1(endpoint: Endpoint): Server {
   return server;
 }
 
+/** `node:http` ignores the headers beyond this number. */
+const MAX_HEADERS = 1_000;
+
 const AMBIGUOUS = {
-  ...errorResponse(badRequest("the request names two hosts, or another protocol than HTTP/1")),
+  ...errorResponse(
+    badRequest("the request has two hosts, too many headers, or another protocol than HTTP/1"),
+  ),
   headers: ["connection", "close"],
 };
 
@@ -67,7 +72,7 @@ function isAmbiguous({ httpVersionMajor, rawHeaders }: IncomingMessage): boolean
   for (let i = 0; i < rawHeaders.length; i += 2) {
     if (rawHeaders[i].length === 4 && rawHeaders[i].toLowerCase() === "host") hosts++;
   }
-  return httpVersionMajor !== 1 || hosts > 1;
+  return httpVersionMajor !== 1 || hosts > 1 || rawHeaders.length >= 2 * MAX_HEADERS;
 }
 
 async function serve(
