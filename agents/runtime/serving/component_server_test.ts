@@ -190,5 +190,6 @@ Deno.test("changing the verbosity needs permission, and rejections report their 
   await put("4", ANN);
   await put("4", { authorization: "Bearer bad" });
   assert.equal(currentVerbosity(), 2);
+  assert.equal((await put("", { peer: MASTER, method: "GET" })).text, "2\n");
   assert.match(logged.join(), /^403 .*"ann" cannot put.*,401 the API server rejected the bearer/);
 });

@@ -1,5 +1,5 @@
 /**
- * `PUT /debug/flags/v`, which changes the verbosity of the process. The caller authorizes it.
+ * `/debug/flags/v`, which reads or changes the verbosity of the process. The caller authorizes it.
  * Source: apiserver's server/routes/flags.go (v1.36).
  */
 import { currentVerbosity, setVerbosity } from "../../machine/log.ts";
@@ -25,6 +25,7 @@ export async function serveVerbosity(
     contentType: "text/plain",
     text: `${text}\n`,
   });
+  if (method === "GET") return respond(200, String(currentVerbosity()));
   if (method !== "PUT") return respond(406, "unsupported http method");
   let text = "";
   for await (const bytes of body) {
