@@ -91,6 +91,7 @@ function remedyOf(
 }
 
 function changeOf({ plugin, subject, text }: Demand): string {
+  if (plugin === "VolumeBinding") return `With a usable volume (${text})`;
   if (plugin === "NodeUnschedulable") return "After kubectl uncordon";
   if (plugin === "TaintToleration") return `With a toleration of the taint ${subject}`;
   return `Without the requirement "${text}"`;

@@ -185,7 +185,7 @@ Deno.test("the volumes of claims are listed with their state", async () => {
       storageclasses: [{ metadata: { name: "x" }, ...storageClass }],
     }, "a");
   assert.match(await of([]), /PersistentVolumeClaim default\/data does not exist\./);
-  assert.match(await of([]), /VolumeBinding .*"its claims to volumes", it fits on 1 node/);
+  assert.match(await of([]), /VolumeBinding +With a usable volume .*, it fits on 1 node/);
   assert.match(
     await of([claim({})]),
     /gets a volume of class x \(csi\.example\.com\) when the pod/,
