@@ -33,7 +33,9 @@ const lines = (text: string) => text.trim().split("\n").filter((line) => line !=
 /** Takes the walk, a test step a station. */
 export async function walk(test: Deno.TestContext, kubectl: Kubectl, cluster: TestCluster) {
   await test.step("up printed the next steps", async () => {
-    await cluster.shows(/export KUBECONFIG=\S+\n +kubectl get nodes .*\n +browser .*\n.*Ctrl-C/);
+    await cluster.shows(
+      /export KUBECONFIG=\S+\n +kubectl get nodes .*\n +browser .*\n.*certificate.*\n.*Ctrl-C/,
+    );
   });
 
   await test.step("version and nodes", async () => {
