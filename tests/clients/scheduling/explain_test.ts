@@ -30,7 +30,7 @@ schedulingTest(
       /^0\/1 nodes are available: 1 node\(s\) had no available disk\./,
     );
     const text = await tell(world, "waiting");
-    assert.match(text, /VolumeRestrictions +disk aws\/vol-1 +1\n/);
+    assert.match(text, /VolumeRestrictions .*"disk aws\/vol-1", it fits on 1 node/);
     assert.match(
       text,
       /Last scheduling message: 0\/1 nodes are available: 1 node\(s\) had no available disk/,
