@@ -40,7 +40,10 @@ spec:
   - name: c
     image: ${TEST_IMAGE}
     command: [sh, -c, "echo $K0 $K11 >> /out/runs; exec sleep 600"]
-    volumeMounts: [{name: out, mountPath: /out}, {name: data, mountPath: /data}]
+    volumeMounts:
+    - {name: out, mountPath: /out}
+    - {name: data, mountPath: /data}
+    - {name: settings, mountPath: /settings}
     env: ${JSON.stringify(KEYS.map(variable))}
 `;
 
