@@ -21,7 +21,8 @@ Deno.test("every task in the README exists", () => {
 
 Deno.test("the README's count of Conformance specs is the sum of the report's table", () => {
   const path = join(projectRoot(), "tests/conformance/kubernetes/README.md");
-  const rows = [...Deno.readTextFileSync(path).matchAll(/^\| `\[sig-.*?\| (\d+) +\| (\d+) /gm)];
+  const [report] = Deno.readTextFileSync(path).split("## Beyond Conformance");
+  const rows = [...report.matchAll(/^\| `\[sig-.*?\| (\d+) +\| (\d+) /gm)];
   const sum = (column: number) => rows.reduce((total, row) => total + Number(row[column]), 0);
   assert.match(readme, new RegExp(`\\[${sum(2)} of ${sum(1)} Conformance specs`));
 });
