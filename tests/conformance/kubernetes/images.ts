@@ -195,6 +195,8 @@ async function makeDebian(directory: string): Promise<string> {
   // Debian's dash and busybox drop variables whose names have dots or dashes; the suite uses some.
   await Deno.remove(join(files, "bin/sh")).catch(() => {});
   await Deno.symlink("bash", join(files, "bin/sh"));
+  // The specs of shared block volumes use `oflag=nocache`, which only GNU's dd has.
+  await Deno.copyFile("/bin/dd", join(files, "bin/dd"));
   await addBusybox(files);
   await addSettings(files);
   await Deno.writeTextFile(join(files, "bin/printenv"), PRINTENV, { mode: 0o755 });
