@@ -3,6 +3,10 @@ export class KeyedQueue {
   /** By key, the end of its last task. */
   readonly #last = new Map<string, Promise<unknown>>();
 
+  isBusy(key: string): boolean {
+    return this.#last.has(key);
+  }
+
   /** `hasWaited` is true if another task ran first, which may have done the work. */
   run<T>(key: string, task: (hasWaited: boolean) => Promise<T>): Promise<T> {
     const result = this.#last.get(key)?.then(() => task(true)) ?? task(false);

@@ -6,6 +6,7 @@ import type { PodCgroups } from "./cgroups/pod_cgroups.ts";
 import type { CsiVolumes } from "./csi/csi_volumes.ts";
 import type { DeviceClaims } from "./devices/device_claims.ts";
 import type { DevicePlugins } from "./devices/device_plugins.ts";
+import type { KeyedQueue } from "./keyed_queue.ts";
 import { settleAll } from "./try_each.ts";
 import type { UserNamespaces } from "./user_namespaces/user_namespaces.ts";
 import type { ClaimedVolumes } from "./volumes/claimed_volumes.ts";
@@ -26,6 +27,8 @@ export interface LeftoversOptions {
   readonly devices: Pick<DevicePlugins, "keepOnly">;
   readonly deviceClaims: Pick<DeviceClaims, "keepOnly">;
   readonly userNamespaces: Pick<UserNamespaces, "keepOnly">;
+  /** Runs the syncs of pods, by UID. They change the same files and mounts as a removal. */
+  readonly podTasks: KeyedQueue;
   /** Pods of the API server. */
   readonly pods: () => readonly Pod[];
   /** True if no container of a pod runs, and the API has its final status. */
@@ -42,7 +45,7 @@ export class Leftovers {
    * Pods that the API server no longer has, by UID; their files are removed with their sandboxes.
    */
   readonly #gone = new Map<string, Pod>();
-  /** Uids of ended pods whose things others can have already. */
+  /** UIDs of ended pods whose resources were freed. */
   readonly #cleared = new Set<string>();
   #hasSwept = false;
 
@@ -82,9 +85,11 @@ export class Leftovers {
   }
 
   #removeGone(): Promise<void>[] {
+    const { isRunning, podTasks, removeFiles } = this.#options;
     return Array.from(this.#gone, async ([uid, pod]) => {
-      if (this.#options.isRunning(uid)) return;
-      await this.#options.removeFiles(pod);
+      // Waiting for a sync that pulls an image would delay the next removals of all pods.
+      if (isRunning(uid) || podTasks.isBusy(uid)) return;
+      await podTasks.run(uid, () => removeFiles(pod));
       this.#gone.delete(uid);
     });
   }
@@ -109,8 +114,9 @@ export class Leftovers {
    * Resources of an ended pod that others can use: its control group, memory, and movable volumes.
    */
   async #clear(uid: string, pod: Pod): Promise<void> {
-    await settleAll([this.#options.cgroups.remove(uid), this.#unmount(uid, pod)]);
-    this.#cleared.add(uid);
+    const { cgroups, podTasks } = this.#options;
+    await podTasks.run(uid, () => settleAll([cgroups.remove(uid), this.#unmount(uid, pod)]));
+    if (!this.#gone.has(uid)) this.#cleared.add(uid);
   }
 
   async #unmount(uid: string, pod: Pod): Promise<void> {

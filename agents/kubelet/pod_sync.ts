@@ -13,6 +13,7 @@ import { runWorkers } from "../runtime/workers.ts";
 import { admit } from "./admission/admission.ts";
 import type { CompleteConfig } from "./config.ts";
 import { PodCredentials } from "./credentials/pod_credentials.ts";
+import { KeyedQueue } from "./keyed_queue.ts";
 import { allocatedPod, endsSooner, hasSameFields, type KnownPod, syncKindOf } from "./known_pod.ts";
 import { Leftovers } from "./leftovers.ts";
 import { rotateRunningLogs } from "./logs/log_rotation.ts";
@@ -62,6 +63,7 @@ export class PodSync {
   readonly #removing = new Set<string>();
   /** Uids of pods to sync; each is synced by one worker at a time. */
   readonly #queue: WorkQueue;
+  readonly #podTasks = new KeyedQueue();
   readonly #stopWorkers: () => Promise<void>;
   readonly #prober: Prober;
   readonly #references: PodReferences;
@@ -120,6 +122,7 @@ export class PodSync {
       ...parts,
       root,
       cgroups: config.cgroups,
+      podTasks: this.#podTasks,
       pods: this.all,
       isOver: (pod) => this.isOver(pod),
       isRunning: (uid) => this.#view.of(uid) !== NO_RUNTIME_STATE || this.#view.isUnreadable(uid),
@@ -130,7 +133,7 @@ export class PodSync {
       component: "kubelet",
       queue: this.#queue,
       workers: Infinity,
-      work: (uid) => this.#work(uid),
+      work: (uid) => this.#podTasks.run(uid, () => this.#work(uid)),
     });
   }
 

@@ -591,3 +591,21 @@ Deno.test("ResourceClaims are prepared before the sandbox, and a pod ends only a
   error = "";
   await machine.passUntil(() => machine.pod === undefined);
 });
+
+Deno.test("the files of a force-deleted pod are removed only after its last sync", async () => {
+  await using machine = await Machine.start();
+  const directories = () => [...Deno.readDirSync(join(machine.root, "pods"))].length;
+  const [called, slow] = [Promise.withResolvers<void>(), Promise.withResolvers<string>()];
+  machine.runtime.runSandbox = () => {
+    called.resolve();
+    return slow.promise;
+  };
+  await machine.create();
+  await called.promise;
+  await machine.client.delete(pods, WEB, { gracePeriodSeconds: 0 });
+  for (let round = 0; round < 12; round++) await machine.pass(10_000);
+  const duringSync = directories();
+  slow.reject(new Error("timed out"));
+  assert.equal(duringSync, 1);
+  await machine.passUntil(() => directories() === 0);
+});
