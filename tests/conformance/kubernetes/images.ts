@@ -88,7 +88,15 @@ const RECIPES: Readonly<Record<string, Recipe>> = {
     program: "sample-apiserver",
     config: { Entrypoint: ["/sample-apiserver"] },
   },
+  "sample-device-plugin": {
+    base: "busybox",
+    program: "sample-device-plugin",
+    config: { Entrypoint: ["/sample-device-plugin"] },
+  },
 };
+
+/** Only a manifest of the suite names it, so `--list-images` omits it. */
+const DEVICE_PLUGIN = `${REGISTRY}/promotere2e/sample-device-plugin:1.7`;
 
 /**
  * Builds the images whose inputs are available.
@@ -105,7 +113,7 @@ export async function makeSuiteImages(
   const bases = { busybox: await makeBusybox(directory), debian: await makeDebian(directory) };
   const images: TestImage[] = [];
   const missing: string[] = [];
-  for (const listed of names) {
+  for (const listed of [...names, DEVICE_PLUGIN]) {
     // Images of the storage drivers' manifests are listed with their public registry.
     const name = listed.replace(/^[^/]+\/sig-storage\//, `${REGISTRY}/sigstorage/`);
     const recipe = RECIPES[basename(name).split(":")[0]];
