@@ -42,6 +42,7 @@ function kubeletOf(about: Partial<NodeDescription> = {}): KubeletBehind {
     const container: ContainerUsage = {
       ...{ namespace: "default", pod: "web", container: "c", startedAtMillis: START_MILLIS },
       ...{ atMillis, cpuSeconds: 5 * looks, memoryBytes: 16 * MIB },
+      memory: { usedBytes: 20 * MIB, rssBytes: 12 * MIB },
     };
     return {
       node: { atMillis, cpuSeconds: 20 * looks, memoryBytes: 400 * MIB },
@@ -94,6 +95,9 @@ Deno.test("/stats/summary contains usage, and rates from the second request on",
   assert.equal(pod.cpu.usageNanoCores, 5e8);
   assert.equal(pod.containers[0].name, "c");
   assert.equal(pod.containers[0].memory.availableBytes, 48 * MIB);
+  for (const { memory } of [pod, pod.containers[0]]) {
+    assert.deepEqual([memory.usageBytes, memory.rssBytes], [20 * MIB, 12 * MIB]);
+  }
 });
 
 Deno.test("metrics have the names and labels that dashboards query", async () => {

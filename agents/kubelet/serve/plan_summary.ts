@@ -72,7 +72,9 @@ function figures(now: Usage, before: Usage | undefined, limitBytes: number): Doc
     memory: {
       time,
       ...(limitBytes > 0 ? { availableBytes: Math.max(0, limitBytes - now.memoryBytes) } : {}),
+      usageBytes: now.memory?.usedBytes,
       workingSetBytes: now.memoryBytes,
+      rssBytes: now.memory?.rssBytes,
     },
   };
 }

@@ -63,8 +63,9 @@ export async function countContainers(
       others.push(one);
       continue;
     }
-    const { cpuSeconds, memory: { workingSetBytes: memoryBytes } } = group.counts;
-    containers.push({ ...nameOf(one), atMillis: nowMillis(), cpuSeconds, memoryBytes, group });
+    const { cpuSeconds, memory } = group.counts;
+    const usage = { cpuSeconds, memoryBytes: memory.workingSetBytes, memory };
+    containers.push({ ...nameOf(one), atMillis: nowMillis(), ...usage, group });
     if (networks.has(sandboxId)) continue;
     const { name = "", namespace = "", uid: podUid = "" } = pod.metadata;
     const traffic = await groups.traffic(group);

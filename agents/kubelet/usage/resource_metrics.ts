@@ -14,6 +14,13 @@ export interface Usage {
   readonly cpuSeconds: number;
   /** Working set. */
   readonly memoryBytes: number;
+  /** Absent without the kernel's counters, as on simulated nodes. */
+  readonly memory?: {
+    /** With the page cache. */
+    readonly usedBytes: number;
+    /** Anonymous pages. */
+    readonly rssBytes: number;
+  };
 }
 
 export interface ContainerUsage extends Usage {
@@ -100,6 +107,12 @@ export function sumOf(usages: readonly Usage[]): Usage {
     atMillis: Math.max(...usages.map((one) => one.atMillis)),
     cpuSeconds: sum((one) => one.cpuSeconds),
     memoryBytes: sum((one) => one.memoryBytes),
+    ...usages.every((one) => one.memory) && {
+      memory: {
+        usedBytes: sum((one) => one.memory!.usedBytes),
+        rssBytes: sum((one) => one.memory!.rssBytes),
+      },
+    },
   };
 }
 

@@ -1,7 +1,7 @@
 /** Tests of a node's usage, and of its resource metrics in upstream's format. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { usageOf } from "./machine_usage.ts";
+import { readMachineUsage, usageOf } from "./machine_usage.ts";
 import { formatResourceMetrics } from "./resource_metrics.ts";
 
 Deno.test("a machine's usage is its busy CPU time and the memory that is not available", () => {
@@ -25,6 +25,12 @@ Deno.test("a machine's usage can be read with the permissions of the task `up`",
   const text = new TextDecoder().decode(stdout);
   assert.match(text, /cpuSeconds: [1-9]/, new TextDecoder().decode(stderr));
   assert.match(text, /memoryBytes: [1-9]/);
+});
+
+Deno.test("a machine's usage includes its used and its anonymous memory", async () => {
+  const { memory, memoryBytes } = await readMachineUsage(7);
+  assert(memory!.rssBytes > 2 ** 24 && memory!.rssBytes < memory!.usedBytes);
+  assert(memory!.usedBytes >= memoryBytes);
 });
 
 Deno.test("resource metrics have upstream's names and a timestamp", () => {
