@@ -116,6 +116,10 @@ async function writeConfig(
   { insecureRegistry, isForEarlierRelease, pluginDirectory = "/usr/lib/cni" }: RuntimeOptions,
 ): Promise<void> {
   await Deno.mkdir(join(directory, "cni"));
+  const runc = `runtime_path = "${await runcFor(directory)}"
+runtime_root = "${directory}/state/runc"
+# The default is a slice of systemd.
+monitor_cgroup = "pod"`;
   const config = `[crio]
 root = "${directory}/root"
 runroot = "${directory}/state/run"
@@ -137,10 +141,10 @@ container_exits_dir = "${directory}/state/exits"
 container_attach_socket_dir = "${directory}/a"
 namespaces_dir = "${directory}/state/namespaces"
 [crio.runtime.runtimes.runc]
-runtime_path = "${await runcFor(directory)}"
-runtime_root = "${directory}/state/runc"
-# The default is a slice of systemd.
-monitor_cgroup = "pod"
+${runc}
+# Kubernetes' end-to-end suite expects this handler.
+[crio.runtime.runtimes.test-handler]
+${runc}
 [crio.image]
 signature_policy = "${isForEarlierRelease ? "" : join(directory, "policy.json")}"
 signature_policy_dir = "${directory}/policies"
