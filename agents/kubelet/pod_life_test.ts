@@ -197,3 +197,23 @@ Deno.test("RestartAllContainers begins with the init containers, in the same san
   assert.deepEqual(names(), ["i", "c", "d", "i"]);
   assert.equal(machine.calls.filter((call) => call === "runSandbox").length, 1);
 });
+
+Deno.test("stopping the sidecar of a finished pod does not trigger its restart rule", async () => {
+  const exitCodes = { operator: "NotIn", values: [99] };
+  const restartPolicyRules = [{ action: "RestartAllContainers", exitCodes }];
+  const sidecar = { name: "s", image: "b", restartPolicy: "Always", restartPolicyRules };
+  const cases = [
+    { initContainers: [sidecar], exitCode: 0, phase: "Succeeded" },
+    { initContainers: [sidecar], exitCode: 1, phase: "Failed" },
+    { initContainers: [sidecar, { name: "i", image: "b" }], exitCode: 1, phase: "Failed" },
+  ];
+  for (const { exitCode, initContainers, phase } of cases) {
+    await using machine = await PodMachine.start();
+    const subject = pod({ restartPolicy: "Never", initContainers });
+    await machine.settle(subject);
+    machine.runtime.end("c1", exitCode);
+    await machine.settle(subject);
+    assert.deepEqual(machine.calls.slice(-2), ["stopContainer", "stopSandbox"]);
+    assert.equal((await machine.status(subject)).phase, phase);
+  }
+});

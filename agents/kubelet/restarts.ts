@@ -40,6 +40,33 @@ export function shouldRestart(
  * @returns by container, milliseconds since 1970; -1 = none is outdated, Infinity = it has to wait
  */
 export function outdatedUntil(pod: Pod, observed: Observed): (name: string) => number {
+  const earlier = beforeSidecarsStopped(pod, observed);
+  if (earlier !== null) {
+    const until = outdatedByRules(pod, earlier);
+    if (hasCompleted(pod, earlier, until)) return until;
+  }
+  return outdatedByRules(pod, observed);
+}
+
+/**
+ * The kubelet kills the sidecars of a completed pod, and their exit codes must not restart it.
+ * @returns the state when the last other container ended; null if one runs, or no sidecar has rules
+ */
+function beforeSidecarsStopped(pod: Pod, observed: Observed): Observed | null {
+  if (!pod.spec.initContainers?.some((one) => one.restartPolicyRules)) return null;
+  const others = containersOf(pod).filter(({ role }) => role !== "sidecar")
+    .flatMap(({ name }) => runsOf(observed, name).slice(0, 1));
+  if (others.some(({ state }) => state !== "exited")) return null;
+  const endMillis = Math.max(...others.map((run) => run.finishedAtMillis));
+  const containers = observed.containers.map((run) =>
+    run.createdAtMillis <= endMillis && endMillis < run.finishedAtMillis
+      ? { ...run, state: "running" as const }
+      : run
+  );
+  return { ...observed, containers };
+}
+
+function outdatedByRules(pod: Pod, observed: Observed): (name: string) => number {
   const byName = new Map<string, number>();
   let [endedMillis, resumedMillis] = [-1, -1];
   for (const container of containersOf(pod)) {
@@ -58,8 +85,11 @@ export function outdatedUntil(pod: Pod, observed: Observed): (name: string) => n
 }
 
 /** @returns whether a container's latest run is outdated, so that it restarts with any policy */
-export function awaitedRestarts(pod: Pod, observed: Observed): (name: string) => boolean {
-  const until = outdatedUntil(pod, observed);
+export function awaitedRestarts(
+  pod: Pod,
+  observed: Observed,
+  until: (name: string) => number = outdatedUntil(pod, observed),
+): (name: string) => boolean {
   return (name) => until(name) >= 0 && runsOf(observed, name)[0]?.createdAtMillis <= until(name);
 }
 
@@ -68,7 +98,11 @@ export function awaitedRestarts(pod: Pod, observed: Observed): (name: string) =>
  * every main container has ended.
  */
 export function isOver(pod: Pod, observed: Observed): boolean {
-  const awaitsRestart = awaitedRestarts(pod, observed);
+  return hasCompleted(pod, observed, outdatedUntil(pod, observed));
+}
+
+function hasCompleted(pod: Pod, observed: Observed, until: (name: string) => number): boolean {
+  const awaitsRestart = awaitedRestarts(pod, observed, until);
   let hasMain = false;
   for (const container of containersOf(pod)) {
     if (container.role === "sidecar") continue;
