@@ -17,7 +17,7 @@ export interface Published {
 }
 
 /**
- * Rows and sizes fit into about half an hour. A bench keeps its headlines, and for each measure that
+ * Rows and sizes fit into about 50 minutes. A bench keeps its headlines, and for each measure that
  * Balsa has lost, at least the worst row.
  */
 export const PUBLISHED: readonly Published[] = [
@@ -35,7 +35,7 @@ export const PUBLISHED: readonly Published[] = [
     flags: "",
     full: "--samples 3 --nodes 250 --deployments 10",
     quick: "--nodes 5 --deployments 3 --replicas 4",
-    minutes: 5,
+    minutes: 6,
   },
   {
     id: "store_kubernetes",
@@ -43,7 +43,7 @@ export const PUBLISHED: readonly Published[] = [
     flags: "--only create,list,update-watched,create-three",
     full: "--samples 3",
     quick: "--quick --samples 1",
-    minutes: 6,
+    minutes: 11,
   },
   {
     id: "store",
@@ -59,7 +59,7 @@ export const PUBLISHED: readonly Published[] = [
     flags: "--only create,bind,list,status,lease",
     full: "--samples 3 --requests 1500 --half-load 300",
     quick: "--quick",
-    minutes: 5,
+    minutes: 6,
   },
   {
     id: "apiserver",
@@ -67,7 +67,7 @@ export const PUBLISHED: readonly Published[] = [
     flags: "--only create-nodes",
     full: "--samples 3",
     quick: "--quick --samples 1",
-    minutes: 2,
+    minutes: 4,
   },
   {
     id: "charts",
@@ -75,7 +75,7 @@ export const PUBLISHED: readonly Published[] = [
     flags: "--only charts",
     full: "--samples 3 --pods 1500",
     quick: "--quick",
-    minutes: 4,
+    minutes: 10,
   },
   {
     id: "schedulers",
@@ -83,7 +83,7 @@ export const PUBLISHED: readonly Published[] = [
     flags: "--alone",
     full: "--samples 3 --only SchedulingBasic,JobBurst,GangBurst",
     quick: "--only JobBurst",
-    minutes: 3.5,
+    minutes: 5,
   },
   {
     id: "ingress",

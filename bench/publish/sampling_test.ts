@@ -10,12 +10,12 @@ function row(values: Pick<DataItem, "data" | "samples">, Name = "put"): DataItem
 }
 
 const THREE = combineValues([1, 2, 3], [4, 5, 6]);
-const [SINGLE, UNRECORDED] = [[1], [1, 2, 3]].map((values) => row({ data: summarize(values) }));
+const UNRECORDED = row({ data: summarize([1, 2, 3]) });
 
-Deno.test("a new result is published only with three runs of each row and side", () => {
+Deno.test("a result is published only with three runs of each row and side", () => {
   const publish = (item: DataItem) => {
     const results = new Map(readResults(RESULTS));
-    const result = { ...results.get("store")!, commit: "0123abcd", dataItems: [row(THREE), item] };
+    const result = { ...results.get("store")!, dataItems: [row(THREE), item] };
     return [...generateFiles(results.set("store", result)).values()].join();
   };
   assert(publish(row(THREE)).includes("| put | 2.0 ms (1.0–3.0) | 5.0 ms (4.0–6.0) | 2.5× |"));
@@ -25,9 +25,7 @@ Deno.test("a new result is published only with three runs of each row and side",
   assert.throws(() => publish(row(THREE, `${QUICK_RUN}put`)), /at full size/);
 });
 
-Deno.test("a table states if its figures are single samples", () => {
+Deno.test("a table states the fewest runs of its rows", () => {
   assert.equal(describeSampling([row(THREE)]), "Medians of 3 runs, with ranges.");
-  assert.match(describeSampling([SINGLE]), /^These are \*\*single samples/);
-  assert.match(describeSampling([row(THREE), SINGLE]), /the others are \*\*single samples/);
-  assert.match(describeSampling([UNRECORDED]), /^Medians; only some ranges/);
+  assert.match(describeSampling([row(THREE), row(combineValues([1, 2, 3, 4]))]), /at least 3 runs/);
 });

@@ -4,7 +4,7 @@ import type { BenchResult, DataItem } from "../harness/result.ts";
 import { formatSchedulers } from "../scheduler/schedulers_table.ts";
 import { type Comparison, headlinesOf, lossesOf, type Results } from "./comparisons.ts";
 import { MAIN_LOSSES, PUBLISHED } from "./published.ts";
-import { describeSampling, isSingleSample, isTimed } from "./sampling.ts";
+import { describeSampling, isTimed } from "./sampling.ts";
 
 const MARK = /<!-- bench:([a-z_]+) -->\n[\s\S]*?<!-- \/bench:\1 -->/g;
 /** The head of a table with six or more columns, which would mostly be spaces if it were aligned. */
@@ -62,11 +62,10 @@ function formatSummary(results: Results): string {
   const [whole, ...parts] = headlines.filter(({ summary }) => summary !== undefined)
     .map(({ figure, summary }) => summary!.replace("RATIO", `**${formatRatio(ratioOf(figure))}**`));
   const seconds = (headlines[0].figure.own / 1000).toFixed(1);
-  const runs = headlineRows(results).some(isSingleSample) ? "partly single samples" : "medians";
   return `On ${results.get("up")!.machine.cores} cores, a cluster is ready in ${seconds} s, and ` +
     `${whole}. Measured alone, ${
       new Intl.ListFormat("en").format(parts)
-    } ([${runs}](#performance)).`;
+    } ([medians](#performance)).`;
 }
 
 /** Always names the worst loss, also if no sentence is about it. */
@@ -77,12 +76,11 @@ function formatMainLosses(results: Results): string {
     const worst = losses.find((it) => it.id === id && it.figure.measure === measure);
     return worst ? [text.replace("FACTOR", formatRatio(1 / ratioOf(worst.figure)))] : [];
   });
-  const [{ figure, id, what }] = losses;
+  const [{ figure, what }] = losses;
   const [own, peer] = cellsOf(figure);
-  const single = results.get(id)!.dataItems.every(isSingleSample) ? " in a single sample" : "";
   return `**Where Balsa loses:** ${sentences.join(" ")} The worst of ` +
     `[all ${losses.length} losses](bench/README.md#where-balsa-loses) is ` +
-    `"${what.replaceAll("*", "")}", with ${own} against ${peer}${single}.`;
+    `"${what.replaceAll("*", "")}", with ${own} against ${peer}.`;
 }
 
 /** Names the benches of each run, if the published results are from several runs. */
