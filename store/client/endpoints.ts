@@ -120,11 +120,12 @@ export class Endpoints {
    * One call, with failover between endpoints until the request timeout.
    *
    * @param options.idempotent true if the call is safe to run twice
+   * @param options.isUnordered true if later writes can overtake it, and so can't prove it lost
    */
   async call(
     path: string,
     message: Uint8Array,
-    options: { readonly idempotent: boolean },
+    options: { readonly idempotent: boolean; readonly isUnordered?: boolean },
   ): Promise<CallResponse> {
     const deadline = this.#deps.timer.now() + this.timeoutMillis;
     let delay = RETRY_MILLIS;
@@ -139,7 +140,7 @@ export class Endpoints {
           timeoutMillis: Math.ceil(left / 100) * 100,
           metadata: await this.#metadata(channel),
         });
-        const result = options.idempotent
+        const result = options.idempotent || options.isUnordered
           ? await response
           : await this.#lostWrites.follow(channel, response);
         if (result === null) return { kind: "timeout" };
