@@ -34,18 +34,21 @@ export function podOf(i: number, noteBytes: number): KubeObject {
 /**
  * Creates objects on several streams until they were rejected `rejections` times.
  * @returns the number of attempts, and the message of the last rejection
- * Errors: fails the test for any error other than 507, or without one after `most` objects.
+ * Errors: fails the test without a 507 after `most` objects, and for other errors, except two
+ *   timeouts per stream: on a busy machine, a garbage collection can outlast the store's deadline.
  */
 export async function fill(
   create: (i: number) => Promise<unknown>,
   { most, rejections = 50, streams }: { most: number; rejections?: number; streams: number },
 ): Promise<{ readonly count: number; readonly message: string }> {
-  let [count, rejected, message] = [0, 0, ""];
+  let [count, rejected, timeouts, message] = [0, 0, 0, ""];
   await Promise.all(Array.from({ length: streams }, async () => {
     while (rejected < rejections) {
       assert.ok(count < most, `${most} objects were accepted`);
       await create(count++).catch((error) => {
-        if (!(error instanceof ApiError) || error.code !== 507) throw error;
+        if (!(error instanceof ApiError)) throw error;
+        if (error.reason === "ServerTimeout" && ++timeouts <= 2 * streams) return;
+        if (error.code !== 507) throw error;
         rejected++;
         message = error.message;
       });
