@@ -5,7 +5,7 @@
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { pemBlocks } from "../../../store/base/tls/pem.ts";
-import { configMaps } from "../../api/resources.ts";
+import { certificateSigningRequests } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import { writeSecret } from "../../apiserver/auth/ca.ts";
 import { systemClock } from "../../machine/clock.ts";
@@ -267,9 +267,10 @@ async function writeBootstrap(
 async function checkToken(options: HttpsClientOptions): Promise<void> {
   const client = createHttpsClient({ ...options, userAgent: "balsa" });
   try {
-    await client.get(configMaps, { namespace: "kube-public", name: "cluster-info" });
+    // A request that a join token permits, so that the server logs no rejection.
+    await client.list(certificateSigningRequests, { limit: 1 });
   } catch (error) {
-    // The response 403 means that the token was accepted.
+    // The request for a certificate reports other errors.
     if (!(error instanceof ApiError) || error.reason !== "Unauthorized") return;
     throw new StartupError(
       `${options.server} rejected the token: it is unknown or has expired`,

@@ -46,6 +46,7 @@ systemTest("an agent applies a new CA and a new token", NEEDS, async (t) => {
     let stop = await start("one", first);
     const annotation = "{.metadata.annotations.balsa/certificate-authority}";
     await until(async () => await kubectl(`get node one -o jsonpath=${annotation}`) !== "", 200);
+    assert.doesNotMatch(server.printed(), /rejected a request.*system:bootstrap/);
     await stop();
 
     await t.step("the old CA can't be dropped while a stopped node needs it", async () => {
