@@ -27,6 +27,8 @@ import {
  * is rare, and at multiples of the interval, where it shares a sync with the server's other Leases.
  */
 const ALONE = { times: leaseTimes({ durationSeconds: 30 }), intervalMillis: 10_000 } as const;
+/** Between checks of an overdue lease. A server that joins waits a whole lease before it takes it. */
+const OVERDUE_MILLIS = 1_000;
 
 export interface ElectionOptions extends Partial<LeaseTimes> {
   readonly client: Client;
@@ -67,7 +69,9 @@ export async function acquireLeadership(
     const isHeld = await candidate.attempt();
     // A response that took too long is no proof of leadership.
     const isFresh = clock.nowMillis() - requestedMillis < candidate.renewWithinMillis;
-    if (isHeld && isFresh) return new HeldLease(candidate, clock, requestedMillis);
+    if (isHeld && (isFresh || candidate.isUnrivalled)) {
+      return new HeldLease(candidate, clock, requestedMillis);
+    }
     await candidate.pause();
   }
   return await new Promise(() => {});
@@ -88,6 +92,15 @@ class LeaseCandidate {
   /** Maximum time between the starts of two successful renewals. */
   get renewWithinMillis(): number {
     return this.#times.renewSeconds * 1000;
+  }
+
+  /**
+   * True on the only server, unless it has seen another holder. It keeps leading while renewals are
+   * late: a restart of its work lists all objects again, which would delay them further.
+   */
+  get isUnrivalled(): boolean {
+    const { identity, isAlone } = this.#options;
+    return isAlone?.() === true && this.#observed.record?.holder === identity;
   }
 
   /** Sets the times of the next attempts. */
@@ -244,6 +257,10 @@ class HeldLease implements Leadership {
     this.#deadlineMillis = deadlineMillis;
     const left = deadlineMillis - this.#clock.nowMillis();
     this.#stopDeadline = this.#clock.after(Math.max(0, left), () => {
+      if (this.#candidate.isUnrivalled) {
+        return this.#endAt(this.#clock.nowMillis() + OVERDUE_MILLIS);
+      }
+
       this.#end();
       this.#lost.resolve();
     });

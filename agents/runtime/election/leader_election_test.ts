@@ -299,3 +299,25 @@ Deno.test("the only server renews its lease rarely, and as usual once there is a
   assert.equal(process.leads, null);
   process.stop();
 });
+
+for (const rival of ["a server joins", "another process takes the lease"]) {
+  Deno.test(`the only server keeps leading without renewals until ${rival}`, async () => {
+    const clock = new ManualClock();
+    const api = new MemoryApi(clock);
+    let isAlone = true;
+    const process = new Process(api, clock, "a", () => {}, { isAlone: () => isAlone });
+    await clock.advance(500);
+    process.isCutOff = true;
+    await clock.advance(300_000);
+    assert.deepEqual([process.terms, process.leads !== null], [1, true]);
+    if (rival === "a server joins") isAlone = false;
+    else {
+      const body = { spec: { holderIdentity: "b" } };
+      await api.client().patch(leases, LEASE, { type: "application/merge-patch+json", body });
+      process.isCutOff = false;
+    }
+    await clock.advance(3_100);
+    assert.equal(process.leads, null);
+    process.stop();
+  });
+}

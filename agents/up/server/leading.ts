@@ -38,6 +38,12 @@ export function runWhileLeading(
   );
   const lead = async (leadership: Leadership) => {
     let work: Work | null = null;
+    void leadership.lost.then(() =>
+      log("warn", `${name} stops here, because its Lease was not renewed in time`, {
+        advice: "check this machine's load, and the servers with balsa status",
+      })
+    );
+
     try {
       work = await start();
       await Promise.race([leadership.lost, stopped]);

@@ -1,0 +1,28 @@
+/** Tests of work that runs on the leading server. */
+import assert from "node:assert/strict";
+import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
+import { leases } from "../../api/resources.ts";
+import { ManualClock } from "../../machine/manual_clock.ts";
+import { runWhileLeading } from "./leading.ts";
+
+Deno.test("a lost lease is logged before the work stops; a resignation is not", async () => {
+  const clock = new ManualClock();
+  const client = new MemoryApi(clock).client();
+  const lines: string[] = [];
+  const name = "kube-scheduler";
+  const stop = runWhileLeading(
+    { client, clock, name, identity: "a", log: (_, message) => void lines.push(message) },
+    () => {
+      lines.push("start");
+      return Promise.resolve({ stop: () => void lines.push("stop") });
+    },
+  );
+  await clock.advance(500);
+  await client.patch(leases, { namespace: "kube-system", name }, {
+    type: "application/merge-patch+json",
+    body: { spec: { holderIdentity: "b" } },
+  });
+  await clock.advance(60_000);
+  await stop();
+  assert.match(lines.join(), /^start,kube-scheduler stops here, .* in time,stop,start,stop$/);
+});
