@@ -20,6 +20,9 @@ const PACKAGES: Readonly<Record<string, string>> = {
   "wireguard-go": "wireguard-go",
 };
 
+/** The exit code of `timeout SECONDS PROGRAM` when it has ended the program. */
+const TIMED_OUT = 124;
+
 export function packageOf(program: string): string {
   return PACKAGES[program] ?? program;
 }
@@ -61,6 +64,9 @@ export async function runProgram(
  */
 export async function mustRun(words: readonly string[], stdin = ""): Promise<string> {
   const { code, stderr, stdout, success } = await runProgram(words, stdin);
+  if (words[0] === "timeout" && code === TIMED_OUT) {
+    throw new Error(`${words[2]} did not finish within ${words[1]} s\n${stderr}`.trim());
+  }
   if (!success) throw new Error(stderr || `${words[0]} exited with code ${code}`);
   return stdout;
 }

@@ -35,3 +35,8 @@ Deno.test("the error for a missing program names its package, for a forbidden on
     await Deno.remove(file);
   }
 });
+
+Deno.test("a program that exceeds its time is named with the limit", async () => {
+  const message = "sleep did not finish within 0.05 s";
+  await assert.rejects(mustRun(["timeout", "0.05", "sleep", "60"]), { message });
+});

@@ -160,6 +160,10 @@ iptables -S | grep -x -- '-P FORWARD DROP'`);
   async "firewalld replaces ufw, and pods pass it after the reloads of the remedies"(site) {
     const { guest } = site;
     await guest.shell("ufw disable; systemctl enable --now firewalld");
+    // Repeated runs of `balsa check` would leave the agent's firewall-cmd too little time.
+    await guest.shell(`grep --quiet 'to the zone trusted' \
+      <(journalctl --unit balsa-agent --follow --output cat 2>&1)`);
+
     const output = await shows(guest, "check", /^ok +firewall .* zone trusted of firewalld/m);
     await openPorts(guest, output);
     await works(site);
