@@ -1,5 +1,9 @@
 /** The turns of the real event loop. The web UI bundles this file, so it imports no `node:` module. */
-import { afterTurns, yieldToSockets } from "../../../store/base/deno/polling_turns.ts";
+import {
+  afterTurns,
+  millisPerPoll,
+  yieldToSockets,
+} from "../../../store/base/deno/polling_turns.ts";
 import type { EventLoop } from "./budget.ts";
 
 /** The store commits the writes of a turn in the next one. */
@@ -16,7 +20,7 @@ export const eventLoop: EventLoop = {
     const startMillis = performance.now();
     afterTurns(PAUSE_TURNS, () => {
       unpolledMillis += performance.now() - startMillis;
-      if (unpolledMillis < UNPOLLED_MILLIS) return action();
+      if (unpolledMillis < millisPerPoll(UNPOLLED_MILLIS)) return action();
       unpolledMillis = 0;
       yieldToSockets(action);
     });

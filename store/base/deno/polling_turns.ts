@@ -24,6 +24,12 @@ const QUIET_TURNS = 4;
 /** A chain of turns pauses when it exceeds both. */
 const CHAIN_MILLIS = 10;
 const CHAIN_TURNS = 3;
+/**
+ * If the empty turns of a poll take longer, work between polls grows in proportion, up to the maximum.
+ * They take about 0.3 ms, but 20 ms on an emulated processor, where they would use most of the time.
+ */
+const SLOW_POLL_MILLIS = 1;
+const MAX_UNPOLLED_MILLIS = 500;
 
 let sliceNumber = 0;
 let sliceEndMillis = 0;
@@ -31,6 +37,9 @@ let sliceEndMillis = 0;
 let leftTurns = 0;
 /** Resumes the sockets that wait for a poll; null = none waits. */
 let held: (() => void)[] | null = null;
+
+/** The shortest turn so far; longer ones include other work. */
+let emptyTurnMillis: number | undefined;
 
 let readMillis = (): number => performance.now();
 
@@ -48,7 +57,23 @@ export function afterTurns(count: number, action: () => void): void {
 
 /** A timer does not show that the sockets were polled: Deno runs timers in every turn. */
 export function afterPoll(action: () => void): void {
-  afterTurns(TURNS_PER_POLL, action);
+  let left = TURNS_PER_POLL;
+  let lastMillis: number | undefined;
+  setImmediate(function next() {
+    const nowMillis = performance.now();
+    if (lastMillis !== undefined) {
+      emptyTurnMillis = Math.min(emptyTurnMillis ?? Infinity, nowMillis - lastMillis);
+    }
+    lastMillis = nowMillis;
+    if (--left === 0) action();
+    else setImmediate(next);
+  });
+}
+
+/** @returns the time of work between two polls: `usualMillis`, or more if empty turns are slow */
+export function millisPerPoll(usualMillis: number): number {
+  const millis = usualMillis * TURNS_PER_POLL * (emptyTurnMillis ?? 0) / SLOW_POLL_MILLIS;
+  return Math.max(usualMillis, Math.min(millis, MAX_UNPOLLED_MILLIS));
 }
 
 /** Lets long work continue after a poll. Busy sockets get their share of the thread meanwhile. */
@@ -131,7 +156,8 @@ export function createPollingTurns(): (callback: () => void) => void {
     waiting = null;
   };
   return (callback) => {
-    const isLong = turns >= CHAIN_TURNS && performance.now() - startMillis >= CHAIN_MILLIS;
+    const isLong = turns >= CHAIN_TURNS &&
+      performance.now() - startMillis >= millisPerPoll(CHAIN_MILLIS);
     if (waiting === null && isLong) {
       waiting = [];
       yieldToSockets(resume);

@@ -1,6 +1,6 @@
 /** Tests of how often a socket is read during a chain of turns. */
 import assert from "node:assert/strict";
-import { setImmediate } from "node:timers";
+import { clearImmediate, setImmediate } from "node:timers";
 import { createPollingTurns } from "./polling_turns.ts";
 
 const TURNS = 200;
@@ -34,4 +34,26 @@ Deno.test("Deno: a chain of immediates rarely polls sockets", async () => {
 Deno.test("sockets are read during a chain of turns", async () => {
   const reads = await countReads(createPollingTurns());
   assert(reads >= TURNS / 20, `${reads}`);
+});
+
+Deno.test("work lasts longer between polls only if all empty turns were slow", async () => {
+  const fresh = await import("./polling_turns.ts?unmeasured");
+  const { now } = performance;
+  const found = [fresh.millisPerPoll(40)];
+  try {
+    for (const turnMillis of [8, 0.125, 1 / 256, 8]) {
+      let millis = 0;
+      performance.now = () => millis;
+      let ticks = setImmediate(function tick() {
+        millis += turnMillis;
+        ticks = setImmediate(tick);
+      });
+      await new Promise<void>((done) => fresh.afterPoll(done));
+      clearImmediate(ticks);
+      found.push(fresh.millisPerPoll(40));
+    }
+  } finally {
+    performance.now = now;
+  }
+  assert.deepEqual(found, [40, 500, 320, 40, 40]);
 });
