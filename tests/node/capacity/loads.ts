@@ -71,11 +71,11 @@ export function untilWritable(client: Client): Promise<void> {
   return until(async () => await codeOf(create()) === 200, 200);
 }
 
-/** The output of `balsa status`. */
+/** The output of `balsa status`, without the dropped Events, whose cause can be a past shortage. */
 export async function statusOf({ dataDir }: Pick<TestCluster, "dataDir">): Promise<string> {
   const { stderr, stdout } = await balsa("status", "--once", "--data-dir", dataDir);
   assert.match(stdout, /^servers/, stderr);
-  return stdout;
+  return stdout.replace(/^events .*\n/gm, "");
 }
 
 /** Asserts that the log, `/readyz`, the metrics and `balsa status` name a limit and its cause. */
