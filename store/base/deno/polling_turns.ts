@@ -30,6 +30,8 @@ const CHAIN_TURNS = 3;
  */
 const SLOW_POLL_MILLIS = 1;
 const MAX_UNPOLLED_MILLIS = 500;
+/** All turns of the first polls can include other work. */
+const MIN_MEASURED_TURNS = 8 * TURNS_PER_POLL;
 
 let sliceNumber = 0;
 let sliceEndMillis = 0;
@@ -39,7 +41,8 @@ let leftTurns = 0;
 let held: (() => void)[] | null = null;
 
 /** The shortest turn so far; longer ones include other work. */
-let emptyTurnMillis: number | undefined;
+let emptyTurnMillis = Infinity;
+let measuredTurns = 0;
 
 let readMillis = (): number => performance.now();
 
@@ -58,12 +61,11 @@ export function afterTurns(count: number, action: () => void): void {
 /** A timer does not show that the sockets were polled: Deno runs timers in every turn. */
 export function afterPoll(action: () => void): void {
   let left = TURNS_PER_POLL;
-  let lastMillis: number | undefined;
+  let lastMillis = -Infinity;
   setImmediate(function next() {
     const nowMillis = performance.now();
-    if (lastMillis !== undefined) {
-      emptyTurnMillis = Math.min(emptyTurnMillis ?? Infinity, nowMillis - lastMillis);
-    }
+    emptyTurnMillis = Math.min(emptyTurnMillis, nowMillis - lastMillis);
+    measuredTurns++;
     lastMillis = nowMillis;
     if (--left === 0) action();
     else setImmediate(next);
@@ -72,7 +74,8 @@ export function afterPoll(action: () => void): void {
 
 /** @returns the time of work between two polls: `usualMillis`, or more if empty turns are slow */
 export function millisPerPoll(usualMillis: number): number {
-  const millis = usualMillis * TURNS_PER_POLL * (emptyTurnMillis ?? 0) / SLOW_POLL_MILLIS;
+  if (measuredTurns < MIN_MEASURED_TURNS) return usualMillis;
+  const millis = usualMillis * TURNS_PER_POLL * emptyTurnMillis / SLOW_POLL_MILLIS;
   return Math.max(usualMillis, Math.min(millis, MAX_UNPOLLED_MILLIS));
 }
 

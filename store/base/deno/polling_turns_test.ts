@@ -41,19 +41,19 @@ Deno.test("work lasts longer between polls only if all empty turns were slow", a
   const { now } = performance;
   const found = [fresh.millisPerPoll(40)];
   try {
-    for (const turnMillis of [8, 0.125, 1 / 256, 8]) {
+    for (const turnMillis of [8, 8, 0.125, 1 / 256, 8]) {
       let millis = 0;
       performance.now = () => millis;
       let ticks = setImmediate(function tick() {
         millis += turnMillis;
         ticks = setImmediate(tick);
       });
-      await new Promise<void>((done) => fresh.afterPoll(done));
+      for (let poll = 0; poll < 4; poll++) await new Promise<void>((done) => fresh.afterPoll(done));
       clearImmediate(ticks);
       found.push(fresh.millisPerPoll(40));
     }
   } finally {
     performance.now = now;
   }
-  assert.deepEqual(found, [40, 500, 320, 40, 40]);
+  assert.deepEqual(found, [40, 40, 500, 320, 40, 40]);
 });
