@@ -162,7 +162,7 @@ iptables -S | grep -x -- '-P FORWARD DROP'`);
     await guest.shell("ufw disable; systemctl enable --now firewalld");
     // Repeated runs of `balsa check` would leave the agent's firewall-cmd too little time.
     await guest.shell(`grep --quiet 'to the zone trusted' \
-      <(journalctl --unit balsa-agent --follow --output cat 2>&1)`);
+      <(journalctl --unit balsa-agent --follow --no-tail --output cat 2>&1)`);
 
     const output = await shows(guest, "check", /^ok +firewall .* zone trusted of firewalld/m);
     await openPorts(guest, output);
