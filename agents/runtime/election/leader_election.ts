@@ -1,6 +1,6 @@
 /**
  * Leader election by a Lease among equal processes: acquire, renew, release. Stops leading if it
- * could not renew in time; `plan_leader.ts` decides.
+ * could not renew in time, except on the only server; `plan_leader.ts` decides.
  * Source: client-go tools/leaderelection (v1.36): leases of 15 s, renewed every 2 s.
  */
 import type { KubeObject } from "../../api/meta.ts";
@@ -47,7 +47,7 @@ export interface ElectionOptions extends Partial<LeaseTimes> {
 }
 
 export interface Leadership {
-  /** Resolves when the lease could not be renewed in time, or another candidate has it. */
+  /** Resolves when the lease was not renewed in time, and another candidate could have it. */
   readonly lost: Promise<void>;
   /** Stops renewing and releases the lease, so that another candidate can take it immediately. */
   resign(): Promise<void>;

@@ -40,7 +40,7 @@ export function runWhileLeading(
     let work: Work | null = null;
     void leadership.lost.then(() =>
       log("warn", `${name} stops here, because its Lease was not renewed in time`, {
-        advice: "check this machine's load, and the servers with balsa status",
+        advice: "check the Lease's holder, this machine's load, and balsa status",
       })
     );
 
