@@ -59,9 +59,26 @@ export function readForAutoscaler(request: AutoscalerRequest, client: Client): P
     const { resource, name } = request;
     return find(() => client.get<KubeObject>(resource, { namespace, name, subresource: "scale" }));
   }
-  return Promise.all(
-    request.queries.map((query) => find(async () => await ask(query, namespace, client))),
-  );
+  return readMetrics(request.queries, namespace, client);
+}
+
+/** One request at a time, as upstream, and one for equal queries: an autoscaler can have thousands. */
+async function readMetrics(
+  queries: readonly MetricQuery[],
+  namespace: string,
+  client: Client,
+): Promise<readonly Found<readonly KubeObject[]>[]> {
+  const keys = queries.map((query) => JSON.stringify(query));
+  const results = new Map<string, Found<readonly KubeObject[]>>();
+  for (const [index, key] of keys.entries()) {
+    if (!results.has(key)) {
+      results.set(
+        key,
+        await find(() => ask(queries[index], namespace, client)),
+      );
+    }
+  }
+  return keys.map((key) => results.get(key)!);
 }
 
 async function find<T>(read: () => Promise<T>): Promise<Found<T>> {
