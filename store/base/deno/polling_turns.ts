@@ -63,7 +63,7 @@ export function afterPoll(action: () => void): void {
   let left = TURNS_PER_POLL;
   let lastMillis = -Infinity;
   setImmediate(function next() {
-    const nowMillis = performance.now();
+    const nowMillis = readMillis();
     emptyTurnMillis = Math.min(emptyTurnMillis, nowMillis - lastMillis);
     measuredTurns++;
     lastMillis = nowMillis;

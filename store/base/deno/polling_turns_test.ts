@@ -38,22 +38,17 @@ Deno.test("sockets are read during a chain of turns", async () => {
 
 Deno.test("work lasts longer between polls only if all empty turns were slow", async () => {
   const fresh = await import("./polling_turns.ts?unmeasured");
-  const { now } = performance;
+  let millis = 0;
+  fresh.useSliceClock(() => millis);
   const found = [fresh.millisPerPoll(40)];
-  try {
-    for (const turnMillis of [8, 8, 0.125, 1 / 256, 8]) {
-      let millis = 0;
-      performance.now = () => millis;
-      let ticks = setImmediate(function tick() {
-        millis += turnMillis;
-        ticks = setImmediate(tick);
-      });
-      for (let poll = 0; poll < 4; poll++) await new Promise<void>((done) => fresh.afterPoll(done));
-      clearImmediate(ticks);
-      found.push(fresh.millisPerPoll(40));
-    }
-  } finally {
-    performance.now = now;
+  for (const turnMillis of [8, 8, 0.125, 1 / 256, 8]) {
+    let ticks = setImmediate(function tick() {
+      millis += turnMillis;
+      ticks = setImmediate(tick);
+    });
+    for (let poll = 0; poll < 4; poll++) await new Promise<void>((done) => fresh.afterPoll(done));
+    clearImmediate(ticks);
+    found.push(fresh.millisPerPoll(40));
   }
   assert.deepEqual(found, [40, 40, 500, 320, 40, 40]);
 });
