@@ -21,7 +21,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
 };
 
 /** The exit code of `timeout SECONDS PROGRAM` when it has ended the program. */
-const TIMED_OUT = 124;
+export const TIMED_OUT = 124;
 
 export function packageOf(program: string): string {
   return PACKAGES[program] ?? program;

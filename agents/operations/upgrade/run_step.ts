@@ -8,7 +8,7 @@ import { dirname } from "node:path";
 import { createHttpsClient } from "../../client/https.ts";
 import { sleep, systemClock } from "../../machine/clock.ts";
 import { messageOf } from "../../machine/log.ts";
-import { runProgram } from "../../machine/program.ts";
+import { runProgram, TIMED_OUT } from "../../machine/program.ts";
 import { replaceUnit, unitPath } from "../install/install.ts";
 import { linkCommand } from "../install/setup/command_link.ts";
 import { systemctl } from "../install/setup/systemctl.ts";
@@ -30,8 +30,6 @@ const SETTLE_MILLIS = 5_000;
 const WATCH_MILLIS = 600_000;
 const MAX_CRASHES = 2;
 const POLL_MILLIS = 500;
-/** The exit code of timeout(1). */
-const TIMED_OUT = 124;
 
 /** It can be repeated after a crash. */
 export async function runStep(step: Step, print: (line: string) => void): Promise<void> {

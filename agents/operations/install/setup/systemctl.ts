@@ -1,14 +1,12 @@
 /** Starts and stops the services of `balsa install`. */
 import { existsSync } from "node:fs";
-import { mustRun, runProgram } from "../../../machine/program.ts";
+import { mustRun, runProgram, TIMED_OUT } from "../../../machine/program.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import type { Role } from "../install.ts";
 
 /** On a busy machine a start can fail by its own timeouts; a wrong setting makes it fail quickly. */
 const QUICK_MILLIS = 20_000;
 const MAX_QUICK_FAILURES = 3;
-/** The exit code of timeout(1). */
-const TIMED_OUT = 124;
 
 /** Source: sd_booted(3). */
 export function hasSystemd(): boolean {
