@@ -2,7 +2,7 @@
  * The patterns that users bring, in schemas and in expressions: RE2 syntax as Go 1.26 reads it, run
  * in time proportional to the text times the size of the pattern.
  */
-import { RE2JS } from "@bufbuild/re2";
+import { RE2JS } from "re2js";
 import { TextCache } from "./text/text_cache.ts";
 
 export interface Regex {
@@ -15,14 +15,8 @@ export type RegexResult =
   | { readonly kind: "regex"; readonly regex: Regex }
   | { readonly kind: "error"; readonly message: string };
 
-/** Kinds of instruction in a compiled pattern. */
-export const ALT = 1;
-export const ALT_MATCH = 2;
-export const CAPTURE = 3;
-export const EMPTY_WIDTH = 4;
-export const FAIL = 5;
-export const MATCH = 6;
-export const NOP = 7;
+/** @returns the groups, with the whole match first and "" for an empty one; null = no match */
+export type GroupMatcher = (text: string) => readonly string[] | null;
 
 const cache = new TextCache<RegexResult>({ entries: 1000, chars: 512 * 1024 });
 
@@ -32,13 +26,46 @@ export function compileRegex(pattern: string): RegexResult {
   if (known !== undefined) return known;
   let result: RegexResult;
   try {
-    result = { kind: "regex", regex: new CompiledRegex(RE2JS.compile(respelled(pattern))) };
+    result = { kind: "regex", regex: regexOf(compile(respelled(pattern))) };
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     result = { kind: "error", message };
   }
   cache.set(pattern, result);
   return result;
+}
+
+function compile(pattern: string, flags = 0): RE2JS {
+  const compiled = RE2JS.compile(pattern, flags);
+  const engine: { prefilter: unknown; onepass: unknown } = compiled.re2();
+  // The prefilter can read the rest of the text for each match, which makes `findAll` quadratic.
+  engine.prefilter = null;
+  // This table takes 5 MB for `^\pL{1,256}$`, and the cache holds a thousand patterns.
+  engine.onepass = null;
+  return compiled;
+}
+
+function regexOf(compiled: RE2JS): Regex {
+  return {
+    test: (text) => compiled.test(text),
+    find(text, from) {
+      const matcher = compiled.matcher(text);
+      return matcher.find(from) ? [matcher.start(), matcher.end()] : null;
+    },
+  };
+}
+
+/**
+ * A case-insensitive pattern that a text must begin with.
+ * Errors: throws for an invalid pattern.
+ */
+export function compileGroups(pattern: string): GroupMatcher {
+  const compiled = compile(`^(?:${respelled(pattern)})`, RE2JS.CASE_INSENSITIVE);
+  const length = compiled.groupCount() + 1;
+  return (text) => {
+    const matcher = compiled.matcher(text);
+    return matcher.lookingAt() ? Array.from({ length }, (_, at) => matcher.group(at) ?? "") : null;
+  };
 }
 
 /** Long names of Unicode's general categories, without case and separators. */
@@ -57,7 +84,7 @@ const CATEGORIES: ReadonlyMap<string, string> = new Map(
  * The same pattern in the engine's syntax, which supports only the short names of character classes
  * (`\p{Letter}` is `\p{L}`), and rejects duplicate names of groups.
  */
-export function respelled(pattern: string): string {
+function respelled(pattern: string): string {
   const groups = new Set<string>();
   return pattern.replace(
     /\\([pP])\{(\^?)([\w -]+)\}|\\[^]|\(\?P?<(\w+)>/g,
@@ -74,107 +101,4 @@ export function respelled(pattern: string): string {
       return "(";
     },
   );
-}
-
-export type Program = ReturnType<RE2JS["re2"]>["prog"];
-
-/** A position in the pattern, and the start of its match. */
-interface Thread {
-  readonly pc: number;
-  readonly start: number;
-}
-
-class CompiledRegex implements Regex {
-  readonly #program: Program;
-
-  constructor(readonly compiled: RE2JS) {
-    this.#program = compiled.re2().prog;
-  }
-
-  test(text: string): boolean {
-    return this.compiled.test(text);
-  }
-
-  find(text: string, from: number): readonly [start: number, end: number] | null {
-    const program = this.#program;
-    let threads: Thread[] = [];
-    let found: readonly [number, number] | null = null;
-    for (let at = from; at <= text.length;) {
-      const rune = at < text.length ? text.codePointAt(at)! : -1;
-      const width = rune > 0xffff ? 2 : 1;
-      const context = emptyContext(text, at);
-      const seen = new Set<number>();
-      const ready: Thread[] = [];
-      for (const { pc, start } of threads) this.#follow(pc, start, context, seen, ready);
-      if (found === null) this.#follow(program.start, at, context, seen, ready);
-      const next: Thread[] = [];
-      for (const { pc, start } of ready) {
-        const instruction = program.getInst(pc);
-        if (instruction.op === MATCH) {
-          found = [start, at];
-          // The following threads have a lower priority.
-          break;
-        }
-        if (rune >= 0 && matchesRune(instruction, rune)) next.push({ pc: instruction.out, start });
-      }
-      if (found !== null && next.length === 0) return found;
-      threads = next;
-      at += width;
-    }
-    return found;
-  }
-
-  /** Adds the positions that can be reached without reading a character, in order of preference. */
-  #follow(pc: number, start: number, context: number, seen: Set<number>, into: Thread[]): void {
-    const pending = [pc];
-    while (pending.length > 0) {
-      const place = pending.pop()!;
-      if (seen.has(place)) continue;
-      seen.add(place);
-      const instruction = this.#program.getInst(place);
-      switch (instruction.op) {
-        case ALT:
-        case ALT_MATCH:
-          pending.push(instruction.arg, instruction.out);
-          break;
-        case CAPTURE:
-        case NOP:
-          pending.push(instruction.out);
-          break;
-        case EMPTY_WIDTH:
-          if ((instruction.arg & ~context) === 0) pending.push(instruction.out);
-          break;
-        case FAIL:
-          break;
-        default:
-          into.push({ pc: place, start });
-      }
-    }
-  }
-}
-
-const RUNE_ANY = 10;
-const RUNE_ANY_NOT_NEWLINE = 11;
-
-export function matchesRune(instruction: ReturnType<Program["getInst"]>, rune: number): boolean {
-  if (instruction.op === RUNE_ANY) return true;
-  if (instruction.op === RUNE_ANY_NOT_NEWLINE) return rune !== 10;
-  return instruction.matchRune(rune);
-}
-
-/** The empty matches between two characters: line and text ends, word boundaries. */
-export function emptyContext(text: string, at: number): number {
-  const before = at > 0 ? text.charCodeAt(at - 1) : -1;
-  const after = at < text.length ? text.charCodeAt(at) : -1;
-  let context = 0;
-  if (before === 10 || before < 0) context |= 1;
-  if (after === 10 || after < 0) context |= 2;
-  if (before < 0) context |= 4;
-  if (after < 0) context |= 8;
-  return context | (isWord(before) === isWord(after) ? 32 : 16);
-}
-
-function isWord(code: number): boolean {
-  return code >= 48 && code <= 57 || code >= 65 && code <= 90 || code === 95 ||
-    code >= 97 && code <= 122;
 }

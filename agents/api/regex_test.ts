@@ -1,6 +1,7 @@
 /** Tests that patterns match like Go's regexp, not like JavaScript's RegExp. */
 import assert from "node:assert/strict";
-import { compileRegex } from "./regex.ts";
+import process from "node:process";
+import { compileGroups, compileRegex } from "./regex.ts";
 
 const MATCHES: readonly (readonly [pattern: string, text: string, matches: boolean])[] = [
   ["^(?i)(Debug|Info)?$", "dEBUG", true],
@@ -19,6 +20,7 @@ const MATCHES: readonly (readonly [pattern: string, text: string, matches: boole
   ["^\\p{Lu}\\p{Letter}+$", "Über", true],
   ["^\\p{greek}$", "λ", true],
   ["(?P<n>a)(?<n>b)", "ab", true],
+  ["^{+a}?$", "{{a", true],
   // `$` matches only at the end of the text, not before a last line break.
   ["^a$", "a\n", false],
 ];
@@ -45,4 +47,42 @@ Deno.test("regular expressions: rejects syntax that only JavaScript has, with Go
     const compiled = compileRegex(pattern);
     assert.equal(compiled.kind === "error" && compiled.message, wanted, pattern);
   }
+});
+
+const GROUPS: readonly (readonly [pattern: string, text: string])[] = [
+  ["/something(/|$)(.*)", "/something/a/b"],
+  ["/something(/|$)(.*)", "/Something"],
+  ["/something(/|$)(.*)", "/somethingelse"],
+  ["/(api|app)/v([0-9]+)", "/API/v17/x"],
+  ["/a(b)?(c)?", "/ac"],
+  ["/(.*?)/(.*)", "/x/y/z"],
+  ["/x|/xy", "/xy"],
+  ["/(a*)*b", `/${"a".repeat(40)}`],
+  ["/([^/]+)/?$", "/one/"],
+];
+
+Deno.test("regular expressions: capture groups match those of JavaScript's RegExp", () => {
+  for (const [pattern, text] of GROUPS) {
+    const expected = text.length > 40 ? null : new RegExp(`^(?:${pattern})`, "i").exec(text);
+    const groups = expected === null ? null : Array.from(expected, (one) => one ?? "");
+    assert.deepEqual(compileGroups(pattern)(text), groups, `${pattern} on ${text}`);
+  }
+});
+
+Deno.test("regular expressions: rejects invalid and non-linear patterns", () => {
+  for (const pattern of ["/(", "/(?=a)", "/(a)\\1"]) assert.throws(() => compileGroups(pattern));
+});
+
+Deno.test("regular expressions: an alternative that never matches does not slow down each search", () => {
+  const text = "ba".repeat(40_000);
+  const [plain, withAlternative] = ["[ac]", "bx.y|a"].map((pattern) => {
+    const compiled = compileRegex(pattern);
+    assert(compiled.kind === "regex");
+    const start = process.threadCpuUsage();
+    for (let at = 0; at < text.length; at += 2) {
+      assert.equal(compiled.regex.find(text, at)![0], at + 1);
+    }
+    return process.threadCpuUsage(start).user;
+  });
+  assert(withAlternative < 15 * plain, `${withAlternative} and ${plain} µs`);
 });

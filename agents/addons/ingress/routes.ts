@@ -8,8 +8,7 @@ import type { Block } from "../../api/ip.ts";
 import type { Cors } from "./cors.ts";
 import type { BackendProtocol, Timeouts } from "./http/backends.ts";
 import type { BackendTls } from "./http/dial.ts";
-import { compileRegex } from "../../api/regex.ts";
-import { compileGroups, type GroupMatcher } from "../../api/regex_groups.ts";
+import { compileGroups, compileRegex, type GroupMatcher } from "../../api/regex.ts";
 import { cookieOf } from "./http/fields.ts";
 
 export interface PathMatch {
