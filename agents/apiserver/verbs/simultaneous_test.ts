@@ -114,3 +114,26 @@ apiTest("a create that waits for its turn does not outlive its definition", asyn
   const url = "/apis/example.com/v1/things";
   assert.equal(await createDuringDelete(api, url, type, `${CRDS}/${name}`), 405);
 });
+
+apiTest("an apply keeps a write that is made during any of its pauses", async (api) => {
+  for (let pause = 1;; pause++) {
+    const name = `m${pause}`;
+    const apply = (by: string, data: object) =>
+      api.ask("PATCH", `${MAPS}/${name}?fieldManager=${by}`, map(name, data), APPLY);
+    await apply("git", { removed: "a" });
+    let pauses = 0;
+    api.clock.turns = {
+      isSpent: true,
+      async next() {
+        if (++pauses < pause) return;
+        api.clock.turns = UNLIMITED_TURNS;
+        await apply("other", { kept: "b" });
+      },
+    };
+    await apply("git", { added: "c" });
+    api.clock.turns = UNLIMITED_TURNS;
+    if (pauses < pause) return assert(pauses >= 20, `only ${pauses} pauses`);
+    const { data, metadata } = (await api.ask("GET", `${MAPS}/${name}`)).json;
+    assert.deepEqual([data, metadata.managedFields.length], [{ added: "c", kept: "b" }, 2]);
+  }
+});

@@ -83,7 +83,10 @@ const OBJECT_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
 
 /** Applies a configuration to an object whose managers have its API version. */
 export function applyConfig(parts: ApplyParts): ApplyOutcome {
-  return applyInVersions(parts, NO_VERSIONS).next().value as ApplyOutcome;
+  for (const steps = applyInVersions(parts, NO_VERSIONS);;) {
+    const { done, value } = steps.next();
+    if (done) return value;
+  }
 }
 
 /** Applies a configuration to an object whose managers can have other API versions. */
@@ -110,9 +113,12 @@ function* apply(parts: ApplyParts, versions: OtherVersions): Converting<ApplyOut
   const isDoubled = hasSecondEntry([...unread]);
   read((entry) => isDoubled || concerns(entry, manager, EMPTY_SET));
   const last = managers.get(id);
+  yield;
   let needsMerge = live !== null;
   const fields = difference(fieldsOf(shape, config, () => needsMerge = true), UNOWNED);
+  yield;
   const merged = needsMerge ? mergeValues(shape, base, config) : config;
+  yield;
   setFields(managers, { ...manager, time, fields });
   // Usually a manager applies the same fields again.
   const isPruned = last !== undefined &&
@@ -122,6 +128,7 @@ function* apply(parts: ApplyParts, versions: OtherVersions): Converting<ApplyOut
   const next = isPruned
     ? yield* prune({ apiVersion, shape, versions, merged, last, managers })
     : merged;
+  yield;
   // A new object has no other managers.
   const compared = compareValues(shape, live === null ? next : base, next);
   const taken = takenBy(compared);
@@ -134,6 +141,7 @@ function* apply(parts: ApplyParts, versions: OtherVersions): Converting<ApplyOut
     const isForced = parts.force || isAllowed(parts, conflicts);
     if (!isForced) return { kind: "conflict", conflicts: refusedOf(parts, conflicts) };
   }
+  yield;
   takeFromOthers(managers, id, takenByVersion(taken, changes));
   const stored = parts.isTidy && !isPruned ? next : decoded(parts, next);
   const tidy = parts.shape === undefined ? withoutNotedFields(parts.typeName, stored) : stored;
@@ -146,6 +154,7 @@ function* apply(parts: ApplyParts, versions: OtherVersions): Converting<ApplyOut
     // Defaulting and validation see the empty fields; the managers keep their timestamps.
     return { kind: "applied", object: { ...stored, metadata: live.metadata } };
   }
+  yield;
   return {
     kind: "applied",
     object: withManagers(stored, formatManagers(managers, [...unread]), parts),

@@ -41,21 +41,25 @@ export function* prune(parts: PruneParts): Converting<Json> {
   const whole = yield* convert(merged, apiVersion, lastVersion);
   const lastNamed = withStructs(shape, last.fields);
   const wholeSet = namedFields(shape, whole);
+  yield;
   let pruned = removeFields(shape, whole, lastNamed);
   // Removing an item also removes the unowned items below it, so only the last fields can go.
   let gone = intersection(wholeSet, lastNamed);
   let emptied = EMPTY_SET;
   for (const [version, owned] of ownedByVersion(parts, lastVersion)) {
     if (isEmptySet(gone)) break;
+    yield;
     const restored = restore(shapeOf(version), owned, {
       whole: version === lastVersion ? whole : yield* convert(merged, apiVersion, version),
       pruned: yield* convert(pruned, lastVersion, version),
     });
     pruned = yield* convert(restored, version, lastVersion);
+    yield;
     gone = difference(gone, namedFields(shape, pruned));
     emptied = union(emptied, intersection(gone, namedFields(shape, withNullLists(pruned))));
   }
   if (isEmptySet(gone)) return merged;
+  yield;
   // A list that another manager owns as a whole stays if it has items without an owner.
   let result = removeFields(shape, whole, difference(gone, emptied));
   if (!isEmptySet(emptied)) {

@@ -14,8 +14,11 @@ export interface ConversionRequest {
   readonly apiVersion: string;
 }
 
-/** A computation that is resumed with the converted objects of each request. */
-export type Converting<Result> = Generator<ConversionRequest, Result, readonly Json[]>;
+/**
+ * A computation that is resumed with the converted objects of each request. It yields nothing between
+ * two passes over the object, where its caller can let other requests run.
+ */
+export type Converting<Result> = Generator<ConversionRequest | undefined, Result, readonly Json[]>;
 
 /**
  * The shapes of the managers' versions other than the request's. The fields of a version that no

@@ -145,7 +145,7 @@ async function appliedTo(
   const parts = partsOf(deps.clock, target, { ...call, live });
   const { apiVersion } = parts.manager;
   const versions = otherVersionsOf(deps, { resource, apiVersion }, live.metadata.managedFields);
-  const outcome = await runConverting(deps, resource, applyInVersions(parts, versions));
+  const outcome = await runConverting(deps, target, applyInVersions(parts, versions));
   return draftOfOutcome(target, parts, outcome);
 }
 

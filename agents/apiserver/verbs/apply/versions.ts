@@ -1,4 +1,5 @@
 /** The API versions of an object's managers: their rows, and conversions to them. */
+import type { CallTarget } from "../../../api/call.ts";
 import { copyJson } from "../../../api/json_values.ts";
 import type { KubeObject, ManagedFieldsEntry } from "../../../api/meta.ts";
 import { adaptEntries } from "../../../api/patch/apply/adapt.ts";
@@ -14,6 +15,7 @@ import { apiVersionOf } from "../../../api/resource_names.ts";
 import { findResource } from "../../../api/resources.ts";
 import { checkDecoded } from "../../../api/schema/strict.ts";
 import { type ConversionDependencies, convertObjects } from "../../custom/webhook.ts";
+import { isTurnSpent, nextStage } from "../../stages.ts";
 import { toOtherVersion } from "../../storage/other_version.ts";
 
 type Served = Pick<ConversionDependencies, "served">;
@@ -73,12 +75,16 @@ export function withAdaptedFields(
 /** Runs a computation with the conversions that it requests. Errors: rejects with ApiError 500. */
 export async function runConverting<Result>(
   deps: ConversionDependencies,
-  resource: Resource,
+  target: CallTarget,
   steps: Converting<Result>,
 ): Promise<Result> {
-  let step = steps.next();
-  while (!step.done) step = steps.next(await convert(deps, resource, step.value));
-  return step.value;
+  for (let step = steps.next();;) {
+    if (isTurnSpent(deps)) await nextStage(deps, target);
+    if (step.done) return step.value;
+    step = step.value === undefined
+      ? steps.next()
+      : steps.next(await convert(deps, target.resource, step.value));
+  }
 }
 
 function convert(
