@@ -14,6 +14,8 @@ export interface DocumentForms {
   readonly text: string;
   /** Of a lazy document, after a member was read. */
   tree: FieldsV1 | null;
+  /** Levels of nested objects, after they were counted. */
+  depth: number | null;
 }
 
 /** Not enumerable, so that only this file sees it. */
@@ -38,7 +40,7 @@ export function knownDocument(text: string): FieldsV1 | undefined {
 export function sharedDocument(text: string, build: () => FieldsV1): FieldsV1 {
   let document = knownDocument(text);
   if (document === undefined) {
-    const value: DocumentForms = { text, tree: null };
+    const value: DocumentForms = { text, tree: null, depth: null };
     document = Object.freeze(Object.defineProperty(build(), FORMS, { value }));
     documents.set(text, new WeakRef(document));
     unused.register(document, text);

@@ -1,7 +1,9 @@
 /** Tests of shared `fieldsV1` documents: they behave as plain JSON wherever they are read. */
 import assert from "node:assert/strict";
-import { documentText } from "./field_documents.ts";
+import fc from "fast-check";
+import { documentText, formsOf, lazyDocument } from "./field_documents.ts";
 import { copyJson } from "./json_values.ts";
+import { isDeeperThan } from "./nesting.ts";
 import { formatFields, parseFields } from "./patch/apply/field_set.ts";
 import { applyJsonPatch } from "./patch/json_patch.ts";
 import { decodeObject } from "./schema/protobuf.ts";
@@ -39,4 +41,18 @@ Deno.test("field documents: a JSON patch changes only the place that it names", 
   const changed = { "f:data": { ...TREE["f:data"], "f:b": { "f:c": {} } } };
   assert.deepEqual(outcome, { kind: "patched", value: objectWith(changed) });
   assert.deepEqual(shared(), TREE);
+});
+
+Deno.test("field documents: one has the depth of its tree, and is not parsed to count it", () => {
+  const name = fc.string({ unit: fc.constantFrom(...'{}[]"\\a') });
+  fc.assert(fc.property(fc.dictionary(name, fc.jsonValue({ maxDepth: 4 })), (tree) => {
+    const document = lazyDocument(JSON.stringify(tree), Object.keys(tree));
+    for (let levels = 0; levels < 12; levels++) {
+      assert.equal(
+        isDeeperThan(objectWith(document), levels),
+        isDeeperThan(objectWith(tree), levels),
+      );
+    }
+    assert.equal(formsOf(document)!.tree, null);
+  }));
 });

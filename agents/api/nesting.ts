@@ -2,6 +2,7 @@
  * PURE. Limits of the nesting of JSON values. Copying, validating and encoding are recursive, and
  * the stack ends long before the 10,000 levels that upstream accepts.
  */
+import { formsOf } from "./field_documents.ts";
 import type { Json } from "./patch/outcome.ts";
 
 /** Maximum number of nested arrays and objects in a request, and in an object that is written. */
@@ -22,9 +23,30 @@ export function isDeeperThan(value: Json, levels: number): boolean {
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++) if (isDeeperThan(value[i], levels - 1)) return true;
   } else {
-    for (const name in value) if (isDeeperThan(value[name], levels - 1)) return true;
+    for (const name in value) {
+      // Reading the members of a shared document would parse it.
+      const forms = name === "fieldsV1" ? formsOf(value[name]) : undefined;
+      const isDeeper = forms === undefined
+        ? isDeeperThan(value[name], levels - 1)
+        : (forms.depth ??= depthOfText(forms.text)) >= levels;
+      if (isDeeper) return true;
+    }
   }
   return false;
+}
+
+/** @param json valid */
+function depthOfText(json: string): number {
+  let [depth, deepest, isQuoted] = [0, 0, false];
+  for (let at = 0; at < json.length; at++) {
+    const char = json[at];
+    if (char === "\\") at++;
+    else if (char === '"') isQuoted = !isQuoted;
+    else if (isQuoted) continue;
+    else if (char === "{" || char === "[") deepest = Math.max(deepest, ++depth);
+    else if (char === "}" || char === "]") depth--;
+  }
+  return deepest;
 }
 
 /**
