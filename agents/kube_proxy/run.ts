@@ -10,7 +10,7 @@ import { serviceCidrs } from "../api/rows/networking.ts";
 import { parseMillis } from "../api/time.ts";
 import type { EndpointSlice, Node, Service, ServiceCIDR } from "../api/types.ts";
 import type { Client } from "../client/client.ts";
-import type { Clock } from "../machine/clock.ts";
+import { type Clock, turnsOf } from "../machine/clock.ts";
 import { type Change, Informer } from "../client/informer.ts";
 import { objectKey, parseObjectKey } from "../client/lister.ts";
 import { type Log, logOnce, messageOf } from "../machine/log.ts";
@@ -31,6 +31,7 @@ const SELECTOR = "!service.kubernetes.io/service-proxy-name,!service.kubernetes.
 const SERVICE_LABEL = "kubernetes.io/service-name";
 const CHANGED_ANNOTATION = "endpoints.kubernetes.io/last-change-trigger-time";
 const BY_SERVICE = "service";
+const TENANT = { user: { name: "kube-proxy" }, namespace: "" };
 /**
  * Rules that lag the observed state for this long are unhealthy: two of upstream's sync periods.
  */
@@ -284,10 +285,13 @@ class KubeProxy implements RunningKubeProxy {
     this.#mustReplace = false;
     this.#changed = new Set();
     this.#triggers = [];
+    const turns = turnsOf(clock);
+    if (turns.isSpent) await turns.next(TENANT);
     const plans = new Map(Array.from(keys, (key) => [key, this.#plan(key)]));
     if (logsPlans()) {
       for (const [key, plan] of plans) logPlan(this.#config.log, "kube-proxy", key, describe(plan));
     }
+    if (turns.isSpent) await turns.next(TENANT);
     try {
       if (kind === "full") await dataPlane.replace(this.#nodePlan.network, plans);
       else await dataPlane.change(plans);

@@ -231,3 +231,19 @@ Deno.test("verbosity 2 logs the rules of each changed Service", async () => {
     assert.deepEqual(logged, ["forward 10.96.0.1 port 80/TCP (endpoints: 2)", "remove rules"]);
   });
 });
+
+Deno.test("a change while a sync waits for its turn reaches the rules", async () => {
+  await withProxy(async ({ api, clock, plane, proxy, seen }) => {
+    let endpoints = 3;
+    const change = () => api.update(endpointSlices, slice("web", endpoints++)).then(seen);
+    clock.turns = {
+      isSpent: true,
+      async next({ user }) {
+        if (user.name === "kube-proxy" && endpoints <= 5) await change();
+      },
+    };
+    await change();
+    await proxy.whenSynced();
+    assert.deepEqual(plane.log.slice(1), ["change default/web=4", "change default/web=5"]);
+  });
+});

@@ -2,6 +2,7 @@
  * PURE. The current rules of one IP family, stored here instead of being read from the kernel, and
  * the smallest update to the desired ones.
  */
+import { equalJson } from "../../api/json_values.ts";
 import type { Family, Frontend, ServiceChanges, ServiceRules } from "../data_plane.ts";
 import { type Container, familyOf } from "./base_table.ts";
 import {
@@ -148,11 +149,12 @@ export class Ruleset {
       (claims.size === 1 ? claims.keys().next().value : [...claims.keys()].sort()[0]);
     const before = this.#installed.get(key);
     const now = owner === undefined ? undefined : claims!.get(owner);
+    if (now === undefined) this.#installed.delete(key);
+    else this.#installed.set(key, now);
+    if (equalJson(before, now)) return now ?? null;
     const [old, next] = [before, now].map((one) => one && this.#render(one));
     if (old !== undefined) this.#releaseAll(old);
     if (next !== undefined) this.#useAll(next);
-    if (now === undefined) this.#installed.delete(key);
-    else this.#installed.set(key, now);
     compareElements(old?.elements ?? [], next?.elements ?? [], changes);
     return now ?? null;
   }

@@ -251,3 +251,15 @@ Deno.test("rules of Services have no comments, which nft would limit to 128 byte
   assert.match(commands, /10\.96\.0\.1/);
   assert.doesNotMatch(commands, /comment/);
 });
+
+Deno.test("a change to one port of a Service does not render its other ports", () => {
+  const rendered = new Set<number>();
+  const ruleset = new Ruleset(4, (one) => {
+    rendered.add(one.port);
+    return renderFrontend(one);
+  });
+  changesOf(ruleset, "default/web", rulesOf(frontend(), frontend({ port: 81 })));
+  rendered.clear();
+  changesOf(ruleset, "default/web", rulesOf(frontend(), frontend({ port: 81, targets: [] })));
+  assert.deepEqual([...rendered], [81]);
+});
