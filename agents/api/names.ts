@@ -134,19 +134,21 @@ export function checkQualifiedName(value: string): string[] {
 }
 
 function qualifiedNameProblems(value: string): string[] {
-  const parts = value.split("/");
+  const slash = value.indexOf("/");
   const rule = () => patternMessage(LABEL_KEY_RULE, LABEL_KEY, "MyName", "my.name", "123-abc");
-  if (parts.length > 2) {
+  if (value.includes("/", slash + 1)) {
     return [
       `a valid label key ${rule()} with an optional DNS subdomain prefix and '/' ` +
       "(e.g. 'example.com/MyName')",
     ];
   }
   const problems: string[] = [];
-  const name = parts[parts.length - 1];
-  if (parts.length === 2) {
-    if (parts[0] === "") problems.push("prefix part must be non-empty");
-    else problems.push(...checkDns1123Subdomain(parts[0]).map((text) => `prefix part ${text}`));
+  const name = value.slice(slash + 1);
+  if (slash === 0) problems.push("prefix part must be non-empty");
+  else if (slash > 0) {
+    for (const text of checkDns1123Subdomain(value.slice(0, slash))) {
+      problems.push(`prefix part ${text}`);
+    }
   }
   if (name === "") problems.push("name part must be non-empty");
   else if (exceeds(name, 63)) problems.push(`name part ${tooLong(63, "bytes")}`);
