@@ -137,3 +137,21 @@ apiTest("an apply keeps a write that is made during any of its pauses", async (a
     assert.deepEqual([data, metadata.managedFields.length], [{ added: "c", kept: "b" }, 2]);
   }
 });
+
+apiTest(
+  "an apply succeeds beside a steady flow of patches, if each stage takes a turn",
+  async (api) => {
+    const apply = (data: object) =>
+      api.ask("PATCH", `${MAPS}/one?fieldManager=m`, map("one", data), APPLY);
+    await apply({ removed: "a" });
+    api.clock.turns = { isSpent: true, next: () => setImmediate() };
+    let [patches, isApplied] = [0, false];
+    const applying = apply({ added: "b" }).finally(() => isApplied = true);
+    while (!isApplied && ++patches < 30) {
+      await api.ask("PATCH", `${MAPS}/one`, { data: { count: `${patches}` } }, MERGE);
+    }
+    assert.equal((await applying).status, 200);
+    assert(patches < 10, `${patches}`);
+    api.clock.turns = UNLIMITED_TURNS;
+  },
+);

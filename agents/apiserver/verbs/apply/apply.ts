@@ -53,8 +53,8 @@ export async function applyObject(
   return await changeOrCreate(deps, target, {
     options,
     change: () =>
-      changeObject(deps, target, options, async (live) => {
-        const draft = await appliedTo(deps, target, { ...call, ...checked }, live);
+      changeObject(deps, target, options, async (live, isRetry) => {
+        const draft = await appliedTo(deps, target, { ...call, ...checked, isRetry }, live);
         // An unchanged resourceVersion means "the current one": only one in the configuration is a
         // precondition.
         draft.metadata.resourceVersion = checked.config.metadata.resourceVersion;
@@ -137,7 +137,7 @@ export function appliedDraft(clock: Clock, target: CallTarget, call: DraftCall):
 async function appliedTo(
   deps: WriteDependencies,
   target: CallTarget,
-  call: ApplyCall & CheckedConfig,
+  call: ApplyCall & CheckedConfig & { readonly isRetry: boolean },
   current: KubeObject,
 ): Promise<KubeObject> {
   const { resource } = target;
@@ -145,7 +145,9 @@ async function appliedTo(
   const parts = partsOf(deps.clock, target, { ...call, live });
   const { apiVersion } = parts.manager;
   const versions = otherVersionsOf(deps, { resource, apiVersion }, live.metadata.managedFields);
-  const outcome = await runConverting(deps, target, applyInVersions(parts, versions));
+  // A retry with more stages than a patch would lose against each of a steady flow of patches.
+  const pausesAs = call.isRetry ? undefined : target;
+  const outcome = await runConverting(deps, resource, applyInVersions(parts, versions), pausesAs);
   return draftOfOutcome(target, parts, outcome);
 }
 

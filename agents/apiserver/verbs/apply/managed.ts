@@ -13,6 +13,7 @@ import type { KubeObject, ManagedFieldsEntry } from "../../../api/meta.ts";
 import { trackUpdate, type UpdateParts, withoutManagers } from "../../../api/patch/apply/apply.ts";
 import { compareInVersions, type OtherVersions } from "../../../api/patch/apply/versions.ts";
 import { BadValue } from "../../../api/patch/apply/walk.ts";
+import type { Resource } from "../../../api/resource.ts";
 import { ApiError } from "../../../api/status.ts";
 import type { ConversionDependencies } from "../../custom/webhook.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
@@ -61,7 +62,7 @@ export function trackDraft(deps: ConversionDependencies, parts: DraftParts): voi
   const entries = sent?.length ? sent : old.metadata.managedFields;
   const versions = otherVersionsOf(deps, { resource, apiVersion: manager.apiVersion }, entries);
   if (versions.size === 0 || equalJson(draft, old)) return setManagers(draft, trackUpdate(update));
-  return changesIn(deps, target, versions, update)
+  return changesIn(deps, resource, versions, update)
     .then((changes) => setManagers(draft, trackUpdate({ ...update, changes })));
 }
 
@@ -77,13 +78,13 @@ function setManagers(draft: KubeObject, entries: readonly ManagedFieldsEntry[] |
  */
 async function changesIn(
   deps: ConversionDependencies,
-  target: CallTarget,
+  resource: Resource,
   versions: OtherVersions,
   { old, next }: UpdateParts,
 ): Promise<UpdateParts["changes"]> {
   const steps = compareInVersions(versions, withoutManagers(old!), withoutManagers(next));
   try {
-    return await runConverting(deps, target, steps);
+    return await runConverting(deps, resource, steps);
   } catch (error) {
     if (error instanceof ApiError || error instanceof BadValue) return undefined;
     throw error;

@@ -1,5 +1,4 @@
 /** The API versions of an object's managers: their rows, and conversions to them. */
-import type { CallTarget } from "../../../api/call.ts";
 import { copyJson } from "../../../api/json_values.ts";
 import type { KubeObject, ManagedFieldsEntry } from "../../../api/meta.ts";
 import { adaptEntries } from "../../../api/patch/apply/adapt.ts";
@@ -14,6 +13,7 @@ import type { Resource } from "../../../api/resource.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { findResource } from "../../../api/resources.ts";
 import { checkDecoded } from "../../../api/schema/strict.ts";
+import type { Tenant } from "../../../machine/turns/budget.ts";
 import { type ConversionDependencies, convertObjects } from "../../custom/webhook.ts";
 import { isTurnSpent, nextStage } from "../../stages.ts";
 import { toOtherVersion } from "../../storage/other_version.ts";
@@ -72,18 +72,23 @@ export function withAdaptedFields(
   return { ...object, metadata: { ...object.metadata, managedFields } };
 }
 
-/** Runs a computation with the conversions that it requests. Errors: rejects with ApiError 500. */
+/**
+ * Runs a computation with the conversions that it requests.
+ * @param pausesAs absent = it does not wait for the thread's budget between its steps
+ * Errors: rejects with ApiError 500.
+ */
 export async function runConverting<Result>(
   deps: ConversionDependencies,
-  target: CallTarget,
+  resource: Resource,
   steps: Converting<Result>,
+  pausesAs?: Tenant,
 ): Promise<Result> {
   for (let step = steps.next();;) {
-    if (isTurnSpent(deps)) await nextStage(deps, target);
+    if (pausesAs !== undefined && isTurnSpent(deps)) await nextStage(deps, pausesAs);
     if (step.done) return step.value;
     step = step.value === undefined
       ? steps.next()
-      : steps.next(await convert(deps, target.resource, step.value));
+      : steps.next(await convert(deps, resource, step.value));
   }
 }
 
