@@ -2,7 +2,7 @@
  * The patterns that users bring, in schemas and in expressions: RE2 syntax as Go 1.26 reads it, run
  * in time proportional to the text times the size of the pattern.
  */
-import { RE2JS } from "re2js";
+import { RE2JS, RE2JSSyntaxException } from "re2js";
 import { TextCache } from "./text/text_cache.ts";
 
 export interface Regex {
@@ -80,17 +80,24 @@ const CATEGORIES: ReadonlyMap<string, string> = new Map(
     "Nd punct P lc LC").match(/\S+ \S+/g)!.map((pair) => pair.split(" ") as [string, string]),
 );
 
+/** Unicode properties that the engine supports, and Go does not. */
+const PROPERTIES = new Set(["alphabetic", "dash", "emoji", "lowercase", "math", "uppercase"]);
+
 /**
  * The same pattern in the engine's syntax, which supports only the short names of character classes
  * (`\p{Letter}` is `\p{L}`), and rejects duplicate names of groups.
+ * Errors: throws for a class that Go does not have.
  */
 function respelled(pattern: string): string {
   const groups = new Set<string>();
   return pattern.replace(
-    /\\([pP])\{(\^?)([\w -]+)\}|\\[^]|\(\?P?<(\w+)>/g,
+    /\\Q[^]*?(?:\\E|$)|\\([pP])\{(\^?)([\w -]+)\}|\\[^]|\(\?P?<(\w+)>/g,
     (found, letter?: string, not?: string, name = "", group?: string) => {
       if (letter !== undefined) {
         const plain = name.replace(/[_ -]/g, "").toLowerCase();
+        if (PROPERTIES.has(plain)) {
+          throw new RE2JSSyntaxException("invalid character class range", found);
+        }
         const known = CATEGORIES.get(plain) ?? plain.charAt(0).toUpperCase() + plain.slice(1);
         return `\\${letter}{${not}${known}}`;
       }

@@ -20,6 +20,9 @@ const MATCHES: readonly (readonly [pattern: string, text: string, matches: boole
   ["^\\p{Lu}\\p{Letter}+$", "Über", true],
   ["^\\p{greek}$", "λ", true],
   ["(?P<n>a)(?<n>b)", "ab", true],
+  ["^\\Q\\p{math}\\E$", "\\p{math}", true],
+  // Stored schemas can have this; re2js 2.12 rejects more than 250 levels.
+  [`${"(".repeat(900)}a${")".repeat(900)}`, "a", true],
   ["^{+a}?$", "{{a", true],
   // `$` matches only at the end of the text, not before a last line break.
   ["^a$", "a\n", false],
@@ -40,6 +43,7 @@ Deno.test("regular expressions: rejects syntax that only JavaScript has, with Go
     ["(a)\\1", "error parsing regexp: invalid escape sequence: `\\1`"],
     ["\\u0041", "error parsing regexp: invalid escape sequence: `\\u`"],
     ["(a", "error parsing regexp: missing closing ): `(a`"],
+    ["\\p{Emoji}", "error parsing regexp: invalid character class range: `\\p{Emoji}`"],
     ["a{1001}", "error parsing regexp: invalid repeat count: `{1001}`"],
     ["\\p{Klingon}", "error parsing regexp: invalid character class range: `\\p{Klingon}`"],
   ];
