@@ -115,12 +115,14 @@ apiTest("a create that waits for its turn does not outlive its definition", asyn
   assert.equal(await createDuringDelete(api, url, type, `${CRDS}/${name}`), 405);
 });
 
-apiTest("an apply keeps a write that is made during any of its pauses", async (api) => {
+const LARGE = Object.fromEntries(Array.from({ length: 2_000 }, (_, index) => [`k${index}`, ""]));
+
+apiTest("a large apply keeps a write that is made during any of its pauses", async (api) => {
   for (let pause = 1;; pause++) {
     const name = `m${pause}`;
     const apply = (by: string, data: object) =>
       api.ask("PATCH", `${MAPS}/${name}?fieldManager=${by}`, map(name, data), APPLY);
-    await apply("git", { removed: "a" });
+    await apply("git", LARGE);
     let pauses = 0;
     api.clock.turns = {
       isSpent: true,
@@ -139,11 +141,11 @@ apiTest("an apply keeps a write that is made during any of its pauses", async (a
 });
 
 apiTest(
-  "an apply succeeds beside a steady flow of patches, if each stage takes a turn",
+  "a large apply succeeds beside a steady flow of patches, if each stage takes a turn",
   async (api) => {
     const apply = (data: object) =>
       api.ask("PATCH", `${MAPS}/one?fieldManager=m`, map("one", data), APPLY);
-    await apply({ removed: "a" });
+    await apply(LARGE);
     api.clock.turns = { isSpent: true, next: () => setImmediate() };
     let [patches, isApplied] = [0, false];
     const applying = apply({ added: "b" }).finally(() => isApplied = true);

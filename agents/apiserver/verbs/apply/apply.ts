@@ -14,6 +14,7 @@ import {
 } from "../../../api/patch/apply/apply.ts";
 import { checkAs } from "../../../api/schema/strict.ts";
 import { ApiError, applyConflict, badRequest, conflict, invalid } from "../../../api/status.ts";
+import { countValues } from "../../../api/value_count.ts";
 import type { Clock } from "../../interfaces.ts";
 import { copyJson, equalJson } from "../../../api/json_values.ts";
 import { warn } from "../../admission/admission.ts";
@@ -27,6 +28,9 @@ import { formatTime } from "../meta_rules.ts";
 import { changeObject, refuseOtherName } from "../update.ts";
 import { otherVersionsOf, runConverting, withAdaptedFields } from "./versions.ts";
 import { nextStage } from "../../stages.ts";
+
+/** An apply with fewer values fits into a turn, and stays together with the other writes of its stage. */
+const MIN_PAUSING_VALUES = 2_000;
 
 export interface ApplyCall {
   readonly config: unknown;
@@ -145,8 +149,9 @@ async function appliedTo(
   const parts = partsOf(deps.clock, target, { ...call, live });
   const { apiVersion } = parts.manager;
   const versions = otherVersionsOf(deps, { resource, apiVersion }, live.metadata.managedFields);
+  const isLarge = countValues([live, call.config]) >= MIN_PAUSING_VALUES;
   // A retry with more stages than a patch would lose against each of a steady flow of patches.
-  const pausesAs = call.isRetry ? undefined : target;
+  const pausesAs = isLarge && !call.isRetry ? target : undefined;
   const outcome = await runConverting(deps, resource, applyInVersions(parts, versions), pausesAs);
   return draftOfOutcome(target, parts, outcome);
 }
