@@ -43,7 +43,7 @@ class WebhookBackend implements AuditBackend {
   readonly #log: Log;
 
   constructor(config: AuditWebhookConfig, deps: { readonly clock: Clock; readonly log: Log }) {
-    this.#webhook = new RemoteWebhook(config.endpoint, deps.clock);
+    this.#webhook = new RemoteWebhook({ ...config.endpoint, ignoresBody: true }, deps.clock);
     this.#firstDelayMillis = config.initialBackoffMillis;
     this.#pauses = new Pauses(deps.clock);
     this.#log = deps.log;

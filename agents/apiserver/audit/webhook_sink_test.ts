@@ -3,6 +3,7 @@
  * the buffer is full or the webhook unavailable.
  */
 import assert from "node:assert/strict";
+import { createServer } from "node:net";
 import { HandClock } from "../../../tests/fakes/api_server.ts";
 import { startWebhookServer } from "../../../tests/fakes/webhook_server.ts";
 import { joinSinks } from "./delivery.ts";
@@ -113,6 +114,42 @@ Deno.test("audit webhook: retries with increasing delays, then drops the batch",
     for (let id = 8; id < 12; id++) sink.write(event(id));
     await until(() => sink.written === 8);
   });
+});
+
+Deno.test("audit webhook: a status of 2xx delivers a batch, whatever the body is", async () => {
+  const long = "x".repeat(4 * 1024 * 1024);
+  const responses = [
+    "200 OK\r\ncontent-length: 2\r\n\r\nok",
+    "202 Accepted\r\ncontent-length: 6\r\n\r\n<html>",
+    "204 No Content\r\n\r\n",
+    `200 OK\r\ncontent-length: ${long.length}\r\n\r\n${long}`,
+    "200 OK\r\ncontent-length: 100\r\n\r\nincomplete",
+  ];
+  for (const response of responses) {
+    let posts = 0;
+    const collector = createServer((socket) => {
+      let received = "";
+      socket.on("error", () => {}).on("data", (bytes) => {
+        if (!(received += bytes).endsWith("]}")) return;
+        posts++;
+        socket.end(`HTTP/1.1 ${response}`);
+      });
+    });
+    await new Promise<void>((resolve) => collector.listen(0, "127.0.0.1", resolve));
+    const sink = new AuditWebhook({
+      endpoint: { server: `http://127.0.0.1:${(collector.address() as Json).port}/` },
+      mode: "blocking-strict",
+      ...{ bufferSize: 10, batchMaxSize: 1, batchMaxWaitMillis: 0, throttle: null },
+      initialBackoffMillis: 1,
+    }, { clock: new HurriedClock(), log: () => {} });
+    try {
+      await sink.write(event(1));
+      assert.deepEqual([posts, sink.written, sink.dropped], [1, 1, 0], response.slice(0, 50));
+    } finally {
+      await sink.close();
+      collector.close();
+    }
+  }
 });
 
 Deno.test("audit webhook: batches respect the rate limit", () =>

@@ -35,6 +35,8 @@ export interface Post extends Credentials {
   readonly body: string;
   /** True if it has no side effects, and is sent again when a reused connection closes. */
   readonly isRepeatable?: boolean;
+  /** True if a status of 2xx suffices: its body is "", also if it is too long or incomplete. */
+  readonly ignoresBody?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -74,14 +76,18 @@ export class Poster {
   /** Errors: rejects with Deno's error. */
   send(post: Post): Promise<PostResponse> {
     const { promise, resolve, reject } = Promise.withResolvers<PostResponse>();
+    let fail: (error: unknown) => void = reject;
     const outgoing = this.#request(post, (incoming) => {
+      const status = incoming.statusCode ?? 0;
+      const isIgnored = post.ignoresBody === true && status >= 200 && status < 300;
+      if (isIgnored) fail = () => resolve({ status, text: "" });
       readResponse(incoming, this.#limitBytes).then(
-        (text) => resolve({ status: incoming.statusCode ?? 0, text }),
-        reject,
+        (text) => resolve({ status, text: isIgnored ? "" : text }),
+        fail,
       );
     });
-    outgoing.on("error", reject);
-    obeySignal(outgoing, post.signal, reject);
+    outgoing.on("error", (error) => fail(error));
+    obeySignal(outgoing, post.signal, (error) => fail(error));
     outgoing.end(post.body);
     return promise;
   }

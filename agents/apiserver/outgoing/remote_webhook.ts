@@ -15,6 +15,8 @@ export interface WebhookEndpoint extends Credentials {
   readonly serverName?: string;
   /** Absent = set by the environment variables. */
   readonly proxy?: string;
+  /** True if only the status of a successful response matters; its value is then null. */
+  readonly ignoresBody?: boolean;
 }
 
 export type RemoteResponse =
