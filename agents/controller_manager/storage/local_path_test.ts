@@ -18,7 +18,9 @@ import { localPathProvisioner } from "./plan_local_path.ts";
 const ASKED = "volume.kubernetes.io/storage-provisioner";
 const NODE = "volume.kubernetes.io/selected-node";
 
-async function make(claim: { readonly node?: string; readonly spec?: object } = {}) {
+async function make(
+  claim: { readonly node?: string; readonly spec?: object; readonly ofClass?: object } = {},
+) {
   const world = new PlanWorld(localPathProvisioner);
   const client = world.api.client();
   await client.create(nodes, {
@@ -30,7 +32,12 @@ async function make(claim: { readonly node?: string; readonly spec?: object } = 
   });
   await client.create(nodes, { metadata: { name: "n2" } });
   const metadata = { name: "local-path" };
-  await client.create(storageClasses, { metadata, reclaimPolicy: "Delete" });
+  await client.create(storageClasses, {
+    metadata,
+    provisioner: "balsa/local-path",
+    reclaimPolicy: "Delete",
+    ...claim.ofClass,
+  });
   const { node = "n1", spec } = claim;
   await client.create(persistentVolumeClaims, {
     metadata: {
@@ -84,6 +91,22 @@ Deno.test("unsupported local-path claims are rejected, and the selected node is 
   assert.equal(volume, undefined);
   const [{ metadata }] = world.api.all("persistentvolumeclaims");
   assert.equal(metadata.annotations?.[NODE], undefined);
+});
+
+Deno.test("annotations get no local-path volume for a class of another provisioner", async () => {
+  for (const provisioner of ["disk.example.com", "kubernetes.io/no-provisioner"]) {
+    const { volume } = await make({ ofClass: { provisioner } });
+    assert.equal(volume, undefined, provisioner);
+  }
+});
+
+Deno.test("a selected node outside of the class's allowedTopologies is reset", async () => {
+  const matchLabelExpressions = [{ key: "kubernetes.io/hostname", values: ["host-1"] }];
+  const ofClass = { allowedTopologies: [{ matchLabelExpressions }] };
+  const { volume, world } = await make({ node: "n2", ofClass });
+  assert.equal(volume, undefined);
+  assert.equal(world.api.all("persistentvolumeclaims")[0].metadata.annotations?.[NODE], undefined);
+  assert.notEqual((await make({ node: "n1", ofClass })).volume, undefined);
 });
 
 Deno.test("a released local-path volume is deleted after its directory, or with its node", async () => {

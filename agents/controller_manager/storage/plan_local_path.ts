@@ -87,10 +87,12 @@ export function planLocalPath(key: string, { view }: PlanInput): Action[] {
 function planStart(claim: PersistentVolumeClaim, view: View): Action[] {
   const storageClass = view.get<StorageClass>(storageClasses, { name: storageClassOf(claim) });
   const name = `pvc-${claim.metadata.uid}`;
-  if (storageClass === undefined || view.get(persistentVolumes, { name }) !== undefined) return [];
+  // The claim's author can write its annotations, so only the class decides.
+  if (storageClass?.provisioner !== LOCAL_PATH) return [];
+  if (view.get(persistentVolumes, { name }) !== undefined) return [];
   const nodeName = claim.metadata.annotations?.[SELECTED_NODE];
   const node = nodeName === undefined ? undefined : view.get<Node>(nodes, { name: nodeName });
-  if (nodeName !== undefined && node === undefined) {
+  if (nodeName !== undefined && (node === undefined || !isAllowed(node, storageClass))) {
     // The scheduler selects another node for the pod.
     return [patchSpec(persistentVolumeClaims, claim, { annotations: { [SELECTED_NODE]: null } })];
   }
@@ -121,6 +123,15 @@ function planStart(claim: PersistentVolumeClaim, view: View): Action[] {
       },
     },
   }];
+}
+
+function isAllowed({ metadata }: Node, { allowedTopologies = [] }: StorageClass): boolean {
+  return allowedTopologies.length === 0 ||
+    allowedTopologies.some(({ matchLabelExpressions = [] }) =>
+      matchLabelExpressions.every(({ key, values }) =>
+        values.some((value) => value === metadata.labels?.[key])
+      )
+    );
 }
 
 /** @returns the claim's requirement that a directory does not support */
