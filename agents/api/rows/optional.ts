@@ -16,9 +16,12 @@ function asV1beta1({ group, kind, plural, categories, rules }: Resource): Resour
 }
 
 export const mutatingAdmissionPoliciesV1beta1: Resource = asV1beta1(mutatingAdmissionPolicies);
+export const mutatingAdmissionPolicyBindingsV1beta1: Resource = asV1beta1(
+  mutatingAdmissionPolicyBindings,
+);
 
 export const optionalResources: readonly Resource[] = [
   storageVersionMigrationsV1beta1,
   mutatingAdmissionPoliciesV1beta1,
-  asV1beta1(mutatingAdmissionPolicyBindings),
+  mutatingAdmissionPolicyBindingsV1beta1,
 ];

@@ -1,6 +1,7 @@
 /**
- * Prevents users from granting permissions that they do not have. Ignores updates that leave the
- * rules and subjects unchanged, and members of `system:masters`.
+ * Prevents users from granting permissions that they do not have. Ignores members of
+ * `system:masters`, and updates of only the fields that garbage collection writes. Other metadata
+ * can grant permissions: labels select the sources of an aggregated role.
  * Source: pkg/registry/rbac policybased storages (v1.36); the verbs escalate and bind.
  */
 import { equalJson } from "../../api/json_values.ts";
@@ -8,6 +9,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { clusterRoleBindings, clusterRoles, roleBindings, roles } from "../../api/resources.ts";
 import type { PolicyRule, RoleRef } from "../../api/schema/generated/rbac_v1.ts";
 import { forbidden, notFound } from "../../api/status.ts";
+import { type Decide, withDecisions } from "../auth/decisions.ts";
 import { isMaster, type PolicyAuthorizer } from "../auth/rbac/policy_authorizer.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import type { AdmissionPlugin } from "./admission.ts";
@@ -18,55 +20,71 @@ const FULL: readonly PolicyRule[] = [
   { verbs: ["*"], nonResourceURLs: ["*"] },
 ];
 
+/** Metadata that an update can change without a check. */
+const EXEMPT: ReadonlySet<string> = new Set(["finalizers", "ownerReferences", "managedFields"]);
+
 export function roleEscalation(authorizer: PolicyAuthorizer): AdmissionPlugin {
   return {
     name: "RoleEscalation",
     admit(request) {
-      const { object, resource } = request;
+      const { object, old, resource } = request;
+      const isRole = resource === roles || resource === clusterRoles;
+      if (!isRole && resource !== roleBindings && resource !== clusterRoleBindings) return;
       if (object === null || isMaster(request.user)) return;
-      if (resource === roles || resource === clusterRoles) {
-        checkRole(authorizer, request, object);
-      } else if (resource === roleBindings || resource === clusterRoleBindings) {
-        checkBinding(authorizer, request, object);
-      }
+      if (old !== null && equalJson(checkedPart(object), checkedPart(old))) return;
+      const check = isRole ? checkRole : checkBinding;
+      return withDecisions(authorizer, (decide) => check(authorizer, decide, request, object));
     },
+  };
+}
+
+/** An object without its exempt metadata, and without fields that are empty. */
+function checkedPart({ metadata, ...fields }: KubeObject): Record<string, unknown> {
+  const isSet = ([, value]: readonly [string, unknown]): boolean =>
+    typeof value === "object" ? Object.keys(value ?? {}).length > 0 : value !== undefined;
+  const checked = Object.entries(metadata).filter(([name]) => !EXEMPT.has(name));
+  return {
+    ...Object.fromEntries(Object.entries(fields).filter(isSet)),
+    metadata: Object.fromEntries(checked.filter(isSet)),
   };
 }
 
 /** Errors: throws ApiError 403. */
 function checkRole(
   authorizer: PolicyAuthorizer,
+  decide: Decide,
   request: AdmissionRequest,
   role: KubeObject,
 ): void {
   const { user, namespace, old, resource } = request;
-  const isSame = old !== null && equalJson(old.rules ?? [], role.rules ?? []) &&
-    equalJson(old.aggregationRule ?? null, role.aggregationRule ?? null);
-  if (isSame) return;
   const { group, plural } = resource;
   const name = role.metadata.name ?? "";
   const place = { group, resource: plural, subresource: "", namespace, name };
-  if (authorizer.authorize({ user, verb: "escalate", ...place }).allowed) return;
-  // An aggregated role can get any rules.
-  const rules = role.aggregationRule === undefined ? role.rules ?? [] : FULL;
-  refuse(request, name, authorizer.roles.escalation(user, namespace, rules));
+  if (decide({ user, verb: "escalate", ...place }).allowed) return;
+  refuse(request, name, authorizer.roles.escalation(user, namespace, role.rules ?? []));
+  // An aggregated role can get any rules; without its aggregationRule it no longer loses any.
+  if (!isAggregated(role) && !isAggregated(old)) return;
+  if (authorizer.roles.escalation(user, namespace, FULL) === null) return;
+  refuse(request, name, "must have cluster-admin privileges to use the aggregationRule");
+}
+
+function isAggregated(role: KubeObject | null): boolean {
+  return (role?.aggregationRule?.clusterRoleSelectors?.length ?? 0) > 0;
 }
 
 /** Errors: throws ApiError 403, 404. */
 function checkBinding(
   authorizer: PolicyAuthorizer,
+  decide: Decide,
   request: AdmissionRequest,
   binding: KubeObject,
 ): void {
-  const { user, namespace, old } = request;
-  const isSame = old !== null && equalJson(old.roleRef, binding.roleRef) &&
-    equalJson(old.subjects ?? [], binding.subjects ?? []);
-  if (isSame) return;
+  const { user, namespace } = request;
   const ref = (binding.roleRef ?? {}) as RoleRef;
   const resource = ref.kind === "ClusterRole" ? clusterRoles : roles;
   const { group, plural } = resource;
   const place = { group, resource: plural, subresource: "", namespace, name: ref.name };
-  if (authorizer.authorize({ user, verb: "bind", ...place }).allowed) return;
+  if (decide({ user, verb: "bind", ...place }).allowed) return;
   const rules = authorizer.roles.referencedRules(ref, namespace);
   if (rules === null) throw notFound(groupResourceOf(resource), ref.name);
   const name = binding.metadata.name ?? "";

@@ -5,7 +5,11 @@
  * Source: Validate and ValidateUpdate of upstream's registry strategies (v1.36).
  */
 import type { FieldError, Resource } from "../../api/resource.ts";
-import { customResourceDefinitions } from "../../api/resources.ts";
+import {
+  customResourceDefinitions,
+  mutatingWebhookConfigurations,
+  validatingWebhookConfigurations,
+} from "../../api/resources.ts";
 import { invalid } from "../../api/status.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
@@ -13,7 +17,13 @@ import { validate } from "./admission.ts";
 import { definitionCauses } from "./definition_rules.ts";
 import { addKindWarnings } from "./kind_warnings.ts";
 import { DEVICE_KINDS, deviceCauses } from "./nodes/device_selectors.ts";
-import { EXPRESSION_KINDS, expressionCauses } from "./policies/check_expressions.ts";
+import { expressionCauses } from "./policies/check_expressions.ts";
+import {
+  BINDING_KINDS,
+  bindingCauses,
+  POLICY_KINDS,
+  policyCauses,
+} from "./policies/param_access.ts";
 
 type Causes = readonly FieldError[];
 
@@ -27,7 +37,10 @@ type KindCheck = (
 const KIND_CHECKS: ReadonlyMap<Resource, KindCheck> = new Map<Resource, KindCheck>([
   [customResourceDefinitions, definitionCauses],
   ...DEVICE_KINDS.map((kind) => [kind, deviceCauses] as const),
-  ...EXPRESSION_KINDS.map((kind) => [kind, expressionCauses] as const),
+  [validatingWebhookConfigurations, expressionCauses],
+  [mutatingWebhookConfigurations, expressionCauses],
+  ...POLICY_KINDS.map((kind) => [kind, policyCauses] as const),
+  ...BINDING_KINDS.map((kind) => [kind, bindingCauses] as const),
 ]);
 
 /**

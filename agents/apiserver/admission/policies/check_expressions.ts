@@ -53,8 +53,6 @@ const PLACES = new Map([
   [mutatingWebhookConfigurations, hooksOf],
 ]);
 
-export const EXPRESSION_KINDS: readonly Resource[] = [...PLACES.keys()];
-
 export function expressionCauses(
   { resource, subresource, object, old }: AdmissionRequest,
   found: readonly FieldError[],
