@@ -28,7 +28,9 @@ function failingOnce(): () => Promise<void> {
 Deno.test("a directory that can't be removed does not keep those of other deleted pods", async () => {
   await using machine = await PodMachine.start();
   const { root } = machine.context;
-  for (const uid of NAMES) await Deno.mkdir(join(root, "pods", uid), { recursive: true });
+  for (const name of NAMES) {
+    await Deno.mkdir(join(root, "pods", name.repeat(32)), { recursive: true });
+  }
   await assert.rejects(removeDirectoriesExcept(root, () => false, failingOnce()), /stuck/);
   assert.equal((await namesIn(join(root, "pods"))).length, 1);
 });

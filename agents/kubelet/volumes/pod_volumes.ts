@@ -8,7 +8,8 @@ import { settleAll, tryEach } from "../try_each.ts";
 import type { MountedImage, PodVolume, RenewAt, VolumeContext } from "./contract.ts";
 import { isSupported, kindOf, memoryVolumes, ownVolumes } from "./kinds.ts";
 import { removeIfOnDisk, unmountAllMemory, unmountMemory } from "./memory_mounts.ts";
-import { namesIn, removeTree } from "./remove_tree.ts";
+import { podUidsIn } from "./pod_directories.ts";
+import { removeTree } from "./remove_tree.ts";
 import { unmountParts } from "./sub_path.ts";
 
 /** Directory of all files of a pod on this machine's disk. */
@@ -124,7 +125,7 @@ export async function removeDirectoriesExcept(
   removeOthers: (podUid: string) => Promise<void>,
 ): Promise<void> {
   const all = join(root, "pods");
-  await tryEach(await namesIn(all), async (name) => {
+  await tryEach(await podUidsIn(root), async (name) => {
     if (isKnown(name)) return;
     await unmountParts(join(all, name));
     await removeOthers(name);

@@ -1,4 +1,5 @@
 /** Deletes directories without entering a mount point, whose files belong to another volume. */
+import { rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import { isInexact, isTooDeep } from "./inexact_name.ts";
 import { parseMounts } from "./mountinfo.ts";
@@ -37,6 +38,19 @@ export async function removeTree(path: string): Promise<void> {
   const [mount] = mountsBelow(await Deno.realPath(path), mountinfo);
   if (mount !== undefined) throw new MountedError(mount);
   await Deno.remove(path, { recursive: true });
+}
+
+/** Keeps a directory with entries, a mount point, and a link, which `Deno.remove` would remove. */
+export async function removeIfEmpty(directory: string): Promise<void> {
+  await rmdir(directory).catch(() => {});
+}
+
+/** Removes a file with its draft and its damaged copy. A directory of that name is kept. */
+export async function removeStateFile(path: string): Promise<void> {
+  for (const one of [`${path}.new`, `${path}.damaged`, path]) {
+    const info = await Deno.lstat(one).catch(() => null);
+    if (info !== null && !info.isDirectory) await Deno.remove(one);
+  }
 }
 
 /** PURE. The newest mount first, because it may be in an older one. */

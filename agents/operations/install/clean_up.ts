@@ -3,19 +3,15 @@
  * network and the rules for Services and policies. The cluster's data stays, and so do volumes of
  * PersistentVolumeClaims.
  */
-import { dirname, join } from "node:path";
-import { removeLogs } from "../../kubelet/perform.ts";
 import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import { Logind } from "../../kubelet/shutdown/logind.ts";
-import { mountsBelow, namesIn, removeTree } from "../../kubelet/volumes/remove_tree.ts";
+import { podUidsIn } from "../../kubelet/volumes/pod_directories.ts";
 import { findNft } from "../../machine/nft.ts";
-import { mustRun } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { connectRuntime, usualSocket } from "../../up/node/container_runtime.ts";
 import { removeRegistries } from "../../kubelet/images/settings/runtime_registries.ts";
 import { removeRules } from "../../up/processes/kube_proxy_process.ts";
 import {
-  directoriesOf,
   findRoots,
   isKubeletRunning,
   readRecord,
@@ -24,13 +20,12 @@ import {
 import { CNI_DIRECTORY } from "../../up/addons/pod_network.ts";
 import { removeNetwork } from "../../up/addons/remove_network.ts";
 import { removeHostPortChains } from "../../up/addons/remove_host_ports.ts";
+import { removeFiles, unmountVolumes } from "./node_files.ts";
 import { removeCgroups } from "./remove_cgroups.ts";
 import { removeTraffic } from "../../up/addons/traffic/earlier_releases.ts";
 
 /** Default data directories of `balsa up` and `balsa agent`. */
 const USUAL_DATA = [".balsa", "/var/lib/balsa-agent"];
-/** Directory with persistent volumes in a kubelet's directory. */
-const VOLUMES = "volumes";
 /** Between the stop signal and the kill of containers. */
 const GRACE_SECONDS = 2;
 
@@ -64,11 +59,11 @@ export async function cleanUp(
   };
   const networks = new Set<string>();
   for (const root of roots) {
-    const uids = new Set(await namesIn(join(root, "pods")));
+    const uids = new Set(await podUidsIn(root));
     networks.add((await readRecord(root))?.cniConfDir ?? CNI_DIRECTORY);
     // First, because the runtime removes them from the network.
     print(`${"containers".padEnd(12)}${await removeSandboxes(root, uids)}`);
-    await step("mounts", () => unmountAll(root));
+    await step("mounts", () => unmountVolumes(root));
     await step("cgroups", () => removeCgroups(uids));
     await step("files", () => removeFiles(root, uids));
   }
@@ -120,37 +115,4 @@ export async function removePods(runtime: ContainerRuntime): Promise<ReadonlySet
     await runtime.removeSandbox(id);
   }
   return new Set(own.map(({ podUid }) => podUid));
-}
-
-async function unmountAll(root: string): Promise<string> {
-  const mounts = mountsBelow(
-    await Deno.realPath(root),
-    await Deno.readTextFile("/proc/self/mountinfo"),
-  );
-  for (const path of mounts) await mustRun(["umount", path]);
-  return `${mounts.length} mounts removed below ${root}`;
-}
-
-/**
- * Removes a kubelet's directory, except for persistent volumes.
- * @returns text about removed files and remaining volumes
- */
-export async function removeFiles(root: string, uids: ReadonlySet<string>): Promise<string> {
-  const { logRoot, volumesDirectory } = await directoriesOf(root);
-  for (const uid of uids) await removeLogs(logRoot, uid);
-  for (const directory of [logRoot, join(dirname(logRoot), "containers")]) {
-    // Only if it contains no other files.
-    await Deno.remove(directory).catch(() => {});
-  }
-  const names = (await namesIn(root)).filter((name) => name !== VOLUMES);
-  for (const name of names) await removeTree(join(root, name));
-  // Earlier releases have volumes in the root, even if new ones are in the data directory.
-  const inRoot = join(root, VOLUMES);
-  for (const directory of [inRoot, root]) await Deno.remove(directory).catch(() => {});
-  const stay: string[] = [];
-  for (const directory of new Set([volumesDirectory, inRoot])) {
-    const { length } = await namesIn(directory);
-    if (length > 0) stay.push(`volumes of ${length} claims are kept in ${directory}`);
-  }
-  return stay.length > 0 ? stay.join("; ") : `${root} was removed`;
 }

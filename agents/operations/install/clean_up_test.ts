@@ -4,7 +4,8 @@ import { join } from "node:path";
 import type { Container, ContainerRuntime, Sandbox } from "../../kubelet/runtime_port.ts";
 import { mountsBelow } from "../../kubelet/volumes/remove_tree.ts";
 import { claimRoot } from "../../up/node/node_directories.ts";
-import { removeFiles, removePods } from "./clean_up.ts";
+import { removePods } from "./clean_up.ts";
+import { removeFiles } from "./node_files.ts";
 
 Deno.test("mounts below a directory, the newest first, with spaces in their paths", () => {
   const line = (path: string) => `36 35 98:0 / ${path} rw,noatime shared:1 - tmpfs none rw`;

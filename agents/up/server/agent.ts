@@ -20,6 +20,7 @@ import { readKubeconfig } from "../processes/component.ts";
 import { hasCertificate, joinCluster } from "../node/join_cluster.ts";
 import type { ServerAdvice } from "../processes/reach_server.ts";
 import { bringUpKubelet } from "../processes/kubelet_process.ts";
+import { forgetServingPair } from "../node/certificates/serving_certificate.ts";
 import { chooseRoot, takeRoot } from "../node/node_directories.ts";
 import { CONTAINERS_REMAIN, type Operation, type RunningCluster } from "../progress.ts";
 import { findAgentServices } from "./agent_services.ts";
@@ -121,7 +122,7 @@ async function startAgent(
         (await connectRuntime(runtime, "")).runtime.close();
         const root = await takeRoot(config.rootDir, { dataDir, runtime, cniConfDir, podLogsDir });
         // A serving certificate in it belongs to the previous cluster.
-        if (hasJoined) await Deno.remove(join(root, "pki"), { recursive: true }).catch(() => {});
+        if (hasJoined) await forgetServingPair(root);
         return root;
       },
       findServices: (context) => {

@@ -5,6 +5,7 @@
 import { join } from "node:path";
 import { writeSecret } from "../../../apiserver/auth/ca.ts";
 import { type PemPair, readCertificate } from "../../../apiserver/auth/certificates.ts";
+import { removeStateFile } from "../../../kubelet/volumes/remove_tree.ts";
 import { readTextFile, TextFileError } from "../../../machine/text_file.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { type CertificateKeeping, keepCertificate } from "./keep_certificate.ts";
@@ -41,6 +42,11 @@ export async function storedServingPair(root: string, nowMillis: number): Promis
       "remove it, and the kubelet requests a new certificate",
     );
   }
+}
+
+/** Other files of its directory stay: the root can be a data directory, with a cluster's keys. */
+export async function forgetServingPair(root: string): Promise<void> {
+  await removeStateFile(join(root, "pki", FILE));
 }
 
 /** @returns stops it */

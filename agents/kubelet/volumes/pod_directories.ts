@@ -1,0 +1,16 @@
+/** Finds the directories of pods in a root directory, in which users can have files too. */
+import { join } from "node:path";
+import { namesIn } from "./remove_tree.ts";
+
+/** A UUID; or the hash that Kubernetes' kubelet gives a static pod. */
+const POD_UID = /^([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{32})$/;
+
+/** PURE. */
+export function isPodUid(name: string): boolean {
+  return POD_UID.test(name);
+}
+
+/** UIDs of the pods that have a directory. */
+export async function podUidsIn(root: string): Promise<string[]> {
+  return (await namesIn(join(root, "pods"))).filter(isPodUid);
+}

@@ -1,0 +1,99 @@
+/**
+ * Removes the files of a stopped kubelet. `--root-dir` can be a directory with other files, such as a
+ * whole disk, so everything is removed by its name.
+ */
+import { dirname, join } from "node:path";
+import { removeLogs } from "../../kubelet/perform.ts";
+import { isPodUid, podUidsIn } from "../../kubelet/volumes/pod_directories.ts";
+import {
+  mountsBelow,
+  namesIn,
+  removeIfEmpty,
+  removeStateFile,
+  removeTree,
+} from "../../kubelet/volumes/remove_tree.ts";
+import { mustRun } from "../../machine/program.ts";
+import { directoriesOf } from "../../up/node/node_directories.ts";
+
+/** The staging directories of CSI volumes. */
+const STAGED = "plugins/kubernetes.io/csi";
+/** Directories with sockets of the kubelet, and of plugins that ran in its pods. */
+const SOCKETS = ["device-plugins", "plugins_registry", "pods-api", "pod-resources"];
+/** The node's record is last: a later clean-up needs it to continue. */
+const STATE_FILES = [
+  "device-claims.json",
+  "device-plugins/given.json",
+  "eviction-hard.json",
+  "imported-images.json",
+  "pki/kubelet-server-current.pem",
+  "pulled-images.json",
+  "wireguard.key",
+  "balsa.json",
+];
+/** Removed in this order, if nothing else is in them. */
+const DIRECTORIES = [...SOCKETS, "plugins/kubernetes.io", "plugins", "pki", "pods", "volumes"];
+const LISTED_NAMES = 5;
+
+/** Unmounts the volumes of pods. Other mounts below the root stay. */
+export async function unmountVolumes(root: string): Promise<string> {
+  const mountinfo = await Deno.readTextFile("/proc/self/mountinfo");
+  const pods = (await podUidsIn(root)).map((uid) => join("pods", uid));
+  let count = 0;
+  // A pod's mount refers to the staged one.
+  for (const name of [...pods, STAGED]) {
+    const directory = await Deno.realPath(join(root, name)).catch(() => null);
+    for (const path of directory === null ? [] : mountsBelow(directory, mountinfo)) {
+      await mustRun(["umount", path]);
+      count++;
+    }
+  }
+  return `${count} mounts removed below ${root}`;
+}
+
+/**
+ * Removes a kubelet's files, except for persistent volumes.
+ * @param uids of the pods whose logs are removed
+ * @returns text about what remains
+ * Errors: rejects with MountedError if a volume is still mounted.
+ */
+export async function removeFiles(root: string, uids: ReadonlySet<string>): Promise<string> {
+  const { logRoot, volumesDirectory } = await directoriesOf(root);
+  const ownLogs = await namesIn(join(root, "logs")).catch(() => []);
+  const logged = ownLogs.map((name) => name.split("_")[2] ?? "").filter(isPodUid);
+  for (const uid of uids) await removeLogs(logRoot, uid);
+  for (const uid of logged) await removeLogs(join(root, "logs"), uid);
+  for (const uid of await podUidsIn(root)) await removeTree(join(root, "pods", uid));
+  await removeTree(join(root, STAGED));
+  await removeTree(join(root, ".balsa-import"));
+  for (const name of SOCKETS) await removeSockets(join(root, name));
+  for (const name of STATE_FILES) await removeStateFile(join(root, name));
+  const logs = [logRoot, join(dirname(logRoot), "containers"), join(root, "logs")];
+  for (const directory of [...logs, ...DIRECTORIES.map((name) => join(root, name)), root]) {
+    await removeIfEmpty(directory);
+  }
+  return await describeRest(root, volumesDirectory);
+}
+
+async function removeSockets(directory: string): Promise<void> {
+  for (const name of await namesIn(directory).catch(() => [])) {
+    const path = join(directory, name);
+    if ((await Deno.lstat(path)).isSocket) await Deno.remove(path);
+  }
+}
+
+async function describeRest(root: string, volumesDirectory: string): Promise<string> {
+  const stay: string[] = [];
+  // Earlier releases have volumes in the root, even if new ones are in the data directory.
+  for (const directory of new Set([volumesDirectory, join(root, "volumes")])) {
+    const { length } = await namesIn(directory).catch(() => []);
+    if (length > 0) stay.push(`volumes of ${length} claims are kept in ${directory}`);
+  }
+  const others = (await namesIn(root)).filter((name) => name !== "volumes").sort();
+  if (others.length > 0) {
+    const more = others.length > LISTED_NAMES ? ", …" : "";
+    stay.push(
+      `other files are kept in ${root}: ${others.slice(0, LISTED_NAMES).join(", ")}${more}`,
+    );
+  }
+  return stay.length > 0 ? stay.join("; ") : `${root} was removed`;
+}
