@@ -13,6 +13,8 @@ import { serveOnSocket } from "../../agents/runtime/grpc/service_server.ts";
 export const FAKE_DEVICE = "example.com/dongle";
 
 export interface FakePluginOptions {
+  /** Name of its socket. Default `dongle.sock`. */
+  readonly endpoint?: string;
   /** Before each start of a container. Default true. */
   readonly preStartRequired?: boolean;
   /** Of the devices that a container can get, those that it should get. */
@@ -35,12 +37,13 @@ interface Requests {
 export async function startDevicePlugin(
   root: string,
   devices: readonly Device[],
-  { preStartRequired = true, prefer }: FakePluginOptions = {},
+  { endpoint = "dongle.sock", preStartRequired = true, prefer }: FakePluginOptions = {},
 ) {
   const directory = join(root, "device-plugins");
   const calls: string[] = [];
+  let watches = 0;
   let send: (answer: object) => void = () => {};
-  const stop = await serveOnSocket<Requests>(join(directory, "dongle.sock"), DEVICE_PLUGIN, {
+  const stop = await serveOnSocket<Requests>(join(directory, endpoint), DEVICE_PLUGIN, {
     answers: {
       GetDevicePluginOptions: () => ({
         preStartRequired,
@@ -66,6 +69,7 @@ export async function startDevicePlugin(
     },
     streams: {
       ListAndWatch: (_, answer) => {
+        watches++;
         send = answer;
         answer({ devices });
       },
@@ -77,9 +81,14 @@ export async function startDevicePlugin(
   );
   await kubelet.call("Register", {
     version: "v1beta1",
-    endpoint: "dongle.sock",
+    endpoint,
     resourceName: FAKE_DEVICE,
   });
   kubelet.close();
-  return { calls, stop, offer: (now: readonly Device[]) => send({ devices: now }) };
+  return {
+    calls,
+    stop,
+    watches: () => watches,
+    offer: (now: readonly Device[]) => send({ devices: now }),
+  };
 }

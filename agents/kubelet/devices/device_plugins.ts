@@ -6,10 +6,12 @@
 import { join } from "node:path";
 import { unitsOf } from "../../api/quantity.ts";
 import type { Container, Pod } from "../../api/types.ts";
+import { nullIfMissing } from "../../machine/text_file.ts";
 import { ServiceClient } from "../../runtime/grpc/service_client.ts";
 import { serveOnSocket } from "../../runtime/grpc/service_server.ts";
 import { readState, writeDurably } from "../durable_file.ts";
 import type { Plugin, PluginHandler } from "../plugins/registry.ts";
+import { settleAll } from "../try_each.ts";
 import { isProvidedByClaim } from "./plan_claims.ts";
 import {
   deviceAmounts,
@@ -82,13 +84,14 @@ export class DevicePlugins implements PluginHandler {
   }
 
   /**
-   * The new socket makes the plugins register again.
-   * Errors: rejects if the socket can't be served, or the saved state can't be read; the latter does
-   * not keep plugins from registering.
+   * Makes the plugins register again: some watch for a new `kubelet.sock`, others for the deletion
+   * of their own socket.
+   * Errors: rejects if the socket can't be served, the saved state can't be read, or an old socket
+   * can't be deleted; only the first keeps all plugins from registering.
    */
   async start(): Promise<void> {
-    const restored = this.#restore();
-    await restored.catch(() => {});
+    const prepared = settleAll([this.#restore(), removeSockets(this.#directory)]);
+    await prepared.catch(() => {});
     const socketPath = join(this.#directory, "kubelet.sock");
     this.#stopServer = await serveOnSocket<Registration>(socketPath, DEVICE_REGISTRATION, {
       answers: {
@@ -98,7 +101,7 @@ export class DevicePlugins implements PluginHandler {
         },
       },
     });
-    await restored;
+    await prepared;
   }
 
   async #restore(): Promise<void> {
@@ -287,6 +290,16 @@ export class DevicePlugins implements PluginHandler {
     this.#saving = saving.catch(() => {});
     return saving;
   }
+}
+
+/** Leaves subdirectories, links and all other files. */
+async function removeSockets(directory: string): Promise<void> {
+  const entries = await Array.fromAsync(Deno.readDir(directory)).catch(nullIfMissing) ?? [];
+  await settleAll(entries.map(async ({ name }) => {
+    const path = join(directory, name);
+    const info = await Deno.lstat(path).catch(nullIfMissing);
+    if (info?.isSocket) await Deno.remove(path).catch(nullIfMissing);
+  }));
 }
 
 async function preferredDevices(client: ServiceClient, request: object): Promise<string[]> {

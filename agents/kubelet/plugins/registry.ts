@@ -55,17 +55,21 @@ interface Registered {
 
 export class PluginRegistry {
   readonly #directory: string;
+  /** For the plugins' own sockets and data. Manifests mount it as an existing `Directory`. */
+  readonly #dataDirectory: string;
   readonly #handlers: Readonly<Record<string, PluginHandler>>;
   /** By path of the socket. */
   readonly #registered = new Map<string, Registered>();
 
   constructor(root: string, handlers: Readonly<Record<string, PluginHandler>>) {
     this.#directory = join(root, "plugins_registry");
+    this.#dataDirectory = join(root, "plugins");
     this.#handlers = handlers;
   }
 
   /** Errors: rejects with the first failure, after all sockets were tried. */
   async sync(): Promise<void> {
+    await Deno.mkdir(this.#dataDirectory, { recursive: true, mode: 0o750 });
     const known = Array.from(this.#registered, ([path, { identity }]) => [path, identity] as const);
     const sockets = await findSockets(this.#directory, known);
     const isCurrent = (path: string) => {
