@@ -1,6 +1,8 @@
 /** Tests of log files in CRI format: tails, times, limits, partial lines, following, rotation. */
 import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { join } from "node:path";
+import fc from "fast-check";
 import { LineFormatter, type LogOptions, openLog, parseLogOptions } from "./read_log.ts";
 
 import { planRotation, rotateLog } from "./rotate.ts";
@@ -86,6 +88,58 @@ Deno.test("a line can be read in several pieces", () => {
     text += new TextDecoder().decode(formatter.push(bytes.subarray(at, at + 7)));
   }
   assert.equal(text, "one\ntwo\nthree\n");
+});
+
+/** The log of a runtime that ends a record at each newline, and before each offset of `cuts`. */
+function recordsOf(output: Uint8Array, cuts: ReadonlySet<number>): Uint8Array {
+  const parts: Uint8Array[] = [];
+  let start = 0;
+  const record = (tag: string, end: number) => {
+    const head = Buffer.from(`2026-01-02T03:04:05.000000001Z stdout ${tag} `);
+    parts.push(head, output.subarray(start, end), Buffer.from("\n"));
+    start = tag === "F" ? end + 1 : end;
+  };
+  output.forEach((byte, at) => {
+    if (cuts.has(at)) record("P", at);
+    if (byte === 10) record("F", at);
+  });
+  if (start < output.length) record("P", output.length);
+  return Buffer.concat(parts);
+}
+
+Deno.test("any bytes are returned exactly, wherever records and reads split them", async () => {
+  const path = await Deno.makeTempFile();
+  const texts = fc.constantFrom("\n", "\r\n", " ", "注文", "é", "\ufeff", "\u2028", "😀");
+  const piece = fc.oneof(fc.uint8Array({ maxLength: 40 }), texts.map((text) => Buffer.from(text)));
+  const outputs = fc.array(piece, { size: "medium" }).map((pieces) => Buffer.concat(pieces));
+  const places = fc.array(fc.nat(), { size: "medium" });
+  const readSizes = fc.integer({ min: 1, max: 200 });
+  await fc.assert(fc.asyncProperty(outputs, places, readSizes, async (output, cuts, size) => {
+    const records = recordsOf(output, new Set(cuts.map((cut) => cut % output.length)));
+    await Deno.writeFile(path, records);
+    const log = await openLog(path, ALL, new AbortController().signal);
+    assert.deepEqual(Buffer.concat(await Array.fromAsync(log)), output);
+    const formatter = new LineFormatter(ALL);
+    const shown: Uint8Array[] = [];
+    for (let at = 0; at < records.length; at += size) {
+      shown.push(formatter.push(records.subarray(at, at + size)));
+    }
+    assert.deepEqual(Buffer.concat(shown), output);
+  })).finally(() => Deno.remove(path));
+});
+
+Deno.test({
+  name: "the file is closed if the client disconnects before it reads",
+  sanitizeResources: true,
+  async fn() {
+    const path = await Deno.makeTempFile();
+    await Deno.writeTextFile(path, LINES);
+    await openLog(path, ALL, AbortSignal.abort());
+    const client = new AbortController();
+    await openLog(path, ALL, client.signal);
+    client.abort();
+    await Deno.remove(path);
+  },
 });
 
 Deno.test("with follow, later lines are returned until the container exits", async () => {

@@ -4,6 +4,7 @@
  * that takes its place.
  * Source: CRI's logging format; PodLogOptions of core/v1.
  */
+import { Buffer } from "node:buffer";
 import { dirname } from "node:path";
 import { queryFlag } from "../../api/text/query_flag.ts";
 
@@ -56,7 +57,7 @@ export function parseLogOptions(
 
 /**
  * Streams a log file.
- * @param signal stops a follow
+ * @param signal ends the stream, and closes the file
  * Errors: rejects when the file can't be opened.
  */
 export async function openLog(
@@ -70,7 +71,12 @@ export async function openLog(
   await file.seek(start, Deno.SeekMode.Start);
   // Lines that are written in the meantime would exceed the requested number.
   const mostBytes = options.follow ? Infinity : size - start;
-  return ReadableStream.from(readLog(file, path, { ...options, mostBytes }, signal));
+  const pieces = readLog(file, path, { ...options, mostBytes }, signal);
+  // The generator closes the file at its end, which it must also reach without a reader.
+  const finish = () => void pieces.next().catch(() => {});
+  if (signal.aborted) finish();
+  else signal.addEventListener("abort", finish, { once: true });
+  return ReadableStream.from(pieces);
 }
 
 /** The end of a log, as text; one that isn't there is empty. */
@@ -205,12 +211,14 @@ function formatTimestamp(time: string): string {
   return `${seconds}.${fraction.padEnd(9, "0")}${zone === "+00:00" ? "Z" : zone}`;
 }
 
-/** CRI lines in, shown bytes out; keeps an unfinished line until its rest arrives. */
+/**
+ * CRI lines in, shown bytes out; keeps an unfinished line until its rest arrives. A container can
+ * write any bytes, and a runtime can split them inside a character, so the strings here are Latin-1:
+ * one character per byte.
+ */
 export class LineFormatter {
   readonly #options: Pick<LogOptions, "timestamps" | "limitBytes" | "sinceMillis">;
-  readonly #encoder = new TextEncoder();
-  readonly #decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-  #rest = new Uint8Array(0);
+  #rest = "";
   #written = 0;
   #inPartial = false;
 
@@ -224,16 +232,12 @@ export class LineFormatter {
   }
 
   push(chunk: Uint8Array): Uint8Array {
-    const bytes = new Uint8Array(this.#rest.length + chunk.length);
-    bytes.set(this.#rest);
-    bytes.set(chunk, this.#rest.length);
-    const end = bytes.lastIndexOf(NEWLINE) + 1;
-    this.#rest = bytes.slice(end);
+    const text = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).toString("latin1");
+    const lines = (this.#rest + text).split("\n");
+    this.#rest = lines.pop()!;
     let out = "";
-    for (const line of this.#decoder.decode(bytes.subarray(0, end)).split("\n")) {
-      if (line !== "") out += this.#format(line);
-    }
-    const encoded = this.#encoder.encode(out);
+    for (const line of lines) out += this.#format(line);
+    const encoded = Buffer.from(out, "latin1");
     const left = this.#options.limitBytes === null
       ? encoded.length
       : Math.max(0, this.#options.limitBytes - this.#written);

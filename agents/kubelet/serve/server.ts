@@ -14,6 +14,7 @@ import type { NodeLimits } from "../node/limits.ts";
 import { type Observed, runsOf } from "../pod_state.ts";
 import { containerLogPath, podLogDirectory } from "../container_config/runtime_config.ts";
 import type { Container, ContainerRuntime } from "../runtime_port.ts";
+import { statusesOf } from "../status/container_status.ts";
 import { readMachineState } from "./machine_state.ts";
 import type {
   ContainerState,
@@ -98,18 +99,21 @@ export class KubeletServer implements NodeServer {
     });
   }
 
-  /** The log of one run of a container: the latest, or the one before with `previous`. */
+  /** The log of one run of a container: the latest, or with `previous` that of `lastState`. */
   async logs(request: PodRequest, signal: AbortSignal): Promise<ReadableStream<Uint8Array>> {
     const { logRoot, nowMillis, observe } = this.#options;
     const name = containerName(request);
     const previous = queryFlag(request.query, "previous");
-    const run = runsOf(observe(request.pod), name)[previous ? 1 : 0];
+    const runs = runsOf(observe(request.pod), name);
+    const status = statusesOf(request.pod).find((one) => one.name === name);
+    const lastId = status?.lastState?.terminated?.containerID;
+    const run = previous ? runs.find(({ id }) => lastId?.endsWith(`://${id}`)) : runs[0];
     if (run === undefined) {
       throw badRequest(
         previous
           ? `previous terminated container "${name}" in pod "${request.pod.metadata.name}" not found`
           : `container "${name}" in pod "${request.pod.metadata.name}" is waiting to start: ` +
-            waitingReason(request.pod, name),
+            (status?.state?.waiting?.reason ?? "ContainerCreating"),
       );
     }
     const hasEnded = () =>
@@ -188,9 +192,4 @@ function containerName({ container, pod }: PodRequest): string {
   if (container !== "") return container;
   const annotated = pod.metadata.annotations?.["kubectl.kubernetes.io/default-container"];
   return annotated ?? pod.spec.containers[0].name;
-}
-
-function waitingReason(pod: Pod, name: string): string {
-  const statuses = pod.status?.containerStatuses ?? [];
-  return statuses.find((one) => one.name === name)?.state?.waiting?.reason ?? "ContainerCreating";
 }
