@@ -121,4 +121,13 @@ switched("OwnerReferencesPermissionEnforcement", async (api, isOn) => {
     "cannot set blockOwnerDeletion if an ownerReference refers to a resource you can't set " +
       "finalizers on: , <nil>",
   );
+  const early = owned("c", true);
+  Object.assign(early.metadata.ownerReferences[0], { apiVersion: "example.com/v1", kind: "App" });
+  refusedIf(
+    isOn,
+    await api.ask("POST", `${url}?dryRun=All`, early, { user }),
+    "cannot set blockOwnerDeletion in this case because cannot find RESTMapping for APIVersion " +
+      'example.com/v1 Kind App: no matches for kind "App" in version "example.com/v1"',
+  );
+  assert.equal((await api.ask("POST", url, early)).status, 201);
 });

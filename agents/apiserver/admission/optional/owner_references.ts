@@ -5,12 +5,15 @@
  * Source: plugin/pkg/admission/gc (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";
-import type { OwnerReference } from "../../../api/meta.ts";
+import type { OwnerReference, UserInfo } from "../../../api/meta.ts";
 import { pods } from "../../../api/resources.ts";
 import type { Authorizer } from "../../auth/authorize.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import { type AdmissionPlugin, rejection } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
+
+/** A permission for all owners also covers kinds that are not installed yet. */
+const ANY_OWNER = { group: "*", resource: "*", namespace: "", name: "*" };
 
 export const ownerReferences: AdmissionPlugin = {
   name: "OwnerReferencesPermissionEnforcement",
@@ -28,13 +31,8 @@ export const ownerReferences: AdmissionPlugin = {
       ref.blockOwnerDeletion === true &&
       !before.some(({ uid, blockOwnerDeletion }) => uid === ref.uid && blockOwnerDeletion === true)
     );
-    const wrong = held.find((ref) => !mayHold(deps, request, ref));
-    if (wrong === undefined) return;
-    throw refused(
-      request,
-      "cannot set blockOwnerDeletion if an ownerReference refers to a resource you can't set " +
-        "finalizers on: , <nil>",
-    );
+    if (held.length === 0 || mayFinalize(deps.authorizer, request.user, ANY_OWNER)) return;
+    for (const owner of held) checkHold(deps, request, owner);
   },
 };
 
@@ -56,20 +54,31 @@ function mayDelete(authorizer: Authorizer, request: AdmissionRequest): boolean {
   }).allowed;
 }
 
-function mayHold(
+function checkHold(
   deps: Pick<Dependencies, "authorizer" | "served">,
   request: AdmissionRequest,
-  owner: OwnerReference,
-): boolean {
-  const resource = deps.served.findKind(owner.apiVersion, owner.kind);
-  if (resource === undefined) return false;
-  return deps.authorizer.authorize({
-    user: request.user,
-    verb: "update",
-    group: resource.group,
-    resource: resource.plural,
-    subresource: "finalizers",
-    namespace: resource.namespaced ? request.namespace : "",
-    name: owner.name,
-  }).allowed;
+  { apiVersion, kind, name }: OwnerReference,
+): void {
+  const resource = deps.served.findKind(apiVersion, kind);
+  if (resource === undefined) {
+    throw refused(
+      request,
+      "cannot set blockOwnerDeletion in this case because cannot find RESTMapping for " +
+        `APIVersion ${apiVersion} Kind ${kind}: no matches for kind "${kind}" in version ` +
+        `"${apiVersion}"`,
+    );
+  }
+  const namespace = resource.namespaced ? request.namespace : "";
+  const owner = { group: resource.group, resource: resource.plural, namespace, name };
+  if (mayFinalize(deps.authorizer, request.user, owner)) return;
+  throw refused(
+    request,
+    "cannot set blockOwnerDeletion if an ownerReference refers to a resource you can't set " +
+      "finalizers on: , <nil>",
+  );
+}
+
+function mayFinalize(authorizer: Authorizer, user: UserInfo, owner: typeof ANY_OWNER): boolean {
+  return authorizer.authorize({ user, verb: "update", subresource: "finalizers", ...owner })
+    .allowed;
 }
