@@ -49,9 +49,16 @@ export interface RuleContext {
   readonly warn?: (text: string) => void;
 }
 
-/** Rules of a subresource that writes a part of the object. */
+/**
+ * Rules of a subresource that writes a part of the object. All that `field` and `metadata` don't
+ * name is taken from the stored object.
+ */
 export interface SubresourceRules {
-  /** Restores all fields that the subresource doesn't write. */
+  /** The top-level field that contains the part. */
+  readonly field: "spec" | "status";
+  /** Metadata that is taken from the request. Default: none. */
+  readonly metadata?: readonly (keyof ObjectMeta)[];
+  /** Replaces the draft's `field` by the stored one with the request's part. */
   readonly prepare: (draft: KubeObject, old: KubeObject, context?: RuleContext) => void;
   /** Runs after the kind's `validate`, instead of its `validateUpdate`. */
   readonly validateUpdate?: (draft: KubeObject, old: KubeObject) => FieldError[];
@@ -81,7 +88,7 @@ export interface Rules {
    * Restores fields that an update can't change (status…). The generation is updated generically.
    */
   readonly prepareForUpdate?: (draft: KubeObject, old: KubeObject, context: RuleContext) => void;
-  /** For the status subresource. Default: all but status and a little metadata from `old`. */
+  /** Completes the status of an update of the status; the other fields are those of `old`. */
   readonly prepareForStatusUpdate?: (
     draft: KubeObject,
     old: KubeObject,
@@ -144,8 +151,8 @@ export interface Rules {
   readonly allowUnconditionalUpdate?: boolean;
   /** True if a deletion returns the deleted object instead of a Status. */
   readonly returnDeletedObject?: boolean;
-  /** Metadata that an update of the status leaves as it was. Default: none. */
-  readonly statusKeeps?: readonly (keyof ObjectMeta)[];
+  /** Metadata that an update of the status takes from the request. Default: none. */
+  readonly statusMetadata?: readonly (keyof ObjectMeta)[];
   /**
    * metadata.generation is incremented if these top-level fields change. Default: ["spec"]. If
    * empty, new objects have no generation.

@@ -31,11 +31,11 @@ import { copySharingItems } from "../api/shared_parts.ts";
 
 /**
  * Copies the parts that a write may change. In a status update, the other parts are replaced by the
- * stored ones before anything is changed, unless the resource has its own rule.
+ * stored ones before anything is changed, except by the defaults of a custom resource.
  */
 function ownCopy({ resource, subresource, verb }: ApiCall, object: KubeObject): KubeObject {
   if (verb === "create" && subresource === "") return copySharing(resource, object);
-  if (subresource !== "status" || resource.rules.prepareForStatusUpdate !== undefined) {
+  if (subresource !== "status" || resource.custom !== undefined) {
     return copySharingItems(object, resource.rules.sharedLists);
   }
   const { metadata, status } = object;

@@ -3,13 +3,27 @@
  * current one.
  * Source: PrepareForCreate and PrepareForUpdate of upstream's registry strategies (v1.36).
  */
-import type { KubeObject } from "../meta.ts";
+import type { KubeObject, ObjectMeta } from "../meta.ts";
 import type { Rules } from "../resource.ts";
 
 /**
- * Metadata that updates of the status can't change, for kinds whose status is written by others.
+ * The `statusMetadata` of the older kinds, whose clients rely on it: the kubelet writes annotations
+ * with a node's status, and the Deployment controller with a Deployment's. Validation rejects a
+ * change of the two fields of a deletion.
  */
-export const OWNERS_METADATA = ["labels", "annotations", "finalizers", "ownerReferences"] as const;
+export const CLIENT_METADATA: readonly (keyof ObjectMeta)[] = [
+  "labels",
+  "annotations",
+  "finalizers",
+  "ownerReferences",
+  "generateName",
+  "deletionTimestamp",
+  "deletionGracePeriodSeconds",
+];
+
+export function clientMetadataExcept(...fields: (keyof ObjectMeta)[]): (keyof ObjectMeta)[] {
+  return CLIENT_METADATA.filter((field) => !fields.includes(field));
+}
 
 /** Restores the old values of some top-level fields. */
 export function restoreFields(

@@ -168,7 +168,6 @@ function rulesOf(version: Version, schema: Schema, hasStatus: boolean): Rules {
       if (hasStatus) restoreFields(draft, old, ["status"]);
     },
     allowUnconditionalUpdate: false,
-    prepareForStatusUpdate: keepAllButStatus,
     isNewGeneration: (draft, old) => {
       const names = new Set([...Object.keys(draft), ...Object.keys(old)]);
       names.delete("metadata");
@@ -190,15 +189,6 @@ function removeNotice(draft: KubeObject): void {
   const { [MISSING_DEFAULTS]: _notice, ...annotations } = draft.metadata.annotations;
   draft.metadata = { ...draft.metadata, annotations };
   if (Object.keys(annotations).length === 0) delete draft.metadata.annotations;
-}
-
-function keepAllButStatus(draft: KubeObject, old: KubeObject): void {
-  const fields = [...new Set([...Object.keys(draft), ...Object.keys(old)])];
-  restoreFields(draft, old, fields.filter((field) => field !== "status" && field !== "metadata"));
-  const { managedFields } = draft.metadata;
-  draft.metadata = { ...old.metadata };
-  if (managedFields === undefined) delete draft.metadata.managedFields;
-  else draft.metadata.managedFields = managedFields;
 }
 
 function selectableFieldsOf(version: Version): NonNullable<Rules["selectableFields"]> {

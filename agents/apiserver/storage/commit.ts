@@ -57,6 +57,8 @@ export interface PutParts {
   readonly mightBeSame?: boolean;
   /** An apply depends on its managed fields; other writes drop them if the object is too large. */
   readonly isApply?: boolean;
+  /** True for a write of the status: a conversion with losses must not change the stored spec. */
+  readonly keepsSpec?: boolean;
 }
 
 /**
@@ -69,7 +71,9 @@ export function commitPut(deps: CommitDependencies, parts: PutParts): Promise<St
   refuseDeep(resource, draft, parts.before);
   if (resource.storedAs === undefined) return commitDraft(deps, parts);
   if (resource.custom?.callsWebhook) return commitConverted(deps, parts);
-  return commitChanged(deps, parts, resource.storedAs.toStored(draft));
+  const converted = resource.storedAs.toStored(draft);
+  const spec = parts.keepsSpec && resource.custom === undefined && parts.before?.object.spec;
+  return commitChanged(deps, parts, spec ? { ...converted, spec } : converted);
 }
 
 /** True if a write would store the object in another encoding than it has. */

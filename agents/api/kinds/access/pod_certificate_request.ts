@@ -9,7 +9,7 @@ import type { FieldError, Rules } from "../../resource.ts";
 import type { PodCertificateRequestSpec } from "../../schema/generated/certificates_v1.ts";
 import { formatLabelSet } from "../../selector.ts";
 import { column, nameColumn } from "../columns.ts";
-import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
+import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { decisionOf, validateDecision } from "./pod_certificate_status.ts";
 import {
@@ -74,7 +74,6 @@ export const podCertificateRequestRules: Rules = {
   ...ownStatus(),
   allowUnconditionalUpdate: false,
   generationFields: [],
-  statusKeeps: OWNERS_METADATA,
   setDefaults: (draft) => {
     (draft.spec ??= {}).maxExpirationSeconds ??= DAY_SECONDS;
   },

@@ -11,7 +11,7 @@ import type {
 } from "../../schema/generated/certificates_v1.ts";
 import { formatAge, formatTime } from "../../time.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
-import { restoreFields } from "../prepare.ts";
+import { CLIENT_METADATA, restoreFields } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { validateSigner } from "./signers.ts";
 import { decodeBase64 } from "./x509.ts";
@@ -89,21 +89,17 @@ function stampConditions(draft: KubeObject, old: KubeObject, context?: RuleConte
 
 /** Updates of the status can't change decisions. */
 function prepareForStatusUpdate(draft: KubeObject, old: KubeObject, context?: RuleContext): void {
-  restoreFields(draft, old, ["spec"]);
-  const request = draft as CertificateSigningRequest;
   const kept = conditionsOf(old).filter(({ type }) => DECISIONS.includes(type));
   const given = conditionsOf(draft).filter(({ type }) => !DECISIONS.includes(type));
-  if (request.status !== undefined && kept.length + given.length > 0) {
-    request.status.conditions = [...kept, ...given];
+  if (draft.status !== undefined && kept.length + given.length > 0) {
+    draft.status = { ...draft.status, conditions: [...kept, ...given] };
   }
   stampConditions(draft, old, context);
 }
 
 function prepareForApproval(draft: KubeObject, old: KubeObject, context?: RuleContext): void {
   stampConditions(draft, old, context);
-  const conditions = conditionsOf(draft);
-  restoreFields(draft, old, ["spec", "status"]);
-  draft.status = { ...draft.status, conditions };
+  draft.status = { ...old.status, conditions: conditionsOf(draft) };
 }
 
 function validateConditions(problems: Problems, conditions: readonly Condition[]): void {
@@ -215,6 +211,7 @@ function statusCell(object: KubeObject): string {
 }
 
 export const signingRequestRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   prepareForCreate,
   prepareForUpdate: (draft, old) => restoreFields(draft, old, ["spec", "status"]),
   prepareForStatusUpdate,
@@ -226,6 +223,8 @@ export const signingRequestRules: Rules = {
   ],
   subresourceRules: {
     approval: {
+      field: "status",
+      metadata: CLIENT_METADATA,
       prepare: prepareForApproval,
       validateUpdate: (draft, old) =>
         validateChange(draft, old, { decides: true, certifies: false }),

@@ -24,7 +24,7 @@ import type {
   Variable,
 } from "../../schema/generated/admissionregistration_v1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
-import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
+import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import {
   FAILURE_POLICIES,
@@ -282,7 +282,6 @@ export const validatingPolicyRules: Rules = {
   allowUnconditionalUpdate: false,
   setDefaults: setPolicyDefaults,
   ...ownStatus(),
-  statusKeeps: OWNERS_METADATA,
   validate: validateValidating,
   columns: [
     nameColumn,

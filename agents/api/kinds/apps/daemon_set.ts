@@ -12,7 +12,7 @@ import type {
 } from "../../schema/generated/apps_v1.ts";
 import { formatLabelSet } from "../../selector.ts";
 import { ageColumn, column, containerColumns, nameColumn } from "../columns.ts";
-import { restoreFields } from "../prepare.ts";
+import { CLIENT_METADATA, restoreFields } from "../prepare.ts";
 import { setPodTemplateDefaults } from "../pod/defaults.ts";
 import { Problems } from "../problems.ts";
 import { validatePart } from "./shares.ts";
@@ -108,14 +108,11 @@ const COUNTS: ReplicaCounts = {
 };
 
 export const daemonSetRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   setDefaults,
   setStatusDefaults: (draft, old) => setTemplateGeneration(draft, templateGenerationOf(old)),
   prepareForCreate,
   prepareForUpdate,
-  prepareForStatusUpdate: (draft, old) => {
-    restoreFields(draft, old, ["spec"]);
-    setTemplateGeneration(draft, templateGenerationOf(old));
-  },
   validateStatusUpdate: (draft, old) => validateReplicaCounts(draft, COUNTS, old),
   validate,
   validateUpdate: validateSelectorKept,

@@ -7,7 +7,7 @@ import type { KubeObject } from "../../meta.ts";
 import type { FieldError, Rules } from "../../resource.ts";
 import type { Deployment, DeploymentSpec } from "../../schema/generated/apps_v1.ts";
 import { ageColumn, column, containerColumns, nameColumn } from "../columns.ts";
-import { ownStatus } from "../prepare.ts";
+import { clientMetadataExcept, ownStatus } from "../prepare.ts";
 import { setPodTemplateDefaults } from "../pod/defaults.ts";
 import { Problems } from "../problems.ts";
 import { validatePart, validateShare } from "./shares.ts";
@@ -97,7 +97,7 @@ const COUNTS: ReplicaCounts = {
 export const deploymentRules: Rules = {
   setDefaults,
   ...ownStatus(),
-  statusKeeps: ["labels"],
+  statusMetadata: clientMetadataExcept("labels"),
   isNewGeneration: (draft, old) =>
     !semanticEqual(draft.spec, old.spec) ||
     !semanticEqual(draft.metadata.annotations, old.metadata.annotations),

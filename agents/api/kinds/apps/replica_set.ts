@@ -10,7 +10,7 @@ import { formatLabelSelector, fromLabelSelector, matchesLabelSelector } from "..
 import type { ReplicaSet } from "../../schema/generated/apps_v1.ts";
 import type { PodTemplateSpec } from "../../schema/generated/core_v1.ts";
 import { ageColumn, column, containerColumns, nameColumn } from "../columns.ts";
-import { ownStatus } from "../prepare.ts";
+import { CLIENT_METADATA, ownStatus } from "../prepare.ts";
 import { setPodTemplateDefaults } from "../pod/defaults.ts";
 import { validatePodTemplate } from "../pod/validate.ts";
 import { Problems } from "../problems.ts";
@@ -104,6 +104,7 @@ const COUNTS: ReplicaCounts = {
 };
 
 export const replicaSetRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   setDefaults: (draft) => {
     const set = draft as ReplicaSet;
     set.spec ??= {} as ReplicaSet["spec"];

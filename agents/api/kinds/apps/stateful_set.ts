@@ -11,7 +11,7 @@ import type {
   StatefulSetUpdateStrategy,
 } from "../../schema/generated/apps_v1.ts";
 import { ageColumn, column, containerColumns, nameColumn } from "../columns.ts";
-import { ownStatus } from "../prepare.ts";
+import { CLIENT_METADATA, ownStatus } from "../prepare.ts";
 import { setPodTemplateDefaults } from "../pod/defaults.ts";
 import { Problems } from "../problems.ts";
 import { setClaimDefaults, validateClaimSpec } from "../storage/persistent_volume_claim.ts";
@@ -146,6 +146,7 @@ const COUNTS: ReplicaCounts = {
 };
 
 export const statefulSetRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   setDefaults,
   ...ownStatus(),
   validateStatusUpdate: (draft, old) => validateReplicaCounts(draft, COUNTS, old),

@@ -15,11 +15,11 @@ import type {
   MetricTarget,
 } from "../../schema/generated/autoscaling_v2.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
-import { ownStatus } from "../prepare.ts";
+import { CLIENT_METADATA, ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { checkNonNegative } from "../quantities.ts";
 import { validateContainerResourceName } from "../core/resource_names.ts";
-import { cpuMetric, DEFAULT_CPU_PERCENT, METRICS, toV2 } from "./versions.ts";
+import { cpuMetric, DEFAULT_CPU_PERCENT, METRICS, restoreCarried, toV2 } from "./versions.ts";
 import { metricsCell } from "./metrics_cell.ts";
 
 const MAX_WINDOW_SECONDS = 3600;
@@ -282,6 +282,7 @@ function columnsOf(
 }
 
 export const autoscalerRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   setDefaults,
   ...ownStatus(),
   validate,
@@ -298,6 +299,15 @@ export const autoscalerV1Rules: Rules = {
     const hasMetrics = draft.metadata.annotations?.[METRICS] !== undefined;
     if (!hasMetrics) draft.spec.targetCPUUtilizationPercentage ??= DEFAULT_CPU_PERCENT;
   },
+  prepareForCreate: (draft, context) => {
+    autoscalerRules.prepareForCreate?.(draft, context);
+    restoreCarried(draft, null, "status");
+  },
+  prepareForUpdate: (draft, old, context) => {
+    autoscalerRules.prepareForUpdate?.(draft, old, context);
+    restoreCarried(draft, old, "status");
+  },
+  prepareForStatusUpdate: (draft, old) => restoreCarried(draft, old, "spec"),
   validate: (draft) => validate(toV2(draft)),
   // A part of the spec is in annotations.
   isNewGeneration: (draft, old) => !semanticEqual(toV2(draft).spec, toV2(old).spec),

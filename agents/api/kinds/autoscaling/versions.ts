@@ -17,7 +17,8 @@ export const METRICS = `${PREFIX}metrics`;
 const CURRENT_METRICS = `${PREFIX}current-metrics`;
 const CONDITIONS = `${PREFIX}conditions`;
 const BEHAVIOR = `${PREFIX}behavior`;
-const CARRIED = [METRICS, CURRENT_METRICS, CONDITIONS, BEHAVIOR];
+const CARRIED_OF = { spec: [METRICS, BEHAVIOR], status: [CURRENT_METRICS, CONDITIONS] };
+const CARRIED = [...CARRIED_OF.spec, ...CARRIED_OF.status];
 
 /** Default target of the CPU utilisation. */
 export const DEFAULT_CPU_PERCENT = 80;
@@ -228,6 +229,22 @@ function withAnnotations(
   const annotations = { ...Object.fromEntries(kept), ...added };
   const { annotations: _old, ...rest } = metadata;
   return Object.keys(annotations).length > 0 ? { ...rest, annotations } : rest;
+}
+
+/** Restores the annotations that represent a field which the endpoint does not write. */
+export function restoreCarried(
+  draft: KubeObject,
+  old: KubeObject | null,
+  field: keyof typeof CARRIED_OF,
+): void {
+  const annotations = { ...draft.metadata.annotations };
+  for (const key of CARRIED_OF[field]) {
+    const value = old?.metadata.annotations?.[key];
+    if (value === undefined) delete annotations[key];
+    else annotations[key] = value;
+  }
+  if (Object.keys(annotations).length > 0) draft.metadata.annotations = annotations;
+  else delete draft.metadata.annotations;
 }
 
 const V2_TYPE = "io.k8s.api.autoscaling.v2.HorizontalPodAutoscaler";

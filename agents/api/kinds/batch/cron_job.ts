@@ -10,7 +10,7 @@ import type { CronJob, CronJobSpec, JobSpec } from "../../schema/generated/batch
 import { ageSince } from "../../time.ts";
 import { selectorCell } from "../apps/replica_set.ts";
 import { ageColumn, column, containerColumns, nameColumn } from "../columns.ts";
-import { ownStatus } from "../prepare.ts";
+import { CLIENT_METADATA, ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { setJobTemplateDefaults } from "./job.ts";
 import { validateJobSpec } from "./validate_job.ts";
@@ -84,6 +84,7 @@ function validate(draft: KubeObject): FieldError[] {
 }
 
 export const cronJobRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   setDefaults,
   ...ownStatus(),
   validate,

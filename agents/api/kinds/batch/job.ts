@@ -13,7 +13,7 @@ import type { Affinity, PodSpec } from "../../schema/generated/core_v1.ts";
 import { formatAge, parseMillis } from "../../time.ts";
 import { selectorCell } from "../apps/replica_set.ts";
 import { ageColumn, column, containerColumns, nameColumn } from "../columns.ts";
-import { ownStatus } from "../prepare.ts";
+import { CLIENT_METADATA, ownStatus } from "../prepare.ts";
 import { setPodTemplateDefaults } from "../pod/defaults.ts";
 import { Problems } from "../problems.ts";
 import { validateJobStatusUpdate } from "./validate_job_status.ts";
@@ -231,6 +231,7 @@ function durationCell(object: KubeObject, nowMillis: number): string {
 }
 
 export const jobRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   setDefaults,
   setStatusDefaults: (draft, old) => labelLikeTemplate(draft, old as Job),
   ...ownStatus(),

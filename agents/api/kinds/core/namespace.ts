@@ -8,7 +8,7 @@ import type { Namespace } from "../../schema/generated/core_v1.ts";
 import { checkLabelValue } from "../../names.ts";
 import { validateFinalizer } from "../../object_meta.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
-import { restoreFields } from "../prepare.ts";
+import { CLIENT_METADATA } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
 /** Remains in spec.finalizers until the namespace is empty. */
@@ -49,6 +49,7 @@ function validate(draft: KubeObject) {
 }
 
 export const namespaceRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   returnDeletedObject: true,
   isHeld: ({ spec }) => (spec?.finalizers?.length ?? 0) > 0,
   setDefaults: labelName,
@@ -58,10 +59,6 @@ export const namespaceRules: Rules = {
   },
   prepareForCreate,
   prepareForUpdate,
-  prepareForStatusUpdate: (draft, old) => {
-    restoreFields(draft, old, ["spec"]);
-    labelName(draft);
-  },
   markDeleted: (draft) => {
     draft.status = { ...draft.status, phase: "Terminating" };
   },

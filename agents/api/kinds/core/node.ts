@@ -13,6 +13,7 @@ import { ageColumn, column, nameColumn } from "../columns.ts";
 import { Problems } from "../problems.ts";
 import { checkNonNegative, checkWhole } from "../quantities.ts";
 import { isWhole } from "./resource_names.ts";
+import { CLIENT_METADATA } from "../prepare.ts";
 
 const ROLE_PREFIX = "node-role.kubernetes.io/";
 const ROLE_LABEL = "kubernetes.io/role";
@@ -195,6 +196,7 @@ function dropConfigSource({ spec }: KubeObject): void {
 }
 
 export const nodeRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   setDefaults,
   setStatusDefaults,
   prepareForCreate: dropConfigSource,

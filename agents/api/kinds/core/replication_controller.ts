@@ -10,7 +10,7 @@ import { formatLabelSet } from "../../selector.ts";
 import { ageColumn, column, containerColumns, nameColumn } from "../columns.ts";
 import { setPodTemplateDefaults } from "../pod/defaults.ts";
 import { validatePodTemplate } from "../pod/validate.ts";
-import { ownStatus } from "../prepare.ts";
+import { CLIENT_METADATA, ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
 import { type ReplicaCounts, validateReplicaCounts } from "../replica_counts.ts";
@@ -72,6 +72,7 @@ const COUNTS: ReplicaCounts = { counts: ["replicas", ...BOUNDED], bounded: BOUND
 const asInteger = { type: "integer" } as const;
 
 export const replicationControllerRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   hasFreePrefix: true,
   setDefaults,
   setStatusDefaults: (draft, old) => labelLikeTemplate(draft, old as ReplicationController),

@@ -8,7 +8,7 @@ import { canonicalQuantity } from "../../quantity.ts";
 import type { FieldError, Rules } from "../../resource.ts";
 import type { ResourceQuota, ResourceQuotaSpec } from "../../schema/generated/core_v1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
-import { ownStatus } from "../prepare.ts";
+import { CLIENT_METADATA, ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { checkNonNegative, checkWhole } from "../quantities.ts";
 import { COMPUTE, isOfQuotas, isWhole, validateQuotaResourceName } from "./resource_names.ts";
@@ -161,6 +161,7 @@ function usageCell(object: KubeObject, ofLimits: boolean): string {
 }
 
 export const resourceQuotaRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   returnDeletedObject: true,
   ...ownStatus(),
   validate,

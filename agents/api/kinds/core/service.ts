@@ -20,6 +20,7 @@ import { setLoadBalancerDefaults, validateServiceStatus } from "./load_balancer_
 import { followChange, statusAfter, validateKeptValues } from "./service_change.ts";
 import { isReachableFromOutside, validateTraffic } from "./service_traffic.ts";
 import { setStoredFamilies } from "./service_families.ts";
+import { CLIENT_METADATA } from "../prepare.ts";
 
 const TYPES = ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
 const PROTOCOLS = ["SCTP", "TCP", "UDP"];
@@ -216,6 +217,7 @@ const columns: readonly TableColumn[] = [
 ];
 
 export const serviceRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   allowCreateOnUpdate: true,
   takesNumbers: true,
   returnDeletedObject: true,

@@ -24,7 +24,7 @@ import type {
   ResourceClaimTemplate,
 } from "../../schema/generated/resource_v1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
-import { OWNERS_METADATA, ownStatus, restoreFields } from "../prepare.ts";
+import { ownStatus } from "../prepare.ts";
 import { validateProperty } from "./device.ts";
 import { Problems } from "../problems.ts";
 import { dropFreedDevices, validateClaimStatus } from "./claim_status.ts";
@@ -186,15 +186,6 @@ function stateCell(object: KubeObject): string {
 }
 
 /** Only the status is written; the status of deallocated devices is dropped. */
-function prepareForStatusUpdate(draft: KubeObject, old: KubeObject): void {
-  restoreFields(draft, old, ["spec"]);
-  for (const field of OWNERS_METADATA) {
-    if (old.metadata[field] === undefined) delete draft.metadata[field];
-    else Object.assign(draft.metadata, { [field]: old.metadata[field] });
-  }
-  dropFreedDevices(draft, old);
-}
-
 function unchangedSpec(draft: KubeObject, old: KubeObject): FieldError[] {
   const problems = new Problems();
   problems.immutable("spec", draft.spec, old.spec);
@@ -217,7 +208,7 @@ export const resourceClaimRules: Rules = {
     return problems.errors;
   },
   validateUpdate: unchangedSpec,
-  prepareForStatusUpdate,
+  prepareForStatusUpdate: dropFreedDevices,
   validateStatusUpdate: validateClaimStatus,
   generationFields: [],
   columns: [

@@ -9,7 +9,7 @@ import type { DeviceTaint, DeviceTaintRule } from "../../schema/generated/resour
 import { ageSince, formatTime } from "../../time.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { validateConditions } from "../conditions.ts";
-import { OWNERS_METADATA, restoreFields } from "../prepare.ts";
+import { restoreFields } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { validateDriverName } from "../storage/volume_sources.ts";
 import { validatePoolName, validateTaint } from "./device.ts";
@@ -43,7 +43,6 @@ function validate(draft: KubeObject): FieldError[] {
 
 export const taintRuleRules: Rules = {
   returnDeletedObject: true,
-  statusKeeps: OWNERS_METADATA,
   prepareForCreate: (draft, context) => {
     draft.status = {};
     stampTaint(draft, null, context);

@@ -9,7 +9,7 @@ import type { FieldError, Rules } from "../../resource.ts";
 import type { APIService, APIServiceSpec } from "../../schema/generated/apiregistration_v1.ts";
 import { formatTime } from "../../time.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
-import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
+import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
 export type { APIService, APIServiceStatus } from "../../schema/generated/apiregistration_v1.ts";
@@ -112,7 +112,6 @@ export const apiServiceRules: Rules = {
     if (service !== undefined) service.port ??= 443;
   },
   ...ownStatus(),
-  statusKeeps: OWNERS_METADATA,
   prepareForCreate: (draft, { nowMillis }) => {
     // A group that this server serves itself is available from the start.
     const isLocal = (draft as APIService).spec?.service === undefined;

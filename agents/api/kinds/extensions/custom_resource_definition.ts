@@ -17,7 +17,7 @@ import type {
   WebhookConversion,
 } from "../../schema/generated/apiextensions_v1.ts";
 import { validateClientConfig } from "../admission/webhooks.ts";
-import { restoreFields } from "../prepare.ts";
+import { CLIENT_METADATA, restoreFields } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { approvalOf, APPROVED_ANNOTATION } from "./approval.ts";
 import { hasInvalidBundle } from "./conversion_bundle.ts";
@@ -418,6 +418,7 @@ function validateUpdate(draft: KubeObject, old: KubeObject): FieldError[] {
 export const CLEANUP_FINALIZER = "customresourcecleanup.apiextensions.k8s.io";
 
 export const customResourceDefinitionRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   allowUnconditionalUpdate: false,
   setDefaults,
   setReadDefaults: (stored) => {

@@ -17,7 +17,7 @@ import type {
   Subject,
 } from "../../schema/generated/flowcontrol_v1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
-import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
+import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
 export type {
@@ -216,7 +216,6 @@ export const flowSchemaRules: Rules = {
     draft.spec.matchingPrecedence ||= DEFAULT_PRECEDENCE;
   },
   ...ownStatus(),
-  statusKeeps: OWNERS_METADATA,
   validate: validateSchema,
   columns: [
     nameColumn,
@@ -354,7 +353,6 @@ const queuingCell = (field: keyof QueuingConfiguration) => ({ spec }: KubeObject
 export const priorityLevelRules: Rules = {
   setDefaults: setLevelDefaults,
   ...ownStatus(),
-  statusKeeps: OWNERS_METADATA,
   validate: validateLevel,
   columns: [
     nameColumn,

@@ -9,7 +9,7 @@ import { checkDns1123Subdomain, checkPathSegment } from "../../names.ts";
 import type { FieldError, Rules } from "../../resource.ts";
 import type { IPAddress, ServiceCIDR } from "../../schema/generated/networking_v1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
-import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
+import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
 function validateServiceCidr(draft: KubeObject): FieldError[] {
@@ -59,7 +59,6 @@ function validateServiceCidrUpdate(draft: KubeObject, old: KubeObject): FieldErr
 
 export const serviceCidrRules: Rules = {
   ...ownStatus(),
-  statusKeeps: OWNERS_METADATA,
   validateCreate: validateServiceCidr,
   validateUpdate: validateServiceCidrUpdate,
   generationFields: [],

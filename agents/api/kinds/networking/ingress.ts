@@ -25,7 +25,7 @@ import type {
 import { hadEmptyField } from "../../schema/empty_fields.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { validateIngressAddress } from "../core/load_balancer_status.ts";
-import { ownStatus } from "../prepare.ts";
+import { CLIENT_METADATA, ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 
 const PATH_TYPES = ["Exact", "ImplementationSpecific", "Prefix"];
@@ -185,6 +185,7 @@ function addressCell(object: KubeObject): string {
 }
 
 export const ingressRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   ...ownStatus(),
   validate,
   validateStatusUpdate,

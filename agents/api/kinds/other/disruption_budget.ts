@@ -9,7 +9,7 @@ import type { FieldError, Rules } from "../../resource.ts";
 import type { PodDisruptionBudget } from "../../schema/generated/policy_v1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { validateConditions } from "../conditions.ts";
-import { ownStatus } from "../prepare.ts";
+import { CLIENT_METADATA, ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { validateReplicaCounts } from "../replica_counts.ts";
 
@@ -50,6 +50,7 @@ function validateStatusUpdate(draft: KubeObject): FieldError[] {
 const share = (field: string) => (budget: KubeObject) => String(budget.spec?.[field] ?? "N/A");
 
 export const disruptionBudgetRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   validatesMetaLast: true,
   allowUnconditionalUpdate: false,
   validateName: "pathSegment",

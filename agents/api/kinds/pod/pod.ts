@@ -6,7 +6,7 @@ import type { KubeObject } from "../../meta.ts";
 import type { FieldError, RuleContext, Rules } from "../../resource.ts";
 import type { Pod } from "../../schema/generated/core_v1.ts";
 import { formatTime } from "../../time.ts";
-import { restoreFields } from "../prepare.ts";
+import { clientMetadataExcept, restoreFields } from "../prepare.ts";
 import { copyAppArmor } from "./app_armor.ts";
 import { podColumns } from "./columns.ts";
 import { DEFAULT_GRACE_SECONDS, setPodDefaults } from "./defaults.ts";
@@ -63,12 +63,6 @@ const KEPT_STATUS = ["qosClass", "resourceClaimStatuses", "extendedResourceClaim
 function prepareForStatusUpdate(draft: KubeObject, old: KubeObject): void {
   const pod = draft as Pod;
   const before = old as Pod;
-  pod.spec = before.spec;
-  const { deletionTimestamp, ownerReferences } = before.metadata;
-  if (deletionTimestamp !== undefined) pod.metadata.deletionTimestamp = deletionTimestamp;
-  else if (pod.metadata.deletionTimestamp !== undefined) delete pod.metadata.deletionTimestamp;
-  if (ownerReferences !== undefined) pod.metadata.ownerReferences = ownerReferences;
-  else if (pod.metadata.ownerReferences !== undefined) delete pod.metadata.ownerReferences;
   for (const field of KEPT_STATUS) {
     const value = before.status?.[field];
     if (value !== undefined && pod.status?.[field] === undefined) {
@@ -102,6 +96,7 @@ export const podRules: Rules = {
   prepareForCreate,
   prepareForUpdate,
   prepareForStatusUpdate,
+  statusMetadata: clientMetadataExcept("ownerReferences", "deletionTimestamp"),
   validate: (draft) => validatePod(draft as Pod),
   validateMeta: (draft) => validatePodMeta(draft as Pod),
   validateUpdate: (draft, old): FieldError[] => validatePodUpdate(draft as Pod, old as Pod),

@@ -6,7 +6,6 @@ import { semanticEqual } from "../../json_values.ts";
 import type { KubeObject } from "../../meta.ts";
 import type { FieldError, SubresourceRules } from "../../resource.ts";
 import type { Container, Pod, ResourceRequirements } from "../../schema/generated/core_v1.ts";
-import { restoreFields } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { setPodLevelDefaults } from "./pod_level_defaults.ts";
 import { qosClassOf } from "./qos.ts";
@@ -17,7 +16,6 @@ const RESIZABLE = new Set(["cpu", "memory"]);
 
 function prepareDebugging(draft: KubeObject, old: KubeObject): void {
   const sent = (draft as Pod).spec?.ephemeralContainers;
-  restoreFields(draft, old, ["spec", "status"]);
   const { ephemeralContainers: _before, ...rest } = (old as Pod).spec;
   draft.spec = sent === undefined ? rest : { ...rest, ephemeralContainers: sent };
 }
@@ -59,7 +57,6 @@ function prepareResize(draft: KubeObject, old: KubeObject): void {
         ...(same.resizePolicy === undefined ? {} : { resizePolicy: same.resizePolicy }),
       };
     });
-  restoreFields(draft, old, ["spec", "status"]);
   const spec = { ...before, containers: resized(sent.containers, before.containers) };
   if ((before.initContainers ?? sent.initContainers) !== undefined) {
     spec.initContainers = resized(sent.initContainers, before.initContainers);
@@ -177,6 +174,10 @@ function validateResize(draft: KubeObject, old: KubeObject): FieldError[] {
 }
 
 export const podSubresources: Readonly<Record<string, SubresourceRules>> = {
-  ephemeralcontainers: { prepare: prepareDebugging, validateUpdate: validateDebugging },
-  resize: { prepare: prepareResize, validateUpdate: validateResize },
+  ephemeralcontainers: {
+    field: "spec",
+    prepare: prepareDebugging,
+    validateUpdate: validateDebugging,
+  },
+  resize: { field: "spec", prepare: prepareResize, validateUpdate: validateResize },
 };

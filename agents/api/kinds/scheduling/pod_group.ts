@@ -21,7 +21,7 @@ import type {
 } from "../../schema/generated/scheduling_v1beta1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { validateConditions } from "../conditions.ts";
-import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
+import { ownStatus } from "../prepare.ts";
 import { tooMany } from "../devices/requests.ts";
 import { Problems } from "../problems.ts";
 
@@ -161,7 +161,6 @@ function stateCell({ status }: KubeObject): string {
 
 export const podGroupRules: Rules = {
   ...ownStatus(),
-  statusKeeps: OWNERS_METADATA,
   generationFields: [],
   setDefaults: (draft) => {
     (draft.spec ??= {}).disruptionMode ??= { single: {} };

@@ -18,7 +18,7 @@ import type {
   VolumeError,
 } from "../../schema/generated/storage_v1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
-import { OWNERS_METADATA, ownStatus } from "../prepare.ts";
+import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { checkNonNegative } from "../quantities.ts";
 import { validateInlineSpec } from "./persistent_volume.ts";
@@ -296,7 +296,6 @@ export const volumeAttachmentRules: Rules = {
     if (inline !== undefined) setSourceDefaults(inline);
   },
   ...ownStatus(),
-  statusKeeps: OWNERS_METADATA,
   validate: validateAttachment,
   validateStatusUpdate: validateAttachment,
   validateUpdate: (draft, old) => {

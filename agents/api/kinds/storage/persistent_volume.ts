@@ -15,7 +15,7 @@ import type {
 import { formatTime } from "../../time.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { validateNodeSelector } from "../pod/validate_placement.ts";
-import { restoreFields } from "../prepare.ts";
+import { CLIENT_METADATA, restoreFields } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { checkPositive } from "../quantities.ts";
 import {
@@ -100,7 +100,6 @@ function prepareForCreate(draft: KubeObject, context: RuleContext): void {
 
 /** A volume that moves to another phase is stamped, unless the writer did it. */
 function prepareForStatusUpdate(draft: KubeObject, old: KubeObject, context?: RuleContext): void {
-  restoreFields(draft, old, ["spec"]);
   const now = (draft as PersistentVolume).status;
   const before = (old as PersistentVolume).status;
   if (now === undefined || now.phase === before?.phase || context === undefined) return;
@@ -394,6 +393,7 @@ function claimCell(object: KubeObject): string {
 }
 
 export const persistentVolumeRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   returnDeletedObject: true,
   setDefaults,
   setStatusDefaults,

@@ -14,7 +14,7 @@ import type {
   PersistentVolumeClaimSpec,
 } from "../../schema/generated/core_v1.ts";
 import { ageColumn, column, nameColumn } from "../columns.ts";
-import { restoreFields } from "../prepare.ts";
+import { CLIENT_METADATA, restoreFields } from "../prepare.ts";
 import { Problems } from "../problems.ts";
 import { isWhole } from "../core/resource_names.ts";
 import { checkNonNegative, checkPositive, checkWhole } from "../quantities.ts";
@@ -243,6 +243,7 @@ const whenBound = (read: (claim: PersistentVolumeClaim) => string) => (object: K
   object.spec?.volumeName ? read(object as PersistentVolumeClaim) : "";
 
 export const persistentVolumeClaimRules: Rules = {
+  statusMetadata: CLIENT_METADATA,
   returnDeletedObject: true,
   setStatusDefaults: (draft) => {
     if (!draft.status?.phase) draft.status = { ...draft.status, phase: "Pending" };

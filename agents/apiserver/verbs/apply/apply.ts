@@ -25,6 +25,7 @@ import type { WriteDependencies } from "../../dependencies.ts";
 import { apiVersionOf, groupResourceOf } from "../../../api/resource_names.ts";
 import { type ChangeOptions, ignoredFields, managerOf } from "./managed.ts";
 import { formatTime } from "../meta_rules.ts";
+import { ownConfigOf } from "../subresource_rules.ts";
 import { changeObject, refuseOtherName } from "../update.ts";
 import { otherVersionsOf, runConverting, withAdaptedFields } from "./versions.ts";
 import { nextStage } from "../../stages.ts";
@@ -51,7 +52,8 @@ export async function applyObject(
   target: CallTarget,
   call: ApplyCall,
 ): Promise<VerbResponse> {
-  const checked = checkConfig(target, call);
+  const { config, isTidy } = checkConfig(target, call);
+  const checked = { config: ownConfigOf(target, config), isTidy };
   await nextStage(deps, target);
   const options: ChangeOptions = { ...call.options, isApply: true };
   return await changeOrCreate(deps, target, {
