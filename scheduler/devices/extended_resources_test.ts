@@ -204,3 +204,18 @@ Deno.test("the claim of an earlier attempt is deleted before the pod is retried"
   scheduler.notify({ resource: "claim", key: "default/made", freed: true }, 120_000);
   assert.equal(scheduler.plan(120_000, 1)[0].kind, "bind");
 });
+
+Deno.test("a claim of another namespace with a pod's uid does not hold up the pod", () => {
+  const scheduler = new Scheduler({ matchDevice: () => true });
+  const { devices } = scheduler;
+  const node = nodeWith("n1", {});
+  scheduler.setNode(node, 0);
+  devices.setSlice(slice([device("g0")]));
+  devices.setClass("gpu", deviceClass("gpu", { extendedResource: GPU }));
+  const pod = podRow(scheduler, "p", [["app", { [GPU]: 1 }]]);
+  const need = devices.extendedNeeds(pod)!.on(node);
+  assert(need.kind === "claim");
+  devices.setClaim("team/copy", { ...need.claim.row, key: "team/copy", uid: "copy" });
+  scheduler.setPending(pod, PROFILE, 0);
+  assert.deepEqual(scheduler.plan(0, 1).map(({ kind }) => kind), ["bind"]);
+});

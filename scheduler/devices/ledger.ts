@@ -56,6 +56,11 @@ function onlyUserOf(claim: ClaimRow | null | undefined): string {
   return claim?.reservedFor.length === 1 ? claim.reservedFor[0] : "";
 }
 
+/** A claim's author can name any uid, so it counts only in the claim's namespace. */
+function extendedKey(claimKey: string, { extendedFor }: ClaimRow): string {
+  return claimKey.slice(0, claimKey.indexOf("/") + 1) + extendedFor;
+}
+
 export class DeviceLedger {
   readonly searches: SearchResults = new SearchResults();
   readonly #matches: DeviceMatcher;
@@ -63,7 +68,7 @@ export class DeviceLedger {
   readonly #classes = new DeviceClasses();
   readonly #onRemap: () => void;
   readonly #claims = new Map<string, ClaimRow>();
-  /** Uid of a pod -> the claim that was made for its extended resources. */
+  /** `namespace/uid` of a pod -> the claim that was made for its extended resources. */
   readonly #extended = new Map<string, string>();
   readonly #pending = new Reservations<Pending>((it, sign) => this.#count(it.allocation, sign));
   readonly #bindings = new Map<string, readonly ClaimBinding[]>();
@@ -128,7 +133,8 @@ export class DeviceLedger {
 
   /** @returns the claim that an earlier try made for the pod's extended resources, "" = none. */
   staleClaim(pod: PodRow): string {
-    return this.extendedNeeds(pod) === null ? "" : this.#extended.get(pod.uid) ?? "";
+    if (this.extendedNeeds(pod) === null) return "";
+    return this.#extended.get(`${pod.template.spec.namespace}/${pod.uid}`) ?? "";
   }
 
   /**
@@ -151,11 +157,11 @@ export class DeviceLedger {
     this.putBack(key);
     const before = this.#claims.get(key);
     if (before?.allocation) this.#count(before.allocation, -1);
-    if (before !== undefined) this.#extended.delete(before.extendedFor);
+    if (before !== undefined) this.#extended.delete(extendedKey(key, before));
     if (row === null) this.#claims.delete(key);
     else this.#claims.set(key, row);
     this.#moveUser(key, onlyUserOf(before), onlyUserOf(row));
-    if (row !== null && row.extendedFor !== "") this.#extended.set(row.extendedFor, key);
+    if (row !== null && row.extendedFor !== "") this.#extended.set(extendedKey(key, row), key);
     if (row?.allocation) this.#count(row.allocation, 1);
     const pending = this.#pending.get(key);
     const isSettled = row === null || row.uid !== pending?.claimUid || row.allocation !== null;

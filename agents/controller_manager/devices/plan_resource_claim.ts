@@ -147,7 +147,9 @@ function orphanOf(pod: Pod, { name }: PodResourceClaim, view: View): ResourceCla
   return view.byIndex<ResourceClaim>(resourceClaims, {
     index: BY_OWNER,
     value: pod.metadata.uid ?? "",
-  }).find(({ metadata }) => metadata.annotations?.[FOR_ENTRY] === name);
+  }).find(({ metadata }) =>
+    metadata.namespace === pod.metadata.namespace && metadata.annotations?.[FOR_ENTRY] === name
+  );
 }
 
 function makeClaim(pod: Pod, entry: PodResourceClaim, view: View): Action {

@@ -154,3 +154,8 @@ Deno.test("a ResourceClaim is deleted if it is terminating and unused, or if its
   assert.deepEqual(plan(claimReleaseController, "n/c", { pods: [pod()], claims: [claim()] }), []);
   assert.deepEqual(plan(claimReleaseController, "n/c", { claims: [claim()] }), []);
 });
+
+Deno.test("a ResourceClaim of another namespace with the pod's uid does not replace its own", () => {
+  const world = { pods: [pod()], templates: [template], claims: [claim({ namespace: "team" })] };
+  assert.deepEqual(plan(podClaimController, "n/p", world).map(({ kind }) => kind), ["create"]);
+});
