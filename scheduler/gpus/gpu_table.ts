@@ -23,6 +23,8 @@ interface GpuHolder {
 }
 
 const NO_MODEL = -1;
+/** Most GPUs that are counted for a pod while no node offers any; its author sets the number. */
+const MAX_UNOFFERED = 64;
 const NO_PLACES: readonly number[] = [];
 /** Pods with one GPU share these lists. */
 const SINGLE_PLACES: (readonly number[])[] = [];
@@ -88,7 +90,7 @@ export class GpuTable {
 
   /** Counts a pod that was added to a row (1) or removed from it (-1). */
   change(pod: GpuHolder, demand: GpuDemand, row: number, sign: 1 | -1): void {
-    if (this.width === 0) this.#widen(Math.max(1, demand.count));
+    if (this.width === 0) this.#widen(Math.min(Math.max(1, demand.count), MAX_UNOFFERED));
     const given = sign < 0 ? this.givenTo(pod) : this.#placesFor(pod, demand, row);
     if (given !== pod.gpus) (this.#given ??= new WeakMap()).set(pod, given);
     else if (sign > 0) this.#given?.delete(pod);

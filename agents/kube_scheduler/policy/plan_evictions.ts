@@ -34,7 +34,9 @@ export function replacementKeyOf({ metadata, spec }: Pod): string {
   const index = owner.kind === "StatefulSet"
     ? metadata.name
     : metadata.annotations?.[COMPLETION_INDEX];
-  return `${owner.uid} ${spec.schedulingGroup?.podGroupName ?? ""} ${index ?? ""}`;
+  const group = spec.schedulingGroup?.podGroupName ?? "";
+  // A pod of another namespace can name the same owner.
+  return `${metadata.namespace} ${owner.uid} ${group} ${index ?? ""}`;
 }
 
 /** @returns the terms with which a pod repels pods on other nodes */
