@@ -8,6 +8,8 @@ import type { KubeObject } from "../../api/meta.ts";
 import { parseDuration } from "../../api/time.ts";
 
 const DEFAULT_TIMEOUT_MILLIS = 300_000;
+/** Users of the release's namespace can write its Secrets, and 1 MiB can unpack to 500 MiB. */
+const MAX_RELEASE_BYTES = 32 * 2 ** 20;
 
 /** Label selector for the revisions of a release among the Secrets of its namespace. */
 export function revisionsOf(release: string): string {
@@ -19,6 +21,7 @@ export function revisionsOf(release: string): string {
  * @param options.isInterrupted whether no helm process works on it any more
  * @param options.timeout of the chart; after it, a helm process has been killed
  * @returns the last revision with the status `failed`; null if it isn't pending
+ * Errors: throws if that revision can't be read.
  */
 export function failPending(
   revisions: readonly KubeObject[],
@@ -31,7 +34,7 @@ export function failPending(
   const numberOf = ({ metadata }: KubeObject) => Number(metadata.labels?.version);
   const last = revisions.toSorted((a, b) => numberOf(a) - numberOf(b)).at(-1);
   if (!last?.metadata.labels?.status?.startsWith("pending-")) return null;
-  const release = decode(last.data.release);
+  const release = decode(last);
   const nanos = typeof timeout === "string" ? parseDuration(timeout) : null;
   const timeoutMillis = nanos === null ? DEFAULT_TIMEOUT_MILLIS : nanos / 1e6;
   const startMillis = Date.parse(release.info.last_deployed);
@@ -51,9 +54,15 @@ interface Release {
 }
 
 /** Decodes a release: helm's own Base64 of compressed text, which is in a Secret's Base64. */
-function decode(data: string): Release {
-  const bytes = Uint8Array.fromBase64(atob(data));
-  return JSON.parse(new TextDecoder().decode(gunzipSync(bytes)));
+function decode({ data, metadata: { name, namespace } }: KubeObject): Release {
+  try {
+    const bytes = Uint8Array.fromBase64(atob(data.release));
+    const text = gunzipSync(bytes, { maxOutputLength: MAX_RELEASE_BYTES });
+    return JSON.parse(new TextDecoder().decode(text));
+  } catch {
+    // The cause can quote the Secret.
+    throw new Error(`Secret ${namespace}/${name} is not a release of at most 32 MiB; delete it`);
+  }
 }
 
 function encode(release: Release): string {

@@ -41,3 +41,11 @@ Deno.test("other revisions are not changed", () => {
   const revisions = [revision(1, "pending-install"), revision(2, "deployed")];
   assert.equal(failPending(revisions, options), null);
 });
+
+Deno.test("a revision that unpacks to more than 32 MiB is rejected", () => {
+  const packed = gzipSync(JSON.stringify({ info: {}, manifest: " ".repeat(33 * 2 ** 20) }));
+  const data = { release: btoa(new Uint8Array(packed).toBase64()) };
+  const large = { ...revision(1, "pending-install"), data };
+  const options = { isInterrupted: true, timeout: undefined, nowMillis: startMillis };
+  assert.throws(() => failPending([large], options), /web\.v1 is not a release of at most 32 MiB/);
+});
