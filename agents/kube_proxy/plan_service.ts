@@ -104,19 +104,34 @@ function countFrontends({ spec = {}, status }: Service): number {
   return (spec.ports ?? []).reduce((sum, { nodePort }) => sum + others + (nodePort ? 2 : 1), 0);
 }
 
-type OuterAddress = Pick<Frontend, "address" | "sources">;
+interface OuterAddress extends Pick<Frontend, "address" | "sources"> {
+  /** The ports that a load balancer has granted, such as `80/TCP`; absent = all. */
+  readonly ports?: ReadonlySet<string>;
+}
+
+function portName({ port, protocol = "TCP" }: Pick<ServicePort, "port" | "protocol">): string {
+  return `${port}/${protocol}`;
+}
 
 /** The external IPs and the addresses of load balancers, which all ports share. */
 function outerAddresses({ spec = {}, status }: Service, family: Family): readonly OuterAddress[] {
-  const balancers = (status?.loadBalancer?.ingress ?? []).filter(({ ipMode }) => ipMode !== "Proxy")
-    .map(({ ip = "" }) => ip);
+  const ingress = spec.type === "LoadBalancer" ? status?.loadBalancer?.ingress ?? [] : [];
+  const balancers = Map.groupBy(
+    ingress.filter(({ ipMode }) => ipMode !== "Proxy"),
+    ({ ip = "" }) => canonical([ip], family).at(0),
+  );
   const sources = sourcesOf(spec.loadBalancerSourceRanges ?? [], family);
   return [
     ...canonical(spec.externalIPs ?? [], family).map((address) => ({ address, sources: [] })),
-    ...canonical(spec.type === "LoadBalancer" ? balancers : [], family).map((address) => {
+    ...[...balancers].flatMap(([address, entries]) => {
+      if (address === undefined) return [];
+      const isListed = entries.every(({ ports = [] }) => ports.length > 0);
+      const ports = isListed
+        ? new Set(entries.flatMap((one) => one.ports!.map(portName)))
+        : undefined;
       // A node that reaches the address over its own interface has it as its source.
       const isOwn = `${address}/${family === 4 ? 32 : 128}`;
-      return { address, sources: sources.length > 0 ? [...sources, isOwn] : [] };
+      return { address, ports, sources: sources.length > 0 ? [...sources, isOwn] : [] };
     }),
   ];
 }
@@ -175,7 +190,10 @@ function portFrontends(
     whenEmpty: "reject",
     masquerade: !wantsLocal.external,
   } as const;
-  const frontends = [inside, ...outer.map((one): Frontend => ({ ...outside, ...one }))];
+  const frontends = [inside];
+  for (const { address, ports, sources } of outer) {
+    if (ports?.has(portName(port)) ?? true) frontends.push({ ...outside, address, sources });
+  }
   if (port.nodePort) frontends.push({ ...outside, address: null, port: port.nodePort });
   return frontends;
 }

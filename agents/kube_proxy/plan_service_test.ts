@@ -224,3 +224,14 @@ Deno.test("a Service with too many rules keeps ready endpoints at each port, the
   assert.ok(frontends.every(({ targets }) => targets.length === 100));
   assert.equal(planOf({ externalIPs: externalIPs.slice(0, 249) }, rows).omitted, undefined);
 });
+
+Deno.test("a load balancer's address serves only the ports that its status lists, if it lists any", () => {
+  const ingress = [
+    { ip: "1.2.3.4", ports: [{ port: 80, protocol: "TCP" as const }] },
+    { ip: "1.2.3.5", ports: [{ port: 81, protocol: "TCP" as const }] },
+    { ip: "1.2.3.6", ports: [{ port: 80, protocol: "UDP" as const }] },
+    { ip: "1.2.3.7" },
+  ];
+  const { frontends } = planOf({ type: "LoadBalancer" }, TWO, { loadBalancer: { ingress } });
+  assert.deepEqual(frontends.map(({ address }) => address), ["10.96.0.1", "1.2.3.4", "1.2.3.7"]);
+});

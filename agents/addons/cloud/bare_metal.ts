@@ -4,11 +4,19 @@
  */
 import { isConditionTrue } from "../../api/conditions.ts";
 import { formatAddress, parseAddress } from "../../api/ip.ts";
+import { isReservedPort, TUNNEL_PORT } from "../../api/reserved_ports.ts";
 import type { LoadBalancerIngress, Node, Service } from "../../api/types.ts";
 import type { AddressRange } from "./address_range.ts";
 import type { BalancerRequest, CloudProvider } from "./provider.ts";
 
 const NAME = "bare-metal";
+
+type Ingress = readonly LoadBalancerIngress[];
+
+interface Port {
+  readonly port: number;
+  readonly protocol?: string;
+}
 
 /**
  * @param pool addresses for Services; empty = every ready node serves all Services at its own
@@ -16,7 +24,7 @@ const NAME = "bare-metal";
  */
 export function bareMetal(pool: readonly AddressRange[]): CloudProvider {
   /** Addresses by the Service's uid, until they are in the status of the Service. */
-  const given = new Map<string, readonly string[]>();
+  const given = new Map<string, Ingress>();
   return {
     name: NAME,
     instances: {
@@ -27,11 +35,15 @@ export function bareMetal(pool: readonly AddressRange[]): CloudProvider {
     balancers: {
       ensure(request) {
         return settle(() => {
-          const addresses = pool.length === 0
-            ? nodeAddresses(request)
-            : poolAddresses(request, pool, given);
-          given.set(request.service.metadata.uid ?? "", addresses);
-          return addresses.map((ip): LoadBalancerIngress => ({ ip, ipMode: "VIP" }));
+          const { service, others } = request;
+          // A Service whose finalizer was removed ends without a call of `release`.
+          const uids = new Set([service, ...others].map(({ metadata }) => metadata.uid ?? ""));
+          for (const uid of given.keys()) if (!uids.has(uid)) given.delete(uid);
+          const ingress: Ingress = pool.length === 0
+            ? nodeIngress(request, given)
+            : poolAddresses(request, pool, given).map((ip) => ({ ip, ipMode: "VIP" }));
+          given.set(service.metadata.uid ?? "", ingress);
+          return ingress;
         });
       },
       release({ metadata: { uid = "" } }) {
@@ -51,24 +63,61 @@ function familiesOf({ spec }: Service): readonly (4 | 6)[] {
   return (spec.ipFamilies ?? ["IPv4"]).map((family) => family === "IPv6" ? 6 : 4);
 }
 
-function addressesOf({ status }: Service): readonly string[] {
-  return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? []);
+/** An IPv6 address has many spellings. */
+function canonical(text: string): string {
+  const address = parseAddress(text);
+  return address === null ? text : formatAddress(address);
 }
 
-/** Errors: throws if another Service has one of the ports on the same addresses. */
-function nodeAddresses({ service, nodes, others }: BalancerRequest): readonly string[] {
-  for (const { port, protocol = "TCP" } of service.spec.ports ?? []) {
-    const other = others.find(({ spec, status }) =>
-      (status?.loadBalancer?.ingress?.length ?? 0) > 0 &&
-      spec.ports?.some((one) => one.port === port && (one.protocol ?? "TCP") === protocol)
-    );
-    if (other !== undefined && addressesOf(service).length === 0) {
-      const { namespace, name } = other.metadata;
-      throw new Error(
-        `port ${port}/${protocol} of the nodes is already used by ${namespace}/${name}`,
-      );
-    }
+function addressesOf(
+  { metadata, status }: Service,
+  given: ReadonlyMap<string, Ingress>,
+): readonly string[] {
+  return [...status?.loadBalancer?.ingress ?? [], ...given.get(metadata.uid ?? "") ?? []]
+    .flatMap(({ ip }) => ip === undefined ? [] : canonical(ip));
+}
+
+function nameOf({ port, protocol = "TCP" }: Port): string {
+  return `${port}/${protocol}`;
+}
+
+/** The ports of the nodes that a Service has got; an entry without any has those of the spec. */
+function portsOf({ spec }: Service, ingress: Ingress = []): readonly string[] {
+  return ingress.length === 0 ? [] : (ingress[0].ports ?? spec.ports ?? []).map(nameOf);
+}
+
+/**
+ * The status lists the ports, and the service proxy serves no others at these addresses.
+ * Errors: throws if a port that the Service does not have yet is in use.
+ */
+function nodeIngress(request: BalancerRequest, given: ReadonlyMap<string, Ingress>): Ingress {
+  const { service, others, nodePorts } = request;
+  const own = new Set(portsOf(service, service.status?.loadBalancer?.ingress));
+  const users = new Map(others.flatMap((other) => {
+    const { metadata: { name, namespace, uid = "" }, status } = other;
+    return [...portsOf(other, status?.loadBalancer?.ingress), ...portsOf(other, given.get(uid))]
+      .map((port) => [port, `${namespace}/${name}`] as const);
+  }));
+  const ports = (service.spec.ports ?? []).map(({ port, protocol = "TCP" }) => ({
+    port,
+    protocol,
+  }));
+  for (const port of ports) {
+    const name = nameOf(port);
+    if (own.has(name)) continue;
+    const user = users.get(name) ??
+      (nodePorts.has(name) ? "a Service as its node port" : undefined) ??
+      (isReserved(port) ? "the node's own programs" : undefined);
+    if (user !== undefined) throw new Error(`port ${name} of the nodes is already used by ${user}`);
   }
+  return nodeAddresses(request).map((ip) => ({ ip, ipMode: "VIP", ports }));
+}
+
+function isReserved({ port, protocol }: Port): boolean {
+  return protocol === "UDP" ? port === TUNNEL_PORT : protocol === "TCP" && isReservedPort(port);
+}
+
+function nodeAddresses({ service, nodes }: BalancerRequest): readonly string[] {
   const families = familiesOf(service);
   return nodes.filter(isReady).flatMap((node) =>
     families.flatMap((family) => addressOf(node, family) ?? [])
@@ -93,12 +142,9 @@ function addressOf({ status }: Node, family: 4 | 6): string | undefined {
 function poolAddresses(
   { service, others }: BalancerRequest,
   pool: readonly AddressRange[],
-  given: ReadonlyMap<string, readonly string[]>,
+  given: ReadonlyMap<string, Ingress>,
 ): readonly string[] {
-  const taken = new Set([
-    ...others.flatMap(addressesOf),
-    ...others.flatMap(({ metadata }) => given.get(metadata.uid ?? "") ?? []),
-  ]);
+  const taken = new Set(others.flatMap((other) => addressesOf(other, given)));
   const isFree = (text: string) => {
     const address = parseAddress(text);
     return address !== null && !taken.has(text) &&
@@ -106,12 +152,12 @@ function poolAddresses(
         family === address.family && address.bits >= first && address.bits <= last
       );
   };
-  const requested = service.spec.loadBalancerIP;
+  const requested = canonical(service.spec.loadBalancerIP ?? "");
   if (requested) {
     if (isFree(requested)) return [requested];
     throw new Error(`${requested} is ${taken.has(requested) ? "already used" : "not in the pool"}`);
   }
-  const kept = [...addressesOf(service), ...given.get(service.metadata.uid ?? "") ?? []];
+  const kept = addressesOf(service, given);
   return familiesOf(service).map((family) => {
     const own = kept.find((one) => parseAddress(one)?.family === family && isFree(one));
     const address = own ?? firstFree(pool.filter((range) => range.family === family), taken);

@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { FakeCloud } from "../../../tests/fakes/cloud.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
+import { PlanWorld } from "../../../tests/fakes/plan_world.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { events, nodes, services } from "../../api/resources.ts";
 import type { Node, Service } from "../../api/types.ts";
@@ -12,7 +13,9 @@ import { runControllerManager } from "../../controller_manager/run.ts";
 import { parseAddressRange } from "./address_range.ts";
 import { bareMetal } from "./bare_metal.ts";
 import { cloudControllers } from "./controllers.ts";
+import { loadBalancerController } from "./plan_load_balancer.ts";
 import { unservedServiceController } from "./plan_unserved_service.ts";
+import type { CloudProvider } from "./provider.ts";
 
 const ready = (status = "True") => [{ type: "Ready", status }];
 const UNINITIALIZED = {
@@ -39,7 +42,7 @@ const serviceOf = (name: string, spec: object = {}, metadata: object = {}): Kube
   spec: { type: "LoadBalancer", ports: [{ port: 80 }], ...spec },
 });
 
-async function world() {
+async function world(provider?: CloudProvider) {
   const clock = new ManualClock();
   const api = new MemoryApi(clock);
   const client = api.client();
@@ -49,7 +52,7 @@ async function world() {
     clock,
     config: {
       controllers: ["cloud-node", "service"],
-      others: cloudControllers(cloud),
+      others: cloudControllers(provider ?? cloud),
     },
   });
   await clock.advance(0);
@@ -160,6 +163,7 @@ async function ask(
     service: service as Service,
     nodes: all as Node[],
     others: others as Service[],
+    nodePorts: new Set<string>(),
   };
   return await provider.balancers!.ensure(request)
     .then((found) => found.map(({ ip }) => ip).join(), (error: Error) => error.message);
@@ -197,6 +201,12 @@ Deno.test("bare metal: a Service keeps its address of the pool and does not shar
       "10.9.9.9 is not in the pool",
     ],
     ["both", serviceOf("a", { ipFamilies: ["IPv4", "IPv6"] }), [], "192.168.1.240,fd00::10"],
+    [
+      "taken, in another spelling",
+      serviceOf("a", { loadBalancerIP: "FD00:0::10" }),
+      [{ ...serviceOf("b"), ...ingress("fd00::10") }],
+      "fd00::10 is already used",
+    ],
     ["none left", serviceOf("a"), [
       other,
       { ...serviceOf("c"), ...ingress("192.168.1.241") },
@@ -212,6 +222,76 @@ Deno.test("bare metal: a Service keeps its address of the pool and does not shar
     await ask([], b, [a], provider),
     "192.168.1.241",
     "address reserved before it is in the status",
+  );
+});
+
+const MERGE = "application/merge-patch+json";
+
+Deno.test("bare metal: a Service gets no port of the nodes that is in use, also by an update", async () => {
+  const { api, client, manager, settle, find } = await world(bareMetal([]));
+  const portsOf = (name: string) =>
+    find<Service>(services, name)?.status?.loadBalancer?.ingress?.[0].ports?.map(({ port }) =>
+      port
+    );
+  await client.create(nodes, nodeOf("n1"));
+  await client.create(services, serviceOf("web", { ports: [{ port: 80, nodePort: 30080 }] }));
+  await client.create(services, serviceOf("a", { ports: [{ port: 81 }] }, { namespace: "team" }));
+  await settle();
+  const change = async (port: object) => {
+    const body = { spec: { ports: [port] } };
+    await client.patch(services, { namespace: "team", name: "a" }, { type: MERGE, body });
+    await settle(10);
+  };
+  const cases = [
+    [80, "TCP", "default/web"],
+    [30080, "TCP", "a Service as its node port"],
+    [6443, "TCP", "the node's own programs"],
+    [8472, "UDP", "the node's own programs"],
+  ] as const;
+  for (const [port, protocol, user] of cases) {
+    await change({ port, protocol });
+    assert.deepEqual([portsOf("web"), portsOf("a")], [[80], [81]]);
+    const wanted = `port ${port}/${protocol} of the nodes is already used by ${user}`;
+    assert(api.all(events.plural).some(({ message }) => message.endsWith(wanted)), wanted);
+    // A success ends the back-off, which delays Events.
+    await change({ port: 81 });
+  }
+  await change({ port: 32400 });
+  assert.deepEqual(portsOf("a"), [32400]);
+  await manager.stop();
+});
+
+Deno.test("bare metal: a Service whose status lists no ports keeps those that it has", async () => {
+  const ssh = { ...serviceOf("a", { ports: [{ port: 22 }] }), ...ingress("10.0.0.1") };
+  assert.equal(await ask([], ssh), "10.0.0.1,192.0.2.2");
+});
+
+Deno.test("bare metal: a terminating Service without the finalizer still has its address", async () => {
+  const pool = [parseAddressRange("192.168.1.240-192.168.1.241")!];
+  const world = new PlanWorld(loadBalancerController(bareMetal(pool).balancers!));
+  const client = world.api.client();
+  await client.create(services, serviceOf("a"));
+  await world.settle();
+  const place = { namespace: "default", name: "a" };
+  const body = { metadata: { finalizers: ["example.com/stay"] } };
+  await client.patch(services, place, { type: MERGE, body });
+  await client.delete(services, place);
+  await client.create(services, serviceOf("web"));
+  await world.settle();
+  assert.deepEqual(
+    world.api.all("services").map(({ status }) => status.loadBalancer.ingress[0].ip),
+    ["192.168.1.240", "192.168.1.241"],
+  );
+});
+
+Deno.test("bare metal: a Service that was not released can't displace the next one at its address", async () => {
+  const provider = bareMetal([parseAddressRange("192.168.1.240-192.168.1.241")!]);
+  const [a, b] = [serviceOf("a"), serviceOf("b")];
+  assert.equal(await ask([], a, [], provider), "192.168.1.240");
+  assert.equal(await ask([], b, [], provider), "192.168.1.240");
+  assert.equal(
+    await ask([], { ...b, ...ingress("192.168.1.240") }, [a], provider),
+    "192.168.1.240",
   );
 });
 

@@ -67,9 +67,22 @@ function isTarget({ metadata, spec }: Node): boolean {
     !(spec?.taints?.some(({ key }) => key === GOING) ?? false);
 }
 
-function isBalanced({ spec, metadata }: Service): boolean {
-  return spec.type === "LoadBalancer" && spec.loadBalancerClass === undefined &&
-    metadata.deletionTimestamp === undefined;
+function isOurs({ spec }: Service): boolean {
+  return spec.type === "LoadBalancer" && spec.loadBalancerClass === undefined;
+}
+
+function isBalanced(service: Service): boolean {
+  return isOurs(service) && service.metadata.deletionTimestamp === undefined;
+}
+
+/** A terminating Service is served while its status has an address, with or without the finalizer. */
+function rivalsOf(service: Service, view: View): Pick<BalancerRequest, "others" | "nodePorts"> {
+  const all = view.list<Service>(services).filter((other) => other !== service);
+  const nodePorts = all.flatMap(({ spec: { healthCheckNodePort, ports = [] } }) => [
+    ...ports.flatMap(({ nodePort, protocol = "TCP" }) => nodePort ? `${nodePort}/${protocol}` : []),
+    ...healthCheckNodePort ? [`${healthCheckNodePort}/TCP`] : [],
+  ]);
+  return { others: all.filter(isOurs), nodePorts: new Set(nodePorts) };
 }
 
 function balanced(view: View): readonly Service[] {
@@ -110,10 +123,10 @@ export function planLoadBalancer(key: string, { view, failure }: PlanInput): rea
   // its Service.
   if (!isHeld) return [writeFinalizers(service, [...finalizers, FINALIZER])];
   const targets = view.list<Node>(nodes).filter(isTarget);
-  const others = balanced(view).filter((other) => other !== service);
+  const request = { service, nodes: targets, ...rivalsOf(service, view) };
   const call: Call<BalancerCall, readonly LoadBalancerIngress[]> = {
     kind: "call",
-    request: { kind: "ensure", request: { service, nodes: targets, others } },
+    request: { kind: "ensure", request },
     next: (ingress) => {
       const status = writeStatus(service, ingress);
       return status.length === 0

@@ -32,8 +32,10 @@ export interface BalancerRequest {
   readonly service: Service;
   /** Nodes that can receive its traffic. */
   readonly nodes: readonly Node[];
-  /** All other services with a load balancer. */
+  /** All other services with a load balancer, including those that are being deleted. */
   readonly others: readonly Service[];
+  /** The node ports of all other services, such as `30080/TCP`. */
+  readonly nodePorts: ReadonlySet<string>;
 }
 
 export interface LoadBalancers {

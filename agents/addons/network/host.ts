@@ -4,20 +4,14 @@
  */
 import { join } from "node:path";
 import { firstOf, formatAddress, parseBlock } from "../../api/ip.ts";
+import { TUNNEL_PORT } from "../../api/reserved_ports.ts";
 import { type Interface, parseInterfaces } from "../../machine/network_interfaces.ts";
 import { nftRunner, TableWatch } from "../../machine/nft.ts";
 import { type Finished, runProgram } from "../../machine/program.ts";
 import { nullIfMissing } from "../../machine/text_file.ts";
 import { type KernelSettings, kernelSettings } from "./kernel_settings.ts";
 import { BRIDGE, type Family, type Route, type RouteChanges } from "./plan_pod_network.ts";
-import {
-  TUNNEL,
-  type Tunnel,
-  TUNNEL_ID,
-  TUNNEL_PORT,
-  tunnelCommands,
-  type TunnelPeer,
-} from "./plan_tunnel.ts";
+import { TUNNEL, type Tunnel, TUNNEL_ID, tunnelCommands, type TunnelPeer } from "./plan_tunnel.ts";
 import { WIREGUARD } from "./plan_wireguard.ts";
 
 /** Protocol number of Balsa's routes; no program in /etc/iproute2/rt_protos uses it. */

@@ -11,8 +11,6 @@ import { type Interface, interfaceWith } from "../../machine/network_interfaces.
 import { gatewaysOf, usesTunnel } from "./node_facts.ts";
 
 export const TUNNEL = "balsa-vxlan";
-/** Flannel's port; firewalls between nodes have to let it pass. */
-export const TUNNEL_PORT = 8472;
 export const TUNNEL_ID = 1;
 /** Headers of the outer packet and the inner frame, bytes. */
 const OVERHEAD = { 4: 50, 6: 70 } as const;

@@ -1,7 +1,7 @@
 /** PURE. The network paths that a node's pods need, and the cause and remedy of each that fails. */
 import type { FirewallFacts } from "../../../addons/network/firewall/host.ts";
 import { ENDPOINT_ANNOTATION, usesTunnel } from "../../../addons/network/node_facts.ts";
-import { TUNNEL_PORT } from "../../../addons/network/plan_tunnel.ts";
+import { TUNNEL_PORT } from "../../../api/reserved_ports.ts";
 import { DNS_SERVER_ANNOTATION, POD_DNS_ADDRESS } from "../../../api/dns_server.ts";
 import { formatHostPort } from "../../../api/ip.ts";
 import { addressesOf } from "../../../api/kinds/core/node_addresses.ts";
