@@ -4,6 +4,7 @@
  * Source: ingress-nginx 1.14, annotations canary and canary-*; the order is header, cookie, weight.
  */
 import type { FieldMatch, Route, WeightedBackend } from "../routes.ts";
+import type { Problem } from "./planned.ts";
 
 /** Rank of the routes by header. */
 const BEFORE_COOKIES = 1;
@@ -41,44 +42,62 @@ export function readCanary(
   };
 }
 
-/**
- * Routes a canary's share of the traffic of the routes that it shadows.
- * @param routes of all other ingresses
- */
-export function withCanary(
-  routes: readonly Route[],
-  shadows: readonly Route[],
-  canary: Canary,
-): readonly Route[] {
-  return routes.flatMap((route) => {
-    const shadow = shadows.find((one) =>
-      one.host === route.host && one.path.kind === route.path.kind &&
-      one.path.value === route.path.value && one.isFallback === route.isFallback
-    );
-    if (shadow === undefined) return [route];
-    const toCanary = shadow.backends;
-    const by = (match: FieldMatch, backends: readonly WeightedBackend[], rank = 0): Route => ({
-      ...route,
-      headers: [...route.headers, match],
-      rank: (route.rank ?? 0) + rank,
-      backends,
+/** The canaries of rules. A rule has at most one, as each would multiply its routes. */
+export class Canaries {
+  readonly #byRule = new Map<string, { readonly shadow: Route; readonly canary: Canary }>();
+
+  /** @returns a problem if an earlier canary has one of the rules */
+  add(shadows: readonly Route[], canary: Canary): readonly Problem[] {
+    let lost: Route | undefined;
+    for (const shadow of shadows) {
+      const first = this.#byRule.get(ruleOf(shadow));
+      if (first === undefined) this.#byRule.set(ruleOf(shadow), { shadow, canary });
+      else if (first.canary !== canary) lost ??= shadow;
+    }
+    if (lost === undefined) return [];
+    const message = `${lost.host}${lost.path.value} has an older canary, and a rule can have ` +
+      "only one; not applied";
+    return [{ reason: "NotApplied", message }];
+  }
+
+  /** @param routes of all other ingresses */
+  applyTo(routes: readonly Route[]): readonly Route[] {
+    if (this.#byRule.size === 0) return routes;
+    return routes.flatMap((route) => {
+      const found = this.#byRule.get(ruleOf(route));
+      return found === undefined ? [route] : withCanary(route, found.shadow, found.canary);
     });
-    const { cookie, header, headerValue, total, weight } = canary;
-    const found: Route[] = [];
-    if (header !== "") {
-      const is = (wanted: string): FieldMatch => ({ name: header, value: wanted });
-      found.push(by(is(headerValue || "always"), toCanary, BEFORE_COOKIES));
-      if (headerValue === "") found.push(by(is("never"), route.backends, BEFORE_COOKIES));
-    }
-    if (cookie !== "") {
-      const is = (wanted: string): FieldMatch => ({ name: "cookie", cookie, value: wanted });
-      found.push(by(is("always"), toCanary), by(is("never"), route.backends));
-    }
-    const scaled = (backends: readonly WeightedBackend[], share: number) =>
-      backends.map((one) => ({ ...one, weight: one.weight * share }));
-    const backends = weight === 0
-      ? route.backends
-      : [...scaled(route.backends, total - weight), ...scaled(toCanary, weight)];
-    return [...found, { ...route, backends }];
+  }
+}
+
+function ruleOf({ host, isFallback, path }: Route): string {
+  return `${host} ${isFallback} ${path.kind} ${path.value}`;
+}
+
+/** Routes a canary's share of the traffic of the route that it shadows. */
+function withCanary(route: Route, shadow: Route, canary: Canary): readonly Route[] {
+  const toCanary = shadow.backends;
+  const by = (match: FieldMatch, backends: readonly WeightedBackend[], rank = 0): Route => ({
+    ...route,
+    headers: [...route.headers, match],
+    rank: (route.rank ?? 0) + rank,
+    backends,
   });
+  const { cookie, header, headerValue, total, weight } = canary;
+  const found: Route[] = [];
+  if (header !== "") {
+    const is = (wanted: string): FieldMatch => ({ name: header, value: wanted });
+    found.push(by(is(headerValue || "always"), toCanary, BEFORE_COOKIES));
+    if (headerValue === "") found.push(by(is("never"), route.backends, BEFORE_COOKIES));
+  }
+  if (cookie !== "") {
+    const is = (wanted: string): FieldMatch => ({ name: "cookie", cookie, value: wanted });
+    found.push(by(is("always"), toCanary), by(is("never"), route.backends));
+  }
+  const scaled = (backends: readonly WeightedBackend[], share: number) =>
+    backends.map((one) => ({ ...one, weight: one.weight * share }));
+  const backends = weight === 0
+    ? route.backends
+    : [...scaled(route.backends, total - weight), ...scaled(toCanary, weight)];
+  return [...found, { ...route, backends }];
 }

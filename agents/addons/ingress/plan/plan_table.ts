@@ -7,7 +7,7 @@ import { ingresses as resource } from "../../../api/resources.ts";
 import type { Ingress, IngressClass } from "../../../api/types.ts";
 import { objectKey } from "../../../client/lister.ts";
 import { type Route, type RoutingTable, tableOf } from "../routes.ts";
-import { withCanary } from "./plan_canary.ts";
+import { Canaries } from "./plan_canary.ts";
 import { planIngress, type Planned } from "./plan_ingress.ts";
 import type { CertificateRef, Problem, SecretOf, StatusChange } from "./planned.ts";
 
@@ -50,19 +50,22 @@ export function planTable(
 ): PlannedTable {
   const ours = ingresses.filter((one) => isOurs(one, classes)).sort(byAge);
   const planned = ours.map((one) => [one, planOnce(one, secretOf, known)] as const);
-  let routes: readonly Route[] = planned.flatMap(([, one]) =>
-    one.canary === null ? one.routes : []
+  const canaries = new Canaries();
+  const served = new Map(
+    planned.map((
+      [ingress, { canary, problems, routes }],
+    ) => [ingress, canary === null ? problems : [...problems, ...canaries.add(routes, canary)]]),
   );
-  for (const [, { canary, routes: shadows }] of planned) {
-    if (canary !== null) routes = withCanary(routes, shadows, canary);
-  }
+  const routes = canaries.applyTo(
+    planned.flatMap(([, one]) => one.canary === null ? one.routes : []),
+  );
   return {
     table: tableOf([...routes, ...others.routes]),
     certificates: [
       ...planned.flatMap(([, { certificates }]) => certificates),
       ...others.certificates,
     ],
-    served: new Map(planned.map(([ingress, { problems }]) => [ingress, problems])),
+    served,
     statuses: [...ours.flatMap((one) => statusOf(one, addresses)), ...others.statuses],
   };
 }

@@ -241,3 +241,25 @@ Deno.test("app-root redirects the root, and from-to-www-redirect the other host 
   assert.equal(ask("a.example", "/b"), undefined);
   assert.deepEqual(ask("www.a.example", "/b"), { status: 308, host: "a.example" });
 });
+
+Deno.test("only the oldest canary of a rule applies, so canaries don't multiply its routes", () => {
+  const annotations = Object.fromEntries(
+    Object.entries({ canary: "true", "canary-by-header": "x-new", "canary-by-cookie": "new" })
+      .map(([name, value]) => [`nginx.ingress.kubernetes.io/${name}`, value]),
+  );
+  const to = (service: string, host = "shop.example") =>
+    ({ [host]: [["/", "Prefix", service]] }) as const;
+  const ingresses = [
+    ...["a", "b", "c"].map((name) => ingressOf(name, to(name), { annotations })),
+    ingressOf("d", to("d", "blog.example"), { annotations }),
+    ingressOf("web", { ...to("web"), ...to("web", "blog.example") }),
+  ];
+  const input = { classes: [CLASS], addresses: [], secretOf: () => undefined, ingresses };
+  const { served, table } = planTable(input);
+  const servicesOf = (host: string) =>
+    table.hosts.get(host)!.map(({ backends }) => backends[0].backend?.service).join();
+  assert.equal(servicesOf("shop.example"), "a,web,a,web,web");
+  assert.equal(servicesOf("blog.example"), "d,web,d,web,web");
+  assert.deepEqual([...served.values()].map(({ length }) => length), [0, 1, 1, 0, 0]);
+  assert.match(served.get(ingresses[1])![0].message, /^shop\.example\/ has an older canary/);
+});

@@ -8,6 +8,7 @@ import type { BackendTls } from "../../http/dial.ts";
 import type { Route, WeightedBackend } from "../../routes.ts";
 import { socketKey, type StreamPort, type StreamRoute } from "../../streams/stream_routes.ts";
 import type { CertificateRef, StatusChange } from "../planned.ts";
+import { ListenerHosts } from "./listener_hosts.ts";
 import { planBackend, planHttpRoute, type RouteContext } from "./plan_http_route.ts";
 import {
   allowsNamespace,
@@ -114,6 +115,7 @@ class Draft {
   /** By `socketKey`. */
   readonly streams = new Map<string, StreamPort & { readonly routes: StreamRoute[] }>();
   readonly #listeners: readonly PlannedListener[];
+  readonly #hosts: ListenerHosts;
   readonly #context: GatewayInput & ListenerContext;
   readonly #statuses: Statuses;
   readonly #policies: readonly BackendTLSPolicy[];
@@ -126,6 +128,7 @@ class Draft {
     statuses: Statuses,
   ) {
     this.#listeners = listeners;
+    this.#hosts = new ListenerHosts(listeners, context);
     this.#context = context;
     this.#statuses = statuses;
     this.#policies = byAge(context.policies);
@@ -148,8 +151,10 @@ class Draft {
         const attachment = attach({ kind, route }, ref, listener, this.#context);
         if (attachment.kind === "refused" && reason !== null) reason = attachment.reason;
         if (attachment.kind !== "hosts") continue;
-        hosts.set(listener, attachment.hosts);
-        reason = null;
+        const open = attachment.hosts
+          .filter((host) => this.#hosts.isOpenTo(route.metadata.namespace, host, listener));
+        if (open.length > 0) hosts.set(listener, open);
+        reason = open.length > 0 || reason === null ? null : "NotAllowedByListeners";
       }
       refs.push({ ref, refusal: reason === null ? undefined : [reason, ""] });
     }

@@ -177,6 +177,7 @@ Deno.test("listeners report their conditions, and attach only the routes that th
     [HTTP, "Accepted Programmed ResolvedRefs Conflicted=NoConflicts", 1],
     [{ ...HTTP, allowedRoutes: { namespaces: { from: "All" } } }, "Accepted Programmed ", 2],
     [{ ...HTTP, allowedRoutes: { namespaces: selector } }, "Accepted Programmed ", 1],
+    [{ ...HTTP, allowedRoutes: { namespaces: { from: "Selector" } } }, "Accepted Programmed ", 0],
     [{ ...HTTP, hostname: "a.example" }, "Accepted Programmed ", 1],
     [HTTPS, "Accepted Programmed ResolvedRefs", 1],
     [{ ...HTTPS, tls: { certificateRefs: [{ name: "none" }] } }, "Accepted Programmed=Invalid ", 1],
@@ -212,4 +213,37 @@ Deno.test("the hosts of a route are those that also match the listener", () => {
     ["*.example", ["*.a.example"], ["*.a.example"]],
   ];
   for (const [listener, route, hosts] of cases) assert.deepEqual(intersect(listener, route), hosts);
+});
+
+const SHARED = { allowedRoutes: { namespaces: { from: "All" } } };
+const WANTED = ["admin.example", "a.inner.example", "shop.example"];
+
+Deno.test("a shared listener gives no access to the hosts of a listener that excludes the namespace", () => {
+  const admin = { ...HTTP, name: "admin", hostname: "admin.example" };
+  const inner = { ...HTTP, name: "inner", hostname: "*.inner.example" };
+  const hostsOf = (own: readonly object[], other: readonly object[] = [], namespace = "shop") => {
+    const gateway = gatewayOf([{ ...HTTP, ...SHARED }, ...own]);
+    const gateways = [gateway, { ...gatewayOf(other), metadata: { name: "b", namespace: "b" } }];
+    const { routes } = plan(gateway, [routeOf({ hostnames: WANTED }, namespace)], { gateways });
+    return [...new Set(routes.map(({ host }) => host))];
+  };
+  assert.deepEqual(hostsOf([admin, inner]), ["shop.example"]);
+  assert.deepEqual(hostsOf([{ ...admin, port: 8080 }, inner]), ["shop.example"]);
+  assert.deepEqual(hostsOf([], [admin, inner]), ["a.inner.example", "shop.example"]);
+  assert.deepEqual(hostsOf([admin, inner], [], "infra"), WANTED, "an allowed namespace");
+  assert.deepEqual(hostsOf([{ ...admin, ...SHARED }]), WANTED, "a shared listener");
+  assert.deepEqual(hostsOf([{ ...admin, ...HTTPS }]), WANTED, "another port");
+});
+
+Deno.test("a TLSRoute can't take the host of an HTTPS listener that excludes its namespace", () => {
+  const tls = { name: "tls", port: 443, protocol: "TLS", tls: { mode: "Passthrough" }, ...SHARED };
+  const gateway = gatewayOf([tls, { ...HTTPS, hostname: "*.inner.example" }]);
+  const planFor = (hostnames: readonly string[]) =>
+    plan(gateway, [], { routes: { TLSRoute: [routeOf({ hostnames }, "shop")] } });
+  const [{ routes }] = planFor(WANTED).streams;
+  assert.deepEqual(routes.map(({ host }) => host), ["admin.example", "shop.example"]);
+  const { status } = planFor(["a.inner.example"]).statuses
+    .find(({ resource }) => resource.plural === "tlsroutes")!;
+  const [{ conditions }] = (status as { parents: { conditions: Condition[] }[] }).parents;
+  assert.equal(said(conditions), "Accepted=NotAllowedByListeners ResolvedRefs");
 });

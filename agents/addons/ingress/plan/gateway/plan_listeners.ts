@@ -3,6 +3,7 @@
  * can use them.
  * Source: Gateway API 1.7, Listener, ListenerSet, AllowedRoutes and ParentReference.
  */
+import { isReservedPort } from "../../../../api/reserved_ports.ts";
 import { fromLabelSelector, type Labels, matchesLabels } from "../../../../api/selector.ts";
 import type { ClientCheck } from "../../routes.ts";
 import { socketKey } from "../../streams/stream_routes.ts";
@@ -55,11 +56,6 @@ const ROUTE_KINDS: ReadonlyMap<string, RouteKind> = new Map([
   ["TCP", "TCPRoute"],
   ["UDP", "UDPRoute"],
 ]);
-
-/** A listener could take these while SSH, the store, the API server or a component restarts. */
-function isReserved(port: number): boolean {
-  return [22, 2379, 2380, 6443].includes(port) || (port >= 10_248 && port <= 10_259);
-}
 
 export function ownerKind({ gateway, owner }: OwnedListener): "Gateway" | "ListenerSet" {
   return owner === gateway ? "Gateway" : "ListenerSet";
@@ -171,7 +167,8 @@ function refusalOf(
   }
   if (protocol === "UDP") return undefined;
   const isOwn = ports.HTTP.includes(port) || (protocol === "TCP" && ports.HTTPS.includes(port));
-  if (!isOwn && !isReserved(port)) return undefined;
+  // A listener could take a reserved port while its program restarts.
+  if (!isOwn && !isReservedPort(port)) return undefined;
   return ["PortUnavailable", `port ${port} is reserved for the node's own programs: use another`];
 }
 
@@ -205,9 +202,18 @@ export function allowsNamespace(
   { namespace = "", own }: { readonly namespace?: string; readonly own?: string },
   { labelsOf }: Pick<ListenerContext, "labelsOf">,
 ): boolean {
-  const parsed = from === "Selector" ? fromLabelSelector(selector ?? {}) : null;
+  const parsed = from === "Selector" && selector ? fromLabelSelector(selector) : null;
   return from === "All" || (from === "Same" && namespace === own) ||
     (parsed !== null && matchesLabels(parsed, labelsOf(namespace)));
+}
+
+export function allowsRoutesOf(
+  namespace: string | undefined,
+  { listener, owner }: OwnedListener,
+  context: Pick<ListenerContext, "labelsOf">,
+): boolean {
+  const allowed = { from: "Same" as const, ...listener.allowedRoutes?.namespaces };
+  return allowsNamespace(allowed, { namespace, own: owner.metadata.namespace }, context);
 }
 
 export type Attachment =
@@ -223,15 +229,14 @@ export type Attachment =
 export function attach(
   { kind, route }: { readonly kind: RouteKind; readonly route: RouteObject },
   ref: ParentRef,
-  { owner, listener, routeKind }: PlannedListener,
+  planned: PlannedListener,
   context: ListenerContext,
 ): Attachment {
+  const { listener, routeKind } = planned;
   const { metadata: { namespace }, spec: { hostnames = [] } } = route;
   if (ref.sectionName !== undefined && ref.sectionName !== listener.name) return { kind: "other" };
   if (ref.port !== undefined && ref.port !== listener.port) return { kind: "other" };
-  const allowed = { from: "Same" as const, ...listener.allowedRoutes?.namespaces };
-  const own = owner.metadata.namespace;
-  if (kind !== routeKind || !allowsNamespace(allowed, { namespace, own }, context)) {
+  if (kind !== routeKind || !allowsRoutesOf(namespace, planned, context)) {
     return { kind: "refused", reason: "NotAllowedByListeners" };
   }
   const hosts = intersect(listener.hostname?.toLowerCase() ?? "", hostnames);
