@@ -1,10 +1,8 @@
 /** Builds the `PerformContext` of a pod from the kubelet's parts. */
-import { join } from "node:path";
 import type { Pod } from "../api/types.ts";
 import type { CompleteConfig } from "./config.ts";
 import type { PodCredentials } from "./credentials/pod_credentials.ts";
 import { KeyedQueue } from "./keyed_queue.ts";
-import { PullRecords } from "./images/pull_records.ts";
 import { type PerformContext, podIPsOf } from "./perform_context.ts";
 import type { PodApi } from "./pod_api.ts";
 import type { Observed } from "./pod_state.ts";
@@ -26,14 +24,12 @@ export class PerformContexts {
   readonly #sources: PodSources;
   readonly #slots: StartSlots;
   readonly #pullQueue = new KeyedQueue();
-  readonly #pullRecords: PullRecords;
 
   constructor(config: CompleteConfig, parts: PodSyncParts, sources: PodSources) {
     this.#config = config;
     this.#parts = parts;
     this.#sources = sources;
     this.#slots = new StartSlots(config.clock);
-    this.#pullRecords = new PullRecords(join(config.root, "pulled-images.json"));
   }
 
   of(pod: Pod, observed: Observed): PerformContext {
@@ -59,7 +55,7 @@ export class PerformContexts {
       nowMillis: () => clock.nowMillis(),
       signal: new AbortController().signal,
       pullQueue: this.#pullQueue,
-      pullRecords: this.#pullRecords,
+      pullRecords: this.#parts.pullRecords,
       nodeLogins: this.#config.images?.logins,
       runtimeHandler: (target) => api.runtimeHandlerOf(target),
       idsOf: (target) => userNamespaces.of(target, () => api.runtimeHandlerOf(target)),

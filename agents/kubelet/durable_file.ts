@@ -5,11 +5,28 @@ import { dirname } from "node:path";
 export async function writeDurably(path: string, text: string): Promise<void> {
   const draft = `${path}.new`;
   await Deno.writeTextFile(draft, text, { mode: 0o600 });
-  using file = await Deno.open(draft);
-  await file.sync();
+  await syncPath(draft);
   await Deno.rename(draft, path);
-  using directory = await Deno.open(dirname(path));
-  await directory.sync();
+  await syncPath(dirname(path));
+}
+
+/** Like `writeDurably`. Errors: rejects with AlreadyExists if there is a file. */
+export async function createDurably(path: string, text: string): Promise<void> {
+  const draft = `${path}.${crypto.randomUUID()}`;
+  try {
+    await Deno.writeTextFile(draft, text, { mode: 0o600 });
+    await syncPath(draft);
+    await Deno.link(draft, path);
+  } finally {
+    await Deno.remove(draft).catch(() => {});
+  }
+  await syncPath(dirname(path));
+}
+
+/** Writes a file, or the names in a directory, to the disk. */
+export async function syncPath(path: string): Promise<void> {
+  using opened = await Deno.open(path);
+  await opened.sync();
 }
 
 /**
@@ -24,5 +41,35 @@ export async function readState<T>(path: string): Promise<T | null> {
       error instanceof Deno.errors.NotADirectory;
     if (isMissing) return null;
     throw new Error(`${path} can't be read: ${(error as Error).message}`);
+  }
+}
+
+/**
+ * Reads a JSON file without which work can continue. A damaged one is renamed to `PATH.damaged`.
+ * @returns null if there is none, or a damaged one. Errors: rejects if the disk fails.
+ */
+export async function readOrSetAside<T>(
+  path: string,
+  isValid: (value: Partial<T> | null) => boolean,
+  onDamage: (error: Error) => void,
+): Promise<T | null> {
+  const text = await Deno.readTextFile(path).catch((error) => {
+    if (error instanceof Deno.errors.NotFound) return null;
+    throw new Error(`${path} can't be read: ${error.message}`);
+  });
+  if (text === null) return null;
+  const value = parseOrNull(text);
+  if (value !== null && isValid(value)) return value as T;
+  await Deno.rename(path, `${path}.damaged`);
+  onDamage(new Error(`${path} is damaged, and was renamed to ${path}.damaged`));
+  return null;
+}
+
+/** PURE. @returns null if the text is not JSON */
+export function parseOrNull(text: string): object | null {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
   }
 }

@@ -5,6 +5,7 @@ import type { PeriodicTasks } from "../runtime/periodic_tasks.ts";
 import type { CsiVolumes } from "./csi/csi_volumes.ts";
 import type { DeviceClaims } from "./devices/device_claims.ts";
 import type { DevicePlugins } from "./devices/device_plugins.ts";
+import type { PullRecords } from "./images/pull_records.ts";
 import type { WorkMetrics } from "./metrics/work_metrics.ts";
 import type { PressureWatch } from "./pressure/pressure_watch.ts";
 import type { NodeShutdown } from "./shutdown/node_shutdown.ts";
@@ -19,6 +20,7 @@ export interface PodSyncParts {
   readonly csi: CsiVolumes;
   readonly devices: DevicePlugins;
   readonly deviceClaims: DeviceClaims;
+  readonly pullRecords: PullRecords;
   readonly userNamespaces: UserNamespaces;
   /** The Node object as it was last reported. */
   readonly node: () => KubeObject;

@@ -14,6 +14,7 @@ import { CsiDrivers } from "./csi/drivers.ts";
 import { ClaimDrivers } from "./devices/claim_drivers.ts";
 import { DeviceClaims } from "./devices/device_claims.ts";
 import { DevicePlugins } from "./devices/device_plugins.ts";
+import { PullRecords } from "./images/pull_records.ts";
 import { measureCgroups, measureRuntime } from "./metrics/measured.ts";
 import { nodeMetrics } from "./metrics/node_metrics.ts";
 import { WorkMetrics } from "./metrics/work_metrics.ts";
@@ -122,6 +123,7 @@ class Kubelet implements RunningKubelet {
       }),
       devices: new DevicePlugins(root, { onChange: () => this.#reportNode("devices") }),
       deviceClaims: new DeviceClaims(client, root, this.#claimDrivers),
+      pullRecords: new PullRecords(join(root, "pulled-images.json"), this.#warn.bind(this)),
       userNamespaces: new UserNamespaces(config, identity.mostPods),
       node: () => this.#node.object,
       pressure: () => this.#pressure.conditions,
@@ -209,11 +211,13 @@ class Kubelet implements RunningKubelet {
   async start(): Promise<void> {
     // A malformed file, or a path that is too long for a socket, must not keep pods from running.
     const warn = (message: string) => (error: Error) => this.#warn(message, error);
-    const { csi, deviceClaims, devices, tasks, userNamespaces } = this.#parts;
+    const { csi, deviceClaims, devices, pullRecords, tasks, userNamespaces } = this.#parts;
     const ownsMachine = this.#config.programs === undefined;
     if (ownsMachine) {
       await csi.restore().catch(warn("failed to find a volume that a CSI driver has mounted"));
       await this.#announceThresholds().catch(warn("failed to record the eviction thresholds"));
+      await pullRecords.restore(this.#config.runtime, this.#config.images?.kept)
+        .catch(warn("failed to restore the pull records"));
       await userNamespaces.restore();
       await deviceClaims.start().catch(warn("failed to restore the prepared ResourceClaims"));
       await devices.start().catch(warn("failed to restore or serve device plugins"));

@@ -4,6 +4,7 @@
  * is not logged.
  */
 import { dirname } from "node:path";
+import { writeDurably } from "../../kubelet/durable_file.ts";
 import { parseAddresses } from "../../machine/network_interfaces.ts";
 import { type Finished, runProgram } from "../../machine/program.ts";
 import {
@@ -90,7 +91,7 @@ async function addInterface(run: Run): Promise<void> {
 
 async function readKey(path: string): Promise<string | null> {
   try {
-    return (await Deno.readTextFile(path)).trim();
+    return (await Deno.readTextFile(path)).trim() || null;
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return null;
     throw error;
@@ -102,8 +103,6 @@ async function makeKey(path: string, run: Run): Promise<string> {
   if (!success) throw new Error(`wg failed to generate a key: ${stderr}`);
   await Deno.mkdir(dirname(path), { recursive: true });
   // An incomplete key would be rejected permanently.
-  const draft = `${path}.new`;
-  await Deno.writeTextFile(draft, `${stdout}\n`, { mode: 0o600 });
-  await Deno.rename(draft, path);
+  await writeDurably(path, `${stdout}\n`);
   return stdout;
 }

@@ -322,16 +322,20 @@ async function readText(path: string): Promise<string | null> {
   }
 }
 
-/** Writes a file that only its owner reads, whole or not at all. */
+/** Writes a file that only its owner reads, whole or not at all, also if the power fails. */
 export async function writeSecret(path: string, text: string): Promise<void> {
   const draft = `${path}.new`;
+  // A restart writes the same text again, and must succeed on a full disk.
+  const isSame = await Deno.readTextFile(path).catch(() => null) === text;
+  if (isSame && ((await Deno.stat(path)).mode ?? 0) % 0o1000 === 0o600) return;
   try {
     await Deno.writeTextFile(draft, text, { mode: 0o600 });
   } catch (error) {
-    // A restart writes the same text again, and must succeed on a full disk.
-    if (await Deno.readTextFile(path).catch(() => null) === text) return;
+    if (isSame) return;
     throw error;
   }
+  using file = await Deno.open(draft);
+  await file.sync();
   await Deno.chmod(draft, 0o600);
   await Deno.rename(draft, path);
 }

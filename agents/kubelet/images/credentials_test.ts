@@ -128,8 +128,42 @@ Deno.test("an image without a pull record is available to all pods, unless its p
   assert.equal(await allows(), true);
   await new PullRecords(path).begin("app");
   assert.equal(await allows(), false);
-  await Deno.writeTextFile(path, "{");
-  await assert.rejects(allows(), /records \(.*without the file/);
+});
+
+Deno.test("damaged pull records are set aside with a warning, and block no image", async () => {
+  await using machine = await PodMachine.start();
+  const path = `${machine.context.root}/records`;
+  for (const text of ["", "{", "null", "[]", '{"salt":"s"}']) {
+    await Deno.writeTextFile(path, text);
+    const warnings: string[] = [];
+    const records = new PullRecords(path, (_, { message }) => warnings.push(message));
+    assert(await records.allows("i1", "app", () => Promise.resolve([])));
+    assert.deepEqual(warnings, [`${path} is damaged, and was renamed to ${path}.damaged`]);
+    assert.equal(await Deno.readTextFile(`${path}.damaged`), text);
+  }
+});
+
+Deno.test("after an interrupted pull, only an image that the pull may have brought stays private", async () => {
+  await using machine = await PodMachine.start();
+  const path = `${machine.context.root}/records`;
+  const names = ["arrived", "in-image-dir", "imported-later"];
+  for (const name of names) await new PullRecords(path).begin(name);
+  await new PullRecords(path).restore({
+    findImage: ({ image }) =>
+      Promise.resolve(image === "imported-later" ? null : { id: image, uid: 0, username: "" }),
+  }, ["in-image-dir"]);
+  const allows = (name: string) =>
+    new PullRecords(path).allows(name, name, () => Promise.resolve([]));
+  assert.deepEqual(await Promise.all(names.map(allows)), [false, true, true]);
+});
+
+Deno.test("an interrupted pull without a login does not block its image", async () => {
+  await using machine = await PodMachine.start();
+  machine.faults.listImages = "restarting";
+  const start = (imagePullPolicy: "Always" | "Never") =>
+    ensureImage(pod(), { name: "c", image: "app:1", imagePullPolicy }, SANDBOX, machine.context);
+  await assert.rejects(start("Always"), /restarting/);
+  await start("Never");
 });
 
 Deno.test("a private image stays private if the runtime fails right after its pull", async () => {

@@ -64,18 +64,22 @@ async function pull(
   { nodeLogins, pullRecords, runtime }: PerformContext,
 ): Promise<ImageFacts> {
   const image = wanted.userSpecifiedImage;
-  await pullRecords.begin(image);
-  const login = await logins().then(async (own) => {
-    const accepted = await pullAs(
+  const own = await logins();
+  // Any other pull gives an image that is available to all pods, also without a record.
+  const isPrivate = own.length > 0;
+  if (isPrivate) await pullRecords.begin(image);
+  let accepted: Login | null;
+  try {
+    accepted = await pullAs(
       [...own, ...await nodeLogins?.(image) ?? []],
       (credentials) => runtime.pullImage(wanted, sandbox, credentials),
     );
-    // An image that the node's login has pulled is available to all pods.
-    return own.find((one) => one === accepted) ?? null;
-  }).catch(async (error) => {
-    await pullRecords.end(image, null);
+  } catch (error) {
+    if (isPrivate) await pullRecords.end(image, null);
     throw error;
-  });
+  }
+  // An image that the node's login has pulled is available to all pods.
+  const login = own.find((one) => one === accepted) ?? null;
   // After a failure from here on the pull stays begun: an image without a record is open to all pods.
   const facts = await runtime.findImage(wanted);
   if (facts === null) throw new Error(`image "${image}" is gone after its pull`);

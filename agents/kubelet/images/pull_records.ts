@@ -4,6 +4,8 @@
  * the registry.
  * Source: pkg/kubelet/images/pullmanager (v1.36).
  */
+import { readOrSetAside, writeDurably } from "../durable_file.ts";
+import type { ContainerRuntime } from "../runtime_port.ts";
 import { fullName, type Login } from "./credentials.ts";
 
 interface PulledAs {
@@ -15,7 +17,7 @@ interface PulledAs {
 interface Records {
   /** A salt, so that digests can't be looked up in a precomputed table. */
   readonly salt: string;
-  /** Names of images whose pull began; it may have succeeded before the kubelet was killed. */
+  /** Names of images whose pull with a pod's login began; it might have succeeded. */
   readonly begun: readonly string[];
   /** By the image's id, then by its name without a tag. */
   readonly images: Readonly<Record<string, Readonly<Record<string, PulledAs>>>>;
@@ -23,11 +25,35 @@ interface Records {
 
 export class PullRecords {
   readonly #path: string;
+  readonly #warn: (message: string, error: Error) => void;
   #records: Promise<Records> | undefined;
 
   /** @param path of the file that they are kept in */
-  constructor(path: string) {
+  constructor(path: string, warn: (message: string, error: Error) => void = () => {}) {
     this.#path = path;
+    this.#warn = warn;
+  }
+
+  /**
+   * Ends the pulls of an earlier kubelet. An image that has arrived stays private; one that is
+   * imported later is available to all pods.
+   * @param imported names of the images of `--image-dir`
+   */
+  async restore(
+    runtime: Pick<ContainerRuntime, "findImage">,
+    imported: readonly string[] = [],
+  ): Promise<void> {
+    const find = (image: string) => runtime.findImage({ image, userSpecifiedImage: image });
+    for (const image of new Set((await this.#read()).begun)) {
+      const id = (await find(image))?.id;
+      const isPrivate = id !== undefined &&
+        !(await Promise.all(imported.map(find))).some((one) => one?.id === id);
+      await this.#change(({ begun, images, salt }) => ({
+        salt,
+        begun: begun.filter((one) => one !== image),
+        images: isPrivate ? { [id]: {}, ...images } : images,
+      }));
+    }
   }
 
   /**
@@ -83,12 +109,20 @@ export class PullRecords {
   }
 
   #read(): Promise<Records> {
-    this.#records ??= readRecords(this.#path).catch((error) => {
-      // A corrected file is used without a restart.
+    this.#records ??= this.#load().catch((error) => {
+      // The disk's error can pass.
       this.#records = undefined;
       throw error;
     });
     return this.#records;
+  }
+
+  async #load(): Promise<Records> {
+    const found = await readOrSetAside(this.#path, isRecords, (error) => {
+      this.#warn("pull records are lost: all pods can use the images that are on this node", error);
+    });
+    const salt = crypto.getRandomValues(new Uint8Array(16)).toHex();
+    return found ?? { salt, begun: [], images: {} };
   }
 
   /** One change after the other, each on the disk before it counts. */
@@ -96,9 +130,7 @@ export class PullRecords {
     const before = this.#read();
     this.#records = before.then(async (records) => {
       const next = change(records);
-      const draft = `${this.#path}.new`;
-      await Deno.writeTextFile(draft, JSON.stringify(next), { mode: 0o600 });
-      await Deno.rename(draft, this.#path);
+      await writeDurably(this.#path, JSON.stringify(next));
       return next;
     });
     const now = this.#records;
@@ -109,20 +141,9 @@ export class PullRecords {
   }
 }
 
-/** Errors: rejects naming the file. */
-async function readRecords(path: string): Promise<Records> {
-  try {
-    return JSON.parse(await Deno.readTextFile(path));
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) {
-      const salt = crypto.getRandomValues(new Uint8Array(16)).toHex();
-      return { salt, begun: [], images: {} };
-    }
-    throw new Error(
-      `who may use which image can't be read from ${path} (${(error as Error).message}); ` +
-        "without the file, all pods may use all images that are here",
-    );
-  }
+function isRecords(value: Partial<Records> | null): value is Records {
+  return typeof value?.salt === "string" && Array.isArray(value.begun) &&
+    typeof value.images === "object" && value.images !== null;
 }
 
 /** The Secret still counts after its password was renewed. */

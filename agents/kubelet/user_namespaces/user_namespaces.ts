@@ -37,6 +37,8 @@ export class UserNamespaces {
   readonly #options: UserNamespacesOptions;
   readonly #mostPods: number;
   readonly #ranges = new Map<string, IdRange>();
+  /** Problems of files that can't be read, by pod UID. Such a pod can have any range. */
+  readonly #damaged = new Map<string, string>();
   #last: IdRange | null = null;
   /** The IDs for pods; null = not determined yet, or not available. */
   #machineIds: Promise<IdRange> | null = null;
@@ -47,25 +49,16 @@ export class UserNamespaces {
     this.#mostPods = mostPods;
   }
 
-  /**
-   * Loads the ranges that earlier kubelet runs assigned. Errors: rejects naming a file that can't
-   * be read.
-   */
+  /** Loads the ranges that earlier kubelet runs assigned. */
   async restore(): Promise<void> {
     for (const uid of await namesIn(join(this.#options.root, "pods"))) {
       const path = this.#fileOf(uid);
-      const text = await Deno.readTextFile(path).catch((error) => {
+      try {
+        this.#ranges.set(uid, parseRange(await Deno.readTextFile(path)));
+      } catch (error) {
         const isMissing = error instanceof Deno.errors.NotFound ||
           error instanceof Deno.errors.NotADirectory;
-        if (isMissing) return null;
-        throw error;
-      });
-      if (text === null) continue;
-      try {
-        this.#ranges.set(uid, parseRange(text));
-      } catch (error) {
-        const { message } = error as Error;
-        throw new Error(`${path}: ${message}; once its pod is stopped, remove the file`);
+        if (!isMissing) this.#damaged.set(uid, `${path}: ${(error as Error).message}`);
       }
     }
   }
@@ -80,6 +73,9 @@ export class UserNamespaces {
     const uid = String(pod.metadata.uid);
     const known = this.#ranges.get(uid);
     if (known !== undefined) return known;
+    for (const [other, problem] of this.#damaged) {
+      throw new Error(`no IDs are assigned until the pod with UID ${other} is deleted: ${problem}`);
+    }
     const handler = await runtimeHandler();
     if (!offers(await this.#options.runtime.features(), handler, "userNamespaces")) {
       throw new Error(
@@ -100,12 +96,16 @@ export class UserNamespaces {
 
   /** Frees the ranges of all other pods. @param isHeld whether the pod may still run here, by UID */
   async keepOnly(isHeld: (podUid: string) => boolean): Promise<void> {
-    await tryEach([...this.#ranges.keys()].filter((one) => !isHeld(one)), async (uid) => {
-      await Deno.remove(this.#fileOf(uid)).catch((error) => {
-        if (!(error instanceof Deno.errors.NotFound)) throw error;
-      });
-      this.#ranges.delete(uid);
-    });
+    await tryEach(
+      [...this.#ranges.keys(), ...this.#damaged.keys()].filter((one) => !isHeld(one)),
+      async (uid) => {
+        await Deno.remove(this.#fileOf(uid)).catch((error) => {
+          if (!(error instanceof Deno.errors.NotFound)) throw error;
+        });
+        this.#ranges.delete(uid);
+        this.#damaged.delete(uid);
+      },
+    );
   }
 
   async #take(podUid: string): Promise<IdRange> {

@@ -165,13 +165,20 @@ Deno.test("the machine's ID range is read once, and again if it was unusable", a
   }
 });
 
-Deno.test("an unreadable userns file is reported by path, because its IDs might be allocated twice", () =>
+Deno.test("a damaged userns file stops only new ranges, which might overlap it, until its pod is deleted", () =>
   withDirectory(async (open, root) => {
     const users = await open();
     await users.of(named("a"), usual);
     const path = join(root, "pods/a/userns");
     await Deno.writeTextFile(path, "{");
-    await assert.rejects(open(), (error: Error) => error.message.startsWith(path));
+    const later = await open();
+    assert.equal(await later.of(named("plain", {}), usual), null);
+    await assert.rejects(
+      later.of(named("b"), usual),
+      ({ message }: Error) => message.includes(path),
+    );
+    await later.keepOnly((uid) => uid !== "a");
+    assert.notEqual(await later.of(named("b"), usual), null);
   }));
 
 Deno.test("the sandbox, its containers and their mounts use the pod's ID mappings", async () => {

@@ -4,6 +4,7 @@
  * Source: pkg/kubelet/apis/config/v1beta1/defaults.go (v1.36), k8s.io/kubelet's DevicePluginPath.
  */
 import { join, resolve } from "node:path";
+import { createDurably, parseOrNull, writeDurably } from "../../kubelet/durable_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 
 export const USUAL_ROOT = "/var/lib/kubelet";
@@ -38,8 +39,11 @@ export async function chooseRoot(
 ): Promise<string> {
   if (given !== null) return resolve(given);
   const own = ownRoot(dataDir);
-  const before = await linkedRoot(dataDir) ?? (await exists(own) ? own : usual);
+  const linked = await linkedRoot(dataDir);
+  const before = linked ?? (await exists(own) ? own : usual);
   if (before !== usual) return before;
+  const isDamaged = await exists(join(usual, RECORD)) && await readRecord(usual) === null;
+  if (isDamaged && linked === usual) return usual;
   return isRoot && await isFree(usual, resolve(dataDir)) ? usual : own;
 }
 
@@ -97,8 +101,11 @@ export async function claimRoot(root: string, record: NodeRecord): Promise<void>
   if (linked !== null && linked !== root) await Deno.remove(own);
   await Deno.mkdir(root, { recursive: true });
   const text = `${JSON.stringify({ ...record, dataDir })}\n`;
-  const createNew = await readRecord(root) === null;
-  await Deno.writeTextFile(join(root, RECORD), text, { mode: 0o600, createNew }).catch((error) => {
+  const path = join(root, RECORD);
+  const before = await Deno.readTextFile(path).catch(() => null);
+  // A restart must succeed on a full disk.
+  const write = before === text ? async () => {} : before === null ? createDurably : writeDurably;
+  await write(path, text).catch((error) => {
     if (!(error instanceof Deno.errors.AlreadyExists)) throw error;
     throw new StartupError(`another node has just started to use ${root}`, "start this one again");
   });
@@ -118,10 +125,11 @@ export async function takeRoot(given: string | null, record: NodeRecord): Promis
   });
 }
 
-/** @returns null if no node of `balsa up` or `balsa agent` has used it */
+/** @returns null if no node of `balsa up` or `balsa agent` has used it, or the file is damaged */
 export async function readRecord(root: string): Promise<NodeRecord | null> {
   const text = await Deno.readTextFile(join(root, RECORD)).catch(() => null);
-  return text === null ? null : JSON.parse(text);
+  const record: Partial<NodeRecord> | null = parseOrNull(text ?? "");
+  return typeof record?.dataDir === "string" ? record as NodeRecord : null;
 }
 
 /** True if a running kubelet uses it. */

@@ -87,3 +87,13 @@ Deno.test("logs and volumes of claims: in the root directory, or in those of the
       volumesDirectory: join(dataDir, "volumes"),
     });
   }));
+
+Deno.test("a node keeps its directory if its record is damaged, and writes a new one", () =>
+  withDirectories(async (usual, dataDir) => {
+    await claim(usual, dataDir);
+    await Deno.mkdir(join(usual, "pods/u1"), { recursive: true });
+    await Deno.writeTextFile(join(usual, "balsa.json"), "");
+    assert.equal(await chooseRoot(dataDir, null, usual, true), usual);
+    await claim(usual, dataDir);
+    assert.equal((await readRecord(usual))?.dataDir, dataDir);
+  }));

@@ -4,12 +4,16 @@ import { type Log, messageOf } from "../../../machine/log.ts";
 import { mustRun } from "../../../machine/program.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { fileProblem } from "../../../machine/text_file.ts";
+import { writeDurably } from "../../durable_file.ts";
 import type { FoundRuntime } from "../../runtime_port.ts";
+import { removeTree } from "../../volumes/remove_tree.ts";
 import { importIntoCrio } from "./crio_import.ts";
 import { readArchive } from "./read_archive.ts";
 
 /** In the kubelet's directory. */
 const RECORD = "imported-images.json";
+/** For unpacked archives; with a name that no file of a user has. */
+const WORK = ".balsa-import";
 
 /** The program that decompresses a file, by its extension; null = it is not compressed. */
 const FORMATS: readonly (readonly [RegExp, string | null])[] = [
@@ -52,7 +56,7 @@ export async function importImages(
     }
   }
   await Deno.mkdir(root, { recursive: true });
-  await Deno.writeTextFile(join(root, RECORD), JSON.stringify(now));
+  await writeDurably(join(root, RECORD), JSON.stringify(now));
   return Object.values(now).flatMap(({ names }) => names);
 }
 
@@ -71,7 +75,9 @@ async function filesOf(directory: string): Promise<readonly string[]> {
 }
 
 function readRecord(root: string): Promise<Readonly<Record<string, Imported | undefined>>> {
-  return Deno.readTextFile(join(root, RECORD)).then(JSON.parse).catch(() => ({}));
+  return Deno.readTextFile(join(root, RECORD)).then((text) => JSON.parse(text) ?? {}).catch(
+    () => ({}),
+  );
 }
 
 async function importArchive(
@@ -92,22 +98,24 @@ async function importArchive(
     );
     if (!images.includes(null)) return before;
   }
-  if (program === null) return { stamp, names: await importTar(path, found, root) };
-  const tar = join(root, "importing.tar");
-  await Deno.mkdir(root, { recursive: true });
+  const work = join(root, WORK);
+  const tar = program === null ? path : join(work, "archive.tar");
+  await Deno.mkdir(work, { recursive: true, mode: 0o700 });
   try {
-    await mustRun(["sh", "-c", 'umask 077; "$0" -dc < "$1" > "$2"', program, path, tar]);
-    return { stamp, names: await importTar(tar, found, root) };
+    if (program !== null) {
+      await mustRun(["sh", "-c", 'umask 077; "$0" -dc < "$1" > "$2"', program, path, tar]);
+    }
+    return { stamp, names: await importTar(tar, found, work) };
   } finally {
-    await Deno.remove(tar).catch(() => {});
+    await removeTree(work);
   }
 }
 
 /** @returns the names of its images */
-async function importTar(path: string, { identity, path: socket }: FoundRuntime, root: string) {
+async function importTar(path: string, { identity, path: socket }: FoundRuntime, work: string) {
   const images = await readArchive(path);
   if (identity.name === "cri-o") {
-    await importIntoCrio({ archive: path, images, socket, work: join(root, "importing") });
+    await importIntoCrio({ archive: path, images, socket, work: join(work, "crio") });
   } else {
     await mustRun(["ctr", "--address", socket, "--namespace", "k8s.io", "images", "import", path]);
   }

@@ -1,5 +1,6 @@
 /** Links to a distribution's CNI plugins, in the directory where the container runtime searches. */
 import { dirname } from "node:path";
+import { parseOrNull, writeDurably } from "../../../kubelet/durable_file.ts";
 import { messageOf } from "../../../machine/log.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import type { Link } from "../../../machine/check_result.ts";
@@ -12,7 +13,7 @@ type Print = (line: string) => void;
 /** Errors: rejects with StartupError. */
 export async function linkPlugins(links: readonly Link[], print: Print, record = RECORD) {
   const all = [...await readLinks(record), ...links];
-  await Deno.writeTextFile(record, JSON.stringify(all), { mode: 0o600 });
+  await writeDurably(record, JSON.stringify(all));
   for (const { path, target } of links) {
     try {
       await Deno.mkdir(dirname(path), { recursive: true });
@@ -37,6 +38,7 @@ export async function unlinkPlugins(print: Print, record = RECORD): Promise<void
   await Deno.remove(record).catch(() => {});
 }
 
-function readLinks(record: string): Promise<readonly Link[]> {
-  return Deno.readTextFile(record).then(JSON.parse, () => []);
+async function readLinks(record: string): Promise<readonly Link[]> {
+  const links = parseOrNull(await Deno.readTextFile(record).catch(() => ""));
+  return Array.isArray(links) ? links : [];
 }

@@ -78,7 +78,7 @@ Deno.test("a kubelet retries until it has a serving certificate, and keeps it af
   assert.equal(asked, 4);
   assert.equal(await storedServingPair(root, clock.nowMillis() + 10 * HOUR), null);
   await Deno.writeTextFile(join(root, "pki/kubelet-server-current.pem"), "oops");
-  await assert.rejects(storedServingPair(root, 0), /contains no certificate and key/);
+  assert.equal(await storedServingPair(root, 0), null);
   await Deno.remove(root, { recursive: true });
 });
 

@@ -7,7 +7,6 @@ import { writeSecret } from "../../../apiserver/auth/ca.ts";
 import { type PemPair, readCertificate } from "../../../apiserver/auth/certificates.ts";
 import { removeStateFile } from "../../../kubelet/volumes/remove_tree.ts";
 import { readTextFile, TextFileError } from "../../../machine/text_file.ts";
-import { StartupError } from "../../../machine/startup_error.ts";
 import { type CertificateKeeping, keepCertificate } from "./keep_certificate.ts";
 
 /** The same name as in upstream. Contains the certificate, then its key. */
@@ -21,10 +20,7 @@ export interface ServingPlace {
   readonly present: (pair: PemPair) => void;
 }
 
-/**
- * @returns null if there is none, or an expired one
- * Errors: rejects with StartupError, which contains the file, if it is invalid.
- */
+/** @returns null if there is none, or an expired or damaged one; the kubelet then requests one */
 export async function storedServingPair(root: string, nowMillis: number): Promise<PemPair | null> {
   const path = join(root, "pki", FILE);
   const text = await readTextFile(path).catch((error) => {
@@ -37,10 +33,7 @@ export async function storedServingPair(root: string, nowMillis: number): Promis
   try {
     return readCertificate(pair.certificate).notAfterMillis > nowMillis ? pair : null;
   } catch {
-    throw new StartupError(
-      `${path} contains no certificate and key`,
-      "remove it, and the kubelet requests a new certificate",
-    );
+    return null;
   }
 }
 
