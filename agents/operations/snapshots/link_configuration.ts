@@ -2,7 +2,8 @@
  * Links the files that a cluster was started with, so that snapshots include their current
  * contents.
  */
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
+import { removeTree } from "../../kubelet/volumes/remove_tree.ts";
 
 const DIRECTORY = "config";
 
@@ -14,12 +15,15 @@ export async function linkConfiguration(
   const directory = join(dataDir, DIRECTORY);
   for (const [name, path] of files) {
     const [link, target] = [join(directory, name), resolve(path)];
-    // Files of a restored snapshot are in this directory, and flags can refer to them.
-    if (link === target || target.startsWith(`${resolve(directory)}/`)) continue;
-    const isThere = await Deno.stat(target).then(() => true, () => false);
-    if (!isThere) continue;
+    const real = await Deno.realPath(target).catch(() => null);
+    if (real === null) continue;
     await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
-    await Deno.remove(link, { recursive: true }).catch(() => {});
+    // Files of a restored snapshot are in this directory, and flags can refer to them, also by links.
+    const own = `${await Deno.realPath(directory)}/`;
+    if (real.startsWith(own) || `${await Deno.realPath(dirname(target))}/`.startsWith(own)) {
+      continue;
+    }
+    await removeTree(link);
     await Deno.symlink(target, link);
   }
 }

@@ -4,13 +4,14 @@
  */
 import { dirname, join, relative } from "node:path";
 import { denoPorts, DigestError, firstRevisionAfter, restoreSnapshot } from "../../../store/mod.ts";
+import { namesIn, removeIfEmpty, removeTree } from "../../kubelet/volumes/remove_tree.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { isSystemError } from "../../machine/system_error.ts";
 import { readArchive } from "./archive.ts";
 import { isBucketUrl } from "./s3/bucket_name.ts";
 
 /** Everything is created in this directory first, and then moved, the store last. */
-const STAGE = "restoring";
+const STAGE = ".balsa-restoring";
 const DATABASE = "etcd-snapshot.db";
 
 export interface RestoredCluster {
@@ -63,7 +64,7 @@ export async function restoreStaged(
   fill: (stage: string) => Promise<RestoredCluster>,
 ): Promise<RestoredCluster> {
   const stage = join(dataDir, STAGE);
-  await Deno.remove(stage, { recursive: true }).catch(() => {});
+  await removeTree(stage).catch(() => {});
   await Deno.mkdir(stage, { recursive: true, mode: 0o700 });
   try {
     const restored = await fill(stage);
@@ -82,13 +83,13 @@ export async function restoreStaged(
       }`,
     );
   } finally {
-    await Deno.remove(stage, { recursive: true });
+    await removeTree(stage);
   }
 }
 
 /**
  * Decrypts an archive into a new directory.
- * Errors: rejects with StartupError, and removes the directory.
+ * Errors: rejects with StartupError, and leaves the directory as it was.
  */
 export async function extractSnapshot(
   archive: string,
@@ -97,12 +98,18 @@ export async function extractSnapshot(
 ): Promise<void> {
   await refuseUsed(directory, "directory");
   const text = await passphrase();
-  await Deno.mkdir(directory, { recursive: true, mode: 0o700 });
+  const isNew = await Deno.lstat(directory).then(() => false, () => true);
+  const stage = join(directory, STAGE);
+  await removeTree(stage);
+  await Deno.mkdir(stage, { recursive: true, mode: 0o700 });
   try {
-    await unpackSnapshot(archive, directory, text);
-  } catch (error) {
-    await Deno.remove(directory, { recursive: true });
-    throw error;
+    await unpackSnapshot(archive, stage, text);
+    for (const name of await namesIn(stage)) {
+      await Deno.rename(join(stage, name), join(directory, name));
+    }
+  } finally {
+    await removeTree(stage);
+    if (isNew) await removeIfEmpty(directory);
   }
 }
 

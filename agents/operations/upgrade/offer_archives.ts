@@ -1,5 +1,6 @@
 /** Checks the archives that `balsa upgrade` is given, and copies them to where the server serves them. */
 import { basename, dirname, join, resolve } from "node:path";
+import { namesIn, removeIfEmpty } from "../../kubelet/volumes/remove_tree.ts";
 import { runProgram } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
@@ -79,6 +80,10 @@ export async function offerArchives(
     for (const { path, sha256 } of archives) await Deno.copyFile(path, join(directory, sha256));
     await work();
   } finally {
-    await Deno.remove(directory, { recursive: true });
+    // Also the copies that an interrupted upgrade has left.
+    for (const name of (await namesIn(directory)).filter((one) => /^[0-9a-f]{64}$/.test(one))) {
+      await Deno.remove(join(directory, name));
+    }
+    await removeIfEmpty(directory);
   }
 }

@@ -5,6 +5,7 @@ import { CONFIG_FILE, networkHost } from "../../addons/network/host.ts";
 import { BRIDGE, NO_RULES } from "../../addons/network/plan_pod_network.ts";
 import { WIREGUARD } from "../../addons/network/plan_wireguard.ts";
 import { TABLE as POLICIES } from "../../addons/network_policy/render_policies.ts";
+import { removeIfEmpty, removeTree } from "../../kubelet/volumes/remove_tree.ts";
 import { runProgram } from "../../machine/program.ts";
 import { removeDnsAddress } from "./dns_address.ts";
 
@@ -34,7 +35,8 @@ export async function removeNetwork(cniConfDir: string): Promise<void> {
   const text = await Deno.readTextFile(file).catch(() => null);
   if (text === null) return;
   await Deno.remove(file);
-  await Deno.remove(join(ADDRESSES, JSON.parse(text).name), { recursive: true }).catch(() => {});
-  // Fails if other networks have addresses there.
-  await Deno.remove(ADDRESSES).catch(() => {});
+  const { name } = JSON.parse(text);
+  // An edited name must not select the addresses of other networks.
+  if (/^\w[\w.-]*$/.test(name)) await removeTree(join(ADDRESSES, name)).catch(() => {});
+  await removeIfEmpty(ADDRESSES);
 }

@@ -51,9 +51,12 @@ export async function startLocalPrograms(
 export async function removeLocalPrograms(dataDir: string, client: Client): Promise<void> {
   const directory = join(dataDir, DIRECTORY);
   if (await Deno.stat(directory).then(() => false, () => true)) return;
+  const { removeIfEmpty, removeTree } = await import("../../kubelet/volumes/remove_tree.ts");
   await unlessDeleted(client.delete(nodes, { name: LOCAL_NODE }));
   await deleteMisplaced(client, []);
-  await Deno.remove(directory, { recursive: true });
+  // A user can keep the programs in a directory of this name.
+  for (const name of ["logs", "pods", "runs", "volumes"]) await removeTree(join(directory, name));
+  await removeIfEmpty(directory);
 }
 
 /** Deletes pods that were placed for other flags, so that their ReplicaSets replace them. */

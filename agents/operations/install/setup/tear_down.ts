@@ -1,7 +1,7 @@
 /** `balsa teardown`: stops and removes the services of this machine, and the leftovers of its node. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { removeTree } from "../../../kubelet/volumes/remove_tree.ts";
+import { removeIfEmpty, removeTree } from "../../../kubelet/volumes/remove_tree.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
 import { findRoots } from "../../../up/node/node_directories.ts";
 import { knownMembers } from "../../administration.ts";
@@ -10,6 +10,7 @@ import { removeParentCgroups } from "../remove_cgroups.ts";
 import { CACHE, isInstalled, type Role, uninstall, unitPath } from "../install.ts";
 import { stopTransient } from "../../../up/transient_unit.ts";
 import { unlinkCommand } from "./command_link.ts";
+import { deleteData } from "./data_files.ts";
 import { IMAGES, STATIC_PODS, tokenPath } from "./plan_setup.ts";
 import { unlinkPlugins } from "./plugin_links.ts";
 import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
@@ -48,8 +49,7 @@ export async function tearDown(
   await systemctl("daemon-reload");
   await removeTree(CACHE);
   for (const directory of [STATIC_PODS, dirname(STATIC_PODS), IMAGES]) {
-    // Only if it contains no other files.
-    await Deno.remove(directory).catch(() => {});
+    await removeIfEmpty(directory);
     if (existsSync(directory)) print(`kept your files in ${directory}`);
   }
   for (const role of ROLES) await keepOrDelete(role, flags, deletesData, print);
@@ -86,9 +86,12 @@ async function keepOrDelete(role: Role, flags: ServiceFlags, deletes: boolean, p
   if (!deletes) print(`kept ${dataDir}: ${DATA[role]}`);
   else if (!isOwn) print(`kept ${dataDir}: it has no data of a running ${role}`);
   else {
-    await removeTree(dataDir).catch(({ message }: Error) => {
+    const kept = await deleteData(dataDir).catch(({ message }: Error) => {
       throw new StartupError(`can't delete ${dataDir}: ${message}`);
     });
-    print(`deleted ${dataDir}`);
+    if (kept.length === 0) print(`deleted ${dataDir}`);
+    else {print(
+        `deleted the data in ${dataDir}; kept other files, links and mounts: ${kept.join(", ")}`,
+      );}
   }
 }
