@@ -315,12 +315,14 @@ Deno.test("audit log: a disk error drops and counts events without delaying requ
   });
   assert.equal(sink.write(eventOf("first")), undefined);
   await until(() => sink.written > 0);
-  // The next file can't be created because its directory no longer exists.
+  // The next file can't be created because a file has taken the place of its directory.
   await Deno.remove(directory, { recursive: true });
+  await Deno.writeTextFile(directory, "");
   for (let i = 0; i < 60; i++) {
     assert.equal(sink.write(eventOf("secret".repeat(100_000))), undefined);
   }
   await sink.close();
+  await Deno.remove(directory);
   assert(sink.dropped > 0);
   assert.equal(sink.written + sink.dropped, 61);
   assert(!JSON.stringify(said).includes("secret"));

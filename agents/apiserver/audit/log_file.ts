@@ -1,8 +1,10 @@
 /**
  * The audit log on disk or on standard output: a line an event, files turned over by size, old ones
- * removed. Files have mode 0600. Source: the --audit-log-* flags of kube-apiserver (v1.36).
+ * removed. The first file has mode 0600; each later one has the mode and group of the one before.
+ * Source: the --audit-log-* flags of kube-apiserver (v1.36).
  */
 import { basename, dirname, extname, join } from "node:path";
+import { limitLog } from "../../../store/base/log_limit.ts";
 import type { Clock, Log } from "../interfaces.ts";
 import {
   type AuditBackend,
@@ -48,6 +50,7 @@ const AS_THEY_COME: BatchOptions = {
   throttle: null,
 };
 const DEFAULT_MEGABYTES = 100;
+const RETRY_MILLIS = 60_000;
 const DAY_MILLIS = 86_400_000;
 const encoder = new TextEncoder();
 
@@ -130,55 +133,98 @@ class LogBackend implements AuditBackend {
   }
 }
 
-/** A file that is put aside when it is full. */
+/**
+ * A file that is put aside when it is full. Other programs can move, delete, truncate or replace it
+ * at any time, so each write starts from what is at the path.
+ */
 class TurnedFile implements Target {
   readonly #options: AuditLogOptions;
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #limitBytes: number;
   #file: Deno.FsFile | null = null;
-  /** Null for a pipe or a device, which is not rotated. */
-  #size: number | null = null;
+  /** The last known state of the open file. */
+  #info: Deno.FileInfo | null = null;
+  #nextTurnMillis = -Infinity;
   /** Rotated files are compressed and removed one at a time. */
   #tidied: Promise<void> = Promise.resolve();
 
   constructor(options: AuditLogOptions, { clock, log }: Deps) {
     this.#options = options;
     this.#clock = clock;
-    this.#log = log;
+    this.#log = limitLog(log, () => clock.nowMillis());
     this.#limitBytes = (options.maxSizeMegabytes || DEFAULT_MEGABYTES) * 1024 * 1024;
   }
 
+  /** Errors: rejects with Deno's error; the former file then stays open. */
   async open(): Promise<void> {
     const { path } = this.#options;
     await Deno.mkdir(dirname(path), { recursive: true, mode: 0o700 });
-    this.#file = await Deno.open(path, { append: true, create: true, mode: 0o600 });
-    const { isFile, size } = await this.#file.stat();
-    this.#size = isFile ? size : null;
-    // An existing file would retain its mode, but this one contains user names and their actions.
-    if (isFile) await Deno.chmod(path, 0o600);
+    const isNew = await statOf(path) === null;
+    const file = await Deno.open(path, { append: true, create: true, mode: 0o600 });
+    this.#file?.close();
+    this.#file = file;
+    if (isNew && this.#info !== null) await copyAccess(this.#info, path, this.#log);
+    const info = this.#info = await file.stat();
+    if (info.isFile && (info.mode ?? 0) & 0o004) {
+      this.#log("warn", "all users of this machine can read the audit log; use chmod o-r", {
+        path,
+      });
+    }
   }
 
   async append(bytes: Uint8Array): Promise<void> {
-    if (this.#size && this.#size + bytes.length > this.#limitBytes) await this.#turn();
-    if (this.#file === null) await this.open();
+    // A pipe or a device is not rotated.
+    if (this.#info!.isFile && await this.#follow()) {
+      const { size } = this.#info!;
+      if (size > 0 && size + bytes.length > this.#limitBytes) await this.#tryTurn();
+    }
     for (let at = 0; at < bytes.length;) at += await this.#file!.write(bytes.subarray(at));
-    if (this.#size !== null) this.#size += bytes.length;
   }
 
   async close(): Promise<void> {
-    this.#letGo();
+    this.#file?.close();
+    this.#file = null;
     await this.#tidied;
   }
 
-  #letGo(): void {
-    this.#file?.close();
-    this.#file = null;
+  /**
+   * Opens the file at the path, unless that is the open one.
+   * @returns false if that failed, and events continue to go to the moved file
+   * Errors: rejects if it failed and the open file is deleted.
+   */
+  async #follow(): Promise<boolean> {
+    const { path } = this.#options;
+    const found = await statOf(path);
+    if (found !== null && found.ino === this.#info!.ino && found.dev === this.#info!.dev) {
+      this.#info = found;
+      return true;
+    }
+    try {
+      await this.open();
+      return true;
+    } catch (error) {
+      if ((await this.#file!.stat()).nlink === 0) throw error;
+      const fields = { path, error: String(error) };
+      this.#log("error", "failed to open the audit log; writing to the moved file", fields);
+      return false;
+    }
+  }
+
+  /** A file that can't be rotated grows, so that no event is lost. */
+  async #tryTurn(): Promise<void> {
+    if (this.#clock.nowMillis() < this.#nextTurnMillis) return;
+    try {
+      await this.#turn();
+    } catch (error) {
+      this.#nextTurnMillis = this.#clock.nowMillis() + RETRY_MILLIS;
+      const fields = { path: this.#options.path, error: String(error) };
+      this.#log("error", "failed to rotate the audit log; it exceeds its maximum size", fields);
+    }
   }
 
   async #turn(): Promise<void> {
     const { path, isCompressed } = this.#options;
-    this.#letGo();
     const at = new Date(this.#clock.nowMillis()).toISOString().replaceAll(":", "-").slice(0, -1);
     const extension = extname(path);
     const stem = basename(path, extension);
@@ -187,7 +233,7 @@ class TurnedFile implements Target {
     await this.open();
     // No line waits for that.
     this.#tidied = this.#tidied.then(async () => {
-      if (isCompressed) await compress(backup);
+      if (isCompressed) await compress(backup, this.#log);
       await this.#removeOld(stem, extension);
     }).catch((error) => {
       this.#log("error", "failed to compress or remove rotated audit logs", {
@@ -213,11 +259,32 @@ class TurnedFile implements Target {
   }
 }
 
+/** @returns null if there is no such file, or its directory can't be read */
+function statOf(path: string): Promise<Deno.FileInfo | null> {
+  return Deno.stat(path).catch(() => null);
+}
+
+/** Lets the readers of a file, such as a log shipper, read its successor. */
+async function copyAccess(from: Deno.FileInfo, path: string, log: Log): Promise<void> {
+  if (!from.isFile || from.mode === null) return;
+  try {
+    const { gid, uid } = await Deno.stat(path);
+    // The group comes first: the mode must not apply to another one. Only root can set the owner.
+    if (gid !== from.gid) await Deno.chown(path, null, from.gid);
+    await Deno.chmod(path, from.mode & 0o666 | 0o600);
+    if (uid === 0 && from.uid !== 0) await Deno.chown(path, from.uid, null);
+  } catch (error) {
+    const fields = { path, error: String(error) };
+    log("warn", "failed to give an audit log the mode and owner of the former one", fields);
+  }
+}
+
 const COMPRESSED = ".gz";
 
 /** Deletes the file after its compressed copy is complete. */
-async function compress(path: string): Promise<void> {
+async function compress(path: string, log: Log): Promise<void> {
   const unfinished = `${path}${COMPRESSED}.tmp`;
+  const info = await Deno.stat(path);
   const from = await Deno.open(path);
   const to = await Deno.open(unfinished, {
     create: true,
@@ -226,6 +293,7 @@ async function compress(path: string): Promise<void> {
     mode: 0o600,
   });
   await from.readable.pipeThrough(new CompressionStream("gzip")).pipeTo(to.writable);
+  await copyAccess(info, unfinished, log);
   await Deno.rename(unfinished, path + COMPRESSED);
   await Deno.remove(path);
 }
