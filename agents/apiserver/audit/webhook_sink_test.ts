@@ -126,12 +126,13 @@ Deno.test("audit webhook: a status of 2xx delivers a batch, whatever the body is
     "200 OK\r\ncontent-length: 100\r\n\r\nincomplete",
   ];
   for (const response of responses) {
+    // Only those with a User-Agent, which firewalls require.
     let posts = 0;
     const collector = createServer((socket) => {
       let received = "";
       socket.on("error", () => {}).on("data", (bytes) => {
         if (!(received += bytes).endsWith("]}")) return;
-        posts++;
+        if (/^user-agent: /im.test(received)) posts++;
         socket.end(`HTTP/1.1 ${response}`);
       });
     });

@@ -70,7 +70,7 @@ providerTest("OIDC: accepts valid ID tokens, rejects others", async (provider) =
   for (const odd of ["", "a.b.c", "opaque"]) assert.equal(source.verify(odd), null);
   const discoveries = provider.asked.filter((path) => path.includes("well-known"));
   assert.equal(discoveries.length, 1);
-  assert.equal(provider.asked.length, 2, "keys are asked for once");
+  assert.equal(provider.asked.length, 3, "keys are fetched at first, and for the forged token");
   source.close();
 });
 
@@ -80,7 +80,7 @@ providerTest("OIDC: fetches a new signing key with its first token", async (prov
     ...CONFIG,
     issuerUrl: provider.url,
     caPem: provider.ca.certificate,
-  }, { nowMillis: () => now, log: () => {}, cooldownMillis: 0 });
+  }, { nowMillis: () => now, log: () => {} });
   const old = await tokenOf(provider);
   assert.equal((await source.verify(old))?.kind, "accepted");
   provider.keys = [makeKey("two")];
@@ -92,6 +92,15 @@ providerTest("OIDC: fetches a new signing key with its first token", async (prov
   source.close();
 });
 
+providerTest("OIDC: works behind a firewall that requires a User-Agent", async (provider) => {
+  provider.serve = ({ headers }, response) =>
+    headers["user-agent"] === undefined && Boolean(response.writeHead(403).end());
+  const config = { ...CONFIG, issuerUrl: provider.url, caPem: provider.ca.certificate };
+  const source = sourceOf(config, { nowMillis: () => Date.now(), log: () => {} });
+  assert.equal((await source.verify(await tokenOf(provider)))?.kind, "accepted");
+  source.close();
+});
+
 providerTest("OIDC: users keep access during an outage of the provider", async (provider) => {
   const realNow = Date.now;
   let laterMillis = 0;
@@ -99,22 +108,19 @@ providerTest("OIDC: users keep access during an outage of the provider", async (
     ...CONFIG,
     issuerUrl: provider.url,
     caPem: provider.ca.certificate,
-  }, { nowMillis: () => realNow() + laterMillis, log: () => {}, cooldownMillis: 0 });
-  const lateToken = () =>
-    tokenOf(provider, { exp: Math.floor((realNow() + laterMillis) / 1000) + 600 });
+  }, { nowMillis: () => realNow() + laterMillis, log: () => {} });
+  const lateToken = (key = provider.keys[0]) =>
+    tokenOf(provider, { exp: Math.floor((realNow() + laterMillis) / 1000) + 600 }, key);
   assert.equal((await source.verify(await lateToken()))?.kind, "accepted");
   provider.isAway = true;
-  // The library that fetches the keys uses the system clock.
-  Date.now = () => realNow() + laterMillis;
   try {
     for (const hours of [1, 3]) {
       laterMillis = hours * 3_600_000;
       assert.equal((await source.verify(await lateToken()))?.kind, "accepted", `${hours} h`);
-      const unknown = await tokenOf(provider, {}, makeKey("two"));
+      const unknown = await lateToken(makeKey("two"));
       assert.equal((await source.verify(unknown))?.kind, "refused");
     }
   } finally {
-    Date.now = realNow;
     source.close();
   }
 });

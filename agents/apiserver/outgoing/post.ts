@@ -9,6 +9,7 @@ import { HttpsAgent, httpsOptions } from "../../../store/base/tls/https_agent.ts
 import { proxyFromEnvironment } from "../../client/kubeconfig/environment_proxy.ts";
 import { openAgent } from "../../client/transport/http1.ts";
 import { hostOf } from "../../client/transport/proxy.ts";
+import { DEFAULT_USER_AGENT } from "../../client/transport/transport.ts";
 import { obeySignal } from "../../../store/base/deno/obey_signal.ts";
 import { openRequest } from "../../../store/base/deno/open_request.ts";
 
@@ -108,7 +109,8 @@ export class Poster {
         "content-type": "application/json",
         accept: "application/json",
         "content-length": encoder.encode(body).length,
-        ...(userAgent === undefined ? {} : { "user-agent": userAgent }),
+        // Web application firewalls reject requests without one.
+        "user-agent": userAgent ?? DEFAULT_USER_AGENT,
         ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
       },
     };

@@ -6,6 +6,7 @@ import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
 import { proxyFromEnvironment } from "../kubeconfig/environment_proxy.ts";
 import { openAgent } from "./http1.ts";
+import { DEFAULT_USER_AGENT } from "./transport.ts";
 import { openRequest } from "../../../store/base/deno/open_request.ts";
 
 export interface FetchOptions {
@@ -54,7 +55,13 @@ function send(url: URL, options: FetchOptions): Promise<IncomingMessage> {
   const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>();
   const length = body ? { "content-length": String(body.byteLength) } : {};
   const outgoing = openRequest(
-    { url, agent, ca, method, headers: { ...headers, ...length } },
+    {
+      url,
+      agent,
+      ca,
+      method,
+      headers: { "user-agent": DEFAULT_USER_AGENT, ...headers, ...length },
+    },
     resolve,
   );
   outgoing.on("error", reject);

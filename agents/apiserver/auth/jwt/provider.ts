@@ -2,25 +2,21 @@
  * Fetches the keys of an OpenID Connect provider by discovery, and distributed claims of its users.
  * Source: OpenID Connect Discovery 1.0, section 4; Dependencies 1.0, section 5.6.2.
  */
-import { createRemoteJWKSet, customFetch, decodeJwt, jwtVerify, type JWTVerifyGetKey } from "jose";
-import type { JWTPayload } from "jose";
+import { decodeJwt, type JWTPayload } from "jose";
 import { joinBytes } from "../../../../store/base/join_bytes.ts";
+import { limitLog } from "../../../../store/base/log_limit.ts";
 import { type FetchOptions, fetchTrusting } from "../../../client/transport/fetch.ts";
 import type { Log } from "../../interfaces.ts";
 import type { JwtIssuer } from "./issuer.ts";
+import { KeySet } from "./key_set.ts";
 
 export interface ProviderDeps {
   readonly nowMillis: () => number;
   readonly log: Log;
-  /** Minimum interval between fetches of keys for tokens with an unknown key. Default 30 s. */
-  readonly cooldownMillis?: number;
 }
 
 /** Minimum time before a provider that did not respond is called again. */
 const RETRY_MILLIS = 10_000;
-const COOLDOWN_MILLIS = 30_000;
-/** Age at which keys are fetched again, so that a key that the provider has removed expires. */
-const KEYS_MILLIS = 300_000;
 const TIMEOUT_MILLIS = 10_000;
 const MAX_DOCUMENT_BYTES = 1024 * 1024;
 /** Time for which the sign-in uses a discovery document, or the reason why there is none. */
@@ -55,7 +51,7 @@ export class Provider {
   /** Aborts running requests when the provider is closed. */
   readonly #closed = new AbortController();
   /** Keys by issuer: of this provider, and of those that sign distributed claims. */
-  readonly #keys = new Map<string, Promise<JWTVerifyGetKey>>();
+  readonly #keys = new Map<string, Promise<KeySet>>();
   readonly #nextTryMillis = new Map<string, number>();
   #document: { readonly found: Promise<DiscoveryDocument>; readonly endMillis: number } | null =
     null;
@@ -94,7 +90,7 @@ export class Provider {
     if (keys === null) throw new Error("the issuer's keys are not available");
     const { audiences, signingAlgs } = this.#issuer;
     const nowMillis = this.#deps.nowMillis();
-    const { payload } = await jwtVerify(token, keys, {
+    const payload = await keys.verify(token, {
       issuer: issuer === GOOGLE ? [GOOGLE, "accounts.google.com"] : issuer,
       audience: [...audiences],
       algorithms: [...signingAlgs],
@@ -136,7 +132,7 @@ export class Provider {
   }
 
   /** @returns null while the issuer does not respond */
-  async #keysOf(issuer: string): Promise<JWTVerifyGetKey | null> {
+  async #keysOf(issuer: string): Promise<KeySet | null> {
     const { nowMillis, log } = this.#deps;
     let keys = this.#keys.get(issuer);
     if (keys === undefined) {
@@ -165,28 +161,21 @@ export class Provider {
     return document;
   }
 
-  async #discover(issuer: string): Promise<JWTVerifyGetKey> {
-    const { jwks_uri: keys = "" } = await this.#read(issuer);
-    const { nowMillis, log } = this.#deps;
-    const remote = createRemoteJWKSet(httpsUrl(keys), {
-      timeoutDuration: TIMEOUT_MILLIS,
-      // Known keys remain valid while the provider is unavailable; a token with another key
-      // triggers a fetch.
-      cacheMaxAge: Infinity,
-      cooldownDuration: this.#deps.cooldownMillis ?? COOLDOWN_MILLIS,
-      [customFetch]: (at, { headers, signal }) =>
-        this.fetch(at, { headers: Object.fromEntries(headers), signal }),
+  async #discover(issuer: string): Promise<KeySet> {
+    const url = httpsUrl((await this.#read(issuer)).jwks_uri ?? "").href;
+    const { nowMillis } = this.#deps;
+    const log = limitLog(this.#deps.log, nowMillis);
+    return new KeySet({
+      nowMillis,
+      read: async () => {
+        const headers = { accept: "application/json, application/jwk-set+json" };
+        const response = await this.fetch(url, { headers });
+        if (!response.ok) throw new Error(`${url}: HTTP ${response.status}`);
+        return await response.json();
+      },
+      onFailure: (error) =>
+        log("warn", "can't fetch the OIDC keys; the known ones stay valid", { issuer, error }),
     });
-    let fetchedMillis = nowMillis();
-    return async (header, token) => {
-      if (nowMillis() - fetchedMillis >= KEYS_MILLIS) {
-        fetchedMillis = nowMillis();
-        await remote.reload().catch(({ message: error }: Error) =>
-          log("warn", "can't fetch the OIDC keys; the known ones stay valid", { issuer, error })
-        );
-      }
-      return await remote(header, token);
-    };
   }
 
   /** Sends a request to the provider, in limited time and with a limited response. */
