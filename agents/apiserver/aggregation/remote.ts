@@ -7,6 +7,7 @@
 import type { ClientRequest, IncomingMessage } from "node:http";
 import { HttpsAgent, httpsOptions } from "../../../store/base/tls/https_agent.ts";
 import type { UserInfo } from "../../api/meta.ts";
+import { bytesAsCharacters, escapeExtraKey } from "../../api/text/header_text.ts";
 import type { PemPair } from "../auth/certificates.ts";
 import type { ApiRequest, ApiResponse } from "../requests/message.ts";
 import { answeredHeaders, type Headers, passedHeaders } from "../outgoing/passed_headers.ts";
@@ -52,6 +53,8 @@ export function remoteHeaders(
   for (const name of Object.keys(headers)) {
     if (name.startsWith("x-forwarded-")) delete headers[name];
   }
+  // This server has responded to it, and Deno would encode the other headers twice.
+  delete headers.expect;
   if (request.remoteAddress) headers["x-forwarded-for"] = request.remoteAddress;
   if (request.trail !== undefined) headers["audit-id"] = request.trail.id;
   return headers;
@@ -168,11 +171,13 @@ function send(
 
 /** The user as headers of a trusted proxy. */
 export function identityHeaders(user: UserInfo): Headers {
-  const headers: Headers = { "x-remote-user": user.name };
-  if (user.uid) headers["x-remote-uid"] = user.uid;
-  if (user.groups.length > 0) headers["x-remote-group"] = [...user.groups];
+  const headers: Headers = { "x-remote-user": bytesAsCharacters(user.name) };
+  if (user.uid) headers["x-remote-uid"] = bytesAsCharacters(user.uid);
+  if (user.groups.length > 0) headers["x-remote-group"] = user.groups.map(bytesAsCharacters);
   for (const [key, values] of Object.entries(user.extra ?? {})) {
-    headers[`x-remote-extra-${encodeURIComponent(key.toLowerCase())}`] = [...values];
+    // Keys that differ only in their case share a header.
+    const name = `x-remote-extra-${escapeExtraKey(key)}`;
+    headers[name] = [headers[name] ?? [], values.map(bytesAsCharacters)].flat();
   }
   return headers;
 }

@@ -3,6 +3,7 @@
  * Source: apiserver's audit package (v1.36).
  */
 import type { UserInfo } from "../../api/meta.ts";
+import { decodeHeader } from "../../api/text/header_text.ts";
 import { STALE_TOKEN, staleTokenNote } from "../auth/tokens.ts";
 import { requestInfoOf } from "../requests/request_info.ts";
 import type { AuditSink } from "./delivery.ts";
@@ -59,7 +60,7 @@ export class Audit {
         verb: info.verb,
         user,
         sourceIps: sourceIpsOf(request),
-        userAgent: shorten(request.header("user-agent") ?? ""),
+        userAgent: shorten(decodeHeader(request.header("user-agent") ?? "")),
         objectRef: info.isResource ? referenceOf(info) : null,
         annotations: stale === null ? {} : { [STALE_TOKEN]: stale },
       },

@@ -4,6 +4,7 @@
  */
 import type { UserInfo } from "../../api/meta.ts";
 import { accessForbidden, badRequest } from "../../api/status.ts";
+import { decodeHeader } from "../../api/text/header_text.ts";
 import {
   ANONYMOUS,
   AUTHENTICATED_GROUP,
@@ -82,7 +83,7 @@ function readWanted({ header, fields }: HeaderSource): Wanted | null {
     const field = list[i].toLowerCase();
     if (!field.startsWith(PREFIX)) continue;
     const what = field.slice(PREFIX.length);
-    const value = list[i + 1];
+    const value = decodeHeader(list[i + 1]);
     wanted ??= { groups: [], extra: [] };
     if (what === "user") wanted.user ??= value;
     else if (what === "uid") wanted.uid ??= value;
@@ -96,13 +97,17 @@ function readWanted({ header, fields }: HeaderSource): Wanted | null {
 
 /** If headers can only be read by name, one value contains several groups. */
 function readNamed(header: HeaderSource["header"]): Wanted | null {
-  const user = header("impersonate-user");
-  const groupText = header("impersonate-group");
-  const uid = header("impersonate-uid");
+  const user = textOf(header("impersonate-user"));
+  const groupText = textOf(header("impersonate-group"));
+  const uid = textOf(header("impersonate-uid"));
   if (user === undefined && groupText === undefined && uid === undefined) return null;
   const groups = (groupText ?? "").split(",").map((text) => text.trim())
     .filter((text) => text !== "");
   return { user, uid, groups, extra: [] };
+}
+
+function textOf(value: string | undefined): string | undefined {
+  return value && decodeHeader(value);
 }
 
 /** Keys are percent-encoded, because header names only allow few characters. */

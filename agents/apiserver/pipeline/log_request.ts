@@ -1,6 +1,7 @@
 /** The log lines about requests. Callers in the server's process log their own failures. */
 import type { Rejection } from "../../../store/base/rejection_log.ts";
 import type { ApiError } from "../../api/status.ts";
+import { decodeHeader } from "../../api/text/header_text.ts";
 import type { Dependencies } from "../dependencies.ts";
 import type { ApiRequest } from "../requests/message.ts";
 
@@ -13,7 +14,11 @@ const REJECTIONS: readonly number[] = [401, 403, 429];
 export function requestFields(
   { header, method, path, remoteAddress: address = "" }: Head,
 ): Pick<Rejection, "address" | "request" | "userAgent"> {
-  return { request: `${method} ${path}`, address, userAgent: header("user-agent") ?? "" };
+  return {
+    request: `${method} ${path}`,
+    address,
+    userAgent: decodeHeader(header("user-agent") ?? ""),
+  };
 }
 
 /** Logs an error of authorization, admission or a limit. */

@@ -7,6 +7,7 @@ import { createServer, type IncomingMessage, type Server, ServerResponse } from 
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
+import { sendHeadAsBytes } from "../../../store/base/deno/head_as_bytes.ts";
 import { HEAD_LIMIT } from "../../../store/base/deno/head_limit.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import { badRequest, unauthorized } from "../../api/status.ts";
@@ -212,6 +213,7 @@ function write(
   holding: Holding,
 ): Promise<void> | undefined {
   const { status, body } = apiResponse;
+  if (apiResponse.headers !== undefined) sendHeadAsBytes(response, apiResponse.headers);
   if (body.kind === "bytes" && body.bytes.length <= TEXT_BYTES) {
     writeBytes(response, apiResponse, body.bytes);
     return undefined;

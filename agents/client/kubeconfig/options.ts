@@ -4,7 +4,8 @@
  */
 import { decodeText } from "../../api/text/decode_text.ts";
 import type { HttpsClientOptions } from "../https.ts";
-import { basic, bearer, bytesAsCharacters } from "../transport/credentials.ts";
+import { bytesAsCharacters, escapeExtraKey } from "../../api/text/header_text.ts";
+import { basic, bearer } from "../transport/credentials.ts";
 import { type ClusterEntry, KubeconfigError, type UserEntry } from "./document.ts";
 import { ExecPlugin } from "./exec_plugin.ts";
 import { checkCertificates, checkPair, FileCredentials } from "./files.ts";
@@ -102,7 +103,7 @@ function withPlugin(
 function impersonation(user: UserEntry): HttpsClientOptions["headers"] {
   if (user.as === undefined) return undefined;
   const extras = Object.entries(user["as-user-extra"]).flatMap(([key, values]) =>
-    values.map((value) => [`impersonate-extra-${escapeKey(key)}`, value] as const)
+    values.map((value) => [`impersonate-extra-${escapeExtraKey(key)}`, value] as const)
   );
   const headers = [
     ["impersonate-user", user.as] as const,
@@ -111,17 +112,6 @@ function impersonation(user: UserEntry): HttpsClientOptions["headers"] {
     ...extras,
   ];
   return headers.map(([name, value]) => [name, bytesAsCharacters(value)] as const);
-}
-
-/** Escapes a key for the name of a header, in lower case for HTTP/2; the server decodes it. */
-function escapeKey(key: string): string {
-  return Array.from(
-    bytesAsCharacters(key),
-    (char) =>
-      /[\w!#$&'*+.^`|~-]/.test(char)
-        ? char
-        : `%${char.charCodeAt(0).toString(16).padStart(2, "0")}`,
-  ).join("").toLowerCase();
 }
 
 function decoded(entry: ClusterEntry | UserEntry, key: string): string | undefined {

@@ -1,4 +1,5 @@
 /** A client's credentials, and their renewal. */
+import { bytesAsCharacters } from "../../api/text/header_text.ts";
 
 export interface Credentials {
   /** Value of the `Authorization` header. */
@@ -28,9 +29,4 @@ export function bearer(token: string): string {
 /** Source: RFC 7617, with the user and password in UTF-8. */
 export function basic(username: string, password: string): string {
   return `Basic ${btoa(bytesAsCharacters(`${username}:${password}`))}`;
-}
-
-/** Text for header fields and base64: one character per byte of its UTF-8. */
-export function bytesAsCharacters(text: string): string {
-  return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join("");
 }

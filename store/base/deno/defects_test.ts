@@ -68,6 +68,13 @@ const ROWS: readonly (readonly [string, string])[] = [
     return staysOpen;`,
   ],
   [
+    "a head in Latin-1 is written as UTF-8 over TLS if a body follows",
+    `const server = https.createServer({ cert, key });
+    const options = { ...await listen(server), method: "POST", headers: { a: "é" } };
+    https.request(options).end(new Uint8Array(1));
+    return (await once(server, "request"))[0].headers.a === "Ã©";`,
+  ],
+  [
     "a TLS socket refers to the accepted one",
     `const [plain, secure] = [net.createServer({ pauseOnConnect: true }), tls.createServer({ cert, key })];
     tls.connect(await listen(plain));

@@ -4,6 +4,7 @@
  */
 import * as http from "node:http";
 import * as https from "node:https";
+import { sendHeadAsBytes } from "./head_as_bytes.ts";
 import { HEAD_LIMIT } from "./head_limit.ts";
 
 export type OutgoingOptions =
@@ -29,6 +30,7 @@ export function openRequest(
   const outgoing = url === undefined
     ? request(options, onResponse)
     : request(url, options, onResponse);
+  sendHeadAsBytes(outgoing, Object.values(rest.headers ?? {}));
   if (!isRepeatable) outgoing.once("socket", () => outgoing.reusedSocket = false);
   return outgoing;
 }
