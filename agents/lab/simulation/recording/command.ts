@@ -11,6 +11,8 @@ export interface RecordOptions extends LiveCluster {
   readonly file: string;
 }
 
+const NEEDS = "balsa record needs list and watch on nodes, and on the pods of all namespaces";
+
 /**
  * Starts recording.
  * @returns stops it; resolves when the file is complete
@@ -30,6 +32,7 @@ export async function startRecording(
     client,
     clock: systemClock,
     onFailure: print,
+    onDenied: (message) => failed.resolve(new StartupError(`${message}; ${NEEDS}`)),
     onEvent(event) {
       try {
         writeAll(file, encoder.encode(event));
@@ -39,7 +42,15 @@ export async function startRecording(
       }
     },
   });
-  await recorder.start();
+  const problem = await Promise.race([recorder.start(), failed.promise]);
+  if (problem !== undefined) {
+    recorder.stop();
+    client.close();
+    file.close();
+    // It lacks the initial state, and would prevent the next attempt.
+    await Deno.remove(path);
+    throw problem;
+  }
   print(
     `recording to ${path}; Ctrl-C ends it. Next: balsa simulate --recording ${path} --policy default,best-fit`,
   );

@@ -1,5 +1,6 @@
 /** Watches a Kubernetes cluster, and records the changes that affect scheduling. */
 import { nodes, pods } from "../../../api/resources.ts";
+import type { ApiError } from "../../../api/status.ts";
 import type { Node, Pod } from "../../../api/types.ts";
 import type { Client } from "../../../client/client.ts";
 import type { Clock } from "../../../machine/clock.ts";
@@ -14,10 +15,18 @@ export interface RecorderOptions {
   readonly clock: Clock;
   readonly onEvent: (event: RecordedEvent) => void;
   readonly onFailure: (message: string) => void;
+  /** Called if the user lacks a permission, so that the recording would be incomplete. */
+  readonly onDenied?: (message: string) => void;
 }
 
 /** The last recorded state of a pod. */
 type Stage = "waiting" | "bound" | "ended";
+
+/**
+ * An API server that starts can deny requests until it has read the roles. So a running recording
+ * ends only after this many denials, each within this time of the one before.
+ */
+const MAX_DENIALS = { count: 3, gapMillis: 120_000 } as const;
 
 export class Recorder {
   readonly #options: RecorderOptions;
@@ -25,15 +34,18 @@ export class Recorder {
   readonly #specs = new Map<string, number>();
   readonly #stages = new Map<string, Stage>();
   readonly #nodes = new Map<string, string>();
+  /** By resource. */
+  readonly #denials = new Map<string, { readonly count: number; readonly atMillis: number }>();
+  #isSynced = false;
 
   constructor(options: RecorderOptions) {
     this.#options = options;
-    const { client, clock, onFailure } = options;
+    const { client, clock } = options;
     this.#informers = new InformerSet({
       client,
       clock,
       pageSize: PAGE_SIZE,
-      onFailure: ({ plural }, { message }) => onFailure(`watch of ${plural}: ${message}`),
+      onFailure: ({ plural }, error) => this.#failed(plural, error),
     });
     this.#informers.of<Node>(nodes).addHandler((changes) =>
       changes.forEach((it) => this.#node(it))
@@ -46,11 +58,23 @@ export class Recorder {
     this.#notify({ kind: "start", formatVersion: 1, atMillis: this.#now() });
     this.#informers.start();
     await this.#informers.whenSynced();
+    this.#isSynced = true;
     this.#notify({ kind: "synced", atMillis: this.#now() });
   }
 
   stop(): void {
     this.#informers.stop();
+  }
+
+  #failed(plural: string, { code, message }: ApiError): void {
+    const { onDenied, onFailure } = this.#options;
+    if (code === 403 && onDenied !== undefined) {
+      const [last, atMillis] = [this.#denials.get(plural), this.#now()];
+      const count = last && atMillis - last.atMillis <= MAX_DENIALS.gapMillis ? last.count + 1 : 1;
+      this.#denials.set(plural, { count, atMillis });
+      if (!this.#isSynced || count >= MAX_DENIALS.count) return onDenied(message);
+    }
+    onFailure(`watch of ${plural}: ${message}`);
   }
 
   #now(): number {
