@@ -40,6 +40,7 @@ export function serveCluster(
   const features = {
     cluster: new URL(cluster.options.server).host,
     context: cluster.context,
+    namespace: cluster.setsNamespace ? cluster.namespace : undefined,
     canForward: true,
     canFork: true,
   };

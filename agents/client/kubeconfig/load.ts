@@ -17,6 +17,8 @@ export type Connection =
     readonly options: HttpsClientOptions;
     /** Namespace of the context. */
     readonly namespace: string;
+    /** True if the context sets the namespace, which is `default` otherwise. */
+    readonly setsNamespace?: boolean;
     /** Its name; absent for a pod's service account. */
     readonly context?: string;
   }
@@ -60,6 +62,7 @@ export async function loadKubeconfig(choice: KubeconfigChoice = {}): Promise<Con
       kind: "ok",
       options: await openOptions(selected, proxy),
       namespace: selected.namespace ?? "default",
+      setsNamespace: Boolean(selected.namespace),
       context: choice.context ?? config.currentContext,
     };
   } catch (error) {

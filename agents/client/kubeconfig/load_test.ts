@@ -253,6 +253,7 @@ Deno.test("kubeconfig: over plain http no credentials are sent", async () => {
     context: "one",
     options: { server: "http://127.0.0.1:1" },
     namespace: "team",
+    setsNamespace: true,
   });
   await Deno.remove(directory, { recursive: true });
 });

@@ -20,6 +20,8 @@ export type ClusterSource =
     readonly kind: "connection";
     readonly options: TransportOptions;
     readonly namespace: string;
+    /** True if the context sets the namespace, which is `default` otherwise. */
+    readonly setsNamespace?: boolean;
     readonly context?: string;
   }
   | { readonly kind: "snapshot"; readonly file: string }

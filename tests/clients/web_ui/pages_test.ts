@@ -355,5 +355,10 @@ systemTest(
         assert.equal(await status({}), 401);
         assert.equal(await status({ authorization: "Bearer balsa-session-x" }), 401);
         assert.equal(await ui.stop(), 0);
+        await kubectl.ok("config set-context --current --namespace=kube-public");
+        const confined = await startBalsa(["ui", "--kubeconfig", cluster.kubeconfig]);
+        await page.goto(linkIn(confined.printed()));
+        await page.waitForSelector("a.brand[href$='namespace=kube-public']");
+        assert.equal(await confined.stop(), 0);
       })),
 );

@@ -7,6 +7,8 @@ export interface LocalFeatures {
   readonly cluster?: string;
   /** The name of the kubeconfig's context. */
   readonly context?: string;
+  /** The namespace of the first page, if the context sets one. */
+  readonly namespace?: string;
   /** True = `forwards` opens ports on the user's machine. */
   readonly canForward?: boolean;
   /** True = the routes of forks are served, although no page has requested them yet. */

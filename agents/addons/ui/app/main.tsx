@@ -66,12 +66,19 @@ async function readOffer(): Promise<Offer | null> {
   return { user, resources, local, forks };
 }
 
+/** A link that names no page opens the overview of the kubeconfig's namespace. */
+function enterNamespace(namespace = ""): void {
+  if (namespace === "" || !/^#?\/?$/.test(location.hash)) return;
+  history.replaceState(null, "", linkTo("overview", [], { namespace }));
+}
+
 function App() {
   const [offer, setOffer] = useState<Offer | null | undefined>(undefined);
   const [problem, setProblem] = useState<string | null>(null);
   const [lost, setLost] = useState<string | null>(null);
   const begin = (failures = 0): Promise<void> =>
     readOffer().then((found) => {
+      enterNamespace(found?.local.namespace);
       setOffer(found);
       setLost(null);
     }, (error) => {
