@@ -66,6 +66,8 @@ export interface ApiServerConfig {
   readonly maxTokenSeconds: number | null;
   /** True if pods' default tokens are valid for a year. Default true. */
   readonly extendsPodTokens: boolean;
+  /** `jwks_uri` of the discovery document; null = this server's `/openid/v1/jwks`. Default null. */
+  readonly jwksUri?: string | null;
   /**
    * PEM of further keys whose service account tokens are accepted: former signing keys, or those of
    * other signers. Default none.
@@ -158,6 +160,7 @@ export const DEFAULT_CONFIG: Omit<ApiServerConfig, "pkiDirectory"> = {
   apiAudiences: [],
   maxTokenSeconds: null,
   extendsPodTokens: true,
+  jwksUri: null,
   tokenVerificationKeys: [],
   staticTokens: [],
   oidc: null,

@@ -55,6 +55,7 @@ export async function openAuthentication(
     audiences: apiAudiences,
     maxSeconds: config.maxTokenSeconds,
     extendsPodTokens: config.extendsPodTokens,
+    jwksUri: config.jwksUri,
     nowMillis,
     isAlive: aliveIn(watchCache, nowMillis),
     catchUp: () => watchCache.isFresh ? Promise.resolve(false) : watchCache.waitFresh(),
@@ -71,7 +72,7 @@ export async function openAuthentication(
     ),
     bootstrapTokenSource({ secret, nowMillis }),
     signIn,
-    // Before the webhook, which would otherwise receive all of these tokens.
+    // Before the webhook, which would otherwise receive the valid ones too.
     issuers,
     ...(config.tokenWebhook === null
       ? []

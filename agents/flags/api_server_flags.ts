@@ -33,6 +33,7 @@ import {
   authenticationProblems,
   type OidcFlags,
   oidcOf,
+  PROXY_FLAGS,
   type SignInFlags,
   TOKEN_FLAGS,
   type TokenWebhookFlags,
@@ -96,7 +97,7 @@ export const FILE_FLAGS = {
 /** By their heading in the help text. */
 export const API_SERVER_SECTIONS = {
   "API server": { ...LISTENING_FLAGS, ...SERVER_FLAGS, ...FILE_FLAGS },
-  "Authentication": { ...AUTHENTICATION_FLAGS, ...TOKEN_FLAGS },
+  "Authentication": { ...AUTHENTICATION_FLAGS, ...TOKEN_FLAGS, ...PROXY_FLAGS },
   "Authorization": AUTHORIZATION_FLAGS,
   "Audit": AUDIT_FLAGS,
 } as const satisfies FlagSections;

@@ -28,6 +28,10 @@ const issuer = single<string>("URL", (value) => {
   return { problem: "must be https://HOST[/PATH], without a query" };
 });
 
+const httpsUrl = single<string>("URL", (value) => {
+  return URL.parse(value)?.protocol === "https:" ? { value } : { problem: "must be an https URL" };
+});
+
 const anonymous = single<"all" | "none" | "health">("true|false|health", (value) => {
   switch (value) {
     case "true":
@@ -67,9 +71,30 @@ export const AUTHENTICATION_FLAGS = {
 // deno-fmt-ignore
 export const TOKEN_FLAGS = {
   "service-account-issuer": [repeatable(issuer), "https://kubernetes.default.svc.cluster.local", "issuer (`iss`) of service account tokens; repeatable: the first signs, all are accepted", "tokenIssuers"],
+  "service-account-jwks-uri": [optional(httpsUrl), "", "URL of the public keys in /.well-known/openid-configuration (default: this server's /openid/v1/jwks)", "jwksUri"],
   "api-audiences": [list(name), "", "audiences of tokens for this API (default: --service-account-issuer)"],
   "service-account-max-token-expiration": [optional(seconds), "", "longest validity of service account tokens, at least 1h", "maxTokenSeconds"],
   "service-account-extend-token-expiration": [boolean, "true", "extend the lifetime of the tokens that pods get by default to one year", "extendsPodTokens"],
+} as const satisfies FlagTable;
+
+const ofProxy = single<never>("VALUE", () => ({
+  problem: "is not supported: Balsa accepts no users from an authenticating proxy; let the proxy " +
+    "impersonate them, or use OpenID Connect or a token webhook. Aggregated APIs need no flag",
+}));
+const PROXY_ROW = [
+  optional(ofProxy),
+  "",
+  "rejected: authenticating proxies are not supported",
+] as const;
+
+/** kube-apiserver's flags for an authenticating proxy. */
+export const PROXY_FLAGS = {
+  "requestheader-client-ca-file": PROXY_ROW,
+  "requestheader-allowed-names": PROXY_ROW,
+  "requestheader-username-headers": PROXY_ROW,
+  "requestheader-uid-headers": PROXY_ROW,
+  "requestheader-group-headers": PROXY_ROW,
+  "requestheader-extra-headers-prefix": PROXY_ROW,
 } as const satisfies FlagTable;
 
 type Values = TableValues<typeof AUTHENTICATION_FLAGS & typeof TOKEN_FLAGS>;

@@ -181,6 +181,9 @@ Deno.test("an invalid value is rejected with the flag's name and the value", () 
     ["--runtime-config", "batch/v2=true", /is not an API of this server, which has batch\/v1/],
     ["--service-cluster-ip-range", "10.0.0.0", /must be an IPv4 range/],
     ["--oidc-issuer-url", "http://x", /must be https:/],
+    ["--service-account-jwks-uri", "http://x/keys", /must be an https URL/],
+    ["--requestheader-client-ca-file", "ca.crt", /is not supported: .* authenticating proxy/],
+    ["--requestheader-group-headers", "X-Group", /is not supported: .* authenticating proxy/],
     ["--oidc-required-claim", "x", /must be NAME=VALUE/],
     ["--audit-log-maxsize", "-1", /must be 0 or more/],
   ];

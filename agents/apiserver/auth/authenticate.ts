@@ -5,6 +5,7 @@
  */
 import type { VerifiedCertificate } from "../../../store/base/tls/certificate_chain.ts";
 import type { UserInfo } from "../../api/meta.ts";
+import { readUid } from "../../runtime/serving/certificate_uid.ts";
 import { ANONYMOUS, AUTHENTICATED_GROUP } from "./authorize.ts";
 
 /** A token that is configured and does not expire. */
@@ -36,6 +37,8 @@ export function invalidToken(detail: string): TokenVerdict {
 export interface TokenSource {
   /** True if its tokens contain audiences; others are valid for the API server only. */
   readonly knowsAudiences?: boolean;
+  /** True if later sources, such as a webhook, must not receive a token that it rejects. */
+  readonly rejectsFinally?: boolean;
   /**
    * @param audiences one of which the token must have; empty = the API server's
    * @returns null for a token of another source
@@ -72,20 +75,25 @@ const NO_CREDENTIALS: Authentication = {
 const CREDENTIAL_ID = "authentication.kubernetes.io/credential-id";
 const HEALTH_PATH = /^\/(healthz|livez|readyz)$/;
 
-/** The user that a certificate names. One instance serves all requests of a connection. */
-export function userOfCertificate(
-  { commonName, fingerprint, organizations }: VerifiedCertificate,
-): UserInfo | null {
+/**
+ * The user that a certificate names. One instance serves all requests of a connection.
+ * @returns a text with the problem of an invalid subject
+ */
+export function userOfCertificate(certificate: VerifiedCertificate): UserInfo | string | null {
+  const { commonName, fingerprint, organizations } = certificate;
   if (commonName === "") return null;
+  const uid = readUid(certificate);
+  if (typeof uid === "string") return uid;
   return {
     name: commonName,
+    ...uid,
     groups: [...organizations, AUTHENTICATED_GROUP],
     extra: { [CREDENTIAL_ID]: [`X509SHA256=${fingerprint}`] },
   };
 }
 
 export interface AuthenticatorOptions {
-  /** In order; the first that recognises a token decides. */
+  /** In order; the first that accepts a token decides. Otherwise the first rejection counts. */
   readonly sources: readonly TokenSource[];
   readonly anonymous: AnonymousAccess;
   /** Audiences of this API server. */
@@ -125,7 +133,7 @@ export class Authenticator {
    * @param audiences one of which the token must have; empty = the API server's
    */
   verify(token: string, audiences: readonly string[]): TokenVerdict | Promise<TokenVerdict> {
-    return this.#verifyFrom(0, token, audiences);
+    return this.#verifyFrom(0, token, audiences, null);
   }
 
   /** Closes the connections of its sources. */
@@ -137,6 +145,7 @@ export class Authenticator {
     first: number,
     token: string,
     audiences: readonly string[],
+    rejection: TokenVerdict | null,
   ): TokenVerdict | Promise<TokenVerdict> {
     const { sources, apiAudiences } = this.#options;
     const isForUs = audiences.length === 0 || apiAudiences.some((one) => audiences.includes(one));
@@ -145,10 +154,16 @@ export class Authenticator {
       if (!source.knowsAudiences && !isForUs) continue;
       const verdict = source.verify(token, source.knowsAudiences ? audiences : []);
       if (verdict instanceof Promise) {
-        return verdict.then((known) => known ?? this.#verifyFrom(i + 1, token, audiences));
+        return verdict.then((known) =>
+          isFinal(known, source)
+            ? known!
+            : this.#verifyFrom(i + 1, token, audiences, rejection ?? known)
+        );
       }
-      if (verdict !== null) return verdict;
+      if (isFinal(verdict, source)) return verdict!;
+      rejection ??= verdict;
     }
+    if (rejection !== null) return rejection;
     const hints = sources.flatMap((source) =>
       source.knowsAudiences || isForUs ? source.explain?.(token) ?? [] : []
     );
@@ -162,6 +177,10 @@ export class Authenticator {
       : anonymous.includes(path);
     return isLetIn ? ANONYMOUS_RESPONSE : NO_CREDENTIALS;
   }
+}
+
+function isFinal(verdict: TokenVerdict | null, source: TokenSource): boolean {
+  return verdict !== null && (verdict.kind === "accepted" || source.rejectsFinally === true);
 }
 
 function authenticationOf(verdict: TokenVerdict): Authentication {

@@ -6,8 +6,14 @@ import assert from "node:assert/strict";
 import { createHash, generateKeyPairSync } from "node:crypto";
 import { calculateJwkThumbprint, decodeJwt, SignJWT, UnsecuredJWT } from "jose";
 import { ADMIN, podNamed, type RealApi, withApi } from "../../../tests/fakes/api_server.ts";
-import { Authenticator, staticTokenSource } from "./authenticate.ts";
+import {
+  Authenticator,
+  invalidToken,
+  staticTokenSource,
+  type TokenSource,
+} from "./authenticate.ts";
 import { impersonate } from "./impersonate.ts";
+import { SignIn } from "./sign_in.ts";
 
 const SECRETS = "/api/v1/namespaces/kube-system/secrets";
 const TOKEN_PATH = "/api/v1/namespaces/default/serviceaccounts/default/token";
@@ -115,7 +121,7 @@ Deno.test("service account token: invalid after deletion of its bound object or 
     await api.ask("DELETE", `${pods}/p?gracePeriodSeconds=0`);
     assert.deepEqual(await alive(), ["free"]);
     const short = await issue(api, { expirationSeconds: 600 });
-    api.clock.advance(601_000);
+    api.clock.advance(661_000);
     assert.equal((await review(api, short)).authenticated, false);
     assert.deepEqual(await alive(), ["free"]);
     await api.ask("DELETE", "/api/v1/namespaces/default/serviceaccounts/default");
@@ -397,3 +403,31 @@ Deno.test("impersonation: accepts repeated group headers and percent-encoded ext
     extra: { "example.com/scope": ["x", "y"], "%zz": ["z"] },
   });
 });
+
+Deno.test("bearer token: a rejected one continues to later sources, except that of a session", async () => {
+  const rejecting: TokenSource[] = [
+    { verify: (token) => token.startsWith("first") ? invalidToken("first") : null },
+    { verify: (token) => Promise.resolve(/second/.test(token) ? invalidToken("second") : null) },
+  ];
+  const received: string[] = [];
+  const webhook: TokenSource = {
+    verify(token) {
+      received.push(token);
+      return Promise.resolve(token.endsWith("good") ? { kind: "accepted", user: ADMIN } : null);
+    },
+  };
+  const sources = [new SignIn(() => 0), ...rejecting, webhook];
+  const authenticator = new Authenticator({ sources, anonymous: "none", apiAudiences: [] });
+  const verify = (token: string) => authenticator.verify(token, []);
+  assert.deepEqual(await verify("first-second-good"), { kind: "accepted", user: ADMIN });
+  assert.deepEqual(await verify("first-second"), invalidToken("first"));
+  assert.deepEqual(await verify("second"), invalidToken("second"));
+  assert.equal((await verify("balsa-session-good")).kind, "refused");
+  assert.deepEqual(received, ["first-second-good", "first-second", "second"]);
+});
+
+Deno.test("service account token: discovery gives the configured URL of the keys", () =>
+  withApi(async (api) => {
+    const { json } = await api.ask("GET", "/.well-known/openid-configuration");
+    assert.equal(json.jwks_uri, "https://keys.example/jwks");
+  }, { jwksUri: "https://keys.example/jwks" }));

@@ -3,7 +3,10 @@
  * Source: apiserver's authentication/request/x509 (v1.36).
  */
 import type { TLSSocket } from "node:tls";
-import { VERSION_1_PROBLEM } from "../../../store/base/tls/certificate_chain.ts";
+import {
+  type RejectedCertificate,
+  VERSION_1_PROBLEM,
+} from "../../../store/base/tls/certificate_chain.ts";
 import { type PeerIdentity, tlsPeer } from "../../../store/base/http2/socket.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { Log } from "../interfaces.ts";
@@ -52,16 +55,15 @@ export class Peers {
   #read({ address: withPort, certificate }: PeerIdentity): Peer {
     const address = withPort.replace(/:\d+$/, "");
     if (certificate === null) return { user: null, isUnverified: false, address };
-    if (certificate.kind === "verified") {
-      const { expiresAtMillis } = certificate;
-      return {
-        user: userOfCertificate(certificate),
-        expiresAtMillis,
-        isUnverified: false,
-        address,
-      };
-    }
-    const { reason, subject } = certificate;
+    if (certificate.kind === "rejected") return this.#reject(address, certificate);
+    const { commonName, expiresAtMillis } = certificate;
+    const user = userOfCertificate(certificate);
+    return typeof user === "string"
+      ? this.#reject(address, { subject: `CN=${commonName}`, reason: user })
+      : { user, expiresAtMillis, isUnverified: false, address };
+  }
+
+  #reject(address: string, { reason, subject }: Omit<RejectedCertificate, "kind">): Peer {
     this.#log("warn", "client certificate rejected", { address, subject, reason });
     const refusal = reason === VERSION_1_PROBLEM ? { refusal: `Unauthorized: ${reason}` } : {};
     return { user: null, isUnverified: true, address, ...refusal };

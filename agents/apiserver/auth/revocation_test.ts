@@ -156,12 +156,12 @@ revocationTest("revocation: a cached token expires on time", async (scene) => {
   clock.advance(41_000);
   assert.deepEqual(await statuses(), [401, 401, 200], "a minute after the deletion began");
   // In steps, because the server closes idle connections.
-  for (let step = 0; step < 17; step++) {
+  for (let step = 0; step < 19; step++) {
     clock.advance(30_000);
     assert.equal(await status(short), 200);
   }
   clock.advance(30_000);
-  assert.equal(await status(short), 401);
+  assert.equal(await status(short), 401, "a minute after its expiry");
 });
 
 revocationTest("revocation: roles and bindings apply to the next request", async (scene) => {

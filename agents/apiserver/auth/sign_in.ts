@@ -52,6 +52,8 @@ interface Entry<T> {
 const EXPIRED: TokenVerdict = { kind: "refused", reason: "the session has expired" };
 
 export class SignIn implements TokenSource {
+  /** A token that this server does not know can be valid at another one. */
+  readonly rejectsFinally = true;
   readonly #codes = new Map<string, Entry<UserInfo>>();
   /** By the ids of the sessions. */
   readonly #sessions = new Map<string, Entry<Identify>>();

@@ -6,6 +6,8 @@ import { connect } from "node:http2";
 import { startRealApi } from "../../../tests/fakes/api_server.ts";
 import type { RealApi } from "../../../tests/fakes/api_server.ts";
 import { asVersion1 } from "../../../tests/support/version_1_certificate.ts";
+import { contentOf, der, OID, SEQUENCE, SET } from "../../../store/base/tls/der.ts";
+import { basicConstraints, encodeName, readOwner, signCertificate } from "./certificate_der.ts";
 import { openPki } from "./ca.ts";
 import { issueCertificate, makeAuthority, type PemPair } from "./certificates.ts";
 import { until } from "../../../tests/until.ts";
@@ -143,6 +145,36 @@ async function version1(ca: PemPair): Promise<PemPair> {
   return { certificate: asVersion1(certificate, ca.key), key };
 }
 
+async function withUids(ca: PemPair, ...uids: string[]): Promise<PemPair> {
+  const request = { subject: ADMIN, usage: "client", lifetimeMillis: HOUR } as const;
+  const { certificate, key } = await issueCertificate(ca, { ...request, nowMillis: Date.now() });
+  const type = der(OID, Uint8Array.fromHex("2b0601040183c25302"));
+  const more = uids.map((uid) =>
+    der(SET, der(SEQUENCE, type, der(0x0c, new TextEncoder().encode(uid))))
+  );
+  const name = der(SEQUENCE, contentOf(encodeName(ADMIN.commonName, ["开发"])), ...more);
+  const issuer = { name: readOwner(ca.certificate).name, key: ca.key };
+  const subject = { ...readOwner(certificate), name };
+  return { certificate: signCertificate(subject, issuer, [basicConstraints(false)]), key };
+}
+
+const WHO_AM_I = { path: "/apis/authentication.k8s.io/v1/selfsubjectreviews", post: {} };
+
+tlsTest("client certificate: its subject can have a UID", async (api, port) => {
+  const { ca } = api.server.pki;
+  const client = await withUids(ca, "42");
+  const { body } = await get(port, { ca: ca.certificate, client, ...WHO_AM_I });
+  const { groups, uid, username } = JSON.parse(body).status.userInfo;
+  assert.deepEqual([username, uid, groups[0]], [ADMIN.commonName, "42", "开发"]);
+});
+
+tlsTest("client certificate: one of a server whose clock is ahead is valid", async (api, port) => {
+  const { ca } = api.server.pki;
+  const request = { subject: ADMIN, usage: "client", lifetimeMillis: HOUR } as const;
+  const client = await issueCertificate(ca, { ...request, nowMillis: Date.now() + 60_000 });
+  assert.equal((await get(port, { ca: ca.certificate, client })).status, 200);
+});
+
 /** Client certificates, and the expected log message for each rejected one. */
 async function unverified(ca: PemPair): Promise<readonly (readonly [string, PemPair, RegExp])[]> {
   const nowMillis = Date.now();
@@ -162,6 +194,8 @@ async function unverified(ca: PemPair): Promise<readonly (readonly [string, PemP
     ["forged", await issue(forger), /^signed by another key than that of the authority CN=/],
     ["expired", await issue(ca, { madeAt: nowMillis - 48 * HOUR }), /^expired at 20/],
     ["a server's", await issue(ca, { usage: "server" }), /extended key usage does not include/],
+    ["two UIDs", await withUids(ca, "1", "2"), /^its subject has 2 UIDs/],
+    ["an empty UID", await withUids(ca, ""), /^its subject has an empty UID/],
     ["version 1", await version1(ca), /X\.509 version 1; issue it again as version 3/],
   ];
 }

@@ -61,6 +61,8 @@ export interface TokenOptions {
   readonly maxSeconds: number | null;
   /** True if pods' default tokens are valid for longer than an hour. */
   readonly extendsPodTokens: boolean;
+  /** Where other systems fetch the public keys; absent or null = from this server. */
+  readonly jwksUri?: string | null;
 }
 
 interface Named {
@@ -95,6 +97,8 @@ const MAX_VERIFIED = { entries: 4096, chars: 8 * 1024 * 1024 } as const;
  */
 const RENEWED_SECONDS = 3607;
 const EXTENDED_SECONDS = 365 * 24 * 3600;
+/** The clocks of a cluster's servers can differ by this much. */
+const LEEWAY_SECONDS = 60;
 export const UNSIGNED: TokenVerdict = invalidToken(
   "service account token: no key of this cluster has signed it",
 );
@@ -137,6 +141,10 @@ export class TokenAuthority implements TokenSource {
 
   get maxSeconds(): number | null {
     return this.#options.maxSeconds;
+  }
+
+  get jwksUri(): string | null {
+    return this.#options.jwksUri ?? null;
   }
 
   /** Public keys as a JWK set, for `/openid/v1/jwks`. */
@@ -218,6 +226,7 @@ export class TokenAuthority implements TokenSource {
           issuer: [...this.#options.issuers],
           audience,
           algorithms: [algorithm],
+          clockTolerance: LEEWAY_SECONDS,
           currentDate: new Date(this.#options.nowMillis()),
         });
         const claims = (payload["kubernetes.io"] ?? {}) as KubernetesClaims;

@@ -45,6 +45,26 @@ Deno.test("service account token: one for a new account of another server is acc
 
 const ISSUER = "https://issuer";
 
+Deno.test("service account token: the clocks of servers can differ by a minute", async () => {
+  const keyPem = await makeSigningKey();
+  const serverAt = (seconds: number) =>
+    TokenAuthority.open({
+      ...{ keyPem, verificationKeys: [], issuers: [ISSUER], audiences: [ISSUER] },
+      ...{ maxSeconds: null, extendsPodTokens: false, isAlive: () => true },
+      nowMillis: () => (1_767_000_000 + seconds) * 1000,
+      catchUp: () => Promise.resolve(false),
+    });
+  const token = await (await serverAt(0)).sign({
+    ...{ namespace: "default", name: "a", uid: "1", id: "id", audiences: [ISSUER] },
+    expirationSeconds: 1_767_000_600,
+  });
+  const kinds = [];
+  for (const seconds of [-61, -60, -0.5, 659, 660]) {
+    kinds.push((await (await serverAt(seconds)).verify(token))?.kind);
+  }
+  assert.deepEqual(kinds, ["refused", "accepted", "accepted", "accepted", "refused"]);
+});
+
 /** The block that `openssl ecparam -genkey` writes before the key. */
 const EC_PARAMETERS =
   "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n";
@@ -154,11 +174,11 @@ for (const [name, change, extendsPodTokens, lives] of LIVES) {
     };
     assert.equal(await noteAt(HOUR - 1), null);
     assert.equal(
-      await noteAt(HOUR + 5),
+      await noteAt(HOUR + 60),
       lives === HOUR
         ? "refused"
-        : "subject: system:serviceaccount:default:robot, seconds after warning threshold: 5",
+        : "subject: system:serviceaccount:default:robot, seconds after warning threshold: 60",
     );
-    assert.equal(await noteAt(lives + 1), "refused");
+    assert.equal(await noteAt(lives + 60), "refused");
   });
 }

@@ -116,10 +116,10 @@ export function createPaths(parts: PathParts): (request: ApiRequest) => PathResp
     headers: KEPT_FOR_AN_HOUR,
   }));
   get("/.well-known/openid-configuration", () => {
-    const { issuer, algorithms } = parts.deps.tokens;
+    const { issuer, algorithms, jwksUri } = parts.deps.tokens;
     const document = {
       issuer,
-      jwks_uri: `https://${parts.serverAddress()}/openid/v1/jwks`,
+      jwks_uri: jwksUri ?? `https://${parts.serverAddress()}/openid/v1/jwks`,
       response_types_supported: ["id_token"],
       subject_types_supported: ["public"],
       id_token_signing_alg_values_supported: algorithms,

@@ -22,6 +22,7 @@ import {
 import { HEAD_LIMIT } from "../../../store/base/deno/head_limit.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { Rejection, RejectionLog } from "../../../store/base/rejection_log.ts";
+import { readUid } from "./certificate_uid.ts";
 
 export interface SecureOptions {
   readonly bind: string;
@@ -127,7 +128,9 @@ export function logRejected(
 export function provenUser(connection: Socket): UserInfo | null {
   const certificate = validCertificateOf(connection);
   if (certificate === null || certificate.commonName === "") return null;
-  return { name: certificate.commonName, groups: [...certificate.organizations] };
+  const uid = readUid(certificate);
+  if (typeof uid === "string") return null;
+  return { name: certificate.commonName, ...uid, groups: [...certificate.organizations] };
 }
 
 function validCertificateOf(connection: Socket): VerifiedCertificate | null {

@@ -25,6 +25,8 @@ export interface VerifiedCertificate {
   /** The last of several, as in Go; empty without one. */
   readonly commonName: string;
   readonly organizations: readonly string[];
+  /** The subject's attributes whose type is a dotted identifier; absent if there are none. */
+  readonly otherAttributes?: readonly (readonly [type: string, text: string])[];
   /** When the first certificate of the chain expires, milliseconds since 1970. */
   readonly expiresAtMillis: number;
 }
@@ -121,11 +123,13 @@ export function verifyChain(
     const attributes = attributesOf(leaf.subject);
     const valuesOf = (wanted: string) =>
       attributes.filter(([type]) => type === wanted).map(([, text]) => text);
+    const otherAttributes = attributes.filter(([type]) => type.includes("."));
     return {
       kind: "verified",
       fingerprint: createHash("sha256").update(first).digest("hex"),
       commonName: valuesOf("CN").at(-1) ?? "",
       organizations: valuesOf("O"),
+      ...(otherAttributes.length === 0 ? {} : { otherAttributes }),
       expiresAtMillis: Math.min(...found.map(({ notAfterMillis }) => notAfterMillis)),
     };
   } catch (error) {

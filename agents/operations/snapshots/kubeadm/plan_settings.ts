@@ -1,6 +1,7 @@
 /** PURE. Translates the flags of a kubeadm control plane to those of `balsa server`. */
 import { flagsOf } from "../../../../store/base/flags/flag_table.ts";
 import { API_SERVER_SECTIONS } from "../../../flags/api_server_flags.ts";
+import { PROXY_FLAGS } from "../../../flags/authentication_flags.ts";
 import type { ControlPlane, StaticPod } from "./static_pods.ts";
 
 /** Values of flags by their names. */
@@ -40,7 +41,8 @@ const BUILT_IN: Readonly<Record<string, string>> = {
 const TUNING =
   /^(shutdown-|watch-cache|log|vmodule$|goaway-chance$|(min-)?request-timeout$|etcd-compaction-)/;
 
-const SERVER_FLAGS = Object.values(API_SERVER_SECTIONS).flatMap(flagsOf);
+const SERVER_FLAGS = Object.values(API_SERVER_SECTIONS).flatMap(flagsOf)
+  .filter(({ names }) => !(names[0] in PROXY_FLAGS));
 const FILES = new Set([
   "scheduler-config",
   ...SERVER_FLAGS.filter(({ type }) => type.completion === "files").map(({ names }) => names[0]),
