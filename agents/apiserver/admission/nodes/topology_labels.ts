@@ -4,7 +4,7 @@
  * Source: plugin/pkg/admission/podtopologylabels (v1.36).
  */
 import type { KubeObject } from "../../../api/meta.ts";
-import { nodes, pods } from "../../../api/resources.ts";
+import { bindings, nodes, pods } from "../../../api/resources.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import { cachedObject } from "../../cache/lookup.ts";
 import type { AdmissionPlugin } from "../admission.ts";
@@ -14,9 +14,11 @@ const COPIED = ["topology.kubernetes.io/zone", "topology.kubernetes.io/region"] 
 export const podTopologyLabels: AdmissionPlugin = {
   name: "PodTopologyLabels",
   admit({ operation, resource, subresource, object }, deps) {
-    if (resource !== pods || operation !== "CREATE") return;
-    if (subresource === "") copyLabels(deps.watchCache, object!, object!.spec?.nodeName ?? "");
-    else if (subresource === "binding" && object!.target?.kind === "Node") {
+    if ((resource !== pods && resource !== bindings) || operation !== "CREATE") return;
+    const isBinding = resource === bindings || subresource === "binding";
+    if (!isBinding && subresource === "") {
+      copyLabels(deps.watchCache, object!, object!.spec?.nodeName ?? "");
+    } else if (isBinding && object!.target?.kind === "Node") {
       copyLabels(deps.watchCache, object!, object!.target.name ?? "");
     }
   },

@@ -42,10 +42,15 @@ export async function createBinding(
   if ((kind !== "" && kind !== "Node") || nodeName === "") {
     throw badRequest("Binding.target: only a node can be bound to, and it must be named");
   }
-  await waitFresh(deps.watchCache);
   const { namespace } = target;
+  if (body.metadata.namespace && body.metadata.namespace !== namespace) {
+    throw badRequest(
+      "the namespace of the provided object does not match the namespace sent on the request",
+    );
+  }
+  await waitFresh(deps.watchCache);
   body.metadata = { ...body.metadata, namespace, name };
-  await bindOne(deps, { ...target, resource: pods, subresource: "binding", name }, body, options);
+  await bindOne(deps, { ...target, name }, body, options);
   return {
     kind: "plain",
     object: done() as never,
@@ -98,7 +103,10 @@ function failure(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error));
 }
 
-/** @param body a Binding of this call; admission can change it */
+/**
+ * @param target `pods/binding` or `bindings`, which admission distinguishes
+ * @param body a Binding of this call; admission can change it
+ */
 async function bindOne(
   deps: WriteDependencies,
   target: CallTarget,
@@ -111,13 +119,19 @@ async function bindOne(
   if (pending !== undefined) await pending;
   refuseInvalid(body);
   const { name } = target;
-  const { uid, annotations, labels } = body.metadata;
+  const { uid, resourceVersion, annotations, labels } = body.metadata;
+  const place = target.resource === pods ? target : { ...target, resource: pods };
   const startMillis = deps.clock.nowMillis();
   for (let attempt = 1;; attempt++) {
-    const stored = readCached(deps.watchCache, target);
+    const stored = readCached(deps.watchCache, place);
     const pod = stored.object;
     if (uid && uid !== pod.metadata.uid) {
       throw uidConflict(BINDING, name, { wanted: uid, found: pod.metadata.uid ?? "" });
+    }
+    if (resourceVersion && resourceVersion !== pod.metadata.resourceVersion) {
+      const detail = `Precondition failed: ResourceVersion in precondition: ${resourceVersion}, ` +
+        `ResourceVersion in object meta: ${pod.metadata.resourceVersion}`;
+      throw conflict(BINDING, name, detail);
     }
     if (pod.spec.nodeName) warnOfRival(deps, target);
     refuseUnbindable(pod, name);
