@@ -40,10 +40,11 @@ export const limitRanger: AdmissionPlugin = {
     fillDefaults(request.object, ...ranges);
   },
   validate(request, deps) {
-    const { object, operation, resource, subresource } = request;
-    if (object === null) return;
+    const { object, old, operation, resource, subresource } = request;
+    // A later LimitRange must not prevent the removal of finalizers.
+    if (object === null || old?.metadata.deletionTimestamp !== undefined) return;
     const isPod = resource === pods;
-    const isClaim = resource === persistentVolumeClaims;
+    const isClaim = resource === persistentVolumeClaims && subresource === "";
     const isResize = isPod && subresource === "resize" && operation === "UPDATE";
     const isEvaluated = isResize || (isPod && isCreate(request)) ||
       (isClaim && (isCreate(request) || operation === "UPDATE"));

@@ -3,6 +3,7 @@
  * `apf.kubernetes.io/autoupdate-spec` annotation is "false" are left unchanged.
  * Source: apiserver's apis/flowcontrol/bootstrap/default.go (v1.36).
  */
+import { EVERYTHING, MANDATORY_LEVELS, MANDATORY_SCHEMAS } from "../../api/kinds/flow/mandatory.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { flowSchemas, priorityLevelConfigurations } from "../../api/resources.ts";
@@ -16,11 +17,6 @@ import { cachedObject } from "../cache/lookup.ts";
 import { createOwn, updateOwn } from "../verbs/own_writes.ts";
 
 const AUTO_UPDATE = "apf.kubernetes.io/autoupdate-spec";
-/**
- * Mandatory objects, without which some requests would match no level; reconciled regardless of
- * their annotation.
- */
-const MANDATORY: ReadonlySet<string> = new Set(["exempt", "catch-all"]);
 
 const queuing = (queues: number, handSize: number) => ({
   type: "Queue",
@@ -29,7 +25,6 @@ const queuing = (queues: number, handSize: number) => ({
 
 /** Shares, lendable percentage, queuing. */
 const LIMITED_LEVELS: readonly (readonly [string, number, number, Record<string, unknown>])[] = [
-  ["catch-all", 5, 0, { type: "Reject" }],
   ["system", 30, 33, queuing(64, 6)],
   ["node-high", 40, 25, queuing(64, 6)],
   ["leader-election", 10, 0, queuing(16, 4)],
@@ -40,12 +35,11 @@ const LIMITED_LEVELS: readonly (readonly [string, number, number, Record<string,
 
 /** The default priority levels. */
 export function defaultLevels(): KubeObject[] {
-  const exempt = { nominalConcurrencyShares: 0, lendablePercent: 0 };
   const limited = LIMITED_LEVELS.map(([name, shares, lendablePercent, limitResponse]) => {
     const spec = { nominalConcurrencyShares: shares, lendablePercent, limitResponse };
     return object(priorityLevelConfigurations, name, { type: "Limited", limited: spec });
   });
-  return [object(priorityLevelConfigurations, "exempt", { type: "Exempt", exempt }), ...limited];
+  return [...mandatory(priorityLevelConfigurations, MANDATORY_LEVELS), ...limited];
 }
 
 const group = (name: string): Subject => ({ kind: "Group", group: { name } });
@@ -59,16 +53,6 @@ const MANAGER = user("system:kube-controller-manager");
 const SCHEDULER = user("system:kube-scheduler");
 const NODES = [group("system:nodes")];
 
-const EVERYTHING = {
-  resourceRules: [{
-    verbs: ["*"],
-    apiGroups: ["*"],
-    resources: ["*"],
-    clusterScope: true,
-    namespaces: ["*"],
-  }],
-  nonResourceRules: [{ verbs: ["*"], nonResourceURLs: ["*"] }],
-};
 const leases = (verbs: string[]) => ({
   verbs,
   apiGroups: ["coordination.k8s.io"],
@@ -95,7 +79,6 @@ type Row = readonly [
 ];
 
 const SCHEMAS: readonly Row[] = [
-  ["exempt", "exempt", 1, "", [group("system:masters")], EVERYTHING],
   ["probes", "exempt", 2, "", ALL_USERS, { nonResourceRules: [PROBES] }],
   [
     "system-leader-election",
@@ -128,12 +111,13 @@ const SCHEMAS: readonly Row[] = [
     EVERYTHING,
   ],
   ["global-default", "global-default", 9900, "ByUser", ALL_USERS, EVERYTHING],
-  ["catch-all", "catch-all", 10_000, "ByUser", ALL_USERS, EVERYTHING],
 ];
 
 /** The default flow schemas. */
 export function defaultSchemas(): KubeObject[] {
-  return SCHEMAS.map(([name, level, matchingPrecedence, distinguisher, subjects, rules]) =>
+  const suggested = SCHEMAS.map((
+    [name, level, matchingPrecedence, distinguisher, subjects, rules],
+  ) =>
     object(flowSchemas, name, {
       priorityLevelConfiguration: { name: level },
       matchingPrecedence,
@@ -141,9 +125,14 @@ export function defaultSchemas(): KubeObject[] {
       rules: [{ subjects, ...rules }],
     })
   );
+  return [...mandatory(flowSchemas, MANDATORY_SCHEMAS), ...suggested];
 }
 
-function object(resource: Resource, name: string, spec: Record<string, unknown>): KubeObject {
+function mandatory(resource: Resource, specs: ReadonlyMap<string, object>): KubeObject[] {
+  return [...specs].map(([name, spec]) => object(resource, name, spec));
+}
+
+function object(resource: Resource, name: string, spec: object): KubeObject {
   const metadata = { name, annotations: { [AUTO_UPDATE]: "true" } };
   return { kind: resource.kind, apiVersion: apiVersionOf(resource), metadata, spec };
 }
@@ -169,8 +158,12 @@ async function ensure(
       await createOwn(deps, { ...target, name: "" }, copyJson(wanted));
       return;
     }
-    const isKept = found.metadata.annotations?.[AUTO_UPDATE] === "true" || MANDATORY.has(name);
-    if (!isKept || equalJson(found.spec, wanted.spec)) return;
+    // The mandatory levels have the same names.
+    const isKept = found.metadata.annotations?.[AUTO_UPDATE] === "true" ||
+      MANDATORY_SCHEMAS.has(name);
+    // The shares of the exempt level belong to the administrator.
+    const isTuned = found.spec?.exempt !== undefined;
+    if (!isKept || isTuned || equalJson(found.spec, wanted.spec)) return;
     const draft = { ...copyJson(found), spec: copyJson(wanted.spec) };
     await updateOwn(deps, { ...target, name }, draft);
   } catch (error) {

@@ -26,20 +26,28 @@ export async function deleteCollection(
     );
   }
   const found = await listObjects(deps, target, list);
-  for (let at = 0; at < found.items.length;) {
+  const items = found.items.filter(({ object }) => isDeletable(target, object.metadata.name ?? ""));
+  for (let at = 0; at < items.length;) {
     const running: Promise<void>[] = [];
     let bytes = 0;
     do {
-      const { object, size } = found.items[at++];
+      const { object, size } = items[at++];
       const { namespace = "", name = "" } = object.metadata;
       running.push(deleteOne(deps, { ...target, namespace, name }, options));
       bytes += size;
     } while (
-      at < found.items.length && running.length < PARALLEL.objects && bytes < PARALLEL.bytes
+      at < items.length && running.length < PARALLEL.objects && bytes < PARALLEL.bytes
     );
     await Promise.all(running);
   }
-  return found;
+  return { ...found, items };
+}
+
+/** Warns of a protected object, which must not prevent the deletion of the others. */
+function isDeletable({ resource, warnings }: CallTarget, name: string): boolean {
+  const reason = resource.rules.whyUndeletable?.(name);
+  if (reason !== undefined) warnings?.push(`${name}: ${reason}`);
+  return reason === undefined;
 }
 
 async function deleteOne(

@@ -3,6 +3,7 @@
  * Source: pkg/apis/flowcontrol/validation, pkg/apis/flowcontrol/v1/defaults.go (v1.36).
  */
 import { findCondition } from "../../conditions.ts";
+import { semanticEqual } from "../../json_values.ts";
 import type { KubeObject } from "../../meta.ts";
 import { checkDns1123Label, checkDns1123Subdomain } from "../../names.ts";
 import type { FieldError, Rules } from "../../resource.ts";
@@ -19,6 +20,7 @@ import type {
 import { ageColumn, column, nameColumn } from "../columns.ts";
 import { ownStatus } from "../prepare.ts";
 import { Problems } from "../problems.ts";
+import { MANDATORY_LEVELS, MANDATORY_SCHEMAS } from "./mandatory.ts";
 
 export type {
   FlowSchema,
@@ -203,6 +205,10 @@ function validateSchema(draft: KubeObject): FieldError[] {
   (spec?.rules ?? []).forEach((rules, index) =>
     validateRules(problems, `spec.rules[${index}]`, rules)
   );
+  const fixed = MANDATORY_SCHEMAS.get(metadata.name ?? "");
+  if (fixed !== undefined && !semanticEqual(spec, fixed)) {
+    problems.invalid("spec", spec, `spec of '${metadata.name}' must equal the fixed value`);
+  }
   return problems.errors;
 }
 
@@ -344,6 +350,15 @@ function validateLevel(draft: KubeObject): FieldError[] {
       problems.required("spec.limited", "must not be empty when type is Limited");
     } else validateLimited(problems, "spec.limited", limited);
   } else problems.notSupported("spec.type", type, ["Exempt", "Limited"]);
+  const fixed = MANDATORY_LEVELS.get(metadata.name ?? "");
+  if (fixed !== undefined && !semanticEqual({ ...spec, exempt: fixed.exempt ?? exempt }, fixed)) {
+    const except = fixed.exempt === undefined ? "" : " except the 'spec.exempt' field";
+    problems.invalid(
+      "spec",
+      spec,
+      `spec of '${metadata.name}'${except} must equal the fixed value`,
+    );
+  }
   return problems.errors;
 }
 

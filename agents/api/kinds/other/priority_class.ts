@@ -52,6 +52,10 @@ export const priorityClassRules: Rules = {
     problems.immutable("preemptionPolicy", draft.preemptionPolicy, old.preemptionPolicy);
     return problems.errors;
   },
+  whyUndeletable: (name) =>
+    Object.hasOwn(SYSTEM_CLASSES, name)
+      ? "this is a system priority class and cannot be deleted"
+      : undefined,
   // Its generation is always 1.
   isNewGeneration: () => false,
   columns: [
