@@ -13,7 +13,7 @@ import type {
 } from "../api/call.ts";
 import type { KubeObject, UserInfo } from "../api/meta.ts";
 import { copySharing } from "../api/request_parts.ts";
-import { unknownPath } from "../api/status.ts";
+import { methodNotAllowed, unknownPath } from "../api/status.ts";
 import { callElsewhere, watchElsewhere } from "./aggregation/port_call.ts";
 import type { Aggregation } from "./aggregation/services.ts";
 import type { ServedResources } from "./custom/served_resources.ts";
@@ -28,6 +28,9 @@ import { watchObjects } from "./verbs/watch.ts";
 import { refuseSegments } from "./requests/request_info.ts";
 import { servedStream } from "./cache/served_stream.ts";
 import { copySharingItems } from "../api/shared_parts.ts";
+import { groupResourceOf } from "../api/resource_names.ts";
+import { isPlace } from "./http/route.ts";
+import type { Verb } from "../api/resource.ts";
 
 /**
  * Copies the parts that a write may change. In a status update, the other parts are replaced by the
@@ -114,9 +117,14 @@ function onServed<T extends CallTarget>(served: ServedResources, call: T): T {
 /**
  * Rejects a call whose request has no route. Components take names from the objects of users, and a
  * name with a slash would select the key of an object in another namespace.
- * Errors: throws ApiError 400 and 404.
+ * Errors: throws ApiError 400, 404 and 405.
  */
-function refuseUnrouted(call: CallTarget): void {
-  if (call.resource.isPlaceholder) throw unknownPath();
+function refuseUnrouted(call: CallTarget & { readonly verb: Verb }): void {
+  const { resource, namespace, verb } = call;
   refuseSegments(call);
+  const isCollection = verb === "list" || verb === "watch";
+  if (resource.isPlaceholder || !isPlace(resource, call, isCollection)) throw unknownPath();
+  if (verb === "deletecollection" && resource.namespaced && namespace === "") {
+    throw methodNotAllowed(groupResourceOf(resource), verb);
+  }
 }

@@ -217,6 +217,19 @@ apiTest(
   },
 );
 
+apiTest("in-process calls: the namespace must fit the scope of the resource", async (api) => {
+  const client = clientOf(api, ADMIN);
+  await client.create(nodes, { metadata: { name: "n" } });
+  await client.create(secrets, { metadata: { namespace: "default", name: "s" } });
+  const place = { resource: nodes, subresource: "", namespace: "default", name: "n" };
+  assert.equal(
+    await api.server.port.call({ ...place, user: ADMIN, verb: "get" }).catch(codeOf),
+    404,
+  );
+  assert.equal(await client.deleteCollection(secrets, {}).catch(codeOf), 405);
+  assert.equal((await client.list(secrets)).items.length, 1);
+});
+
 apiTest("in-process calls: a resource without the verb watch can't be watched", async (api) => {
   const review = reviews.find(({ plural }) => plural === "tokenreviews")!;
   assert.equal(await clientOf(api, ADMIN).watch(review).catch(codeOf), 405);

@@ -20,13 +20,21 @@ export function routeOf(
   if (resource === undefined || (rest !== "" && subresource !== "proxy")) return null;
   const isCollection = verb === "list" || verb === "watch";
   if (subresource !== "" && (name === "" || isCollection)) return null;
-  // Clients that leave the namespace empty list across all.
-  const isPlace = resource.namespaced
-    ? namespace !== "" || name === "" || isCollection
-    : namespace === "" || (resource === namespaces && namespace === name);
-  if (!isPlace) return null;
+  if (!isPlace(resource, { namespace, name }, isCollection)) return null;
   refuseSegments({ namespace, name });
   return { resource, subresource, namespace: resource.namespaced ? namespace : "", name, rest };
+}
+
+/** True if a request has a namespace exactly if its resource needs one. */
+export function isPlace(
+  resource: Resource,
+  { namespace, name }: Pick<RequestInfo, "namespace" | "name">,
+  isCollection: boolean,
+): boolean {
+  // Clients that leave the namespace empty list across all.
+  return resource.namespaced
+    ? namespace !== "" || name === "" || isCollection
+    : namespace === "" || (resource === namespaces && namespace === name);
 }
 
 const PROXY_PATH =
