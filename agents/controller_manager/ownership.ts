@@ -44,7 +44,7 @@ export function controllerReference(resource: Resource, owner: KubeObject): Owne
   };
 }
 
-/** The objects that an owner controls. */
+/** The objects that an owner controls. A plan's view leaves out those of other namespaces. */
 export function ownedBy<T extends KubeObject>(
   owner: KubeObject,
   resource: Resource,

@@ -160,9 +160,7 @@ export function claimPods<Value = undefined>(
     const matches = matchesLabels(selector, pod.metadata.labels) && (isMember?.(pod) ?? true);
     return matches ? rules.classify(pod) : { groups: [STRAY] };
   };
-  const candidates = () =>
-    ownedBy<Pod>(owner, pods, view)
-      .filter((pod) => pod.metadata.namespace === owner.metadata.namespace);
+  const candidates = () => ownedBy<Pod>(owner, pods, view);
   const census = PodCensus.take<Value>(input, { owner, basis, classify }, candidates);
   const controlled = census.pods(STRAY);
   const { owned, writes } = claim({ ...rules, resource: pods, view, controlled });

@@ -24,6 +24,7 @@ import { FailureLog } from "./failure_log.ts";
 import { PlanMemory } from "./plan_memory.ts";
 import { describeAction, logPlan, logsPlans } from "./plan_log.ts";
 import type { Log } from "../machine/log.ts";
+import { Reach } from "./reach.ts";
 
 export interface ControlLoopOptions {
   readonly client: Client;
@@ -93,6 +94,7 @@ export class ControlLoop {
   readonly #watches = new Map<Watch, Cancel | null>();
   /** The same watches, by the name of their resource. */
   readonly #byName = new Map<string, readonly Watch[]>();
+  readonly #isWatched = (resource: Resource): boolean => this.#byName.has(resourceName(resource));
   #isRunning = false;
 
   constructor(options: ControlLoopOptions) {
@@ -266,10 +268,11 @@ export class ControlLoop {
     }
     this.#parked.delete(key);
     const failure = this.#failures.get(key);
+    const reach = new Reach(controller, key);
+    const view = reach.view(this.#view, this.#isWatched);
     const planned = this.#memory.lend(
       key,
-      ({ changed, recall }) =>
-        controller.plan(key, { view: this.#view, nowMillis, changed, recall, failure }),
+      ({ changed, recall }) => controller.plan(key, { view, nowMillis, changed, recall, failure }),
     );
     const actions = this.#replacements.limit(key, planned, nowMillis);
     if (logsPlans()) {
@@ -279,7 +282,7 @@ export class ControlLoop {
     if (!actions.some(needsServer)) {
       return this.#conclude(key, performHere(actions, this.#recorder), 0);
     }
-    return this.#perform(key, actions, nowMillis);
+    return this.#perform(key, actions, reach.client(this.#options.client), nowMillis);
   }
 
   #reportBackoff(key: string): void {
@@ -293,8 +296,13 @@ export class ControlLoop {
     });
   }
 
-  async #perform(key: string, actions: readonly Action[], plannedMillis: number): Promise<void> {
-    const { client, clock, controller } = this.#options;
+  async #perform(
+    key: string,
+    actions: readonly Action[],
+    client: Client,
+    plannedMillis: number,
+  ): Promise<void> {
+    const { clock, controller } = this.#options;
     const at = (resource: Resource, object: KubeObject) => ({
       resource,
       object,

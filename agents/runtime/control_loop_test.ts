@@ -97,7 +97,7 @@ Deno.test("a key is planned again only when the informers show its writes", asyn
   const controller: Controller = {
     name: "deletes",
     workers: 1,
-    watches: [{ resource: configMaps, keysOf: () => ["all"] }],
+    watches: [{ resource: configMaps, keysOf: () => ["n/all"] }],
     plan: () =>
       ++plans > 1
         ? []

@@ -232,6 +232,13 @@ export interface Controller {
   readonly workers: number;
   /** Upstream's limits, where they differ from client-go's defaults. */
   readonly retries?: Partial<RetryLimits>;
+  /**
+   * The only namespace that the plan of a key can read and write; `reach.ts` has the functions for
+   * controllers that cross namespaces. Default: the part before a slash, and none without one.
+   */
+  readonly namespaceOf?: (key: string) => string;
+  /** The cluster-scoped resources of its writes, guards and calls. Reads need only a watch. */
+  readonly clusterResources?: readonly Resource[] | "all";
   readonly watches: readonly Watch[];
   readonly plan: Plan;
   /**

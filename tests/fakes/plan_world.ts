@@ -10,6 +10,7 @@ import { type Outcome, perform } from "../../agents/runtime/perform.ts";
 import { ManualClock } from "../../agents/machine/manual_clock.ts";
 import { MemoryApi } from "./memory_api.ts";
 import { memoryView } from "./memory_view.ts";
+import { Reach } from "../../agents/runtime/reach.ts";
 
 export class PlanWorld {
   readonly clock: ManualClock;
@@ -58,12 +59,13 @@ export class PlanWorld {
   }
 
   async run(key: string): Promise<Outcome> {
+    const reach = new Reach(this.#controller, key);
     const actions = this.#controller.plan(key, {
-      view: this.view,
+      view: reach.view(this.view, ({ plural }) => this.plurals.includes(plural)),
       nowMillis: this.clock.nowMillis(),
     });
     return await perform(actions, {
-      client: this.api.validatedClient(this.#controller.name),
+      client: reach.client(this.api.validatedClient(this.#controller.name)),
       recorder: { record: (note) => void this.events.push(note) },
       onWritten: () => {},
       onDeleted: () => {},

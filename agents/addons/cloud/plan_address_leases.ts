@@ -11,6 +11,7 @@ import { objectKey } from "../../client/lister.ts";
 import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
 import type { AddressRange } from "./address_range.ts";
 import { inOrder } from "../../runtime/in_order.ts";
+import { allNamespaces } from "../../runtime/reach.ts";
 
 const KEY = "all";
 const RBAC_GROUP = "rbac.authorization.k8s.io";
@@ -20,6 +21,7 @@ export function addressLeaseController(pool: readonly AddressRange[]): Controlle
   return {
     name: "load-balancer-lease-controller",
     workers: 1,
+    namespaceOf: allNamespaces,
     watches: [
       { resource: services, keysOf: () => [KEY] },
       {

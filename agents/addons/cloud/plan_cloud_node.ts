@@ -22,6 +22,7 @@ export function cloudNodeController(instances: Instances): Controller {
   return {
     name: "cloud-node-controller",
     workers: 4,
+    clusterResources: [nodes],
     watches: [{
       resource: nodes,
       keysOf: (node) => [node.metadata.name!],

@@ -3,7 +3,7 @@
  * authorized.
  * Source: pkg/controller/certificates/approver (v1.36).
  */
-import { certificateSigningRequests } from "../../api/resources.ts";
+import { certificateSigningRequests, subjectAccessReviews } from "../../api/resources.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { CertificateSigningRequest } from "../../api/schema/generated/certificates_v1.ts";
 import type { Action, Call, Controller, PlanInput } from "../../runtime/controller.ts";
@@ -50,6 +50,7 @@ const REASONS: readonly Reason[] = [
 export const certificateApprovingController: Controller = {
   name: "certificatesigningrequest-approving-controller",
   workers: 5,
+  clusterResources: [certificateSigningRequests, subjectAccessReviews],
   retries: { baseMillis: 200 },
   watches: [{
     resource: certificateSigningRequests,

@@ -19,6 +19,7 @@ const WAITING_MILLIS = 24 * 3_600_000;
 export const certificateCleaningController: Controller = {
   name: "certificatesigningrequest-cleaner-controller",
   workers: 1,
+  clusterResources: [certificateSigningRequests],
   watches: [{
     resource: certificateSigningRequests,
     keysOf: ({ metadata }) => [metadata.name!],

@@ -35,6 +35,7 @@ export function certificateSigningController(config: SigningConfig): Controller 
   return {
     name: "certificatesigningrequest-signing-controller",
     workers: 5,
+    clusterResources: [certificateSigningRequests],
     retries: { baseMillis: 200 },
     watches: [{
       resource: certificateSigningRequests,

@@ -16,6 +16,7 @@ export function trustBundlePublisher(caPem: string): Controller {
   return {
     name: "kube-apiserver-serving-clustertrustbundle-publisher-controller",
     workers: 1,
+    clusterResources: [clusterTrustBundles],
     watches: [
       { resource: clusterTrustBundles, keysOf: (bundle) => isOfSigner(bundle) ? [SIGNER] : [] },
       // This namespace always exists, so it causes the first plan.

@@ -17,6 +17,7 @@ import type { Action, Call, Controller, PlanInput } from "../../runtime/controll
 import { isBootstrapToken, signingTokenOf, TOKEN_NAMESPACE } from "./bootstrap_token.ts";
 import { type SignatureRequest, type Signatures, signByTokens } from "./sign_by_tokens.ts";
 import { inOrder } from "../../runtime/in_order.ts";
+import { allNamespaces } from "../../runtime/reach.ts";
 
 const PLACE = { namespace: "kube-public", name: "cluster-info" };
 const KEY = `${PLACE.namespace}/${PLACE.name}`;
@@ -55,6 +56,9 @@ export function bootstrapSignerController(address?: ClusterAddress): Controller 
   return {
     name: "bootstrap-signer-controller",
     workers: 1,
+    // The tokens are in kube-system, and the ConfigMap is in kube-public.
+    namespaceOf: allNamespaces,
+    clusterResources: [clusterRoleBindings],
     watches: [
       {
         resource: configMaps,

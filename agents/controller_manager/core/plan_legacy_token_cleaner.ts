@@ -9,6 +9,7 @@ import { configMaps, pods, secrets, serviceAccounts } from "../../api/resources.
 import { formatTime, parseMillis } from "../../api/time.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Controller, PlanInput, View } from "../../runtime/controller.ts";
+import { allNamespaces } from "../../runtime/reach.ts";
 
 const TYPE = "kubernetes.io/service-account-token";
 const TRACKING = {
@@ -29,6 +30,8 @@ export function legacyTokenCleaner(unusedMillis = YEAR_MILLIS): Controller {
   return {
     name: "legacy-serviceaccount-token-cleaner-controller",
     workers: 1,
+    // It reads a ConfigMap of kube-system.
+    namespaceOf: allNamespaces,
     watches: [
       {
         resource: secrets,

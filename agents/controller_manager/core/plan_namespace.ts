@@ -16,6 +16,7 @@ import { type Content, type ContentRequest, listContent } from "./namespace_cont
 import { statusWrite } from "../../runtime/status_write.ts";
 import type { StatusCondition } from "../../api/types.ts";
 import { parseMillis } from "../../api/time.ts";
+import { namedNamespace } from "../../runtime/reach.ts";
 
 const FINALIZER = "kubernetes";
 /**
@@ -29,6 +30,8 @@ export function namespaceController(kinds: ServedKinds): KindsController {
   return {
     name: "namespace-controller",
     workers: 10,
+    namespaceOf: namedNamespace,
+    clusterResources: [namespaces],
     retries: { maxMillis: LONGEST_CHECK_MILLIS },
     watches: [
       { resource: namespaces, keysOf: (namespace) => [namespace.metadata.name!] },

@@ -17,6 +17,7 @@ const AGGREGATED = "yes";
 export const roleAggregationController: Controller = {
   name: "clusterrole-aggregation-controller",
   workers: 1,
+  clusterResources: [clusterRoles],
   watches: [{
     resource: clusterRoles,
     keysOf: (_role, view) =>

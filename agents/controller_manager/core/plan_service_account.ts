@@ -6,6 +6,7 @@
 import { configMaps, namespaces, serviceAccounts } from "../../api/resources.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Action, Controller, PlanInput } from "../../runtime/controller.ts";
+import { namedNamespace } from "../../runtime/reach.ts";
 
 const ACCOUNT = "default";
 const ROOT_CA = "kube-root-ca.crt";
@@ -18,6 +19,7 @@ const DESCRIPTION_TEXT = "Contains a CA bundle that can be used to verify the ku
 export const serviceAccountController: Controller = {
   name: "service-account-controller",
   workers: 2,
+  namespaceOf: namedNamespace,
   watches: [
     { resource: namespaces, keysOf: (namespace) => [namespace.metadata.name!] },
     {
@@ -49,6 +51,7 @@ export function rootCaController(caPem: string): Controller {
   return {
     name: "root-ca-certificate-publisher-controller",
     workers: 2,
+    namespaceOf: namedNamespace,
     watches: [
       { resource: namespaces, keysOf: (namespace) => [namespace.metadata.name!] },
       {

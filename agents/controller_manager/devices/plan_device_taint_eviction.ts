@@ -32,6 +32,7 @@ import {
 } from "./device_taints.ts";
 import { type EvictedPods, planRuleStatus } from "./plan_taint_rule_status.ts";
 import { inOrder } from "../../runtime/in_order.ts";
+import { ownOrAllNamespaces } from "../../runtime/reach.ts";
 
 /** Keys of rules start with this; those of pods start with a namespace. */
 const RULE = "/";
@@ -51,6 +52,8 @@ export function deviceTaintEvictionController(): Controller {
   return {
     name: "device-taint-eviction-controller",
     workers: 8,
+    namespaceOf: ownOrAllNamespaces,
+    clusterResources: [deviceTaintRules],
     watches: [
       {
         resource: pods,

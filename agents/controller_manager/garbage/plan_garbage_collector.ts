@@ -21,6 +21,7 @@ import {
   type KindsController,
   type ServedKinds,
 } from "../kinds/served_kinds.ts";
+import { allNamespaces } from "../../runtime/reach.ts";
 
 export const FOREGROUND = "foregroundDeletion";
 export const ORPHAN = "orphan";
@@ -52,6 +53,9 @@ export function garbageCollector(kinds: ServedKinds): KindsController {
   return {
     name: "garbage-collector-controller",
     workers: 20,
+    // A cluster-scoped owner can have dependents in any namespace.
+    namespaceOf: allNamespaces,
+    clusterResources: "all",
     watches: kinds.fixed.flatMap((resource) => watchOf(resource) ?? []),
     watchOf,
     keysOfKind: (change, view) => collector.keysOfKind(change, view),
@@ -130,10 +134,10 @@ class GarbageCollector {
     if (stored?.metadata.uid !== uid) {
       this.#remember(uid);
       if (this.#waiting.size > 0) this.#waiting.delete(keyOf({ resource, object }));
-      return [...waiting, ...this.#dependents(uid, view).map(keyOf)];
+      return [...waiting, ...this.#dependents(object, view).map(keyOf)];
     }
     if (isDeletingDependents(object)) {
-      const dependents = this.#dependents(uid, view).map(keyOf);
+      const dependents = this.#dependents(object, view).map(keyOf);
       return [...waiting, keyOf({ resource, object }), ...dependents];
     }
     // If all owners stay, there is nothing to do until one of them changes, which queues this one.
@@ -143,7 +147,9 @@ class GarbageCollector {
 
   /** @param key `resource namespace/name`. */
   plan(key: string, input: PlanInput): Action[] {
-    const [name, place] = key.split(" ");
+    // The names of some kinds can contain spaces.
+    const space = key.indexOf(" ");
+    const [name, place] = [key.slice(0, space), key.slice(space + 1)];
     this.#waiting.delete(key);
     const resource = this.#kinds.named(name);
     if (resource === undefined || !input.view.hasSynced(resource)) return [];
@@ -160,7 +166,7 @@ class GarbageCollector {
   /** With foreground deletion an owner is deleted last, after all blocking dependents. */
   #planForeground(item: Item, view: View): Action[] {
     const uid = item.object.metadata.uid!;
-    const blocking = this.#dependents(uid, view).find(({ object }) =>
+    const blocking = this.#dependents(item.object, view).find(({ object }) =>
       object.metadata.ownerReferences!.some((owner) =>
         owner.uid === uid && owner.blockOwnerDeletion === true
       )
@@ -172,7 +178,7 @@ class GarbageCollector {
   /** The owner stays until the informers show no dependent, which would otherwise be deleted. */
   #planOrphans(item: Item, view: View): Action[] {
     const uid = item.object.metadata.uid!;
-    const dependents = this.#dependents(uid, view);
+    const dependents = this.#dependents(item.object, view);
     if (dependents.length === 0) return [this.#finalize(item, ORPHAN)];
     const writes = dependents.map((dependent) => dropOwners(dependent, new Set([uid]), []));
     const hasInvalidReference = dependents.some((one) => this.#hasInvalidReference(one, uid, view));
@@ -227,7 +233,7 @@ class GarbageCollector {
       return lost.size === 0 ? [] : [dropOwners(item, lost, guards)];
     }
     const { uid, finalizers = [] } = item.object.metadata;
-    const dependents = this.#dependents(uid!, view);
+    const dependents = this.#dependents(item.object, view);
     const hasDependents = dependents.length > 0;
     const propagationPolicy = finalizers.includes(ORPHAN)
       ? "Orphan" as const
@@ -293,8 +299,11 @@ class GarbageCollector {
     return this.#dependentKinds.has(resource) || isCollected(resource) ? resource : undefined;
   }
 
-  #dependents(uid: string, view: View): Item[] {
-    return this.#byIndex({ index: BY_OWNER, value: uid }, view);
+  /** An object of another namespace can name the owner too, but must not delay its deletion. */
+  #dependents({ metadata: { namespace, uid = "" } }: KubeObject, view: View): Item[] {
+    const all = this.#byIndex({ index: BY_OWNER, value: uid }, view);
+    if (!namespace) return all;
+    return all.filter(({ object }) => (object.metadata.namespace ?? namespace) === namespace);
   }
 
   #byIndex(at: Parameters<View["byIndex"]>[1], view: View): Item[] {

@@ -45,7 +45,11 @@ export const dnsServiceController: Controller = {
       keysOf: ({ metadata }) =>
         metadata.name === PLACE.name && metadata.namespace === PLACE.namespace ? [KEY] : [],
     },
-    OWN_SLICES.watch,
+    {
+      ...OWN_SLICES.watch,
+      // Any tenant can give a slice this controller's label.
+      keysOf: (slice, view) => OWN_SLICES.watch.keysOf!(slice, view).filter((key) => key === KEY),
+    },
     { resource: serviceCidrs },
   ],
   plan: planDnsService,

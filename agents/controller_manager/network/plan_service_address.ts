@@ -12,6 +12,7 @@ import type { Service } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Controller, PlanInput, View } from "../../runtime/controller.ts";
 import { inOrder } from "../../runtime/in_order.ts";
+import { allNamespaces } from "../../runtime/reach.ts";
 
 const MANAGED_BY = "ipaddress.kubernetes.io/managed-by";
 const MANAGER = "ipallocator.k8s.io";
@@ -25,6 +26,9 @@ const BY_SERVICE = "service";
 export const serviceAddressController: Controller = {
   name: "ipallocator-repair-controller",
   workers: 5,
+  // A Service of another namespace can have the same address.
+  namespaceOf: allNamespaces,
+  clusterResources: [ipAddresses],
   watches: [
     {
       resource: services,

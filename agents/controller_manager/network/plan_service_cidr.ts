@@ -21,6 +21,7 @@ const GRACE_MILLIS = 10_000;
 export const serviceCidrController: Controller = {
   name: "service-cidr-controller",
   workers: 1,
+  clusterResources: [serviceCidrs],
   watches: [
     // A created or deleted range can unblock the deletion of another.
     { resource: serviceCidrs, keysOf: (_range, view) => namesOf(view) },

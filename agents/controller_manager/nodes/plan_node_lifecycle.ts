@@ -16,6 +16,7 @@ import { DEFAULT_DISRUPTION, Disruption, type DisruptionConfig, zoneOf } from ".
 import { type HealthConfig, NodeHealth, readRenewal, unknownConditions } from "./node_health.ts";
 import { isSameTaint, NOT_READY, UNREACHABLE } from "./taints.ts";
 import { after, inOrder } from "../../runtime/in_order.ts";
+import { allNamespaces } from "../../runtime/reach.ts";
 
 /** Index: the node a pod is bound to. */
 export const BY_NODE = "node";
@@ -91,6 +92,8 @@ export function nodeLifecycleController(
   return {
     name: "node-controller",
     workers: 64,
+    namespaceOf: allNamespaces,
+    clusterResources: [nodes],
     // Upstream retries with its next check of all nodes.
     retries: { maxMillis: POLL_MILLIS, perSecond: Infinity },
     watches: [

@@ -33,6 +33,7 @@ export function nodeRangesController(config: NodeRangesConfig): Controller {
   return {
     name: "node-ipam-controller",
     workers: 64,
+    clusterResources: [nodes],
     watches: [{
       resource: nodes,
       keysOf: (node) => [node.metadata.name!],

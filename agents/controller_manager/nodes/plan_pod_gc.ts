@@ -13,6 +13,7 @@ import { isTerminal } from "../pod_state.ts";
 import { BY_NODE, nodeIndex } from "./plan_node_lifecycle.ts";
 import { withDisruption } from "./plan_taint_eviction.ts";
 import { after } from "../../runtime/in_order.ts";
+import { allNamespaces } from "../../runtime/reach.ts";
 
 const POLL_MILLIS = 20_000;
 const QUARANTINE_MILLIS = 40_000;
@@ -37,6 +38,8 @@ export function podGarbageCollector(endedLimit = ENDED_LIMIT): Controller {
   return {
     name: "pod-garbage-collector-controller",
     workers: 1,
+    namespaceOf: allNamespaces,
+    clusterResources: [nodes],
     // Upstream retries with its next run.
     retries: { maxMillis: POLL_MILLIS },
     watches: [

@@ -12,6 +12,7 @@ import type { Action, Controller, PlanInput } from "../../runtime/controller.ts"
 export const runtimeClassController: Controller = {
   name: "nvidia-runtimeclass-controller",
   workers: 1,
+  clusterResources: [runtimeClasses],
   watches: [
     {
       resource: nodes,

@@ -32,6 +32,7 @@ export function ttlController(): Controller {
   return {
     name: "ttl-controller",
     workers: 5,
+    clusterResources: [nodes],
     // Every update counts: by them all nodes learn of a new size in time.
     watches: [{
       resource: nodes,

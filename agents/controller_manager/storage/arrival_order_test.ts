@@ -84,6 +84,6 @@ Deno.test("a local-path volume is provisioned if its class arrives after the cla
       metadata: { ...CLAIM, annotations: { [PROVISIONER]: LOCAL_PATH, [SELECTED_NODE]: "n1" } },
       spec: { ...REQUEST, storageClassName: "late" },
     });
-    await add(rows.storageClasses, { metadata: { name: "late" } });
+    await add(rows.storageClasses, { metadata: { name: "late" }, provisioner: LOCAL_PATH });
     assert.equal(api.all("persistentvolumes").length, 1);
   }));

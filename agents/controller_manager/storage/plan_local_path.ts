@@ -31,6 +31,7 @@ import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Controller, Guard, PlanInput, View } from "../../runtime/controller.ts";
 import { patchSpec } from "./binder/writes.ts";
 import { PROVISIONER, SELECTED_NODE } from "./names.ts";
+import { ownOrAllNamespaces } from "../../runtime/reach.ts";
 
 /** Index of volumes by the node that has them. */
 const BY_NODE = "node";
@@ -44,6 +45,8 @@ const DEFAULT_DIRECTORY = "/var/lib/balsa/volumes";
 export const localPathProvisioner: Controller = {
   name: "local-path-provisioner",
   workers: 8,
+  namespaceOf: ownOrAllNamespaces,
+  clusterResources: [nodes, persistentVolumes],
   watches: [
     {
       resource: persistentVolumeClaims,

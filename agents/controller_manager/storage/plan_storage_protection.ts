@@ -19,6 +19,7 @@ import { statusWrite } from "../../runtime/status_write.ts";
 import { attributesClassesOf } from "../../api/kinds/storage/persistent_volume_claim.ts";
 import { claimKeysOf, claimNameOf } from "../../api/kinds/pod/claims.ts";
 import { BY_CLAIM, isMadeFor, isShutDown, podsOfClaim } from "./pod_claims.ts";
+import { allNamespaces } from "../../runtime/reach.ts";
 
 interface Protection {
   readonly resource: Resource;
@@ -128,6 +129,7 @@ function planClaimProtection(key: string, input: PlanInput): Action[] {
 export const volumeProtectionController: Controller = {
   name: "pv-protection-controller",
   workers: 1,
+  clusterResources: [persistentVolumes],
   watches: [{ resource: persistentVolumes, keysOf: keyOf }],
   plan: (key, input) => planProtection(key, input, VOLUMES),
 };
@@ -136,6 +138,8 @@ export const volumeProtectionController: Controller = {
 export const attributesProtectionController: Controller = {
   name: "vac-protection-controller",
   workers: 1,
+  namespaceOf: allNamespaces,
+  clusterResources: [volumeAttributesClasses],
   watches: [
     { resource: volumeAttributesClasses, keysOf: keyOf },
     { resource: persistentVolumes, keysOf: attributesKeysOf },

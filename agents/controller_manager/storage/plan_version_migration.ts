@@ -14,6 +14,7 @@ import { inOrder } from "../../runtime/in_order.ts";
 import { patchStatus, statusWrite } from "../../runtime/status_write.ts";
 import type { ServedKinds } from "../kinds/served_kinds.ts";
 import { rewrite, type RewriteStep, type Written } from "./rewrite.ts";
+import { allNamespaces } from "../../runtime/reach.ts";
 
 /** A resource that was defined a moment ago may not be known here yet. */
 const TIMEOUT_MILLIS = 60_000;
@@ -38,6 +39,8 @@ export function versionMigrationController(kinds: ServedKinds): Controller {
   return {
     name: "storage-version-migrator-controller",
     workers: 1,
+    namespaceOf: allNamespaces,
+    clusterResources: "all",
     watches: [
       { resource: storageVersionMigrations, keysOf: ({ metadata }) => [metadata.name!] },
       { resource: customResourceDefinitions },

@@ -21,6 +21,7 @@ const RESIZER = "volume.kubernetes.io/storage-resizer";
 export const volumeExpansionController: Controller = {
   name: "volume_expand",
   workers: 2,
+  clusterResources: [persistentVolumes],
   watches: [
     {
       resource: persistentVolumeClaims,

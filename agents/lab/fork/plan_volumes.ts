@@ -21,6 +21,7 @@ const ZONE = "topology.kubernetes.io/zone";
 export const simulatedProvisioner: Controller = {
   name: "simulated-provisioner",
   workers: 1,
+  clusterResources: [persistentVolumes],
   watches: [
     { resource: persistentVolumeClaims, keysOf: (it) => isOpen(it) ? [objectKey(it)] : [] },
     { resource: persistentVolumes, keysOf: (it) => isToDelete(it) ? [objectKey(it)] : [] },

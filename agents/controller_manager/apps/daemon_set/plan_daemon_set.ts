@@ -176,10 +176,12 @@ function setsOfNode(node: KubeObject, view: View): string[] {
   const { name = "" } = node.metadata;
   if (view.get(nodes, { name }) === undefined) return sets.map(objectKey);
   const owners = new Set(
-    view.byIndex(pods, { index: BY_NODE, value: name }).map((pod) => controllerOf(pod)?.uid),
+    view.byIndex(pods, { index: BY_NODE, value: name })
+      .map((pod) => `${pod.metadata.namespace}/${controllerOf(pod)?.uid}`),
   );
   return sets.filter(({ metadata, spec, status }) => {
     const { run, stay } = placementOf(spec.template.spec!)(node as Node);
-    return owners.has(metadata.uid) ? !stay || (status?.numberMisscheduled ?? 0) > 0 : run;
+    const hasPod = owners.has(`${metadata.namespace}/${metadata.uid}`);
+    return hasPod ? !stay || (status?.numberMisscheduled ?? 0) > 0 : run;
   }).map(objectKey);
 }

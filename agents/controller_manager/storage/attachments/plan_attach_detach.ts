@@ -31,6 +31,7 @@ import {
 } from "../../../runtime/attachment_names.ts";
 import { type WantedVolume, wantedVolumes } from "./wanted_volumes.ts";
 import { after } from "../../../runtime/in_order.ts";
+import { allNamespaces } from "../../../runtime/reach.ts";
 
 const OUT_OF_SERVICE = "node.kubernetes.io/out-of-service";
 /** Time that a node has to unmount a volume before it is force-detached. */
@@ -42,6 +43,8 @@ export function attachDetachController(): Controller {
   return {
     name: "attachdetach-controller",
     workers: 8,
+    namespaceOf: allNamespaces,
+    clusterResources: [nodes, volumeAttachments],
     // Source: pkg/util/goroutinemap/exponentialbackoff.
     retries: { baseMillis: 500, maxMillis: 122_000, perSecond: Infinity },
     watches: [

@@ -21,6 +21,7 @@ import { BY_USE, planClaim, useOf } from "./plan_claim.ts";
 import { recycledBy } from "./plan_recycling.ts";
 import { planVolume } from "./plan_volume.ts";
 import { hasAnnotation } from "./writes.ts";
+import { ownOrAllNamespaces } from "../../../runtime/reach.ts";
 
 /** Index of claims that wait for a volume, by class; "" also holds those that name none. */
 const WAITING = "waiting";
@@ -32,6 +33,8 @@ const SETTLE_MILLIS = 50;
 export const volumeBinder: Controller = {
   name: "persistentvolume-controller",
   workers: 8,
+  namespaceOf: ownOrAllNamespaces,
+  clusterResources: [persistentVolumes],
   // Upstream retries by its resync of all claims and volumes.
   retries: { maxMillis: 15_000 },
   watches: [
