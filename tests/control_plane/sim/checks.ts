@@ -88,6 +88,21 @@ export function findProblems(objects: Objects): string[] {
   return [...problems, ...findLeftovers(objects)];
 }
 
+/** One line for each object of `People`, with all that does not depend on chance. */
+export function summarize(objects: Objects): string[] {
+  const lines = [...objects].flatMap(([plural, all]) =>
+    all.filter(({ metadata }) => NAMESPACES.some((name) => name === metadata.namespace))
+      .filter(() => plural !== "events")
+      .map(({ metadata: { namespace, name, generateName }, spec, status, endpoints }) => {
+        const image = (spec?.template?.spec ?? spec)?.containers?.[0].image;
+        const facts = [image, spec?.replicas, status?.phase, status?.readyReplicas];
+        const state = JSON.stringify([...facts, status?.numberReady, endpoints?.length]);
+        return `${plural} ${namespace}/${generateName ?? name} ${state}`;
+      })
+  );
+  return lines.sort();
+}
+
 /** Objects without an existing owner, that can't be deleted, or without a namespace. */
 function findLeftovers(objects: Objects): string[] {
   const problems: string[] = [];

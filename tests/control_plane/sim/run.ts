@@ -30,7 +30,7 @@ import { ABSENT_SERVICE } from "../scenarios/obstacles.ts";
 import { deleteNamespace, ordinaryWork } from "../scenarios/ordinary.ts";
 import { ignoreNotFound } from "../scenarios/tenant.ts";
 import { Administrator } from "./administrator.ts";
-import { findProblems, type Objects } from "./checks.ts";
+import { findProblems, type Objects, summarize } from "./checks.ts";
 import { Component, type ComponentOptions } from "./component.ts";
 import { Flow } from "./flow.ts";
 import { PEACE } from "./link.ts";
@@ -38,6 +38,7 @@ import { HANGING_SERVICE, NOTES_SERVICE, simulateNetwork } from "./network.ts";
 import { NAMESPACES, template } from "./objects.ts";
 import { People } from "./people.ts";
 import { type Stage, Tenants } from "./tenants.ts";
+import { Copier, COPIES } from "./copier.ts";
 
 export interface RunOptions {
   readonly seed: number;
@@ -45,6 +46,11 @@ export interface RunOptions {
   readonly seconds?: number;
   /** Of the controllers, so that mistakes can be put into them. */
   readonly settings?: ControllerManagerConfig;
+  /**
+   * A user who copies the others' objects. With `idle` it does nothing, but the others act as with
+   * `active`. Default: no such user.
+   */
+  readonly copier?: "active" | "idle";
   /** Called with each event and its virtual time. */
   readonly say?: (line: string) => void;
 }
@@ -54,6 +60,10 @@ export interface RunOutcome {
   readonly problems: readonly string[];
   /** Every key that was written, in order, and its time. */
   readonly history: readonly string[];
+  /** The final state of the namespaces of `People`, without generated names. */
+  readonly summary: readonly string[];
+  /** The plural names of the resources that the copier has copied. */
+  readonly copied: readonly string[];
 }
 
 export const DEFAULT_SECONDS = 60;
@@ -68,6 +78,8 @@ const [MANAGER_LEASE, SCHEDULER_LEASE] = ["kube-controller-manager", "kube-sched
 const PEACE_MILLIS = 10 * 60_000;
 /** Longer than keys wait that failed for a minute. */
 const LAST_RETRIES_MILLIS = 2 * 60_000;
+/** Of the image in the rollout after the faults. */
+const LAST_TAG = 9;
 const REST_MILLIS = 3 * 60_000;
 /**
  * Writes that are allowed without changes: heartbeats, and the repeated event for a claim that
@@ -80,7 +92,7 @@ export async function runSeed(options: RunOptions): Promise<RunOutcome> {
   const clock = new ManualClock(START_MILLIS, seed);
   const api = await openApi(clock, { seed });
   const sayWithTime = (line: string) => say(`${clock.nowMillis() - START_MILLIS} ${line}`);
-  const world = new World(api, clock, SimRandom.stream(seed, "users"), sayWithTime);
+  const world = new World(api, clock, options, sayWithTime);
   try {
     await world.begin(settings);
     for (let at = 0; at < HEALTHY_SECONDS; at++) await world.second();
@@ -88,7 +100,7 @@ export async function runSeed(options: RunOptions): Promise<RunOutcome> {
     const problems = await world.makePeace();
     // The CA's key is new in each run, and the name of its ClusterTrustBundle has its hash.
     const history = api.writes.map((key) => key.replace(/(-serving:)[0-9a-f]{24}$/, "$1HASH"));
-    return { problems, history };
+    return { problems, history, ...await world.describe() };
   } finally {
     await world.end();
     await api.close();
@@ -97,11 +109,11 @@ export async function runSeed(options: RunOptions): Promise<RunOutcome> {
 
 /** The problems, and the command that replays the run. */
 export function formatFailure(
-  { seed, seconds = DEFAULT_SECONDS }: RunOptions,
+  { seed, seconds = DEFAULT_SECONDS, copier }: RunOptions,
   problems: readonly string[],
 ): string {
-  const command =
-    `deno run -A tests/control_plane/sim/main.ts --seed ${seed} --seconds ${seconds} --trace`;
+  const flags = `--seed ${seed} --seconds ${seconds}${copier === "active" ? " --copier" : ""}`;
+  const command = `deno run -A tests/control_plane/sim/main.ts ${flags} --trace`;
   return `seed ${seed} failed:\n  ${problems.join("\n  ")}\nreplay: ${command}`;
 }
 
@@ -111,6 +123,7 @@ class World {
   readonly #say: (line: string) => void;
   readonly #client: Client;
   readonly #people: People;
+  readonly #copier: Copier | undefined;
   readonly #components: Component[] = [];
   readonly #random: SimRandom;
   readonly #tenants: Tenants;
@@ -125,14 +138,24 @@ class World {
   constructor(
     api: ApiInMemory,
     clock: ManualClock,
-    random: SimRandom,
+    { seed, copier }: RunOptions,
     say: (line: string) => void,
   ) {
+    const random = SimRandom.stream(seed, "users");
     this.#api = api;
     this.#clock = clock;
     this.#say = say;
     this.#client = api.client("people");
-    this.#people = new People(this.#client, () => clock.random(), say);
+    // The copies use up random numbers of the clock, for generated names.
+    const own = SimRandom.stream(seed, "people");
+    this.#people = new People(
+      this.#client,
+      () => copier ? own.between(0, 1) : clock.random(),
+      say,
+    );
+    this.#copier = copier === "active"
+      ? new Copier(api.client("copier"), SimRandom.stream(seed, "copier"), say)
+      : undefined;
     this.#random = random;
     const stage: Stage = {
       clock,
@@ -188,6 +211,7 @@ class World {
     await provideLocalPath(this.#client);
     await this.#people.restore();
     await this.#flow.begin();
+    await this.#copier?.begin();
     for (const metadata of [NOTES_SERVICE, HANGING_SERVICE]) {
       const spec = { type: "ExternalName", externalName: "localhost" };
       await this.#client.create<KubeObject>(services, { metadata, spec });
@@ -210,6 +234,7 @@ class World {
   async second(): Promise<void> {
     const random = this.#random;
     if (random.chance(0.4)) await this.#finish(this.#people.act());
+    if (this.#copier) await this.#finish(this.#copier.act());
     if (random.chance(0.04)) await this.#finish(this.#administrator.act(random));
     if (random.chance(0.03)) this.#tenants.start(anyScenario(random));
     if (random.chance(0.03)) this.#tenants.start([...ordinaryWork(random), deleteNamespace]);
@@ -325,6 +350,7 @@ class World {
     problems = [...this.#violations, ...problems];
     if (problems.length > 0) return problems;
     this.#say("all is as it should be");
+    await this.#copier?.copyAll("shop", LAST_TAG);
     return [...await this.#scaleUp(), ...await this.#rollOut(), ...await this.#rest()];
   }
 
@@ -332,9 +358,14 @@ class World {
     const objects = new Map<string, readonly KubeObject[]>();
     for (const resource of resources) {
       if (objects.has(resource.plural)) continue;
-      objects.set(resource.plural, (await this.#client.list(resource)).items);
+      const { items } = await this.#client.list(resource);
+      objects.set(resource.plural, items.filter(({ metadata }) => metadata.namespace !== COPIES));
     }
     return objects;
+  }
+
+  async describe(): Promise<Pick<RunOutcome, "summary" | "copied">> {
+    return { summary: summarize(await this.#check()), copied: [...this.#copier?.copied ?? []] };
   }
 
   /** However slow the informers are, three more replicas are three new pods. */
@@ -356,7 +387,7 @@ class World {
 
   /** Without faults a new image reaches every pod, regardless of the history. */
   async #rollOut(): Promise<readonly string[]> {
-    const body = { spec: { template: template("web", 9) } };
+    const body = { spec: { template: template("web", LAST_TAG) } };
     const place = { namespace: "shop", name: "web" };
     const type = "application/merge-patch+json";
     await this.#client.patch(deployments, place, { type, body });
@@ -369,7 +400,8 @@ class World {
     await this.#clock.advance(LAST_RETRIES_MILLIS);
     const before = this.#api.writes.length;
     await this.#clock.advance(REST_MILLIS);
-    const written = this.#api.writes.slice(before).filter((key) => !SIGNS_OF_LIFE.test(key));
+    const written = this.#api.writes.slice(before)
+      .filter((key) => !SIGNS_OF_LIFE.test(key) && !key.includes(`/${COPIES}/`));
     return written.length === 0 ? [] : [`no rest: ${[...new Set(written)].join(", ")}`];
   }
 
