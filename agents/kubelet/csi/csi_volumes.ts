@@ -1,20 +1,18 @@
 /**
  * Volumes of CSI drivers: attached by the attach controller, staged once for the node, published
- * for each pod; and the reverse.
+ * for each pod; and the reverse. This file has the calls; the volume's reconciler orders them.
  * Source: pkg/volume/csi (csi_attacher.go, csi_mounter.go, expander.go), v1.36.
  */
 import { basename, dirname, join } from "node:path";
-import type { CSIDriver, Pod, VolumeAttachment } from "../../api/types.ts";
-import { attachmentNameOf, csiNameOf } from "../../runtime/attachment_names.ts";
-import type { KubeObject } from "../../api/meta.ts";
-import { csiDrivers, secrets, volumeAttachments } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
-import type { Client } from "../../client/client.ts";
-import { type Clock, sleep } from "../../machine/clock.ts";
+import type { CSIDriver, Pod } from "../../api/types.ts";
+import { csiNameOf } from "../../runtime/attachment_names.ts";
+import { csiDrivers, secrets } from "../../api/resources.ts";
 import { textData } from "../container_config/environment.ts";
-import { tryEach } from "../try_each.ts";
+import { KeyedQueue } from "../keyed_queue.ts";
+import { settleAll } from "../try_each.ts";
 import { giveToPod } from "../volumes/ownership.ts";
 import { namesIn, removeTree } from "../volumes/remove_tree.ts";
+import { type AttachmentOptions, findAttachment, orNull, waitForAttachment } from "./attachment.ts";
 import type { CsiDrivers, Driver } from "./drivers.ts";
 import {
   capabilityOf,
@@ -25,6 +23,7 @@ import {
 } from "./mount_request.ts";
 import { EXPANDS, MOUNTS_FOR_GROUP, STAGES } from "./protocol.ts";
 import { hasFileLabels, mountLabel } from "./selinux_label.ts";
+import { type MountPlace, type MountWork, VolumeReconciler } from "./volume_reconciler.ts";
 import {
   addUser,
   allRecords,
@@ -32,6 +31,7 @@ import {
   removeRecord,
   removeUser,
   stagingDirectory,
+  type VolumeRecord,
   writeRecord,
 } from "./volume_records.ts";
 
@@ -53,49 +53,54 @@ interface PodContext {
   readonly signal?: AbortSignal;
 }
 
-/** Most volumes are attached sooner; a start that failed is tried again only after 10 s or more. */
-const ATTACH_MILLIS = 30_000;
-const POLL_MILLIS = 500;
-
-export interface CsiOptions {
-  readonly client: Client;
-  readonly clock: Clock;
+export interface CsiOptions extends AttachmentOptions {
   readonly drivers: Pick<CsiDrivers, "get">;
-  readonly nodeName: string;
   /** The kubelet's root directory. */
   readonly root: string;
   readonly hasSELinux: () => Promise<boolean>;
-  /** Adds the volumes in use to the node's status, so that they are not detached. */
-  readonly report: () => Promise<void>;
+}
+
+/** What the calls for one mount of a pod have in common. */
+interface Mounting extends Place {
+  readonly volume: CsiVolume;
+  readonly driver: Driver;
+  readonly object: CSIDriver | null;
+  /** For SELinux; empty = none. */
+  readonly label: string;
+  readonly volumeCapability: object;
+  /** Empty = the volume is not staged. */
+  readonly stagingTargetPath: string;
 }
 
 export class CsiVolumes {
   readonly #options: CsiOptions;
-  /** Directories of pods' volumes that this kubelet has found mounted. */
-  readonly #published = new Set<string>();
-  readonly #inUse = new Set<string>();
-  /** The last operation for each directory. */
-  readonly #turns = new Map<string, Promise<unknown>>();
+  /** The volumes that are wanted or mounted, by their names in the node's status. */
+  readonly #volumes = new Map<string, { reconciler: VolumeReconciler; isInline: boolean }>();
+  /** The same, by the directories of pods' volumes. */
+  readonly #byDirectory = new Map<string, VolumeReconciler>();
+  /** Pods that start together stage their volume one after the other. */
+  readonly #staging = new KeyedQueue();
+  /** Changes of the files with the pods of a volume. */
+  readonly #userFiles = new KeyedQueue();
 
   constructor(options: CsiOptions) {
     this.#options = options;
   }
 
-  /** As the node's status names them. */
+  /** The volumes that must not be detached, as the node's status names them. */
   get inUse(): readonly string[] {
-    return [...this.#inUse].sort();
+    return [...this.#volumes].filter(([, { isInline }]) => !isInline).map(([name]) => name).sort();
   }
 
   /**
-   * Finds the volumes that a kubelet before this one has mounted, for the node's status.
+   * Finds the volumes that a kubelet before this one has mounted.
    * Errors: rejects if one of their records can't be read, after the others were.
    */
   async restore(): Promise<void> {
     const problems: Error[] = [];
-    const records = await allRecords(this.#root, (problem) => void problems.push(problem));
-    for (const { driverName, volumeHandle, volumeLifecycleMode } of records) {
-      if (volumeLifecycleMode === "Ephemeral") continue;
-      this.#inUse.add(csiNameOf(driverName, volumeHandle));
+    const found = await allRecords(this.#root, (problem) => void problems.push(problem));
+    for (const { record, ...place } of found) {
+      this.#reconcilerOf(place.directory, record).restore(place, false);
     }
     if (problems.length > 0) throw problems[0];
   }
@@ -109,53 +114,15 @@ export class CsiVolumes {
    * @returns its path.
    * Errors: rejects with the missing part, or the driver's message.
    */
-  async setUp(
-    { directory, pod }: Place,
-    volume: CsiVolume,
-    context: PodContext,
-    isAgain = false,
-  ): Promise<string> {
-    const target = join(directory, "mount");
-    if (this.#published.has(directory) && !isAgain) return target;
-    const driver = this.#options.drivers.get(volume.driver);
-    const object = await this.#driverObject(volume);
-    const group: number | undefined = pod.spec.securityContext?.fsGroup;
-    const isLabelled = object?.spec.seLinuxMount === true && !volume.isInline && !volume.isBlock &&
-      await this.#options.hasSELinux();
-    const label = isLabelled ? mountLabel(pod, basename(directory)) : "";
-    const mountOptions = [...volume.mountOptions, ...label === "" ? [] : [`context="${label}"`]];
-    const volumeCapability = capabilityOf({ ...volume, mountOptions }, driver.capabilities, group);
-    const publishContext = await this.#attachment(volume, object, context);
-    await writeRecord(directory, {
-      driverName: volume.driver,
-      volumeHandle: volume.handle,
-      volumeLifecycleMode: volume.isInline ? "Ephemeral" : "Persistent",
-    });
-    const staging = volume.isInline
-      ? ""
-      : await this.#stage(pod, volume, { driver, label, publishContext, volumeCapability });
-    const hasInfo = object?.spec.podInfoOnMount === true;
-    const tokens = await tokensFor(pod, object, context);
-    const inSecrets = object?.spec.serviceAccountTokenInSecrets === true;
-    await driver.call("NodePublishVolume", {
-      volumeId: volume.handle,
-      publishContext,
-      stagingTargetPath: staging,
-      targetPath: target,
-      volumeCapability,
-      readonly: volume.isReadOnly,
-      secrets: { ...await this.#secret(volume.publishSecret), ...(inSecrets ? tokens : {}) },
-      volumeContext: {
-        ...volume.attributes,
-        ...(hasInfo ? podAttributes(pod, volume.isInline) : {}),
-        ...(inSecrets ? {} : tokens),
-      },
-    });
-    const isOurs = !driver.capabilities.has(MOUNTS_FOR_GROUP) &&
-      givesToGroup(volume, object?.spec.fsGroupPolicy);
-    if (isOurs && !isAgain) await giveToPod(target, pod, { isReadOnly: volume.isReadOnly });
-    this.#published.add(directory);
-    return target;
+  async setUp(place: Place, volume: CsiVolume, context: PodContext): Promise<string> {
+    const { directory } = place;
+    if (!this.#isPublished(directory)) {
+      const work: MountWork = async (note) =>
+        await this.#mount(await this.#mounting(place, volume), context, note);
+      await this.#reconcilerOf(directory, recordOf(volume))
+        .want(placeOf(place), work, context.signal);
+    }
+    return join(directory, "mount");
   }
 
   /** True if the runtime can change the SELinux labels of a mounted volume's files. */
@@ -165,17 +132,30 @@ export class CsiVolumes {
     return hasFileLabels(target, await Deno.readTextFile("/proc/self/mountinfo"));
   }
 
-  /** Notes that a kubelet before this one has mounted the volume for the pod's present sandbox. */
-  async adopt({ directory }: Place): Promise<void> {
-    if (this.#published.has(directory) || await readRecord(directory) === null) return;
-    this.#published.add(directory);
+  /**
+   * Notes that a kubelet before this one has mounted the volume for the pod's present sandbox. A
+   * damaged record is written again.
+   */
+  async adopt(place: Place, volume: CsiVolume): Promise<void> {
+    const { directory } = place;
+    if (this.#isPublished(directory)) return;
+    const record = await readRecord(directory).catch(async () => {
+      await writeRecord(directory, recordOf(volume));
+      return recordOf(volume);
+    });
+    if (record !== null) this.#reconcilerOf(directory, record).restore(placeOf(place), true);
   }
 
   /** Calls a driver with `requiresRepublish` again, unless the volume was unmounted meanwhile. */
   async republish(place: Place, volume: CsiVolume, context: PodContext): Promise<void> {
-    if ((await this.#driverObject(volume))?.spec.requiresRepublish !== true) return;
-    await this.#inTurn(place.directory, async () => {
-      if (this.#published.has(place.directory)) await this.setUp(place, volume, context, true);
+    const object = await this.#driverObject(volume);
+    if (object?.spec.requiresRepublish !== true || !this.#isPublished(place.directory)) return;
+    await this.#byDirectory.get(place.directory)!.want(placeOf(place), async () => {
+      const attachment = needsAttachment(volume, object)
+        ? await findAttachment(volume, this.#options)
+        : null;
+      const publishContext = attachment?.status?.attachmentMetadata ?? {};
+      await this.#publish(await this.#mounting(place, volume), publishContext, context);
     });
   }
 
@@ -185,7 +165,7 @@ export class CsiVolumes {
    */
   async expand({ directory }: Place, volume: CsiVolume, requiredBytes: number): Promise<boolean> {
     const driver = this.#options.drivers.get(volume.driver);
-    if (!driver.capabilities.has(EXPANDS) || !this.#published.has(directory)) return false;
+    if (!driver.capabilities.has(EXPANDS) || !this.#isPublished(directory)) return false;
     const place = { driverName: volume.driver, volumeHandle: volume.handle };
     await driver.call("NodeExpandVolume", {
       volumeId: volume.handle,
@@ -202,125 +182,156 @@ export class CsiVolumes {
    * Reverts `setUp` according to the files on the disk; can be called repeatedly.
    * @param directory directory of the pod's volume
    */
-  takeDown(directory: string, podUid: string): Promise<void> {
-    // A pod that ends and one that is deleted are cleaned up by different hands.
-    return this.#inTurn(directory, () => this.#takeDown(directory, podUid));
-  }
-
-  async #takeDown(directory: string, podUid: string): Promise<void> {
-    const record = await readRecord(directory);
-    if (record === null) return;
-    const { driverName, volumeHandle, volumeLifecycleMode } = record;
-    const driver = this.#options.drivers.get(driverName);
-    const targetPath = join(directory, "mount");
-    this.#published.delete(directory);
-    await driver.call("NodeUnpublishVolume", { volumeId: volumeHandle, targetPath });
-    if (volumeLifecycleMode === "Persistent") {
-      const staging = stagingDirectory(this.#root, record);
-      await this.#inTurn(staging, async () => {
-        if (!await removeUser(staging, podUid)) return;
-        if (driver.capabilities.has(STAGES)) {
-          const request = { volumeId: volumeHandle, stagingTargetPath: staging };
-          await driver.call("NodeUnstageVolume", request);
-        }
-        await removeTree(dirname(staging));
-        this.#inUse.delete(csiNameOf(driverName, volumeHandle));
-        // Another node may wait for it; a report that fails is made up for by the next.
-        await this.#options.report().catch(() => {});
-      });
+  async takeDown(directory: string, podUid: string): Promise<void> {
+    const record = this.#byDirectory.has(directory) ? null : await readRecord(directory);
+    if (record !== null && !this.#byDirectory.has(directory)) {
+      this.#reconcilerOf(directory, record).restore({ directory, podUid }, false);
     }
-    await removeRecord(directory);
+    const reconciler = this.#byDirectory.get(directory);
+    await reconciler?.release(directory);
+    if (!reconciler?.has(directory)) this.#byDirectory.delete(directory);
   }
 
   /** All volumes of a pod that has ended, or was deleted. */
   async takeDownPod(podDirectory: string, podUid: string): Promise<void> {
     const volumes = join(podDirectory, "volumes");
-    await tryEach(await namesIn(volumes), (name) => this.takeDown(join(volumes, name), podUid));
+    const directories = new Set([
+      ...(await namesIn(volumes)).map((name) => join(volumes, name)),
+      ...[...this.#byDirectory.keys()].filter((one) => dirname(one) === volumes),
+    ]);
+    await settleAll([...directories].map((directory) => this.takeDown(directory, podUid)));
   }
 
-  /** @returns the staging path; empty = the driver doesn't stage volumes */
-  async #stage(
-    { metadata }: Pod,
-    volume: CsiVolume,
-    { driver, label, ...request }: {
-      readonly driver: Driver;
-      readonly label: string;
-      readonly publishContext: Texts;
-      readonly volumeCapability: object;
-    },
-  ): Promise<string> {
-    const place = { driverName: volume.driver, volumeHandle: volume.handle };
-    const staging = stagingDirectory(this.#root, place);
-    await this.#inTurn(staging, async () => {
-      await addUser(staging, String(metadata.uid), label);
-      if (!driver.capabilities.has(STAGES)) return;
-      await Deno.mkdir(staging, { recursive: true, mode: 0o750 });
-      await driver.call("NodeStageVolume", {
-        ...request,
-        volumeId: volume.handle,
-        stagingTargetPath: staging,
-        secrets: await this.#secret(volume.stageSecret),
-        volumeContext: volume.attributes,
-      });
+  #isPublished(directory: string): boolean {
+    return this.#byDirectory.get(directory)?.isPublished(directory) ?? false;
+  }
+
+  #reconcilerOf(directory: string, record: VolumeRecord): VolumeReconciler {
+    const name = csiNameOf(record.driverName, record.volumeHandle);
+    const isInline = record.volumeLifecycleMode === "Ephemeral";
+    const known = this.#volumes.get(name) ??
+      { isInline, reconciler: this.#newReconciler(name, record, isInline) };
+    this.#volumes.set(name, known);
+    this.#byDirectory.set(directory, known.reconciler);
+    return known.reconciler;
+  }
+
+  #newReconciler(name: string, record: VolumeRecord, isInline: boolean): VolumeReconciler {
+    const { driverName, volumeHandle: volumeId } = record;
+    const { drivers, report } = this.#options;
+    const stagingTargetPath = stagingDirectory(this.#root, record);
+    return new VolumeReconciler({
+      unpublish: async ({ directory }) => {
+        const targetPath = join(directory, "mount");
+        await drivers.get(driverName).call("NodeUnpublishVolume", { volumeId, targetPath });
+        // Rejects if the driver has left its mount; the volume is then still in use.
+        await removeTree(targetPath);
+      },
+      unstage: async () => {
+        if (isInline) return;
+        const driver = drivers.get(driverName);
+        if (driver.capabilities.has(STAGES)) {
+          await driver.call("NodeUnstageVolume", { volumeId, stagingTargetPath });
+        }
+        await removeTree(dirname(stagingTargetPath));
+      },
+      forget: async ({ directory, podUid }, isLastOfPod) => {
+        if (isLastOfPod && !isInline) {
+          await this.#userFiles.run(name, () => removeUser(stagingTargetPath, podUid));
+        }
+        await removeRecord(directory);
+      },
+      onUnused: () => {
+        this.#volumes.delete(name);
+        // Another node can be waiting for it; after a failure, the next report has the change.
+        if (!isInline) report().catch(() => {});
+      },
     });
-    return driver.capabilities.has(STAGES) ? staging : "";
   }
 
-  #inTurn(directory: string, work: () => Promise<void>): Promise<void> {
-    const turn = (this.#turns.get(directory) ?? Promise.resolve()).then(work);
-    const settled = turn.catch(() => {}).then(() => {
-      if (this.#turns.get(directory) === settled) this.#turns.delete(directory);
-    });
-    this.#turns.set(directory, settled);
-    return turn;
+  async #mounting({ directory, pod }: Place, volume: CsiVolume): Promise<Mounting> {
+    const driver = this.#options.drivers.get(volume.driver);
+    const object = await this.#driverObject(volume);
+    const group: number | undefined = pod.spec.securityContext?.fsGroup;
+    const isLabelled = object?.spec.seLinuxMount === true && !volume.isInline && !volume.isBlock &&
+      await this.#options.hasSELinux();
+    const label = isLabelled ? mountLabel(pod, basename(directory)) : "";
+    const mountOptions = [...volume.mountOptions, ...label === "" ? [] : [`context="${label}"`]];
+    const volumeCapability = capabilityOf({ ...volume, mountOptions }, driver.capabilities, group);
+    const isStaged = !volume.isInline && driver.capabilities.has(STAGES);
+    const stagingTargetPath = isStaged ? stagingDirectory(this.#root, recordOf(volume)) : "";
+    return { directory, pod, volume, driver, object, label, volumeCapability, stagingTargetPath };
   }
 
-  /**
-   * Publish context from the driver's controller.
-   * Errors: rejects if the volume is not attached.
-   */
-  async #attachment(
-    volume: CsiVolume,
-    object: CSIDriver | null,
-    { signal }: PodContext,
-  ): Promise<Texts> {
-    if (volume.isInline) return {};
+  async #mount(mounting: Mounting, context: PodContext, note: Parameters<MountWork>[0]) {
+    const { directory, driver, label, object, pod, volume } = mounting;
     const name = csiNameOf(volume.driver, volume.handle);
-    const isNew = !this.#inUse.has(name);
-    this.#inUse.add(name);
-    if (isNew) await this.#options.report();
-    if (object?.spec.attachRequired === false) return {};
-    const place = { name: attachmentNameOf(name, this.#options.nodeName) };
-    // Nodes may read attachments, but not watch them.
-    for (let waitedMillis = 0;; waitedMillis += POLL_MILLIS) {
-      const status = (await this.#find<VolumeAttachment>(volumeAttachments, place))?.status;
-      if (status?.attached === true) return status.attachmentMetadata ?? {};
-      const problem = status?.attachError?.message;
-      if (problem !== undefined || waitedMillis >= ATTACH_MILLIS || signal?.aborted) {
-        const reason = problem ?? "it is waited for";
-        throw new Error(`volume ${volume.handle} is not attached to this node: ${reason}`);
-      }
-      await sleep(this.#options.clock, POLL_MILLIS);
+    await writeRecord(directory, recordOf(volume));
+    note("recorded");
+    if (!volume.isInline) {
+      const staging = stagingDirectory(this.#root, recordOf(volume));
+      await this.#userFiles.run(name, () => addUser(staging, String(pod.metadata.uid), label));
     }
+    const publishContext = needsAttachment(volume, object)
+      ? await waitForAttachment(volume, this.#options, context.signal)
+      : {};
+    note("staged");
+    await this.#staging.run(name, () => this.#stage(mounting, publishContext));
+    note("mounted");
+    await this.#publish(mounting, publishContext, context);
+    if (driver.capabilities.has(MOUNTS_FOR_GROUP)) return;
+    if (!givesToGroup(volume, object?.spec.fsGroupPolicy)) return;
+    await giveToPod(join(directory, "mount"), pod, { isReadOnly: volume.isReadOnly });
+  }
+
+  async #stage(
+    { driver, stagingTargetPath, volume, volumeCapability }: Mounting,
+    publishContext: Texts,
+  ): Promise<void> {
+    if (stagingTargetPath === "") return;
+    // The mount that can be there already might not respond.
+    const isMade = (await namesIn(dirname(stagingTargetPath))).includes(
+      basename(stagingTargetPath),
+    );
+    if (!isMade) await Deno.mkdir(stagingTargetPath, { recursive: true, mode: 0o750 });
+    await driver.call("NodeStageVolume", {
+      volumeId: volume.handle,
+      publishContext,
+      stagingTargetPath,
+      volumeCapability,
+      secrets: await this.#secret(volume.stageSecret),
+      volumeContext: volume.attributes,
+    });
+  }
+
+  async #publish(mounting: Mounting, publishContext: Texts, context: PodContext): Promise<void> {
+    const { directory, driver, object, pod, stagingTargetPath, volume } = mounting;
+    const hasInfo = object?.spec.podInfoOnMount === true;
+    const tokens = await tokensFor(pod, object, context);
+    const inSecrets = object?.spec.serviceAccountTokenInSecrets === true;
+    await driver.call("NodePublishVolume", {
+      volumeId: volume.handle,
+      publishContext,
+      stagingTargetPath,
+      targetPath: join(directory, "mount"),
+      volumeCapability: mounting.volumeCapability,
+      readonly: volume.isReadOnly,
+      secrets: { ...await this.#secret(volume.publishSecret), ...(inSecrets ? tokens : {}) },
+      volumeContext: {
+        ...volume.attributes,
+        ...(hasInfo ? podAttributes(pod, volume.isInline) : {}),
+        ...(inSecrets ? {} : tokens),
+      },
+    });
   }
 
   /** Errors: rejects if the driver does not support such volumes. */
   async #driverObject({ driver, isInline }: CsiVolume): Promise<CSIDriver | null> {
-    const object = await this.#find<CSIDriver>(csiDrivers, { name: driver });
+    const object = await orNull(this.#options.client.get<CSIDriver>(csiDrivers, { name: driver }));
     const modes: readonly string[] = object?.spec.volumeLifecycleModes ?? ["Persistent"];
     const mode = isInline ? "Ephemeral" : "Persistent";
     if (modes.includes(mode)) return object;
     throw new Error(`volume mode "${mode}" not supported by driver ${driver}`);
-  }
-
-  async #find<T extends KubeObject>(
-    resource: typeof csiDrivers,
-    place: { readonly name: string },
-  ): Promise<T | null> {
-    return await this.#options.client.get<T>(resource, place).catch((error) => {
-      if (error instanceof ApiError && error.reason === "NotFound") return null;
-      throw error;
-    });
   }
 
   async #secret(place: SecretPlace | undefined): Promise<Texts> {
@@ -331,6 +342,19 @@ export class CsiVolumes {
       await this.#options.client.get(secrets, { namespace, name }),
     );
   }
+}
+
+function recordOf({ driver, handle, isInline }: CsiVolume): VolumeRecord {
+  const volumeLifecycleMode = isInline ? "Ephemeral" : "Persistent";
+  return { driverName: driver, volumeHandle: handle, volumeLifecycleMode };
+}
+
+function placeOf({ directory, pod }: Place): MountPlace {
+  return { directory, podUid: String(pod.metadata.uid) };
+}
+
+function needsAttachment({ isInline }: CsiVolume, object: CSIDriver | null): boolean {
+  return !isInline && object?.spec.attachRequired !== false;
 }
 
 /** Tokens of the pod's service account, for drivers that request them. */

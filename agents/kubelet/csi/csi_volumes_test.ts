@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
-import { csiDrivers, volumeAttachments } from "../../api/resources.ts";
+import { csiDrivers, nodes, volumeAttachments } from "../../api/resources.ts";
 import { ManualClock, settle } from "../../machine/manual_clock.ts";
+import { until } from "../../../tests/until.ts";
 import { attachmentNameOf, csiNameOf } from "../../runtime/attachment_names.ts";
 import { CsiVolumes } from "./csi_volumes.ts";
 import { persistentVolume } from "./mount_request.ts";
@@ -33,15 +34,25 @@ async function withDisk(
   const call = <T>(method: string) => Promise.resolve(void calls.push(method) as T);
   const get = (name: string) => ({ name, capabilities: new Set<number>(), call });
   const options = { client, clock, drivers: { get }, nodeName: "n", root, hasSELinux };
-  const volumes = new CsiVolumes({ ...options, report: () => Promise.resolve() });
+  let isReported = false;
+  const volumes = new CsiVolumes({
+    ...options,
+    report: () => Promise.resolve(void (isReported = true)),
+  });
+  const unique = csiNameOf("d", "disk");
+  await client.create(nodes, {
+    metadata: { name: "n" },
+    status: { volumesInUse: [unique], volumesAttached: [{ name: unique, devicePath: "" }] },
+  });
   const interrupt = new AbortController();
   const context = { token: () => Promise.reject(new Error("no tokens")), signal: interrupt.signal };
-  const name = attachmentNameOf(csiNameOf("d", "disk"), "n");
+  const name = attachmentNameOf(unique, "n");
   const attach = (status: object) =>
     client.create(volumeAttachments, { metadata: { name }, status });
   const path = volumes.setUp({ pod: pod(), directory: `${root}/pods/u1/volumes/v` }, DISK, context);
   path.catch(() => {});
   try {
+    await until(() => isReported);
     await settle();
     await work({ clock, calls, attach, interrupt, path });
   } finally {
@@ -141,7 +152,7 @@ Deno.test("a later kubelet uses a mounted volume without a request, and never re
     await start().setUp(place, DISK, context);
     const later = start();
     api.beforeCall = () => assert.fail("a request");
-    await later.adopt(place);
+    await later.adopt(place, DISK);
     await later.setUp(place, DISK, context);
     api.beforeCall = () => {};
     await later.republish(place, DISK, context);
@@ -150,6 +161,26 @@ Deno.test("a later kubelet uses a mounted volume without a request, and never re
       later.takeDown(place.directory, "u1"),
     ]);
     assert.deepEqual(calls, ["NodePublishVolume", "NodePublishVolume", "NodeUnpublishVolume"]);
+  } finally {
+    await Deno.remove(root, { recursive: true });
+  }
+});
+
+Deno.test("a running pod's damaged record is written again, and its disk stays in use", async () => {
+  const root = await Deno.makeTempDir({ prefix: "balsa-csi-" });
+  const clock = new ManualClock();
+  const options = { client: new MemoryApi(clock).client(), clock, nodeName: "n", root, hasSELinux };
+  const drivers = { get: () => assert.fail("a call") };
+  const start = () => new CsiVolumes({ ...options, drivers, report: () => Promise.resolve() });
+  const place = { pod: pod(), directory: `${root}/pods/u1/volumes/v` };
+  try {
+    await Deno.mkdir(place.directory, { recursive: true });
+    await Deno.writeTextFile(`${place.directory}/vol_data.json`, "");
+    const [first, second] = [start(), start()];
+    await assert.rejects(first.restore(), /vol_data.json can't be read/);
+    await first.adopt(place, DISK);
+    await second.restore();
+    for (const { inUse } of [first, second]) assert.deepEqual(inUse, [csiNameOf("d", "disk")]);
   } finally {
     await Deno.remove(root, { recursive: true });
   }

@@ -4,9 +4,9 @@
  * Source: saveVolumeData, makeDeviceMountPath of pkg/volume/csi (v1.36).
  */
 import { createHash } from "node:crypto";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { readState, writeDurably } from "../durable_file.ts";
-import { namesIn, removeTree } from "../volumes/remove_tree.ts";
+import { namesIn, removeIfEmpty, removeStateFile, removeTree } from "../volumes/remove_tree.ts";
 
 const FILE = "vol_data.json";
 /** Ending of a file next to a volume's directory; the names of volumes have no dots. */
@@ -16,6 +16,12 @@ export interface VolumeRecord {
   readonly driverName: string;
   readonly volumeHandle: string;
   readonly volumeLifecycleMode: "Ephemeral" | "Persistent";
+}
+
+export interface FoundRecord {
+  readonly directory: string;
+  readonly podUid: string;
+  readonly record: VolumeRecord;
 }
 
 /** @param directory directory of the pod's volume */
@@ -50,25 +56,24 @@ export async function readRecord(directory: string): Promise<VolumeRecord | null
 export async function allRecords(
   root: string,
   onProblem: (error: Error) => void,
-): Promise<VolumeRecord[]> {
-  const records: VolumeRecord[] = [];
+): Promise<FoundRecord[]> {
+  const records: FoundRecord[] = [];
   for (const pod of await namesIn(join(root, "pods"))) {
     const volumes = join(root, "pods", pod, "volumes");
-    for (const name of await namesIn(volumes)) {
-      const record = await readRecord(join(volumes, name)).catch((error) => {
+    for (const name of await namesIn(volumes).catch(() => [])) {
+      const directory = join(volumes, name);
+      const record = await readRecord(directory).catch((error) => {
         onProblem(error);
         return null;
       });
-      if (record !== null) records.push(record);
+      if (record !== null) records.push({ directory, podUid: pod, record });
     }
   }
   return records;
 }
 
-/** The record is deleted last: without it a remaining mount would not be found. */
 export async function removeRecord(directory: string): Promise<void> {
-  await removeTree(join(directory, "mount"));
-  await removeTree(join(directory, FILE));
+  await removeStateFile(join(directory, FILE));
 }
 
 /** The path where a volume is mounted for all pods of the node. */
@@ -98,9 +103,10 @@ export async function addUser(staging: string, podUid: string, label = ""): Prom
   await Deno.writeTextFile(join(users, podUid), label);
 }
 
-/** @returns whether no other pod uses it */
-export async function removeUser(staging: string, podUid: string): Promise<boolean> {
+export async function removeUser(staging: string, podUid: string): Promise<void> {
   const users = join(dirname(staging), "pods");
   await removeTree(join(users, podUid));
-  return (await namesIn(users)).length === 0;
+  // They remain if the volume was never attached.
+  if ((await namesIn(dirname(staging))).includes(basename(staging))) return;
+  for (const directory of [users, dirname(staging)]) await removeIfEmpty(directory);
 }

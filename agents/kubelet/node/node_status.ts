@@ -3,6 +3,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { nodes } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { CompleteConfig } from "../config.ts";
+import { KeyedQueue } from "../keyed_queue.ts";
 import { newNode, registerNode, renewLease, type ReportContext, reportNode } from "./node.ts";
 import type { RuntimeCondition, RuntimeVersion } from "../runtime_port.ts";
 
@@ -12,6 +13,8 @@ const QUIET_MILLIS = 300_000;
 export class NodeStatus {
   readonly #config: CompleteConfig;
   readonly #observe: () => Omit<ReportContext, "nowMillis" | "quietMillis" | "runtime">;
+  readonly #reports = new KeyedQueue();
+  #waiting: Promise<void> | null = null;
   #object: KubeObject = { metadata: {} };
   #runtime: RuntimeVersion;
   /** The logged message of each condition of the runtime, by type. */
@@ -55,7 +58,20 @@ export class NodeStatus {
     return newNode({ ...identity, volumesDirectory }, facts);
   }
 
-  async report(quietMillis = QUIET_MILLIS): Promise<void> {
+  /** One after the other: an older list of the volumes in use must not replace a newer one. */
+  report(quietMillis = QUIET_MILLIS): Promise<void> {
+    // Callers share a report that has not begun.
+    if (this.#waiting !== null && quietMillis === QUIET_MILLIS) return this.#waiting;
+    const mustWait = this.#reports.isBusy("");
+    const report = this.#reports.run("", () => {
+      this.#waiting = null;
+      return this.#report(quietMillis);
+    });
+    if (mustWait) this.#waiting = report;
+    return report;
+  }
+
+  async #report(quietMillis: number): Promise<void> {
     const { client, clock, facts, runtime } = this.#config;
     // The runtime can be upgraded while the kubelet runs.
     this.#runtime = await runtime.version().catch(() => this.#runtime);

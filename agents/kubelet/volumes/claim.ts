@@ -133,7 +133,7 @@ function driverVolume({ source }: ClaimVolume, found: PersistentVolume): CsiVolu
 async function refresh(volume: ClaimVolume, context: VolumeContext): Promise<RenewAt> {
   const bound = await context.claims.find(volume.pod, claimOf(volume));
   if (bound.volume.spec.csi === undefined) return Infinity;
-  await context.csi.adopt(volume);
+  await context.csi.adopt(volume, driverVolume(volume, bound.volume));
   context.renew?.(volume.name, async () => {
     const current = await context.claims.read(volume.pod, claimOf(volume));
     await context.csi.republish(volume, driverVolume(volume, current.volume), context);

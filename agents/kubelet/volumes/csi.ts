@@ -16,7 +16,7 @@ export const csi: VolumeKind<CSIVolumeSource> = {
   name: "csi",
   setUp: (volume, context) => context.csi.setUp(volume, volumeOf(volume), context),
   async refresh(volume: PodVolume<CSIVolumeSource>, context: VolumeContext): Promise<RenewAt> {
-    await context.csi.adopt(volume);
+    await context.csi.adopt(volume, volumeOf(volume));
     context.renew?.(volume.name, async () => {
       await context.csi.republish(volume, volumeOf(volume), context);
       return false;

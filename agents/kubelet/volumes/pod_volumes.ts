@@ -104,9 +104,11 @@ export async function removeMemoryVolumes(root: string, pod: Pod): Promise<void>
 export async function tearDownVolumes(pod: Pod, context: VolumeContext): Promise<void> {
   await unmountParts(podDirectory(context.root, pod));
   const sources = pod.spec.volumes ?? [];
-  await tryEach(
-    sources.filter(isSupported),
-    async (source) => await kindOf(source).tearDown?.(volumeOf(pod, source, context.root), context),
+  // At the same time: a driver that hangs delays only its own volume.
+  await settleAll(
+    sources.filter(isSupported).map(async (source) =>
+      await kindOf(source).tearDown?.(volumeOf(pod, source, context.root), context)
+    ),
   );
   // Before the marks of `markOwnVolumes`.
   await tryEach(ownVolumes(pod), (name) => removeTree(volumeDirectory(context.root, pod, name)));
@@ -125,13 +127,13 @@ export async function removeDirectoriesExcept(
   removeOthers: (podUid: string) => Promise<void>,
 ): Promise<void> {
   const all = join(root, "pods");
-  await tryEach(await podUidsIn(root), async (name) => {
-    if (isKnown(name)) return;
-    await unmountParts(join(all, name));
-    await removeOthers(name);
-    await unmountAllMemory(join(all, name));
-    await removeTree(join(all, name));
-  });
+  const unknown = (await podUidsIn(root)).filter((uid) => !isKnown(uid));
+  await settleAll(unknown.map(async (uid) => {
+    await unmountParts(join(all, uid));
+    await removeOthers(uid);
+    await unmountAllMemory(join(all, uid));
+    await removeTree(join(all, uid));
+  }));
 }
 
 function volumeOf(pod: Pod, volume: Volume, root: string): PodVolume {
