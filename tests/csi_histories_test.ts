@@ -117,7 +117,10 @@ class Disks implements Disposable {
   create(name: string, nodeName: string, claimName = "a"): Promise<Pod> {
     const volumes = [{ name: claimName, persistentVolumeClaim: { claimName } }];
     const metadata = { namespace: "n", name };
-    return this.#client.create<Pod>(pods, { metadata, spec: { nodeName, volumes } });
+    return this.#client.create<Pod>(pods, {
+      metadata,
+      spec: { nodeName, volumes, containers: [] },
+    });
   }
 
   /** Tries again after a failure, as the pod's sync does. */

@@ -198,3 +198,23 @@ Deno.test("drivers without attachRequired get no VolumeAttachments, and those of
   await one.pod("p", "n1");
   assert.equal(one.places, "n2");
 });
+
+Deno.test("a volume whose detachment has begun is not listed for a new pod", async () => {
+  const one = await attaching();
+  await one.pod("old", "n1");
+  const [{ metadata: { name } }] = one.world.api.all("volumeattachments");
+  const finalize = (finalizers: readonly string[]) =>
+    one.client.patch(volumeAttachments, { name: name! }, {
+      type: MERGE,
+      body: { metadata: { finalizers } },
+    });
+  await finalize(["external-attacher/disk"]);
+  await one.answer({ attached: true });
+  await one.remove("old");
+  await one.pod("new", "n1");
+  assert.deepEqual(one.listed("n1"), []);
+  await finalize([]);
+  await one.world.settle();
+  await one.answer({ attached: true });
+  assert.deepEqual(one.listed("n1"), [IN_USE]);
+});

@@ -137,6 +137,8 @@ export function planAttachDetach(
   const rest: Action[] = [];
   for (const [name, attachment] of present) {
     const { metadata: { uid, deletionTimestamp }, status } = attachment;
+    // Its status says `attached` until the driver has detached it, and nothing can stop that.
+    if (deletionTimestamp !== undefined) continue;
     const use = wanted.get(name);
     if (use !== undefined) {
       if (status?.attached) attached.push(name);
@@ -147,7 +149,7 @@ export function planAttachDetach(
     const leftMillis = since.get(uid!)! + UNMOUNT_MILLIS - nowMillis;
     const verdict = evaluate(name, node, leftMillis);
     if (verdict !== "mounted") {
-      if (deletionTimestamp === undefined) detachments.push({ attachment, verdict });
+      detachments.push({ attachment, verdict });
       continue;
     }
     if (status?.attached) attached.push(name);
