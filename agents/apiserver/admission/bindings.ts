@@ -12,7 +12,7 @@ import {
   fromJson,
   requestResourceValue,
 } from "../../cel/mod.ts";
-import type { Authorizer } from "../auth/authorize.ts";
+import type { Decide } from "../auth/decisions.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 import { namespaceObjectOf } from "./matching/request_place.ts";
@@ -36,12 +36,12 @@ const NAMESPACE_META = [
 
 /** The variables for the objects, the request and the authorizer, in the version of a resource. */
 export function bindingsOf(
-  authorizer: Authorizer,
+  decide: Decide,
   request: AdmissionRequest,
   shown: Shown,
 ): Bindings {
   const { resource, subresource, namespace, name, user } = request;
-  const checkAccess = accessCheckOf(authorizer, user);
+  const checkAccess = accessCheckOf(decide, user);
   return {
     object: shown.object,
     oldObject: shown.old,
@@ -76,12 +76,12 @@ export function namespaceValue(watchCache: WatchCache, request: AdmissionRequest
 /** An explicit null: variables without a value can't be read. */
 export const NOTHING = fromJson(null, DYN);
 
-function accessCheckOf(authorizer: Authorizer, client: UserInfo): AskAccess {
+function accessCheckOf(decide: Decide, client: UserInfo): AskAccess {
   return (question) => {
     const { verb, serviceAccount } = question;
     const user = serviceAccount === undefined ? asClient(client) : accountUser(serviceAccount);
     const decision = question.path === undefined
-      ? authorizer.authorize({
+      ? decide({
         user,
         verb,
         group: question.group ?? "",
@@ -89,10 +89,11 @@ function accessCheckOf(authorizer: Authorizer, client: UserInfo): AskAccess {
         subresource: question.subresource ?? "",
         namespace: question.namespace ?? "",
         name: question.name ?? "",
-        ...(question.fieldSelector === undefined ? {} : { fieldSelector: question.fieldSelector }),
+        fieldSelector: question.fieldSelector,
+        labelSelector: question.labelSelector,
       })
-      : authorizer.authorize({ user, verb, path: question.path });
-    return { allowed: decision.allowed, reason: decision.reason ?? "" };
+      : decide({ user, verb, path: question.path });
+    return { allowed: decision.allowed, reason: decision.reason ?? "", error: decision.error };
   };
 }
 

@@ -17,6 +17,7 @@ import {
   serviceAccounts,
 } from "../../api/resources.ts";
 import { forbidden } from "../../api/status.ts";
+import { type Decide, withDecisions } from "../auth/decisions.ts";
 import { nodeOf } from "../auth/node_authorizer.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
@@ -40,6 +41,7 @@ export type Restriction = (
   node: string,
   request: AdmissionRequest,
   deps: WriteDependencies,
+  decide: Decide,
 ) => string | null;
 
 const RESTRICTIONS: ReadonlyMap<Resource, Restriction> = new Map([
@@ -65,7 +67,11 @@ export const nodeRestriction: AdmissionPlugin = {
       const user = JSON.stringify(request.user.name);
       throw forbidden(of, request.name, `could not determine node from user ${user}`);
     }
-    const reason = RESTRICTIONS.get(request.resource)?.(node, request, deps) ?? null;
-    if (reason !== null) throw forbidden(of, request.name, reason);
+    const restriction = RESTRICTIONS.get(request.resource);
+    if (restriction === undefined) return;
+    return withDecisions(deps.authorizer, (decide) => {
+      const reason = restriction(node, request, deps, decide);
+      if (reason !== null) throw forbidden(of, request.name, reason);
+    });
   },
 };

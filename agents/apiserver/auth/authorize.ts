@@ -13,8 +13,9 @@ export type AccessAttributes =
       readonly subresource: string;
       readonly namespace: string;
       readonly name: string;
-      /** Of a list or a watch. */
+      /** Of a list, a watch or a deletecollection. */
       readonly fieldSelector?: string;
+      readonly labelSelector?: string;
       readonly path?: undefined;
     }
   );
@@ -25,14 +26,15 @@ export interface Decision {
   readonly reason?: string;
   /** Denied finally: further authorizers are not called. */
   readonly isDenied?: boolean;
-  /** The authorizer failed. */
-  readonly isFailure?: boolean;
+  /** Why an authorizer failed, if no later one allowed or denied the request. */
+  readonly error?: string;
 }
 
 export interface Authorizer {
-  /** Decides immediately; of webhooks it uses only cached decisions. */
-  authorize(attributes: AccessAttributes): Decision;
-  /** Decides after calling webhooks if necessary; returns a Promise only then. */
+  /**
+   * Decides after calling webhooks if necessary; returns a Promise only then. Synchronous code uses
+   * `withDecisions`.
+   */
   decide(attributes: AccessAttributes): Decision | Promise<Decision>;
   /** Closes its connections; absent if it has none. */
   close?(): void;

@@ -100,9 +100,21 @@ export function isForwarded({ aggregation }: Pick<Sources, "aggregation">, path:
 const AMBIGUOUS = /\/\/|(^|\/)\.\.?(\/|$)/;
 
 function accessOf(user: UserInfo, info: RequestInfo, verb = info.verb): AccessAttributes {
-  const { group, version, resource, subresource, namespace, name, fieldSelector, path } = info;
+  const { group, version, resource, subresource, namespace, name, path } = info;
   if (!info.isResource) return { user, verb, path };
-  return { user, verb, group, version, resource, subresource, namespace, name, fieldSelector };
+  const { fieldSelector, labelSelector } = info;
+  return {
+    user,
+    verb,
+    group,
+    version,
+    resource,
+    subresource,
+    namespace,
+    name,
+    fieldSelector,
+    labelSelector,
+  };
 }
 
 const OBJECTS_PER_SEAT = 100;

@@ -3,6 +3,7 @@
  * contain the request body or credentials.
  * Source: apiserver's util/webhook (v1.36).
  */
+import { isCertificateError } from "../../../store/base/tls/client.ts";
 import type { Clock } from "../interfaces.ts";
 import { type Credentials, messageOf, Poster, refusalOf } from "./post.ts";
 
@@ -36,6 +37,14 @@ export const QUICK_RETRIES: Retries = { attempts: 5, firstDelayMillis: 500, fact
 const RESPONSE_LIMIT_BYTES = 3 * 1024 * 1024;
 const SERVER_ERROR = 500;
 const TOO_MANY_REQUESTS = 429;
+/** A connection that breaks is retried; one that can't be opened is not. */
+const UNREACHABLE: ReadonlySet<string> = new Set([
+  "ECONNREFUSED",
+  "EHOSTUNREACH",
+  "ENETUNREACH",
+  "ENOTFOUND",
+  "EAI_AGAIN",
+]);
 
 type Attempt = RemoteResponse & { readonly mayHelp?: boolean };
 
@@ -49,14 +58,18 @@ export class RemoteWebhook {
     this.#clock = clock;
   }
 
-  /** @param timeoutMillis timeout of each attempt */
+  /** @param timeoutMillis for all attempts together */
   async ask(body: string, timeoutMillis: number, retries: Retries): Promise<RemoteResponse> {
+    const endMillis = this.#clock.nowMillis() + timeoutMillis;
+    let leftMillis = timeoutMillis;
     let delayMillis = retries.firstDelayMillis;
     for (let attempt = 1;; attempt++) {
-      const outcome = await this.#once(body, timeoutMillis);
+      const outcome = await this.#once(body, leftMillis);
       if (outcome.kind === "answered" || !outcome.mayHelp || attempt >= retries.attempts) {
         return outcome;
       }
+      leftMillis = Math.min(leftMillis, endMillis - this.#clock.nowMillis()) - delayMillis;
+      if (leftMillis <= 0) return outcome;
       await new Promise<void>((resolve) => void this.#clock.after(delayMillis, resolve));
       delayMillis *= retries.factor;
     }
@@ -83,8 +96,10 @@ export class RemoteWebhook {
       const mayHelp = status >= SERVER_ERROR || status === TOO_MANY_REQUESTS;
       return { kind: "failed", message: refusalOf(status, text), mayHelp };
     } catch (error) {
-      const message = abort.signal.aborted ? "context deadline exceeded" : messageOf(error);
-      return { kind: "failed", message, mayHelp: true };
+      if (abort.signal.aborted) return { kind: "failed", message: "context deadline exceeded" };
+      const { code = "" } = error as { code?: string };
+      const mayHelp = !UNREACHABLE.has(code) && !isCertificateError(error);
+      return { kind: "failed", message: messageOf(error), mayHelp };
     } finally {
       stop();
     }

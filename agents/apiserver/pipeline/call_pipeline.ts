@@ -22,7 +22,7 @@ import { isMaster } from "../auth/rbac/policy_authorizer.ts";
 import type { ApiServerConfig } from "../config.ts";
 import { RequestMetrics } from "../http/request_metrics.ts";
 import type { Clock, Log, Random } from "../interfaces.ts";
-import { fieldSelectorOf, requestLineOf, type WatchCall } from "../requests/call_request.ts";
+import { requestLineOf, selectorsOf, type WatchCall } from "../requests/call_request.ts";
 import { selectedName } from "../requests/request_info.ts";
 import type { AuditTrail } from "../requests/trail.ts";
 import type { VerbResponse } from "../storage/responses.ts";
@@ -166,9 +166,11 @@ function headOf(call: ApiCall | WatchCall): RequestHead {
 function accessOf(call: ApiCall | WatchCall): AccessAttributes {
   const { verb, user, resource, subresource, namespace, name } = call;
   const { group, version, plural } = resource;
-  const fieldSelector = fieldSelectorOf(call);
+  const selectors = selectorsOf(call);
+  const fieldSelector = selectors?.fieldSelector;
   return {
     ...{ user, verb, group, version, resource: plural, subresource, fieldSelector },
+    labelSelector: selectors?.labelSelector,
     namespace: resource === namespaces ? name : namespace,
     name: verb === "list" || verb === "watch" ? name || selectedName(fieldSelector) : name,
   };

@@ -2,7 +2,7 @@
  * The HTTP request that a client over the network sends for a call of this process.
  * Source: client-go's rest.Request (v1.36).
  */
-import type { ApiCall, CallTarget, WatchOptions } from "../../api/call.ts";
+import type { ApiCall, CallTarget, ListOptions, WatchOptions } from "../../api/call.ts";
 
 export type WatchCall = CallTarget & { readonly verb: "watch"; readonly options: WatchOptions };
 
@@ -23,10 +23,12 @@ export function requestLineOf(call: ApiCall | WatchCall) {
   return { method: METHODS[call.verb], path: pathOf(call), query };
 }
 
-/** The field selector of a call on a collection. */
-export function fieldSelectorOf(call: ApiCall | WatchCall): string | undefined {
-  if (call.verb === "list" || call.verb === "watch") return call.options.fieldSelector || undefined;
-  return call.verb === "deletecollection" ? call.list.fieldSelector || undefined : undefined;
+/** The selectors of a call on a collection. */
+export function selectorsOf(
+  call: ApiCall | WatchCall,
+): Pick<ListOptions, "fieldSelector" | "labelSelector"> | undefined {
+  if (call.verb === "list" || call.verb === "watch") return call.options;
+  return call.verb === "deletecollection" ? call.list : undefined;
 }
 
 function pathOf({ resource, namespace, name, subresource }: CallTarget): string {

@@ -3,6 +3,7 @@
  * resource is served.
  * Source: apiserver's RequestInfoFactory (v1.36).
  */
+import { parseFieldSelector, requiredValue } from "../../api/field_selector.ts";
 import { badRequest } from "../../api/status.ts";
 import { isTrue, parseQuery } from "./query.ts";
 
@@ -23,6 +24,7 @@ export interface RequestInfo {
   readonly name: string;
   /** Of a list, a watch or a deletecollection. */
   readonly fieldSelector?: string;
+  readonly labelSelector?: string;
   /** The path after the subresource, as in `…/proxy/a/b`. */
   readonly rest: string;
   readonly query: URLSearchParams;
@@ -62,6 +64,7 @@ export function requestInfoOf(
     namespace: "",
     name: "",
     fieldSelector: undefined,
+    labelSelector: undefined,
     rest: "",
     query: parseQuery(query),
   };
@@ -87,6 +90,7 @@ export function requestInfoOf(
     if (isWatchPath && info.verb === "get") info.verb = "watch";
   } else if (info.verb === "get" || info.verb === "delete") {
     info.fieldSelector = info.query.get("fieldSelector") || undefined;
+    info.labelSelector = info.query.get("labelSelector") || undefined;
     if (info.verb === "delete") info.verb = "deletecollection";
     else {
       const isWatch = isWatchPath || (method === "GET" && isTrue(info.query, "watch"));
@@ -97,9 +101,12 @@ export function requestInfoOf(
   return info;
 }
 
-/** The name of the object if a field selector selects only that. */
+/** The name that a field selector requires; "" if there is none, or no path can contain it. */
 export function selectedName(fieldSelector = ""): string {
-  return /^metadata\.name==?([^,/%]+)$/.exec(fieldSelector)?.[1] ?? "";
+  if (!fieldSelector.includes("metadata.name")) return "";
+  const parsed = parseFieldSelector(fieldSelector);
+  const name = parsed.kind === "ok" ? requiredValue(parsed.selector, "metadata.name") ?? "" : "";
+  return /[/%]|^\.\.?$/.test(name) ? "" : name;
 }
 
 /** Errors: throws ApiError 400 for a name that can't be part of a path. */

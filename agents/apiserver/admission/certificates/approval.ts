@@ -7,7 +7,7 @@ import { certificateSigningRequests } from "../../../api/resources.ts";
 import { forbidden } from "../../../api/status.ts";
 import { groupResourceOf } from "../../../api/resource_names.ts";
 import type { AdmissionPlugin } from "../admission.ts";
-import { mayActForSigner } from "./signer_access.ts";
+import { checkSignerAccess } from "./signer_access.ts";
 
 export const certificateApproval: AdmissionPlugin = {
   name: "CertificateApproval",
@@ -15,9 +15,12 @@ export const certificateApproval: AdmissionPlugin = {
     if (resource !== certificateSigningRequests || subresource !== "approval") return;
     if (operation !== "UPDATE") return;
     const signer: string = old!.spec?.signerName ?? "";
-    if (mayActForSigner(deps.authorizer, { user, verb: "approve", signer })) return;
     const reason = "user not permitted to approve requests with signerName " +
       JSON.stringify(signer);
-    throw forbidden(groupResourceOf(resource), name, reason);
+    return checkSignerAccess(
+      deps.authorizer,
+      { user, verb: "approve", signer },
+      () => forbidden(groupResourceOf(resource), name, reason),
+    );
   },
 };

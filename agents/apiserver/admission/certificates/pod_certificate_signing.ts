@@ -10,7 +10,7 @@ import { podCertificateRequests } from "../../../api/resources.ts";
 import { invalid } from "../../../api/status.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import type { AdmissionPlugin } from "../admission.ts";
-import { mayActForSigner } from "./signer_access.ts";
+import { checkSignerAccess } from "./signer_access.ts";
 
 export const podCertificateSigning: AdmissionPlugin = {
   name: "PodCertificateSigning",
@@ -20,10 +20,13 @@ export const podCertificateSigning: AdmissionPlugin = {
     if (operation === "CREATE") return verifyStub(request);
     if (subresource !== "status" || equalJson(old!.status ?? {}, object!.status ?? {})) return;
     const signer: string = old!.spec.signerName;
-    if (mayActForSigner(deps.authorizer, { user, verb: "sign", signer })) return;
     const detail = `User ${JSON.stringify(user.name)} is not permitted to "sign" for signer ` +
       JSON.stringify(signer);
-    throw invalid(resource, name, [{ type: "forbidden", path: "spec.signerName", detail }]);
+    return checkSignerAccess(
+      deps.authorizer,
+      { user, verb: "sign", signer },
+      () => invalid(resource, name, [{ type: "forbidden", path: "spec.signerName", detail }]),
+    );
   },
 };
 

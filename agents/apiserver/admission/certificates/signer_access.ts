@@ -4,23 +4,27 @@
  */
 import type { UserInfo } from "../../../api/meta.ts";
 import type { Authorizer } from "../../auth/authorize.ts";
+import { withDecisions } from "../../auth/decisions.ts";
 
-/** The signer by its whole name, or all of its domain: `example.com/*`. */
-export function mayActForSigner(
+/**
+ * The permission can name the signer, or all of its domain: `example.com/*`.
+ * @returns a Promise only if a webhook has to be called
+ * Errors: throws or rejects with the result of `refusal`.
+ */
+export function checkSignerAccess(
   authorizer: Authorizer,
   request: { readonly user: UserInfo; readonly verb: string; readonly signer: string },
-): boolean {
+  refusal: () => Error,
+): void | Promise<void> {
   const { user, verb, signer } = request;
-  const domain = `${signer.split("/", 1)[0]}/*`;
-  return [signer, domain].some((name) =>
-    authorizer.authorize({
-      user,
-      verb,
-      group: "certificates.k8s.io",
-      resource: "signers",
-      subresource: "",
-      namespace: "",
-      name,
-    }).allowed
-  );
+  const place = {
+    group: "certificates.k8s.io",
+    resource: "signers",
+    subresource: "",
+    namespace: "",
+  };
+  const names = [signer, `${signer.split("/", 1)[0]}/*`];
+  return withDecisions(authorizer, (decide) => {
+    if (!names.some((name) => decide({ user, verb, ...place, name }).allowed)) throw refusal();
+  });
 }

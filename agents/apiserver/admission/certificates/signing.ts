@@ -8,7 +8,7 @@ import { certificateSigningRequests } from "../../../api/resources.ts";
 import { forbidden } from "../../../api/status.ts";
 import { groupResourceOf } from "../../../api/resource_names.ts";
 import type { AdmissionPlugin } from "../admission.ts";
-import { mayActForSigner } from "./signer_access.ts";
+import { checkSignerAccess } from "./signer_access.ts";
 
 export const certificateSigning: AdmissionPlugin = {
   name: "CertificateSigning",
@@ -20,8 +20,11 @@ export const certificateSigning: AdmissionPlugin = {
       equalJson(before.conditions ?? [], now.conditions ?? []);
     if (isSame) return;
     const signer: string = old!.spec?.signerName ?? "";
-    if (mayActForSigner(deps.authorizer, { user, verb: "sign", signer })) return;
     const reason = `user not permitted to sign requests with signerName ${JSON.stringify(signer)}`;
-    throw forbidden(groupResourceOf(resource), name, reason);
+    return checkSignerAccess(
+      deps.authorizer,
+      { user, verb: "sign", signer },
+      () => forbidden(groupResourceOf(resource), name, reason),
+    );
   },
 };

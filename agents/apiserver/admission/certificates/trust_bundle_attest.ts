@@ -9,7 +9,7 @@ import { groupResourceOf } from "../../../api/resource_names.ts";
 import { clusterTrustBundles } from "../../../api/resources.ts";
 import { forbidden } from "../../../api/status.ts";
 import type { AdmissionPlugin } from "../admission.ts";
-import { mayActForSigner } from "./signer_access.ts";
+import { checkSignerAccess } from "./signer_access.ts";
 
 export const clusterTrustBundleAttest: AdmissionPlugin = {
   name: "ClusterTrustBundleAttest",
@@ -17,9 +17,12 @@ export const clusterTrustBundleAttest: AdmissionPlugin = {
     if (resource !== clusterTrustBundles || object === null) return;
     const signer: string = object.spec?.signerName ?? "";
     if (signer === "" || (old !== null && equalJson(attested(object), attested(old)))) return;
-    if (mayActForSigner(deps.authorizer, { user, verb: "attest", signer })) return;
     const reason = `user not permitted to attest for signerName ${JSON.stringify(signer)}`;
-    throw forbidden(groupResourceOf(resource), name, reason);
+    return checkSignerAccess(
+      deps.authorizer,
+      { user, verb: "attest", signer },
+      () => forbidden(groupResourceOf(resource), name, reason),
+    );
   },
 };
 

@@ -19,19 +19,27 @@ import type {
   ResourceClaimStatus,
 } from "../../../api/schema/generated/resource_v1.ts";
 import { accessForbidden } from "../../../api/status.ts";
-import type { Authorizer } from "../../auth/authorize.ts";
+import type { Decide } from "../../auth/decisions.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
-import type { Dependencies } from "../../dependencies.ts";
 import { cachedObject } from "../../cache/lookup.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
 const ADMIN_LABEL = "resource.kubernetes.io/admin-access";
 const NODE_NAME = "authentication.kubernetes.io/node-name";
 const VERBS = ["update", "patch"];
+/** Each of the 32 devices of the old and the new allocation can have its own driver. */
+const MAX_CHANGED_DRIVERS = 64;
+
+interface Sources {
+  readonly decide: Decide;
+  readonly watchCache: WatchCache;
+  /** True if the kind's rules reject the write; it can then name any number of drivers. */
+  readonly isInvalid: boolean;
+}
 
 export function deviceAccessErrors(
   request: AdmissionRequest,
-  deps: Pick<Dependencies, "authorizer" | "watchCache">,
+  deps: Sources,
 ): FieldError[] {
   const { resource, subresource, operation, object } = request;
   const isTemplate = resource === resourceClaimTemplates;
@@ -65,7 +73,7 @@ function adminErrors(
 
 function statusErrors(
   request: AdmissionRequest,
-  deps: Pick<Dependencies, "authorizer" | "watchCache">,
+  deps: Sources,
 ): FieldError[] {
   const now: ResourceClaimStatus = request.object?.status ?? {};
   const before: ResourceClaimStatus = request.old?.status ?? {};
@@ -74,10 +82,10 @@ function statusErrors(
   const path = index < 0 ? undefined : `status.allocation.devices.results[${index}].adminAccess`;
   const errors = adminErrors(request, deps.watchCache, path);
   if (!equalJson(bound(now), bound(before))) {
-    append(errors, bindingErrors(request, deps.authorizer));
+    append(errors, bindingErrors(request, deps.decide));
   }
   if (now.allocation !== undefined) {
-    append(errors, driverErrors(request, deps.authorizer, { now, before }));
+    append(errors, driverErrors(request, deps, { now, before }));
   }
   return errors;
 }
@@ -92,7 +100,7 @@ function bound({ allocation, reservedFor = [] }: ResourceClaimStatus) {
 
 /** @returns why a user is denied all of the verbs, "" if one is allowed */
 function refusal(
-  authorizer: Authorizer,
+  decide: Decide,
   user: UserInfo,
   verbs: readonly string[],
   place: { readonly subresource: string; readonly namespace: string; readonly name: string },
@@ -101,16 +109,16 @@ function refusal(
   let first = "";
   for (const verb of verbs) {
     const attributes = { verb, group, resource: plural, ...place };
-    const { allowed, reason } = authorizer.authorize({ user, ...attributes });
+    const { allowed, reason } = decide({ user, ...attributes });
     if (allowed) return "";
     first ||= accessForbidden({ ...attributes, user: user.name, reason }).message;
   }
   return first;
 }
 
-function bindingErrors({ user }: AdmissionRequest, authorizer: Authorizer): FieldError[] {
+function bindingErrors({ user }: AdmissionRequest, decide: Decide): FieldError[] {
   const place = { subresource: "binding", namespace: "", name: "" };
-  const reason = refusal(authorizer, user, VERBS, place);
+  const reason = refusal(decide, user, VERBS, place);
   if (reason === "") return [];
   const detail = "changing status.allocation or status.reservedFor requires " +
     `resource="resourceclaims/binding", verb="update" permission: ${reason}`;
@@ -124,7 +132,7 @@ interface Statuses {
 
 function driverErrors(
   { user, namespace }: AdmissionRequest,
-  authorizer: Authorizer,
+  { decide, isInvalid }: Sources,
   statuses: Statuses,
 ): FieldError[] {
   const prefixes = isOnNode(user, nodeOf(statuses.now))
@@ -132,9 +140,10 @@ function driverErrors(
     : ["arbitrary-node:"];
   const verbs = prefixes.flatMap((prefix) => VERBS.map((verb) => prefix + verb));
   const neededVerbs = prefixes.map((prefix) => `${prefix}update`).join(" ");
-  return changedDrivers(statuses).flatMap((driver): FieldError[] => {
+  const drivers = changedDrivers(statuses).slice(0, isInvalid ? MAX_CHANGED_DRIVERS : undefined);
+  return drivers.flatMap((driver): FieldError[] => {
     const place = { subresource: "driver", namespace, name: driver };
-    const reason = refusal(authorizer, user, verbs, place);
+    const reason = refusal(decide, user, verbs, place);
     if (reason === "") return [];
     const detail = `changing status.devices requires resource="resourceclaims/driver", ` +
       `verb="[${neededVerbs}]" permission: ${reason}`;

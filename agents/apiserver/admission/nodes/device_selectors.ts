@@ -12,6 +12,7 @@ import type {
   ResourceClaimSpec,
 } from "../../../api/schema/generated/resource_v1.ts";
 import { compileDeviceSelector } from "../../../cel/device.ts";
+import { withDecisions } from "../../auth/decisions.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { deviceAccessErrors } from "./device_access.ts";
@@ -22,9 +23,19 @@ type Placed = readonly [path: string, source: string];
 export function deviceCauses(
   request: AdmissionRequest,
   found: readonly FieldError[],
-  deps: Pick<Dependencies, "authorizer" | "watchCache">,
-): FieldError[] {
-  return [...deviceAccessErrors(request, deps), ...found, ...selectorErrors(request, found)];
+  { authorizer, watchCache }: Pick<Dependencies, "authorizer" | "watchCache">,
+): FieldError[] | Promise<FieldError[]> {
+  const isInvalid = found.length > 0;
+  return withDecisions(
+    authorizer,
+    (
+      decide,
+    ) => [
+      ...deviceAccessErrors(request, { decide, watchCache, isInvalid }),
+      ...found,
+      ...selectorErrors(request, found),
+    ],
+  );
 }
 
 /** @param found the errors of the kind's rules; selectors that they reject are skipped */

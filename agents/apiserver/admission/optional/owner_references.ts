@@ -7,7 +7,7 @@
 import { equalJson } from "../../../api/json_values.ts";
 import type { OwnerReference, UserInfo } from "../../../api/meta.ts";
 import { pods } from "../../../api/resources.ts";
-import type { Authorizer } from "../../auth/authorize.ts";
+import { type Decide, inOrder, withDecisions } from "../../auth/decisions.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import { type AdmissionPlugin, rejection } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
@@ -24,15 +24,26 @@ export const ownerReferences: AdmissionPlugin = {
     const now = object.metadata.ownerReferences ?? [];
     const before = old?.metadata.ownerReferences ?? [];
     if (equalJson(now, before)) return;
-    if (operation !== "CREATE" && !mayDelete(deps.authorizer, request)) {
-      throw refused(request, "cannot set an ownerRef on a resource you can't delete: , <nil>");
-    }
     const held = now.filter((ref) =>
       ref.blockOwnerDeletion === true &&
       !before.some(({ uid, blockOwnerDeletion }) => uid === ref.uid && blockOwnerDeletion === true)
     );
-    if (held.length === 0 || mayFinalize(deps.authorizer, request.user, ANY_OWNER)) return;
-    for (const owner of held) checkHold(deps, request, owner);
+    const { authorizer, served } = deps;
+    const checkEach = (owners: readonly OwnerReference[]): void | Promise<void> => {
+      const checked = inOrder(
+        owners,
+        (owner) =>
+          withDecisions(authorizer, (decide) => checkHold({ decide, served }, request, owner)),
+      );
+      if (checked instanceof Promise) return checked.then(() => {});
+    };
+    const unchecked = withDecisions(authorizer, (decide) => {
+      if (operation !== "CREATE" && !mayDelete(decide, request)) {
+        throw refused(request, "cannot set an ownerRef on a resource you can't delete: , <nil>");
+      }
+      return held.length === 0 || mayFinalize(decide, request.user, ANY_OWNER) ? [] : held;
+    });
+    return unchecked instanceof Promise ? unchecked.then(checkEach) : checkEach(unchecked);
   },
 };
 
@@ -40,10 +51,10 @@ function refused(request: AdmissionRequest, reason: string): Error {
   return rejection(request, reason);
 }
 
-function mayDelete(authorizer: Authorizer, request: AdmissionRequest): boolean {
+function mayDelete(decide: Decide, request: AdmissionRequest): boolean {
   const { user, namespace, name, subresource, resource } = request;
   const { group, plural } = resource;
-  return authorizer.authorize({
+  return decide({
     user,
     verb: "delete",
     group,
@@ -55,7 +66,7 @@ function mayDelete(authorizer: Authorizer, request: AdmissionRequest): boolean {
 }
 
 function checkHold(
-  deps: Pick<Dependencies, "authorizer" | "served">,
+  deps: Pick<Dependencies, "served"> & { readonly decide: Decide },
   request: AdmissionRequest,
   { apiVersion, kind, name }: OwnerReference,
 ): void {
@@ -70,7 +81,7 @@ function checkHold(
   }
   const namespace = resource.namespaced ? request.namespace : "";
   const owner = { group: resource.group, resource: resource.plural, namespace, name };
-  if (mayFinalize(deps.authorizer, request.user, owner)) return;
+  if (mayFinalize(deps.decide, request.user, owner)) return;
   throw refused(
     request,
     "cannot set blockOwnerDeletion if an ownerReference refers to a resource you can't set " +
@@ -78,7 +89,6 @@ function checkHold(
   );
 }
 
-function mayFinalize(authorizer: Authorizer, user: UserInfo, owner: typeof ANY_OWNER): boolean {
-  return authorizer.authorize({ user, verb: "update", subresource: "finalizers", ...owner })
-    .allowed;
+function mayFinalize(decide: Decide, user: UserInfo, owner: typeof ANY_OWNER): boolean {
+  return decide({ user, verb: "update", subresource: "finalizers", ...owner }).allowed;
 }

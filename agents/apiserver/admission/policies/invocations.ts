@@ -4,6 +4,7 @@
  */
 import type { Resource } from "../../../api/resource.ts";
 import { ApiError } from "../../../api/status.ts";
+import { withDecisions } from "../../auth/decisions.ts";
 import { type ConversionDependencies, convertStored } from "../../custom/webhook.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import { serve } from "../../storage/responses.ts";
@@ -100,16 +101,21 @@ export function convertFor<P extends PolicyBase>(
   });
 }
 
-/** The variables of an invocation's expressions, without those that the policy defines. */
-export function invocationBindings<P extends PolicyBase>(
+/**
+ * Calls `evaluate` with the variables of an invocation's expressions, without those that the policy
+ * defines. It must have no effects: it is called again after each wait for an authorization webhook.
+ * @returns a Promise only after such a wait
+ */
+export function withBindings<P extends PolicyBase, T>(
   deps: Pick<Dependencies, "authorizer" | "watchCache">,
   request: AdmissionRequest,
-  { param }: Invocation<P>,
-  shown: Shown,
-): Bindings {
-  return {
-    ...bindingsOf(deps.authorizer, request, shown),
-    params: param === null ? NOTHING : serve(param.resource, param.stored),
-    namespaceObject: namespaceValue(deps.watchCache, request) ?? NOTHING,
-  };
+  { invocation: { param }, shown }: { readonly invocation: Invocation<P>; readonly shown: Shown },
+  evaluate: (bindings: Bindings) => T,
+): T | Promise<T> {
+  const params = param === null ? NOTHING : serve(param.resource, param.stored);
+  const namespaceObject = namespaceValue(deps.watchCache, request) ?? NOTHING;
+  return withDecisions(
+    deps.authorizer,
+    (decide) => evaluate({ ...bindingsOf(decide, request, shown), params, namespaceObject }),
+  );
 }

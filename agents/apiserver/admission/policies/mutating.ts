@@ -15,15 +15,20 @@ import type { PolicyDependencies } from "../../dependencies.ts";
 import { type AdmissionPlugin, beginTurn, endTurn, reinvoke, rejection } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { meetsAll } from "../../expressions/conditions.ts";
-import { lazyVariables, newBudget, OutOfBudget } from "../../expressions/expression.ts";
+import {
+  type Bindings,
+  lazyVariables,
+  newBudget,
+  OutOfBudget,
+} from "../../expressions/expression.ts";
 import { hasOwnKind } from "../matching/request_place.ts";
 import { type Shown, ShownRequest } from "../matching/shown_request.ts";
 import {
   type ConfigProblem,
   convertFor,
   type Invocation,
-  invocationBindings,
   invocationsFor,
+  withBindings,
 } from "./invocations.ts";
 import { compileMutating, mutate, type MutatingPolicy, type Mutation } from "./mutate.ts";
 import { PolicySource } from "./policy.ts";
@@ -65,10 +70,11 @@ async function mutateAll(
       fail(shown);
       continue;
     }
-    const met = meetsAll(
-      policy.conditions,
-      invocationBindings(deps, request, invocation, shown),
-      policy.mayFail,
+    const met = await withBindings(
+      deps,
+      request,
+      { invocation, shown },
+      (seen) => meetsAll(policy.conditions, seen, policy.mayFail),
     );
     if (met.kind === "failed") fail(met.message);
     if (met.kind !== "met") continue;
@@ -76,8 +82,8 @@ async function mutateAll(
     if (round.isSecond && !round.due.has(id)) continue;
     const before = copyJson(request.object!);
     for (const mutation of policy.mutations) {
-      const current = await versions.show(invocation.shown);
-      const next = apply(deps, request, { invocation, mutation, shown: current });
+      const parts = { invocation, mutation, shown: await versions.show(invocation.shown) };
+      const next = await withBindings(deps, request, parts, (seen) => apply(seen, request, parts));
       if (typeof next === "string") fail(next);
       else await versions.take(invocation.shown, next);
     }
@@ -97,7 +103,7 @@ function idOf({ param }: Invocation<MutatingPolicy>): string {
 
 /** @returns the changed object in the version that matched, or why the mutation failed */
 function apply(
-  deps: PolicyDependencies,
+  seen: Bindings,
   request: AdmissionRequest,
   { invocation, mutation, shown }: {
     readonly invocation: Invocation<MutatingPolicy>;
@@ -108,7 +114,6 @@ function apply(
   const { policy } = invocation;
   const { resource, subresource } = request;
   const found = resource.subresources.find((row) => row.name === subresource);
-  const seen = invocationBindings(deps, request, invocation, shown);
   const budget = newBudget();
   const bindings = { ...seen, variables: lazyVariables(policy.variables, seen, budget) };
   try {

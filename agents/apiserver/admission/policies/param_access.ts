@@ -66,9 +66,10 @@ export function policyCauses(
     name: "*",
   };
   return withDecisions(deps.authorizer, (decide): Causes => {
-    if (decide(access).allowed) return [];
-    const detail = `user ${user.name} must have "get" permission on all objects of the ` +
-      `referenced paramKind (kind=${paramKind.kind}, apiVersion=${paramKind.apiVersion})`;
+    const { allowed, error } = decide(access);
+    if (allowed) return [];
+    const detail = error ?? `user ${user.name} must have "get" permission on all objects of the ` +
+        `referenced paramKind (kind=${paramKind.kind}, apiVersion=${paramKind.apiVersion})`;
     return [{ type: "forbidden", path: "spec.paramKind", value: null, detail }];
   });
 }
@@ -98,13 +99,15 @@ function referenceErrors(
   const kind = kindOf(deps.served, paramKind);
   const verb = name === "" ? "list" : "get";
   return withDecisions(deps.authorizer, (decide): Causes => {
-    if (decide({ user, verb, ...kind, namespace, name }).allowed) return [];
+    const { allowed, error } = decide({ user, verb, ...kind, namespace, name });
+    if (allowed) return [];
     const lacks = `user ${user.name} does not have "${verb}" permission`;
     const unknown = (what: string): string =>
       `unable to ${what} to determine minimum required permissions and ${lacks} for all groups, ` +
       "versions and resources";
     let detail = `${lacks} on the object referenced by paramRef`;
-    if (policy === undefined) detail = unknown(`get policy ${policyName}`);
+    if (error !== undefined) detail = `failed to authorize request: ${error}`;
+    else if (policy === undefined) detail = unknown(`get policy ${policyName}`);
     else if (paramKind !== undefined && kind.resource === "*") {
       detail = unknown(`resolve paramKind ${paramKind.apiVersion}, Kind=${paramKind.kind}`);
     }

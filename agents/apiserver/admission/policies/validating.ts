@@ -8,7 +8,7 @@ import {
   validatingAdmissionPolicyBindings,
 } from "../../../api/resources.ts";
 import type { ApiError, StatusReason } from "../../../api/status.ts";
-import type { PolicyDependencies } from "../../dependencies.ts";
+import { inOrder } from "../../auth/decisions.ts";
 import { type AdmissionPlugin, annotate, rejection, warn } from "../admission.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { type Shown, ShownRequest } from "../matching/shown_request.ts";
@@ -16,10 +16,16 @@ import {
   type ConfigProblem,
   convertFor,
   type Invocation,
-  invocationBindings,
   invocationsFor,
+  withBindings,
 } from "./invocations.ts";
-import { compileValidating, type Decision, evaluate, type ValidatingPolicy } from "./evaluate.ts";
+import {
+  compileValidating,
+  type Decision,
+  evaluate,
+  type Evaluation,
+  type ValidatingPolicy,
+} from "./evaluate.ts";
 import { type PolicyBinding, PolicySource } from "./policy.ts";
 
 const FAILURE_KEY = "validation.policy.admission.k8s.io/validation_failure";
@@ -39,13 +45,28 @@ export const validatingPolicies: AdmissionPlugin = {
     const found = invocationsFor(deps, bound, request);
     const versions = new ShownRequest(deps, request);
     const shown = found.invocations.map((one) => convertFor(deps, versions, one));
-    const run = (converted: readonly (Shown | string)[]) =>
-      evaluateAll(deps, request, { ...found, converted });
+    const finish = (results: readonly Result[]) => conclude(request, { ...found, results });
+    const run = (converted: readonly (Shown | string)[]) => {
+      const results = inOrder(found.invocations, (invocation, index): Result | Promise<Result> => {
+        const shown = converted[index];
+        if (typeof shown === "string") return shown;
+        return withBindings(
+          deps,
+          request,
+          { invocation, shown },
+          (seen) => evaluate(invocation.policy, seen),
+        );
+      });
+      return results instanceof Promise ? results.then(finish) : finish(results);
+    };
     return shown.some((one) => one instanceof Promise)
       ? Promise.all(shown).then(run)
       : run(shown as Shown[]);
   },
 };
+
+/** Of an invocation; a string is the reason why its objects could not be converted. */
+type Result = Evaluation | string;
 
 interface Denial {
   readonly policy: ValidatingPolicy;
@@ -55,14 +76,12 @@ interface Denial {
 }
 
 /** Errors: throws ApiError: the first denial. */
-function evaluateAll(
-  deps: PolicyDependencies,
+function conclude(
   request: AdmissionRequest,
-  { invocations, problems, converted }: {
+  { invocations, problems, results }: {
     readonly invocations: readonly Invocation<ValidatingPolicy>[];
     readonly problems: readonly ConfigProblem<ValidatingPolicy>[];
-    /** For each invocation: its objects, or why they could not be converted. */
-    readonly converted: readonly (Shown | string)[];
+    readonly results: readonly Result[];
   },
 ): void {
   const denials: Denial[] = problems.map((problem) => ({ ...problem, reason: "Invalid" }));
@@ -70,12 +89,11 @@ function evaluateAll(
   const audited: object[] = [];
   for (const [index, invocation] of invocations.entries()) {
     const { policy, binding } = invocation;
-    const shown = converted[index];
-    if (typeof shown === "string") {
-      if (!policy.mayFail) denials.push({ policy, binding, message: shown, reason: "Invalid" });
+    const found = results[index];
+    if (typeof found === "string") {
+      if (!policy.mayFail) denials.push({ policy, binding, message: found, reason: "Invalid" });
       continue;
     }
-    const found = evaluate(policy, invocationBindings(deps, request, invocation, shown));
     for (const decision of found.decisions) {
       const deny = () => denials.push({ policy, binding, ...decision });
       act(request, invocation, decision, { deny, audited });

@@ -17,6 +17,7 @@ import {
   pods,
 } from "../../../api/resources.ts";
 import type { Dependencies } from "../../dependencies.ts";
+import type { Decide } from "../../auth/decisions.ts";
 import { cachedObject } from "../../cache/lookup.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 
@@ -97,7 +98,8 @@ export function volumeReason(node: string, { object, old }: AdmissionRequest): s
 export function tokenReason(
   node: string,
   request: AdmissionRequest,
-  deps: Pick<Dependencies, "authorizer" | "watchCache">,
+  deps: Pick<Dependencies, "watchCache">,
+  decide: Decide,
 ): string | null {
   const { operation, subresource, object, namespace } = request;
   if (operation !== "CREATE" || subresource !== "token") return null;
@@ -115,12 +117,13 @@ export function tokenReason(
   if (pod.spec.nodeName !== node) {
     return "node requested token bound to a pod scheduled on a different node";
   }
-  return audienceReason(request, deps, { pod, audiences: audiences ?? [] });
+  return audienceReason(request, deps, decide, { pod, audiences: audiences ?? [] });
 }
 
 function audienceReason(
   request: AdmissionRequest,
-  deps: Pick<Dependencies, "authorizer" | "watchCache">,
+  deps: Pick<Dependencies, "watchCache">,
+  decide: Decide,
   parts: { readonly pod: KubeObject; readonly audiences: readonly string[] },
 ): string | null {
   const { pod, audiences } = parts;
@@ -128,7 +131,7 @@ function audienceReason(
   const [audience = ""] = audiences;
   if (audiencesOf(deps.watchCache, pod).has(audience)) return null;
   const { user, namespace, name } = request;
-  const decision = deps.authorizer.authorize({
+  const decision = decide({
     user,
     verb: "request-serviceaccounts-token-audience",
     group: "",

@@ -9,6 +9,7 @@ import { nodes, pods, serviceAccounts } from "../../../api/resources.ts";
 import type { Pod } from "../../../api/schema/generated/core_v1.ts";
 import { internalError } from "../../../api/status.ts";
 import { MIRROR_ANNOTATION } from "../../auth/authorize.ts";
+import type { Decide } from "../../auth/decisions.ts";
 import { cachedObject } from "../../cache/lookup.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
@@ -19,7 +20,8 @@ const VERB = "request-podcertificate-signer";
 export function podCertificateReason(
   node: string,
   { operation, subresource, namespace, object, user }: AdmissionRequest,
-  deps: Pick<Dependencies, "authorizer" | "watchCache">,
+  deps: Pick<Dependencies, "watchCache">,
+  decide: Decide,
 ): string | null {
   if (operation !== "CREATE") return `unexpected operation ${operation}`;
   if (subresource !== "") return `unexpected subresource ${subresource}`;
@@ -51,7 +53,7 @@ export function podCertificateReason(
     .some(({ podCertificate }) => podCertificate?.signerName === signer);
   // As for audiences of tokens, the name is in the place of the resource.
   const access = { group: "certificates.k8s.io", resource: signer, subresource: "", name: "" };
-  if (isMounted || deps.authorizer.authorize({ ...access, user, verb: VERB, namespace }).allowed) {
+  if (isMounted || decide({ ...access, user, verb: VERB, namespace }).allowed) {
     return null;
   }
   return `${named} has no podCertificate volume of signer ${quote(signer)}, and ${user.name} ` +

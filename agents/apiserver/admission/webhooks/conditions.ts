@@ -2,6 +2,7 @@
  * Checks whether a webhook's rules, selectors and match conditions apply to a request.
  * Source: apiserver's webhook/generic and webhook/matchconditions (v1.36).
  */
+import { withDecisions } from "../../auth/decisions.ts";
 import type { PolicyDependencies } from "../../dependencies.ts";
 import type { AdmissionRequest } from "../../requests/admission_request.ts";
 import { rejection } from "../admission.ts";
@@ -26,7 +27,10 @@ export async function hookWants(
   const shown = await versions.show(resource);
   if (hook.conditions.length === 0) return shown;
   const mayFail = hook.config.failurePolicy === "Ignore";
-  const met = meetsAll(hook.conditions, bindingsOf(deps.authorizer, request, shown), mayFail);
+  const met = await withDecisions(
+    deps.authorizer,
+    (decide) => meetsAll(hook.conditions, bindingsOf(decide, request, shown), mayFail),
+  );
   if (met.kind === "met") return shown;
   if (met.kind === "unmet") return null;
   throw rejection(request, met.message);

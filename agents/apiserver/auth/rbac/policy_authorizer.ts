@@ -74,7 +74,7 @@ export function createPolicyAuthorizer(watchCache: WatchCache): PolicyAuthorizer
   };
   const nodes = (access: AccessAttributes): Decision =>
     nodeOf(access.user) === null ? NO_OPINION : authorizeNode(access, { source, nodeRules });
-  const authorize = (access: AccessAttributes): Decision => {
+  const decide = (access: AccessAttributes): Decision => {
     if (isMaster(access.user)) return ALLOWED;
     const byRole = roleAuthorizer.authorize(access);
     return byRole.allowed || nodeOf(access.user) === null ? byRole : nodes(access);
@@ -82,8 +82,7 @@ export function createPolicyAuthorizer(watchCache: WatchCache): PolicyAuthorizer
   return {
     roles: roleAuthorizer,
     nodes,
-    authorize,
-    decide: authorize,
+    decide,
     rulesFor(user: UserInfo, namespace: string) {
       const rules = isMaster(user)
         ? [EVERYTHING, EVERY_PATH]

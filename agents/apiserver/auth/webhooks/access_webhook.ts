@@ -19,6 +19,7 @@ import {
 } from "../../outgoing/remote_webhook.ts";
 import type { Clock, Log } from "../../interfaces.ts";
 import type { AccessAttributes, Decision } from "../authorize.ts";
+import { type ReviewSpec, specOf, withoutEmpty } from "./review_spec.ts";
 
 export interface AccessWebhookConfig {
   readonly name: string;
@@ -107,32 +108,27 @@ export class AccessWebhook {
     return this.#known.get(
       JSON.stringify(spec),
       () => this.#ask(spec),
-      ({ allowed, isFailure }) => {
+      ({ allowed, error }) => {
         const { authorizedTtlMillis, unauthorizedTtlMillis } = this.#config;
-        if (isFailure) return 0;
+        if (error !== undefined) return 0;
         return allowed ? authorizedTtlMillis : unauthorizedTtlMillis;
       },
     );
-  }
-
-  /** The cached decision, for callers that can't wait. */
-  recall(access: AccessAttributes): Decision {
-    return this.#known.peek(JSON.stringify(specOf(access))) ?? NO_OPINION;
   }
 
   close(): void {
     this.#webhook.close();
   }
 
-  async #ask(spec: Record<string, unknown>): Promise<Decision> {
+  async #ask(spec: ReviewSpec): Promise<Decision> {
     const { timeoutMillis, version } = this.#config;
-    const { groups, ...others } = spec;
+    const { groups, ...others } = withoutEmpty(spec);
     const body = JSON.stringify({
       kind: "SubjectAccessReview",
       apiVersion: `authorization.k8s.io/${version}`,
       metadata: { creationTimestamp: null },
       // The older version's name for groups lacks a letter.
-      spec: version === "v1" ? spec : { ...others, group: groups },
+      spec: { ...others, [version === "v1" ? "groups" : "group"]: groups },
       status: { allowed: false },
     });
     const response = await this.#webhook.ask(body, timeoutMillis, QUICK_RETRIES);
@@ -141,7 +137,9 @@ export class AccessWebhook {
     if (!review.success) return this.#failed("the response is not a SubjectAccessReview");
     const { allowed = false, denied = false, reason } = review.data.status;
     if (allowed && denied) {
-      return this.#failed("webhook subject access review returned both allow and deny response");
+      const message = "webhook subject access review returned both allow and deny response";
+      // The response contains a denial, so the failure policy does not apply.
+      return { ...this.#failed(message), isDenied: true };
     }
     return {
       allowed,
@@ -155,51 +153,8 @@ export class AccessWebhook {
     this.#log("warn", "an authorization webhook failed", { webhook: name, error: message });
     return {
       allowed: false,
-      isFailure: true,
+      error: `authorization webhook ${JSON.stringify(name)} failed: ${message}`,
       ...(failurePolicy === "Deny" ? { isDenied: true } : {}),
     };
   }
-}
-
-/** Absent members are omitted, so that conditions can check for them with `has`. */
-function specOf(access: AccessAttributes): Record<string, unknown> {
-  const { name, groups, uid, extra } = access.user;
-  const subject = {
-    ...(name === "" ? {} : { user: name }),
-    ...(groups.length === 0 ? {} : { groups }),
-    ...(uid ? { uid } : {}),
-    ...(extra ? { extra } : {}),
-  };
-  const { verb } = access;
-  if (access.path !== undefined) {
-    return { nonResourceAttributes: { path: access.path, verb }, ...subject };
-  }
-  const { group, version = "*", resource, subresource, namespace, fieldSelector } = access;
-  const attributes = {
-    namespace,
-    verb,
-    group,
-    version,
-    resource,
-    subresource,
-    name: access.name,
-  };
-  const given = Object.entries(attributes).filter(([, value]) => value !== "");
-  const requirements = requirementsOf(fieldSelector ?? "");
-  return {
-    resourceAttributes: {
-      ...Object.fromEntries(given),
-      ...(requirements.length === 0 ? {} : { fieldSelector: { requirements } }),
-    },
-    ...subject,
-  };
-}
-
-function requirementsOf(selector: string): readonly Record<string, unknown>[] {
-  return selector.split(",").flatMap((part) => {
-    const match = /^([^=!]+)(!=|==?)(.*)$/.exec(part);
-    if (match === null) return [];
-    const [, key, operator, value] = match;
-    return [{ key, operator: operator === "!=" ? "NotIn" : "In", values: [value] }];
-  });
 }

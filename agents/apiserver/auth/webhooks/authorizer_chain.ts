@@ -23,8 +23,6 @@ const NO_OPINION: Decision = { allowed: false };
 interface Link {
   /** Returns a Promise if it has to wait. */
   readonly decide: (access: AccessAttributes) => Decision | Promise<Decision>;
-  /** For callers that can't wait. */
-  readonly recall: (access: AccessAttributes) => Decision;
   readonly close?: () => void;
 }
 
@@ -54,7 +52,6 @@ export function chainAuthorizers(
   return {
     roles: own.roles,
     nodes: own.nodes,
-    authorize: (access) => current.authorize(access),
     decide: (access) => current.decide(access),
     rulesFor: (user, namespace) => current.rulesFor(user, namespace),
     close() {
@@ -88,14 +85,6 @@ function chainOf(
   return {
     roles: own.roles,
     nodes: own.nodes,
-    authorize(access) {
-      if (isMaster(access.user)) return ALLOWED;
-      for (const { recall } of links) {
-        const decision = recall(access);
-        if (decision.allowed || decision.isDenied) return decision;
-      }
-      return NO_OPINION;
-    },
     decide: (access) => isMaster(access.user) ? ALLOWED : decideFrom(0, links, access),
     rulesFor(user: UserInfo, namespace: string) {
       const rules = has("RBAC") || isMaster(user)
@@ -111,49 +100,44 @@ function chainOf(
 }
 
 function linkOf(row: AuthorizerRow, own: PolicyAuthorizer, deps: Deps): Link {
-  const plain = (look: Link["recall"]): Link => ({ decide: look, recall: look });
   switch (row.type) {
     case "Node":
-      return plain((access) => own.nodes(access));
+      return { decide: (access) => own.nodes(access) };
     case "RBAC":
-      return plain((access) => own.roles.authorize(access));
+      return { decide: (access) => own.roles.authorize(access) };
     case "AlwaysAllow":
-      return plain(() => ALLOWED);
+      return { decide: () => ALLOWED };
     case "AlwaysDeny":
-      return plain(() => NO_OPINION);
+      return { decide: () => NO_OPINION };
     case "Webhook": {
       const webhook = new AccessWebhook(row.webhook, deps);
       return {
         decide: (access) => webhook.decide(access),
-        recall: (access) => webhook.recall(access),
         close: () => webhook.close(),
       };
     }
   }
 }
 
-/** The reasons of authorizers without an opinion are joined in the error message. */
+/** @param before the reasons and errors of the earlier authorizers, which had no opinion */
 function decideFrom(
   first: number,
   links: readonly Link[],
   access: AccessAttributes,
-  reasons: readonly string[] = [],
+  before: Decision = NO_OPINION,
 ): Decision | Promise<Decision> {
-  let given = reasons;
-  for (let i = first; i < links.length; i++) {
-    const pending = links[i].decide(access);
-    if (pending instanceof Promise) {
-      return pending.then((decision) => {
-        if (decision.allowed || decision.isDenied) return decision;
-        return decideFrom(i + 1, links, access, withReason(given, decision));
-      });
-    }
-    if (pending.allowed || pending.isDenied) return pending;
-    given = withReason(given, pending);
-  }
-  return given.length === 0 ? NO_OPINION : { allowed: false, reason: given.join("\n") };
+  if (first === links.length) return before;
+  const take = (decision: Decision): Decision | Promise<Decision> =>
+    decision.allowed || decision.isDenied
+      ? decision
+      : decideFrom(first + 1, links, access, joined(before, decision));
+  const pending = links[first].decide(access);
+  return pending instanceof Promise ? pending.then(take) : take(pending);
 }
 
-function withReason(reasons: readonly string[], { reason }: Decision): readonly string[] {
-  return reason === undefined || reason === "" ? reasons : [...reasons, reason];
+function joined(before: Decision, next: Decision): Decision {
+  if (!next.reason && !next.error) return before;
+  const join = (field: "reason" | "error"): string | undefined =>
+    [before[field], next[field]].filter(Boolean).join("\n") || undefined;
+  return { allowed: false, reason: join("reason"), error: join("error") };
 }

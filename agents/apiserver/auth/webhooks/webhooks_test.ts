@@ -3,7 +3,13 @@
  * authorizers, cached results, and failures.
  */
 import assert from "node:assert/strict";
-import { HandClock, type RealApi, startRealApi } from "../../../../tests/fakes/api_server.ts";
+import {
+  HandClock,
+  type RealApi,
+  startRealApi,
+  withApi,
+} from "../../../../tests/fakes/api_server.ts";
+import { grant, ruleOf } from "../../../../tests/fakes/grants.ts";
 import { startWebhookServer, type WebhookServer } from "../../../../tests/fakes/webhook_server.ts";
 import type { WebhookEndpoint } from "../../outgoing/remote_webhook.ts";
 import { type AccessAttributes, AUTHENTICATED_GROUP } from "../authorize.ts";
@@ -146,9 +152,8 @@ Deno.test("authorization webhook: gets all attributes, and allowed is cached lon
     async (hook) => {
       const clock = new HandClock();
       const webhook = new AccessWebhook(accessConfig(hook), { clock, log: noLog });
-      assert.deepEqual(webhook.recall(ASKED), { allowed: false });
       assert.deepEqual(await webhook.decide(ASKED), { allowed: true, reason: "by list" });
-      assert.deepEqual(webhook.recall(ASKED).allowed, true);
+      assert.deepEqual(webhook.decide(ASKED), { allowed: true, reason: "by list" });
       assert.deepEqual(hook.seen[0].request.spec, {
         resourceAttributes: {
           namespace: "default",
@@ -198,12 +203,98 @@ Deno.test("authorization webhook: called if its match conditions hold; an invali
     assert.equal(hook.seen.length, 2);
   }));
 
+Deno.test("authorization webhook: match conditions can read empty fields", () =>
+  withHook(() => text({ status: { allowed: true } }), async (hook) => {
+    const empty = ["namespace", "group", "subresource", "name"];
+    const matchConditions = [
+      ...empty.map((field) => `request.resourceAttributes.${field} == ''`),
+      "request.uid == '' && request.groups == [] && !('k' in request.extra)",
+      "!has(request.resourceAttributes.fieldSelector) && !has(request.nonResourceAttributes)",
+    ];
+    const config = accessConfig(hook, { matchConditions, failurePolicy: "Deny" });
+    const webhook = new AccessWebhook(config, { clock: new HandClock(), log: noLog });
+    const place = { group: "", resource: "nodes", subresource: "", namespace: "", name: "" };
+    const access = { user: { name: "ann", groups: [] }, verb: "list", ...place };
+    const decisions = [await webhook.decide(access), webhook.decide({ ...access, name: "n" })];
+    webhook.close();
+    assert.deepEqual(decisions, [{ allowed: true }, { allowed: false }]);
+    assert.deepEqual(hook.seen[0].request.spec, {
+      resourceAttributes: { verb: "list", version: "*", resource: "nodes" },
+      user: "ann",
+    });
+  }));
+
+const ANN = { name: "ann", groups: [AUTHENTICATED_GROUP] };
+const REVIEWS = "/apis/authorization.k8s.io/v1/subjectaccessreviews";
+
+/** The webhook precedes RBAC, and has the failure policy NoOpinion. */
+function withChain(
+  answer: (document: Json) => Json,
+  run: (api: RealApi, hook: WebhookServer) => Promise<void>,
+): Promise<void> {
+  return withHook(answer, (hook) =>
+    withApi((api) => run(api, hook), {
+      authorizers: [{ type: "Webhook", webhook: accessConfig(hook) }, { type: "RBAC" }],
+    }));
+}
+
+Deno.test("authorization webhook: gets the selectors of requests and reviews", () =>
+  withChain(() => text({ status: { allowed: true } }), async (api, hook) => {
+    const labels = [
+      { key: "a", operator: "In", values: ["1"] },
+      { key: "b", operator: "NotIn", values: ["2", "3"] },
+      { key: "c", operator: "DoesNotExist", values: [] },
+    ];
+    const fields = [{ key: "spec.nodeName", operator: "NotIn", values: ["x,y=z"] }];
+    const selectors = {
+      fieldSelector: { requirements: fields },
+      labelSelector: { requirements: labels },
+    };
+    const query = new URLSearchParams({
+      labelSelector: "a=1,b notin (2,3),!c,d>4",
+      fieldSelector: "spec.nodeName!=x\\,y\\=z",
+    });
+    for (const method of ["GET", "DELETE"]) {
+      const response = await api.ask(method, `${PODS}?${query}`, undefined, { user: ANN });
+      assert.equal(response.status, 200, response.text);
+    }
+    const pods = { namespace: "default", version: "v1", resource: "pods", ...selectors };
+    const invalid = { key: "e,f", operator: "Exists" };
+    const labelSelector = { requirements: [...labels, invalid] };
+    const resourceAttributes = { ...pods, verb: "watch", labelSelector };
+    await api.ask("POST", REVIEWS, { spec: { user: "ann", resourceAttributes } });
+    assert.deepEqual(
+      hook.seen.map(({ request }) => request.spec.resourceAttributes),
+      ["list", "deletecollection", "watch"].map((verb) => ({ ...pods, verb })),
+    );
+  }));
+
+Deno.test("authorizer chain: a response with both allowed and denied rejects the request", () =>
+  withChain(() => text({ status: { allowed: true, denied: true } }), async (api) => {
+    await grant(api, ANN, [ruleOf("", "pods", "list")]);
+    const { status, json } = await api.ask("GET", PODS, undefined, { user: ANN });
+    assert.equal(status, 500);
+    assert.match(json.message, /webhook "w" failed: .* both allow and deny response/);
+  }));
+
+Deno.test("authorizer chain: a webhook's failure is reported unless a later authorizer allows", () =>
+  withChain(() => ({ text: "no json" }), async (api) => {
+    const list = async () => (await api.ask("GET", PODS, undefined, { user: ANN })).status;
+    assert.equal(await list(), 500);
+    const spec = { user: "ann", resourceAttributes: { verb: "list", resource: "pods" } };
+    assert.deepEqual((await api.ask("POST", REVIEWS, { spec })).json.status, {
+      allowed: false,
+      evaluationError: 'authorization webhook "w" failed: the response is not JSON',
+    });
+    await grant(api, ANN, [ruleOf("", "pods", "list")]);
+    assert.equal(await list(), 200);
+  }));
+
 Deno.test("authorization webhook: a failure is no opinion or a denial by failurePolicy, and isn't cached", async () => {
   const responses = [
     [{ status: 500, text: "x" }, 5],
     [{ status: 403, text: "x" }, 1],
     [{ text: "no json" }, 1],
-    [text({ status: { allowed: true, denied: true } }), 1],
   ] as const;
   for (const [response, tries] of responses) {
     await withHook(() => response, async (hook) => {

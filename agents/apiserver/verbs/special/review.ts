@@ -12,7 +12,12 @@ import { STALE_TOKEN, staleTokenNote } from "../../auth/tokens.ts";
 import { madeObject, type VerbResponse } from "../../storage/responses.ts";
 import type { Dependencies, WriteDependencies } from "../../dependencies.ts";
 import { adoptIdentity } from "../create.ts";
-import { reviewProblems, selectorText } from "./review_rules.ts";
+import {
+  fieldSelectorText,
+  labelSelectorText,
+  reviewProblems,
+  type Selector,
+} from "./review_rules.ts";
 
 /** Errors: rejects with ApiError. */
 export async function createReview(
@@ -117,6 +122,7 @@ async function decide(
     allowed: decision.allowed,
     ...(decision.isDenied ? { denied: true } : {}),
     ...(decision.reason ? { reason: decision.reason } : {}),
+    ...(decision.error ? { evaluationError: decision.error } : {}),
   };
 }
 
@@ -124,11 +130,13 @@ async function decide(
 interface ReviewedAccess {
   readonly verb?: string;
   readonly group?: string;
+  readonly version?: string;
   readonly resource?: string;
   readonly subresource?: string;
   readonly namespace?: string;
   readonly name?: string;
-  readonly fieldSelector?: Parameters<typeof selectorText>[0];
+  readonly fieldSelector?: Selector;
+  readonly labelSelector?: Selector;
   readonly path?: string;
 }
 
@@ -137,15 +145,16 @@ function attributesOf(user: UserInfo, spec: Record<string, unknown>): AccessAttr
   if (path) return { user, verb: path.verb ?? "", path: path.path ?? "" };
   const requested = spec.resourceAttributes as ReviewedAccess;
   const { verb = "", group = "", namespace = "", name = "", subresource = "" } = requested;
-  const fieldSelector = selectorText(requested.fieldSelector);
   return {
     user,
     verb,
     group,
+    version: requested.version || undefined,
     resource: requested.resource ?? "",
     subresource,
     namespace,
     name,
-    ...(fieldSelector === "" ? {} : { fieldSelector }),
+    fieldSelector: fieldSelectorText(requested.fieldSelector),
+    labelSelector: labelSelectorText(requested.labelSelector),
   };
 }

@@ -3,15 +3,18 @@
  * Source: pkg/apis/authorization/validation (v1.36).
  */
 import type { KubeObject } from "../../../api/meta.ts";
+import { checkLabelValue, checkQualifiedName } from "../../../api/names.ts";
 import type { FieldError } from "../../../api/resource.ts";
 
-interface Selector {
+interface Requirement {
+  readonly key?: string;
+  readonly operator?: string;
+  readonly values?: readonly string[];
+}
+
+export interface Selector {
   readonly rawSelector?: string;
-  readonly requirements?: readonly {
-    readonly key?: string;
-    readonly operator?: string;
-    readonly values?: readonly string[];
-  }[];
+  readonly requirements?: readonly Requirement[];
 }
 
 /** @param kind SubjectAccessReview, or one of its two variants */
@@ -61,10 +64,31 @@ function checkSelector(problems: FieldError[], at: string, selector: Selector): 
 }
 
 /** The field selector as a list or a watch would have it in its query; "" = none that narrows. */
-export function selectorText(selector: Selector | undefined): string {
-  if (selector?.rawSelector) return selector.rawSelector;
-  // Authorizers only use requirements that select one value of a field.
-  return (selector?.requirements ?? [])
-    .filter(({ operator, values }) => operator === "In" && values?.length === 1)
-    .map(({ key, values }) => `${key}=${values![0]}`).join(",");
+export function fieldSelectorText(selector: Selector | undefined): string {
+  return selectorText(selector, ({ key, operator, values = [] }) => {
+    if (values.length !== 1 || (operator !== "In" && operator !== "NotIn")) return undefined;
+    return `${key}${operator === "In" ? "=" : "!="}${values[0].replace(/[\\,=]/g, "\\$&")}`;
+  });
+}
+
+export function labelSelectorText(selector: Selector | undefined): string {
+  return selectorText(selector, ({ key = "", operator, values = [] }) => {
+    const isValid = checkQualifiedName(key).length === 0 &&
+      values.every((value) => checkLabelValue(value).length === 0);
+    if (!isValid) return undefined;
+    if (values.length === 0) {
+      return operator === "Exists" ? key : operator === "DoesNotExist" ? `!${key}` : undefined;
+    }
+    if (operator !== "In" && operator !== "NotIn") return undefined;
+    return `${key} ${operator.toLowerCase()} (${values.join(",")})`;
+  });
+}
+
+/** @param format undefined omits a requirement, so that the review asks for more */
+function selectorText(
+  selector: Selector | undefined,
+  format: (requirement: Requirement) => string | undefined,
+): string {
+  return selector?.rawSelector ||
+    (selector?.requirements ?? []).flatMap((one) => format(one) ?? []).join(",");
 }
