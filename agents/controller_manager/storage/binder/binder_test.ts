@@ -360,12 +360,27 @@ Deno.test("a recycled volume is emptied by a pod before another claim can use it
   assert.equal((await client.get<KubeObject>(pods, place)).status, undefined, "a new pod");
   const [{ metadata, spec }] = world.api.all("persistentvolumes");
   await client.update(persistentVolumes, {
-    metadata: { ...metadata, annotations: { [OURS]: "yes" } },
+    metadata: { ...metadata, annotations: { ...metadata.annotations, [OURS]: "yes" } },
     spec,
   });
   await end("Succeeded");
   assert.equal(describe(world), "v Available");
   assert.equal(world.api.all("pods").length, 0);
+});
+
+Deno.test("a user's pod with the recycler's name and annotation does not free a volume", async () => {
+  const volume = { of: "gone~", phase: "Released", persistentVolumeReclaimPolicy: "Recycle" };
+  const world = await make({ volumes: { v: volume } });
+  const [{ spec: { claimRef } }] = world.api.all("persistentvolumes");
+  const annotations = { "balsa/released-claim": claimRef.uid };
+  await world.api.client().create(pods, {
+    metadata: { namespace: "default", name: "recycler-for-v", annotations },
+    spec: { containers: [{ name: "idle", image: "busybox" }] },
+    status: { phase: "Succeeded" },
+  });
+  await world.settle();
+  assert.equal(describe(world), "v Released gone");
+  assert.equal(world.api.all("pods")[0].spec.containers[0].name, "pv-recycler");
 });
 
 Deno.test("a volume stays bound to a claim that the informer does not list yet", async () => {

@@ -5,10 +5,10 @@
  */
 import type { KubeObject } from "../../../api/meta.ts";
 import { unitsOf } from "../../../api/quantity.ts";
-import { persistentVolumeClaims, pods } from "../../../api/resources.ts";
+import { persistentVolumeClaims, persistentVolumes, pods } from "../../../api/resources.ts";
 import { parseMillis } from "../../../api/time.ts";
 import type { PersistentVolume, Pod } from "../../../api/types.ts";
-import type { Action, PlanInput } from "../../../runtime/controller.ts";
+import type { Action, Call, PlanInput } from "../../../runtime/controller.ts";
 import { BY_CLAIM, isShutDown } from "../pod_claims.ts";
 import { failVolume, unbind } from "./writes.ts";
 import { inOrder } from "../../../runtime/in_order.ts";
@@ -20,6 +20,8 @@ const SCRUB = "test -e /scrub && find /scrub -mindepth 1 -delete && " +
   'test -z "$(ls -A /scrub)" || exit 1';
 /** On the pod: uid of the claim whose data it removes. */
 const RELEASED_CLAIM = "balsa/released-claim";
+/** On the volume: uid of its recycler. Users of `default` can create a pod of that name, too. */
+const RECYCLER = "balsa/recycler-pod";
 const GIB = 2 ** 30;
 const SECONDS_PER_GIB = 30;
 const LEAST_SECONDS = { hostPath: 60, nfs: 300 } as const;
@@ -49,10 +51,12 @@ export function planRecycling(volume: PersistentVolume, { view, nowMillis }: Pla
     return failVolume(volume, "VolumeFailedRecycle", "No recycler plugin found for the volume!");
   }
   const pod = view.get<Pod>(pods, { namespace: NAMESPACE, name: wanted.metadata.name! });
-  if (pod === undefined) return [{ kind: "create", resource: pods, object: wanted }];
+  if (pod === undefined) return [start(volume, wanted)];
   if (pod.metadata.deletionTimestamp !== undefined) return [];
   const remove: Action = { kind: "delete", resource: pods, object: pod };
-  if (pod.metadata.annotations?.[RELEASED_CLAIM] !== claimRef!.uid) return [remove];
+  const isOurs = pod.metadata.uid === volume.metadata.annotations?.[RECYCLER] &&
+    pod.metadata.annotations?.[RELEASED_CLAIM] === claimRef!.uid;
+  if (!isOurs) return [remove];
   switch (pod.status?.phase) {
     case "Succeeded":
       // Without the pod the volume is emptied again, should the last step fail.
@@ -67,6 +71,21 @@ export function planRecycling(volume: PersistentVolume, { view, nowMillis }: Pla
     default:
       return [];
   }
+}
+
+/** The controller's `call` creates the pod. */
+function start({ metadata: { name, uid } }: PersistentVolume, pod: KubeObject): Action {
+  const call: Call<KubeObject, Pod> = {
+    kind: "call",
+    request: pod,
+    next: ({ metadata }) => [{
+      kind: "patch",
+      resource: persistentVolumes,
+      place: { name: name! },
+      body: { metadata: { uid, annotations: { [RECYCLER]: metadata.uid } } },
+    }],
+  };
+  return call as Call;
 }
 
 /** @returns undefined if volumes of this kind can't be emptied by a pod */

@@ -60,6 +60,7 @@ export const volumeBinder: Controller = {
     },
   ],
   plan: planVolumeBinder,
+  call: (recycler, client) => client.create(pods, recycler as KubeObject),
 };
 
 export function planVolumeBinder(key: string, input: PlanInput): Action[] {
