@@ -10,6 +10,7 @@ import { nodes, services } from "../../api/resources.ts";
 import type { LoadBalancerIngress, Node, Service } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Call, Controller, PlanInput, View } from "../../runtime/controller.ts";
+import { allNamespaces } from "../../runtime/reach.ts";
 import { patchStatus } from "../../runtime/status_write.ts";
 import type { BalancerRequest, LoadBalancers } from "./provider.ts";
 import { inOrder } from "../../runtime/in_order.ts";
@@ -28,6 +29,8 @@ export function loadBalancerController(balancers: LoadBalancers): Controller {
   return {
     name: "service-controller",
     workers: 1,
+    // The Services of all namespaces share the addresses and ports.
+    namespaceOf: allNamespaces,
     retries: { baseMillis: 5_000, maxMillis: 300_000, perSecond: Infinity },
     watches: [
       {
