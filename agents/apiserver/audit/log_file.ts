@@ -51,6 +51,8 @@ const AS_THEY_COME: BatchOptions = {
 };
 const DEFAULT_MEGABYTES = 100;
 const RETRY_MILLIS = 60_000;
+/** A check of the path costs as much as a write, so writes within this time share one. */
+const CHECK_MILLIS = 10;
 const DAY_MILLIS = 86_400_000;
 const encoder = new TextEncoder();
 
@@ -135,7 +137,7 @@ class LogBackend implements AuditBackend {
 
 /**
  * A file that is put aside when it is full. Other programs can move, delete, truncate or replace it
- * at any time, so each write starts from what is at the path.
+ * at any time, so a write first checks what is at the path.
  */
 class TurnedFile implements Target {
   readonly #options: AuditLogOptions;
@@ -145,6 +147,9 @@ class TurnedFile implements Target {
   #file: Deno.FsFile | null = null;
   /** The last known state of the open file. */
   #info: Deno.FileInfo | null = null;
+  /** Includes the writes since `#info` was read. */
+  #size = 0;
+  #checkedMillis = -Infinity;
   #nextTurnMillis = -Infinity;
   /** Rotated files are compressed and removed one at a time. */
   #tidied: Promise<void> = Promise.resolve();
@@ -166,6 +171,7 @@ class TurnedFile implements Target {
     this.#file = file;
     if (isNew && this.#info !== null) await copyAccess(this.#info, path, this.#log);
     const info = this.#info = await file.stat();
+    this.#size = info.size;
     if (info.isFile && (info.mode ?? 0) & 0o004) {
       this.#log("warn", "all users of this machine can read the audit log; use chmod o-r", {
         path,
@@ -174,12 +180,18 @@ class TurnedFile implements Target {
   }
 
   async append(bytes: Uint8Array): Promise<void> {
+    const isFull = () => this.#size > 0 && this.#size + bytes.length > this.#limitBytes;
+    const nowMillis = this.#clock.nowMillis();
+    const isDue = Math.abs(nowMillis - this.#checkedMillis) >= CHECK_MILLIS;
     // A pipe or a device is not rotated.
-    if (this.#info!.isFile && await this.#follow()) {
-      const { size } = this.#info!;
-      if (size > 0 && size + bytes.length > this.#limitBytes) await this.#tryTurn();
+    if (this.#info!.isFile && (isDue || isFull())) {
+      // After a failed check, no write must succeed without another one.
+      this.#checkedMillis = -Infinity;
+      if (await this.#follow() && isFull()) await this.#tryTurn();
+      this.#checkedMillis = nowMillis;
     }
     for (let at = 0; at < bytes.length;) at += await this.#file!.write(bytes.subarray(at));
+    this.#size += bytes.length;
   }
 
   async close(): Promise<void> {
@@ -198,6 +210,7 @@ class TurnedFile implements Target {
     const found = await statOf(path);
     if (found !== null && found.ino === this.#info!.ino && found.dev === this.#info!.dev) {
       this.#info = found;
+      this.#size = found.size;
       return true;
     }
     try {
