@@ -68,6 +68,7 @@ export class PerformContexts {
       mountVolume: (plugin, work) => metrics.mountVolume(plugin, work),
       mountForFiles: this.#config.mountForFiles,
       runsPrograms: this.#config.programs !== undefined,
+      warn: (reason, message) => events.record({ about: pod, type: "Warning", reason, message }),
       onDiskVolume: ({ name }) => {
         const message = `Volume "${name}" is on the node's disk, because it was set up without a ` +
           "tmpfs; recreate the pod to move it to memory";

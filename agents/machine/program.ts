@@ -7,13 +7,13 @@ const PACKAGES: Readonly<Record<string, string>> = {
   busctl: "systemd",
   ctr: "containerd",
   du: "coreutils",
-  find: "findutils",
   ip: "iproute2",
   "mkfs.ext4": "e2fsprogs",
   "mkfs.xfs": "xfsprogs",
   mount: "mount",
   nft: "nftables",
   "systemd-notify": "systemd",
+  stat: "coreutils",
   sysctl: "procps",
   umount: "mount",
   wg: "wireguard-tools",
@@ -38,19 +38,24 @@ export interface Finished {
  * @param words the program and its arguments, visible to every user of the machine
  * @param stdin input of the program, not visible to other users
  * @param env variables in addition to those of this process
+ * @param signal kills the program and those that it has started
  * Errors: rejects if this machine has no such program, or this process lacks permission to run it.
  */
 export async function runProgram(
   words: readonly string[],
   stdin = "",
   env: Record<string, string> = {},
+  signal?: AbortSignal,
 ): Promise<Finished> {
   const [program, ...args] = words;
   const child = spawn(program, args, env);
+  const kill = () => killGroup(child.pid);
+  signal?.addEventListener("abort", kill);
   const writer = child.stdin.getWriter();
   const written = writer.write(new TextEncoder().encode(stdin)).then(() => writer.close());
   // The program can exit before it has read all input; then its own message has the reason.
   const [output] = await Promise.all([child.output(), written.catch(() => {})]);
+  signal?.removeEventListener("abort", kill);
   const [stdout, stderr] = [output.stdout, output.stderr].map((bytes) =>
     new TextDecoder().decode(bytes).trim()
   );
@@ -69,6 +74,15 @@ export async function mustRun(words: readonly string[], stdin = ""): Promise<str
   }
   if (!success) throw new Error(stderr || `${words[0]} exited with code ${code}`);
   return stdout;
+}
+
+/** A detached program leads a process group. */
+function killGroup(pid: number): void {
+  try {
+    Deno.kill(-pid, "SIGKILL");
+  } catch {
+    // It has just ended.
+  }
 }
 
 function spawn(program: string, args: string[], env: Record<string, string>): Deno.ChildProcess {

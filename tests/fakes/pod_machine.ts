@@ -106,6 +106,7 @@ export class PodMachine implements AsyncDisposable {
         read: () => Promise.reject(new Error("no claims")),
         directoryOf: () => Promise.reject(new Error("no claims")),
         noteGrowth: () => Promise.resolve(),
+        usersOf: () => [],
       },
       csi: NO_CSI,
       mountForFiles: () => Promise.resolve(true),

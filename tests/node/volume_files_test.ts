@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { diskUse } from "../../agents/kubelet/pressure/disk_use.ts";
 import { giveToGroup } from "../../agents/kubelet/volumes/ownership.ts";
 import { MountedError, removeTree } from "../../agents/kubelet/volumes/remove_tree.ts";
+import { inPrivateMounts } from "../system/private_mounts.ts";
 import { systemTest } from "../system/tools.ts";
 
 const GROUP = 12_345;
@@ -71,4 +72,57 @@ systemTest("mounts in a pod's directory are neither entered nor removed", ["root
   assert.equal(await Deno.readTextFile(join(directory, "data/file")), "precious\n");
   assert.match(new MountedError("/a").message, /\/a is a mount point/);
   await Deno.remove(directory, { recursive: true });
+});
+
+systemTest(
+  "a clean-up unmounts only volumes, and teardown keeps a mounted disk",
+  ["root"],
+  async () => {
+    const pod = "disk/pods/0b1f6d3e-52c1-4c7a-9d0e-3f2a1b4c5d6e/volumes/v";
+    const staged = "disk/plugins/kubernetes.io/csi/d/0/globalmount";
+    const output = await inPrivateMounts(
+      `mkdir -p data disk/nas disk/store disk/pki ${pod} ${staged}; echo precious > data/file
+    for path in disk/nas ${pod} ${staged}; do mount --bind data $path; done
+    mount -t tmpfs none disk/store; touch disk/store/file
+    program; find data disk -type f | sort`,
+      `import { removeFiles, unmountVolumes } from "@/agents/operations/install/node_files.ts";
+    import { deleteData } from "@/agents/operations/install/setup/data_files.ts";
+    await removeFiles("disk", new Set()).catch(({ name }) => console.log(name));
+    console.log(await unmountVolumes("disk"));
+    await removeFiles("disk", new Set());
+    console.log((await deleteData("disk")).join());`,
+    );
+    assert.deepEqual(output.trim().split("\n"), [
+      ...["MountedError", "2 mounts removed below disk", "nas,store"],
+      ...["data/file", "disk/nas/file", "disk/store/file"],
+    ]);
+  },
+);
+
+systemTest(
+  "fsGroup continues after files that can't be changed, and reports them",
+  ["root"],
+  async () => {
+    const output = await inPrivateMounts(
+      `mkdir -p volume/.snapshot volume/z snapshot; touch snapshot/old volume/a volume/z/b
+    mount --bind -o ro snapshot volume/.snapshot
+    program; stat -c %g volume volume/a volume/z/b snapshot/old`,
+      `import { giveToPod } from "@/agents/kubelet/volumes/ownership.ts";
+    const pod = { spec: { securityContext: { fsGroup: ${GROUP} } } };
+    await giveToPod("volume", pod, { isReadOnly: false }, { warn: console.log });`,
+    );
+    assert.match(output, /^FailedToApplyFSGroup fsGroup 12345 can't be applied to 2 files .*EROFS/);
+    assert.deepEqual(output.trim().split("\n").slice(1).map(Number), [GROUP, GROUP, GROUP, 0]);
+  },
+);
+
+systemTest("a subPath whose file system is dead or hangs is unmounted", ["root"], async () => {
+  const [dead, hanging] = ["dead", "hanging"].map((name) => `pod/volume-subpaths/${name}/c/0`);
+  const output = await inPrivateMounts(
+    `mkdir -p ${dead} ${hanging}; hang ${dead}; exec 9>&-; hang ${hanging}
+    program; ls -A pod; grep -c "$PWD" /proc/self/mountinfo || true`,
+    `import { unmountParts } from "@/agents/kubelet/volumes/sub_path.ts";
+    await unmountParts("pod");`,
+  );
+  assert.equal(output, "0\n");
 });

@@ -2,7 +2,6 @@
  * Variables from a file that a container has written into one of its pod's volumes.
  * Source: pkg/kubelet/util/env (v1.36): shell syntax, with all values in single quotes.
  */
-import { closeSync, fstatSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { namesOfPart, openPart } from "../volumes/sub_path.ts";
@@ -40,13 +39,13 @@ export async function readVolumeFile(volumePath: string, path: string): Promise<
   const isThere = await Deno.stat(join(volumePath, path)).then(() => true, () => false);
   if (!isThere) return null;
   const base = await Deno.realPath(volumePath);
-  const part = openPart(base, await namesOfPart(base, path));
+  const part = await openPart(base, await namesOfPart(base, path));
   try {
-    const found = fstatSync(part);
+    const found = await part.stat();
     if (!found.isFile()) throw new Error(`${path} is not a file`);
     if (found.size > MAX_BYTES) throw new Error(`${path} has more than 1 MiB`);
-    return await readFile(`/proc/self/fd/${part}`, "utf8");
+    return await readFile(`/proc/self/fd/${part.fd}`, "utf8");
   } finally {
-    closeSync(part);
+    await part.close();
   }
 }

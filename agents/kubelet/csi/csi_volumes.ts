@@ -10,7 +10,7 @@ import { csiDrivers, secrets } from "../../api/resources.ts";
 import { textData } from "../container_config/environment.ts";
 import { KeyedQueue } from "../keyed_queue.ts";
 import { settleAll } from "../try_each.ts";
-import { giveToPod } from "../volumes/ownership.ts";
+import { giveToPod, type OwnershipContext } from "../volumes/ownership.ts";
 import { namesIn, removeTree } from "../volumes/remove_tree.ts";
 import { type AttachmentOptions, findAttachment, orNull, waitForAttachment } from "./attachment.ts";
 import type { CsiDrivers, Driver } from "./drivers.ts";
@@ -43,14 +43,12 @@ interface Place {
   readonly directory: string;
 }
 
-interface PodContext {
+interface PodContext extends OwnershipContext {
   /** A token of the pod's service account. */
   readonly token: (
     pod: Pod,
     request: { readonly audience?: string; readonly expirationSeconds: number },
   ) => Promise<{ readonly token: string }>;
-  /** Aborted when the pod no longer needs the volume. */
-  readonly signal?: AbortSignal;
 }
 
 export interface CsiOptions extends AttachmentOptions {
@@ -281,7 +279,7 @@ export class CsiVolumes {
     await this.#publish(mounting, publishContext, context);
     if (driver.capabilities.has(MOUNTS_FOR_GROUP)) return;
     if (!givesToGroup(volume, object?.spec.fsGroupPolicy)) return;
-    await giveToPod(join(directory, "mount"), pod, { isReadOnly: volume.isReadOnly });
+    await giveToPod(join(directory, "mount"), pod, { isReadOnly: volume.isReadOnly }, context);
   }
 
   async #stage(

@@ -1,40 +1,47 @@
-/** Measures the disk usage of files. */
+/** Measures the disk usage of files. A file with several hard links counts once. */
 import { join } from "node:path";
 import { runProgram } from "../../machine/program.ts";
-import { isInexact, isTooDeep } from "../volumes/inexact_name.ts";
+import { isInexact } from "../volumes/inexact_name.ts";
 
 /**
  * The block size of stat(2), regardless of the disk's.
  * Source: stat(2).
  */
 const BLOCK_BYTES = 512;
+/** For more files, starting du(1) costs less, and it does not use this thread. */
+const FEW_FILES = 16;
 
-/** Disk usage of a file, or of a directory without its mounts; 0 if it does not exist. */
+/**
+ * Disk usage of a file, or of a directory without its mounts; 0 if it does not exist.
+ * Errors: rejects if this machine has no du(1).
+ */
 export async function diskUse(path: string): Promise<number> {
   const info = await Deno.lstat(path).catch(() => null);
-  return info === null ? 0 : await measure(path, info, info.dev);
+  return info === null ? 0 : await measureFew(path, info.dev) ?? await measureByProgram(path);
 }
 
-async function measure(path: string, info: Deno.FileInfo, device: number): Promise<number> {
-  if (info.dev !== device) return 0;
-  let bytes = (info.blocks ?? 0) * BLOCK_BYTES;
-  if (!info.isDirectory) return bytes;
-  const entries = await Array.fromAsync(Deno.readDir(path)).catch(() => []);
-  if (isTooDeep(path) || entries.some(({ name }) => isInexact(name))) {
-    return await measureByProgram(path) ?? bytes;
-  }
-  for (const { name } of entries) {
-    const inner = join(path, name);
+/** @returns null if there are more files */
+async function measureFew(root: string, device: number): Promise<number | null> {
+  const paths = [root];
+  /** By inode. */
+  const blocks = new Map<number | null, number>();
+  for (const path of paths) {
     // Containers remove files meanwhile.
-    const innerInfo = await Deno.lstat(inner).catch(() => null);
-    if (innerInfo !== null) bytes += await measure(inner, innerInfo, device);
+    const info = await Deno.lstat(path).catch(() => null);
+    if (info?.dev !== device) continue;
+    blocks.set(info.ino, info.blocks ?? 0);
+    if (!info.isDirectory) continue;
+    // Deno reads a whole directory in one call; its size shows that it has many entries.
+    if (info.size > 4096) return null;
+    for (const { name } of await Array.fromAsync(Deno.readDir(path)).catch(() => [])) {
+      if (isInexact(name) || paths.push(join(path, name)) > FEW_FILES) return null;
+    }
   }
-  return bytes;
+  return blocks.values().reduce((sum, count) => sum + count * BLOCK_BYTES, 0);
 }
 
-/** @returns null if du(1) fails, as it does where files are removed meanwhile */
-async function measureByProgram(path: string): Promise<number | null> {
-  const { stdout } = await runProgram(["du", "-skx", path]);
-  const kibibytes = parseInt(stdout);
-  return Number.isNaN(kibibytes) ? null : kibibytes * 1024;
+/** du(1) follows no link, and prints its total also if files are removed meanwhile. */
+async function measureByProgram(path: string): Promise<number> {
+  const { stdout } = await runProgram(["du", "-skx", "--", path]);
+  return (parseInt(stdout) || 0) * 1024;
 }

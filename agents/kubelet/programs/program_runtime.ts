@@ -132,6 +132,7 @@ export class ProgramRuntime implements ContainerRuntime {
     };
     try {
       const process = new SandboxedProcess({ program, config, logPath, sharesVolumes, ...files });
+      await process.prepare();
       this.#runs.set(id, { container, program, process, pod });
     } catch (error) {
       await this.removeContainer(id);

@@ -86,7 +86,7 @@ Deno.test("a mount point is not created through a link in a volume", async () =>
   await Deno.symlink(outside, join(volume, "link"));
   const mounts = ["/a", "/a/link/b"].map((containerPath) => ({ containerPath, hostPath: volume }));
   const input = { ...inputOf({ mounts }), root: join(directory, "top"), logPath: "" };
-  assert.throws(() => new SandboxedProcess(input), /link/);
+  await assert.rejects(new SandboxedProcess(input).prepare(), /link/);
   assert.deepEqual([...Deno.readDirSync(outside)], []);
   await Deno.remove(directory, { recursive: true });
 });

@@ -1,6 +1,6 @@
 /** One run of a local program: its root directory, its process and its log. */
 import { Buffer } from "node:buffer";
-import { closeSync, existsSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { runProgram } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -45,7 +45,7 @@ export class SandboxedProcess {
   #ended: Promise<number> = Promise.resolve(0);
   #isKilled = false;
 
-  /** Creates the root directory. Errors: throws as `planSandbox`, or for a link in a volume. */
+  /** Errors: throws as `planSandbox`. */
   constructor(input: ProcessInput) {
     this.#input = input;
     const systemPaths = SYSTEM_PATHS.filter(existsSync);
@@ -55,7 +55,11 @@ export class SandboxedProcess {
       return mountsBelow(real, mountinfo).map((below) => join(path, relative(real, below)));
     });
     this.#plan = planSandbox({ ...input, systemPaths, systemMounts });
-    makeMountPoints(input.root, this.#plan);
+  }
+
+  /** Creates the root directory. Errors: rejects for a link in a volume. */
+  prepare(): Promise<void> {
+    return makeMountPoints(this.#input.root, this.#plan);
   }
 
   /** As this machine sees it; null = the program does not run. */
@@ -126,7 +130,7 @@ function logLines(chunk: Uint8Array, prefix: string): Uint8Array {
   return Buffer.concat(parts);
 }
 
-function makeMountPoints(root: string, { mounts, workingDir }: SandboxPlan): void {
+async function makeMountPoints(root: string, { mounts, workingDir }: SandboxPlan): Promise<void> {
   const outerOf = (path: string, before: number) =>
     mounts.slice(0, before).findLast((one) => isWithin(path, one.containerPath));
   for (const [at, { containerPath, hostPath }] of mounts.entries()) {
@@ -134,7 +138,8 @@ function makeMountPoints(root: string, { mounts, workingDir }: SandboxPlan): voi
     const path = join(root, containerPath);
     if (outer !== undefined) {
       // An earlier run can have left links in the outer volume.
-      closeSync(openPart(outer.hostPath, relative(outer.containerPath, containerPath).split("/")));
+      const names = relative(outer.containerPath, containerPath).split("/");
+      await (await openPart(outer.hostPath, names)).close();
     } else if (Deno.statSync(hostPath).isDirectory) Deno.mkdirSync(path, { recursive: true });
     else {
       Deno.mkdirSync(dirname(path), { recursive: true });

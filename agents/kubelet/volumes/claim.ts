@@ -11,6 +11,7 @@ import type {
   PersistentVolumeClaimVolumeSource,
 } from "../../api/types.ts";
 import { type CsiVolume, persistentVolume } from "../csi/mount_request.ts";
+import { KeyedQueue } from "../keyed_queue.ts";
 import { checkVolumeMode, localDevice } from "./block_devices.ts";
 import { type BoundClaim, type ClaimQuestion, growthOf } from "./claimed_volumes.ts";
 import type { MountedImage, PodVolume, RenewAt, VolumeContext, VolumeKind } from "./contract.ts";
@@ -18,16 +19,18 @@ import { REPEAT_MILLIS } from "./csi.ts";
 import { mountDevice } from "./device_mount.ts";
 import { hostPath } from "./host_path.ts";
 import { giveToPod } from "./ownership.ts";
-import { partsDirectory } from "./sub_path.ts";
+import { ownMountPoint } from "./sub_path.ts";
 
 type ClaimVolume = PodVolume<Partial<PersistentVolumeClaimVolumeSource> & EphemeralVolumeSource>;
+
+/** Of two pods that start together, the second sees the first. By the name of the volume. */
+const givings = new KeyedQueue();
 
 export const persistentVolumeClaim: VolumeKind<ClaimVolume["source"]> = {
   name: "persistentVolumeClaim",
   setUp,
   refresh,
   needsLabel,
-  tearDown,
 };
 
 export const ephemeral: typeof persistentVolumeClaim = {
@@ -42,7 +45,7 @@ function claimOf({ name, pod, source }: ClaimVolume): ClaimQuestion {
 }
 
 async function setUp(volume: ClaimVolume, context: VolumeContext): Promise<string | MountedImage> {
-  const { pod, source } = volume;
+  const { pod } = volume;
   const isFirst = context.renew === undefined;
   const bound = await context.claims[isFirst ? "read" : "find"](pod, claimOf(volume));
   const found = bound.volume;
@@ -67,7 +70,7 @@ async function setUp(volume: ClaimVolume, context: VolumeContext): Promise<strin
     ? await context.claims.directoryOf(found)
     : await localDirectory(volume, found, context);
   if (!(await Deno.stat(path)).isDirectory) throw new Error(`${path} is not a directory`);
-  if (source.readOnly !== true) await giveOnce(path, volume);
+  await givings.run(found.metadata.name!, () => giveOnce(path, volume, bound, context));
   return path;
 }
 
@@ -87,22 +90,42 @@ async function localDirectory(
 ): Promise<string> {
   const { path } = found.spec.local!;
   if (!(await Deno.stat(path)).isBlockDevice) return path;
-  // It is unmounted with the pod's subPaths. No container can have this name.
-  const target = join(
-    partsDirectory(join(root, "pods", String(pod.metadata.uid))),
-    name,
-    "_device",
-    "0",
-  );
+  const target = ownMountPoint(join(root, "pods", String(pod.metadata.uid)), name, "device");
   await mountDevice(await Deno.realPath(path), target, found, source.readOnly === true);
   return target;
 }
 
-/** An entry at the volume's path in the pod's directory shows that fsGroup was applied. */
-async function giveOnce(path: string, { directory, pod }: ClaimVolume): Promise<void> {
-  if (await Deno.stat(directory).then(() => true, () => false)) return;
-  // The administrator's path can be a link, unlike the files below it.
-  await giveToPod(await Deno.realPath(path), pod, { isReadOnly: false });
+/**
+ * Applies `fsGroup` unless another pod has the volume, which would lose its access. An entry at the
+ * volume's path in a pod's directory shows that the pod has it.
+ * Source: SetUpAt of pkg/volume/local (v1.36).
+ */
+async function giveOnce(
+  path: string,
+  { directory, pod, source }: ClaimVolume,
+  { claim, volume }: BoundClaim,
+  context: VolumeContext,
+): Promise<void> {
+  const exists = (entry: string) => Deno.stat(entry).then(() => true, () => false);
+  if (await exists(directory)) return;
+  const group = source.readOnly ? undefined : pod.spec.securityContext?.fsGroup;
+  if (group !== undefined) {
+    const entries = context.claims.usersOf(claim)
+      .filter((user) => user.pod.metadata.uid !== pod.metadata.uid)
+      .map((user) =>
+        join(context.root, "pods", String(user.pod.metadata.uid), "volumes", user.name)
+      );
+    const { gid } = await Deno.stat(path);
+    if (!(await Promise.all(entries.map(exists))).includes(true)) {
+      // The administrator's path can be a link, unlike the files below it.
+      await giveToPod(await Deno.realPath(path), pod, { isReadOnly: false }, context);
+    } else if (gid !== group) {
+      context.warn?.(
+        "AlreadyMountedVolume",
+        `fsGroup ${group} is not applied: another pod uses volume ${volume.metadata.name}, which has the group ${gid}`,
+      );
+    }
+  }
   await Deno.mkdir(directory);
 }
 
@@ -116,10 +139,6 @@ async function needsLabel(volume: ClaimVolume, { claims, csi }: VolumeContext): 
   if (volume.source.readOnly || spec.csi?.readOnly) return false;
   if (spec.csi !== undefined) return await csi.storesLabels(volume);
   return spec.local !== undefined || directoryNodeOf(found) !== undefined;
-}
-
-function tearDown({ directory, pod }: ClaimVolume, { csi }: VolumeContext): Promise<void> {
-  return csi.takeDown(directory, String(pod.metadata.uid));
 }
 
 function driverVolume({ source }: ClaimVolume, found: PersistentVolume): CsiVolume {

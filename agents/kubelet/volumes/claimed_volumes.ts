@@ -3,6 +3,7 @@
  * is deleted only when the API server requires it, and never while a pod of this node uses it.
  */
 import { dirname, join } from "node:path";
+import { claimNameOf } from "../../api/kinds/pod/claims.ts";
 import {
   directoryNodeOf,
   finalizersOf,
@@ -40,11 +41,16 @@ export class ClaimedVolumes {
   readonly #bound = new Map<string, Map<string, BoundClaim>>();
   readonly #client: Client;
   readonly #directory: string;
+  readonly #pods: () => readonly Pod[];
   /** Names of volumes whose objects still have the finalizer for the directory. */
   readonly #missing = new Set<string>();
 
-  /** @param directory directory of this node's volumes, each with the name of its volume */
-  constructor(client: Client, directory: string) {
+  /**
+   * @param directory directory of this node's volumes, each with the name of its volume
+   * @param pods those of this node that have not ended
+   */
+  constructor(client: Client, directory: string, pods: () => readonly Pod[] = () => []) {
+    this.#pods = pods;
     this.#client = client;
     this.#directory = directory;
   }
@@ -81,6 +87,15 @@ export class ClaimedVolumes {
     }
     ofPod.set(name, { claim, volume });
     return { claim, volume };
+  }
+
+  /** The pods of this node that have a claim and have not ended, with their names for it. */
+  usersOf({ metadata }: PersistentVolumeClaim): { readonly pod: Pod; readonly name: string }[] {
+    return this.#pods().filter((pod) => pod.metadata.namespace === metadata.namespace)
+      .flatMap((pod) =>
+        (pod.spec.volumes ?? []).filter((volume) => claimNameOf(pod, volume) === metadata.name)
+          .map(({ name }) => ({ pod, name }))
+      );
   }
 
   /** The pod was deleted. */

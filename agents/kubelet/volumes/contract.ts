@@ -1,6 +1,6 @@
 /**
  * The interface of a volume type. Each type is one file in this directory and one entry of
- * `kinds.ts`.
+ * `kinds.ts`. A type has no tear-down: it mounts only where `freeVolumes` unmounts.
  */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Pod, VolumeSource } from "../../api/types.ts";
@@ -37,7 +37,7 @@ export interface VolumeContext
   readonly lookup: Lookup;
   /** For the node affinity of PersistentVolumes. */
   readonly node?: () => KubeObject;
-  readonly claims: Pick<ClaimedVolumes, "find" | "read" | "directoryOf" | "noteGrowth">;
+  readonly claims: Pick<ClaimedVolumes, "find" | "read" | "directoryOf" | "noteGrowth" | "usersOf">;
   readonly csi: Pick<
     CsiVolumes,
     "adopt" | "expand" | "republish" | "setUp" | "storesLabels" | "takeDown"
@@ -51,6 +51,8 @@ export interface VolumeContext
   readonly runsPrograms?: boolean;
   /** Reports a volume that belongs in memory but is on the disk. */
   readonly onDiskVolume?: (volume: PodVolume) => void;
+  /** Records a warning Event about the pod. */
+  readonly warn?: (reason: string, message: string) => void;
   /** Aborted when the pod no longer needs its volumes. */
   readonly signal?: AbortSignal;
   /** Set once the pod has had a container; from then on no request may delay its volumes. */
@@ -93,9 +95,4 @@ export interface VolumeKind<Source = unknown> {
    * Absent: never.
    */
   needsLabel?(volume: PodVolume<Source>, context: VolumeContext): Promise<boolean>;
-  /**
-   * Reverts effects of `setUp` other than files in the directory, such as mounts. Can be called
-   * repeatedly.
-   */
-  tearDown?(volume: PodVolume<Source>, context: VolumeContext): Promise<void>;
 }

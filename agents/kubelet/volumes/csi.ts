@@ -24,5 +24,4 @@ export const csi: VolumeKind<CSIVolumeSource> = {
     return context.nowMillis() + REPEAT_MILLIS;
   },
   needsLabel: async (volume, { csi }) => !volume.source.readOnly && await csi.storesLabels(volume),
-  tearDown: ({ directory, pod }, { csi }) => csi.takeDown(directory, String(pod.metadata.uid)),
 };

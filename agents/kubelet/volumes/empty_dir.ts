@@ -3,8 +3,9 @@ import { unitsOf } from "../../api/quantity.ts";
 import type { EmptyDirVolumeSource } from "../../api/types.ts";
 import { podLimits } from "../cgroups/plan_cgroups.ts";
 import type { PodVolume, VolumeContext, VolumeKind } from "./contract.ts";
-import { mountMemory, unmountMemory } from "./memory_mounts.ts";
-import { giveToGroup } from "./ownership.ts";
+import { mountMemory } from "./memory_mounts.ts";
+import { giveNewFiles, giveToGroup } from "./ownership.ts";
+import { namesIn } from "./remove_tree.ts";
 
 export const emptyDir: VolumeKind<EmptyDirVolumeSource> = {
   name: "emptyDir",
@@ -21,7 +22,6 @@ export const emptyDir: VolumeKind<EmptyDirVolumeSource> = {
         throw new Error(`emptyDir medium ${source.medium} is not supported on this node`);
     }
   },
-  tearDown: ({ directory }) => unmountMemory(directory),
 };
 
 async function setUpOnDisk({ directory, pod }: PodVolume, context: VolumeContext): Promise<void> {
@@ -31,7 +31,7 @@ async function setUpOnDisk({ directory, pod }: PodVolume, context: VolumeContext
   await Deno.mkdir(draft, { recursive: true });
   await Deno.chmod(draft, 0o777);
   const group = context.runsPrograms ? undefined : pod.spec.securityContext?.fsGroup;
-  if (group !== undefined) await giveToGroup(draft, group, { isReadOnly: false });
+  if (group !== undefined) giveNewFiles(draft, group, { isReadOnly: false });
   await Deno.rename(draft, directory);
 }
 
@@ -46,7 +46,8 @@ async function setUpInMemory(
   await mountMemory(directory, limits.length === 0 ? [] : [`size=${Math.min(...limits)}`]);
   const group = pod.spec.securityContext?.fsGroup;
   const { gid } = await Deno.stat(directory);
-  if (group !== undefined && gid !== group) {
-    await giveToGroup(directory, group, { isReadOnly: false });
-  }
+  if (group === undefined || gid === group) return;
+  // A container can have changed the group of a volume that is full of files.
+  const isEmpty = (await namesIn(directory)).length === 0;
+  await (isEmpty ? giveNewFiles : giveToGroup)(directory, group, { isReadOnly: false });
 }

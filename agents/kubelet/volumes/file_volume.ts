@@ -1,6 +1,6 @@
 /** Volumes whose files the kubelet writes, and updates while containers read them. */
 import type { PodVolume, RenewAt, VolumeContext, VolumeKind } from "./contract.ts";
-import { mountForFiles, unmountMemory } from "./memory_mounts.ts";
+import { mountForFiles } from "./memory_mounts.ts";
 import { nestedMountPoints } from "./nested_mounts.ts";
 import { type VolumeFile, writeFiles } from "./write_files.ts";
 
@@ -38,6 +38,5 @@ export function fileVolume<Source>(
       await refresh(volume, context);
       return volume.directory;
     },
-    tearDown: ({ directory }) => unmountMemory(directory),
   };
 }

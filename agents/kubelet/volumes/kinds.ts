@@ -55,10 +55,6 @@ function isOneOf(kinds: readonly VolumeKind[], volume: Volume): boolean {
   return kinds.some(({ name }) => volume[name] !== undefined);
 }
 
-export function isSupported(volume: Volume): boolean {
-  return isOneOf(KINDS, volume);
-}
-
 /** @param volume as the pod lists it. Errors: throws naming a kind that isn't offered. */
 export function kindOf(volume: Volume): VolumeKind {
   const kind = KINDS.find(({ name }) => volume[name] !== undefined);

@@ -2,6 +2,8 @@
 
 export interface Mount {
   readonly path: string;
+  /** Such as `ext4`. */
+  readonly type: string;
   /** Of its file system. */
   readonly options: readonly string[];
 }
@@ -12,6 +14,7 @@ export function parseMounts(mountinfo: string): Mount[] {
     const fields = line.split(" ");
     const path = (fields[4] ?? "")
       .replace(/\\([0-7]{3})/g, (_all, octal) => String.fromCharCode(parseInt(octal, 8)));
-    return { path, options: fields.at(-1)!.split(",") };
+    const type = fields[fields.indexOf("-") + 1];
+    return { path, type, options: fields.at(-1)!.split(",") };
   });
 }

@@ -2,30 +2,49 @@
  * Applies a pod's `fsGroup` to a volume.
  * Source: pkg/volume/volume_linux.go (v1.36).
  */
-import { closeSync, fstatSync } from "node:fs";
-import { join } from "node:path";
+import { ThreadClient } from "../../../store/base/threads/requests.ts";
 import type { Pod } from "../../api/types.ts";
-import { mustRun } from "../../machine/program.ts";
-import { isInexact } from "./inexact_name.ts";
-import { namesIn } from "./remove_tree.ts";
-import { openPath } from "./sub_path.ts";
+import { systemClock, within } from "../../machine/clock.ts";
+import { groupBits, type WalkOutcome, walkOwnership, type WalkRequest } from "./ownership_walk.ts";
 
-const READ = 0o440;
-const READ_AND_WRITE = 0o660;
-/** For a directory: read permission implies access, and new files inherit the group. */
-const DIRECTORY = 0o2110;
+/** A thread needs megabytes, so a walk waits for the previous one, unless that is long or hangs. */
+const TURN_MILLIS = 1_000;
+
+/** Resolves when the next walk can begin. */
+let nextTurn: Promise<unknown> = Promise.resolve();
 
 interface Use {
   readonly isReadOnly: boolean;
 }
 
-/** Changes the group of a volume to the pod's fsGroup, according to its `fsGroupChangePolicy`. */
-export async function giveToPod(path: string, { spec }: Pod, use: Use): Promise<void> {
+export interface OwnershipContext {
+  /** Aborted when the pod no longer needs the volume. */
+  readonly signal?: AbortSignal;
+  /** Records a warning Event about the pod. */
+  readonly warn?: (reason: string, message: string) => void;
+}
+
+/**
+ * Changes the group of a volume to the pod's fsGroup, according to its `fsGroupChangePolicy`. Files
+ * that can't be changed, as on NFS with `root_squash`, are reported and don't stop the pod.
+ */
+export async function giveToPod(
+  path: string,
+  { spec }: Pod,
+  use: Use,
+  { signal, warn }: OwnershipContext = {},
+): Promise<void> {
   const { fsGroup, fsGroupChangePolicy } = spec.securityContext ?? {};
   if (fsGroup === undefined) return;
   const isEnough = fsGroupChangePolicy === "OnRootMismatch";
   if (isEnough && isGiven(await Deno.stat(path), fsGroup, use)) return;
-  await giveToGroup(path, fsGroup, use);
+  const { failures, firstError } = await giveToGroup(path, fsGroup, use, signal);
+  if (failures === 0) return;
+  warn?.(
+    "FailedToApplyFSGroup",
+    `fsGroup ${fsGroup} can't be applied to ${failures} files in ${path} (${firstError}); ` +
+      "containers might have no access to them",
+  );
 }
 
 /**
@@ -36,48 +55,44 @@ export function isGiven(
   group: number,
   { isReadOnly }: Use,
 ): boolean {
-  const bits = DIRECTORY | (isReadOnly ? READ : READ_AND_WRITE);
+  const bits = groupBits(true, isReadOnly);
   return isDirectory && gid === group && ((mode ?? 0) & bits) === bits;
 }
 
 /**
- * Targets of links are not changed, even if a container of another pod replaces a file by a link
- * meanwhile: each file is opened first, and then addressed by its descriptor.
+ * Walks on a thread of its own, since a volume can have millions of files, or stop responding.
  * @param group by ID
+ * Errors: rejects if the path can't be opened, or with the reason of the signal.
  */
-export async function giveToGroup(path: string, group: number, use: Use): Promise<void> {
-  const descriptor = openPath(path);
-  try {
-    const info = fstatSync(descriptor);
-    if (info.isSymbolicLink()) return;
-    const open = `/proc/${Deno.pid}/fd/${descriptor}`;
-    if (info.isDirectory()) await giveEntries(open, group, use);
-    await Deno.chown(open, null, group);
-    const bits = (use.isReadOnly ? READ : READ_AND_WRITE) | (info.isDirectory() ? DIRECTORY : 0);
-    await Deno.chmod(open, info.mode & 0o7777 | bits);
-  } finally {
-    closeSync(descriptor);
-  }
+export async function giveToGroup(
+  path: string,
+  group: number,
+  { isReadOnly }: Use,
+  signal?: AbortSignal,
+): Promise<WalkOutcome> {
+  const stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  // Ending the thread instead would leave its descriptors open, and the volume busy.
+  const abort = () => void Atomics.store(stop, 0, 1);
+  signal?.addEventListener("abort", abort);
+  const thread = new ThreadClient<WalkRequest, WalkOutcome>(() =>
+    new Worker(new URL("./ownership_worker.ts", import.meta.url), { type: "module" })
+  );
+  const turn = nextTurn;
+  const walk = turn.then(() => {
+    signal?.throwIfAborted();
+    return thread.request({ path, group, isReadOnly, stop });
+  });
+  nextTurn = turn.then(() => within(systemClock, walk, TURN_MILLIS));
+  const outcome = await walk.finally(() => signal?.removeEventListener("abort", abort));
+  signal?.throwIfAborted();
+  return outcome;
 }
 
-async function giveEntries(directory: string, group: number, use: Use): Promise<void> {
-  const names = await namesIn(directory);
-  if (names.some(isInexact)) return await giveAllToGroup(`${directory}/.`, group, use);
-  for (const name of names) {
-    await giveToGroup(join(directory, name), group, use).catch((error) => {
-      // Another pod has removed it.
-      if (error.code !== "ENOENT") throw error;
-    });
-  }
-}
-
-/** The same for everything in a directory, by find(1). */
-async function giveAllToGroup(path: string, group: number, { isReadOnly }: Use): Promise<void> {
-  const forEach = (...command: readonly string[]) => ["-exec", ...command, "{}", "+"];
-  await mustRun([
-    ...["find", path, "!", "-type", "l"],
-    ...forEach("chgrp", "--no-dereference", String(group)),
-    ...forEach("chmod", isReadOnly ? "ug+r" : "ug+rw"),
-    ...["-type", "d", ...forEach("chmod", "ug+x,g+s")],
-  ]);
+/**
+ * The same on this thread, for the few local files that the kubelet has just created.
+ * Errors: throws if one can't be changed.
+ */
+export function giveNewFiles(path: string, group: number, { isReadOnly }: Use): void {
+  const { failures, firstError } = walkOwnership({ path, group, isReadOnly });
+  if (failures > 0) throw new Error(`fsGroup ${group} can't be applied to ${path}: ${firstError}`);
 }

@@ -6,11 +6,13 @@ import { markWithoutRecord } from "../csi/volume_records.ts";
 import { pluginOf } from "../metrics/plan_volume_metrics.ts";
 import { settleAll, tryEach } from "../try_each.ts";
 import type { MountedImage, PodVolume, RenewAt, VolumeContext } from "./contract.ts";
-import { isSupported, kindOf, memoryVolumes, ownVolumes } from "./kinds.ts";
+import { kindOf, memoryVolumes, ownVolumes } from "./kinds.ts";
 import { removeIfOnDisk, unmountAllMemory, unmountMemory } from "./memory_mounts.ts";
 import { podUidsIn } from "./pod_directories.ts";
 import { removeTree } from "./remove_tree.ts";
-import { unmountParts } from "./sub_path.ts";
+import { unmountParts, unmountPartsOf } from "./sub_path.ts";
+
+type CsiCleanup = Pick<VolumeContext["csi"], "takeDown">;
 
 /** Directory of all files of a pod on this machine's disk. */
 export function podDirectory(root: string, pod: Pod): string {
@@ -98,21 +100,28 @@ export async function removeMemoryVolumes(root: string, pod: Pod): Promise<void>
 }
 
 /**
- * Tears the volumes down and removes the pod's directory.
- * Errors: rejects if something is still mounted in it, which is left unchanged.
+ * Unmounts the volumes of a pod that has ended, and deletes those that only it uses. A volume that
+ * hangs or fails delays no other.
+ * Errors: rejects if something is still mounted, which is left unchanged.
  */
-export async function tearDownVolumes(pod: Pod, context: VolumeContext): Promise<void> {
-  await unmountParts(podDirectory(context.root, pod));
-  const sources = pod.spec.volumes ?? [];
-  // At the same time: a driver that hangs delays only its own volume.
-  await settleAll(
-    sources.filter(isSupported).map(async (source) =>
-      await kindOf(source).tearDown?.(volumeOf(pod, source, context.root), context)
-    ),
-  );
-  // Before the marks of `markOwnVolumes`.
-  await tryEach(ownVolumes(pod), (name) => removeTree(volumeDirectory(context.root, pod, name)));
-  await removeTree(podDirectory(context.root, pod));
+export async function freeVolumes(root: string, pod: Pod, csi: CsiCleanup): Promise<void> {
+  const own = ownVolumes(pod);
+  await settleAll((pod.spec.volumes ?? []).map(async ({ name }) => {
+    const directory = volumeDirectory(root, pod, name);
+    await unmountPartsOf(podDirectory(root, pod), name);
+    if (!own.has(name)) return await csi.takeDown(directory, String(pod.metadata.uid));
+    await unmountMemory(directory);
+    await removeTree(directory);
+  }));
+}
+
+/**
+ * Frees the volumes and removes the pod's directory.
+ * Errors: as `freeVolumes`.
+ */
+export async function tearDownVolumes(pod: Pod, { csi, root }: VolumeContext): Promise<void> {
+  await freeVolumes(root, pod, csi);
+  await removeTree(podDirectory(root, pod));
 }
 
 /**

@@ -1,12 +1,15 @@
 /**
  * Mounts a `subPath`. Containers can replace any part of the path with a link at any time, so it is
  * opened component by component, and the open file is mounted at a place that containers can't
- * reach.
+ * reach. No call blocks this thread, since the volume can be on a server that does not respond.
  * Source: pkg/volume/util/subpath/subpath_linux.go (v1.36).
  */
-import { chmodSync, closeSync, constants, fstatSync, mkdirSync, openSync } from "node:fs";
-import { dirname, join, normalize, relative } from "node:path";
+import { constants } from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
+import { basename, dirname, join, normalize, relative } from "node:path";
 import { mustRun } from "../../machine/program.ts";
+import { settleAll } from "../try_each.ts";
+import { probe, unmount } from "./mount_points.ts";
 import { namesIn, removeTree } from "./remove_tree.ts";
 
 /** Source: open(2). Neither reads nor writes, so that pipes and sockets don't wait. */
@@ -23,39 +26,63 @@ export async function mountPart(
   target: string,
 ): Promise<void> {
   await unmountPart(target);
+  const problem = await probe(volumePath);
+  if (problem !== null) throw new Error(problem);
   const base = await Deno.realPath(volumePath);
-  const part = openPart(base, await namesOfPart(base, subPath));
+  const part = await openPart(base, await namesOfPart(base, subPath));
   try {
     await Deno.mkdir(dirname(target), { recursive: true, mode: 0o750 });
-    if (fstatSync(part).isDirectory()) await Deno.mkdir(target, { recursive: true });
+    if ((await part.stat()).isDirectory()) await Deno.mkdir(target, { recursive: true });
     else await Deno.writeFile(target, new Uint8Array());
-    const open = `/proc/${Deno.pid}/fd/${part}`;
-    await mustRun(["mount", "--no-canonicalize", "--bind", open, target]);
+    await mustRun([
+      "mount",
+      "--no-canonicalize",
+      "--bind",
+      `/proc/${Deno.pid}/fd/${part.fd}`,
+      target,
+    ]);
   } finally {
-    closeSync(part);
+    await part.close();
   }
 }
 
 /** Unmounts all parts of volumes that a pod's containers had. */
 export async function unmountParts(podDirectory: string): Promise<void> {
   const all = partsDirectory(podDirectory);
-  for (const volume of await namesIn(all)) {
-    for (const container of await namesIn(join(all, volume))) {
-      const parts = join(all, volume, container);
-      for (const part of await namesIn(parts)) await unmountPart(join(parts, part));
-    }
-  }
+  await settleAll((await namesIn(all)).map((name) => unmountPartsOf(podDirectory, name)));
   await removeTree(all);
+}
+
+/** Unmounts the parts of one volume, and its `ownMountPoint`. */
+export async function unmountPartsOf(podDirectory: string, volumeName: string): Promise<void> {
+  const all = join(partsDirectory(podDirectory), volumeName);
+  const containers = await namesIn(all);
+  const isLazy = containers.includes("_nfs");
+  for (const container of containers) {
+    const parts = join(all, container);
+    for (const part of await namesIn(parts)) await unmountPart(join(parts, part), isLazy);
+  }
+}
+
+/**
+ * The place for a file system that the kubelet mounts for one pod. It is unmounted with the pod's
+ * subPaths, by every release. No container can have such a name.
+ */
+export function ownMountPoint(
+  podDirectory: string,
+  volumeName: string,
+  kind: "device" | "nfs",
+): string {
+  return join(partsDirectory(podDirectory), volumeName, `_${kind}`, "0");
 }
 
 export function partsDirectory(podDirectory: string): string {
   return join(podDirectory, "volume-subpaths");
 }
 
-async function unmountPart(target: string): Promise<void> {
-  if (await Deno.lstat(target).then(() => false, () => true)) return;
-  // Without a mount there is nothing to revert; a remaining mount prevents the removal.
-  await mustRun(["umount", target]).catch(() => {});
+async function unmountPart(target: string, isLazy = false): Promise<void> {
+  if (!(await namesIn(dirname(target))).includes(basename(target))) return;
+  await unmount(target, isLazy);
   await removeTree(target);
 }
 
@@ -80,44 +107,50 @@ export async function namesOfPart(base: string, subPath: string): Promise<string
   }
 }
 
-/**
- * @returns a file descriptor of the path. Errors: throws at a link, whose target may be anywhere.
- */
-export function openPart(base: string, names: readonly string[]): number {
-  let current = openPath(base);
-  const mode = fstatSync(current).mode & 0o7777;
-  for (const name of names) {
-    try {
-      const next = openOrMake(`/proc/self/fd/${current}/${name}`, mode);
-      closeSync(current);
-      current = next;
-      if (fstatSync(next).isSymbolicLink()) {
+/** @returns the open path. Errors: rejects at a link, whose target can be anywhere. */
+export async function openPart(base: string, names: readonly string[]): Promise<FileHandle> {
+  let current = await openPath(base);
+  try {
+    const mode = (await current.stat()).mode & 0o7777;
+    for (const name of names) {
+      const outer = current;
+      current = await openOrMake(`/proc/self/fd/${outer.fd}/${name}`, mode);
+      await outer.close();
+      if ((await current.stat()).isSymbolicLink()) {
         throw new Error(
           `subPath ${names.join("/")}: ${name} has become a link, or links to nothing`,
         );
       }
-    } catch (error) {
-      closeSync(current);
-      throw error;
     }
+    return current;
+  } catch (error) {
+    await current.close();
+    throw error;
   }
-  return current;
 }
 
-/** @returns a descriptor of a file, a directory, or a link itself */
-export function openPath(path: string): number {
-  return openSync(path, O_PATH | constants.O_NOFOLLOW);
+/** Opens a file, a directory, or a link itself. */
+function openPath(path: string): Promise<FileHandle> {
+  return open(path, O_PATH | constants.O_NOFOLLOW);
 }
 
-function openOrMake(path: string, mode: number): number {
+async function openOrMake(path: string, mode: number): Promise<FileHandle> {
   try {
-    return openPath(path);
+    return await openPath(path);
   } catch (error) {
     if ((error as { readonly code?: string }).code !== "ENOENT") throw error;
   }
-  mkdirSync(path);
-  const made = openPath(path);
-  // Uses the open file: the path can refer to another one by now.
-  if (!fstatSync(made).isSymbolicLink()) chmodSync(`/proc/self/fd/${made}`, mode);
-  return made;
+  // Another container or node can create it at the same time.
+  await Deno.mkdir(path).catch((error) => {
+    if (!(error instanceof Deno.errors.AlreadyExists)) throw error;
+  });
+  const made = await openPath(path);
+  try {
+    // Uses the open file: the path can refer to another one by now.
+    if ((await made.stat()).isDirectory()) await Deno.chmod(`/proc/self/fd/${made.fd}`, mode);
+    return made;
+  } catch (error) {
+    await made.close();
+    throw error;
+  }
 }

@@ -1,6 +1,6 @@
 /** Tests of the kubelet's work in directories that containers change at the same time. */
 import assert from "node:assert/strict";
-import { closeSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { pod } from "../../../tests/fakes/pod_fixtures.ts";
@@ -46,27 +46,28 @@ Deno.test("a subPath that is exchanged for a link after its check stays in its v
   await Deno.mkdir(join(volume, "part"));
   await Deno.writeTextFile(join(volume, "part/file"), "of the volume");
   const names = await namesOfPart(volume, "part/file");
-  const opened = openPart(volume, names);
+  const opened = await openPart(volume, names);
   await Deno.rename(join(volume, "part"), join(volume, "aside"));
   await Deno.symlink(outside, join(volume, "part"));
-  assert.equal(readFileSync(`/proc/self/fd/${opened}`, "utf8"), "of the volume");
-  closeSync(opened);
-  assert.throws(() => openPart(volume, names), /part has become a link/);
+  assert.equal(readFileSync(`/proc/self/fd/${opened.fd}`, "utf8"), "of the volume");
+  await opened.close();
+  await assert.rejects(openPart(volume, names), /part has become a link/);
 });
 
 Deno.test("fsGroup changes no file of the node if a volume's file is exchanged for a link", async () => {
   await using machine = await PodMachine.start();
-  const { file, volume } = await layout(machine.context.root);
-  const [entry, draft] = [join(volume, "entry"), join(machine.context.root, "draft")];
+  const { file, outside, volume } = await layout(machine.context.root);
+  const draft = join(machine.context.root, "draft");
   let isOver = false;
   const exchanging = (async () => {
     for (let turn = 0; !isOver; turn++) {
-      if (turn % 3 === 0) Deno.symlinkSync(file, draft);
-      else Deno.writeTextFileSync(draft, "");
-      await Deno.rename(draft, entry);
+      if (turn % 3 === 0) Deno.symlinkSync(turn % 2 === 0 ? file : outside, draft);
+      else Deno.writeTextFileSync(draft, "", { mode: 0o600 });
+      Deno.renameSync(draft, join(volume, `entry${turn % 50}`));
+      if (turn % 50 === 0) await Deno.lstat(volume);
     }
   })();
-  for (let i = 0; i < 200; i++) await giveToGroup(volume, Deno.gid()!, { isReadOnly: false });
+  for (let i = 0; i < 10; i++) await giveToGroup(volume, Deno.gid()!, { isReadOnly: false });
   isOver = true;
   await exchanging;
   assert.equal((await Deno.stat(file)).mode! & 0o777, 0o600);

@@ -2,7 +2,6 @@
  * Tests of volumes on a real disk: contents, atomic updates, and deletion.
  */
 import assert from "node:assert/strict";
-import { closeSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
 import type { Pod, Volume } from "../../api/types.ts";
@@ -495,6 +494,33 @@ Deno.test("fsGroupChangePolicy: a claim's files get the fsGroup of each new pod,
     assert.equal(await modeAfter("d", "OnRootMismatch"), 0o660);
   }));
 
+Deno.test("fsGroup is not applied to a claim's directory while another pod has it", () =>
+  withDirectory(async (root) => {
+    const { client, context } = world(root);
+    await claimDirectory(client, join(root, "volumes"));
+    const [database, backup, waiting] = ["database", "backup", "waiting"].map((uid) => {
+      const pod = POD([{ name: uid, persistentVolumeClaim: { claimName: "data" } }]);
+      pod.metadata.uid = uid;
+      pod.spec.securityContext = { fsGroup: uid === "backup" ? GROUP + 1 : GROUP };
+      return pod;
+    });
+    let pods = [database, backup, waiting];
+    const claims = new ClaimedVolumes(client, join(root, "volumes"), () => pods);
+    const warnings: string[] = [];
+    const warn = (reason: string) => void warnings.push(reason);
+    const path = join(root, "volumes/v");
+    const modeAfter = async (pod: Pod) => {
+      await setUpVolumes(pod, { ...context, claims, warn });
+      return (await Deno.stat(path)).mode! & 0o7777;
+    };
+    assert.equal(await modeAfter(database), 0o2777);
+    await Deno.chmod(path, 0o700);
+    assert.equal(await modeAfter(backup), 0o700);
+    assert.deepEqual([(await Deno.stat(path)).gid, warnings], [GROUP, ["AlreadyMountedVolume"]]);
+    pods = [waiting];
+    assert.equal(await modeAfter(waiting), 0o2770);
+  }));
+
 Deno.test("a local volume is set up only on its node, and gets the fsGroup behind a link", () =>
   withDirectory(async (root) => {
     const { client, context } = world(root);
@@ -614,9 +640,9 @@ Deno.test("a missing subPath is created with the mode of its volume, and links c
     await Deno.chmod(volume, 0o2775);
     const base = await Deno.realPath(volume);
     const open = async (path: string) => {
-      const part = openPart(base, await namesOfPart(base, path));
-      const found = await Deno.readLink(`/proc/self/fd/${part}`);
-      closeSync(part);
+      const part = await openPart(base, await namesOfPart(base, path));
+      const found = await Deno.readLink(`/proc/self/fd/${part.fd}`);
+      await part.close();
       return found;
     };
     const made = await open("a/b");
@@ -631,8 +657,8 @@ Deno.test("a missing subPath is created with the mode of its volume, and links c
       await assert.rejects(open(path), /leaves its volume/, path);
     }
     // A directory until a moment ago.
-    assert.throws(() => openPart(base, ["outer"]), /has become a link/);
-    assert.throws(() => openPart(base, ["outer", "x"]), /has become a link/);
+    await assert.rejects(openPart(base, ["outer"]), /has become a link/);
+    await assert.rejects(openPart(base, ["outer", "x"]), /has become a link/);
     assert.deepEqual(await Array.fromAsync(Deno.readDir(directory), ({ name }) => name), [
       "volume",
     ]);

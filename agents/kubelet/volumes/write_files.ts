@@ -5,7 +5,7 @@
  * Source: pkg/volume/util/atomic_writer.go (v1.36); programs watch `..data`.
  */
 import { dirname, join, normalize } from "node:path";
-import { giveToGroup } from "./ownership.ts";
+import { giveNewFiles } from "./ownership.ts";
 import { removeTree } from "./remove_tree.ts";
 
 export interface VolumeFile {
@@ -39,7 +39,7 @@ export async function writeFiles(
     const fresh = await Deno.makeTempDir({ dir: directory, prefix: `..${timestamp()}.` });
     await Deno.chmod(fresh, 0o755);
     for (const [path, file] of wanted) await writeFile(join(fresh, path), file);
-    if (group !== undefined) await giveToGroup(fresh, group, { isReadOnly: true });
+    if (group !== undefined) giveNewFiles(fresh, group, { isReadOnly: true });
     await replaceByLink(directory, DATA, fresh.slice(directory.length + 1));
   }
   const visible = new Set([...wanted.keys()].map(firstName));
