@@ -14,7 +14,6 @@ export const PING = 6;
 export const GOAWAY = 7;
 
 export const RST_PROTOCOL_ERROR = 1;
-export const RST_INVALID_STREAM = 2;
 export const RST_REFUSED_STREAM = 3;
 export const RST_CANCEL = 5;
 
@@ -109,6 +108,10 @@ export function formatSynReply(streamId: number, block: Uint8Array): Uint8Array 
 
 export function formatReset(streamId: number, status: number): Uint8Array {
   return formatControl(RST_STREAM, 0, words(streamId, status));
+}
+
+export function formatPing(id: number): Uint8Array {
+  return formatControl(PING, 0, words(id));
 }
 
 export function formatGoAway(lastStreamId: number, status: number): Uint8Array {

@@ -19,7 +19,6 @@ const MAX_STORED_BYTES = 0xffff;
 /** Deflate, 32 KiB window, dictionary named by its Adler-32. */
 const ZLIB_HEAD = Uint8Array.of(0x78, 0xbb, 0xe3, 0xc6, 0xa7, 0xc2);
 
-const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /** An empty stored block, which makes Go's reader flush its output. */
@@ -46,19 +45,15 @@ export class HeaderWriter {
 }
 
 function formatPairs(headers: Headers): Uint8Array {
-  const pairs = [...headers].map(([name, value]) =>
-    [encoder.encode(name.toLowerCase()), encoder.encode(value)] as const
-  );
-  const size = pairs.reduce((sum, [name, value]) => sum + 8 + name.length + value.length, 4);
+  const texts = [...headers].flatMap(([name, value]) => [name.toLowerCase(), value]);
+  const size = texts.reduce((sum, text) => sum + 4 + Buffer.byteLength(text), 4);
   if (size > MAX_STORED_BYTES) throw new Error("assertion: an outgoing header block is too large");
-  const out = new Uint8Array(size);
-  const view = new DataView(out.buffer);
-  view.setUint32(0, pairs.length);
-  let at = 4;
-  for (const text of pairs.flat()) {
-    view.setUint32(at, text.length);
-    out.set(text, at + 4);
-    at += 4 + text.length;
+  // From Node's pool; every byte is overwritten.
+  const out = Buffer.allocUnsafe(size);
+  let at = out.writeUInt32BE(headers.size);
+  for (const text of texts) {
+    const length = out.write(text, at + 4);
+    at = out.writeUInt32BE(length, at) + length;
   }
   return out;
 }

@@ -4,7 +4,7 @@
  */
 
 /** Unread bytes of one stream at which its sender has to wait. */
-const HIGH_WATER_BYTES = 256 * 1024;
+const HIGH_WATER_BYTES = 64 * 1024;
 
 export class Incoming {
   readonly readable: ReadableStream<Uint8Array>;
@@ -31,7 +31,7 @@ export class Incoming {
   }
 
   /** Takes data in; resolves when there is room for more. */
-  push(chunk: Uint8Array): Promise<void> | void {
+  push(chunk: Uint8Array): Promise<void> | undefined {
     if (this.#end !== null) return;
     this.#chunks.push(chunk);
     this.#bytes += chunk.length;

@@ -3,6 +3,8 @@
  * are bounded: a slow reader pauses the source.
  * Source: client-go tools/portforward/tunneling_connection.go for the tunnel.
  */
+import type { Socket } from "node:net";
+import { nextTick } from "node:process";
 import type { Duplex } from "node:stream";
 // @ts-types="@types/ws"
 import type { WebSocket } from "ws";
@@ -11,6 +13,9 @@ import type { Link } from "./session.ts";
 /** @param head bytes already read after the request */
 export function socketLink(socket: Duplex, head: Uint8Array): Link {
   socket.on("error", () => socket.destroy());
+  // Otherwise the second of two small frames waits for the peer's delayed acknowledgement.
+  (socket as Partial<Socket>).setNoDelay?.(true);
+  const failure = keepReadable(socket);
   return {
     incoming: bytesOf(socket, head),
     write: (bytes) =>
@@ -18,10 +23,40 @@ export function socketLink(socket: Duplex, head: Uint8Array): Link {
         if (socket.destroyed || socket.writableEnded) {
           return reject(new Error("the socket is closed"));
         }
-        socket.write(bytes, (error) => error ? reject(error) : resolve());
+        // The frames of one turn take one system call.
+        if (socket.writableCorked === 0) {
+          socket.cork();
+          nextTick(() => socket.uncork());
+        }
+        socket.write(bytes, (error) => {
+          const cause = error ?? failure();
+          if (cause) reject(cause);
+          else resolve();
+        });
       }),
-    close: () => void socket.end(),
+    close(lingerMillis) {
+      if (socket.destroyed) return;
+      const timer = setTimeout(() => socket.destroy(), lingerMillis);
+      socket.once("close", () => clearTimeout(timer)).end();
+    },
   };
+}
+
+/**
+ * A runtime closes the connection after its status, also while input still arrives. The next write
+ * then fails, for which Node would destroy the socket with the unread status.
+ * @returns a function that returns the error of a failed write
+ */
+function keepReadable(socket: Duplex): () => Error | null {
+  let failure: Error | null = null;
+  const noting = (done: () => void) => (error?: Error | null) => {
+    failure ??= error ?? null;
+    done();
+  };
+  const [write, writeAll] = [socket._write.bind(socket), socket._writev?.bind(socket)];
+  socket._write = (chunk, encoding, done) => write(chunk, encoding, noting(done));
+  if (writeAll) socket._writev = (chunks, done) => writeAll(chunks, noting(done));
+  return () => failure;
 }
 
 async function* bytesOf(socket: Duplex, head: Uint8Array): AsyncGenerator<Uint8Array> {
@@ -29,7 +64,8 @@ async function* bytesOf(socket: Duplex, head: Uint8Array): AsyncGenerator<Uint8A
   try {
     for await (const chunk of socket) yield chunk;
   } catch {
-    // A socket that broke is one that ended.
+    // A socket that broke is one that ended, after the bytes that it had received.
+    for (let chunk = socket.read(); chunk !== null; chunk = socket.read()) yield chunk;
   }
 }
 
@@ -65,7 +101,8 @@ export function tunnelLink(socket: WebSocket): Link {
           (error?: Error | null) => error ? reject(error) : resolve(),
         )
       ),
-    close: () => {
+    close: (lingerMillis) => {
+      if (lingerMillis === 0) return socket.terminate();
       socket.resume();
       socket.close(1000);
     },

@@ -34,6 +34,7 @@ export async function openSpdyExec(options: ExecSpdyOptions): Promise<ExecSessio
   const session = new SpdySession({
     link,
     side: "server",
+    after: options.after,
     onStream: (stream) => {
       const name = stream.headers.get("streamtype") ?? "";
       if (!names.includes(name) || found.has(name)) return false;
@@ -79,6 +80,7 @@ function sessionOf(session: SpdySession, found: ReadonlyMap<string, SpdyStream>)
     ...(stdout === undefined ? {} : { stdout }),
     ...(stderr === undefined ? {} : { stderr }),
     ...(resize === undefined ? {} : { resize: sizes }),
+    disconnected: session.done,
   };
   return {
     streams,

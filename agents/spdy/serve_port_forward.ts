@@ -3,17 +3,18 @@
  * port of the pod. A failed connection does not end the others.
  * Source: portforward.k8s.io (cri-streaming pkg/streaming/portforward/httpstream.go), v1.36.
  */
+import { joinPort } from "./join_port.ts";
+import { PortClient } from "./port_client.ts";
 import { type Link, SpdySession, type SpdyStream } from "./session.ts";
-import type { ByteDuplex } from "./streams.ts";
-
-export const PORT_FORWARD_PROTOCOL = "portforward.k8s.io";
+import { awaitLastInput, type ByteDuplex } from "./streams.ts";
 
 /** Longest time for which one stream of a pair waits for the other. */
 const PAIR_TIMEOUT_MILLIS = 30_000;
 
 export interface PortForwardOptions {
   readonly link: Link;
-  readonly connect: (port: number) => Promise<ByteDuplex>;
+  /** @param client the same for all connections of the session */
+  readonly connect: (port: number, client: PortClient) => Promise<ByteDuplex>;
   /** For messages: `error forwarding port 80 to pod web, uid u: …`. */
   readonly pod: { readonly name: string; readonly uid: string };
   /** @returns a function that stops the timer */
@@ -29,6 +30,8 @@ interface Pair {
 /** Serves one session. @returns the session; `done` resolves when it has ended */
 export function servePortForward(options: PortForwardOptions): SpdySession {
   const pairs = new Map<string, Pair>();
+  const client = new PortClient();
+  const running = new Set<Promise<void>>();
   const onStream = (stream: SpdyStream): boolean => {
     const port = portOf(stream);
     const type = stream.headers.get("streamtype");
@@ -37,14 +40,24 @@ export function servePortForward(options: PortForwardOptions): SpdySession {
     const pair = pairs.get(id) ?? makePair(pairs, id, options);
     if (pair[type] !== undefined) return false;
     pair[type] = stream;
+    if (type === "error") void stream.readable.cancel();
     if (pair.data !== undefined && pair.error !== undefined) {
       pairs.delete(id);
       pair.stopTimer();
-      void forward(options, { data: pair.data, error: pair.error, port });
+      const done = forward(options, client, { data: pair.data, error: pair.error, port });
+      running.add(done);
+      void done.then(() => running.delete(done));
     }
     return true;
   };
-  return new SpdySession({ link: options.link, side: "server", onStream });
+  const { after, link } = options;
+  const session = new SpdySession({ link, side: "server", onStream, after });
+  void session.done.then(async (how) => {
+    for (const { stopTimer } of pairs.values()) stopTimer();
+    await awaitLastInput(how, Promise.all(running));
+    client.close();
+  });
+  return session;
 }
 
 function makePair(pairs: Map<string, Pair>, id: string, options: PortForwardOptions): Pair {
@@ -73,15 +86,12 @@ function requestIdOf(stream: SpdyStream, type: "data" | "error"): string {
 
 async function forward(
   options: PortForwardOptions,
+  client: PortClient,
   { data, error, port }: { data: SpdyStream; error: SpdyStream; port: number },
 ): Promise<void> {
   try {
-    const remote = await options.connect(port);
-    // The client's end of input is the pod's; the pod's end is the end of all.
-    const upload = data.readable.pipeTo(remote.writable).catch(() => {});
-    await remote.readable.pipeTo(data.writable);
+    await joinPort(data, await options.connect(port, client));
     await error.writable.close().catch(() => {});
-    void upload;
   } catch (cause) {
     const { name, uid } = options.pod;
     const text = `error forwarding port ${port} to pod ${name}, uid ${uid}: ${messageOf(cause)}`;

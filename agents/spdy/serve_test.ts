@@ -87,6 +87,6 @@ Deno.test("an exec fails if the client disconnects before all streams are open",
   const [left, right] = linkPair();
   const wanted = { stdin: true, stdout: true, stderr: false, tty: false };
   const opened = openSpdyExec({ link: left, wanted, after: noTimer });
-  right.close();
+  right.close(0);
   await assert.rejects(opened, /disconnected/);
 });

@@ -9,6 +9,7 @@ import {
   formatControl,
   formatData,
   formatGoAway,
+  formatPing,
   formatReset,
   formatSynReply,
   formatSynStream,
@@ -17,7 +18,6 @@ import {
   GOAWAY,
   PING,
   RST_CANCEL,
-  RST_INVALID_STREAM,
   RST_PROTOCOL_ERROR,
   RST_REFUSED_STREAM,
   RST_STREAM,
@@ -28,6 +28,7 @@ import {
 } from "./frames.ts";
 import { HeaderReader, type Headers, HeaderWriter } from "./header_block.ts";
 import { Incoming } from "./incoming.ts";
+import type { Disconnect } from "./streams.ts";
 
 /** The transport of the session. */
 export interface Link {
@@ -35,7 +36,8 @@ export interface Link {
   readonly incoming: AsyncIterable<Uint8Array>;
   /** Resolves when there is room for more. */
   write(bytes: Uint8Array): Promise<void>;
-  close(): void;
+  /** @param lingerMillis time for the peer to read the rest and to close its side */
+  close(lingerMillis: number): void;
 }
 
 export interface SpdyStream {
@@ -44,6 +46,8 @@ export interface SpdyStream {
   readonly readable: ReadableStream<Uint8Array>;
   /** Closing it ends this side of the stream. */
   readonly writable: WritableStream<Uint8Array>;
+  /** Resolves when the stream is reset or its link ends, unless both sides had ended before. */
+  readonly disconnected: Promise<Disconnect>;
   /** Closes both directions immediately. */
   reset(): void;
 }
@@ -52,16 +56,37 @@ export interface SessionOptions {
   readonly link: Link;
   readonly side: "server" | "client";
   /**
-   * Called with a stream that the peer has opened.
+   * Called with a stream that a client has opened; a server can't open any.
    * @returns false to reject it
    */
   readonly onStream: (stream: SpdyStream) => boolean;
+  /**
+   * With it, a server notices that its client has disconnected even while a stream blocks the link.
+   * @returns a function that stops the timer
+   */
+  readonly after?: (delayMillis: number, callback: () => void) => () => void;
 }
 
-const MAX_STREAMS = 1000;
+/** Streams that a peer can have open; a forwarded connection takes two. */
+const MAX_STREAMS = 8192;
+/**
+ * A slow client can need minutes for the output in the sockets' buffers, which is lost if it sends a
+ * ping to a closed socket. A client discards what still arrives, so it waits only briefly.
+ */
+export const LINGER_MILLIS = { server: 10 * 60_000, client: 1000 } as const;
+const PROBE_MILLIS = 1000;
+/**
+ * A client ignores a ping with an odd ID that it has not sent. A real ping would block Go's clients:
+ * they stop reading until they can write the reply.
+ */
+const PROBE = formatPing(0x7fffffff);
 /** Largest payload of one data frame that is sent. */
 const DATA_BYTES = 32 * 1024;
 const NO_HEADERS: Headers = new Map();
+/** Shared, since most connections end with a reset, and a stack trace is expensive. */
+const PEER_RESET = new Error("the peer reset the stream");
+const OWN_RESET = new Error("the stream was reset");
+const CLOSED = "the connection is closed";
 
 export class SpdySession {
   readonly #options: SessionOptions;
@@ -71,13 +96,20 @@ export class SpdySession {
   #nextId: number;
   #lastPeerId = 0;
   #isClosed = false;
-  /** Resolves when the link has ended. */
-  readonly done: Promise<void>;
+  #replied: Promise<void> | undefined;
+  readonly #done = Promise.withResolvers<Disconnect>();
+  /** Resolves when the session has ended. */
+  readonly done: Promise<Disconnect> = this.#done.promise;
 
   constructor(options: SessionOptions) {
     this.#options = options;
     this.#nextId = options.side === "client" ? 1 : 2;
-    this.done = this.#run();
+    void this.#run();
+  }
+
+  /** Streams that count towards the limit. */
+  get streamCount(): number {
+    return this.#streams.size;
   }
 
   /** Opens a stream to the peer. */
@@ -85,7 +117,8 @@ export class SpdySession {
     const id = this.#nextId;
     this.#nextId += 2;
     const stream = this.#add(id, headers);
-    this.#post(formatSynStream(id, this.#writer.write(headers)));
+    if (this.#isClosed) stream.break(new SpdyError(CLOSED));
+    else this.#post(formatSynStream(id, this.#writer.write(headers)));
     return stream;
   }
 
@@ -93,29 +126,34 @@ export class SpdySession {
   close(): void {
     if (this.#isClosed) return;
     this.#post(formatGoAway(this.#lastPeerId, 0));
-    this.#end(null);
+    this.#end("closed");
   }
 
+  /** Reads to the end of the link, also after the session: see `LINGER_MILLIS`. */
   async #run(): Promise<void> {
     const frames = new FrameReader();
     try {
       for await (const bytes of this.#options.link.incoming) {
-        for (const frame of frames.push(bytes)) await this.#take(frame);
-        if (this.#isClosed) break;
+        if (this.#isClosed) continue;
+        for (const frame of frames.push(bytes)) if (!this.#isClosed) await this.#take(frame);
+        // A peer that reads no replies can't open more streams.
+        await this.#replied;
       }
-      this.#end(null);
+      this.#end("closed");
     } catch (error) {
-      this.#end(error instanceof Error ? error : new Error(String(error)));
+      this.#end("broken", error instanceof Error ? error : new Error(String(error)));
     }
   }
 
-  #end(error: Error | null): void {
+  #end(how: Disconnect, error: Error = new SpdyError(CLOSED)): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    for (const stream of this.#streams.values()) stream.break(error);
+    for (const stream of this.#streams.values()) stream.break(error, how);
     this.#streams.clear();
     this.#reader.close();
-    this.#options.link.close();
+    const { link, side } = this.#options;
+    link.close(how === "broken" ? 0 : LINGER_MILLIS[side]);
+    this.#done.resolve(how);
   }
 
   async #take(frame: Frame): Promise<void> {
@@ -125,18 +163,19 @@ export class SpdySession {
       case SYN_STREAM:
         return await this.#takeStream(frame.flags, payload);
       case SYN_REPLY:
-        // Its headers have to be read: they are part of one compressed stream.
-        return void await this.#reader.read(payload.subarray(4));
+        // Its headers are part of one compressed stream, from which a client needs nothing.
+        if (this.#options.side === "server") await this.#reader.read(payload.subarray(4));
+        return;
       case RST_STREAM: {
         const id = streamIdOf(payload);
-        this.#streams.get(id)?.break(new Error("the peer reset the stream"));
+        this.#streams.get(id)?.break(PEER_RESET);
         this.#streams.delete(id);
         return;
       }
       case PING:
         return await this.#takePing(payload);
       case GOAWAY:
-        if (this.#streams.size === 0) this.#end(null);
+        if (this.#streams.size === 0) this.#end("closed");
         return;
       default:
         // SETTINGS, HEADERS and WINDOW_UPDATE have no effect here.
@@ -147,13 +186,16 @@ export class SpdySession {
   async #takeStream(flags: number, payload: Uint8Array): Promise<void> {
     const id = streamIdOf(payload);
     if (payload.length < 10) throw new SpdyError("SYN_STREAM ends early");
+    if (this.#options.side === "client") {
+      return await this.#send(formatReset(id, RST_REFUSED_STREAM));
+    }
     const headers = await this.#reader.read(payload.subarray(10));
-    const isOwn = (id % 2 === 1) === (this.#options.side === "client");
-    if (isOwn || id <= this.#lastPeerId) {
+    if (this.#isClosed) return;
+    if (id % 2 === 0 || id <= this.#lastPeerId) {
       return await this.#send(formatReset(id, RST_PROTOCOL_ERROR));
     }
     this.#lastPeerId = id;
-    if (this.#streams.size >= MAX_STREAMS) {
+    if (this.streamCount >= MAX_STREAMS) {
       return await this.#send(formatReset(id, RST_REFUSED_STREAM));
     }
     const stream = this.#add(id, headers);
@@ -161,17 +203,31 @@ export class SpdySession {
       this.#streams.delete(id);
       return await this.#send(formatReset(id, RST_REFUSED_STREAM));
     }
-    await this.#send(formatSynReply(id, this.#writer.write(NO_HEADERS)));
+    this.#replied = this.#post(formatSynReply(id, this.#writer.write(NO_HEADERS)));
     if (flags & FLAG_FIN) this.#finish(stream);
   }
 
   async #takeData(frame: Extract<Frame, { kind: "data" }>): Promise<void> {
     const stream = this.#streams.get(frame.streamId);
-    if (stream === undefined) {
-      return await this.#send(formatReset(frame.streamId, RST_INVALID_STREAM));
-    }
-    if (frame.payload.length > 0) await stream.push(frame.payload);
+    // The peer can have sent it before it received the reset.
+    if (stream === undefined) return;
+    const room = frame.payload.length > 0 ? stream.push(frame.payload) : undefined;
+    if (room !== undefined) await this.#awaitRoom(room);
     if (frame.fin) this.#finish(stream);
+  }
+
+  /** The end of the link waits behind unread data, so only a failed write can show it. */
+  async #awaitRoom(room: Promise<void>): Promise<void> {
+    const { after } = this.#options;
+    let isWaiting = true;
+    const probe = () => {
+      const again = () => void (isWaiting && (stopTimer = after?.(PROBE_MILLIS, probe)));
+      this.#send(PROBE).then(again, () => this.#end("broken"));
+    };
+    let stopTimer = after?.(PROBE_MILLIS, probe);
+    await room;
+    isWaiting = false;
+    stopTimer?.();
   }
 
   async #takePing(payload: Uint8Array): Promise<void> {
@@ -200,12 +256,12 @@ export class SpdySession {
   }
 
   /** Sends without waiting; a closed link ends the session elsewhere. */
-  #post(bytes: Uint8Array): void {
-    this.#send(bytes).catch(() => {});
+  #post(bytes: Uint8Array): Promise<void> {
+    return this.#send(bytes).catch(() => {});
   }
 
   async #send(bytes: Uint8Array): Promise<void> {
-    if (this.#isClosed) throw new SpdyError("the connection is closed");
+    if (this.#isClosed) throw new SpdyError(CLOSED);
     await this.#options.link.write(bytes);
   }
 }
@@ -220,6 +276,8 @@ const NOTHING = new Uint8Array(0);
 class Stream implements SpdyStream {
   readonly readable: ReadableStream<Uint8Array>;
   readonly writable: WritableStream<Uint8Array>;
+  readonly #disconnected = Promise.withResolvers<Disconnect>();
+  readonly disconnected = this.#disconnected.promise;
   readonly #port: StreamPort;
   readonly #incoming = new Incoming(() => this.#hasRead = true);
   #outgoing!: WritableStreamDefaultController;
@@ -246,7 +304,7 @@ class Stream implements SpdyStream {
   }
 
   /** Takes data in; resolves when there is room for more. */
-  push(payload: Uint8Array): Promise<void> | void {
+  push(payload: Uint8Array): Promise<void> | undefined {
     return this.#incoming.push(payload);
   }
 
@@ -258,16 +316,17 @@ class Stream implements SpdyStream {
 
   reset(): void {
     this.#port.reset();
-    this.break(new Error("the stream was reset"));
+    this.break(OWN_RESET);
   }
 
-  /** Ends both directions; the reader gets the received data, then the error or the end. */
-  break(error: Error | null): void {
+  /** Ends both directions; the reader gets the received data, then the peer's end or the error. */
+  break(error: Error, how: Disconnect = "closed"): void {
+    this.#disconnected.resolve(how);
     this.#hasRead = true;
     this.#incoming.end(error);
     if (this.#hasWritten) return;
     this.#hasWritten = true;
-    this.#outgoing.error(error ?? new Error("the connection is closed"));
+    this.#outgoing.error(error);
   }
 
   async #write(chunk: Uint8Array): Promise<void> {

@@ -14,6 +14,27 @@ export interface TerminalSize {
   readonly height: number;
 }
 
+/**
+ * How a client left: `closed` if all its input has arrived, `broken` if the connection failed while
+ * input was waiting.
+ */
+export type Disconnect = "closed" | "broken";
+
+/** Time for which a process can still read the input of a client that has closed its connection. */
+const LAST_INPUT_MILLIS = 30_000;
+
+/**
+ * Waits for the last input of a disconnected client: some end their input by closing the connection.
+ * @param forwarded resolves when all input was passed on
+ */
+export async function awaitLastInput(how: Disconnect, forwarded: Promise<unknown>): Promise<void> {
+  if (how === "broken") return;
+  const late = Promise.withResolvers<void>();
+  const timer = setTimeout(late.resolve, LAST_INPUT_MILLIS);
+  await Promise.race([forwarded, late.promise]);
+  clearTimeout(timer);
+}
+
 /** One multiplexed exec or attach session; absent streams were not requested. */
 export interface ExecStreams {
   readonly stdin?: ReadableStream<Uint8Array>;
@@ -21,9 +42,11 @@ export interface ExecStreams {
   readonly stderr?: WritableStream<Uint8Array>;
   /** Terminal sizes as the client reports them. */
   readonly resize?: AsyncIterable<TerminalSize>;
+  /** Resolves when the client has disconnected; the session must end then. */
+  readonly disconnected?: Promise<Disconnect>;
 }
 
-/** Result of a session: the exit code of the process, or a failure before it started. */
+/** Result of a session: the exit code of the process, or why there is none. */
 export type ExecOutcome =
   | { readonly kind: "exited"; readonly exitCode: number }
   | { readonly kind: "failed"; readonly message: string };

@@ -9,8 +9,9 @@ import { type Duplex, Readable } from "node:stream";
 import { parseAddress } from "../../api/ip.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { ApiError, badRequest, internalError } from "../../api/status.ts";
-import { openPort, runSession } from "../../spdy/client_sessions.ts";
+import { runSession } from "../../spdy/client_sessions.ts";
 import { type DialOptions, tlsClientOf } from "../../spdy/dial.ts";
+import { dialPorts, openPort, type PortClient } from "../../spdy/port_client.ts";
 import type { PemPair } from "../auth/certificates.ts";
 import { obeySignal } from "../../../store/base/deno/obey_signal.ts";
 import { refusalOf } from "../outgoing/post.ts";
@@ -100,8 +101,10 @@ export class RemoteKubelets implements KubeletPort {
     return this.#session("attach", request, streams);
   }
 
-  async portForward(request: KubeletRequest, port: number): Promise<ByteDuplex> {
-    return await openPort(this.#url(request, "portForward", "").href, port, this.#dial);
+  portForward(request: KubeletRequest, port: number, client?: PortClient): Promise<ByteDuplex> {
+    const dial = async () =>
+      await dialPorts(this.#url(request, "portForward", "").href, this.#dial);
+    return openPort(dial, port, client);
   }
 
   async connect(nodeName: string, node: KubeObject | null, port?: number): Promise<Duplex> {
@@ -203,7 +206,8 @@ export function joinKubelets(local: KubeletPort | undefined, remote: KubeletPort
     serverMetrics: (pod, port) => local?.serverMetrics?.(pod, port) ?? null,
     exec: async (request, streams) => await of(request).exec(request, streams),
     attach: async (request, streams) => await of(request).attach(request, streams),
-    portForward: async (request, port) => await of(request).portForward(request, port),
+    portForward: async (request, port, client) =>
+      await of(request).portForward(request, port, client),
     resourceMetrics: async (nodeName, node) =>
       await local?.resourceMetrics?.(nodeName, node) ??
         await remote.resourceMetrics?.(nodeName, node) ?? null,

@@ -23,7 +23,9 @@ export async function joinUpgrade(
 ): Promise<number> {
   const responded = Promise.withResolvers<number>();
   outgoing.on("error", responded.reject);
-  end.socket.once("close", () => outgoing.destroy());
+  const abandon = () => void outgoing.destroy(new Error("the client disconnected"));
+  end.socket.once("close", () => outgoing.destroy()).once("end", abandon);
+  if (end.socket.destroyed || end.socket.readableEnded) abandon();
   outgoing.on("upgrade", (response: IncomingMessage, socket: Duplex, head: Uint8Array) => {
     end.socket.write(headText(response, rawHeaders(response)));
     if (head.length > 0) end.socket.write(Buffer.from(head));
@@ -46,7 +48,7 @@ export async function joinUpgrade(
     responded.resolve(statusCode);
   });
   outgoing.end();
-  return await responded.promise;
+  return await responded.promise.finally(() => end.socket.off("end", abandon));
 }
 
 function rawHeaders({ rawHeaders: raw, headers }: IncomingMessage): string[] {

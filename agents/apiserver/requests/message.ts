@@ -24,6 +24,8 @@ export interface ApiRequest {
   readonly incoming?: IncomingBody | undefined;
   /** Released by the listener when it has sent the response; absent without a listener. */
   readonly holding?: Holding | undefined;
+  /** Adds a callback for a client that disconnects; it can also run after the response. */
+  readonly onClose?: ((callback: () => void) => void) | undefined;
   /** The body of a forwarded request, as a stream; `body` is empty then. */
   readonly upload?: Readable;
   /** Present if the client requests another protocol. */
@@ -55,6 +57,8 @@ export interface Upgrade {
   readonly socket: Duplex;
   /** Bytes that arrived with the request. */
   readonly head: Uint8Array;
+  /** Sets a callback that ends the new protocol when the server stops. */
+  readonly onStop?: (callback: () => void) => void;
 }
 
 /** Bytes of a watch or a log, until it ends or is closed. */

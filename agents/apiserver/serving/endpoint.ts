@@ -1,4 +1,5 @@
 /** State that HTTP/1.1 and HTTP/2 share while they serve one address. */
+import type { Duplex } from "node:stream";
 import type { UserInfo } from "../../api/meta.ts";
 import { ANONYMOUS } from "../auth/authorize.ts";
 import type { Peers } from "../auth/peers.ts";
@@ -12,6 +13,8 @@ export interface Endpoint {
   readonly peers: Peers;
   /** Streamed responses that are still being sent, to be closed with the listener. */
   readonly streams: Set<ByteStream>;
+  /** Upgraded connections that report the listener's end to their clients, each with that report. */
+  readonly sessions: Map<Duplex, () => void>;
   /** Clients that owe the rest of a request. */
   readonly overdue: Overdue;
   readonly clock: Clock;

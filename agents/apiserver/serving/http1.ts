@@ -48,7 +48,12 @@ export function createHttp1(endpoint: Endpoint): Server {
   Object.defineProperty(server, "listening", { get: () => true });
   server.on("upgrade", (message: IncomingMessage, socket: Duplex, head: Uint8Array) => {
     socket.on("error", () => socket.destroy());
-    serveUpgrade(endpoint, { message, socket, head }).catch((error) => {
+    const onStop = (callback: () => void) => {
+      if (socket.destroyed) return;
+      endpoint.sessions.set(socket, callback);
+      socket.once("close", () => endpoint.sessions.delete(socket));
+    };
+    serveUpgrade(endpoint, { message, socket, head, onStop }).catch((error) => {
       log("debug", "upgrade failed", { error: String(error) });
       socket.destroy();
     });
@@ -93,6 +98,9 @@ async function serve(
     const incoming = hasBody(message) ? new Http1Body(message, holding, overdue) : undefined;
     head.incoming = incoming;
     head.holding = holding;
+    const onClose = (callback: () => void) =>
+      isClosed(response) ? callback() : void response.once("close", callback);
+    head.onClose = onClose;
     head.user = user ?? ANONYMOUS;
     const apiResponse = user === null
       ? isPlain ? refusalOf(peer) : AMBIGUOUS
@@ -181,6 +189,7 @@ function headOf(message: IncomingMessage, peer: Peer): OpenRequest {
     body: NO_BODY,
     incoming: undefined,
     holding: undefined,
+    onClose: undefined,
     user: ANONYMOUS,
   };
 }

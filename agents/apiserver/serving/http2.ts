@@ -48,10 +48,11 @@ export function serveStream(endpoint: Endpoint, stream: Http2Stream, peer: Peer)
 
 /** Has all members from the start: adding some to a copy takes a microsecond. */
 function requestOf(
-  { headers }: Http2Stream,
+  stream: Http2Stream,
   peer: Peer,
   incoming: Http2Body | undefined,
 ): OpenRequest {
+  const { headers } = stream;
   const mark = headers.path.indexOf("?");
   return {
     method: headers.method,
@@ -64,6 +65,7 @@ function requestOf(
     body: NO_BODY,
     incoming,
     holding: undefined,
+    onClose: (callback) => stream.open ? void onClose(stream, callback) : callback(),
     user: ANONYMOUS,
   };
 }

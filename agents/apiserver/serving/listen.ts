@@ -7,6 +7,7 @@ import type { PemPair } from "../auth/certificates.ts";
 import { Peers } from "../auth/peers.ts";
 import type { ByteStream } from "../requests/message.ts";
 import { drainHttp1 } from "./drain_http1.ts";
+import type { Endpoint } from "./endpoint.ts";
 import { createHttp1 } from "./http1.ts";
 import { http2Limits, serveStream } from "./http2.ts";
 import { IDLE_MILLIS, Overdue } from "./overdue.ts";
@@ -36,6 +37,7 @@ export interface Listener {
 
 /** Below the five seconds that a command has to stop. */
 const CLOSE_GRACE_MILLIS = 3000;
+const SESSION_GRACE_MILLIS = 500;
 
 /**
  * Binds the address and serves requests.
@@ -46,7 +48,8 @@ export async function listen(options: ListenOptions): Promise<Listener> {
   const streams = new Set<ByteStream>();
   const overdue = new Overdue(clock);
   const peers = new Peers(limitLog(log, () => clock.nowMillis()));
-  const endpoint = { pipeline, peers, streams, overdue, clock, log };
+  const sessions: Endpoint["sessions"] = new Map();
+  const endpoint = { pipeline, peers, streams, sessions, overdue, clock, log };
   const http1 = createHttp1(endpoint);
   const endHttp1 = drainHttp1(http1);
   const server = new Http2Server({
@@ -72,9 +75,22 @@ export async function listen(options: ListenOptions): Promise<Listener> {
       overdue.close();
       listening.close();
       for (const stream of [...streams]) stream.close();
+      if (sessions.size > 0) await endSessions(sessions);
       await Promise.all([server.shutdown(CLOSE_GRACE_MILLIS), endHttp1(CLOSE_GRACE_MILLIS)]);
       http1.closeAllConnections?.();
       http1.close();
     },
   };
+}
+
+/** Without a report, clients of SPDY take the end of the connection for the command's success. */
+async function endSessions(sessions: Endpoint["sessions"]): Promise<void> {
+  const closed = Array.from(sessions, ([socket, end]) => {
+    end();
+    return new Promise((resolve) => socket.once("close", resolve));
+  });
+  const late = Promise.withResolvers<void>();
+  const timer = setTimeout(late.resolve, SESSION_GRACE_MILLIS);
+  await Promise.race([Promise.all(closed), late.promise]);
+  clearTimeout(timer);
 }

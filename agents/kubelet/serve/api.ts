@@ -12,8 +12,9 @@ import { messageOf } from "../../machine/log.ts";
 import { negotiateMetrics } from "../../runtime/metrics/metrics_protobuf.ts";
 import { drained } from "../../spdy/drained.ts";
 import { socketLink } from "../../spdy/links.ts";
+import { PORT_FORWARD_PROTOCOL, type PortClient } from "../../spdy/port_client.ts";
 import { EXEC_SPDY_PROTOCOL, openSpdyExec } from "../../spdy/serve_exec.ts";
-import { PORT_FORWARD_PROTOCOL, servePortForward } from "../../spdy/serve_port_forward.ts";
+import { servePortForward } from "../../spdy/serve_port_forward.ts";
 import type { ExecRequest } from "../../spdy/streams.ts";
 import type { PodRequest } from "./node_server.ts";
 import { documentAt, healthAt, type KubeletDocument, metricsWriter } from "./documents.ts";
@@ -145,6 +146,8 @@ async function sendLogFile({ kubelet, request, response }: Call): Promise<void> 
 async function sendLog({ kubelet, request, response }: Call): Promise<void> {
   const abort = new AbortController();
   response.on("close", () => abort.abort());
+  // The client can have left while its request was authorized.
+  if (request.socket.destroyed) return;
   const stream = await kubelet.server.logs(podRequest(kubelet, request), abort.signal);
   response.setHeader("content-type", "text/plain");
   response.flushHeaders();
@@ -207,7 +210,7 @@ async function openSession(
   const { server } = kubelet();
   if (isForward) {
     const { name = "", uid = "" } = target.pod.metadata;
-    const connect = (port: number) => server.portForward(target, port);
+    const connect = (port: number, client: PortClient) => server.portForward(target, port, client);
     servePortForward({ link, pod: { name, uid }, connect, after });
     return;
   }

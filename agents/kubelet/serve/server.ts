@@ -7,7 +7,8 @@ import type { KubeObject } from "../../api/meta.ts";
 import { badRequest } from "../../api/status.ts";
 import { queryFlag } from "../../api/text/query_flag.ts";
 import type { Pod } from "../../api/types.ts";
-import { openPort, runSession } from "../../spdy/client_sessions.ts";
+import { runSession } from "../../spdy/client_sessions.ts";
+import { dialPorts, openPort, type PortClient } from "../../spdy/port_client.ts";
 import type { ByteDuplex, ExecOutcome, ExecStreams } from "../../spdy/streams.ts";
 import { openLog, parseLogOptions } from "../logs/read_log.ts";
 import type { NodeLimits } from "../node/limits.ts";
@@ -166,12 +167,15 @@ export class KubeletServer implements NodeServer {
   }
 
   /** Opens a connection to one port of the pod. */
-  async portForward(request: PodRequest, port: number): Promise<ByteDuplex> {
-    const sandbox = this.#options.observe(request.pod).sandboxes.find((one) => one.ready);
-    if (sandbox === undefined) {
-      throw new Error(`pod "${request.pod.metadata.name}" has no running sandbox`);
-    }
-    return await openPort(await this.#options.runtime.portForwardUrl(sandbox.id, port), port);
+  portForward(request: PodRequest, port: number, client?: PortClient): Promise<ByteDuplex> {
+    const dial = async () => {
+      const sandbox = this.#options.observe(request.pod).sandboxes.find((one) => one.ready);
+      if (sandbox === undefined) {
+        throw new Error(`pod "${request.pod.metadata.name}" has no running sandbox`);
+      }
+      return await dialPorts(await this.#options.runtime.portForwardUrl(sandbox.id, port));
+    };
+    return openPort(dial, port, client);
   }
 
   #running(request: PodRequest): Container {

@@ -28,6 +28,7 @@ import { type HollowNodes, runHollowNodes } from "../../kubelet/hollow/run.ts";
 import type { RunningKubelet } from "../../kubelet/run.ts";
 import { serveInProcess } from "../../kubelet/serve/in_process.ts";
 import type { KubeletServer } from "../../kubelet/serve/server.ts";
+import type { PortClient } from "../../spdy/port_client.ts";
 import type { Log } from "../../machine/log.ts";
 import { findRuntime, recordedSocket } from "./container_runtime.ts";
 import type { MachineConfig, MachineContext } from "./machine_node.ts";
@@ -237,8 +238,8 @@ export class KubeletDirectory implements KubeletPort {
     return this.#with(request, (server, target) => server.attach(target, streams));
   }
 
-  portForward(request: KubeletRequest, port: number): Promise<ByteDuplex> {
-    return this.#with(request, (server, target) => server.portForward(target, port));
+  portForward(request: KubeletRequest, port: number, client?: PortClient): Promise<ByteDuplex> {
+    return this.#with(request, (server, target) => server.portForward(target, port, client));
   }
 
   #with<T>(

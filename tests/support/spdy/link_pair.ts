@@ -1,7 +1,7 @@
 import type { Link } from "../../../agents/spdy/session.ts";
 
-/** Two ends of one connection; bytes travel in pieces of five. */
-export function linkPair(): [Link, Link] {
+/** Two ends of one connection; bytes travel in pieces of at most this size. */
+export function linkPair(pieceBytes = 5): [Link, Link] {
   const pipes = [new TransformStream<Uint8Array>(), new TransformStream<Uint8Array>()];
   const end = (
     incoming: ReadableStream<Uint8Array>,
@@ -13,7 +13,9 @@ export function linkPair(): [Link, Link] {
       incoming,
       write(bytes) {
         const pieces: Uint8Array[] = [];
-        for (let at = 0; at < bytes.length; at += 5) pieces.push(bytes.slice(at, at + 5));
+        for (let at = 0; at < bytes.length; at += pieceBytes) {
+          pieces.push(bytes.slice(at, at + pieceBytes));
+        }
         last = Promise.all(pieces.map((piece) => writer.write(piece))).then(() => {});
         return last;
       },

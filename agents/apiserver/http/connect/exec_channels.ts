@@ -14,7 +14,7 @@ import {
   SizeQueue,
   statusOf,
 } from "../../../spdy/streams.ts";
-import { outputTo, send, SocketInput } from "./socket_channels.ts";
+import { disconnectOf, outputTo, send, SocketInput } from "./socket_channels.ts";
 
 export const OLD_EXEC_PROTOCOL = "channel.k8s.io";
 
@@ -45,6 +45,7 @@ export function openExecSession(socket: WebSocket, wanted: ExecRequest): ExecSes
     // A terminal has a single output stream.
     ...(wanted.stderr && !wanted.tty ? { stderr: outputTo(socket, STDERR) } : {}),
     ...(wanted.tty ? { resize: sizes } : {}),
+    disconnected: disconnectOf(socket),
   };
   return {
     streams,

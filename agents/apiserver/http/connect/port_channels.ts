@@ -8,8 +8,10 @@
 // @ts-types="@types/ws"
 import type { WebSocket } from "ws";
 import { badRequest } from "../../../api/status.ts";
+import { joinPort } from "../../../spdy/join_port.ts";
+import type { Disconnect } from "../../../spdy/streams.ts";
 import type { ByteDuplex } from "../../interfaces.ts";
-import { outputTo, SocketInput } from "./socket_channels.ts";
+import { disconnectOf, outputTo, SocketInput } from "./socket_channels.ts";
 
 /** The ports that a query names. Errors: throws ApiError 400. */
 export function portsOf(query: URLSearchParams): readonly number[] {
@@ -37,7 +39,8 @@ export function servePortChannels(
   socket.on("close", () => {
     for (const input of inputs) input.end();
   });
-  const served = ports.map((port, index) => servePort({ socket, port, index, connect }, inputs));
+  const parts = { socket, connect, disconnected: disconnectOf(socket) };
+  const served = ports.map((port, index) => servePort({ ...parts, port, index }, inputs));
   void Promise.all(served).then(() => socket.close(1000));
 }
 
@@ -45,11 +48,12 @@ interface PortParts {
   readonly socket: WebSocket;
   readonly port: number;
   readonly index: number;
+  readonly disconnected: Promise<Disconnect>;
   readonly connect: (port: number) => Promise<ByteDuplex>;
 }
 
 async function servePort(parts: PortParts, inputs: readonly SocketInput[]): Promise<void> {
-  const { socket, port, index, connect } = parts;
+  const { socket, port, index, connect, disconnected } = parts;
   const data = outputTo(socket, 2 * index);
   const errors = outputTo(socket, 2 * index + 1).getWriter();
   const greeting = new Uint8Array(2);
@@ -58,12 +62,9 @@ async function servePort(parts: PortParts, inputs: readonly SocketInput[]): Prom
     const first = data.getWriter();
     await Promise.all([first.write(greeting), errors.write(greeting)]);
     first.releaseLock();
-    const pod = await connect(port);
-    // The client can close its side long before the pod has responded.
-    const sent = inputs[index].readable.pipeTo(pod.writable).catch(() => {});
-    await pod.readable.pipeTo(data, { preventClose: true });
+    const { readable } = inputs[index];
+    await joinPort({ readable, writable: data, disconnected }, await connect(port));
     inputs[index].end();
-    await sent;
   } catch (error) {
     inputs[index].end();
     const reason = error instanceof Error ? error.message : String(error);

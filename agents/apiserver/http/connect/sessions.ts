@@ -9,9 +9,10 @@ import { type WebSocket, WebSocketServer } from "ws";
 import { badRequest } from "../../../api/status.ts";
 import { queryFlag } from "../../../api/text/query_flag.ts";
 import { socketLink, tunnelLink } from "../../../spdy/links.ts";
+import { PORT_FORWARD_PROTOCOL } from "../../../spdy/port_client.ts";
 import { EXEC_SPDY_PROTOCOL, openSpdyExec } from "../../../spdy/serve_exec.ts";
-import { PORT_FORWARD_PROTOCOL, servePortForward } from "../../../spdy/serve_port_forward.ts";
-import type { Link } from "../../../spdy/session.ts";
+import { servePortForward } from "../../../spdy/serve_port_forward.ts";
+import { LINGER_MILLIS, type Link } from "../../../spdy/session.ts";
 import type { ExecOutcome, ExecRequest, ExecSession } from "../../../spdy/streams.ts";
 import { splitNames } from "../../auth/web_socket_token.ts";
 import type { KubeletPort, KubeletRequest } from "../../interfaces.ts";
@@ -48,17 +49,27 @@ interface SessionRequest {
   readonly wanted: ExecRequest;
 }
 
+const STOPPED: ExecOutcome = {
+  kind: "failed",
+  message: "the API server stopped before the command ended, so its output can be incomplete; " +
+    "run the command again",
+};
+
 const NO_STREAMS: ExecRequest = { stdin: false, stdout: false, stderr: false, tty: false };
 
 /** The opener of sessions between clients and kubelets; it throws ApiError 400. */
 export function createSessions(deps: Parts["deps"], kubelets: KubeletPort) {
-  const channels = new WebSocketServer({
+  const common = {
     noServer: true,
-    handleProtocols: (offered) => EXEC_PROTOCOLS.find((name) => offered.has(name)) ?? false,
     maxPayload: MAX_FRAME_BYTES,
+    closeTimeout: LINGER_MILLIS.server,
+  };
+  const channels = new WebSocketServer({
+    ...common,
+    handleProtocols: (offered) => EXEC_PROTOCOLS.find((name) => offered.has(name)) ?? false,
   });
   // The tunnel's protocol name contains a slash, which `ws` rejects, so it is negotiated here.
-  const tunnels = new WebSocketServer({ noServer: true, maxPayload: MAX_FRAME_BYTES });
+  const tunnels = new WebSocketServer(common);
   tunnels.on("headers", (headers) => headers.push(`Sec-WebSocket-Protocol: ${TUNNEL_PROTOCOL}`));
   const parts = { deps, kubelets, channels, tunnels };
   return (upgrade: Upgrade, kubelet: KubeletRequest, subresource: string): ApiResponse => {
@@ -113,7 +124,7 @@ function overWebSocket(parts: Parts, upgrade: Upgrade, request: SessionRequest):
       const connect = (port: number) => parts.kubelets.portForward(request.kubelet, port);
       servePortChannels(socket, ports, connect);
     } else if (isForward) forwardPorts(parts, request, tunnelLink(socket));
-    else void runExec(parts, request, openExecSession(socket, request.wanted));
+    else void runExec(parts, upgrade, request, openExecSession(socket, request.wanted));
   });
 }
 
@@ -145,7 +156,7 @@ function overSpdy(parts: Parts, upgrade: Upgrade, request: SessionRequest): void
   if (request.subresource === "portforward") return forwardPorts(parts, request, link);
   const after = parts.deps.clock.after.bind(parts.deps.clock);
   openSpdyExec({ link, wanted: request.wanted, after }).then(
-    (session) => runExec(parts, request, session),
+    (session) => runExec(parts, upgrade, request, session),
     (error) =>
       parts.deps.log("debug", "the client of exec or attach opened no streams", {
         error: String(error),
@@ -153,14 +164,19 @@ function overSpdy(parts: Parts, upgrade: Upgrade, request: SessionRequest): void
   );
 }
 
-async function runExec(parts: Parts, request: SessionRequest, session: ExecSession): Promise<void> {
-  const { kubelets } = parts;
-  const { kubelet, subresource } = request;
+async function runExec(
+  { kubelets }: Parts,
+  upgrade: Upgrade,
+  { kubelet, subresource }: SessionRequest,
+  session: ExecSession,
+): Promise<void> {
+  const stopped = new Promise<ExecOutcome>((resolve) => upgrade.onStop?.(() => resolve(STOPPED)));
   let outcome: ExecOutcome;
   try {
-    outcome = subresource === "exec"
-      ? await kubelets.exec(kubelet, session.streams)
-      : await kubelets.attach(kubelet, session.streams);
+    const running = subresource === "exec"
+      ? kubelets.exec(kubelet, session.streams)
+      : kubelets.attach(kubelet, session.streams);
+    outcome = await Promise.race([running, stopped]);
   } catch (error) {
     outcome = { kind: "failed", message: error instanceof Error ? error.message : String(error) };
   }
@@ -172,7 +188,7 @@ function forwardPorts(parts: Parts, { kubelet }: SessionRequest, link: Link): vo
   servePortForward({
     link,
     pod: { name, uid },
-    connect: (port) => parts.kubelets.portForward(kubelet, port),
+    connect: (port, client) => parts.kubelets.portForward(kubelet, port, client),
     after: parts.deps.clock.after.bind(parts.deps.clock),
   });
 }

@@ -5,8 +5,21 @@
  */
 // @ts-types="@types/ws"
 import type { WebSocket } from "ws";
+import type { Disconnect } from "../../../spdy/streams.ts";
 
 const HIGH_BYTES = 256 * 1024;
+
+/** The code of a connection that ended without a close frame. */
+const ABNORMAL_CLOSURE = 1006;
+
+/** Resolves when the socket has closed. */
+export function disconnectOf(socket: WebSocket): Promise<Disconnect> {
+  return new Promise((resolve) => {
+    socket.once("close", (code: number) => {
+      resolve(code === ABNORMAL_CLOSURE && socket.isPaused ? "broken" : "closed");
+    });
+  });
+}
 
 /** Sends one frame: the channel's number and its data. */
 export function send(

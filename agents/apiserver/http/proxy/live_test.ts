@@ -13,12 +13,22 @@ import { gzipSync } from "node:zlib";
 // @ts-types="@types/ws"
 import { WebSocket, WebSocketServer } from "ws";
 import { podNamed, type RealApi, startRealApi } from "../../../../tests/fakes/api_server.ts";
+import { until } from "../../../../tests/until.ts";
 import { issueCertificate } from "../../auth/certificates.ts";
 import type { KubeletPort } from "../../interfaces.ts";
 
 const PROXY = "/api/v1/namespaces/default/pods/p/proxy";
 const SECURE = "/api/v1/namespaces/default/pods/https:p:tls/proxy";
 const none = () => Promise.reject(new Error("not here"));
+
+/** Open connections of requests that get no response. */
+const held = new Set<unknown>();
+
+function hold({ socket }: IncomingMessage): void {
+  held.add(socket);
+  const forget = () => void held.delete(socket);
+  socket.on("end", forget).on("close", forget).resume();
+}
 
 /** The server in a pod: returns the received request, and echoes bodies as they arrive. */
 function answer(message: IncomingMessage, response: ServerResponse): void {
@@ -31,6 +41,8 @@ function answer(message: IncomingMessage, response: ServerResponse): void {
     case "/page":
       response.writeHead(200, { "content-type": "text/html", "content-encoding": "gzip" });
       return void response.end(gzipSync('<a href="/x">x</a>'));
+    case "/poll":
+      return hold(message);
     case "/refuse":
       return void response.writeHead(413).end("too much");
     case "/broken":
@@ -69,6 +81,7 @@ async function withPod(run: (live: Live) => Promise<void>): Promise<void> {
   const sockets = new WebSocketServer({ noServer: true, handleProtocols: () => "shout" });
   for (const server of servers) {
     server.on("upgrade", (message, socket, head) => {
+      if (message.url === "/poll") return hold(message);
       sockets.handleUpgrade(message, socket, head as Buffer, (opened) => {
         opened.on(
           "message",
@@ -260,4 +273,25 @@ podTest("proxy: WebSockets work, also to a named port with TLS", async (live) =>
   const url = `wss://127.0.0.1:${live.port}/api/v1/namespaces/default/pods/none/proxy/ws`;
   const [error] = await once(new WebSocket(url, live.tls), "error");
   assert.match(String(error), /404/);
+});
+
+podTest("proxy: a request that has no response yet ends with its client", async ({ port, tls }) => {
+  const path = `${PROXY}/poll`;
+  const plain = (headers: Record<string, string>) =>
+    request({ ...tls, host: "127.0.0.1", port, path, headers, agent: false }).end();
+  const clients = [
+    () => plain({}),
+    () => plain({ connection: "Upgrade", upgrade: "shout" }),
+    () => {
+      const session = connectHttp2(`https://127.0.0.1:${port}`, tls);
+      return session.request({ ":path": path }).on("close", () => session.close());
+    },
+  ];
+  for (const open of clients) {
+    const client = open();
+    client.once("error", () => {});
+    await until(() => held.size === 1);
+    client.destroy();
+    await until(() => held.size === 0);
+  }
 });

@@ -46,6 +46,8 @@ export async function proxyRequest(
     const outgoing = await open(backend, base, request, bodyHeaders(request));
     const responded = Promise.withResolvers<IncomingMessage>();
     outgoing.on("response", responded.resolve).on("error", responded.reject);
+    // A backend can take any time for its response, as in a long poll.
+    request.onClose?.(() => void outgoing.destroy(new Error("the client disconnected")));
     sendBody(outgoing, request);
     const incoming = await responded.promise;
     return responseOf(incoming, place, hasContent(request, incoming));
