@@ -190,6 +190,7 @@ class PodLife {
           this.#containers.every((one) => one.sandboxId !== action.id || one.state !== "running"),
           "containers end before their sandbox",
         );
+        this.#memory.stoppedSandboxes.add(action.id);
         this.#sandboxes = this.#sandboxes.map((one) =>
           one.id === action.id ? { ...one, ready: false } : one
         );
@@ -248,7 +249,7 @@ class PodLife {
         assert.ok(isDone, `${one.name} is done before ${name}`);
       }
     }
-    if (isRestart) noteRestart(this.#memory, action.container, this.#nowMillis);
+    if (isRestart) noteRestart(this.#memory, action.container, this.#nowMillis, attempt);
     const createdAtMillis = this.#nowMillis;
     const own = { name, sandboxId, attempt, createdAtMillis, startedAtMillis: createdAtMillis };
     this.#containers.push(container({ id: `c${this.#count++}`, ...own }));

@@ -1,8 +1,9 @@
 /** PURE. The kubelet's state of one pod. */
+import { formatTime } from "../api/time.ts";
 import type { Pod } from "../api/types.ts";
 import type { SyncKind } from "./metrics/work_metrics.ts";
-import type { PodMemory } from "./pod_state.ts";
-import { allocationOf, withAllocation } from "./resize/plan_resize.ts";
+import { newPodMemory, type Observed, type PodMemory } from "./pod_state.ts";
+import { restoreAllocation, withAllocation } from "./resize/plan_resize.ts";
 
 /** One pod of this machine. */
 export interface KnownPod {
@@ -11,12 +12,56 @@ export interface KnownPod {
   readonly seenAtMillis: number;
   /** Cancels the work in progress for it. */
   interrupt: AbortController;
+  /** True if the API no longer has it; it is known until the runtime has nothing of it either. */
+  isGone: boolean;
+  /** True while its sync takes so long that changes are reported without one. */
+  isSlow: boolean;
+}
+
+export function newKnownPod(pod: Pod, seenAtMillis: number): KnownPod {
+  const interrupt = new AbortController();
+  return { pod, memory: newPodMemory(), seenAtMillis, interrupt, isGone: false, isSlow: false };
+}
+
+/**
+ * The pod has left the API. It stops as a deleted one does, with its own grace period; forcing a
+ * deletion that has begun ends that period.
+ */
+export function markGone(known: KnownPod, nowMillis: number): void {
+  const { metadata } = known.pod;
+  const deletion = metadata.deletionTimestamp === undefined
+    ? { deletionTimestamp: formatTime(nowMillis) }
+    : { deletionGracePeriodSeconds: 0 };
+  known.pod = { ...known.pod, metadata: { ...metadata, ...deletion } };
+  known.isGone = known.memory.isRemoved = known.memory.isAdmitted = true;
+}
+
+/** Represents a pod that was deleted while no kubelet ran, so that its spec is unknown. */
+export function orphanedPod(uid: string): Pod {
+  return {
+    metadata: { name: uid, uid },
+    spec: { containers: [], terminationGracePeriodSeconds: 1 },
+  };
+}
+
+/** Without the sandboxes of other programs, and their containers. */
+export function ownPart({ containers, sandboxes }: Observed): Observed {
+  const own = sandboxes.filter(({ isForeign }) => !isForeign);
+  return {
+    sandboxes: own,
+    containers: containers.filter(({ sandboxId }) => own.some(({ id }) => id === sandboxId)),
+  };
+}
+
+/** True if the pod is deleted or evicted. */
+export function isEnding({ memory, pod }: KnownPod): boolean {
+  return pod.metadata.deletionTimestamp !== undefined || memory.eviction !== null;
 }
 
 /** The kind of the next sync, as in metrics. */
-export function syncKindOf({ memory, pod }: KnownPod): SyncKind {
-  if (pod.metadata.deletionTimestamp !== undefined || memory.eviction !== null) return "kill";
-  return memory.isAdmitted ? "sync" : "create";
+export function syncKindOf(known: KnownPod): SyncKind {
+  if (isEnding(known)) return "kill";
+  return known.memory.isAdmitted ? "sync" : "create";
 }
 
 /** True if a pod's remaining time has become shorter. */
@@ -41,5 +86,5 @@ export function hasSameFields(
 
 /** A pod with the size that it was given. */
 export function allocatedPod({ memory, pod }: Pick<KnownPod, "memory" | "pod">): Pod {
-  return withAllocation(pod, memory.allocation ?? allocationOf(pod));
+  return withAllocation(pod, memory.allocation ?? restoreAllocation(pod));
 }

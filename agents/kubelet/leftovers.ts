@@ -7,15 +7,17 @@ import type { CsiVolumes } from "./csi/csi_volumes.ts";
 import type { DeviceClaims } from "./devices/device_claims.ts";
 import type { DevicePlugins } from "./devices/device_plugins.ts";
 import type { KeyedQueue } from "./keyed_queue.ts";
-import { settleAll } from "./try_each.ts";
+import { settleAll, tryEach } from "./try_each.ts";
 import type { UserNamespaces } from "./user_namespaces/user_namespaces.ts";
 import type { ClaimedVolumes } from "./volumes/claimed_volumes.ts";
+import { ownVolumes } from "./volumes/kinds.ts";
 import {
   markOwnVolumes,
   podDirectory,
   removeDirectoriesExcept,
   removeMemoryVolumes,
 } from "./volumes/pod_volumes.ts";
+import { removeTree } from "./volumes/remove_tree.ts";
 import { unmountParts } from "./volumes/sub_path.ts";
 
 export interface LeftoversOptions {
@@ -60,9 +62,29 @@ export class Leftovers {
     this.#gone.set(uid, pod);
   }
 
+  /** True if a pod has ended, and has nothing left here but its containers and logs. */
+  isFreed(uid: string): boolean {
+    return this.#cleared.has(uid);
+  }
+
+  /**
+   * Frees the resources of one pod that has ended or was deleted, at the end of its sync. After a
+   * failure, `remove` tries again and reports it.
+   */
+  async free(pod: Pod): Promise<void> {
+    const uid = String(pod.metadata.uid);
+    const gone = this.#gone.get(uid);
+    await (gone === undefined ? this.#clear(uid, pod) : this.#removeOne(uid, gone)).catch(() => {});
+  }
+
+  /** The runtime has removed a pod of which only the UID is known. */
+  sweepAgain(): void {
+    this.#hasSwept = false;
+  }
+
   /** Errors: rejects where something can't be removed, once the rest is. */
   async remove(): Promise<void> {
-    const { claims, isRunning, userNamespaces } = this.#options;
+    const { claims, isRunning, podTasks, userNamespaces } = this.#options;
     const pods = this.#options.pods();
     const known = new Set(pods.map(({ metadata }) => String(metadata.uid)));
     const removals = this.#removeGone();
@@ -71,7 +93,9 @@ export class Leftovers {
     for (const pod of pods) {
       const uid = String(pod.metadata.uid);
       if (!this.#options.isOver(pod)) holding.add(uid);
-      else if (!this.#cleared.has(uid)) removals.push(this.#clear(uid, pod));
+      else if (!this.#cleared.has(uid)) {
+        removals.push(podTasks.run(uid, () => this.#clear(uid, pod)));
+      }
     }
     const used = new Set([...pods, ...this.#gone.values()].flatMap(claimKeysOf));
     removals.push(
@@ -85,37 +109,46 @@ export class Leftovers {
   }
 
   #removeGone(): Promise<void>[] {
-    const { isRunning, podTasks, removeFiles } = this.#options;
+    const { isRunning, podTasks } = this.#options;
     return Array.from(this.#gone, async ([uid, pod]) => {
       // Waiting for a sync that pulls an image would delay the next removals of all pods.
       if (isRunning(uid) || podTasks.isBusy(uid)) return;
-      await podTasks.run(uid, () => removeFiles(pod));
-      this.#gone.delete(uid);
+      await podTasks.run(uid, () => this.#removeOne(uid, pod));
     });
+  }
+
+  async #removeOne(uid: string, pod: Pod): Promise<void> {
+    await this.#options.removeFiles(pod);
+    this.#gone.delete(uid);
   }
 
   /** Pods that were deleted while no kubelet ran. */
   async #sweep(known: ReadonlySet<string>): Promise<void> {
     const { cgroups, csi, isRunning, removeLogs, root } = this.#options;
     const gone = new Set(this.#gone.keys());
+    const isNew = (uid: string) =>
+      this.#gone.has(uid) || this.#options.pods().some(({ metadata }) => metadata.uid === uid);
+    this.#hasSwept = true;
     await removeDirectoriesExcept(
       root,
-      (uid) => known.has(uid) || gone.has(uid) || isRunning(uid),
+      (uid) => known.has(uid) || gone.has(uid) || isRunning(uid) || isNew(uid),
       async (uid) => {
         await cgroups.remove(uid);
         await removeLogs(uid);
         await csi.takeDownPod(join(root, "pods", uid), uid);
       },
-    );
-    this.#hasSwept = true;
+    ).catch((error) => {
+      this.#hasSwept = false;
+      throw error;
+    });
   }
 
   /**
-   * Resources of an ended pod that others can use: its control group, memory, and movable volumes.
+   * Resources of an ended pod that others can use: its control group and its volumes.
    */
   async #clear(uid: string, pod: Pod): Promise<void> {
-    const { cgroups, podTasks } = this.#options;
-    await podTasks.run(uid, () => settleAll([cgroups.remove(uid), this.#unmount(uid, pod)]));
+    if (this.#cleared.has(uid)) return;
+    await settleAll([this.#options.cgroups.remove(uid), this.#unmount(uid, pod)]);
     if (!this.#gone.has(uid)) this.#cleared.add(uid);
   }
 
@@ -125,5 +158,6 @@ export class Leftovers {
     const { csi, root } = this.#options;
     markOwnVolumes(root, pod);
     await settleAll([removeMemoryVolumes(root, pod), csi.takeDownPod(directory, uid)]);
+    await tryEach(ownVolumes(pod), (name) => removeTree(join(directory, "volumes", name)));
   }
 }

@@ -13,9 +13,9 @@ import { resizePod } from "./resize/resize_pod.ts";
 import { containerLogPath, podLogDirectory } from "./container_config/runtime_config.ts";
 import { sandboxConfigOf } from "./container_config/sandbox_config.ts";
 import { startContainer } from "./start_container.ts";
-import { stopContainer } from "./stop_container.ts";
+import { stopContainers } from "./stop_container.ts";
 import { messagePath } from "./status/termination_messages.ts";
-import { settleAll, tryEach } from "./try_each.ts";
+import { tryEach } from "./try_each.ts";
 import { makePodDirectory, removeFilesOnDisk, tearDownVolumes } from "./volumes/pod_volumes.ts";
 import { removeTree } from "./volumes/remove_tree.ts";
 
@@ -31,7 +31,7 @@ export async function perform(
 ): Promise<void> {
   if (context.signal.aborted) return;
   const stops = actions.filter((action) => action.kind === "stopContainer");
-  await settleAll(stops.map((action) => stopContainer(action, work, context)));
+  await stopContainers(stops, work, context);
   let isSandboxUp = false;
   await tryEach(actions, async (action) => {
     if (context.signal.aborted || isSandboxUp || action.kind === "stopContainer") return;
@@ -53,7 +53,8 @@ async function performOne(
     case "runSandbox":
       return await runSandbox(action.attempt, work, context);
     case "stopSandbox":
-      return await slots.use("begun", () => runtime.stopSandbox(action.id));
+      await slots.use("begun", () => runtime.stopSandbox(action.id));
+      return void work.memory.stoppedSandboxes.add(action.id);
     case "removeSandbox":
       return await slots.use("begun", () => runtime.removeSandbox(action.id));
     case "startContainer":
@@ -97,7 +98,8 @@ async function runSandbox(attempt: number, { pod, memory }: PodWork, context: Pe
     await removeFilesOnDisk(context.root, pod);
     await context.cgroups.set(pod);
     const handler = await context.runtimeHandler(pod);
-    await context.slots.use("new", () => context.runtime.runSandbox(config, handler));
+    const run = () => context.runtime.runSandbox(config, handler);
+    memory.newSandboxId = await context.slots.use("new", run);
     memory.sandboxFailure = null;
   } catch (error) {
     memory.sandboxFailure = noteFailure(memory.sandboxFailure, {

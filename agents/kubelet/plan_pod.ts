@@ -111,44 +111,42 @@ interface Teardown {
 
 /** Stops containers, then sandboxes; a deleted pod's remains are removed as well. */
 function planTeardown(pod: Pod, observed: Observed, teardown: Teardown): PodPlan {
-  const next = nextToStop(pod, observed.containers.filter((one) => one.state === "running"));
-  if (next.length > 0) {
-    const { ending, memory, nowMillis } = teardown;
-    const usedMillis = nowMillis - (memory.endingSinceMillis ?? nowMillis);
-    const graceSeconds = Math.max(
-      0,
-      (ending?.graceSeconds ?? graceOf(pod)) - Math.floor(usedMillis / 1000),
-    );
-    return planOf(
-      next.map((container) => ({
-        kind: "stopContainer",
-        container,
-        graceSeconds,
-        reason: "podEnds",
-      })),
-    );
+  const { ending, memory, nowMillis } = teardown;
+  const running = observed.containers.filter((one) => one.state === "running");
+  if (running.length > 0) {
+    const usedSeconds = Math.floor((nowMillis - (memory.endingSinceMillis ?? nowMillis)) / 1000);
+    // As upstream, a period of 0 still begins the `preStop` hooks.
+    const graceSeconds = Math.max(1, ending?.graceSeconds ?? graceOf(pod));
+    return stopAll(running, Math.max(0, graceSeconds - usedSeconds), "podEnds");
   }
-  const ready = observed.sandboxes.filter((one) => one.ready);
-  if (ready.length > 0) return planOf(ready.map(({ id }) => ({ kind: "stopSandbox", id })));
-  if (!teardown.remove) return NOTHING;
-  const containers = observed.containers.filter((one) => !one.isLost);
-  if (containers.length + observed.sandboxes.length > 0) {
+  const unstopped = unstoppedSandboxes(observed, memory);
+  if (unstopped.length > 0) return planOf(unstopped.map(({ id }) => ({ kind: "stopSandbox", id })));
+  const removals = observed.containers.filter((one) => !one.isLost)
+    .map(({ id }) => ({ kind: "removeContainer", id }) as const);
+  if (!teardown.remove) return losesContainers(pod, memory) ? planOf(removals) : NOTHING;
+  if (removals.length + observed.sandboxes.length > 0) {
     return planOf([
-      ...containers.map(({ id }) => ({ kind: "removeContainer", id }) as const),
+      ...removals,
       ...observed.sandboxes.map(({ id }) => ({ kind: "removeSandbox", id }) as const),
     ]);
   }
-  return teardown.memory.isRemoved ? NOTHING : planOf([{ kind: "deletePod" }]);
+  return memory.isRemoved ? NOTHING : planOf([{ kind: "deletePod" }]);
 }
 
-/** Sidecars stop after all others, one by one, the last one first. */
-function nextToStop(pod: Pod, running: readonly Container[]): readonly Container[] {
-  const sidecars = containersOf(pod).filter(({ role }) => role === "sidecar")
-    .map(({ name }) => name);
-  const others = running.filter(({ name }) => !sidecars.includes(name));
-  if (others.length > 0) return others;
-  const last = sidecars.findLast((name) => running.some((one) => one.name === name));
-  return running.filter(({ name }) => name === last);
+/** The sandboxes that can still have an address. */
+export function unstoppedSandboxes({ sandboxes }: Observed, memory: PodMemory): Sandbox[] {
+  return sandboxes.filter(({ id, ready }) => ready || !memory.stoppedSandboxes.has(id));
+}
+
+/** True if a pod's containers and logs are removed before its deletion; its status has their ends. */
+export function losesContainers({ status }: Pod, { isReclaimed }: PodMemory): boolean {
+  return isTerminal(status?.phase) && (isReclaimed || status.reason === "Evicted");
+}
+
+function stopAll(running: readonly Container[], graceSeconds: number, reason: StopReason): PodPlan {
+  return planOf(
+    running.map((container) => ({ kind: "stopContainer", container, graceSeconds, reason })),
+  );
 }
 
 function planRunning(
@@ -158,23 +156,16 @@ function planRunning(
   nowMillis: number,
 ): PodPlan {
   const sandbox = currentSandbox(observed);
-  if (sandbox === null || !sandbox.ready) {
-    return planSandbox(observed, memory, { sandbox, nowMillis });
+  if (sandbox === null || !isUsable(pod, sandbox, memory)) {
+    const running = observed.containers.filter((one) => one.state === "running");
+    if (running.length > 0) return stopAll(running, graceOf(pod), "sandboxChanged");
+    return planSandbox(memory, { sandbox, nowMillis });
   }
   const restartedAtMillis = outdatedUntil(pod, observed);
   const stale = observed.containers.filter((one) =>
     one.state === "running" && one.createdAtMillis <= restartedAtMillis(one.name)
   );
-  if (stale.length > 0) {
-    return planOf(
-      nextToStop(pod, stale).map((container) => ({
-        kind: "stopContainer",
-        container,
-        graceSeconds: 0,
-        reason: "restartAll",
-      })),
-    );
-  }
+  if (stale.length > 0) return stopAll(stale, 0, "restartAll");
   const hasInitialized = hasMainRun(pod, observed, sandbox.id, restartedAtMillis);
   const draft = new Draft(memory, { nowMillis, restartedAtMillis, sandboxId: sandbox.id });
   for (const container of ephemeralContainersOf(pod)) {
@@ -217,9 +208,18 @@ function hasMainRun(
   );
 }
 
-/** A pod without a ready sandbox gets one. */
+/**
+ * CRI-O can restore a ready sandbox without its address.
+ * Source: pkg/kubelet/kuberuntime/util/util.go (PodSandboxChanged, v1.36).
+ */
+function isUsable({ spec, status }: Pod, { id, ips, ready }: Sandbox, memory: PodMemory): boolean {
+  const hasLostAddress = ips.length === 0 && !spec.hostNetwork && status?.podIP !== undefined &&
+    id !== memory.newSandboxId;
+  return ready && !hasLostAddress;
+}
+
+/** A pod without a usable sandbox gets one. */
 function planSandbox(
-  observed: Observed,
   memory: PodMemory,
   { sandbox, nowMillis }: { readonly sandbox: Sandbox | null; readonly nowMillis: number },
 ): PodPlan {
@@ -227,11 +227,7 @@ function planSandbox(
     const retryAt = retryAtMillis(memory.sandboxFailure);
     if (retryAt > nowMillis) return { actions: [], wakeAtMillis: retryAt };
   }
-  const dead = observed.containers.filter((one) => one.state === "running");
   return planOf([
-    ...dead.map((container) =>
-      ({ kind: "stopContainer", container, graceSeconds: 0, reason: "sandboxChanged" }) as const
-    ),
     ...(sandbox === null ? [] : [{ kind: "stopSandbox", id: sandbox.id } as const]),
     { kind: "runSandbox", attempt: sandbox === null ? 0 : sandbox.attempt + 1 },
   ]);
@@ -343,7 +339,7 @@ class Draft {
   }
 
   #restart(container: SpecContainer, latest: Container): void {
-    const dueAt = restartAtMillis(this.memory, container, latest.finishedAtMillis);
+    const dueAt = restartAtMillis(this.memory, container, latest);
     if (dueAt > this.context.nowMillis) this.#wakeAt(dueAt);
     else this.#start(container, latest, latest.attempt + 1);
   }

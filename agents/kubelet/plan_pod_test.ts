@@ -47,6 +47,8 @@ function crashed(times: number): PodMemory {
   return memory;
 }
 
+const stopped = (): PodMemory => ({ ...newPodMemory(), stoppedSandboxes: new Set(["s0"]) });
+const addressed = { status: { podIP: "10.88.0.2" } };
 const deleting = { metadata: { ...pod().metadata, deletionTimestamp: "x" } };
 const withInits = {
   initContainers: [
@@ -126,6 +128,40 @@ const CASES: [string, Pod, Partial<Observed>, string[], PodMemory?][] = [
       containers: [exited(0)],
     },
     [],
+    stopped(),
+  ],
+  ["but it is stopped, which frees its address", pod({ restartPolicy: "Never" }), {
+    sandboxes: [sandbox({ ready: false })],
+    containers: [exited(0)],
+  }, ["stopSandbox s0"]],
+  ["the containers of a lost sandbox get the pod's grace period", pod(), {
+    sandboxes: [sandbox({ ready: false })],
+    containers: [container()],
+  }, ["stop c0 in 30"]],
+  ["a sandbox that has lost its address is replaced", pod({}, addressed), {
+    sandboxes: [sandbox({ ips: [] })],
+    containers: [exited(137)],
+  }, ["stopSandbox s0", "run sandbox 1"]],
+  ["but only once", pod({}, addressed), { sandboxes: [sandbox({ ips: [] })] }, ["start c 0"], {
+    ...newPodMemory(),
+    newSandboxId: "s0",
+  }],
+  ["and not on the host's network", pod({ hostNetwork: true }, addressed), {
+    sandboxes: [sandbox({ ips: [] })],
+    containers: [container()],
+  }, []],
+  [
+    "an evicted pod loses its containers",
+    pod({}, { status: { phase: "Failed", reason: "Evicted" } }),
+    { sandboxes: [sandbox({ ready: false })], containers: [exited(137)] },
+    ["removeContainer c0"],
+    stopped(),
+  ],
+  [
+    "a grace period of 0 still begins the hooks",
+    pod({ terminationGracePeriodSeconds: 0 }, deleting),
+    { sandboxes: [sandbox()], containers: [container()] },
+    ["stop c0 in 1"],
   ],
   ["only the last exited container is kept", pod(), {
     sandboxes: [sandbox()],
@@ -157,10 +193,16 @@ const CASES: [string, Pod, Partial<Observed>, string[], PodMemory?][] = [
   ["then the sandbox", pod({}, deleting), { sandboxes: [sandbox()], containers: [exited(0)] }, [
     "stopSandbox s0",
   ]],
-  ["then removes both", pod({}, deleting), {
-    sandboxes: [sandbox({ ready: false })],
-    containers: [exited(0)],
-  }, ["removeContainer c0", "removeSandbox s0"]],
+  [
+    "then removes both",
+    pod({}, deleting),
+    {
+      sandboxes: [sandbox({ ready: false })],
+      containers: [exited(0)],
+    },
+    ["removeContainer c0", "removeSandbox s0"],
+    stopped(),
+  ],
   ["then the pod", pod({}, deleting), {}, ["delete pod"]],
   ["init containers start first", pod(withInits), { sandboxes: [sandbox()] }, ["start i1 0"]],
   ["the next init container starts after a sidecar has started", pod(withInits), {
@@ -256,6 +298,13 @@ Deno.test("plan: ten minutes without a restart reset the back-off", () => {
   for (const ago of [800_000, 700_000, 5_000]) noteRestart(memory, main, NOW - ago);
   const observed = { sandboxes: [sandbox()], containers: [exited(1)] };
   assert.equal(plan(pod(), observed, memory).wakeAtMillis, NOW - 1_000 + 10_000);
+});
+
+Deno.test("plan: a container that has run for ten minutes restarts without its old back-off", () => {
+  const memory = newPodMemory();
+  for (let crash = 0; crash < 6; crash++) noteRestart(memory, main, NOW - 660_000);
+  const observed = { sandboxes: [sandbox()], containers: [exited(1)] };
+  assert.deepEqual(words(plan(pod(), observed, memory).actions), ["start c 1"]);
 });
 
 Deno.test("plan: a failed liveness probe stops the container with the pod's grace period", () => {

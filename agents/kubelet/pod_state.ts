@@ -31,6 +31,15 @@ export function noteFailure(
   return { ...now, count: (before?.count ?? 0) + 1 };
 }
 
+/** The latest restart of a container. */
+interface Restart {
+  /** Back-off after the run that it created. */
+  readonly delayMillis: number;
+  readonly startedMillis: number;
+  /** Of that run. */
+  readonly attempt: number;
+}
+
 export interface ProbeState {
   readonly started: boolean;
   readonly ready: boolean;
@@ -53,13 +62,21 @@ export interface PodEnding {
 /** State that is kept between syncs, but not after a restart of the kubelet. */
 export interface PodMemory {
   /** This and the next by `backOffKey`. */
-  readonly crashes: Map<string, { readonly delayMillis: number; readonly startedMillis: number }>;
+  readonly crashes: Map<string, Restart>;
   readonly failures: Map<string, StartFailure>;
   /** By container id. */
   readonly probes: Map<string, ProbeState>;
   /** When the runtime was found to have lost a container, and the sandbox it had; by its id. */
   readonly losses: Map<string, { readonly atMillis: number; readonly sandboxId: string }>;
   sandboxFailure: StartFailure | null;
+  /** The last sandbox that this kubelet has created. */
+  newSandboxId: string | null;
+  /** Why its syncs fail, other than in the start of a sandbox or a container. */
+  syncFailure: string | null;
+  /** Ids of containers whose start is not complete: their `postStart` has not ended. */
+  readonly starting: Set<string>;
+  /** Ids of stopped sandboxes. One that is merely not ready still has its address. */
+  readonly stoppedSandboxes: Set<string>;
   /** Ids of containers that are being stopped: their `preStop` has run. */
   readonly stopping: Set<string>;
   /** When the first container was stopped because the whole pod ends, milliseconds since 1970. */
@@ -80,6 +97,8 @@ export interface PodMemory {
   isAdmitted: boolean;
   /** True if a terminal phase was reported; the watch can deliver older versions after that. */
   hasFinalStatus: boolean;
+  /** True if the disk is short, so that the pod loses its containers and logs once it has ended. */
+  isReclaimed: boolean;
   /** True if the pod's removal was requested; finalizers can keep it in the API after that. */
   isRemoved: boolean;
 }
@@ -91,6 +110,10 @@ export function newPodMemory(): PodMemory {
     probes: new Map(),
     losses: new Map(),
     sandboxFailure: null,
+    newSandboxId: null,
+    syncFailure: null,
+    starting: new Set(),
+    stoppedSandboxes: new Set(),
     stopping: new Set(),
     endingSinceMillis: null,
     eviction: null,
@@ -102,6 +125,7 @@ export function newPodMemory(): PodMemory {
     resizeFailure: null,
     isAdmitted: false,
     hasFinalStatus: false,
+    isReclaimed: false,
     isRemoved: false,
   };
 }
@@ -182,25 +206,35 @@ export function backOffKey({ name, spec }: Pick<SpecContainer, "name" | "spec">)
   return `${name} ${spec.image}`;
 }
 
-/** When a container that stopped at `finishedAtMillis` may start again. */
+/** When a container may start again after this run. */
 export function restartAtMillis(
   memory: PodMemory,
   container: SpecContainer,
-  finishedAtMillis: number,
+  { attempt, finishedAtMillis }: Pick<Container, "attempt" | "finishedAtMillis">,
 ): number {
   const crash = memory.crashes.get(backOffKey(container));
-  return crash === undefined ? finishedAtMillis : finishedAtMillis + crash.delayMillis;
+  const isDelayed = crash !== undefined && attempt >= crash.attempt &&
+    finishedAtMillis - crash.startedMillis <= FORGET_AFTER_MILLIS;
+  return finishedAtMillis + (isDelayed ? crash.delayMillis : 0);
 }
 
-/** A restart happened: the next one waits twice as long, unless this one lasts. */
-export function noteRestart(memory: PodMemory, container: SpecContainer, nowMillis: number): void {
+/**
+ * A restart happened: the next one waits twice as long, unless this one lasts.
+ * @param attempt of the new run
+ */
+export function noteRestart(
+  memory: PodMemory,
+  container: SpecContainer,
+  nowMillis: number,
+  attempt = 0,
+): void {
   const key = backOffKey(container);
   const crash = memory.crashes.get(key);
   const forgotten = crash === undefined || nowMillis - crash.startedMillis > FORGET_AFTER_MILLIS;
   const delayMillis = forgotten
     ? FIRST_DELAY_MILLIS
     : Math.min(crash.delayMillis * 2, LONGEST_DELAY_MILLIS);
-  memory.crashes.set(key, { delayMillis, startedMillis: nowMillis });
+  memory.crashes.set(key, { delayMillis, startedMillis: nowMillis, attempt });
 }
 
 /**

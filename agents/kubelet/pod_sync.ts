@@ -5,29 +5,47 @@
 import { isServerPod } from "../api/kinds/pod/server_pods.ts";
 import type { KubeObject } from "../api/meta.ts";
 import { pods } from "../api/resources.ts";
+import { ApiError } from "../api/status.ts";
 import type { Pod } from "../api/types.ts";
 import { Informer } from "../client/informer.ts";
 import { objectKey } from "../client/lister.ts";
+import { messageOf } from "../machine/log.ts";
 import { WorkQueue } from "../runtime/work_queue.ts";
 import { runWorkers } from "../runtime/workers.ts";
 import { admit } from "./admission/admission.ts";
 import type { CompleteConfig } from "./config.ts";
 import { PodCredentials } from "./credentials/pod_credentials.ts";
 import { KeyedQueue } from "./keyed_queue.ts";
-import { allocatedPod, endsSooner, hasSameFields, type KnownPod, syncKindOf } from "./known_pod.ts";
+import {
+  allocatedPod,
+  endsSooner,
+  hasSameFields,
+  isEnding,
+  type KnownPod,
+  markGone,
+  newKnownPod,
+  orphanedPod,
+  ownPart,
+  syncKindOf,
+} from "./known_pod.ts";
 import { Leftovers } from "./leftovers.ts";
 import { rotateRunningLogs } from "./logs/log_rotation.ts";
 import { withLostRuns } from "./lost_runs.ts";
 import { perform, removeFiles, removeLogs } from "./perform.ts";
 import { type PerformContext, podIPsOf, recordContainer } from "./perform_context.ts";
 import { PerformContexts } from "./build_context.ts";
-import { hasStopped, planPod } from "./plan_pod.ts";
+import {
+  hasStopped,
+  losesContainers,
+  planPod,
+  type PodPlan,
+  unstoppedSandboxes,
+} from "./plan_pod.ts";
 import { PodApi } from "./pod_api.ts";
 import {
   containersOf,
   hasMountedVolumes,
   isTerminal,
-  newPodMemory,
   type Observed,
   type PodEnding,
 } from "./pod_state.ts";
@@ -40,9 +58,10 @@ import { allocate } from "./resize/allocate.ts";
 import { afterEarlierResizes } from "./resize/deferred.ts";
 import { NO_RUNTIME_STATE, RuntimeView } from "./runtime_view.ts";
 import type { PodContainer } from "./serve/server.ts";
+import { statusesOf } from "./status/container_status.ts";
 import { StatusReporter } from "./status/status_reporter.ts";
 import { TerminationMessages } from "./status/termination_messages.ts";
-import { tryEach } from "./try_each.ts";
+import { settleAll } from "./try_each.ts";
 import { VolumeRefresher } from "./volumes/refresher.ts";
 import { ServiceAccountTokens } from "./volumes/service_account_tokens.ts";
 import { logPlan, logsPlans } from "../runtime/plan_log.ts";
@@ -51,6 +70,8 @@ import { describeAction } from "./describe_action.ts";
 const RETRY_MILLIS = 1_000;
 /** Delay between a container's end and the next read, so that several ends share one. */
 const ENDED_MILLIS = 100;
+/** Usual duration of a container start. During a longer sync, the status is sent without one. */
+const SLOW_MILLIS = 1_000;
 
 export class PodSync {
   readonly #config: CompleteConfig;
@@ -59,8 +80,8 @@ export class PodSync {
   readonly #pods: Informer<Pod>;
   /** By uid, as all maps here. */
   readonly #known = new Map<string, KnownPod>();
-  /** Of deleted pods: containerd fails if it has to remove a sandbox a second time. */
-  readonly #removing = new Set<string>();
+  /** Pods that the API no longer has, until the runtime has nothing of them. */
+  readonly #gone = new Map<string, KnownPod>();
   /** Uids of pods to sync; each is synced by one worker at a time. */
   readonly #queue: WorkQueue;
   readonly #podTasks = new KeyedQueue();
@@ -96,7 +117,7 @@ export class PodSync {
     this.#view = new RuntimeView({
       runtime,
       clock,
-      onChange: (uid) => this.#queue.add(uid),
+      onChange: (uid) => this.#onChange(uid),
       onEnded: () => this.#relistSoon(),
     });
     this.#prober = new Prober(clock, runtime);
@@ -154,7 +175,7 @@ export class PodSync {
     this.#view.stop();
     this.#volumes.stop();
     this.#pods.stop();
-    for (const { interrupt } of this.#known.values()) interrupt.abort();
+    for (const { interrupt } of this.#everyPod()) interrupt.abort();
     await this.#stopWorkers();
     this.#reporter.stop();
     this.#renewals.stop();
@@ -202,12 +223,30 @@ export class PodSync {
       sandboxes.every((one) => !one.ready) && !this.#view.isUnreadable(uid);
   }
 
-  running(): WatchedPod[] {
-    return Array.from(this.#known, ([uid, { memory, pod }]) => ({
-      pod,
-      containers: this.#view.of(uid).containers,
-      isEnding: memory.eviction !== null || pod.metadata.deletionTimestamp !== undefined,
-    })).filter(({ containers }) => containers.some((one) => one.state === "running"));
+  /** The pods that use memory or disk space, other than for the logs of a pod that has ended. */
+  holding(): WatchedPod[] {
+    return this.#everyPod().flatMap((known) => {
+      const { memory, pod } = known;
+      const uid = String(pod.metadata.uid);
+      const { containers } = this.#view.of(uid);
+      const isFreed = this.#leftovers.isFreed(uid) &&
+        (containers.length === 0 || !losesContainers(pod, memory));
+      if (isFreed) return [];
+      return [{ pod, containers, isEnding: isEnding(known) || isTerminal(pod.status?.phase) }];
+    });
+  }
+
+  /** Begins to remove the containers and logs of the pods that have ended. */
+  reclaim(): void {
+    for (const [uid, { memory, pod }] of this.#known) {
+      if (memory.isReclaimed || !isTerminal(pod.status?.phase)) continue;
+      memory.isReclaimed = true;
+      this.#queue.add(uid);
+    }
+  }
+
+  #everyPod(): KnownPod[] {
+    return [...this.#known.values(), ...this.#gone.values()];
   }
 
   evict({ metadata }: Pod, ending: PodEnding): void {
@@ -239,7 +278,7 @@ export class PodSync {
   async #relist(): Promise<void> {
     await this.#parts.metrics.relist(() => this.#view.relist());
     this.#forgetEnded();
-    await this.#removeOrphans();
+    this.#adoptOrphans();
   }
 
   #relistSoon(): void {
@@ -254,27 +293,24 @@ export class PodSync {
     this.#messages.keepOnly(new Set(containers.map((one) => one.id)));
   }
 
-  /** This node's sandboxes without a pod in the API: the pod was force-deleted. */
-  async #removeOrphans(): Promise<void> {
+  /** This node's sandboxes without a known pod: it was deleted while no kubelet ran. */
+  #adoptOrphans(): void {
     if (!this.#pods.hasSynced) return;
-    await tryEach(this.#view.pods(), async ([uid, { sandboxes }]) => {
-      if (this.#known.has(uid) || this.#removing.has(uid)) return;
-      const own = sandboxes.filter(({ isForeign }) => !isForeign);
-      if (own.length === 0) return;
-      this.#removing.add(uid);
-      await this.#removeSandboxes(uid, own).finally(() => this.#removing.delete(uid));
-    });
+    for (const [uid, { sandboxes }] of this.#view.pods()) {
+      if (this.#known.has(uid) || this.#gone.has(uid)) continue;
+      if (sandboxes.every(({ isForeign }) => isForeign)) continue;
+      this.#onGone(newKnownPod(orphanedPod(uid), this.#config.clock.nowMillis()));
+    }
   }
 
-  async #removeSandboxes(uid: string, sandboxes: Observed["sandboxes"]): Promise<void> {
-    // To stop a sandbox, CRI-O waits minutes for a container that ignores its stop signal.
-    const running = this.#view.of(uid).containers.filter(({ state }) => state === "running");
-    await Promise.allSettled(running.map(({ id }) => this.#config.runtime.stopContainer(id, 1)));
-    await tryEach(sandboxes, async ({ id }) => {
-      await this.#config.runtime.stopSandbox(id);
-      await this.#config.runtime.removeSandbox(id);
-    });
-    await this.#view.look(uid);
+  #onGone(known: KnownPod): void {
+    const uid = String(known.pod.metadata.uid);
+    markGone(known, this.#config.clock.nowMillis());
+    known.interrupt.abort();
+    this.#known.delete(uid);
+    this.#gone.set(uid, known);
+    this.#volumes.forget(uid);
+    this.#queue.add(uid);
   }
 
   #onPod(pod: Pod, isGone: boolean): void {
@@ -282,18 +318,14 @@ export class PodSync {
     const uid = String(pod.metadata.uid);
     const known = this.#known.get(uid);
     if (isGone) {
-      known?.interrupt.abort();
-      this.#known.delete(uid);
       this.#leftovers.add(pod);
-      this.#volumes.forget(uid);
-      this.#queue.add(uid);
-      return;
+      return this.#onGone(known ?? newKnownPod(pod, this.#config.clock.nowMillis()));
     }
     if (!isTerminal(pod.status?.phase)) this.#references.follow(pod);
     if (known === undefined) {
-      const seenAtMillis = this.#config.clock.nowMillis();
-      const interrupt = new AbortController();
-      this.#known.set(uid, { pod, memory: newPodMemory(), seenAtMillis, interrupt });
+      // A restore of the store can bring a pod back.
+      this.#gone.delete(uid);
+      this.#known.set(uid, newKnownPod(pod, this.#config.clock.nowMillis()));
     } else {
       if (!hasSameFields(known.pod, pod)) this.#volumes.changed(uid);
       if (endsSooner(known.pod, pod)) {
@@ -302,7 +334,14 @@ export class PodSync {
       }
       known.pod = pod;
     }
+    this.#onChange(uid);
+  }
+
+  /** The pod's object, containers or probes have changed. */
+  #onChange(uid: string): void {
     this.#queue.add(uid);
+    const known = this.#known.get(uid);
+    if (known?.isSlow) this.#reportMeanwhile(known);
   }
 
   /** Updates the pod's volumes, and ends the back-off of containers that wait for them. */
@@ -315,29 +354,49 @@ export class PodSync {
   }
 
   async #work(uid: string): Promise<void> {
-    const known = this.#known.get(uid);
-    if (known === undefined) {
-      // Only now: a sync that ran during the deletion might have requested more of them.
-      this.#tokens.forget(uid);
-      this.#references.forget(uid);
-      this.#renewals.forget(uid);
-      this.#parts.claims.forget(uid);
-      this.#credentials.forget(uid);
-      if (this.#view.of(uid) !== NO_RUNTIME_STATE) this.#relistSoon();
-      return;
-    }
+    const known = this.#known.get(uid) ?? this.#gone.get(uid);
+    if (known === undefined) return;
+    const cancel = this.#config.clock.after(SLOW_MILLIS, () => {
+      known.isSlow = true;
+      this.#reportMeanwhile(known);
+    });
     try {
-      await this.#parts.metrics.sync(syncKindOf(known), () => this.#sync(uid, known));
+      if (known.isGone) await this.#syncGone(uid, known);
+      else await this.#parts.metrics.sync(syncKindOf(known), () => this.#sync(uid, known));
     } catch (error) {
+      this.#showFailure(known, error as Error);
       this.#retry(known, error as Error);
+    } finally {
+      cancel();
+      known.isSlow = false;
     }
-    if (this.isOver(known.pod)) this.#references.forget(uid);
+    if (!this.isOver(known.pod)) return;
+    this.#references.forget(uid);
+    if (known.pod.metadata.deletionTimestamp === undefined) await this.#leftovers.free(known.pod);
+  }
+
+  /** Records an Event, and adds the cause to the status of containers that wait. */
+  #showFailure(known: KnownPod, error: Error): void {
+    const { memory, pod } = known;
+    const message = messageOf(error);
+    if (known.isGone || this.#isStopped || error instanceof ApiError) return;
+    // The first one stays: a status that changed with each attempt would end their pauses.
+    if (memory.syncFailure === null) {
+      memory.syncFailure = message;
+      const reason = isEnding(known) ? "FailedKillPod" : "FailedSync";
+      this.#parts.events.record({ about: pod, type: "Warning", reason, message });
+    }
+    // With an incomplete state, containers that have run would be reported as lost.
+    if (statusesOf(pod).some(({ containerID }) => containerID !== undefined)) return;
+    // The sync's next attempt repeats a report that fails.
+    this.#reporter.reportMeanwhile(known, this.observe(pod)).catch(() => {});
   }
 
   readonly #retry = ({ pod }: KnownPod, error: Error): void => {
     if (this.#isStopped) return;
     this.#parts.warn(`failed to sync pod ${objectKey(pod)}; trying again`, error);
-    this.#queue.addAfter(String(pod.metadata.uid), RETRY_MILLIS);
+    const uid = String(pod.metadata.uid);
+    this.#queue.addAfter(uid, RETRY_MILLIS);
   };
 
   async #sync(uid: string, known: KnownPod): Promise<void> {
@@ -345,8 +404,8 @@ export class PodSync {
     // A plan for an incomplete state would start containers twice.
     if (this.#view.isUnreadable(uid)) await this.#view.look(uid);
     known.interrupt = new AbortController();
-    const { interrupt: { signal }, memory, pod } = known;
-    const observed = this.#withLost(known, await this.#messages.addTo(pod, this.#view.of(uid)));
+    const { memory, pod } = known;
+    const observed = await this.#observeFully(known);
     if (!memory.isAdmitted) {
       const deps = { config: this.#config, parts: this.#parts, api: this.#api };
       await admit(known, observed, { ...deps, pods: () => [...this.#known.values()] });
@@ -356,43 +415,83 @@ export class PodSync {
       allocatable: this.#parts.node().status?.allocatable ?? {},
     });
     this.#probe(known, observed);
-    if (this.#parts.deviceClaims.isUsedBy(uid)) await this.#releaseIfStopped(uid, known, observed);
-    const plan = planPod(sized, observed, memory, clock.nowMillis());
-    if (logsPlans()) {
-      logPlan(this.#config.log, "kubelet", objectKey(pod), plan.actions.map(describeAction));
-    }
+    await this.#releaseIfStopped(known, observed);
+    const plan = this.#plan(known, sized, observed);
+    if (plan.actions.length === 0) memory.syncFailure = null;
+    const has = (kind: string) => plan.actions.some((action) => action.kind === kind);
     if (plan.actions.length === 0) await this.#reporter.reportBefore(known, observed, plan);
-    const isStopping = plan.actions.some(({ kind }) => kind === "stopSandbox");
-    if (hasMountedVolumes(observed) && !isStopping) await this.#refresh(pod);
+    if (hasMountedVolumes(observed) && !has("stopSandbox")) await this.#refresh(pod);
     if (plan.actions.length > 0) {
-      const context = { ...this.#performContext(pod), signal };
-      const work = { pod: sized, observed, memory };
-      // Even if the API server can't be reached: completed actions must not be repeated.
-      await this.#reporter.reportDuring(
-        known,
-        observed,
-        plan,
-        () => perform(plan.actions, work, context),
-      )
-        .finally(() => this.#view.look(uid));
-      this.#forgetEnded();
-      this.#queue.add(uid);
+      // A quick start is reported once, by the next sync.
+      const reports = has("startContainer")
+        ? []
+        : [this.#reporter.reportBefore(known, observed, plan)];
+      await settleAll([this.#perform(known, sized, observed, plan), ...reports]);
     } else if (plan.wakeAtMillis !== null) {
       // Never synchronously: overdue pods must not delay the others.
       this.#queue.addAfter(uid, Math.max(1, plan.wakeAtMillis - clock.nowMillis()));
     }
   }
 
+  /** Follows the plan of a deleted pod, without admission, probes, volumes and status. */
+  async #syncGone(uid: string, known: KnownPod): Promise<void> {
+    if (this.#view.isUnreadable(uid)) await this.#view.look(uid);
+    known.interrupt = new AbortController();
+    const isOrphan = known.pod.spec.containers.length === 0;
+    const observed = isOrphan ? ownPart(this.#view.of(uid)) : this.#view.of(uid);
+    const plan = this.#plan(known, known.pod, observed);
+    if (plan.actions.length > 0) return await this.#perform(known, known.pod, observed, plan);
+    // Only now: a sync that ran during the deletion might have requested more of them.
+    this.#tokens.forget(uid);
+    this.#references.forget(uid);
+    this.#renewals.forget(uid);
+    this.#parts.claims.forget(uid);
+    this.#credentials.forget(uid);
+    await this.#parts.devices.release(uid);
+    if (isOrphan) this.#leftovers.sweepAgain();
+    else await this.#leftovers.free(known.pod);
+    this.#gone.delete(uid);
+  }
+
+  /** The pod in the runtime, with termination messages and lost runs. */
+  async #observeFully(known: KnownPod): Promise<Observed> {
+    const observed = this.#view.of(String(known.pod.metadata.uid));
+    return this.#withLost(known, await this.#messages.addTo(known.pod, observed));
+  }
+
+  #plan({ memory }: KnownPod, pod: Pod, observed: Observed): PodPlan {
+    const plan = planPod(pod, observed, memory, this.#config.clock.nowMillis());
+    if (logsPlans()) {
+      logPlan(this.#config.log, "kubelet", objectKey(pod), plan.actions.map(describeAction));
+    }
+    return plan;
+  }
+
+  /** @param sized the pod with its allocated resources */
+  async #perform(known: KnownPod, sized: Pod, observed: Observed, plan: PodPlan): Promise<void> {
+    const { interrupt: { signal }, memory, pod } = known;
+    const uid = String(pod.metadata.uid);
+    const context = { ...this.#performContext(pod), signal };
+    // Also after a failure: completed actions must not be repeated.
+    await perform(plan.actions, { pod: sized, observed, memory }, context)
+      .finally(() => this.#view.look(uid));
+    memory.syncFailure = null;
+    this.#forgetEnded();
+    this.#queue.add(uid);
+  }
+
   /** Precedes the pod's final status and its deletion, after which other pods get its devices. */
-  async #releaseIfStopped(
-    uid: string,
-    { memory, pod }: KnownPod,
-    observed: Observed,
-  ): Promise<void> {
-    const { clock, runtime } = this.#config;
-    if (!hasStopped(pod, observed, memory, clock.nowMillis())) return;
-    for (const { id, ready } of observed.sandboxes) if (ready) await runtime.stopSandbox(id);
-    await this.#parts.deviceClaims.release(uid);
+  async #releaseIfStopped({ memory, pod }: KnownPod, observed: Observed): Promise<void> {
+    const { deviceClaims, devices } = this.#parts;
+    const uid = String(pod.metadata.uid);
+    if (!hasStopped(pod, observed, memory, this.#config.clock.nowMillis())) return;
+    await devices.release(uid);
+    if (!deviceClaims.isUsedBy(uid)) return;
+    for (const { id } of unstoppedSandboxes(observed, memory)) {
+      await this.#config.runtime.stopSandbox(id);
+      memory.stoppedSandboxes.add(id);
+    }
+    await deviceClaims.release(uid);
   }
 
   /** The other pods that can run here, with their allocated resources. */
@@ -418,7 +517,7 @@ export class PodSync {
       const container = observed.containers.find((one) =>
         one.name === name && one.state === "running"
       );
-      if (container === undefined) continue;
+      if (container === undefined || known.memory.starting.has(container.id)) continue;
       const { memory, pod } = known;
       this.#prober.start({
         pod,
@@ -426,11 +525,8 @@ export class PodSync {
         container,
         memory,
         podIP,
-        isEnding: () => known.pod.metadata.deletionTimestamp !== undefined,
-        onChange: () => {
-          this.#queue.add(container.podUid);
-          if (known.pod.metadata.deletionTimestamp !== undefined) this.#reportEnding(known);
-        },
+        isEnding: () => isEnding(known),
+        onChange: () => this.#onChange(container.podUid),
         onTrouble: (reason, message) =>
           recordContainer(this.#parts.events, pod, name, { type: "Warning", reason, message }),
       });
@@ -446,16 +542,24 @@ export class PodSync {
   readonly #onVolumeFailure = (about: KubeObject, { message }: Error): void =>
     this.#parts.events.record({ about, type: "Warning", reason: "FailedMount", message });
 
-  /**
-   * Stopping a pod takes as long as its containers, up to minutes; their readiness has to be
-   * updated in the meantime.
-   */
-  #reportEnding(known: KnownPod): void {
+  /** A stop, a hook or a pull can take minutes; the status does not wait for it. */
+  #reportMeanwhile(known: KnownPod): void {
     const uid = String(known.pod.metadata.uid);
-    if (this.#isStopped || this.#known.get(uid) !== known) return;
-    this.#reporter.report(known, this.observe(known.pod)).catch((error: Error) => {
+    const isDue = () =>
+      known.isSlow && !known.isGone && known.memory.isAdmitted && !this.#isStopped &&
+      !this.#view.isUnreadable(uid);
+    if (!isDue()) return;
+    this.#observeFully(known).then(async (observed) => {
+      if (!isDue()) return;
+      this.#probe(known, observed);
+      await this.#reporter.reportMeanwhile(known, observed);
+    }).catch((error: Error) => {
       this.#parts.warn(`failed to report pod ${objectKey(known.pod)}; trying again`, error);
-      this.#config.clock.after(RETRY_MILLIS, () => this.#reportEnding(known));
+      this.#parts.tasks.soon(
+        `failed to report pod ${uid}`,
+        RETRY_MILLIS,
+        () => Promise.resolve(this.#reportMeanwhile(known)),
+      );
     });
   }
 

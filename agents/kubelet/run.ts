@@ -145,7 +145,16 @@ class Kubelet implements RunningKubelet {
       limits: config.limits,
       memoryBytes: config.facts.memoryBytes,
       nowMillis: () => clock.nowMillis(),
-      pods: () => this.#sync.running(),
+      pods: () => this.#sync.holding(),
+      reclaim: () => this.#sync.reclaim(),
+      podsMemory: () => config.cgroups.memory?.() ?? null,
+      onShortage: (resource) =>
+        this.#parts.events.record({
+          about: this.#node.object,
+          type: "Warning",
+          reason: "EvictionThresholdMet",
+          message: `Attempting to reclaim ${resource}`,
+        }),
       cgroupOf: (pod) => config.cgroups.parentOf(pod),
       keptImages: config.images?.kept,
       warn: this.#parts.warn,

@@ -1,8 +1,7 @@
 /** Tests of a complete kubelet on a fake runtime: late, missing and failing responses. */
 import assert from "node:assert/strict";
-import { dirname, join } from "node:path";
-import { fakeRuntime, type Faults } from "../../tests/fakes/container_runtime.ts";
-import { failure, MemoryApi } from "../../tests/fakes/memory_api.ts";
+import { join } from "node:path";
+import { Machine, WEB } from "../../tests/fakes/kubelet_machine.ts";
 import { localPathMarks } from "../api/kinds/storage/local_path.ts";
 import type { KubeObject } from "../api/meta.ts";
 import {
@@ -17,124 +16,12 @@ import {
   services,
 } from "../api/resources.ts";
 import { decodeMessage } from "../api/schema/protobuf.ts";
-import { ManualClock } from "../machine/manual_clock.ts";
 import { ServiceClient } from "../runtime/grpc/service_client.ts";
 import { serveOnSocket } from "../runtime/grpc/service_server.ts";
 import { CLAIM_SERVICES } from "./devices/claim_protocol.ts";
 import { REGISTRATION } from "./plugins/registry.ts";
-import { runKubelet } from "./run.ts";
-import type { NodeServer } from "./serve/node_server.ts";
 import { until } from "../../tests/until.ts";
 import { verbosityOf } from "../../tests/support/verbosity.ts";
-
-const WEB = { namespace: "default", name: "web" };
-
-class Machine implements AsyncDisposable {
-  readonly clock = new ManualClock();
-  readonly api = new MemoryApi(this.clock);
-  readonly client = this.api.client();
-  readonly calls: string[] = [];
-  readonly faults: Faults = {};
-  readonly logged: string[] = [];
-  /** It sends container events, so that the containers are not listed every second. */
-  readonly runtime = Object.assign(fakeRuntime((call) => void this.calls.push(call), this.faults), {
-    followEnds: () => Promise.resolve(() => {}),
-  });
-  /** The number of statuses that the API server has rejected. */
-  refusals = 0;
-  server: NodeServer | null = null;
-  stop = () => Promise.resolve();
-  #directory = "";
-
-  /** @param files of a kubelet before this one, by their paths below its directory */
-  static async start(files: Readonly<Record<string, string>> = {}): Promise<Machine> {
-    const machine = new Machine();
-    const directory = machine.#directory = await Deno.makeTempDir({ prefix: "balsa-run-" });
-    for (const [path, text] of Object.entries(files)) {
-      const file = join(directory, "kubelet", path);
-      await Deno.mkdir(dirname(file), { recursive: true });
-      await Deno.writeTextFile(file, text);
-    }
-    await machine.startKubelet();
-    return machine;
-  }
-
-  async startKubelet(): Promise<void> {
-    const { client, clock, runtime } = this;
-    const kubelet = await runKubelet({
-      client,
-      clock,
-      runtime,
-      identity: { name: "n1", runtime: { name: "fake", version: "1" }, kubeletVersion: "v1.36.0" },
-      facts: {
-        cpus: 4,
-        memoryBytes: 8 * 2 ** 30,
-        diskBytes: 0,
-        kernelVersion: "",
-        osImage: "",
-        architecture: "amd64",
-        machineId: "",
-        bootId: "",
-        addresses: ["192.0.2.1"],
-      },
-      root: this.root,
-      logRoot: join(this.#directory, "logs"),
-      mountForFiles: () => Promise.resolve(true),
-      dns: { clusterServers: [], clusterDomain: "cluster.local" },
-      apiServer: { host: "127.0.0.1", port: 6443 },
-      log: (_, message, fields) => void this.logged.push(String(fields?.actions ?? message)),
-    });
-    this.server = kubelet.server;
-    this.stop = () => kubelet.stop();
-    // Until the first lists are complete.
-    for (let second = 0; second < 5; second++) await this.pass(1_000);
-  }
-
-  async create(spec: object = {}, status: object = {}): Promise<void> {
-    const { volumes = [] } = spec as { volumes?: { name: string }[] };
-    const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/${name}` }));
-    const containers = [{ name: "c", image: "busybox", volumeMounts }];
-    await this.client.create<KubeObject>(pods, {
-      metadata: { ...WEB, uid: "u1" },
-      spec: { containers, restartPolicy: "Always", nodeName: "n1", ...spec },
-      status,
-    });
-  }
-
-  get root(): string {
-    return join(this.#directory, "kubelet");
-  }
-
-  get pod(): KubeObject | undefined {
-    return this.api.all("pods")[0];
-  }
-
-  /** Advances the clock, and waits for the files that due work reads and writes. */
-  async pass(millis: number): Promise<void> {
-    await this.clock.advance(millis);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-
-  passUntil(holds: () => boolean | Promise<boolean>): Promise<void> {
-    return until(async () => {
-      await this.pass(5_000);
-      return await holds();
-    });
-  }
-
-  refuseStatuses(): void {
-    this.api.beforeCall = ({ subresource, verb }) => {
-      if (verb !== "patch" || subresource !== "status") return;
-      this.refusals++;
-      throw failure(500, "InternalError", "away");
-    };
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.stop();
-    await Deno.remove(this.#directory, { recursive: true });
-  }
-}
 
 Deno.test("a pod whose status can't be written is not started a second time", async () => {
   await using machine = await Machine.start();

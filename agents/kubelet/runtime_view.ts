@@ -104,7 +104,10 @@ export class RuntimeView {
     const [sandboxes, containers] = await Promise.all([
       runtime.listSandboxes(podUid),
       runtime.listContainers(podUid),
-    ]);
+    ]).catch((error) => {
+      this.#unreadable.add(podUid);
+      throw error;
+    });
     const seen = observedByPod(sandboxes, containers).get(podUid);
     this.#unreadable.delete(podUid);
     this.#note(podUid, seen ?? NO_RUNTIME_STATE, look);

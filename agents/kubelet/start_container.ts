@@ -19,6 +19,7 @@ import {
   noteRestart,
   type Observed,
   runsOf,
+  type StartFailure,
 } from "./pod_state.ts";
 import {
   containerConfig,
@@ -35,7 +36,7 @@ import {
 import { sandboxConfigOf } from "./container_config/sandbox_config.ts";
 import { withUsedVolumes } from "../api/kinds/pod/used_volumes.ts";
 import { StartError } from "./start_error.ts";
-import { stopContainer } from "./stop_container.ts";
+import { stopContainers } from "./stop_container.ts";
 import { blockDevicesOf } from "./volumes/block_devices.ts";
 import { messageMount } from "./status/termination_messages.ts";
 import { thermalPaths } from "./container_config/thermal_paths.ts";
@@ -87,7 +88,10 @@ export async function startContainer(
     const id = await create(action, { image, mountedIds, sandboxConfig }, work, context);
     memory.actual.set(id, spec.resources ?? {});
     memory.inherited.set(id, pod.spec.resources ?? {});
-    if (action.isRestart) noteRestart(memory, action.container, context.nowMillis());
+    if (action.isRestart) {
+      noteRestart(memory, action.container, context.nowMillis(), action.attempt);
+    }
+    memory.starting.add(id);
     const start = () => context.runtime.startContainer(id);
     await context.slots.use("begun", start).catch((error) => {
       throw new StartError("RunContainerError", error);
@@ -99,20 +103,35 @@ export async function startContainer(
   } catch (error) {
     // Its pod is on the way out.
     if (context.signal.aborted) return;
-    if (!(error instanceof StartError)) throw error;
-    const { reason, message } = error;
-    const isOfVolume = error.cause instanceof VolumeError;
+    const { cause, message, reason } = error instanceof StartError
+      ? error
+      : new StartError("CreateContainerError", error);
+    const isOfVolume = cause instanceof VolumeError;
     const failure = { reason, message, isOfVolume, atMillis: context.nowMillis() };
     memory.failures.set(key, noteFailure(memory.failures.get(key), failure));
-    recordContainer(context.events, pod, name, {
-      type: "Warning",
-      reason: reason === "ErrImageNeverPull" ? reason : isOfVolume ? "FailedMount" : "Failed",
-      message: reason === "ErrImageNeverPull" || isOfVolume
-        ? message
-        : reason === "ErrImagePull"
-        ? `Failed to pull image "${wanted.image}": ${message}`
-        : `Error: ${message}`,
-    });
+    const event = eventOf(failure, wanted.image ?? "");
+    recordContainer(context.events, pod, name, { type: "Warning", ...event });
+  } finally {
+    memory.starting.clear();
+  }
+}
+
+/** Reason and message of a failure's Event. */
+function eventOf(
+  { isOfVolume, message, reason }: Omit<StartFailure, "count">,
+  image: string,
+): Pick<StartFailure, "message" | "reason"> {
+  if (isOfVolume) return { reason: "FailedMount", message };
+  switch (reason) {
+    case "ErrImageNeverPull":
+      return { reason, message };
+    case "InvalidImageName":
+    case "ImageInspectError":
+      return { reason: "InspectFailed", message: `Failed to inspect image "${image}": ${message}` };
+    case "ErrImagePull":
+      return { reason: "Failed", message: `Failed to pull image "${image}": ${message}` };
+    default:
+      return { reason: "Failed", message: `Error: ${message}` };
   }
 }
 
@@ -143,7 +162,7 @@ async function afterStart(
       graceSeconds,
       reason: "postStart",
     } as const;
-    await stopContainer(stop, work, context);
+    await stopContainers([stop], work, context);
     throw new StartError("PostStartHookError", error);
   }
 }

@@ -1,14 +1,15 @@
 /**
- * Stops one container: its `preStop` hook and its own end share the grace period.
+ * Stops containers, for every reason. A `preStop` hook and its container share the grace period.
  * Source: pkg/kubelet/kuberuntime/kuberuntime_container.go (killContainer, v1.36).
  */
 import type { Pod } from "../api/types.ts";
 import { orAborted, recordFallback, runHook } from "./hooks.ts";
 import { type PerformContext, type PodWork, recordContainer } from "./perform_context.ts";
 import type { StopReason } from "./plan_pod.ts";
-import { containersOf } from "./pod_state.ts";
+import { containersOf, ephemeralContainersOf } from "./pod_state.ts";
 import { shouldRestart } from "./restarts.ts";
 import type { Container } from "./runtime_port.ts";
+import { settleAll } from "./try_each.ts";
 
 interface StopOptions {
   readonly container: Pick<Container, "id" | "name">;
@@ -21,35 +22,49 @@ const LEAST_GRACE_SECONDS = 2;
 /** As a container ends that was killed. */
 const KILLED = 137;
 
-/** Errors: rejects when the runtime fails to stop it. */
-export async function stopContainer(
-  { container, graceSeconds, reason }: StopOptions,
+/** The reasons for which all containers of a pod stop. */
+const OF_WHOLE_POD: readonly StopReason[] = ["podEnds", "sandboxChanged", "restartAll"];
+
+/**
+ * All hooks begin immediately. If the whole pod stops, its sidecars get their signals after the
+ * other containers have exited, one by one, the last one first.
+ * Errors: rejects if the runtime fails to stop one; sidecars that waited for it keep running.
+ */
+export async function stopContainers(
+  stops: readonly StopOptions[],
+  work: PodWork,
+  context: PerformContext,
+): Promise<void> {
+  const sidecars = containersOf(work.pod).filter(({ role }) => role === "sidecar");
+  const turnOf = ({ container, reason }: StopOptions) => {
+    const at = sidecars.findIndex(({ name }) => name === container.name);
+    return at < 0 || !OF_WHOLE_POD.includes(reason) ? 0 : sidecars.length - at;
+  };
+  const begun: Promise<void>[] = [];
+  for (const stop of stops.toSorted((a, b) => turnOf(a) - turnOf(b))) {
+    begun.push(stopContainer(stop, turnOf(stop) === 0 ? [] : [...begun], work, context));
+  }
+  await settleAll(begun);
+}
+
+/** @param earlier the stops that precede its signal */
+async function stopContainer(
+  stop: StopOptions,
+  earlier: readonly Promise<void>[],
   { pod, memory }: PodWork,
   context: PerformContext,
 ): Promise<void> {
-  const { events, nowMillis, runtime, signal } = context;
+  const { container, graceSeconds, reason } = stop;
+  const { nowMillis, runtime, signal } = context;
   const startedMillis = nowMillis();
   if (reason === "podEnds") memory.endingSinceMillis ??= startedMillis;
   // An interrupted stop continues with the remaining time.
   if (!memory.stopping.has(container.id)) {
     memory.stopping.add(container.id);
-    const message = messageOf(pod, container.name, reason);
-    recordContainer(events, pod, container.name, { reason: "Killing", message });
-    const spec = containersOf(pod).find(({ name }) => name === container.name)?.spec;
-    const hook = spec?.lifecycle?.preStop;
-    if (spec !== undefined && hook !== undefined && graceSeconds > 0) {
-      const timeout = AbortSignal.timeout(graceSeconds * 1000);
-      const podIP = context.podIPs[0] ?? "";
-      const onHttpFallback = recordFallback(events, pod);
-      const target = { containerId: container.id, container: spec, podIP, runtime, onHttpFallback };
-      await runHook(hook, { ...target, signal: AbortSignal.any([signal, timeout]) }).catch(() => {
-        if (signal.aborted || timeout.aborted) return;
-        const failure = { type: "Warning", reason: "FailedPreStopHook" } as const;
-        recordContainer(events, pod, container.name, { ...failure, message: "PreStopHook failed" });
-      });
-      if (signal.aborted) return;
-    }
+    await announceStop(stop, pod, context);
   }
+  await Promise.all(earlier);
+  if (signal.aborted) return;
   const usedSeconds = Math.floor((nowMillis() - startedMillis) / 1000);
   const leftSeconds = Math.max(LEAST_GRACE_SECONDS, graceSeconds - usedSeconds);
   const stopped = runtime.stopContainer(container.id, leftSeconds);
@@ -59,6 +74,31 @@ export async function stopContainer(
   if (signal.aborted) return;
   memory.probes.delete(container.id);
   memory.stopping.delete(container.id);
+}
+
+/** Records the Event, and runs `preStop`. */
+async function announceStop(
+  { container: { id, name }, graceSeconds, reason }: StopOptions,
+  pod: Pod,
+  { events, podIPs, runtime, signal }: PerformContext,
+): Promise<void> {
+  const spec = [...containersOf(pod), ...ephemeralContainersOf(pod)]
+    .find((one) => one.name === name)?.spec;
+  // Only the runtime knows the pod.
+  if (spec === undefined) return;
+  recordContainer(events, pod, name, { reason: "Killing", message: messageOf(pod, name, reason) });
+  const hook = spec.lifecycle?.preStop;
+  if (hook === undefined || graceSeconds === 0) return;
+  const timeout = AbortSignal.timeout(graceSeconds * 1000);
+  // The containers of a sandbox that is not ready still have its address.
+  const podIP = podIPs[0] ?? pod.status?.podIP ?? "";
+  const onHttpFallback = recordFallback(events, pod);
+  const target = { containerId: id, container: spec, podIP, runtime, onHttpFallback };
+  await runHook(hook, { ...target, signal: AbortSignal.any([signal, timeout]) }).catch(() => {
+    if (signal.aborted || timeout.aborted) return;
+    const message = "PreStopHook failed";
+    recordContainer(events, pod, name, { type: "Warning", reason: "FailedPreStopHook", message });
+  });
 }
 
 function messageOf(pod: Pod, name: string, reason: StopReason): string {

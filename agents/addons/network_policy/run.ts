@@ -25,6 +25,8 @@ export interface NetworkPolicyOptions {
   readonly nodeName: string;
   readonly nft: RunNft;
   readonly log: Log;
+  /** Checks that the runtime has a sandbox of a pod. Default: pods end with their objects. */
+  readonly hasSandbox?: (podUid: string) => Promise<boolean>;
 }
 
 /** A pod that has a sandbox but no container yet. */
@@ -67,6 +69,8 @@ class Enforcer implements RunningNetworkPolicy {
   readonly #names = new KeyNames();
   /** Of pods that were admitted here, by uid: an address may have had another pod before. */
   readonly #admitted = new Map<string, readonly string[]>();
+  /** Deleted pods of this node by uid: after a forced deletion, they run for their grace period. */
+  readonly #deleted = new Map<string, Pod>();
   /** The kernel's rules; null if unknown. */
   #table: NftTable | null = null;
   readonly #watch: TableWatch;
@@ -110,7 +114,7 @@ class Enforcer implements RunningNetworkPolicy {
     const changed = () => this.#loop.changed();
     this.#pods.addHandler((changes) => {
       for (const { object, type } of changes) {
-        if (type === "delete") this.#admitted.delete(object.metadata.uid ?? "");
+        if (type === "delete") this.#onDeleted(object);
       }
       if (changes.some(matters)) changed();
     });
@@ -125,6 +129,27 @@ class Enforcer implements RunningNetworkPolicy {
       CHECK_MILLIS,
       () => this.#restoreRules(),
     );
+    this.#tasks.repeat(
+      "network policies: failed to check whether a deleted pod still runs",
+      CHECK_MILLIS,
+      () => this.#forgetStopped(),
+    );
+  }
+
+  #onDeleted(pod: Pod): void {
+    const { hasSandbox, nodeName } = this.#options;
+    const { uid = "" } = pod.metadata;
+    if (hasSandbox !== undefined && pod.spec?.nodeName === nodeName) this.#deleted.set(uid, pod);
+    else this.#admitted.delete(uid);
+  }
+
+  async #forgetStopped(): Promise<void> {
+    for (const uid of [...this.#deleted.keys()]) {
+      if (await this.#options.hasSandbox?.(uid)) continue;
+      this.#deleted.delete(uid);
+      this.#admitted.delete(uid);
+      this.#loop.changed();
+    }
   }
 
   /** Errors: after restoring rules that another program removed, rejects with their description. */
@@ -145,6 +170,13 @@ class Enforcer implements RunningNetworkPolicy {
     if (addresses.length === 0) return;
     const { clock } = this.#options;
     const deadline = clock.nowMillis() + ADMIT_MILLIS;
+    // The runtime has taken these addresses from their earlier pods.
+    for (const [other, own] of this.#admitted) {
+      if (this.#deleted.has(other) && own.some((one) => addresses.includes(one))) {
+        this.#deleted.delete(other);
+        this.#admitted.delete(other);
+      }
+    }
     this.#admitted.set(uid, addresses);
     this.#loop.changed();
     const isKnown = () => this.#pods.lister.get({ namespace, name })?.metadata.uid === uid;
@@ -173,11 +205,12 @@ class Enforcer implements RunningNetworkPolicy {
 
   /** Errors: rejects if `nft` failed. Another program can have changed the table: it is replaced. */
   async #sync(): Promise<void> {
+    const listed = this.#pods.lister.list();
     const next = renderPolicies(
       planPolicies({
         policies: this.#policies.lister.list(),
         namespaces: this.#namespaces.lister.list(),
-        pods: this.#pods.lister.list(),
+        pods: this.#deleted.size === 0 ? listed : [...listed, ...this.#deleted.values()],
         nodeName: this.#options.nodeName,
         admitted: this.#admitted,
       }),

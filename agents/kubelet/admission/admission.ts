@@ -42,7 +42,11 @@ export async function admit(
       refusalOf(pod, machine) ??
       refusalUnderPressure(pod, parts.pressure()) ??
       await api.refusalByPlacement(pod, parts.node()) ??
-      refusalByRoom(pod, admittedOthers(pod, pods()), parts.node().status?.allocatable ?? {});
+      refusalByRoom(
+        allocatedPod({ memory, pod }),
+        admittedOthers(pod, pods()),
+        parts.node().status?.allocatable ?? {},
+      );
     // It may have been evicted meanwhile.
     memory.eviction ??= refusal;
     const runsProgram = config.programs !== undefined && refusal === null;
@@ -55,6 +59,10 @@ export async function admit(
         message,
       });
     }
+  }
+  // An earlier kubelet has stopped them.
+  if (isTerminal(pod.status?.phase)) {
+    for (const { id } of observed.sandboxes) memory.stoppedSandboxes.add(id);
   }
   memory.isAdmitted = true;
 }

@@ -3,6 +3,7 @@
  * rejected.
  * Source: pkg/security/apparmor, pkg/kubelet/lifecycle (v1.36).
  */
+import { unitsOf } from "../../api/quantity.ts";
 import type { Container, Pod, PodSpec } from "../../api/types.ts";
 import { claimNames } from "../devices/plan_claims.ts";
 import type { PodEnding } from "../pod_state.ts";
@@ -68,6 +69,12 @@ export function refusalOf(pod: Pod, machine: MachineFeatures): PodEnding | null 
     const message = `volume ${image.name} is an image, which the container runtime can't mount`;
     return refuse("ImageVolumesNotSupported", message);
   }
+  if (wantsHugePages(spec)) {
+    const message =
+      "this node offers no huge pages; remove the resources hugepages-* and volumes " +
+      "with the medium HugePages";
+    return refuse("HugePagesNotSupported", message);
+  }
   return null;
 }
 
@@ -87,6 +94,13 @@ function allContainers(spec: PodSpec): Container[] {
     ...(spec.containers ?? []),
     ...(spec.ephemeralContainers ?? []),
   ];
+}
+
+function wantsHugePages(spec: PodSpec): boolean {
+  const amounts = [spec, ...allContainers(spec)]
+    .flatMap(({ resources }) => Object.entries({ ...resources?.requests, ...resources?.limits }));
+  return amounts.some(([name, amount]) => name.startsWith("hugepages-") && unitsOf(amount) > 0) ||
+    (spec.volumes ?? []).some(({ emptyDir }) => emptyDir?.medium?.startsWith("HugePages"));
 }
 
 function wantsAppArmor(spec: PodSpec): boolean {

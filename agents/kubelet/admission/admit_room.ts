@@ -4,13 +4,12 @@
  * Source: pkg/kubelet/lifecycle/predicate.go (v1.36).
  */
 import { EVERY_ADDRESS, type HostPort, hostPorts } from "../../api/kinds/pod/host_ports.ts";
-import { MIRROR_ANNOTATION } from "../../api/kinds/pod/subresources.ts";
 import { podTotalWithOverhead } from "../../api/kinds/pod/totals.ts";
 import { milliOf, unitsOf } from "../../api/quantity.ts";
 import type { Pod } from "../../api/types.ts";
 import { isProvidedByClaim } from "../devices/plan_claims.ts";
 import type { PodEnding } from "../pod_state.ts";
-import { CRITICAL_PRIORITY } from "../pressure/plan_pressure.ts";
+import { isCritical } from "../pressure/plan_pressure.ts";
 import type { Amounts } from "../resize/plan_resize.ts";
 
 /**
@@ -24,9 +23,7 @@ export function refusalByRoom(
   allocatable: Amounts,
 ): PodEnding | null {
   // Upstream makes room for it.
-  const isCritical = (pod.spec.priority ?? 0) >= CRITICAL_PRIORITY ||
-    pod.metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
-  const short = isCritical ? null : shortage(pod, others, allocatable);
+  const short = isCritical(pod) ? null : shortage(pod, others, allocatable);
   if (short !== null) return short;
   const taken = others.flatMap((other) => hostPorts(other.spec));
   const isTaken = hostPorts(pod.spec).some((port) => taken.some((other) => collide(port, other)));

@@ -142,6 +142,15 @@ Deno.test("version 2: controllers are enabled for child groups, and a limit belo
     const settings = { driver: "cgroupfs", root: "/", all, maxProcesses: 0 } as const;
     const cgroups = await openPodCgroups(settings, hierarchy);
     assert.equal(await read("kubepods/memory.max"), "10000");
+    const counters = {
+      "cpu.stat": "usage_usec 1",
+      "memory.current": "9000",
+      "memory.stat": "inactive_file 500",
+    };
+    for (const [name, text] of Object.entries(counters)) {
+      await Deno.writeTextFile(join(directory, "kubepods", name), text);
+    }
+    assert.deepEqual(cgroups.memory?.(), { capacity: 10_000, available: 1_500 });
     await cgroups.set(burstable);
     assert.equal(await read("kubepods/burstable/cpu.weight"), "10");
     const smaller = podWith({ requests: { cpu: "1" }, limits: { memory: "4000" } });

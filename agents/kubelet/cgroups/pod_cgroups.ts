@@ -4,6 +4,9 @@
  */
 import type { Pod } from "../../api/types.ts";
 import { isTerminal } from "../pod_state.ts";
+import type { Amount } from "../pressure/thresholds.ts";
+import { readSmallFile } from "../small_file.ts";
+import { GROUP_FILES, planGroupCounts } from "../usage/plan_group_counts.ts";
 import {
   clearUnusedQuotas,
   makeDirectories,
@@ -40,6 +43,8 @@ export interface PodCgroups {
    * @param pods all of this node
    */
   balance(pods: readonly Pod[]): Promise<void>;
+  /** The memory limit of all pods together, and its free part; null or absent if there is none. */
+  memory?(): Amount | null;
 }
 
 /** Used if pods have no cgroups of their own: the limits of containers still apply. */
@@ -131,6 +136,19 @@ class MachineCgroups implements PodCgroups {
     for (const uid of this.#removed) if (!uids.has(uid)) this.#removed.delete(uid);
     this.#pods = new Map([...uids].filter(([, { status }]) => !isTerminal(status?.phase)));
     await this.#weigh();
+  }
+
+  memory(): Amount | null {
+    const { memoryBytes: capacity } = this.#settings.all;
+    if (capacity === undefined) return null;
+    const { counters, version } = this.#hierarchy;
+    const path = this.#pathOf(this.#root);
+    const files = GROUP_FILES[version].map(({ controller, name }) => [
+      name,
+      controller === "blkio" ? "" : readSmallFile(`${counters[controller]}${path}/${name}`),
+    ]);
+    const counts = planGroupCounts(Object.fromEntries(files), version);
+    return counts && { capacity, available: capacity - counts.memory.workingSetBytes };
   }
 
   async #weigh(): Promise<void> {

@@ -168,8 +168,17 @@ export class DevicePlugins implements PluginHandler {
   }
 
   /** Frees the devices of pods that are not among these. */
-  async keepOnly(podUids: ReadonlySet<string>): Promise<void> {
-    const kept = this.#given.filter(({ podUid }) => podUids.has(podUid));
+  keepOnly(podUids: ReadonlySet<string>): Promise<void> {
+    return this.#keep((uid) => podUids.has(uid));
+  }
+
+  /** Frees the devices of a pod whose containers have stopped. */
+  release(podUid: string): Promise<void> {
+    return this.#keep((uid) => uid !== podUid);
+  }
+
+  async #keep(isKept: (podUid: string) => boolean): Promise<void> {
+    const kept = this.#given.filter(({ podUid }) => isKept(podUid));
     if (kept.length === this.#given.length) return;
     this.#given = kept;
     await this.#save();

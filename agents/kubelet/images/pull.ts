@@ -6,6 +6,7 @@ import { DEFAULT_ID } from "../programs/plan_sandbox.ts";
 import type { ImageCredentials, ImageFacts, ImageSpec, SandboxConfig } from "../runtime_port.ts";
 import { StartError } from "../start_error.ts";
 import { credentialsFor, type Login } from "./credentials.ts";
+import { imageNameProblem } from "./image_name.ts";
 
 /** Errors: rejects with a StartError. */
 export async function ensureImage(
@@ -17,15 +18,18 @@ export async function ensureImage(
   const { events, nowMillis, pullQueue, pullRecords, runtime, signal } = context;
   const { image = "", name } = spec;
   if (context.runsPrograms) return { id: image, uid: DEFAULT_ID, username: "" };
+  const problem = imageNameProblem(image);
+  if (problem !== null) throw new StartError("InvalidImageName", new Error(problem));
   const policy = spec.imagePullPolicy ?? "IfNotPresent";
   const wanted = { image, userSpecifiedImage: image, annotations: pod.metadata.annotations };
   const logins = async () => credentialsFor(image, await pullSecrets(pod, context));
   const findPresent = async () => policy === "Always" ? null : await runtime.findImage(wanted);
+  const failInspection = (error: unknown) => {
+    throw new StartError("ImageInspectError", error);
+  };
   const isAllowed = ({ id }: ImageFacts) =>
-    pullRecords.allows(id, image, logins).catch((error) => {
-      throw new StartError("ImageInspectError", error);
-    });
-  const present = await findPresent();
+    pullRecords.allows(id, image, logins).catch(failInspection);
+  const present = await findPresent().catch(failInspection);
   if (present !== null && await isAllowed(present)) {
     const message = `Container image "${image}" already present on machine`;
     recordContainer(events, pod, name, { reason: "Pulled", message });

@@ -204,6 +204,16 @@ Deno.test("if the runtime can't reopen a log, the old file is kept", async () =>
   await Deno.remove(directory, { recursive: true });
 });
 
+Deno.test("the runtime is asked to reopen a log that was deleted", async () => {
+  const directory = await Deno.makeTempDir();
+  const path = join(directory, "0.log");
+  const runtime = { reopenLog: (id: string) => Deno.writeTextFile(path, id) };
+  const limits = { mostBytes: 1e9, mostFiles: 5 };
+  await rotateLog(path, { containerId: "c", nowMillis: 0, runtime, limits });
+  assert.equal(await Deno.readTextFile(path), "c");
+  await Deno.remove(directory, { recursive: true });
+});
+
 Deno.test("rotated files: the oldest are deleted, and the others compressed", () => {
   const names = ["l.1.gz", "l.2.gz", "l.3", "l.3.gz", "l.4.gz.tmp", "l.4", "l.5"];
   assert.deepEqual(planRotation(names, 5), {

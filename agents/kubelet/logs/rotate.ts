@@ -32,7 +32,7 @@ export function planRotation(names: readonly string[], mostFiles: number): Rotat
 }
 
 /**
- * Rotates the log of a running container if it is full.
+ * Rotates the log of a running container if it is full, and reopens one that was deleted.
  * Errors: rejects if files can't be written, or the runtime can't open a new log; the old one is
  * used further then.
  */
@@ -45,7 +45,12 @@ export async function rotateLog(
     readonly runtime: Pick<ContainerRuntime, "reopenLog">;
   },
 ): Promise<void> {
-  const size = await Deno.stat(path).then((info) => info.size, () => 0);
+  const size = await Deno.stat(path).then(
+    (info) => info.size,
+    (error) => error instanceof Deno.errors.NotFound ? null : 0,
+  );
+  // The runtime still writes to the deleted file.
+  if (size === null) return await runtime.reopenLog(containerId);
   if (size < limits.mostBytes) return;
   const directory = dirname(path);
   const names = (await Array.fromAsync(Deno.readDir(directory), ({ name }) => name))

@@ -66,5 +66,6 @@ export function measureCgroups(cgroups: PodCgroups, metrics: WorkMetrics): PodCg
       return present.delete(podUid) ? metrics.changeCgroup("destroy", work) : work();
     },
     balance: (pods) => cgroups.balance(pods),
+    memory: () => cgroups.memory?.() ?? null,
   };
 }

@@ -2,6 +2,7 @@
  * PURE. Detects memory and disk pressure, and selects the pod to evict.
  * Source: pkg/kubelet/eviction (defaults_linux.go, helpers.go, eviction_manager.go, v1.36).
  */
+import { MIRROR_ANNOTATION } from "../../api/kinds/pod/subresources.ts";
 import { podTotal } from "../../api/kinds/pod/totals.ts";
 import { unitsOf } from "../../api/quantity.ts";
 import type { Pod } from "../../api/types.ts";
@@ -11,7 +12,7 @@ import { leastFree, type Resources, type Thresholds } from "./thresholds.ts";
 
 export type PressureCondition = "MemoryPressure" | "DiskPressure";
 
-interface Shortage {
+export interface Shortage {
   readonly of: keyof Resources;
   readonly condition: PressureCondition;
   /** A pod's request for the resource. */
@@ -21,6 +22,7 @@ interface Shortage {
 /** The first that is met is the one to act upon. */
 const SHORTAGES: readonly Shortage[] = [
   { of: "memory", condition: "MemoryPressure", resource: "memory" },
+  { of: "podsMemory", condition: "MemoryPressure", resource: "memory" },
   { of: "disk", condition: "DiskPressure", resource: "ephemeral-storage" },
   { of: "imageDisk", condition: "DiskPressure", resource: "ephemeral-storage" },
   { of: "inodes", condition: "DiskPressure", resource: "inodes" },
@@ -60,7 +62,7 @@ export function planPressure(
   { hard, transitionMillis }: EvictionLimits = DEFAULT_LIMITS.eviction,
 ): Pressure {
   const met = SHORTAGES.filter(({ of }) => {
-    const { available, capacity } = resources[of];
+    const { available = 0, capacity = 0 } = resources[of] ?? {};
     // Some file systems count no inodes.
     return capacity > 0 && available < leastFree(hard, of, capacity);
   });
@@ -74,12 +76,18 @@ export function planPressure(
 
 export interface PodUse {
   readonly pod: Pod;
-  readonly memoryBytes: number;
-  readonly diskBytes: number;
+  /** Bytes or inodes of the resource that is short. */
+  readonly used: number;
 }
 
 /** Pods that the cluster itself needs have this priority, or a higher one. */
 export const CRITICAL_PRIORITY = 2_000_000_000;
+
+/** True if the node neither evicts the pod, nor rejects it for a lack of resources. */
+export function isCritical({ metadata, spec }: Pod): boolean {
+  return (spec.priority ?? 0) >= CRITICAL_PRIORITY ||
+    metadata.annotations?.[MIRROR_ANNOTATION] !== undefined;
+}
 
 /**
  * Selects the pod to evict: one that exceeds its requests, has the lowest priority, and uses the
@@ -90,12 +98,9 @@ export function chooseVictim(
   uses: readonly PodUse[],
   resource: Shortage["resource"],
 ): { readonly pod: Pod; readonly ending: PodEnding } | null {
-  const isMemory = resource === "memory";
-  const ranked = uses.filter(({ pod }) => (pod.spec.priority ?? 0) < CRITICAL_PRIORITY)
-    .map(({ pod, memoryBytes, diskBytes }) => {
-      const used = isMemory ? memoryBytes : diskBytes;
-      const asked = requested(pod, isMemory ? "memory" : "ephemeral-storage");
-      return { pod, used, asked, priority: pod.spec.priority ?? 0 };
+  const ranked = uses.filter(({ pod }) => !isCritical(pod))
+    .map(({ pod, used }) => {
+      return { pod, used, asked: requested(pod, resource), priority: pod.spec.priority ?? 0 };
     })
     .sort((a, b) =>
       Number(b.used > b.asked) - Number(a.used > a.asked) || a.priority - b.priority ||
@@ -104,7 +109,7 @@ export function chooseVictim(
   if (ranked.length === 0) return null;
   const [{ pod, used, asked }] = ranked;
   const message = `The node was low on resource: ${resource}. ` +
-    (used > asked
+    (used > asked && resource !== "inodes"
       ? `Pod ${pod.metadata.name} was using ${Math.ceil(used / 1024)}Ki, ` +
         `request is ${Math.ceil(asked / 1024)}Ki, has larger consumption of ${resource}. `
       : "");
@@ -130,7 +135,7 @@ export function refusalUnderPressure(
   pod: Pod,
   conditions: readonly PressureCondition[],
 ): PodEnding | null {
-  if (conditions.length === 0 || (pod.spec.priority ?? 0) >= CRITICAL_PRIORITY) return null;
+  if (conditions.length === 0 || isCritical(pod)) return null;
   if (!conditions.includes("DiskPressure")) {
     const tolerates = (pod.spec.tolerations ?? []).some((one) =>
       (!one.key && one.operator === "Exists") || one.key === "node.kubernetes.io/memory-pressure"

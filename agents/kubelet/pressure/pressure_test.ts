@@ -61,8 +61,7 @@ const using = (name: string, usedMib: number, askedMib: number, priority = 0) =>
       containers: [{ name: "c", resources: { requests: { memory: `${askedMib}Mi` } } }],
     },
   },
-  memoryBytes: usedMib * MIB,
-  diskBytes: 0,
+  used: usedMib * MIB,
 });
 
 Deno.test("pods above their requests are evicted first, then those with the lowest priority", () => {
@@ -72,6 +71,9 @@ Deno.test("pods above their requests are evicted first, then those with the lowe
   assert.equal(victim(using("vital", 90, 10, 100), using("idle", 20, 10)), "idle");
   assert.equal(victim(using("little", 20, 10), using("much", 90, 10)), "much");
   assert.equal(victim(using("cluster", 90, 10, 2_000_000_000)), undefined);
+  const plain = using("static", 90, 10);
+  const metadata = { name: "static", annotations: { "kubernetes.io/config.mirror": "hash" } };
+  assert.equal(victim({ ...plain, pod: { ...plain.pod, metadata } }), undefined);
   const { ending } = chooseVictim([using("web", 20, 10)], "memory")!;
   assert.equal(
     ending.message,

@@ -1,6 +1,6 @@
 /**
- * Monitors this machine's free resources. When they run low it first deletes unused images, then
- * evicts pods.
+ * Monitors this machine's free resources. When they run low it first deletes unused images and
+ * the containers of pods that have ended, then evicts pods.
  */
 import { join } from "node:path";
 import type { Pod } from "../../api/types.ts";
@@ -20,16 +20,17 @@ import {
   type PodUse,
   type PressureCondition,
   type PressureHistory,
+  type Shortage,
 } from "./plan_pressure.ts";
 import { usageOf } from "../usage/count_containers.ts";
 import { sumOf } from "../usage/resource_metrics.ts";
 import { readDisks } from "./read_disks.ts";
-import { formatThreshold, lowDisks, type Resources, SIGNALS } from "./thresholds.ts";
+import { type Amount, formatThreshold, lowDisks, type Resources, SIGNALS } from "./thresholds.ts";
 
 export interface WatchedPod {
   readonly pod: Pod;
   readonly containers: readonly Container[];
-  /** True if it is being deleted. */
+  /** True if it ends or has ended, and will free its resources. */
   readonly isEnding: boolean;
 }
 
@@ -40,8 +41,14 @@ export interface PressureWatchOptions {
   readonly memoryBytes: number;
   readonly limits: NodeLimits;
   readonly nowMillis: () => number;
-  /** Pods of this machine that run. */
+  /** Pods of this machine that have not freed their resources. */
   readonly pods: () => readonly WatchedPod[];
+  /** Begins to remove the containers and logs of ended pods; meanwhile these are in `pods`. */
+  readonly reclaim?: () => void;
+  /** Memory within the limit of all pods together; null if there is none. */
+  readonly podsMemory?: () => Amount | null;
+  /** Called at each check that finds a resource below its threshold. */
+  readonly onShortage?: (resource: Shortage["resource"]) => void;
   /** The cgroup of a pod; by default, the runtime chose it. */
   readonly cgroupOf?: (pod: Pod) => string;
   readonly evict: (pod: Pod, ending: PodEnding) => void;
@@ -66,6 +73,8 @@ export class PressureWatch {
   #measuredAtMillis = 0;
   /** When each ending pod was first seen so, by uid. */
   #endingSince: ReadonlyMap<unknown, number> = new Map();
+  /** The beginning of the shortage, or its last eviction; null while there is none. */
+  #shortSinceMillis: number | null = null;
 
   constructor(options: PressureWatchOptions) {
     this.#options = options;
@@ -86,6 +95,8 @@ export class PressureWatch {
   /** Errors: rejects if the machine or the runtime can't be read. */
   async look(): Promise<void> {
     const { limits: { eviction }, nowMillis } = this.#options;
+    // A pod that is not among these has freed its resources before they are read.
+    const endingBefore = this.#endingUids();
     const resources = await this.#resources();
     const pressure = planPressure(resources, this.#history, nowMillis(), eviction);
     this.#closeThresholds = lowDisks(resources, eviction.hard)
@@ -93,23 +104,29 @@ export class PressureWatch {
     this.#history = pressure.history;
     this.#conditions = pressure.conditions;
     await this.#evictGreedy();
-    const isWaiting = this.#waitsForEnding();
-    if (pressure.short === null) return;
-    const { condition, resource } = pressure.short;
-    if (condition === "DiskPressure" && await this.#freeImages() > 0) return;
+    const { short } = pressure;
+    if (short?.condition === "DiskPressure") this.#options.reclaim?.();
+    const isEnding = this.#noteEnding([...endingBefore, ...this.#endingUids()]);
+    if (short === null) return void (this.#shortSinceMillis = null);
+    this.#shortSinceMillis ??= nowMillis();
+    this.#options.onShortage?.(short.resource);
+    if (short.condition === "DiskPressure" && await this.#freeImages() > 0) return;
     // One pod at a time: the next check shows whether it was enough.
-    if (isWaiting) return;
-    const pods = this.#options.pods().filter(({ isEnding }) => !isEnding);
-    const victim = chooseVictim(await this.#uses(pods, condition), resource);
+    if (isEnding && nowMillis() - this.#shortSinceMillis < ENDING_MILLIS) return;
+    const victim = chooseVictim(await this.#uses(short, resources), short.resource);
     if (victim === null) return;
-    this.#options.evict(victim.pod, { ...victim.ending, signal: SIGNALS[pressure.short.of] });
+    this.#shortSinceMillis = nowMillis();
+    this.#options.evict(victim.pod, { ...victim.ending, signal: SIGNALS[short.of] });
   }
 
-  /** True if a pod began to end so recently that it might still free enough. */
-  #waitsForEnding(): boolean {
-    const now = this.#options.nowMillis();
-    const uids = this.#options.pods().filter(({ isEnding }) => isEnding)
+  #endingUids(): unknown[] {
+    return this.#options.pods().filter(({ isEnding }) => isEnding)
       .map(({ pod }) => pod.metadata.uid);
+  }
+
+  /** @returns true if one began to end so recently that it might still free enough */
+  #noteEnding(uids: readonly unknown[]): boolean {
+    const now = this.#options.nowMillis();
     this.#endingSince = new Map(uids.map((uid) => [uid, this.#endingSince.get(uid) ?? now]));
     return [...this.#endingSince.values()].some((since) => now - since < ENDING_MILLIS);
   }
@@ -147,9 +164,10 @@ export class PressureWatch {
 
   async #resources(): Promise<Resources> {
     const { memoryBytes, readResources, root, runtime } = this.#options;
-    if (readResources !== undefined) return await readResources();
+    const podsMemory = this.#options.podsMemory?.() ?? undefined;
+    if (readResources !== undefined) return { podsMemory, ...await readResources() };
     const memory = { capacity: memoryBytes, available: Deno.systemMemoryInfo().available };
-    return { memory, ...await readDisks(root, runtime) };
+    return { memory, podsMemory, ...await readDisks(root, runtime) };
   }
 
   /** Evicts pods that write more than they may. */
@@ -203,21 +221,27 @@ export class PressureWatch {
     const byPod = Map.groupBy(usages, ({ namespace, pod }) => `${namespace}/${pod}`);
     return pods.map(({ pod }) => {
       const own = byPod.get(`${pod.metadata.namespace}/${pod.metadata.name}`) ?? [];
-      return { pod, memoryBytes: sumOf(own).memoryBytes, diskBytes: 0 };
+      return { pod, used: sumOf(own).memoryBytes };
     });
   }
 
-  async #uses(pods: readonly WatchedPod[], condition: PressureCondition): Promise<PodUse[]> {
-    if (condition === "MemoryPressure") return await this.#memoryUses(pods);
+  /** The pods whose eviction can free the resource. A container in back-off keeps its files. */
+  async #uses({ condition, of }: Shortage, disks: Resources): Promise<PodUse[]> {
+    const isMemory = condition === "MemoryPressure";
+    const pods = this.#options.pods().filter(({ containers, isEnding }) =>
+      !isEnding && containers.some(({ state }) => !isMemory || state === "running")
+    );
+    if (isMemory) return await this.#memoryUses(pods);
     const usages = await this.#usages();
+    const isOneDisk = disks.disk.capacity === disks.imageDisk.capacity;
     const sum = (numbers: Iterable<number>) => [...numbers].reduce((all, one) => all + one, 0);
     return await Promise.all(pods.map(async (watched) => {
-      const use = await this.#diskUse(watched, usages);
-      return {
-        pod: watched.pod,
-        memoryBytes: 0,
-        diskBytes: sum(use.volumes.values()) + sum(use.containers.values()) + use.hostsFile,
-      };
+      const { containers, pod } = watched;
+      const layers = sum(containers.map(({ id }) => usages.get(id)?.diskBytes ?? 0));
+      if (!isOneDisk && of.startsWith("image")) return { pod, used: layers };
+      const use = await this.#diskUse(watched, new Map());
+      const files = sum(use.volumes.values()) + sum(use.containers.values()) + use.hostsFile;
+      return { pod, used: files + (isOneDisk ? layers : 0) };
     }));
   }
 }

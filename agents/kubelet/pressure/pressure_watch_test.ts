@@ -28,6 +28,12 @@ class Machine implements AsyncDisposable {
   disk = PLENTY;
   #nowMillis = NOW;
   memory = PLENTY;
+  imageDisk = PLENTY;
+  podsMemory = PLENTY;
+  /** Called after the resources have been read. */
+  onRead = () => {};
+  reclaim = () => {};
+  readonly shortages: string[] = [];
   readonly #watch = new PressureWatch({
     limits: DEFAULT_LIMITS,
     runtime: this.runtime,
@@ -38,11 +44,15 @@ class Machine implements AsyncDisposable {
     pods: () => this.pods,
     evict: ({ metadata }) => void this.evicted.push(String(metadata.uid)),
     warn: (message) => void this.warnings.push(message),
+    reclaim: () => this.reclaim(),
+    podsMemory: () => this.podsMemory,
+    onShortage: (resource) => void this.shortages.push(resource),
     readResources: () => {
+      queueMicrotask(this.onRead);
       const others = {
         memory: this.memory,
         inodes: PLENTY,
-        imageDisk: PLENTY,
+        imageDisk: this.imageDisk,
         imageInodes: PLENTY,
       };
       return Promise.resolve({ ...others, disk: this.disk });
@@ -143,4 +153,52 @@ Deno.test("memory pressure evicts the pod that uses the most", async () => {
   machine.runtime.listUsage = () => Promise.resolve(usages);
   machine.memory = { ...PLENTY, available: MIB };
   assert.deepEqual(await machine.lookAfter(0), ["large"]);
+});
+
+Deno.test("pods are evicted near their common memory limit, although the machine has memory", async () => {
+  await using machine = new Machine();
+  machine.add("grower");
+  assert.deepEqual(await machine.lookAfter(0), []);
+  machine.podsMemory = { ...PLENTY, available: 99 * MIB };
+  assert.deepEqual(await machine.lookAfter(10_000), ["grower"]);
+  assert.deepEqual(machine.shortages, ["memory"]);
+});
+
+Deno.test("no pod is evicted if the logs of ended pods free enough", async () => {
+  await using machine = new Machine();
+  machine.add("idle");
+  machine.disk = { ...PLENTY, available: 0 };
+  machine.reclaim = () => machine.add("completed", {}, true);
+  assert.deepEqual(await machine.lookAfter(0), []);
+  machine.reclaim = () => {};
+  machine.onRead = () => {
+    machine.pods.length = 1;
+    machine.disk = PLENTY;
+  };
+  assert.deepEqual(await machine.lookAfter(10_000), [], "they were freed just after the read");
+  assert.deepEqual(await machine.lookAfter(10_000), []);
+});
+
+Deno.test("pods that keep completing delay an eviction by 30 seconds only", async () => {
+  await using machine = new Machine();
+  machine.add("victim");
+  machine.disk = { ...PLENTY, available: 0 };
+  machine.reclaim = () => machine.add(`job${machine.pods.length}`, {}, true);
+  for (const _ of [1, 2, 3]) assert.deepEqual(await machine.lookAfter(10_000), []);
+  assert.deepEqual(await machine.lookAfter(10_000), ["victim"]);
+});
+
+Deno.test("with two disks, pods are ranked by their files on the one that is short", async () => {
+  for (const [short, victim] of [["disk", "volume"], ["imageDisk", "layer"]] as const) {
+    await using machine = new Machine();
+    machine.add("volume", { volumes: LIMITED.volumes });
+    await machine.fill("pods/volume/volumes/v/file");
+    const layered = pod({}, { metadata: { name: "layer", uid: "layer" } });
+    machine.pods.push({ pod: layered, containers: [container({ id: "l" })], isEnding: false });
+    const diskBytes = short === "disk" ? 9 * MIB : MIB;
+    const usage = { containerId: "l", atMillis: NOW, cpuSeconds: 0, memoryBytes: 0, diskBytes };
+    machine.runtime.listUsage = () => Promise.resolve([usage]);
+    machine[short] = { capacity: 500 * MIB, available: 0 };
+    assert.deepEqual(await machine.lookAfter(0), [victim]);
+  }
 });

@@ -20,11 +20,14 @@ export interface Disks {
 
 export interface Resources extends Disks {
   readonly memory: Amount;
+  /** Within the limit of all pods together; absent if they have none. */
+  readonly podsMemory?: Amount;
 }
 
 /** Upstream's names of the resources that a node can run low on. */
 export const SIGNALS = {
   memory: "memory.available",
+  podsMemory: "allocatableMemory.available",
   disk: "nodefs.available",
   inodes: "nodefs.inodesFree",
   imageDisk: "imagefs.available",
@@ -33,7 +36,6 @@ export const SIGNALS = {
 
 /** Signals of upstream that this kubelet does not measure. */
 export const UNMEASURED_SIGNALS: readonly string[] = [
-  "allocatableMemory.available",
   "containerfs.available",
   "containerfs.inodesFree",
   "pid.available",
@@ -52,7 +54,8 @@ export const DEFAULT_THRESHOLDS: Thresholds = {
 
 /** The bytes or inodes below which pods are evicted. As upstream, 100% disables a threshold. */
 export function leastFree(thresholds: Thresholds, of: keyof Resources, capacity: number): number {
-  const text = thresholds[SIGNALS[of]];
+  const text = thresholds[SIGNALS[of]] ??
+    (of === "podsMemory" ? thresholds[SIGNALS.memory] : undefined);
   if (text === undefined || text === "100%") return 0;
   return text.endsWith("%") ? capacity * parseFloat(text) / 100 : unitsOf(text);
 }

@@ -24,7 +24,7 @@ export interface ProbeTarget {
   readonly memory: PodMemory;
   readonly podIP: string;
   /**
-   * True if the pod is being deleted: failed liveness probes no longer restart its containers then.
+   * True if the pod ends: failed liveness probes no longer restart its containers then.
    */
   readonly isEnding: () => boolean;
   readonly onChange: () => void;
@@ -39,6 +39,10 @@ interface Count {
 
 /** For checks without a result; one with a result is never repeated. */
 const ATTEMPTS = 3;
+/** Pause after the first failed checks of a container that is starting; then it doubles. */
+const RETRY_MILLIS = 1_000;
+/** A timer can fire a little before its time on the wall clock. */
+const TIMER_SLACK_MILLIS = 50;
 const NAMES = { startup: "Startup", liveness: "Liveness", readiness: "Readiness" } as const;
 
 /** Runs the probes of all containers of this machine, one timer per probe. */
@@ -93,12 +97,23 @@ export class Prober {
     }
   }
 
+  /**
+   * Upstream's timer begins with the pod, so its first check is up to a period after the initial
+   * delay. Here no failure counts in that period, and checks that can make the container ready are
+   * repeated early.
+   */
   #loop(target: ProbeTarget, kind: ProbeKind): void {
     const { id, startedAtMillis } = target.container;
     const probe = target.spec[`${kind}Probe`]!;
     const count: Count = { successes: 0, failures: 0 };
     let cancel = () => {};
     const periodMillis = (probe.periodSeconds ?? 10) * 1000;
+    const delayedMillis = startedAtMillis + (probe.initialDelaySeconds ?? 0) * 1000;
+    const firstMillis = Math.max(
+      this.#clock.nowMillis(),
+      delayedMillis + (kind === "liveness" ? periodMillis : 0),
+    );
+    let earlyFailures = 0;
     const next = (delayMillis: number) => {
       cancel = this.#clock.after(delayMillis, () => {
         // A failure here must end neither the probe nor the kubelet.
@@ -107,23 +122,31 @@ export class Prober {
     };
     const turn = async () => {
       if (kind !== "readiness" && target.isEnding()) return;
+      const earlyMillis = firstMillis + periodMillis - this.#clock.nowMillis();
       const result = await this.#check(probe, target).catch((error: Error) => error);
       // The container may have ended, or been stopped, meanwhile.
       if (!this.#running.has(id) || !target.memory.probes.has(id)) return;
-      if (!(result instanceof Error)) this.#note(target, kind, count, result);
-      else {
-        const message = `${
-          NAMES[kind]
-        } probe errored and resulted in unknown state: ${result.message}`;
-        target.onTrouble("Unhealthy", message);
+      const isEarly = kind !== "liveness" && earlyMillis > TIMER_SLACK_MILLIS &&
+        !target.memory.probes.get(id)!.ready;
+      if (result instanceof Error) {
+        const message = `probe errored and resulted in unknown state: ${result.message}`;
+        target.onTrouble("Unhealthy", `${NAMES[kind]} ${message}`);
+      } else if (isEarly && result.kind === "failed") {
+        count.successes = 0;
+        if (earlyFailures === 0) this.#record(target, kind, result);
+        const pauseMillis = RETRY_MILLIS * 2 ** Math.max(0, earlyFailures++ - 1);
+        const leftMillis = firstMillis + periodMillis - this.#clock.nowMillis();
+        return next(Math.max(0, Math.min(pauseMillis, leftMillis)));
+      } else {
+        this.#record(target, kind, result);
+        this.#note(target, kind, count, result.kind === "passed");
       }
       const state = target.memory.probes.get(id)!;
       if (state.failedProbe !== "" && kind !== "readiness") return;
       if (kind === "startup" && state.started) this.#startOthers(target);
       else next(periodMillis);
     };
-    const firstMillis = startedAtMillis + (probe.initialDelaySeconds ?? 0) * 1000;
-    next(Math.max(0, firstMillis - this.#clock.nowMillis()));
+    next(firstMillis - this.#clock.nowMillis());
     this.#running.get(id)?.push(() => cancel());
   }
 
@@ -139,11 +162,10 @@ export class Prober {
     }
   }
 
-  #note(target: ProbeTarget, kind: ProbeKind, count: Count, result: CheckResult): void {
+  /** Adds a result to the metrics and the Events. */
+  #record(target: ProbeTarget, kind: ProbeKind, result: CheckResult): void {
     const { id } = target.container;
-    const before = target.memory.probes.get(id)!;
-    const succeeded = result.kind === "passed";
-    const labels = labelsOf(target, kind, succeeded);
+    const labels = labelsOf(target, kind, result.kind === "passed");
     const outcomes = this.#outcomes.get(id) ?? new Map<string, number>();
     this.#outcomes.set(id, outcomes.set(labels, (outcomes.get(labels) ?? 0) + 1));
     if (result.kind === "failed") {
@@ -151,6 +173,11 @@ export class Prober {
     } else if (result.warning !== "") {
       target.onTrouble("ProbeWarning", `${NAMES[kind]} probe warning: ${result.warning}`);
     }
+  }
+
+  #note(target: ProbeTarget, kind: ProbeKind, count: Count, succeeded: boolean): void {
+    const { id } = target.container;
+    const before = target.memory.probes.get(id)!;
     const probe = target.spec[`${kind}Probe`]!;
     count.successes = succeeded ? count.successes + 1 : 0;
     count.failures = succeeded ? 0 : count.failures + 1;

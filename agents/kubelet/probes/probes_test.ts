@@ -227,15 +227,67 @@ Deno.test("only the startup probe runs until it succeeds, then the others start 
     onTrouble: (_, message) => void failures.push(message),
   });
   await clock.advance(15_000);
-  assert.deepEqual(seen, ["startup", "startup"]);
+  assert.deepEqual(new Set(seen.splice(0)), new Set(["startup"]));
   assert.deepEqual(failures, ["Startup probe failed: ", "Startup probe failed: "]);
   isUp = true;
   await clock.advance(5_000);
-  assert.deepEqual(seen.slice(2), ["startup", "liveness", "readiness"]);
+  assert.deepEqual(seen, ["startup", "liveness", "readiness"]);
   assert.deepEqual(memory.probes.get("c0"), { started: true, ready: true, failedProbe: "" });
   prober.keepOnly(new Set());
   await clock.advance(60_000);
-  assert.equal(seen.length, 5);
+  assert.equal(seen.length, 3);
+});
+
+/** @returns the seconds after the container's start at which it became ready, and was given up */
+async function playProbes(probes: object, listensAfterMillis: number) {
+  const clock = new ManualClock();
+  const startedAtMillis = clock.nowMillis();
+  const seconds = () => (clock.nowMillis() - startedAtMillis) / 1000;
+  const runtime = fakeRuntime(() => {});
+  runtime.execSync = () =>
+    Promise.resolve({ exitCode: Number(seconds() * 1000 < listensAfterMillis), output: "" });
+  const memory = newPodMemory();
+  const times: { ready?: number; failed?: number } = {};
+  const prober = new Prober(clock, runtime);
+  prober.start({
+    pod: pod(),
+    spec: { name: "c", ...probes },
+    container: container({ startedAtMillis }),
+    memory,
+    podIP: LOCAL,
+    isEnding: () => false,
+    onChange: () => {
+      const { failedProbe, ready } = memory.probes.get("c0")!;
+      if (failedProbe !== "") times.failed ??= seconds();
+      else if (ready) times.ready ??= seconds();
+    },
+    onTrouble: () => {},
+  });
+  await clock.advance(120_000);
+  prober.keepOnly(new Set());
+  return times;
+}
+
+Deno.test("a container gets failureThreshold × periodSeconds, and is ready soon after it listens", async () => {
+  const usual = { exec: { command: ["check"] } };
+  const both = { livenessProbe: usual, readinessProbe: usual };
+  const startupProbe = { ...usual, periodSeconds: 30, failureThreshold: 2 };
+  const cases: [object, number, object][] = [
+    [both, 500, { ready: 1 }],
+    [both, 3_000, { ready: 4 }],
+    [both, 22_000, { ready: 30 }],
+    [both, Infinity, { failed: 30 }],
+    [{ livenessProbe: { ...usual, initialDelaySeconds: 15 } }, Infinity, { failed: 45 }],
+    [{ readinessProbe: { ...usual, initialDelaySeconds: 15 } }, 0, { ready: 15 }],
+    [{ readinessProbe: { ...usual, successThreshold: 2 } }, 500, { ready: 11 }],
+    [{ startupProbe }, 500, { ready: 1 }],
+    [{ startupProbe }, 45_000, { ready: 60 }],
+    [{ startupProbe }, Infinity, { failed: 60 }],
+  ];
+  for (const [probes, listensAfterMillis, times] of cases) {
+    const name = `${JSON.stringify(probes)}, ${listensAfterMillis}`;
+    assert.deepEqual(await playProbes(probes, listensAfterMillis), times, name);
+  }
 });
 
 Deno.test("a liveness probe fails after three consecutive failures", async () => {

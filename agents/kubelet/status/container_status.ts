@@ -62,7 +62,7 @@ export function containerStatus(
       ...base,
       state: { running: { startedAt } },
       lastState: last,
-      ready: probe?.ready ?? spec.spec.readinessProbe === undefined,
+      ready: spec.role !== "init" && (probe?.ready ?? !waitsForProbe(spec)),
       started: probe?.started ?? spec.spec.startupProbe === undefined,
     };
   }
@@ -84,6 +84,10 @@ export function containerStatus(
     ready: false,
     started: false,
   };
+}
+
+function waitsForProbe({ spec }: SpecContainer): boolean {
+  return spec.readinessProbe !== undefined || spec.startupProbe !== undefined;
 }
 
 /** Allocated and actual resources. */
@@ -116,7 +120,7 @@ function waitingReason(
   const hasEnded = latest?.state === "exited";
   const isPodEnding = isTerminal(pod.status?.phase) || pod.metadata.deletionTimestamp !== undefined;
   if (hasEnded && (isPodEnding || !shouldRestart(pod, spec, latest.exitCode))) return null;
-  const dueAt = hasEnded ? restartAtMillis(memory, spec, latest.finishedAtMillis) : 0;
+  const dueAt = hasEnded ? restartAtMillis(memory, spec, latest) : 0;
   if (hasEnded && dueAt > nowMillis) {
     const delay = formatDuration((dueAt - latest.finishedAtMillis) * 1_000_000);
     const { name, namespace, uid } = pod.metadata;
@@ -127,7 +131,12 @@ function waitingReason(
     };
   }
   const failure = memory.failures.get(backOffKey(spec));
-  if (failure === undefined) return null;
+  // Tools such as Tekton give up at the reasons of errors, but a volume or a sandbox can be late.
+  if (failure?.isOfVolume) return { reason: firstReason(pod), message: failure.message };
+  if (failure === undefined) {
+    const message = memory.syncFailure ?? memory.sandboxFailure?.message;
+    return message === undefined || hasEnded ? null : { reason: firstReason(pod), message };
+  }
   const isBackingOff = failure.reason === "ErrImagePull" && failure.count > 1 &&
     retryAtMillis(failure) > nowMillis;
   return isBackingOff

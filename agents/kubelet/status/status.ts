@@ -68,6 +68,7 @@ export function podStatus(
     ...(ephemeral.length > 0 ? { ephemeralContainerStatuses: ephemeral } : {}),
     conditions: conditionsOf(pod, [...mains, ...pick(["sidecar"])], {
       phase,
+      isFailing: ending !== null,
       incomplete: hasMainRun(pod, statuses) ? [] : incompleteContainers(pod, statuses),
       sandboxReady: sandbox?.ready === true,
       hasSandbox: observed.sandboxes.length > 0,
@@ -129,6 +130,8 @@ function outcomeOf(
 
 interface ConditionInput {
   readonly phase: string;
+  /** True if the pod is stopped before its time, and will have the phase Failed. */
+  readonly isFailing: boolean;
   /** Those that the others wait for. */
   readonly incomplete: readonly string[];
   readonly sandboxReady: boolean;
@@ -142,15 +145,11 @@ interface ConditionInput {
 function conditionsOf(
   pod: Pod,
   containers: readonly ContainerStatus[],
-  { phase, incomplete, sandboxReady, hasSandbox, disruption, nowMillis }: ConditionInput,
+  { phase, isFailing, incomplete, sandboxReady, hasSandbox, disruption, nowMillis }: ConditionInput,
 ): Condition[] {
-  const done = phase === "Succeeded" || phase === "Failed";
+  const done = isTerminal(phase) || isFailing;
   const unready = containers.filter((one) => !one.ready).map((one) => one.name);
-  const reason = phase === "Succeeded"
-    ? "PodCompleted"
-    : phase === "Failed"
-    ? "PodFailed"
-    : "ContainersNotReady";
+  const reason = phase === "Succeeded" ? "PodCompleted" : done ? "PodFailed" : "ContainersNotReady";
   const message = done ? "" : `containers with unready status: [${unready.join(" ")}]`;
   const old = pod.status?.conditions ?? [];
   const gates = pod.spec.readinessGates ?? [];

@@ -3,7 +3,6 @@
  * whose containers can still restart never waits for that.
  */
 import { LOCAL_POD_IP } from "../../api/kinds/pod/local_programs.ts";
-import { type Clock, within } from "../../machine/clock.ts";
 import type { CompleteConfig } from "../config.ts";
 import { newBackOffs } from "./container_status.ts";
 import { isSubset } from "./is_subset.ts";
@@ -16,10 +15,6 @@ import type { PodSyncParts } from "../pod_sync_parts.ts";
 import { endedConditions, resizeNotes } from "../resize/resize_status.ts";
 import { NO_RUNTIME_STATE } from "../runtime_view.ts";
 import { podStatus } from "./status.ts";
-import { settleAll } from "../try_each.ts";
-
-/** Usual duration of a container start. */
-const START_MILLIS = 1_000;
 
 /** The report of a pod that is being sent, and the one after it. */
 interface Sending {
@@ -83,11 +78,11 @@ export class StatusReporter {
   }
 
   async #send(known: KnownPod, observed: Observed): Promise<void> {
-    if (this.#isStopped) return;
+    if (this.#isStopped || known.isGone) return;
     const { programs } = this.#config;
     const { memory, pod } = known;
-    const isGone = pod.metadata.deletionTimestamp !== undefined && observed === NO_RUNTIME_STATE;
-    if (isGone && (memory.hasFinalStatus || isTerminal(pod.status?.phase))) return;
+    const isRemoved = pod.metadata.deletionTimestamp !== undefined && observed === NO_RUNTIME_STATE;
+    if (isRemoved && (memory.hasFinalStatus || isTerminal(pod.status?.phase))) return;
     const status = this.#statusOf(known, observed);
     if (programs !== undefined && status.podIP !== undefined) {
       Object.assign(status, { podIP: LOCAL_POD_IP, podIPs: [{ ip: LOCAL_POD_IP }] });
@@ -122,28 +117,14 @@ export class StatusReporter {
   }
 
   /**
-   * Performs a plan while the API server receives the status; before containers start, the status
-   * has been sent, and it is only updated if they take long.
+   * Reports a state in the middle of a sync. It never ends the pod: a container can be between two
+   * runs, and the pod's devices are not free yet.
    */
-  async reportDuring(
-    known: KnownPod,
-    observed: Observed,
-    plan: PodPlan,
-    act: () => Promise<void>,
-  ): Promise<void> {
-    const isStarting = plan.actions.some(({ kind }) => kind === "startContainer");
-    const reported = isStarting ? Promise.resolve() : this.reportBefore(known, observed, plan);
-    const acted = act();
-    const later = isStarting && !await isDoneWithin(this.#config.clock, acted, START_MILLIS)
-      ? this.reportBefore(known, observed, plan)
-      : reported;
-    await settleAll([acted, later]);
+  async reportMeanwhile(known: KnownPod, observed: Observed): Promise<void> {
+    const containers = observed.containers.map((one) =>
+      known.memory.starting.has(one.id) ? { ...one, state: "created" as const } : one
+    );
+    const shown = { ...observed, containers };
+    if (!isTerminal(this.#statusOf(known, shown).phase)) await this.report(known, shown);
   }
-}
-
-/** True if an operation ends within this time, successfully or not. */
-async function isDoneWithin(clock: Clock, work: Promise<void>, millis: number): Promise<boolean> {
-  let isDone = false;
-  await within(clock, work.catch(() => {}).finally(() => isDone = true), millis);
-  return isDone;
 }

@@ -33,7 +33,9 @@ export async function startNetworkPolicy(
   }
   const host = networkHost(CNI_DIRECTORY);
   const settings = await filterBridges(host, context);
-  const policies = await runNetworkPolicy({ ...context, nft: nftRunner() });
+  const hasSandbox = async (uid: string) =>
+    (await runtime.listSandboxes(uid)).some(({ podUid }) => podUid === uid);
+  const policies = await runNetworkPolicy({ ...context, nft: nftRunner(), hasSandbox });
   const admit: RunningNetworkPolicy["admit"] = async (pod) => {
     await host.forgetNeighbours(pod.addresses).catch(({ message }: Error) => {
       context.log(

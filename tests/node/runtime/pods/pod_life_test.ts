@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { Kubectl, withCluster } from "../../../system/cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../../system/runtime/start.ts";
 import { systemTest } from "../../../system/tools.ts";
-import { TIMEOUT } from "../../../until.ts";
+import { TIMEOUT, until } from "../../../until.ts";
 
 /** With 1,000 bytes each, they exceed the 10 MiB at which a log is rotated. */
 const LINES = 10_500;
@@ -41,6 +41,19 @@ spec:
           - sh
           - -c
           - echo hook >> /notes/end; rm /notes/started; until [ -e /notes/go ]; do sleep 0.1; done
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: forced}
+spec:
+  terminationGracePeriodSeconds: 120
+  volumes: [{name: notes, hostPath: {path: ${shared}}}]
+  containers:
+  - name: c
+    image: ${TEST_IMAGE}
+    command: [sh, -c, "trap 'sleep 3; echo flushed >> /notes/forced; exit' TERM; while true; do sleep 0.3; done"]
+    volumeMounts: [{name: notes, mountPath: /notes}]
+    lifecycle: {preStop: {exec: {command: [sh, -c, "echo hook >> /notes/forced"]}}}
 ---
 apiVersion: v1
 kind: Pod
@@ -161,6 +174,13 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl, shared: string): P
     await log.shows(new RegExp(`^first\\n(?:x+\\n){${LINES}}last\\n$`));
     // If the log was rotated while it grew, some of its long lines are in the new file.
     assert.match(await kubectl.ok("logs long"), /^[x\n]*last\n$/);
+  });
+
+  await test.step("a force-deleted pod runs its hook, and has its grace period", async () => {
+    await kubectl.ok(`wait --for=condition=Ready pod/forced ${TIMEOUT}`);
+    await kubectl.ok("delete pod/forced --force --grace-period=0");
+    const notes = () => Deno.readTextFile(join(shared, "forced")).catch(() => "");
+    await until(async () => await notes() === "hook\nflushed\n", 100);
   });
 
   await test.step("a terminating pod becomes unready when its probe fails", async () => {

@@ -1,0 +1,58 @@
+/** Tests of the rules of pods that were deleted, with a recorded `nft`. */
+import assert from "node:assert/strict";
+import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { namespaces, pods } from "../../api/resources.ts";
+import { networkPolicies } from "../../api/rows/networking.ts";
+import { ManualClock } from "../../machine/manual_clock.ts";
+import { runNetworkPolicy } from "./run.ts";
+
+const ADDRESS = "10.42.0.7";
+
+/** A pod that may send nothing is deleted with a grace period of 0. */
+async function deleteIsolatedPod() {
+  const clock = new ManualClock();
+  const client = new MemoryApi(clock).client();
+  await client.create(namespaces, { metadata: { name: "default" } });
+  await client.create(networkPolicies, {
+    metadata: { name: "deny", namespace: "default" },
+    spec: { podSelector: { matchLabels: { app: "old" } }, policyTypes: ["Egress"] },
+  });
+  const state = { hasSandbox: true, isIsolated: false };
+  const nft = (commands: string) => {
+    for (const line of commands.split("\n").filter((one) => one.includes(ADDRESS))) {
+      state.isIsolated = !line.startsWith("delete");
+    }
+    return Promise.resolve();
+  };
+  const hasSandbox = () => Promise.resolve(state.hasSandbox);
+  const options = { client, clock, nodeName: "n1", nft, log: () => {}, hasSandbox };
+  const [enforcer] = await Promise.all([runNetworkPolicy(options), clock.advance(1_000)]);
+  const start = async (name: string) => {
+    const key = { name, namespace: "default" };
+    const { metadata: { uid = "" } } = await client.create<KubeObject>(pods, {
+      metadata: { ...key, labels: { app: name } },
+      spec: { nodeName: "n1", containers: [] },
+    });
+    await Promise.all([enforcer.admit({ ...key, uid, addresses: [ADDRESS] }), clock.advance(100)]);
+  };
+  await start("old");
+  assert.ok(state.isIsolated);
+  await client.delete(pods, { name: "old", namespace: "default" }, { gracePeriodSeconds: 0 });
+  await clock.advance(30_000);
+  return { clock, start, state, [Symbol.asyncDispose]: () => enforcer.stop() };
+}
+
+Deno.test("a force-deleted pod stays isolated until its sandbox is removed", async () => {
+  await using node = await deleteIsolatedPod();
+  assert.ok(node.state.isIsolated);
+  node.state.hasSandbox = false;
+  await node.clock.advance(5_000);
+  assert.ok(!node.state.isIsolated);
+});
+
+Deno.test("the next pod with the address of a deleted one does not get its policies", async () => {
+  await using node = await deleteIsolatedPod();
+  await node.start("new");
+  assert.ok(!node.state.isIsolated);
+});

@@ -1,0 +1,234 @@
+/** Tests of a complete kubelet: how pods stop, what they free, and their status meanwhile. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { Machine, WEB } from "../../tests/fakes/kubelet_machine.ts";
+import { isConditionTrue } from "../api/conditions.ts";
+import { formatTime } from "../api/time.ts";
+import { pods } from "../api/resources.ts";
+import { DEFAULT_LIMITS } from "./node/limits.ts";
+
+const MAIN = { name: "c", image: "busybox" };
+const run = (name: string) => ({ exec: { command: [name] } });
+const hooked = (name: string) => ({
+  ...MAIN,
+  name,
+  lifecycle: { preStop: run(`preStop ${name}`) },
+});
+const isReady = ({ pod }: Machine) => isConditionTrue(pod?.status.conditions ?? [], "Ready");
+const mainOf = ({ pod }: Machine) => pod?.status.containerStatuses?.[0];
+const exists = (path: string) => Deno.lstat(path).then(() => true, () => false);
+
+/** Runs a pod until it is ready; from then on, commands are in `machine.calls`. */
+async function startPod(spec: object): Promise<Machine> {
+  const machine = await Machine.start();
+  await machine.create(spec);
+  await machine.waitFor(() => isReady(machine));
+  machine.calls.length = 0;
+  machine.runtime.execSync = (_, [name]) => {
+    machine.calls.push(name);
+    return Promise.resolve({ exitCode: 0, output: "" });
+  };
+  return machine;
+}
+
+Deno.test("a container that is stopped for its liveness probe becomes unready meanwhile", async () => {
+  const livenessProbe = { ...run("live"), periodSeconds: 5 };
+  await using machine = await startPod({
+    containers: [{ ...MAIN, livenessProbe, readinessProbe: run("ready") }],
+  });
+  using stops = machine.hold("stopContainer");
+  machine.runtime.execSync = () => Promise.resolve({ exitCode: 1, output: "" });
+  await machine.pass(15_000);
+  await machine.waitFor(() => stops.args.length > 0);
+  assert.ok(isReady(machine));
+  await machine.pass(15_000);
+  await machine.waitFor(() => !isReady(machine));
+});
+
+Deno.test("a pod past its deadline is not ready while it stops", async () => {
+  await using machine = await startPod({ activeDeadlineSeconds: 60 });
+  using stops = machine.hold("stopContainer");
+  await machine.passUntil(() => stops.args.length > 0);
+  await machine.waitFor(() => !isReady(machine));
+  assert.equal(machine.pod?.status.phase, "Running");
+});
+
+Deno.test("a container's exit is reported during the pull of another one", async () => {
+  await using machine = await startPod({});
+  using pulls = machine.hold("pullImage");
+  const ephemeralContainers = [{ name: "debug", image: "large", imagePullPolicy: "Always" }];
+  const body = { spec: { ephemeralContainers } };
+  await machine.client.patch(pods, WEB, { type: "application/merge-patch+json", body });
+  await machine.waitFor(() => pulls.args.length > 0);
+  machine.runtime.end("c0", 3);
+  await machine.passUntil(() => mainOf(machine).state.terminated?.exitCode === 3);
+  assert.ok(!isReady(machine));
+  pulls[Symbol.dispose]();
+  await machine.waitFor(() => machine.pod?.status.ephemeralContainerStatuses[0].state.running);
+});
+
+Deno.test("a container is not reported as running before its postStart hook has ended", async () => {
+  await using machine = await Machine.start();
+  {
+    using hooks = machine.hold("execSync");
+    await machine.create({ containers: [{ ...MAIN, lifecycle: { postStart: run("slow") } }] });
+    await machine.waitFor(() => hooks.args.length > 0);
+    await machine.passUntil(() => mainOf(machine)?.containerID !== undefined);
+    assert.equal(mainOf(machine).state.waiting?.reason, "ContainerCreating");
+  }
+  await machine.waitFor(() => isReady(machine));
+});
+
+Deno.test("a first restart that takes seconds is no CrashLoopBackOff", async () => {
+  await using machine = await startPod({});
+  using starts = machine.hold("startContainer");
+  machine.runtime.end("c0", 1, machine.clock.nowMillis() + 60_000);
+  await machine.passUntil(() => starts.args.length > 0);
+  await machine.pass(1_000);
+  await machine.waitFor(() => !isReady(machine));
+  assert.notEqual(mainOf(machine).state.waiting?.reason, "CrashLoopBackOff");
+});
+
+Deno.test("a running init container is not ready", async () => {
+  await using machine = await Machine.start();
+  await machine.create({ initContainers: [{ ...MAIN, name: "i" }] });
+  const init = () => machine.pod?.status.initContainerStatuses?.[0];
+  await machine.waitFor(() => init()?.state.running !== undefined);
+  assert.equal(init().ready, false);
+});
+
+const STOPS: Record<string, (machine: Machine) => Promise<unknown>> = {
+  "its deletion": ({ client }) => client.delete(pods, WEB),
+  "a forced deletion": ({ client }) => client.delete(pods, WEB, { gracePeriodSeconds: 0 }),
+  "the end of its sandbox": ({ runtime }) => runtime.stopSandbox("s0"),
+};
+
+for (const [cause, stop] of Object.entries(STOPS)) {
+  Deno.test(`after ${cause}, all hooks of a pod run, and its sidecar gets the last signal`, async () => {
+    await using machine = await startPod({
+      initContainers: [{ ...hooked("side"), restartPolicy: "Always" }],
+      containers: [hooked("c")],
+      terminationGracePeriodSeconds: 600,
+    });
+    const stops = machine.hold("stopContainer");
+    try {
+      await stop(machine);
+      await machine.passUntil(() => stops.args.length > 0);
+      assert.deepEqual(machine.calls.filter((call) => call.startsWith("preStop")), [
+        "preStop c",
+        "preStop side",
+      ]);
+      assert.deepEqual(stops.args, [["c1", 600]]);
+    } finally {
+      stops[Symbol.dispose]();
+    }
+    await machine.waitFor(() => stops.args.length === 2);
+    assert.equal(stops.args[1][0], "c0");
+  });
+}
+
+Deno.test("forcing a deletion that has begun ends its grace period", async () => {
+  await using machine = await startPod({ terminationGracePeriodSeconds: 3_600 });
+  using stops = machine.hold("stopContainer");
+  await machine.client.delete(pods, WEB);
+  await machine.waitFor(() => stops.args.length === 1);
+  await machine.client.delete(pods, WEB, { gracePeriodSeconds: 0 });
+  await machine.waitFor(() => stops.args.length === 2);
+  assert.deepEqual(stops.args, [["c0", 3_600], ["c0", 2]]);
+});
+
+Deno.test("a pod that only the runtime knows is removed, with its files", async () => {
+  await using machine = await startPod({});
+  const { runtime } = machine;
+  const uid = crypto.randomUUID();
+  const directory = join(machine.root, "pods", uid);
+  const known = runtime.sandboxConfigs.get("s0")!;
+  const sandboxConfig = { ...known, metadata: { ...known.metadata, uid } };
+  {
+    using stops = machine.hold("stopContainer");
+    const sandboxId = await runtime.runSandbox(sandboxConfig, "");
+    const config = runtime.configs.get("c0")!;
+    await runtime.startContainer(
+      await runtime.createContainer({ config, sandboxConfig, sandboxId }),
+    );
+    await machine.passUntil(() => stops.args.length > 0);
+    await Deno.mkdir(directory);
+    await machine.pass(30_000);
+    assert.deepEqual(stops.args, [["c1", 2]]);
+    assert.ok(await exists(directory));
+  }
+  await machine.passUntil(async () => !await exists(directory));
+  assert.deepEqual((await runtime.listSandboxes()).map(({ id }) => id), ["s0"]);
+});
+
+Deno.test("a completed pod frees its emptyDir and its address, and keeps its container", async () => {
+  await using machine = await startPod({
+    restartPolicy: "Never",
+    volumes: [{ name: "v", emptyDir: {} }],
+  });
+  const volume = join(machine.root, "pods", machine.pod!.metadata.uid!, "volumes/v");
+  await Deno.writeTextFile(join(volume, "scratch"), "x");
+  // As after a reboot.
+  machine.runtime.end("c0", 0);
+  await machine.runtime.stopSandbox("s0");
+  machine.calls.length = 0;
+  await machine.passUntil(async () => !await exists(volume));
+  assert.equal(machine.pod?.status.phase, "Succeeded");
+  assert.deepEqual(machine.calls, ["stopSandbox"]);
+  assert.equal((await machine.runtime.listContainers()).length, 1);
+});
+
+Deno.test("an evicted pod loses its containers, and keeps their exit codes", async () => {
+  await using machine = await startPod({
+    volumes: [{ name: "v", emptyDir: { sizeLimit: "1Ki" } }],
+  });
+  const volume = join(machine.root, "pods", machine.pod!.metadata.uid!, "volumes/v");
+  await Deno.writeFile(join(volume, "large"), crypto.getRandomValues(new Uint8Array(65_536)));
+  await machine.passUntil(async () => (await machine.runtime.listContainers()).length === 0);
+  await machine.passUntil(async () => !await exists(volume));
+  const { reason } = machine.pod!.status;
+  assert.deepEqual([reason, mainOf(machine).state.terminated.exitCode], ["Evicted", 0]);
+});
+
+Deno.test("after a reboot, a deferred resize stays deferred, and fails no other pod", async () => {
+  await using machine = await Machine.start();
+  await machine.stop();
+  const size = (cpu: string) => ({ requests: { cpu } });
+  const startTime = formatTime(machine.clock.nowMillis());
+  for (const [name, wanted] of [["a", "1"], ["b", "3"], ["c", "1"]]) {
+    const state = { waiting: { reason: "ContainerCreating" } };
+    const own = { name: "c", restartCount: 0, state, resources: size("1") };
+    const containers = [{ ...MAIN, resources: size(wanted) }];
+    await machine.client.create(pods, {
+      metadata: { ...WEB, name },
+      spec: { containers, restartPolicy: "Always", nodeName: "n1" },
+      status: { phase: "Pending", startTime, containerStatuses: [own] },
+    });
+  }
+  await machine.startKubelet();
+  const statuses = () => machine.api.all("pods").map(({ status }) => status);
+  await machine.passUntil(() => statuses().every(({ phase }) => phase !== "Pending"));
+  assert.deepEqual(
+    statuses().map((one) => [one.phase, one.containerStatuses[0].resources]),
+    Array(3).fill(["Running", size("1")]),
+  );
+});
+
+Deno.test("a short disk costs completed pods their logs, then evicts a pod in back-off", async () => {
+  await using machine = await startPod({ volumes: [{ name: "v", emptyDir: {} }] });
+  const { api, client, clock, runtime } = machine;
+  const spec = { containers: [MAIN], restartPolicy: "Never", nodeName: "n1" };
+  await client.create(pods, { metadata: { ...WEB, name: "job" }, spec });
+  const statusOf = (name: string) =>
+    api.all("pods").find(({ metadata }) => metadata.name === name)?.status;
+  await machine.waitFor(() => statusOf("job")?.phase === "Running");
+  runtime.end("c1", 0);
+  runtime.end("c0", 1, clock.nowMillis() + 3_600_000);
+  await machine.passUntil(() => statusOf("job").phase === "Succeeded");
+  await machine.stop();
+  const eviction = { ...DEFAULT_LIMITS.eviction, hard: { "nodefs.available": "1Ei" } };
+  await machine.startKubelet({ limits: { ...DEFAULT_LIMITS, eviction } });
+  await machine.passUntil(async () => (await runtime.listContainers()).length === 0);
+  assert.deepEqual([statusOf("job").phase, statusOf("web").reason], ["Succeeded", "Evicted"]);
+  assert.ok(machine.events.some((one) => /^EvictionThresholdMet: .*ephemeral-storage/.test(one)));
+});
