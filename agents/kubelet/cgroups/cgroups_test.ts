@@ -6,7 +6,7 @@ import { clearUnusedQuotas, makeDirectories } from "./cgroup_directories.ts";
 import { type Hierarchy, parseHierarchy } from "./hierarchy.ts";
 import { burstableLimits, cgroupFiles, cgroupPath, podCgroup, podLimits } from "./plan_cgroups.ts";
 import { openPodCgroups } from "./pod_cgroups.ts";
-import { limitSliceArgs, makeSliceArgs, removeSliceArgs } from "./slices.ts";
+import { limitSliceArgs, makeSliceArgs, removeSliceArgs, systemctlCommands } from "./slices.ts";
 
 const UID = "1b4e28ba-2fa1";
 
@@ -86,6 +86,24 @@ Deno.test("limits in the formats of cgroups and of systemd", () => {
     /StartTransientUnit ssa\(sv\)a\(sa\(sv\)\) kubepods\.slice replace 6 .* CPUShares t 2 0$/,
   );
   assert.match(removeSliceArgs(["kubepods"]).join(" "), /StopUnit ss kubepods\.slice replace$/);
+});
+
+Deno.test("without D-Bus, systemctl makes, limits and removes a slice", () => {
+  const linesOf = (args: string[]) => systemctlCommands(args).map((words) => words.join(" "));
+  const limits = { cpuQuotaMicros: 12_345, memoryBytes: 1_000 };
+  const set = "systemctl set-property --runtime kubepods.slice";
+  assert.deepEqual(linesOf(makeSliceArgs(["kubepods"], limits, 2)), [
+    `${set} CPUAccounting=true MemoryAccounting=true TasksAccounting=true MemoryMax=1000 CPUQuota=13%`,
+    "systemctl start kubepods.slice",
+  ]);
+  assert.deepEqual(linesOf(limitSliceArgs(["kubepods"], { processes: 9 }, 2)), [
+    `${set} TasksMax=9`,
+  ]);
+  assert.deepEqual(linesOf(limitSliceArgs(["kubepods"], {}, 2)), []);
+  assert.deepEqual(linesOf(removeSliceArgs(["kubepods"])), [
+    "systemctl stop kubepods.slice",
+    "systemctl revert --no-reload kubepods.slice",
+  ]);
 });
 
 Deno.test("the mounted cgroup hierarchies of versions 1 and 2 are found", () => {

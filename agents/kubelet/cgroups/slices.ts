@@ -3,7 +3,7 @@
  * Source: systemd's org.freedesktop.systemd1.Manager (StartTransientUnit, SetUnitProperties).
  */
 import { type CgroupLimits, type CgroupName, cpuWeight, sliceName } from "./plan_cgroups.ts";
-import { runProgram } from "../../machine/program.ts";
+import { mustRun, runProgram } from "../../machine/program.ts";
 import { CPU_PERIOD_MICROS } from "../cpu_units.ts";
 
 /** As `busctl` names it: service, object, interface. */
@@ -70,8 +70,38 @@ function propertiesOf(limits: CgroupLimits, version: 1 | 2): Property[] {
   return found;
 }
 
+/**
+ * PURE. The commands with the effect of a call on a slice; none for other calls.
+ * @param args of `busctl`
+ */
+export function systemctlCommands(args: readonly string[]): string[][] {
+  const [method, , unit, , count, ...words] = args.slice(1 + SYSTEMD.length);
+  const settings: string[] = [];
+  for (let at = 0; at < Number(count) * 3; at += 3) {
+    const [name, , value] = words.slice(at);
+    if (name === "CPUQuotaPerSecUSec") {
+      settings.push(`CPUQuota=${Number(value) / QUOTA_STEP_MICROS}%`);
+    } // Only a transient unit can have these two.
+    else if (name !== "Description" && name !== "DefaultDependencies") {
+      settings.push(`${name}=${value}`);
+    }
+  }
+  const set = settings.length === 0 ? [] : [["set-property", "--runtime", unit, ...settings]];
+  const commands: Readonly<Record<string, string[][]>> = {
+    StartTransientUnit: [...set, ["start", unit]],
+    SetUnitProperties: set,
+    // The second one deletes the files of `set-property`.
+    StopUnit: [["stop", unit], ["revert", "--no-reload", unit]],
+  };
+  return (commands[method] ?? []).map((command) => ["systemctl", ...command]);
+}
+
 /** Errors: rejects with systemd's message, or with the missing package. */
 export async function callSystemd(args: readonly string[]): Promise<void> {
   const { stderr, success } = await runProgram(["busctl", ...args]);
-  if (!success) throw new Error(`systemd: ${stderr.trim()}`);
+  if (success) return;
+  // Without D-Bus, systemctl uses the private socket of systemd, which busctl can't.
+  const commands = stderr.includes("Failed to connect") ? systemctlCommands(args) : [];
+  if (commands.length === 0) throw new Error(`systemd: ${stderr}`);
+  for (const command of commands) await mustRun(command);
 }
