@@ -160,6 +160,23 @@ Deno.test("node lifecycle: pods of an unreachable node become unready", () => {
   assert.equal(write.object.status.conditions[0].status, "False");
 });
 
+Deno.test("node lifecycle: a pod that its kubelet reports as ready again is not marked again", () => {
+  const since = (status: string, seconds: number) => ({
+    conditions: [{ type: "Ready", status, lastTransitionTime: formatTime(START + seconds * 1000) }],
+  });
+  const isMarked = (nodeStatus: string, podSeconds: number) => {
+    const row = nodeLifecycleController();
+    const unready = node(nodeStatus, { status: since(nodeStatus, 0) });
+    const own = pod({ status: since("True", podSeconds) });
+    const view = memoryView(row, [[nodes, [unready]], [pods, [own]]]);
+    return kinds(row.plan("n1", { view, nowMillis: START + 5_000 })).includes("batch");
+  };
+  assert.deepEqual(
+    [isMarked("False", -60), isMarked("False", 1), isMarked("Unknown", 1)],
+    [true, false, true],
+  );
+});
+
 Deno.test("taints: tolerationSeconds for a set of tolerations", () => {
   const taint = { key: "k", value: "v", effect: "NoExecute" as const };
   const cases: [Parameters<typeof tolerationSeconds>[1], number][] = [

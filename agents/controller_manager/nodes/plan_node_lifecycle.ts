@@ -300,10 +300,17 @@ function planTaints(node: Node, nowMillis: number, eviction: string | null): Act
  * status.
  */
 function planPods(node: Node, input: PlanInput): Action[] {
-  const ready = findCondition(node.status?.conditions, "Ready")?.status;
-  if (ready === "True" || ready === undefined) return [];
+  const own = findCondition(node.status?.conditions, "Ready");
+  if (own === undefined || own.status === "True") return [];
   const name = node.metadata.name!;
-  const lost = input.view.byIndex<Pod>(pods, { index: BY_NODE, value: name }).filter(isReady);
+  // A kubelet that still reports has the last word; both times are those of its clock.
+  const isConfirmed = (pod: Pod) =>
+    own.status === "False" &&
+    Date.parse(findCondition(pod.status?.conditions, "Ready")?.lastTransitionTime ?? "") >=
+      Date.parse(own.lastTransitionTime ?? "");
+  const lost = input.view.byIndex<Pod>(pods, { index: BY_NODE, value: name }).filter((pod) =>
+    isReady(pod) && !isConfirmed(pod)
+  );
   if (lost.length === 0) return [];
   const writes = lost.map((pod) => {
     const ready = findCondition(pod.status?.conditions, "Ready")!;
