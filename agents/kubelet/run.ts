@@ -161,7 +161,7 @@ class Kubelet implements RunningKubelet {
       evict: (pod, ending) => this.#sync.evict(pod, ending),
     });
     this.#shutdown = this.#newShutdown();
-    this.#node = new NodeStatus(config, () => ({
+    this.#node = new NodeStatus(config, this.#parts.events, () => ({
       pressure: this.#pressure.conditions,
       closeThresholds: this.#pressure.closeThresholds,
       isShuttingDown: this.#shutdown.isUnderWay,

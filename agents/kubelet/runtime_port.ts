@@ -118,6 +118,7 @@ export interface RuntimeUsage {
   readonly memoryBytes: number;
   /** Bytes in its writable layer; 0 if the runtime does not report them. */
   readonly diskBytes: number;
+  readonly diskInodes?: number;
 }
 
 export interface ExecOptions {

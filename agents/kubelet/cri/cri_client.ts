@@ -333,6 +333,7 @@ class CriClient implements ContainerRuntime {
         cpuSeconds: nanos.value / 1e9,
         memoryBytes: workingSet.value,
         diskBytes: writableLayer?.usedBytes?.value ?? 0,
+        diskInodes: writableLayer?.inodesUsed?.value ?? 0,
       }];
     });
   }

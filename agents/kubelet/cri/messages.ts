@@ -183,7 +183,11 @@ export const MESSAGES: MessageTable = {
   CpuUsage: ["timestamp 1 int64", "usageCoreNanoSeconds 2 UInt64Value"],
   MemoryUsage: ["timestamp 1 int64", "workingSetBytes 2 UInt64Value"],
   FilesystemIdentifier: ["mountpoint 1 string"],
-  FilesystemUsage: ["fsId 2 FilesystemIdentifier", "usedBytes 3 UInt64Value"],
+  FilesystemUsage: [
+    "fsId 2 FilesystemIdentifier",
+    "usedBytes 3 UInt64Value",
+    "inodesUsed 4 UInt64Value",
+  ],
   ImageFsInfoResponse: ["imageFilesystems 1 *FilesystemUsage"],
   ContainerAttributes: ["id 1 string", "metadata 2 ContainerMetadata", "labels 3 map"],
   ContainerStats: [

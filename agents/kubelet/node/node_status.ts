@@ -2,13 +2,17 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { nodes } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
+import type { EventRecorder } from "../../runtime/events.ts";
 import type { CompleteConfig } from "../config.ts";
 import { KeyedQueue } from "../keyed_queue.ts";
 import { newNode, registerNode, renewLease, type ReportContext, reportNode } from "./node.ts";
-import type { RuntimeCondition, RuntimeVersion } from "../runtime_port.ts";
+import { nodeEvents } from "./node_events.ts";
+import type { ContainerRuntime, RuntimeCondition, RuntimeVersion } from "../runtime_port.ts";
 
 /** Longest interval between status updates of an unchanged node. */
 const QUIET_MILLIS = 300_000;
+/** A runtime can be away for this long, as in a restart. Source: pkg/kubelet/runtime.go (v1.36). */
+const RUNTIME_AWAY_MILLIS = 30_000;
 
 export class NodeStatus {
   readonly #config: CompleteConfig;
@@ -17,15 +21,21 @@ export class NodeStatus {
   #waiting: Promise<void> | null = null;
   #object: KubeObject = { metadata: {} };
   #runtime: RuntimeVersion;
+  readonly #events: Pick<EventRecorder, "record">;
+  /** The runtime's last response about its conditions. */
+  #health: { readonly atMillis: number; readonly problems: readonly RuntimeCondition[] } | null =
+    null;
   /** The logged message of each condition of the runtime, by type. */
   readonly #logged = new Map<string, string>();
 
   /** @param observe returns the state of the machine for the status */
   constructor(
     config: CompleteConfig,
+    events: Pick<EventRecorder, "record">,
     observe: () => Omit<ReportContext, "nowMillis" | "quietMillis" | "runtime">,
   ) {
     this.#config = config;
+    this.#events = events;
     this.#observe = observe;
     this.#runtime = config.identity.runtime;
   }
@@ -81,11 +91,27 @@ export class NodeStatus {
       ...this.#observe(),
       nowMillis,
       quietMillis,
-      runtime,
+      runtime: { ...runtime, problems: this.#problems },
       onRuntimeWarning: this.#logOnce,
     };
+    const before = this.#object;
     this.#object = await reportNode(client, identity, facts, context);
+    for (const note of nodeEvents(before, this.#object)) this.#events.record(note);
   }
+
+  /** Errors: rejects if the runtime has not responded for a while. */
+  readonly #problems: ContainerRuntime["problems"] = async (onOther) => {
+    const { clock, runtime } = this.#config;
+    try {
+      const problems = await runtime.problems(onOther);
+      this.#health = { atMillis: clock.nowMillis(), problems };
+      return problems;
+    } catch (error) {
+      const last = this.#health;
+      if (last === null || clock.nowMillis() - last.atMillis > RUNTIME_AWAY_MILLIS) throw error;
+      return last.problems;
+    }
+  };
 
   readonly #logOnce = ({ message, type }: RuntimeCondition): void => {
     if (this.#logged.get(type) === message) return;

@@ -13,6 +13,7 @@ import type { Container, ContainerRuntime, RuntimeUsage } from "../runtime_port.
 import { messagePath } from "../status/termination_messages.ts";
 import { podDirectory } from "../volumes/pod_volumes.ts";
 import { diskUse } from "./disk_use.ts";
+import { inodeUse } from "./inode_use.ts";
 import { type DiskUse, excessOf, hasDiskLimit } from "./local_storage.ts";
 import {
   chooseVictim,
@@ -195,21 +196,22 @@ export class PressureWatch {
   async #diskUse(
     { containers, pod }: WatchedPod,
     usages: ReadonlyMap<string, RuntimeUsage>,
+    measure: (path: string) => Promise<number> = diskUse,
   ): Promise<DiskUse> {
     const { logRoot, root } = this.#options;
     const volumes = new Map<string, number>();
     for (const { name, emptyDir } of pod.spec.volumes ?? []) {
       if (!emptyDir || emptyDir.medium) continue;
-      volumes.set(name, await diskUse(join(podDirectory(root, pod), "volumes", name)));
+      volumes.set(name, await measure(join(podDirectory(root, pod), "volumes", name)));
     }
     const written = new Map<string, number>();
     for (const { attempt, id, name } of containers) {
       // With its rotated files, and those of earlier runs.
-      const logs = written.get(name) ?? await diskUse(join(logRoot, podLogDirectory(pod), name));
-      const message = await diskUse(messagePath(root, pod, name, attempt));
+      const logs = written.get(name) ?? await measure(join(logRoot, podLogDirectory(pod), name));
+      const message = await measure(messagePath(root, pod, name, attempt));
       written.set(name, logs + message + (usages.get(id)?.diskBytes ?? 0));
     }
-    return { volumes, containers: written, hostsFile: await diskUse(hostsPath(root, pod)) };
+    return { volumes, containers: written, hostsFile: await measure(hostsPath(root, pod)) };
   }
 
   async #memoryUses(pods: readonly WatchedPod[]): Promise<PodUse[]> {
@@ -226,7 +228,7 @@ export class PressureWatch {
   }
 
   /** The pods whose eviction can free the resource. A container in back-off keeps its files. */
-  async #uses({ condition, of }: Shortage, disks: Resources): Promise<PodUse[]> {
+  async #uses({ condition, of, resource }: Shortage, disks: Resources): Promise<PodUse[]> {
     const isMemory = condition === "MemoryPressure";
     const pods = this.#options.pods().filter(({ containers, isEnding }) =>
       !isEnding && containers.some(({ state }) => !isMemory || state === "running")
@@ -235,13 +237,22 @@ export class PressureWatch {
     const usages = await this.#usages();
     const isOneDisk = disks.disk.capacity === disks.imageDisk.capacity;
     const sum = (numbers: Iterable<number>) => [...numbers].reduce((all, one) => all + one, 0);
-    return await Promise.all(pods.map(async (watched) => {
+    const [field, measure] = resource === "inodes"
+      ? ["diskInodes", inodeUse] as const
+      : ["diskBytes", diskUse] as const;
+    const uses: PodUse[] = [];
+    // One after the other: each can start programs.
+    for (const watched of pods) {
       const { containers, pod } = watched;
-      const layers = sum(containers.map(({ id }) => usages.get(id)?.diskBytes ?? 0));
-      if (!isOneDisk && of.startsWith("image")) return { pod, used: layers };
-      const use = await this.#diskUse(watched, new Map());
+      const layers = sum(containers.map(({ id }) => usages.get(id)?.[field] ?? 0));
+      if (!isOneDisk && of.startsWith("image")) {
+        uses.push({ pod, used: layers });
+        continue;
+      }
+      const use = await this.#diskUse(watched, new Map(), measure);
       const files = sum(use.volumes.values()) + sum(use.containers.values()) + use.hostsFile;
-      return { pod, used: files + (isOneDisk ? layers : 0) };
-    }));
+      uses.push({ pod, used: files + (isOneDisk ? layers : 0) });
+    }
+    return uses;
   }
 }

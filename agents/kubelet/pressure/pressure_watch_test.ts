@@ -29,6 +29,7 @@ class Machine implements AsyncDisposable {
   #nowMillis = NOW;
   memory = PLENTY;
   imageDisk = PLENTY;
+  inodes = PLENTY;
   podsMemory = PLENTY;
   /** Called after the resources have been read. */
   onRead = () => {};
@@ -51,7 +52,7 @@ class Machine implements AsyncDisposable {
       queueMicrotask(this.onRead);
       const others = {
         memory: this.memory,
-        inodes: PLENTY,
+        inodes: this.inodes,
         imageDisk: this.imageDisk,
         imageInodes: PLENTY,
       };
@@ -201,4 +202,15 @@ Deno.test("with two disks, pods are ranked by their files on the one that is sho
     machine[short] = { capacity: 500 * MIB, available: 0 };
     assert.deepEqual(await machine.lookAfter(0), [victim]);
   }
+});
+
+Deno.test("if inodes are short, the pod with the most files is evicted, not the largest", async () => {
+  await using machine = new Machine();
+  for (const uid of ["large", "many"]) machine.add(uid, { volumes: LIMITED.volumes });
+  await machine.fill("pods/large/volumes/v/file");
+  const volume = join(machine.root, "pods/many/volumes/v");
+  await Deno.mkdir(volume, { recursive: true });
+  for (const name of "abcde") await Deno.writeTextFile(join(volume, name), "");
+  machine.inodes = { ...PLENTY, available: 0 };
+  assert.deepEqual(await machine.lookAfter(0), ["many"]);
 });
