@@ -15,6 +15,7 @@ import { ClaimDrivers } from "./devices/claim_drivers.ts";
 import { DeviceClaims } from "./devices/device_claims.ts";
 import { DevicePlugins } from "./devices/device_plugins.ts";
 import { PullRecords } from "./images/pull_records.ts";
+import { servePodResources } from "./devices/pod_resources.ts";
 import { measureCgroups, measureRuntime } from "./metrics/measured.ts";
 import { nodeMetrics } from "./metrics/node_metrics.ts";
 import { WorkMetrics } from "./metrics/work_metrics.ts";
@@ -89,6 +90,7 @@ class Kubelet implements RunningKubelet {
   readonly #pressure: PressureWatch;
   readonly #shutdown: NodeShutdown;
   #stopPodsApi: (() => Promise<void>) | void = undefined;
+  #stopPodResources: (() => Promise<void>) | void = undefined;
   #isStopped = false;
   #stopRegistering = () => {};
 
@@ -249,6 +251,9 @@ class Kubelet implements RunningKubelet {
       this.#config.clock,
     )
       .catch(warn("failed to serve the pods API"));
+    const sources = { pods: this.pods, devices, deviceClaims };
+    this.#stopPodResources = await servePodResources(this.#config.root, sources)
+      .catch(warn("failed to serve the pod resources API"));
     repeat("check memory and disk pressure", PRESSURE_MILLIS, () => this.#pressure.look());
     repeat("make room", COLLECT_MILLIS, () => this.#pressure.collectImages());
     repeat("register a plugin", PLUGINS_MILLIS, () => this.#plugins.sync());
@@ -282,6 +287,7 @@ class Kubelet implements RunningKubelet {
     await this.#shutdown.stop();
     this.#parts.tasks.stop();
     if (this.#stopPodsApi) await this.#stopPodsApi();
+    if (this.#stopPodResources) await this.#stopPodResources();
     await this.#sync.stop();
     this.#csiDrivers.close();
     await this.#parts.devices.stop();

@@ -58,8 +58,7 @@ export class DeviceClaims {
     const names = claimNames(pod);
     if (names.size === 0) return [];
     const podUid = String(pod.metadata.uid);
-    const prepared = () =>
-      this.#claims.filter(({ devices, pods }) => devices !== null && pods.includes(podUid));
+    const prepared = () => this.preparedFor(podUid);
     for (const name of names.values()) {
       if (prepared().some((one) => one.name === name)) continue;
       await this.#queue.run(
@@ -68,6 +67,10 @@ export class DeviceClaims {
       );
     }
     return container === undefined ? [] : [accessOf(pod, container, prepared())];
+  }
+
+  preparedFor(podUid: string): PreparedClaim[] {
+    return this.#claims.filter(({ devices, pods }) => devices !== null && pods.includes(podUid));
   }
 
   isUsedBy(podUid: string): boolean {
@@ -137,7 +140,7 @@ export class DeviceClaims {
       if (response.error) {
         throw new Error(`${method} failed for ResourceClaim ${name}: ${response.error}`);
       }
-      devices.push(...response.devices ?? []);
+      devices.push(...(response.devices ?? []).map((one) => ({ ...one, driverName: driver })));
     }
     return devices;
   }

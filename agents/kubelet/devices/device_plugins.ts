@@ -19,6 +19,7 @@ import {
   findDevices,
   finishingContainers,
   type Given,
+  type Offered,
   selectDevices,
   withoutHealth,
 } from "./plan_devices.ts";
@@ -128,6 +129,14 @@ export class DevicePlugins implements PluginHandler {
     const current = this.#endpoints.get(name);
     if (current?.socketPath === endpoint) current.client.close();
     return Promise.resolve();
+  }
+
+  get offered(): Offered {
+    return this.#offered;
+  }
+
+  get given(): readonly Given[] {
+    return this.#given;
   }
 
   /** Amounts for the node's status. */

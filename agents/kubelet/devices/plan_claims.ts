@@ -11,6 +11,10 @@ import type { DeviceAccess } from "./protocol.ts";
 export interface PreparedDevice {
   readonly requestNames: readonly string[];
   readonly cdiDeviceIds: readonly string[];
+  readonly poolName?: string;
+  readonly deviceName?: string;
+  /** Absent in the records of earlier releases. */
+  readonly driverName?: string;
 }
 
 /** A claim whose drivers have made it ready, or are about to. */
@@ -62,25 +66,35 @@ export function driversOf(claim: ResourceClaim, { metadata }: Pod): string[] {
   return [...new Set<string>(results.map(({ driver }) => driver))];
 }
 
-/** Devices of a container from its pod's claims. */
-export function accessOf(
+/** Devices of a container, by the claims of its pod that it uses. */
+export function claimedDevices(
   pod: Pod,
   container: Container,
   claims: readonly PreparedClaim[],
-): DeviceAccess {
+): { readonly claim: PreparedClaim; readonly devices: readonly PreparedDevice[] }[] {
   const names = claimNames(pod);
   const extended = extendedRequests(pod).filter(({ containerName }) =>
     containerName === container.name
   )
     .map(({ requestName }) => ({ name: EXTENDED, request: requestName }));
-  const ids = [...container.resources?.claims ?? [], ...extended].flatMap(({ name, request }) => {
+  return [...container.resources?.claims ?? [], ...extended].flatMap(({ name, request }) => {
     const claim = claims.find((one) => one.name === names.get(name));
     // A request may offer alternatives: the device then names `request/alternative`.
     const fits = ({ requestNames }: PreparedDevice) =>
       request === undefined || requestNames.length === 0 ||
       requestNames.some((one) => one.split("/")[0] === request);
-    return (claim?.devices ?? []).filter(fits).flatMap(({ cdiDeviceIds }) => cdiDeviceIds);
+    return claim === undefined ? [] : [{ claim, devices: (claim.devices ?? []).filter(fits) }];
   });
+}
+
+/** The settings that a container needs for the devices of its claims. */
+export function accessOf(
+  pod: Pod,
+  container: Container,
+  claims: readonly PreparedClaim[],
+): DeviceAccess {
+  const ids = claimedDevices(pod, container, claims).flatMap(({ devices }) => devices)
+    .flatMap(({ cdiDeviceIds }) => cdiDeviceIds);
   const cdiDevices = [...new Set<string>(ids)].map((name) => ({ name }));
   return { envs: {}, mounts: [], devices: [], annotations: {}, cdiDevices };
 }

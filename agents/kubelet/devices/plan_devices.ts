@@ -33,7 +33,7 @@ export interface Candidates {
   readonly free: readonly string[];
 }
 
-const HEALTHY = "Healthy";
+export const HEALTHY = "Healthy";
 const UNHEALTHY = "Unhealthy";
 
 /** Errors: throws if there are too few. */

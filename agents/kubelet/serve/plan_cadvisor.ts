@@ -107,6 +107,12 @@ const MEMORY: readonly Family<GroupCounts["memory"]>[] = [
     "Bytes of memory-mapped files.",
     ({ mappedBytes }) => mappedBytes,
   ],
+  [
+    "container_oom_events_total",
+    "counter",
+    "Processes that the kernel has killed for lack of memory.",
+    ({ oomKills }) => oomKills,
+  ],
 ];
 
 const DEVICES: readonly Family<DeviceCounts>[] = [

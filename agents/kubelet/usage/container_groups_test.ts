@@ -39,6 +39,7 @@ const VERSION_1 = {
   [`memory${PARENT}/${ID}/memory.stat`]:
     "cache 1\ntotal_cache 600\ntotal_rss 300\ntotal_mapped_file 50\ntotal_swap 7\n" +
     "total_inactive_file 400\n",
+  [`memory${PARENT}/${ID}/memory.oom_control`]: "oom_kill_disable 0\nunder_oom 0\noom_kill 2\n",
   [`memory${PARENT}/${ID}/cgroup.procs`]: `${Deno.pid}\n`,
   [`blkio${PARENT}/${ID}/blkio.throttle.io_serviced`]: "999:9 Read 2\n999:9 Write 3\nTotal 5\n",
   [`blkio${PARENT}/${ID}/blkio.throttle.io_service_bytes`]:
@@ -53,6 +54,7 @@ const VERSION_2 = {
   [`${SCOPE}/memory.current`]: "1000\n",
   [`${SCOPE}/memory.swap.current`]: "7\n",
   [`${SCOPE}/memory.stat`]: "anon 300\nfile 600\nfile_mapped 50\ninactive_file 400\n",
+  [`${SCOPE}/memory.events`]: "max 9\noom 1\noom_kill 2\n",
   [`${SCOPE}/io.stat`]: "999:9 rbytes=8192 wbytes=12288 rios=2 wios=3 dbytes=0 dios=0\n",
   [`${SCOPE}/cgroup.procs`]: "",
   [`${SCOPE}/container/cgroup.procs`]: `${Deno.pid}\n`,
@@ -127,6 +129,7 @@ for (const [version, files] of [[1, VERSION_1], [2, VERSION_2]] as const) {
       ["memory_rss", 300],
       ["memory_swap", 7],
       ["memory_mapped_file", 50],
+      ["oom_events_total", 2],
       ["fs_reads_total", 2, ',device="999:9"'],
       ["fs_reads_bytes_total", 8192, ',device="999:9"'],
       ["fs_writes_total", 3, ',device="999:9"'],

@@ -18,6 +18,7 @@ export interface GroupCounts {
     readonly rssBytes: number;
     readonly swapBytes: number;
     readonly mappedBytes: number;
+    readonly oomKills: number;
   };
   /** Only devices that were read from or written to. */
   readonly devices: readonly DeviceCounts[];
@@ -48,6 +49,7 @@ export const GROUP_FILES: Readonly<Record<1 | 2, readonly GroupFile[]>> = {
     { controller: "cpu", name: "cpu.stat" },
     { controller: "memory", name: "memory.usage_in_bytes" },
     { controller: "memory", name: "memory.stat" },
+    { controller: "memory", name: "memory.oom_control" },
     { controller: "blkio", name: "blkio.throttle.io_serviced" },
     { controller: "blkio", name: "blkio.throttle.io_service_bytes" },
   ],
@@ -56,6 +58,7 @@ export const GROUP_FILES: Readonly<Record<1 | 2, readonly GroupFile[]>> = {
     { controller: "memory", name: "memory.current" },
     { controller: "memory", name: "memory.stat" },
     { controller: "memory", name: "memory.swap.current" },
+    { controller: "memory", name: "memory.events" },
     { controller: "blkio", name: "io.stat" },
   ],
 };
@@ -82,6 +85,7 @@ function countsOf1(files: GroupFiles): GroupCounts | null {
       rssBytes: memory("total_rss"),
       swapBytes: memory("total_swap"),
       mappedBytes: memory("total_mapped_file"),
+      oomKills: flatKeys(files["memory.oom_control"])("oom_kill"),
     },
     devices: devicesOf1(files),
   };
@@ -104,6 +108,7 @@ function countsOf2(files: GroupFiles): GroupCounts | null {
       rssBytes: memory("anon"),
       swapBytes: Number(files["memory.swap.current"]),
       mappedBytes: memory("file_mapped"),
+      oomKills: flatKeys(files["memory.events"])("oom_kill"),
     },
     devices: devicesOf2(files["io.stat"]),
   };
