@@ -395,8 +395,7 @@ export class PodSync {
   readonly #retry = ({ pod }: KnownPod, error: Error): void => {
     if (this.#isStopped) return;
     this.#parts.warn(`failed to sync pod ${objectKey(pod)}; trying again`, error);
-    const uid = String(pod.metadata.uid);
-    this.#queue.addAfter(uid, RETRY_MILLIS);
+    this.#queue.addAfter(String(pod.metadata.uid), RETRY_MILLIS);
   };
 
   async #sync(uid: string, known: KnownPod): Promise<void> {
@@ -417,9 +416,11 @@ export class PodSync {
     this.#probe(known, observed);
     await this.#releaseIfStopped(known, observed);
     const plan = this.#plan(known, sized, observed);
-    if (plan.actions.length === 0) memory.syncFailure = null;
     const has = (kind: string) => plan.actions.some((action) => action.kind === kind);
-    if (plan.actions.length === 0) await this.#reporter.reportBefore(known, observed, plan);
+    if (plan.actions.length === 0) {
+      memory.syncFailure = null;
+      await this.#reporter.reportBefore(known, observed, plan);
+    }
     if (hasMountedVolumes(observed) && !has("stopSandbox")) await this.#refresh(pod);
     if (plan.actions.length > 0) {
       // A quick start is reported once, by the next sync.

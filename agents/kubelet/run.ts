@@ -96,7 +96,7 @@ class Kubelet implements RunningKubelet {
 
   constructor(config: CompleteConfig, metrics: WorkMetrics) {
     this.#config = config;
-    const { client, clock, identity, log, logRoot, root, runtime } = config;
+    const { client, clock, identity, log, root } = config;
     this.#csiDrivers = new CsiDrivers(client, identity.name);
     this.#claimDrivers = new ClaimDrivers(client, identity.name);
     this.#parts = {
@@ -140,7 +140,22 @@ class Kubelet implements RunningKubelet {
     });
     this.#sync = new PodSync(config, this.#parts);
     this.pods = this.#sync.all;
-    this.#pressure = new PressureWatch({
+    this.#pressure = this.#newPressureWatch();
+    this.#shutdown = this.#newShutdown();
+    this.#node = new NodeStatus(config, this.#parts.events, () => ({
+      pressure: this.#pressure.conditions,
+      closeThresholds: this.#pressure.closeThresholds,
+      isShuttingDown: this.#shutdown.isUnderWay,
+      volumesInUse: csi.inUse,
+      devices: devices.amounts,
+    }));
+    this.server = this.#newServer();
+  }
+
+  #newPressureWatch(): PressureWatch {
+    const config = this.#config;
+    const { clock, logRoot, root, runtime } = config;
+    return new PressureWatch({
       runtime,
       root,
       logRoot,
@@ -162,15 +177,6 @@ class Kubelet implements RunningKubelet {
       warn: this.#parts.warn,
       evict: (pod, ending) => this.#sync.evict(pod, ending),
     });
-    this.#shutdown = this.#newShutdown();
-    this.#node = new NodeStatus(config, this.#parts.events, () => ({
-      pressure: this.#pressure.conditions,
-      closeThresholds: this.#pressure.closeThresholds,
-      isShuttingDown: this.#shutdown.isUnderWay,
-      volumesInUse: csi.inUse,
-      devices: devices.amounts,
-    }));
-    this.server = this.#newServer();
   }
 
   #newServer(): KubeletServer {

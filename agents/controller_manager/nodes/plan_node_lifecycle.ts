@@ -6,7 +6,7 @@
  */
 import { findCondition, isConditionTrue } from "../../api/conditions.ts";
 import { leases, nodes, pods } from "../../api/resources.ts";
-import { formatTime } from "../../api/time.ts";
+import { formatTime, parseMillis } from "../../api/time.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Action, Call, Controller, PlanInput, Watch } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
@@ -306,8 +306,8 @@ function planPods(node: Node, input: PlanInput): Action[] {
   // A kubelet that still reports has the last word; both times are those of its clock.
   const isConfirmed = (pod: Pod) =>
     own.status === "False" &&
-    Date.parse(findCondition(pod.status?.conditions, "Ready")?.lastTransitionTime ?? "") >=
-      Date.parse(own.lastTransitionTime ?? "");
+    parseMillis(findCondition(pod.status?.conditions, "Ready")?.lastTransitionTime) >=
+      parseMillis(own.lastTransitionTime);
   const lost = input.view.byIndex<Pod>(pods, { index: BY_NODE, value: name }).filter((pod) =>
     isReady(pod) && !isConfirmed(pod)
   );
