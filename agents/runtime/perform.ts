@@ -285,6 +285,9 @@ function announce(
     about: announcement.about,
     type: which === "success" ? "Normal" : "Warning",
     reason,
-    message: message.replace("{name}", values.name ?? "").replace("{error}", values.error ?? ""),
+    message: message.replace(
+      /\{(name|error)\}/g,
+      (_, part: "name" | "error") => values[part] ?? "",
+    ),
   });
 }

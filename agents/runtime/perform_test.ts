@@ -105,6 +105,23 @@ Deno.test("an existing object can satisfy a create, and its successor survives a
   assert.deepEqual(api.all("configmaps"), [successor]);
 });
 
+Deno.test("an Event repeats an error exactly, also with dollar signs", async () => {
+  const message = "failed: matches('^team-[a-z]+$') {name} $&";
+  const refuse = () => Promise.reject(failure(403, "Forbidden", message));
+  const notes: string[] = [];
+  const announce = {
+    about: { metadata: {} },
+    failure: { reason: "Failed", message: "Error: {error}" },
+  };
+  await perform([{ ...create("a"), announce }], {
+    client: { ...new MemoryApi(new ManualClock()).client(), create: refuse },
+    recorder: { record: (note) => void notes.push(note.message) },
+    onWritten: () => {},
+    onDeleted: () => {},
+  });
+  assert.deepEqual(notes, [`Error: ${message}`]);
+});
+
 Deno.test("the controller is notified of the result of each create", async () => {
   const results: boolean[] = [];
   await perform([create("a"), create("a")], {
