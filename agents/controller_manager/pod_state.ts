@@ -5,7 +5,6 @@
 import { findCondition, isConditionTrue, setCondition } from "../api/conditions.ts";
 import { parseMillis } from "../api/time.ts";
 import type { Pod, StatusCondition } from "../api/types.ts";
-import type { KubeObject } from "../api/meta.ts";
 
 /** The status of a pod with a condition of its current generation. */
 export function withPodCondition(
@@ -77,14 +76,4 @@ export function untilNextAvailable(
     .map((pod) => untilAvailableMillis(pod, { minReadySeconds, nowMillis }) ?? 0)
     .filter((wait) => wait > 0);
   return waits.length === 0 ? undefined : Math.min(...waits);
-}
-
-const TAINT_EVICTIONS = ["DeletionByTaintManager", "DeletionByDeviceTaintManager"];
-
-/** True if the kubelet has rejected or evicted the pod, or a taint evicts it. */
-export function hasFailedOnNode(object: KubeObject): boolean {
-  const { metadata, status } = object as Pod;
-  if (status?.phase === "Failed" && metadata.deletionTimestamp === undefined) return true;
-  const target = findCondition(status?.conditions, "DisruptionTarget");
-  return target?.status === "True" && TAINT_EVICTIONS.includes(target.reason ?? "");
 }

@@ -18,7 +18,7 @@ import { Expectations } from "./expectations.ts";
 import { needsServer, type Outcome, perform, performHere } from "./perform.ts";
 import { currentWork, runAs } from "../machine/turns/current_work.ts";
 import { Retries } from "./retries.ts";
-import { ReplacementBackoff } from "./replacement_backoff.ts";
+import { CreateLimit } from "./create_limit.ts";
 import type { ApiError } from "../api/status.ts";
 import { FailureLog } from "./failure_log.ts";
 import { PlanMemory } from "./plan_memory.ts";
@@ -83,7 +83,7 @@ export class ControlLoop {
   readonly #log: FailureLog | undefined;
   readonly #retries: Retries;
   readonly #holds = new Retries(HELD_LIMITS);
-  readonly #replacements: ReplacementBackoff;
+  readonly #creates: CreateLimit;
   readonly #failures = new Map<string, Failure>();
   readonly #memory = new PlanMemory();
   /** Keys that wait until the informers show their writes. */
@@ -111,7 +111,10 @@ export class ControlLoop {
     this.#log = onFailure &&
       new FailureLog(clock, (key, failure) => onFailure(controller.name, key, failure));
     this.#retries = new Retries(controller.retries);
-    this.#replacements = new ReplacementBackoff(this.#view);
+    this.#creates = new CreateLimit(this.#view, (key, about, message) => {
+      this.#recorder.record({ about, type: "Warning", reason: "BackOff", message });
+      this.#log?.add(key, { during: "batch", reason: "BackOff", message });
+    });
     for (const watch of controller.watches) this.addWatch(watch);
     this.#expectations = new Expectations({
       informerOf: (name) => {
@@ -214,9 +217,7 @@ export class ControlLoop {
     for (const change of changes) {
       if (change.type === "add" && ignoresNew) continue;
       try {
-        if (watch.hasFailed) {
-          this.#replacements.observe(watch, change, clock.nowMillis());
-        }
+        if (watch.progressOf) this.#creates.observe(watch, change, clock.nowMillis());
         if (change.type === "update" && ignoreUpdate?.(change.object, change.old)) continue;
         watch.onChange?.(change, { view: this.#view, nowMillis: clock.nowMillis() });
         queue(change.object);
@@ -274,26 +275,14 @@ export class ControlLoop {
       key,
       ({ changed, recall }) => controller.plan(key, { view, nowMillis, changed, recall, failure }),
     );
-    const actions = this.#replacements.limit(key, planned, nowMillis);
+    const actions = this.#creates.limit(key, planned, nowMillis);
     if (logsPlans()) {
       logPlan(this.#options.log, controller.name, key, actions.flatMap(describeAction));
     }
-    this.#reportBackoff(key);
     if (!actions.some(needsServer)) {
       return this.#conclude(key, performHere(actions, this.#recorder), 0);
     }
     return this.#perform(key, actions, reach.client(this.#options.client), nowMillis);
-  }
-
-  #reportBackoff(key: string): void {
-    const report = this.#replacements.takeReport(key);
-    if (report === undefined) return;
-    this.#recorder.record({ ...report, type: "Warning", reason: "BackOff" });
-    this.#log?.add(key, {
-      during: "batch",
-      reason: "BackOff",
-      message: report.message,
-    });
   }
 
   async #perform(

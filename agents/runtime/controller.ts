@@ -183,6 +183,9 @@ interface Requeue extends Dependent {
 /** Performed in order. A failure cancels only the actions that need the failed one. */
 export type Action = Write | Call | Batch | EventAction | Requeue;
 
+/** The state of an object in the first seconds after its creation. */
+export type Progress = "starts" | "works" | "lost";
+
 export interface Watch {
   readonly resource: Resource;
   /**
@@ -214,10 +217,12 @@ export interface Watch {
   /** Whether to ignore an update. Default: never. */
   readonly ignoreUpdate?: (object: KubeObject, old: KubeObject) => boolean;
   /**
-   * For pods of the owners in `keysIn`: recognises a failed one. If replacements fail repeatedly,
-   * the plan's creates of further ones wait (`replacement_backoff.ts`).
+   * For objects that the plans create for the owners in `keysIn`; called with the changes of new
+   * ones. The replacements of lost ones have a rate limit (`create_limit.ts`).
    */
-  readonly hasFailed?: (object: KubeObject) => boolean;
+  readonly progressOf?: (change: Change, view: View) => Progress;
+  /** With `progressOf`: true if a replacement has the name of the lost object. */
+  readonly reusesNames?: boolean;
   /** Indexes that the plan reads, in addition to the built-in one by namespace. */
   readonly indexes?: Readonly<Record<string, IndexFunction>>;
 }

@@ -6,9 +6,10 @@
 import { findCondition } from "../../api/conditions.ts";
 import { deployments, pods, replicaSets } from "../../api/resources.ts";
 import { fromLabelSelector } from "../../api/selector.ts";
+import type { Change } from "../../client/informer.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import type { Action, Controller, PlanInput, View } from "../../runtime/controller.ts";
+import type { Action, Controller, PlanInput, Progress, View } from "../../runtime/controller.ts";
 import { statusWrite } from "../../runtime/status_write.ts";
 import type { Deployment, DeploymentStatus, Pod, ReplicaSet } from "../../api/types.ts";
 import {
@@ -42,6 +43,8 @@ import {
 } from "./deployment_status.ts";
 import { Rollout } from "./rollout.ts";
 import { inOrder } from "../../runtime/in_order.ts";
+import { equalTemplates } from "./template_hash.ts";
+import { isSelected } from "../pod_progress.ts";
 
 /** The row of run.ts. */
 export const deploymentController: Controller = {
@@ -49,7 +52,7 @@ export const deploymentController: Controller = {
   workers: 4,
   watches: [
     { resource: deployments, keysOf: (deployment) => [objectKey(deployment)] },
-    owns(deployments, replicaSets),
+    { ...owns(deployments, replicaSets), progressOf: progressOfSet },
     // A Recreate rollout waits for the last old pod to go; nothing else here depends on pods.
     {
       resource: pods,
@@ -272,4 +275,12 @@ function recreatesOfPod(pod: KubeObject, view: View): string[] {
   if (parent?.kind !== "Deployment") return [];
   const deployment = view.get<Deployment>(deployments, { namespace, name: parent.name });
   return deployment === undefined || isRolling(deployment) ? [] : [objectKey(deployment)];
+}
+
+/** If admission changes the template or the labels of a new ReplicaSet, the next plan creates another. */
+function progressOfSet({ object }: Change, view: View): Progress {
+  if (!isSelected(object, deployments, view)) return "lost";
+  const place = { namespace: object.metadata.namespace, name: controllerOf(object)!.name };
+  const { template } = view.get<Deployment>(deployments, place)!.spec;
+  return equalTemplates(object.spec.template, template) ? "works" : "lost";
 }

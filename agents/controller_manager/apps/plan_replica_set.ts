@@ -7,6 +7,7 @@ import { equalJson } from "../../api/json_values.ts";
 import { pods, replicaSets } from "../../api/resources.ts";
 import { fromLabelSelector } from "../../api/selector.ts";
 import { formatTime } from "../../api/time.ts";
+import type { SelectorField } from "../../client/label_indexes.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
@@ -29,7 +30,6 @@ import {
   owns,
 } from "../ownership.ts";
 import {
-  hasFailedOnNode,
   isActive,
   isReady,
   isTerminal,
@@ -41,6 +41,7 @@ import { chooseVictims } from "./victims.ts";
 import { createsPod, deletesPod } from "../pod_writes.ts";
 import { after } from "../../runtime/in_order.ts";
 import { claimPods, type PodCensus, PROVISIONAL } from "../pod_census.ts";
+import { podProgress } from "../pod_progress.ts";
 
 const BURST = 500;
 /** Pods often change in bursts; one plan covers a whole burst. */
@@ -72,6 +73,10 @@ const REPLICA_SETS: ReplicaKind = {
 
 /** Creates the controller's row for one kind. */
 export function replicaController(kind: ReplicaKind): Controller {
+  const selectors: SelectorField = {
+    name: "replica selector",
+    of: (object) => kind.asReplicaSet(object).spec.selector,
+  };
   return {
     name: kind.name,
     workers: 8,
@@ -82,14 +87,11 @@ export function replicaController(kind: ReplicaKind): Controller {
         indexes: { [BY_CONTROLLER]: controllerIndex },
       },
       {
-        ...owns(kind.resource, pods, {
-          name: "replica selector",
-          of: (object) => kind.asReplicaSet(object).spec.selector,
-        }),
+        ...owns(kind.resource, pods, selectors),
         namesParts: true,
         ignoreUpdate: (pod, old) => countsTheSame(pod as Pod, old as Pod),
         settleMillis: SETTLE_MILLIS,
-        hasFailed: hasFailedOnNode,
+        progressOf: podProgress(kind.resource, { selectors }),
       },
     ],
     plan: (key, input) => planReplicas(kind, key, input),

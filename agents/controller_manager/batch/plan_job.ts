@@ -25,6 +25,7 @@ import { countPods, endingConditions, newCondition, statusOf } from "./job_track
 import { inOrder } from "../../runtime/in_order.ts";
 import type { RetryLimits } from "../../runtime/retries.ts";
 import { claimPods } from "../pod_census.ts";
+import { podProgress } from "../pod_progress.ts";
 
 /** Pods often change in bursts; one plan covers a whole burst. */
 const SETTLE_MILLIS = 50;
@@ -44,7 +45,12 @@ export function jobController(metrics?: JobMetrics): Controller {
     retries: JOB_RETRIES,
     watches: [
       { resource: jobs, keysOf: (job) => [objectKey(job)], onChange: metrics?.onChange },
-      { ...owns(jobs, pods), namesParts: true, settleMillis: SETTLE_MILLIS },
+      {
+        ...owns(jobs, pods),
+        namesParts: true,
+        progressOf: podProgress(jobs, { hasBackoff: true }),
+        settleMillis: SETTLE_MILLIS,
+      },
     ],
     plan: (key, input) => planJob(key, input, memory),
   };

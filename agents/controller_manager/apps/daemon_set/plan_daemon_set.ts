@@ -32,6 +32,7 @@ import { limitsOf, rollForward } from "./rolling.ts";
 import { statusOf } from "./status.ts";
 import { createsPod, deletesPod } from "../../pod_writes.ts";
 import { after, inOrder } from "../../../runtime/in_order.ts";
+import { podProgress } from "../../pod_progress.ts";
 
 const BURST = 250;
 /** Pods and nodes often change in bursts; one plan covers a whole burst. */
@@ -45,7 +46,12 @@ export function daemonSetController(): Controller {
     workers: 2,
     watches: [
       { resource: daemonSets, keysOf: (set) => [objectKey(set)] },
-      { ...owns(daemonSets, pods), partsOf: changedPlace, settleMillis: SETTLE_MILLIS },
+      {
+        ...owns(daemonSets, pods),
+        partsOf: changedPlace,
+        progressOf: podProgress(daemonSets, { hasBackoff: true }),
+        settleMillis: SETTLE_MILLIS,
+      },
       {
         resource: nodes,
         keysOf: setsOfNode,

@@ -12,7 +12,7 @@ import { objectKey, parseObjectKey } from "../../../client/lister.ts";
 import type { Action, Controller, PlanInput, View } from "../../../runtime/controller.ts";
 import { statusWrite } from "../../../runtime/status_write.ts";
 import { BY_CONTROLLER, controllerIndex, controllerOf } from "../../ownership.ts";
-import { hasFailedOnNode, untilNextAvailable } from "../../pod_state.ts";
+import { untilNextAvailable } from "../../pod_state.ts";
 import {
   claimRevisions,
   type History,
@@ -26,6 +26,7 @@ import { statusOf } from "./status.ts";
 import { after } from "../../../runtime/in_order.ts";
 import { claimPods, type PodCensus, PROVISIONAL } from "../../pod_census.ts";
 import { classifyMember, GROUPS } from "./census.ts";
+import { podProgress } from "../../pod_progress.ts";
 
 /** Index of StatefulSets: a claim's name without the ordinal. */
 const BY_CLAIM = "claim";
@@ -48,7 +49,8 @@ export const statefulSetController: Controller = {
       namesParts: true,
       keysIn: statefulSets,
       settleMillis: SETTLE_MILLIS,
-      hasFailed: hasFailedOnNode,
+      progressOf: podProgress(statefulSets),
+      reusesNames: true,
       indexes: { [BY_CONTROLLER]: controllerIndex },
     },
     {

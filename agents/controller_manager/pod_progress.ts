@@ -1,0 +1,39 @@
+/** PURE. The progress of an owner's new pods, for the rate limit of its creates. */
+import type { KubeObject } from "../api/meta.ts";
+import type { Resource } from "../api/resource.ts";
+import { fromLabelSelector, matchesLabels } from "../api/selector.ts";
+import type { Pod } from "../api/types.ts";
+import type { SelectorField } from "../client/label_indexes.ts";
+import type { Progress, View, Watch } from "../runtime/controller.ts";
+import { controllerOf, SPEC_SELECTOR } from "./ownership.ts";
+import { isActive, isReady } from "./pod_state.ts";
+
+interface Options {
+  readonly selectors?: SelectorField;
+  /** True for Jobs and DaemonSets, which delay the replacement of failed pods as upstream's do. */
+  readonly hasBackoff?: boolean;
+}
+
+export function podProgress(owner: Resource, options: Options = {}): Watch["progressOf"] {
+  const { selectors, hasBackoff } = options;
+  return ({ type, object }, view): Progress => {
+    // Admission can change the labels, and the pod can be ready before its owner releases it.
+    if (type === "add" && !isSelected(object, owner, view, selectors)) return "lost";
+    if (type === "delete" || !isActive(object as Pod)) return hasBackoff ? "works" : "lost";
+    if (controllerOf(object) === undefined) return "lost";
+    return isReady(object as Pod) ? "works" : "starts";
+  };
+}
+
+/** True if an object has a controller of this resource, and matches its selector. */
+export function isSelected(
+  object: KubeObject,
+  owner: Resource,
+  view: View,
+  selectors: SelectorField = SPEC_SELECTOR,
+): boolean {
+  const { namespace, labels } = object.metadata;
+  const found = view.get(owner, { namespace, name: controllerOf(object)?.name ?? "" });
+  const selector = found && fromLabelSelector(selectors.of(found));
+  return !!selector && matchesLabels(selector, labels);
+}
