@@ -25,11 +25,10 @@ import type { Dependencies } from "./dependencies.ts";
 import { bindingCall, bindMany } from "./verbs/special/bind.ts";
 import { reportMany } from "./verbs/special/report.ts";
 import { watchObjects } from "./verbs/watch.ts";
-import { refuseSegments } from "./requests/request_info.ts";
+import { isPlace, refuseSegments } from "./requests/request_info.ts";
 import { servedStream } from "./cache/served_stream.ts";
 import { copySharingItems } from "../api/shared_parts.ts";
 import { groupResourceOf } from "../api/resource_names.ts";
-import { isPlace } from "./http/route.ts";
 import type { Verb } from "../api/resource.ts";
 
 /**

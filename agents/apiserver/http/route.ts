@@ -1,7 +1,6 @@
 /** Looks up the resource that a request refers to. */
 import type { Resource, Verb } from "../../api/resource.ts";
-import { namespaces } from "../../api/resources.ts";
-import { refuseSegments, type RequestInfo } from "../requests/request_info.ts";
+import { isPlace, refuseSegments, type RequestInfo } from "../requests/request_info.ts";
 
 export interface ResourceRoute
   extends Pick<RequestInfo, "subresource" | "namespace" | "name" | "rest"> {
@@ -23,18 +22,6 @@ export function routeOf(
   if (!isPlace(resource, { namespace, name }, isCollection)) return null;
   refuseSegments({ namespace, name });
   return { resource, subresource, namespace: resource.namespaced ? namespace : "", name, rest };
-}
-
-/** True if a request has a namespace exactly if its resource needs one. */
-export function isPlace(
-  resource: Resource,
-  { namespace, name }: Pick<RequestInfo, "namespace" | "name">,
-  isCollection: boolean,
-): boolean {
-  // Clients that leave the namespace empty list across all.
-  return resource.namespaced
-    ? namespace !== "" || name === "" || isCollection
-    : namespace === "" || (resource === namespaces && namespace === name);
 }
 
 const PROXY_PATH =

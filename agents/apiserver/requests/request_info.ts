@@ -6,6 +6,8 @@
 import { parseFieldSelector, requiredValue } from "../../api/field_selector.ts";
 import { badRequest } from "../../api/status.ts";
 import { isTrue, parseQuery } from "./query.ts";
+import { namespaces } from "../../api/resources.ts";
+import type { Resource } from "../../api/resource.ts";
 
 export interface RequestInfo {
   /** False for `/healthz`, `/version`, discovery and similar paths. */
@@ -107,6 +109,18 @@ export function selectedName(fieldSelector = ""): string {
   const parsed = parseFieldSelector(fieldSelector);
   const name = parsed.kind === "ok" ? requiredValue(parsed.selector, "metadata.name") ?? "" : "";
   return /[/%]|^\.\.?$/.test(name) ? "" : name;
+}
+
+/** True if a request has a namespace exactly if its resource needs one. */
+export function isPlace(
+  resource: Resource,
+  { namespace, name }: Pick<RequestInfo, "namespace" | "name">,
+  isCollection: boolean,
+): boolean {
+  // Clients that leave the namespace empty list across all.
+  return resource.namespaced
+    ? namespace !== "" || name === "" || isCollection
+    : namespace === "" || (resource === namespaces && namespace === name);
 }
 
 /** Errors: throws ApiError 400 for a name that can't be part of a path. */
