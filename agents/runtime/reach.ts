@@ -33,8 +33,8 @@ export class Reach {
   }
 
   /**
-   * Indexes and lists return only objects within reach. A read that names others throws, because
-   * "not found" could make the plan delete something.
+   * Indexes return only objects within reach. Any other read beyond it throws, because "not found"
+   * could make the plan delete something, or give an address twice.
    * @param isWatched true for the resources that the controller has a watch of
    */
   view(view: View, isWatched: (resource: Resource) => boolean): View {
@@ -52,10 +52,7 @@ export class Reach {
         resource.namespaced && !place.namespace
           ? undefined
           : view.get(check(resource, place.namespace), place),
-      list(resource, namespace) {
-        const named = namespace || (resource.namespaced && own) || undefined;
-        return view.list(check(resource, named), named);
-      },
+      list: (resource, namespace) => view.list(check(resource, namespace), namespace),
       byIndex: <T extends KubeObject>(resource: Resource, at: Parameters<View["byIndex"]>[1]) => {
         const found = view.byIndex<T>(check(resource, own), at);
         return resource.namespaced ? inNamespace(found, own) : found;

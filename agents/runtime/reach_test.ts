@@ -29,7 +29,7 @@ const viewFor = (key: string, row: Partial<Controller> = {}) =>
     (resource) => resource !== persistentVolumes,
   );
 
-Deno.test("indexes and lists return only the objects within reach", () => {
+Deno.test("indexes return only the objects within reach", () => {
   const cases = [
     ["team/x", undefined, ["team"]],
     ["team", namedNamespace, ["team"]],
@@ -40,7 +40,6 @@ Deno.test("indexes and lists return only the objects within reach", () => {
   for (const [key, namespaceOf, wanted] of cases) {
     const view = viewFor(key, { namespaceOf });
     assert.deepEqual(view.byIndex(configMaps, ALL), wanted.map(mapIn), key);
-    assert.deepEqual(view.list(configMaps), wanted.map(mapIn), key);
     assert.equal(view.list(nodes).length, 1);
   }
 });
@@ -51,7 +50,9 @@ Deno.test("a read that names another namespace, or a resource without a watch, t
     "example-controller can't access this resource in other namespaces";
   assert.deepEqual(view.get(configMaps, mapIn("team").metadata), mapIn("team"));
   assert.throws(() => view.get(configMaps, mapIn("shop").metadata), { message });
+  assert.deepEqual(view.list(configMaps, "team"), [mapIn("team")]);
   assert.throws(() => view.list(configMaps, "shop"), { message });
+  assert.throws(() => view.list(configMaps), { message });
   assert.throws(() => view.select(configMaps, { namespace: "shop", selector: [] }), { message });
   const field = { name: "none", of: () => undefined };
   assert.throws(() => view.selecting(configMaps, field, mapIn("shop")), { message });
