@@ -45,9 +45,32 @@ function compile(pattern: string, flags = 0): RE2JS {
   return compiled;
 }
 
+/** The engine's cache of states, which makes repeated tests fast, and can grow to 8 MB. */
+interface StateCache {
+  readonly maxMem: number;
+  readonly memBudget: number;
+  clearCache(): void;
+}
+
+/** Of states that a pattern retains. Usual patterns need a few kB; `\pL{0,256}` needs 3 MB. */
+const MAX_STATE_BYTES = 128 * 1024;
+/** Below this length, building the states of a large pattern again costs more than they save. */
+const SHORT_TEXT = 4096;
+
 function regexOf(compiled: RE2JS): Regex {
+  const engine: { readonly lazyDFA: StateCache | null } = compiled.re2();
+  let isLarge = false;
   return {
-    test: (text) => compiled.test(text),
+    test(text) {
+      if (isLarge && text.length < SHORT_TEXT) return compiled.matcher(text).find();
+      const matches = compiled.test(text);
+      const states = engine.lazyDFA;
+      if (states !== null && states.maxMem - states.memBudget > MAX_STATE_BYTES) {
+        states.clearCache();
+        isLarge = true;
+      }
+      return matches;
+    },
     find(text, from) {
       const matcher = compiled.matcher(text);
       return matcher.find(from) ? [matcher.start(), matcher.end()] : null;

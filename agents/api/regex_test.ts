@@ -1,6 +1,8 @@
 /** Tests that patterns match like Go's regexp, not like JavaScript's RegExp. */
 import assert from "node:assert/strict";
 import process from "node:process";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { compileGroups, compileRegex } from "./regex.ts";
 
 const MATCHES: readonly (readonly [pattern: string, text: string, matches: boolean])[] = [
@@ -89,4 +91,20 @@ Deno.test("regular expressions: an alternative that never matches does not slow 
     return process.threadCpuUsage(start).user;
   });
   assert(withAlternative < 15 * plain, `${withAlternative} and ${plain} µs`);
+});
+
+Deno.test("a pattern with many states retains little memory, and matches as before", () => {
+  setFlagsFromString("--expose-gc");
+  const collect = runInNewContext("gc");
+  const heapBytes = () => (collect(), process.memoryUsage().heapUsed);
+  const before = heapBytes();
+  const regexes = Array.from({ length: 8 }, (_, at) => {
+    const result = compileRegex(`^[\\pL\\pN_.:]{0,${300 + at}}$`);
+    assert(result.kind === "regex");
+    const texts = ["é".repeat(300), "a".repeat(300), "a".repeat(310), "a-", "a".repeat(5_000)];
+    assert.deepEqual(texts.map(result.regex.test), [true, true, false, false, false]);
+    return result.regex;
+  });
+  const bytes = (heapBytes() - before) / regexes.length;
+  assert(bytes < 1_000_000, `${bytes} bytes per pattern`);
 });
