@@ -3,8 +3,7 @@
  * first, so that a server without open pages does not hold them.
  */
 import { createHash } from "node:crypto";
-import { promisify } from "node:util";
-import { brotliCompress, constants } from "node:zlib";
+import { brotliCompressSync, constants } from "node:zlib";
 
 export interface UiFile {
   readonly contentType: string;
@@ -46,9 +45,11 @@ const HEADERS: readonly string[] = [
 /** xterm.js writes its styles into the page. */
 const TERMINAL = "terminal.html";
 
-const compress = promisify(brotliCompress);
-/** The best compression; it takes up to two seconds, once per file and in another thread. */
-const QUALITY = { params: { [constants.BROTLI_PARAM_QUALITY]: 11 } };
+/**
+ * Deno compresses on the calling thread, also with the asynchronous functions. The largest file
+ * takes 80 ms at this quality, and 3 s at the best one, which saves only a tenth.
+ */
+const QUALITY = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
 
 const loaded = new Map<string, Promise<UiFile>>();
 
@@ -71,6 +72,6 @@ async function load(file: string, contentType: string, encoding: Encoding): Prom
     contentType,
     etag: `"${digest}-${encoding ?? "identity"}"`,
     headers: ["content-security-policy", policy, ...HEADERS],
-    bytes: encoding === null ? new TextEncoder().encode(text) : await compress(text, QUALITY),
+    bytes: encoding === null ? new TextEncoder().encode(text) : brotliCompressSync(text, QUALITY),
   };
 }

@@ -139,6 +139,17 @@ const ROWS: readonly (readonly [string, string])[] = [
     return await response.text().catch(() => "") !== "ab";`,
   ],
   [
+    "asynchronous compression runs on the calling thread",
+    `const text = Array.from({ length: 50_000 }, (_, at) => at * at).join();
+    const start = performance.now();
+    let [last, longest] = [start, 0];
+    const tick = () => [longest, last] = [Math.max(longest, performance.now() - last), performance.now()];
+    setInterval(tick, 1);
+    await new Promise((done) => zlib.brotliCompress(text, done));
+    tick();
+    return longest > (last - start) / 2;`,
+  ],
+  [
     "the first key takes much longer than later ones",
     `const millis = [];
     for (let i = 0; i < 20; i++) {

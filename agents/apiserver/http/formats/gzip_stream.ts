@@ -5,8 +5,7 @@
  * first.
  * Source: apiserver's endpoints/handlers/watch.go (v1.37); RFC 1951 and 1952.
  */
-import { promisify } from "node:util";
-import { constants, crc32, deflateRaw, deflateRawSync } from "node:zlib";
+import { constants, crc32, deflateRawSync } from "node:zlib";
 import type { ApiRequest, ByteStream } from "../../requests/message.ts";
 import { chooseEncoding } from "./accept_encoding.ts";
 
@@ -14,9 +13,6 @@ import { chooseEncoding } from "./accept_encoding.ts";
 const HEADER = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff);
 /** Ends at a byte boundary, and not with a last block. */
 const BLOCKS = { level: 1, finishFlush: constants.Z_SYNC_FLUSH };
-/** Longer pieces are compressed asynchronously. */
-const SYNC_BYTES = 32 * 1024;
-const deflateAsync = promisify(deflateRaw);
 
 /** Messages of a WebSocket are never compressed here. */
 export function acceptsGzip({ header, upgrade }: ApiRequest): boolean {
@@ -32,9 +28,7 @@ export function gzipStream(source: ByteStream): ByteStream {
       for await (const piece of source) {
         checksum = crc32(piece, checksum);
         size += piece.length;
-        yield piece.length > SYNC_BYTES
-          ? await deflateAsync(piece, BLOCKS)
-          : deflateRawSync(piece, BLOCKS);
+        yield deflateRawSync(piece, BLOCKS);
       }
       // An empty last block, and the trailer.
       const end = new DataView(new ArrayBuffer(10));
