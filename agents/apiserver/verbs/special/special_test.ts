@@ -57,7 +57,8 @@ apiTest("service account token: a bound one expires with its pod or its lifetime
   const plain = (await api.ask("POST", TOKEN, { spec: {} })).json.status.token;
   const later = { spec: { token: plain } };
   assert.equal((await api.ask("POST", REVIEWS, later)).json.status.authenticated, true);
-  api.clock.advance(3601_000);
+  // Its hour, and the minute by which the clocks of servers can differ.
+  api.clock.advance(3661_000);
   assert.equal((await api.ask("POST", REVIEWS, later)).json.status.authenticated, false);
 });
 
