@@ -300,6 +300,15 @@ apiTest("custom resources: objects with finalizers delay a definition's deletion
   const { json: crd } = await api.ask("GET", `${CRDS}/widgets.example.com`);
   assert.equal(conditions(crd).Terminating, "True InstanceDeletionInProgress");
   assert.equal((await api.ask("POST", WIDGETS, widget({ size: "large" }, "x"))).status, 405);
+  const applied = await api.ask(
+    "PATCH",
+    `${WIDGETS}/x?fieldManager=m`,
+    widget({ size: "large" }, "x"),
+    {
+      headers: { "content-type": "application/apply-patch+yaml" },
+    },
+  );
+  assert.equal(applied.status, 405, applied.text);
   const merge = { headers: { "content-type": "application/merge-patch+json" } };
   const patched = await api.ask("PATCH", `${WIDGETS}/w`, { metadata: { finalizers: null } }, merge);
   assert.equal(patched.status, 200, patched.text);
