@@ -332,3 +332,10 @@ apiTest(
     assert.equal(json.status.conditions[0].type, "Approved");
   },
 );
+
+apiTest("subresources of custom resources reject strategic merge patches", async (api) => {
+  for (const endpoint of await customEndpoints(api)) {
+    const { status, text } = await outcomeOf(api, endpoint, "strategic-merge", SENT);
+    assert.equal(status, 415, `${endpoint.id}: ${text}`);
+  }
+});

@@ -19,7 +19,7 @@ import { rowInVersion } from "../apply/versions.ts";
 import type { ConversionDependencies } from "../../custom/webhook.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
 import { readStored } from "../get.ts";
-import { applyPatch, type PatchParts } from "../patch.ts";
+import { applyPatch, type PatchParts, refuseStrategic } from "../patch.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
 import { changeObject, refuseOtherName } from "../update.ts";
 import { checkBodyType } from "./body_type.ts";
@@ -61,6 +61,7 @@ export function patchScale(
   if (patchType === "application/apply-patch+yaml") {
     return applyScale(deps, target, { config: patch, problems, force, options });
   }
+  refuseStrategic(target, parts);
   return changeScale(deps, target, options, (current) => applyPatch(target, current, parts));
 }
 
