@@ -330,6 +330,18 @@ const CHOSEN: readonly Known[] = [
       /^body\.(status\.(reason|error|authenticated|nonResourceRules|resourceRules)|spec\.namespace)/,
   },
   {
+    reason: "a write to a subresource never creates an object; upstream tries it for Services",
+    step: /PATCH:apply services\/new\/status/,
+  },
+  {
+    reason: "upstream responds with 500 to an apply on a custom resource's scale",
+    step: /custom resource: apply metadata by scale$/,
+  },
+  {
+    reason: "in 1.34, DeviceTaintRules have no status subresource",
+    step: /devicetaintrules: .* by status$/,
+  },
+  {
     reason: "descriptions of columns are shorter",
     path: /columnDefinitions\[\d+\]\.description$/,
   },

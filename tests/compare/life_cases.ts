@@ -3,6 +3,7 @@ import { affectsOthers, idle, type LeastObject, leastObjects } from "./field_cas
 import type { Json } from "./peer.ts";
 import type { Case } from "./play.ts";
 import type { Session } from "./session.ts";
+import { writeSubresource } from "./subresource_writes.ts";
 
 const TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io,application/json";
 const METADATA = "application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io,application/json";
@@ -41,6 +42,9 @@ async function live(session: Session, { place, row, object }: LeastObject): Prom
   await session.rest(version, QUIET_MILLIS, 10_000);
   const { code, json: got } = await session.send("GET", target, { label: "get" });
   if (code !== 200) return;
+  for (const { name, verbs } of row.subresources) {
+    if (verbs.includes("update") && name !== "proxy") await writeSubresource(session, target, name);
+  }
   await replace(session, target, got);
   await patch(session, target, got);
   await read(session, place, got.metadata.name);

@@ -69,6 +69,8 @@ export interface ClusterOptions {
    * conda-forge.
    */
   readonly programs?: string;
+  /** Further flags of both API servers. @param directory for the files that they name */
+  readonly flagsIn?: (directory: string) => Promise<readonly string[]>;
 }
 
 export interface Clusters {
@@ -89,7 +91,8 @@ export async function startClusters(options: ClusterOptions = {}): Promise<Clust
   };
   try {
     const dataDir = join(directory, "balsa");
-    const start = { dataDir, port: freePort(), flags: HOLLOW };
+    const flags = await options.flagsIn?.(directory) ?? [];
+    const start = { dataDir, port: freePort(), flags: [...HOLLOW, ...flags] };
     let ours = await startCluster(start);
     stops.push(() => ours.stop());
     const restartBalsa = async () => {
@@ -99,7 +102,7 @@ export async function startClusters(options: ClusterOptions = {}): Promise<Clust
     const kubeconfig = join(directory, "balsa.kubeconfig");
     await Deno.copyFile(ours.kubeconfig, kubeconfig);
     const place = { directory, pki: join(dataDir, "pki"), ourKubeconfig: kubeconfig };
-    const theirs = await startKubernetes(place, options, stops);
+    const theirs = await startKubernetes(place, { ...options, flags }, stops);
     const peers = { kubernetes: theirs, balsa: await connect("balsa", kubeconfig) };
     return { peers, directory, restartBalsa, stop };
   } catch (error) {
@@ -125,7 +128,9 @@ export async function joinClusters(directory: string): Promise<Clusters> {
  */
 async function startKubernetes(
   { directory, pki, ourKubeconfig }: Record<"directory" | "pki" | "ourKubeconfig", string>,
-  { runsPods = true, runsControllers = true, programs }: ClusterOptions,
+  { runsPods = true, runsControllers = true, programs, flags }: ClusterOptions & {
+    readonly flags: readonly string[];
+  },
   stops: Stop[],
 ): Promise<Peer> {
   const port = freePort();
@@ -149,7 +154,7 @@ async function startKubernetes(
     programs === undefined ? requireTool(name) : join(programs, name);
   const place = { directory, pki, port, etcd, kubeconfig, program: find("kube-apiserver") };
   const routing = [`--enable-aggregator-routing=${runsPods}`];
-  const { gates, peer } = await startKubeApiServer(place, routing, stops);
+  const { gates, peer } = await startKubeApiServer(place, [...routing, ...flags], stops);
   if (!runsControllers) return peer;
   const headers = { "content-type": "application/json" };
   await peer.send("POST", "/apis/storage.k8s.io/v1/storageclasses", LOCAL_PATH, headers);

@@ -7,6 +7,7 @@ import { manifestCases } from "./manifest_cases.ts";
 import { nullCases } from "./null_cases.ts";
 import type { Peers } from "./peer.ts";
 import type { Case } from "./play.ts";
+import { customSubresources } from "./subresource_writes.ts";
 import { writtenCases } from "./transcript.ts";
 import { webhookCases } from "./webhook_cases.ts";
 
@@ -17,6 +18,8 @@ export interface SuiteOptions {
 
 type Suite = (peers: Peers, options: SuiteOptions) => Promise<readonly Case[]>;
 
+/** These are not a part of the suite `requests`. */
+const OWN_FILES = ["controllers.yaml", "configured_guards.yaml"];
 /** Takes time, and is left out of short runs. */
 const SLOW_CASES = /^(controllers|kubectl)\.yaml$/;
 
@@ -28,9 +31,9 @@ const mixed = (isUpdate: boolean): Suite => (peers, { seed, isAll }) =>
 
 export const SUITES: Readonly<Record<string, Suite>> = {
   requests: (_peers, { isAll }) =>
-    writtenCases((file) => file !== "controllers.yaml" && (isAll || !SLOW_CASES.test(file))),
+    writtenCases((file) => !OWN_FILES.includes(file) && (isAll || !SLOW_CASES.test(file))),
   formats: () => Promise.resolve(formatCases()),
-  lives: () => lifeCases(),
+  lives: async () => [...await lifeCases(), customSubresources],
   mixed: mixed(false),
   "mixed-updates": mixed(true),
   applies: (_peers, { seed, isAll }) => Promise.resolve(applyCases(seed, isAll ? 40 : 6)),

@@ -43,12 +43,14 @@ export async function defineWidget(
   properties: Json = { spec: SPEC },
 ): Promise<{ readonly place: string; readonly apiVersion: string }> {
   const group = `${session.namespace}.example.com`;
+  const scale = properties.spec?.properties?.replicas &&
+    { specReplicasPath: ".spec.replicas", statusReplicasPath: ".status.replicas" };
   const version = {
     name: "v1",
     served: true,
     storage: true,
     schema: { openAPIV3Schema: { type: "object", properties } },
-    subresources: "status" in properties ? { status: {} } : undefined,
+    subresources: "status" in properties ? { status: {}, scale } : undefined,
   };
   const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
   const definition = `${definitions}/${PLURAL}.${group}`;
