@@ -6,8 +6,11 @@ import { statfs } from "node:fs/promises";
 import { join } from "node:path";
 import type { Pod } from "../../api/types.ts";
 import { type Clock, within } from "../../machine/clock.ts";
+import { KeyedQueue } from "../keyed_queue.ts";
 import type { ClaimedVolumes } from "../volumes/claimed_volumes.ts";
+import { mountsAt } from "../volumes/mount_points.ts";
 import { podDirectory } from "../volumes/pod_volumes.ts";
+import { ownMountPoint } from "../volumes/sub_path.ts";
 import type { ClaimUse } from "./plan_volume_metrics.ts";
 
 /** A network file system whose server is unreachable does not respond at all. */
@@ -24,6 +27,8 @@ interface Mounted {
   readonly namespace: string;
   readonly claim: string;
   readonly path: string;
+  /** The volumes of one server are read one after the other; absent = unknown or none. */
+  readonly server?: string;
 }
 
 export class ClaimUses {
@@ -32,6 +37,8 @@ export class ClaimUses {
   #mounted = new Map<string, Mounted | null>();
   /** Paths whose file systems have not responded yet. */
   readonly #pending = new Set<string>();
+  /** A server that hangs occupies only one of the process's threads for files. */
+  readonly #servers = new KeyedQueue();
 
   constructor(options: ClaimUsesOptions) {
     this.#options = options;
@@ -67,19 +74,29 @@ export class ClaimUses {
   ): Promise<Mounted | null | undefined> {
     const bound = await this.#options.claims.find(pod, question).catch(() => undefined);
     if (bound === undefined) return undefined;
-    const { csi, hostPath, local, volumeMode } = bound.volume.spec;
+    const { csi, hostPath, local, nfs, volumeMode } = bound.volume.spec;
     if (volumeMode === "Block") return null;
-    const mount = join(podDirectory(this.#options.root, pod), "volumes", name, "mount");
-    const path = csi === undefined ? (hostPath ?? local)?.path : mount;
+    const directory = podDirectory(this.#options.root, pod);
+    const path = csi !== undefined
+      ? join(directory, "volumes", name, "mount")
+      : nfs !== undefined
+      ? ownMountPoint(directory, name, "nfs")
+      : (hostPath ?? local)?.path;
+    // Until its mount, the path would show the node's disk.
+    if (nfs !== undefined && (await mountsAt(path!)).length === 0) return undefined;
     const { namespace = "" } = pod.metadata;
-    return path === undefined ? null : { namespace, claim: question.claimName, path };
+    const server = nfs?.server ?? csi?.volumeAttributes?.server;
+    return path === undefined ? null : { namespace, claim: question.claimName, path, server };
   }
 
-  async #read({ claim, namespace, path }: Mounted): Promise<ClaimUse | null> {
+  async #read({ claim, namespace, path, server }: Mounted): Promise<ClaimUse | null> {
     if (this.#pending.has(path)) return null;
     this.#pending.add(path);
     let disk: StatsFs | null = null;
-    const reading = statfs(path).then((one) => void (disk = one), () => {})
+    const reading = this.#servers.run(server ?? path, () => statfs(path)).then(
+      (one) => void (disk = one),
+      () => {},
+    )
       .finally(() => this.#pending.delete(path));
     await within(this.#options.clock, reading, TIMEOUT_MILLIS);
     return disk && { namespace, claim, ...amountsOf(disk) };

@@ -1,5 +1,5 @@
 /**
- * The volume behind a pod's claim: a directory of this node, or a CSI driver's volume.
+ * The volume behind a pod's claim: a directory of this node, an NFS export, or a CSI driver's volume.
  * Source: createVolumeSpec of pkg/kubelet/volumemanager/populator (v1.36).
  */
 import { join } from "node:path";
@@ -14,10 +14,18 @@ import { type CsiVolume, persistentVolume } from "../csi/mount_request.ts";
 import { KeyedQueue } from "../keyed_queue.ts";
 import { checkVolumeMode, localDevice } from "./block_devices.ts";
 import { type BoundClaim, type ClaimQuestion, growthOf } from "./claimed_volumes.ts";
-import type { MountedImage, PodVolume, RenewAt, VolumeContext, VolumeKind } from "./contract.ts";
+import {
+  type MountedImage,
+  type PodVolume,
+  type RenewAt,
+  unsupportedType,
+  type VolumeContext,
+  type VolumeKind,
+} from "./contract.ts";
 import { REPEAT_MILLIS } from "./csi.ts";
 import { mountDevice } from "./device_mount.ts";
 import { hostPath } from "./host_path.ts";
+import { mountPersistentExport } from "./nfs.ts";
 import { giveToPod } from "./ownership.ts";
 import { ownMountPoint } from "./sub_path.ts";
 
@@ -58,13 +66,15 @@ async function setUp(volume: ClaimVolume, context: VolumeContext): Promise<strin
     return path;
   }
   if (spec.volumeMode === "Block") return await localDevice(found);
+  if (spec.nfs !== undefined) {
+    return await mountPersistentExport(volume, found, volume.source.readOnly === true, context);
+  }
   const isLocalPath = directoryNodeOf(found) !== undefined;
   if (spec.hostPath !== undefined && !isLocalPath) {
     return await hostPath.setUp({ ...volume, source: spec.hostPath }, context);
   }
   if (spec.local === undefined && !isLocalPath) {
-    const kind = Object.keys(spec).find((name) => SOURCES.includes(name)) ?? "unknown";
-    throw new Error(`volume kind ${kind} is not supported on this node`);
+    throw unsupportedType(Object.keys(spec).find((name) => !SETTINGS.test(name)) ?? "none");
   }
   const path = isLocalPath
     ? await context.claims.directoryOf(found)
@@ -175,4 +185,6 @@ async function grow(
   await claims.noteGrowth(bound);
 }
 
-const SOURCES = ["nfs", "iscsi", "fc", "flexVolume", "cephfs", "rbd"];
+/** The fields of a PersistentVolume's spec that don't select its type. */
+const SETTINGS =
+  /^(accessModes|capacity|claimRef|mountOptions|nodeAffinity|volumeMode|.*(ClassName|Policy))$/;

@@ -2,12 +2,13 @@
 import type { Pod, Volume } from "../../api/types.ts";
 import { ephemeral, persistentVolumeClaim } from "./claim.ts";
 import { configMap } from "./config_map.ts";
-import type { VolumeKind } from "./contract.ts";
+import { unsupportedType, type VolumeKind } from "./contract.ts";
 import { csi } from "./csi.ts";
 import { downwardApi } from "./downward_api.ts";
 import { emptyDir } from "./empty_dir.ts";
 import { hostPath } from "./host_path.ts";
 import { image } from "./image.ts";
+import { nfs } from "./nfs.ts";
 import { projected } from "./projected.ts";
 import { secret } from "./secret.ts";
 
@@ -22,6 +23,7 @@ const KINDS: readonly VolumeKind[] = [
   ephemeral,
   csi,
   image,
+  nfs,
 ];
 
 /** The kubelet writes their files, as root. */
@@ -36,7 +38,8 @@ export function ownVolumes(pod: Pod): ReadonlySet<string> {
 export function readOnlyVolumes(pod: Pod): ReadonlySet<string> {
   return namesOf(
     pod,
-    (one) => isOneOf(WRITTEN, one) || (one.persistentVolumeClaim ?? one.csi)?.readOnly === true,
+    (one) =>
+      isOneOf(WRITTEN, one) || (one.persistentVolumeClaim ?? one.csi ?? one.nfs)?.readOnly === true,
   );
 }
 
@@ -60,5 +63,5 @@ export function kindOf(volume: Volume): VolumeKind {
   const kind = KINDS.find(({ name }) => volume[name] !== undefined);
   if (kind !== undefined) return kind;
   const name = Object.keys(volume).find((key) => key !== "name") ?? "none";
-  throw new Error(`volume kind ${name} is not supported on this node`);
+  throw unsupportedType(name);
 }

@@ -332,8 +332,11 @@ Deno.test("running pods get changes of ConfigMaps, Secrets and labels in their v
 
 Deno.test("an unsupported volume type is rejected by name", async () => {
   const context = world(await Deno.makeTempDir()).context;
-  const pod = POD([{ name: "v", nfs: { server: "a", path: "/" } }]);
-  await assert.rejects(setUpVolumes(pod, context), /"v" : volume kind nfs is not supported/);
+  const pod = POD([{ name: "v", fc: { wwids: ["a"] } }]);
+  await assert.rejects(
+    setUpVolumes(pod, context),
+    /"v" : volume kind fc is not supported on this node: use a CSI/,
+  );
   await Deno.remove(context.root, { recursive: true });
 });
 

@@ -8,6 +8,7 @@ import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
 import { messageOf } from "../../machine/log.ts";
 import { packageOf, runProgram } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { findNfsHelper, NO_NFS_HELPER } from "../../kubelet/volumes/nfs_helper.ts";
 import { namesIn } from "../../kubelet/volumes/remove_tree.ts";
 import { checkRules } from "../../up/addons/check_nft.ts";
 import { checkPlugins } from "../../up/addons/cni_plugins.ts";
@@ -68,12 +69,20 @@ export async function checkNode(
       { state: "ok", subject, detail: `${name} ${version} at unix://${path}` },
       await checkPlugins(runtime, CNI_DIRECTORY),
       ...await Promise.all([...PROGRAMS, ...archives.length > 0 ? [SKOPEO] : []].map(checkProgram)),
+      checkNfs(),
       await checkDisks(node, runtime),
       ...await checkNvidia(runtime, name),
     ];
   } finally {
     runtime.close();
   }
+}
+
+/** Most nodes need no NFS, so a missing helper is not a warning. */
+function checkNfs(): CheckResult {
+  const [subject, path] = ["NFS", findNfsHelper()];
+  if (path !== null) return { state: "ok", subject, detail: path };
+  return { state: "skipped", subject, detail: `${NO_NFS_HELPER}, if pods have nfs volumes` };
 }
 
 async function checkDisks(
