@@ -55,7 +55,8 @@ export const documentAt = routerOf<Call, KubeletDocument | Promise<KubeletDocume
     const before = lastReads.get(server) ?? null;
     lastReads.set(server, usage);
     const isCpuAndMemoryOnly = queryFlag(query, "only_cpu_and_memory");
-    return json(planSummary({ about, usage, before, pods: pods(), isCpuAndMemoryOnly }));
+    const storage = isCpuAndMemoryOnly ? undefined : await server.storage?.();
+    return json(planSummary({ about, usage, before, pods: pods(), isCpuAndMemoryOnly, storage }));
   },
   "/metrics/resource": async ({ server }) => {
     const { node, containers } = await server.usage();

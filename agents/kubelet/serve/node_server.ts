@@ -7,6 +7,7 @@ import type { NodeLimits } from "../node/limits.ts";
 import type { ContainerCounts } from "../usage/count_containers.ts";
 import type { ContainerUsage, Usage } from "../usage/resource_metrics.ts";
 import type { MachineState } from "./machine_state.ts";
+import type { StorageUses } from "./pod_storage.ts";
 
 export interface PodRequest {
   readonly pod: Pod;
@@ -51,6 +52,8 @@ export interface NodeDescription {
 export interface NodeServer {
   usage(): Promise<NodeUsage>;
   detailedUsage(): Promise<DetailedUsage>;
+  /** Absent on a simulated node. */
+  readonly storage?: () => Promise<StorageUses>;
   /** All containers as they were last listed. */
   containerStates(): readonly ContainerState[];
   describe(): Promise<NodeDescription>;

@@ -9,6 +9,7 @@ import type { Pod } from "../../api/types.ts";
 import { type ContainerUsage, sumOf, type Usage } from "../usage/resource_metrics.ts";
 import type { MachineState } from "./machine_state.ts";
 import type { NodeDescription, NodeUsage } from "./node_server.ts";
+import type { PodStorageUse, StorageUses } from "./pod_storage.ts";
 
 export interface SummaryParts {
   readonly about: NodeDescription;
@@ -17,6 +18,8 @@ export interface SummaryParts {
   /** Usage at an earlier time, to compute rates; null = none. */
   readonly before: NodeUsage | null;
   readonly isCpuAndMemoryOnly: boolean;
+  /** Absent = not measured. */
+  readonly storage?: StorageUses;
 }
 
 type Document = Record<string, unknown>;
@@ -39,6 +42,7 @@ export function planSummary(parts: SummaryParts): Document {
       const each = containers.get(`${namespace}/${name}`);
       if (each === undefined) return [];
       const known = each.flatMap((one) => earlier.get(containerKey(one)) ?? []);
+      const stored = parts.storage?.get(uid);
       return [{
         podRef: { name, namespace, uid },
         startTime: pod.status?.startTime,
@@ -46,8 +50,10 @@ export function planSummary(parts: SummaryParts): Document {
           name: one.container,
           startTime: formatTime(one.startedAtMillis),
           ...figures(one, earlier.get(containerKey(one)), limitOf(pod, one.container)),
+          ...stored && ofContainerFiles(stored, one.container, machine),
         })),
         ...figures(sumOf(each), known.length === each.length ? sumOf(known) : undefined, 0),
+        ...stored && ofPodFiles(stored, machine),
       }];
     }),
   };
@@ -82,6 +88,31 @@ function figures(now: Usage, before: Usage | undefined, limitBytes: number): Doc
 function limitOf(pod: Pod, container: string): number {
   const spec = pod.spec.containers.find((one) => one.name === container);
   return unitsOf(spec?.resources?.limits?.memory);
+}
+
+function ofContainerFiles(
+  use: PodStorageUse,
+  name: string,
+  machine: MachineState | null,
+): Document {
+  const { layerBytes, logBytes } = use.containers.get(name) ?? {};
+  return {
+    // The runtime can have its layers on another disk.
+    ...layerBytes !== undefined && { rootfs: onDisk(use, layerBytes, null) },
+    ...logBytes !== undefined && { logs: onDisk(use, logBytes, machine) },
+  };
+}
+
+function ofPodFiles(use: PodStorageUse, machine: MachineState | null): Document {
+  const volume = use.volumes.map((one) => ({ time: formatTime(use.atMillis), ...one }));
+  return {
+    ...volume.length > 0 && { volume },
+    "ephemeral-storage": onDisk(use, use.ephemeralBytes, machine),
+  };
+}
+
+function onDisk({ atMillis }: PodStorageUse, usedBytes: number, machine: MachineState | null) {
+  return { time: formatTime(atMillis), ...machine?.disk, usedBytes };
 }
 
 function ofMachine({ disk, interfaces, ...counts }: MachineState, atMillis: number): Document {

@@ -48,6 +48,7 @@ export interface KubeletServerOptions {
   readonly limits?: NodeLimits;
   /** Control group of a pod; "" = the runtime chose one. */
   readonly cgroupOf: (pod: Pod) => string;
+  readonly storage?: NodeServer["storage"];
   /** Lines of `/metrics/probes`. */
   readonly probeMetrics: () => readonly string[];
   /** Lines of `/metrics` about the kubelet's own work. */
@@ -64,12 +65,14 @@ export interface PodContainer {
 }
 
 export class KubeletServer implements NodeServer {
+  readonly storage: NodeServer["storage"];
   readonly #options: KubeletServerOptions;
   readonly #startedAtMillis: number;
   readonly #groups = new ContainerGroups();
 
   constructor(options: KubeletServerOptions) {
     this.#options = options;
+    this.storage = options.storage;
     this.#startedAtMillis = options.nowMillis();
   }
 
