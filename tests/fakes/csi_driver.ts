@@ -1,9 +1,10 @@
 /**
- * A CSI driver on unix sockets, as its pod would run it on a node. A volume is a directory with a
- * file that contains the volume's ID; nothing is mounted. A block volume is a copy of the device
- * node in the volume's attribute `device`.
+ * A CSI driver on unix sockets, as its pod would run it on a node. A volume is a mounted tmpfs with
+ * a file that contains the volume's ID. A block volume is a copy of the device node in the volume's
+ * attribute `device`.
  */
 import { join } from "node:path";
+import { mustRun, runProgram } from "../../agents/machine/program.ts";
 import { CSI_NODE } from "../../agents/kubelet/csi/protocol.ts";
 import { REGISTRATION } from "../../agents/kubelet/plugins/registry.ts";
 import type { Service } from "../../agents/runtime/grpc/service.ts";
@@ -54,20 +55,24 @@ export class FakeCsiDriver {
       NodeGetCapabilities: () => ({
         capabilities: STAGE_AND_EXPAND.map((type) => ({ rpc: { type } })),
       }),
-      NodeStageVolume: () => ({}),
-      NodeUnstageVolume: () => ({}),
-      NodePublishVolume: async ({ targetPath, volumeCapability, volumeContext, volumeId }) => {
+      NodeStageVolume: ({ stagingTargetPath }) => mount("", stagingTargetPath),
+      NodeUnstageVolume: ({ stagingTargetPath }) => unmount(stagingTargetPath),
+      NodePublishVolume: async (request) => {
+        const { stagingTargetPath, targetPath, volumeCapability, volumeContext, volumeId } =
+          request;
         if (volumeCapability.block) {
           await makeNode(targetPath, volumeContext.device);
           return {};
         }
         await Deno.mkdir(targetPath, { recursive: true });
+        await mount(stagingTargetPath, targetPath);
         const text = `${JSON.stringify({ volumeId, ...volumeContext })}\n`;
         await Deno.writeTextFile(join(targetPath, "volume"), text);
         return {};
       },
       NodeUnpublishVolume: async ({ targetPath }) => {
-        await Deno.remove(targetPath, { recursive: true }).catch(() => {});
+        await unmount(targetPath);
+        await Deno.remove(targetPath).catch(() => {});
         return {};
       },
       NodeExpandVolume: () => ({}),
@@ -85,6 +90,22 @@ export class FakeCsiDriver {
     const served = { answers: Object.fromEntries(noted) };
     this.#stops.push(await serveOnSocket<Request>(socketPath, service, served));
   }
+}
+
+async function isMounted(path: string): Promise<boolean> {
+  return (await runProgram(["mountpoint", "-q", path])).success;
+}
+
+/** @param source a directory; empty = a new tmpfs */
+async function mount(source: string, target: string): Promise<object> {
+  const what = source ? ["--bind", source] : ["-t", "tmpfs", "disk"];
+  if (!await isMounted(target)) await mustRun(["mount", ...what, target]);
+  return {};
+}
+
+async function unmount(target: string): Promise<object> {
+  if (await isMounted(target)) await mustRun(["umount", target]);
+  return {};
 }
 
 /** Source: makedev(3) for the numbers. */

@@ -1,12 +1,14 @@
 /** Tests of volumes of a CSI driver in pods on a real container runtime. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { volumeAttachments } from "../../../agents/api/resources.ts";
 import { CSI_DRIVER, FakeCsiDriver } from "../../fakes/csi_driver.ts";
-import { Kubectl, type TestCluster, withCluster } from "../../system/cluster.ts";
+import { SlowAttacher } from "../../fakes/slow_attacher.ts";
+import { clientOf, Kubectl, type TestCluster, withCluster } from "../../system/cluster.ts";
 import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import { run } from "../../system/runtime/directory.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
-import { TIMEOUT } from "../../until.ts";
+import { TIMEOUT, until } from "../../until.ts";
 
 const OBJECTS = `apiVersion: storage.k8s.io/v1
 kind: CSIDriver
@@ -108,7 +110,8 @@ systemTest(
     const driver = new FakeCsiDriver();
     try {
       await withCluster(["--cri", `unix://${runtime.socketPath}`], async (cluster) => {
-        await walk(test, driver, cluster);
+        await using attacher = await runAttacher(cluster);
+        await walk(test, driver, attacher, cluster);
       });
     } finally {
       await driver.stop();
@@ -120,6 +123,7 @@ systemTest(
 async function walk(
   test: Deno.TestContext,
   driver: FakeCsiDriver,
+  attacher: RunningAttacher,
   cluster: TestCluster,
 ): Promise<void> {
   const kubectl = new Kubectl("kubectl-1.36", cluster);
@@ -139,8 +143,8 @@ async function walk(
 
   await test.step("a pod starts only after its volume is attached", async () => {
     await kubectl.ok("apply -f -", OBJECTS);
-    await attach(kubectl, () => assert.ok(!methods().includes("NodeStageVolume")));
     await kubectl.ok(`wait --for=condition=Ready pod/reader ${TIMEOUT}`);
+    assert.deepEqual(attacher.changes, ["disk attached, 0 mounts"]);
   });
 
   await test.step("the container has both volumes, and the driver gets the data of the pod and the VolumeAttachment", async () => {
@@ -173,11 +177,26 @@ async function walk(
     await givenBack(kubectl);
   });
 
+  await test.step("a pod that arrives during the detachment waits for the next attachment", async () => {
+    await until(attacher.isDetaching, 20);
+    await kubectl.ok("apply -f -", OBJECTS.slice(OBJECTS.lastIndexOf("apiVersion")));
+    await kubectl.until(
+      "get nodes -o jsonpath={.items[0].status.volumesInUse}",
+      (text) => text.includes("disk-1"),
+    );
+    attacher.allowDetachments();
+    await kubectl.ok(`wait --for=condition=Ready pod/reader ${TIMEOUT}`);
+    assert.deepEqual(attacher.changes.slice(1), [
+      "disk detached, 0 mounts",
+      "disk attached, 0 mounts",
+    ]);
+    await kubectl.ok(`delete pod/reader ${TIMEOUT}`);
+  });
+
   await test.step("a pod uses block devices of the node and of the driver", async () => {
     await withDevice(async (device) => {
       const nodeName = await kubectl.ok("get nodes -o jsonpath={.items[0].metadata.name}");
       await kubectl.ok("apply -f -", devices(device, nodeName));
-      await attach(kubectl);
       await kubectl.until("logs writer", (text) => text === "written\n");
       await kubectl.ok(`delete pod/writer ${TIMEOUT}`);
       await givenBack(kubectl);
@@ -192,15 +211,44 @@ async function givenBack(kubectl: Kubectl): Promise<void> {
   await kubectl.until(inUse, (text) => /^(\[\])?$/.test(text));
 }
 
+interface RunningAttacher extends AsyncDisposable {
+  /** Each with the number of staged volumes at that time. */
+  readonly changes: readonly string[];
+  readonly isDetaching: () => Promise<boolean>;
+  /** Until then, a detachment does not end. */
+  readonly allowDetachments: () => void;
+}
+
 /** Acts as the driver's controller. */
-async function attach(kubectl: Kubectl, before = () => {}): Promise<void> {
-  const first = "get volumeattachments -o jsonpath={.items[0].metadata.name}";
-  const name = await kubectl.until(first, (text) => text !== "");
-  before();
-  const status = '{"status":{"attached":true,"attachmentMetadata":{"slot":"3"}}}';
-  await kubectl.ok(
-    `patch volumeattachment ${name} --subresource status --type merge -p '${status}'`,
+async function runAttacher(cluster: TestCluster): Promise<RunningAttacher> {
+  const client = await clientOf(cluster);
+  const attacher = new SlowAttacher(client, 1_000);
+  const changes: string[] = [];
+  attacher.onChange = (volume, _node, isAttached) => {
+    const mounts = Deno.readTextFileSync("/proc/self/mountinfo").split("\n")
+      .filter((line) => line.includes(CSI_DRIVER) && line.includes("/globalmount "));
+    changes.push(`${volume} ${isAttached ? "attached" : "detached"}, ${mounts.length} mounts`);
+  };
+  const isDetaching = async () =>
+    (await client.list(volumeAttachments)).items.some(({ metadata }) => metadata.deletionTimestamp);
+  let [isAllowed, isStopped] = [false, false];
+  const running = until(
+    async () => {
+      if (isAllowed || !await isDetaching()) await attacher.step(Date.now());
+      return isStopped;
+    },
+    100,
+    Infinity,
   );
+  return {
+    changes,
+    isDetaching,
+    allowDetachments: () => void (isAllowed = true),
+    async [Symbol.asyncDispose]() {
+      isStopped = true;
+      await running.finally(() => client.close());
+    },
+  };
 }
 
 /** Lends a block device of 1 MiB, which is a file. */
