@@ -7,24 +7,16 @@ import type { CsiVolumes } from "./csi/csi_volumes.ts";
 import type { DeviceClaims } from "./devices/device_claims.ts";
 import type { DevicePlugins } from "./devices/device_plugins.ts";
 import type { KeyedQueue } from "./keyed_queue.ts";
-import { settleAll, tryEach } from "./try_each.ts";
+import { settleAll } from "./try_each.ts";
 import type { UserNamespaces } from "./user_namespaces/user_namespaces.ts";
 import type { ClaimedVolumes } from "./volumes/claimed_volumes.ts";
-import { ownVolumes } from "./volumes/kinds.ts";
-import {
-  markOwnVolumes,
-  podDirectory,
-  removeDirectoriesExcept,
-  removeMemoryVolumes,
-} from "./volumes/pod_volumes.ts";
-import { removeTree } from "./volumes/remove_tree.ts";
-import { unmountParts } from "./volumes/sub_path.ts";
+import { freeVolumes, removeDirectoriesExcept } from "./volumes/pod_volumes.ts";
 
 export interface LeftoversOptions {
   /** The kubelet's root directory. */
   readonly root: string;
   readonly cgroups: PodCgroups;
-  readonly csi: Pick<CsiVolumes, "takeDownPod">;
+  readonly csi: Pick<CsiVolumes, "takeDown" | "takeDownPod">;
   readonly claims: Pick<ClaimedVolumes, "removeDeleted">;
   readonly devices: Pick<DevicePlugins, "keepOnly">;
   readonly deviceClaims: Pick<DeviceClaims, "keepOnly">;
@@ -49,7 +41,8 @@ export class Leftovers {
   readonly #gone = new Map<string, Pod>();
   /** UIDs of ended pods whose resources were freed. */
   readonly #cleared = new Set<string>();
-  #hasSwept = false;
+  /** The removals that run, by a pod's UID or the kind of resource. */
+  readonly #running = new Set<string>();
 
   constructor(options: LeftoversOptions) {
     this.#options = options;
@@ -77,35 +70,38 @@ export class Leftovers {
     await (gone === undefined ? this.#clear(uid, pod) : this.#removeOne(uid, gone)).catch(() => {});
   }
 
-  /** The runtime has removed a pod of which only the UID is known. */
-  sweepAgain(): void {
-    this.#hasSwept = false;
-  }
-
-  /** Errors: rejects where something can't be removed, once the rest is. */
+  /**
+   * Skips what an earlier call still removes.
+   * Errors: rejects where something can't be removed, once the rest is.
+   */
   async remove(): Promise<void> {
     const { claims, isRunning, podTasks, userNamespaces } = this.#options;
     const pods = this.#options.pods();
     const known = new Set(pods.map(({ metadata }) => String(metadata.uid)));
-    const removals = this.#removeGone();
-    if (!this.#hasSwept) removals.push(this.#sweep(known));
+    const removals = [...this.#removeGone(), this.#sweep(known)];
     const holding = new Set(this.#gone.keys());
     for (const pod of pods) {
       const uid = String(pod.metadata.uid);
       if (!this.#options.isOver(pod)) holding.add(uid);
       else if (!this.#cleared.has(uid)) {
-        removals.push(podTasks.run(uid, () => this.#clear(uid, pod)));
+        removals.push(this.#once(uid, () => podTasks.run(uid, () => this.#clear(uid, pod))));
       }
     }
     const used = new Set([...pods, ...this.#gone.values()].flatMap(claimKeysOf));
     removals.push(
       this.#options.cgroups.balance(pods),
       this.#options.devices.keepOnly(holding),
-      this.#options.deviceClaims.keepOnly(holding),
+      this.#once("device claims", () => this.#options.deviceClaims.keepOnly(holding)),
       userNamespaces.keepOnly((uid) => holding.has(uid) || !known.has(uid) && isRunning(uid)),
-      claims.removeDeleted((claim) => used.has(claim)),
+      this.#once("claims", () => claims.removeDeleted((claim) => used.has(claim))),
     );
     await settleAll(removals);
+  }
+
+  async #once(key: string, work: () => Promise<void>): Promise<void> {
+    if (this.#running.has(key)) return;
+    this.#running.add(key);
+    await work().finally(() => this.#running.delete(key));
   }
 
   #removeGone(): Promise<void>[] {
@@ -122,13 +118,12 @@ export class Leftovers {
     this.#gone.delete(uid);
   }
 
-  /** Pods that were deleted while no kubelet ran. */
+  /** Directories of pods that were deleted while no kubelet ran. */
   async #sweep(known: ReadonlySet<string>): Promise<void> {
-    const { cgroups, csi, isRunning, removeLogs, root } = this.#options;
+    const { cgroups, csi, isRunning, pods, removeLogs, root } = this.#options;
     const gone = new Set(this.#gone.keys());
     const isNew = (uid: string) =>
-      this.#gone.has(uid) || this.#options.pods().some(({ metadata }) => metadata.uid === uid);
-    this.#hasSwept = true;
+      this.#gone.has(uid) || pods().some(({ metadata }) => metadata.uid === uid);
     await removeDirectoriesExcept(
       root,
       (uid) => known.has(uid) || gone.has(uid) || isRunning(uid) || isNew(uid),
@@ -137,10 +132,8 @@ export class Leftovers {
         await removeLogs(uid);
         await csi.takeDownPod(join(root, "pods", uid), uid);
       },
-    ).catch((error) => {
-      this.#hasSwept = false;
-      throw error;
-    });
+      (uid, work) => this.#once(uid, work),
+    );
   }
 
   /**
@@ -148,16 +141,8 @@ export class Leftovers {
    */
   async #clear(uid: string, pod: Pod): Promise<void> {
     if (this.#cleared.has(uid)) return;
-    await settleAll([this.#options.cgroups.remove(uid), this.#unmount(uid, pod)]);
+    const { cgroups, csi, root } = this.#options;
+    await settleAll([cgroups.remove(uid), freeVolumes(root, pod, csi)]);
     if (!this.#gone.has(uid)) this.#cleared.add(uid);
-  }
-
-  async #unmount(uid: string, pod: Pod): Promise<void> {
-    const directory = podDirectory(this.#options.root, pod);
-    await unmountParts(directory);
-    const { csi, root } = this.#options;
-    markOwnVolumes(root, pod);
-    await settleAll([removeMemoryVolumes(root, pod), csi.takeDownPod(directory, uid)]);
-    await tryEach(ownVolumes(pod), (name) => removeTree(join(directory, "volumes", name)));
   }
 }

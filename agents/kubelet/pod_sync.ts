@@ -449,8 +449,7 @@ export class PodSync {
     this.#parts.claims.forget(uid);
     this.#credentials.forget(uid);
     await this.#parts.devices.release(uid);
-    if (isOrphan) this.#leftovers.sweepAgain();
-    else await this.#leftovers.free(known.pod);
+    if (!isOrphan) await this.#leftovers.free(known.pod);
     this.#gone.delete(uid);
   }
 

@@ -6,6 +6,7 @@ import { statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { events as eventResource } from "../api/resources.ts";
 import type { Pod } from "../api/types.ts";
+import { within } from "../machine/clock.ts";
 import { EventRecorder } from "../runtime/events.ts";
 import { PeriodicTasks } from "../runtime/periodic_tasks.ts";
 import { NO_CGROUPS } from "./cgroups/pod_cgroups.ts";
@@ -32,6 +33,7 @@ import { UNMEASURED_SIGNALS } from "./pressure/thresholds.ts";
 import { Logind } from "./shutdown/logind.ts";
 import { NodeShutdown } from "./shutdown/node_shutdown.ts";
 import { readSecurityModules } from "./security_modules.ts";
+import { PodStorage } from "./serve/pod_storage.ts";
 import { servePodsApi } from "./serve/pods_api.ts";
 import { KubeletServer } from "./serve/server.ts";
 import { StaticPods } from "./static_pods/static_pods.ts";
@@ -42,6 +44,7 @@ import { writeAtStart } from "../client/write_at_start.ts";
 
 const RELIST_MILLIS = 1_000;
 const CLEAN_MILLIS = 10_000;
+const CLEAN_FAILURE = "failed to remove the files of deleted pods";
 const ROTATE_MILLIS = 10_000;
 const PRESSURE_MILLIS = 10_000;
 const COLLECT_MILLIS = 300_000;
@@ -113,7 +116,7 @@ class Kubelet implements RunningKubelet {
         clock,
         warn: (message, error) => log("warn", message, { error }),
       }),
-      claims: new ClaimedVolumes(client, config.volumesDirectory),
+      claims: new ClaimedVolumes(client, config.volumesDirectory, () => this.#activePods()),
       csi: new CsiVolumes({
         client,
         clock,
@@ -182,7 +185,10 @@ class Kubelet implements RunningKubelet {
   #newServer(): KubeletServer {
     const { claims, metrics: work } = this.#parts;
     const { cgroups, clock, logRoot, metrics: others, root, runtime } = this.#config;
+    const containers = () => this.#sync.containers().values();
+    const storage = new PodStorage({ claims, clock, containers, logRoot, root, runtime });
     return new KubeletServer({
+      storage: () => storage.read(),
       runtime,
       logRoot,
       root,
@@ -201,10 +207,23 @@ class Kubelet implements RunningKubelet {
         claims,
         clock,
         root,
-        desired: () => this.pods().filter(({ status }) => !isTerminal(status?.phase)),
+        desired: () => this.#activePods(),
         hasSandbox: (pod) => this.#sync.observe(pod).sandboxes.some((one) => one.ready),
       }),
     });
+  }
+
+  #activePods(): readonly Pod[] {
+    return this.pods().filter(({ status }) => !isTerminal(status?.phase));
+  }
+
+  /** A volume that hangs must not delay the next attempts for others. */
+  async #removeLeftovers(): Promise<void> {
+    const removal = this.#sync.removeLeftovers();
+    await within(this.#config.clock, removal, CLEAN_MILLIS);
+    const warn = (error: Error) => this.#warn(CLEAN_FAILURE, error);
+    const isLate = await Promise.race([removal, true]);
+    if (isLate) removal.catch(warn);
   }
 
   #newShutdown(): NodeShutdown {
@@ -246,7 +265,7 @@ class Kubelet implements RunningKubelet {
     const repeat = (failure: string, millis: number, work: () => Promise<void>) =>
       tasks.repeat(`failed to ${failure}`, millis, work);
     repeat("list the containers of this node", RELIST_MILLIS, () => this.#sync.relistIfDue());
-    repeat("remove the files of deleted pods", CLEAN_MILLIS, () => this.#sync.removeLeftovers());
+    tasks.repeat(CLEAN_FAILURE, CLEAN_MILLIS, () => this.#removeLeftovers());
     repeat("rotate a log", ROTATE_MILLIS, () => this.#sync.rotateLogs());
     repeat("renew the node lease", LEASE_MILLIS, () => this.#node.renewLease());
     repeat("report the node status", STATUS_MILLIS, () => this.#node.report());

@@ -375,8 +375,13 @@ for (const { name, fails, phase, exitCode } of HELD) {
 
 Deno.test("a pod with an unsupported volume can be deleted", async () => {
   await using machine = await Machine.start();
-  await machine.create({ volumes: [{ name: "v", nfs: { server: "nfs.example", path: "/" } }] });
-  await machine.passUntil(() => JSON.stringify(machine.api.all("events")).includes("nfs is not"));
+  await machine.create({ volumes: [{ name: "v", fc: { wwids: ["disk"] } }] });
+  await machine.passUntil(() =>
+    machine.api.all("events").some((event) =>
+      /FailedMount.*"v" : volume kind fc is not supported on this node: use a CSI driver/
+        .test(`${Object(event).reason} ${Object(event).message}`)
+    )
+  );
   await machine.client.delete(pods, WEB, { gracePeriodSeconds: 0 });
   await machine.passUntil(() => [...Deno.readDirSync(join(machine.root, "pods"))].length === 0);
 });

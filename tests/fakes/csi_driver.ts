@@ -1,7 +1,6 @@
 /**
- * A CSI driver on unix sockets, as its pod would run it on a node. A volume is a mounted tmpfs with
- * a file that contains the volume's ID. A block volume is a copy of the device node in the volume's
- * attribute `device`.
+ * A CSI driver on unix sockets, as its pod would run it on a node. A volume has a file that contains
+ * the volume's ID. A block volume is a copy of the device node in the volume's attribute `device`.
  */
 import { join } from "node:path";
 import { mustRun, runProgram } from "../../agents/machine/program.ts";
@@ -25,6 +24,12 @@ export class FakeCsiDriver {
   /** The kubelet's result of the registration. */
   registration: { readonly pluginRegistered?: boolean; readonly error?: string } = {};
   readonly #stops: (() => Promise<void>)[] = [];
+  readonly #mounts: boolean;
+
+  /** @param options.mounts true if each volume is a tmpfs; needs the kubelet's mount namespace */
+  constructor({ mounts = false }: { readonly mounts?: boolean } = {}) {
+    this.#mounts = mounts;
+  }
 
   /** @param root the kubelet's directory */
   async start(root: string): Promise<void> {
@@ -55,8 +60,8 @@ export class FakeCsiDriver {
       NodeGetCapabilities: () => ({
         capabilities: STAGE_AND_EXPAND.map((type) => ({ rpc: { type } })),
       }),
-      NodeStageVolume: ({ stagingTargetPath }) => mount("", stagingTargetPath),
-      NodeUnstageVolume: ({ stagingTargetPath }) => unmount(stagingTargetPath),
+      NodeStageVolume: ({ stagingTargetPath }) => this.#mounts ? mount("", stagingTargetPath) : {},
+      NodeUnstageVolume: ({ stagingTargetPath }) => this.#mounts ? unmount(stagingTargetPath) : {},
       NodePublishVolume: async (request) => {
         const { stagingTargetPath, targetPath, volumeCapability, volumeContext, volumeId } =
           request;
@@ -65,14 +70,14 @@ export class FakeCsiDriver {
           return {};
         }
         await Deno.mkdir(targetPath, { recursive: true });
-        await mount(stagingTargetPath, targetPath);
+        if (this.#mounts) await mount(stagingTargetPath, targetPath);
         const text = `${JSON.stringify({ volumeId, ...volumeContext })}\n`;
         await Deno.writeTextFile(join(targetPath, "volume"), text);
         return {};
       },
       NodeUnpublishVolume: async ({ targetPath }) => {
-        await unmount(targetPath);
-        await Deno.remove(targetPath).catch(() => {});
+        if (this.#mounts) await unmount(targetPath);
+        await Deno.remove(targetPath, { recursive: true }).catch(() => {});
         return {};
       },
       NodeExpandVolume: () => ({}),

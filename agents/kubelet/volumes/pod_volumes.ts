@@ -4,7 +4,7 @@ import type { Pod, Volume } from "../../api/types.ts";
 import { messageOf } from "../../machine/log.ts";
 import { markWithoutRecord } from "../csi/volume_records.ts";
 import { pluginOf } from "../metrics/plan_volume_metrics.ts";
-import { settleAll, tryEach } from "../try_each.ts";
+import { settleAll } from "../try_each.ts";
 import type { MountedImage, PodVolume, RenewAt, VolumeContext } from "./contract.ts";
 import { kindOf, memoryVolumes, ownVolumes } from "./kinds.ts";
 import { removeIfOnDisk, unmountAllMemory, unmountMemory } from "./memory_mounts.ts";
@@ -91,14 +91,6 @@ export async function removeFilesOnDisk(root: string, pod: Pod): Promise<void> {
   for (const name of memoryVolumes(pod)) await removeIfOnDisk(volumeDirectory(root, pod, name));
 }
 
-/** Frees the volumes in memory of a pod that has ended, with its Secrets and tokens. */
-export async function removeMemoryVolumes(root: string, pod: Pod): Promise<void> {
-  await tryEach(memoryVolumes(pod), async (name) => {
-    await unmountMemory(volumeDirectory(root, pod, name));
-    await removeTree(volumeDirectory(root, pod, name));
-  });
-}
-
 /**
  * Unmounts the volumes of a pod that has ended, and deletes those that only it uses. A volume that
  * hangs or fails delays no other.
@@ -128,21 +120,25 @@ export async function tearDownVolumes(pod: Pod, { csi, root }: VolumeContext): P
  * Removes the directories of pods that no longer exist.
  * @param isKnown whether to keep the directory of the pod with this UID
  * @param removeOthers removes other files of such a pod on this machine
+ * @param run starts the removal of one directory
  * Errors: as `tearDownVolumes`.
  */
 export async function removeDirectoriesExcept(
   root: string,
   isKnown: (podUid: string) => boolean,
   removeOthers: (podUid: string) => Promise<void>,
+  run: (podUid: string, work: () => Promise<void>) => Promise<void> = (_, work) => work(),
 ): Promise<void> {
   const all = join(root, "pods");
   const unknown = (await podUidsIn(root)).filter((uid) => !isKnown(uid));
-  await settleAll(unknown.map(async (uid) => {
-    await unmountParts(join(all, uid));
-    await removeOthers(uid);
-    await unmountAllMemory(join(all, uid));
-    await removeTree(join(all, uid));
-  }));
+  await settleAll(unknown.map((uid) =>
+    run(uid, async () => {
+      await unmountParts(join(all, uid));
+      await removeOthers(uid);
+      await unmountAllMemory(join(all, uid));
+      await removeTree(join(all, uid));
+    })
+  ));
 }
 
 function volumeOf(pod: Pod, volume: Volume, root: string): PodVolume {

@@ -107,7 +107,7 @@ systemTest(
   ["kubectl-1.36", "losetup", ...RUNTIME_NEEDS],
   async (test) => {
     const runtime = await startRuntime();
-    const driver = new FakeCsiDriver();
+    const driver = new FakeCsiDriver({ mounts: true });
     try {
       await withCluster(["--cri", `unix://${runtime.socketPath}`], async (cluster) => {
         await using attacher = await runAttacher(cluster);

@@ -117,6 +117,7 @@ async function walk(test: Deno.TestContext, kubectl: Kubectl, runtimeName: strin
     const [node] = (await kubectl.ok("get nodes -o name")).trim().split("/").slice(1);
     const summary = await kubectl.ok(`get --raw /api/v1/nodes/${node}/proxy/stats/summary`);
     assert.equal(JSON.parse(summary).pods[0].podRef.name, "real");
+    assert(JSON.parse(summary).pods[0]["ephemeral-storage"].usedBytes > 0, summary);
   });
 
   await test.step("a pod with restartPolicy Never fails with its exit code", async () => {
