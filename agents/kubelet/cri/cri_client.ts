@@ -35,7 +35,8 @@ const CONFIG_MILLIS = 10_000;
 /** Sandboxes pull images and set up networks; all other calls should return quickly. */
 const SLOW_TIMEOUT_MILLIS = 240_000;
 const TIMEOUT_MILLIS = 30_000;
-const PULL_TIMEOUT_MILLIS = 1_800_000;
+/** Enough for a large image on a slow line. The runtimes can end a pull that makes no progress. */
+const PULL_TIMEOUT_MILLIS = 12 * 3_600_000;
 const CONTAINER_STATES = ["created", "running", "exited", "unknown"] as const;
 const REQUIRED_CONDITIONS = ["RuntimeReady", "NetworkReady"];
 const NANOS_PER_MILLI = 1e6;
