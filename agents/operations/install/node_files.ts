@@ -66,6 +66,13 @@ export async function removeFiles(root: string, uids: ReadonlySet<string>): Prom
   await removeTree(join(root, STAGED));
   await removeTree(join(root, ".balsa-import"));
   for (const name of SOCKETS) await removeSockets(join(root, name));
+  // The kubelet has created these for the hostPath volumes of drivers. Their other files stay.
+  for (const name of await namesIn(join(root, "plugins")).catch(() => [])) {
+    const directory = join(root, "plugins", name);
+    if (!(await Deno.lstat(directory)).isDirectory) continue;
+    await removeSockets(directory);
+    await removeIfEmpty(directory);
+  }
   for (const name of STATE_FILES) await removeStateFile(join(root, name));
   const logs = [logRoot, join(dirname(logRoot), "containers"), join(root, "logs")];
   for (const directory of [...logs, ...DIRECTORIES.map((name) => join(root, name)), root]) {

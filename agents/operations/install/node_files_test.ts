@@ -79,3 +79,16 @@ Deno.test("a node that joins a cluster removes its serving certificate, and no o
   await forgetServingPair(root.path);
   assert.deepEqual(await listTree(root.path), ["pki/ca.key"]);
 });
+
+Deno.test("a root in which plugins have left only sockets is removed", async () => {
+  using disk = temporaryDirectory();
+  const root = join(disk.path, "k");
+  const listeners: Deno.Listener[] = [];
+  for (const directory of ["plugins/driver", "plugins_registry", "device-plugins"]) {
+    await Deno.mkdir(join(root, directory), { recursive: true });
+    listeners.push(Deno.listen({ transport: "unix", path: join(root, directory, "s") }));
+  }
+  const printed = await removeFiles(root, new Set());
+  for (const listener of listeners) listener.close();
+  assert.equal(printed, `${root} was removed`);
+});
