@@ -110,3 +110,12 @@ systemTest(
     assert.equal(output, "shared\n");
   },
 );
+
+systemTest("balsa check names the NFS helper, or its package", ["root"], async () => {
+  const output = await inPrivateMounts(
+    `${HELPER}; program; rm sbin/mount.nfs; program`,
+    `import { checkNfs } from "@/agents/operations/install/check_node.ts";
+    console.log(checkNfs().state, checkNfs().detail);`,
+  );
+  assert.match(output, /^ok \/sbin\/mount.nfs\nskipped no mount.nfs program: .* nfs-common/);
+});

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { cpus } from "node:os";
 import { fakeRuntime } from "../../../tests/fakes/container_runtime.ts";
-import { ManualClock } from "../../machine/manual_clock.ts";
+import { ManualClock, settle } from "../../machine/manual_clock.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { nodes } from "../../api/resources.ts";
 import {
@@ -15,6 +15,8 @@ import {
   registerNode,
   reportNode,
 } from "./node.ts";
+import type { CompleteConfig } from "../config.ts";
+import { NodeStatus } from "./node_status.ts";
 import { reservationProblem, sumReserved } from "./reserved.ts";
 
 const FACTS: MachineFacts = {
@@ -54,6 +56,38 @@ Deno.test("a node's status is written immediately after a change, otherwise ever
   assert.equal(await report(), 3);
   await clock.advance(300_000);
   assert.equal(await report(), 4);
+});
+
+Deno.test("a slow report does not replace a newer list of the volumes in use", async () => {
+  const clock = new ManualClock();
+  const api = new MemoryApi(clock);
+  const client = api.client();
+  await registerNode(client, newNode(IDENTITY, FACTS));
+  const slow = Promise.withResolvers<never[]>();
+  let calls = 0;
+  const problems = () => calls++ === 0 ? slow.promise : Promise.resolve([]);
+  const runtime = { ...fakeRuntime(() => {}), problems };
+  const config: Partial<CompleteConfig> = {
+    client,
+    clock,
+    runtime,
+    facts: FACTS,
+    identity: IDENTITY,
+  };
+  let volumesInUse: readonly string[] = [];
+  const node = new NodeStatus(
+    config as CompleteConfig,
+    { record: () => {} },
+    () => ({ volumesInUse }),
+  );
+  const older = node.report(0);
+  await settle();
+  volumesInUse = ["disk"];
+  const newer = [node.report(), node.report()];
+  await settle();
+  slow.resolve([]);
+  await Promise.all([older, ...newer]);
+  assert.deepEqual([api.all("nodes")[0].status.volumesInUse, calls], [["disk"], 2]);
 });
 
 Deno.test("a node reports one address per IP family, the primary one first", async () => {

@@ -79,7 +79,7 @@ export async function checkNode(
 }
 
 /** Most nodes need no NFS, so a missing helper is not a warning. */
-function checkNfs(): CheckResult {
+export function checkNfs(): CheckResult {
   const [subject, path] = ["NFS", findNfsHelper()];
   if (path !== null) return { state: "ok", subject, detail: path };
   return { state: "skipped", subject, detail: `${NO_NFS_HELPER}, if pods have nfs volumes` };

@@ -4,6 +4,7 @@
  */
 import { dirname, join } from "node:path";
 import { removeLogs } from "../../kubelet/perform.ts";
+import { unmount } from "../../kubelet/volumes/mount_points.ts";
 import { isPodUid, podUidsIn } from "../../kubelet/volumes/pod_directories.ts";
 import {
   mountsBelow,
@@ -12,7 +13,6 @@ import {
   removeStateFile,
   removeTree,
 } from "../../kubelet/volumes/remove_tree.ts";
-import { mustRun } from "../../machine/program.ts";
 import { directoriesOf } from "../../up/node/node_directories.ts";
 
 /** The staging directories of CSI volumes. */
@@ -43,7 +43,7 @@ export async function unmountVolumes(root: string): Promise<string> {
   for (const name of [...pods, STAGED]) {
     const directory = await Deno.realPath(join(root, name)).catch(() => null);
     for (const path of directory === null ? [] : mountsBelow(directory, mountinfo)) {
-      await mustRun(["umount", path]);
+      await unmount(path);
       count++;
     }
   }
