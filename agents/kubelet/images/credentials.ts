@@ -39,14 +39,14 @@ export function selectLogins(
 
 /** @param pattern a registry, as in a Docker configuration */
 export function matches(pattern: string, image: string): boolean {
-  return fits(placeOf(pattern), fullName(image));
+  return namesOf(image).some((name) => fits(placeOf(pattern), name));
 }
 
 function select(image: string, all: readonly Entry[]): Login[] {
   const entries = all.toSorted((a, b) => a.place < b.place ? 1 : -1);
-  const name = fullName(image);
-  const found = entries.filter(({ place }) => fits(place, name));
-  const own = found.length > 0 || !name.startsWith("docker.io/")
+  const names = namesOf(image);
+  const found = entries.filter(({ place }) => names.some((name) => fits(place, name)));
+  const own = found.length > 0 || !names.some((name) => name.startsWith("docker.io/"))
     ? found
     : entries.filter(({ place }) => place === DEFAULT_REGISTRY);
   return own.map(({ place: _, ...login }) => login);
@@ -56,17 +56,19 @@ function entriesOf({ data = {}, metadata }: KubeObject): Entry[] {
   try {
     const modern = data[".dockerconfigjson"];
     const bytes = Uint8Array.fromBase64(modern ?? data[".dockercfg"] ?? btoa("{}"));
-    type Registries = Record<string, Record<string, string>>;
+    type Registries = Record<string, Record<string, string> | null>;
     const parsed = JSON.parse(new TextDecoder().decode(bytes));
-    const registries: [string, Record<string, string>][] = Object.entries(
+    const registries: [string, Record<string, string> | null][] = Object.entries(
       (modern === undefined ? parsed : inLowerCase<Registries>(parsed).auths) ?? {},
     );
     const { name, namespace, uid } = metadata;
-    return registries.map(([registry, login]) => ({
-      place: placeOf(registry),
-      ...loginOf(inLowerCase(login)),
-      ...uid ? { secret: `${namespace}/${name}/${uid}` } : {},
-    }));
+    return registries.flatMap(([registry, login]) =>
+      login === null ? [] : ({
+        place: placeOf(registry),
+        ...loginOf(inLowerCase(login)),
+        ...uid ? { secret: `${namespace}/${name}/${uid}` } : {},
+      })
+    );
   } catch {
     throw new Error(`secret "${metadata.name}" holds no Docker configuration`);
   }
@@ -99,6 +101,14 @@ export function fullName(image: string): string {
   const [first, ...rest] = bare.split("/");
   if (rest.length === 0) return `docker.io/library/${bare}`;
   return /[.:]|^localhost$/.test(first) ? bare : `docker.io/${bare}`;
+}
+
+/** Its full name, and the usual one if it names the default registry's host. */
+function namesOf(image: string): readonly string[] {
+  const name = fullName(image);
+  if (!name.startsWith(`${DEFAULT_REGISTRY}/`)) return [name];
+  const path = name.slice(DEFAULT_REGISTRY.length + 1);
+  return [name, `docker.io/${path.includes("/") ? "" : "library/"}${path}`];
 }
 
 function fits(place: string, name: string): boolean {

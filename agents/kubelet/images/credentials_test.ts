@@ -11,7 +11,7 @@ import { credentialsFor } from "./credentials.ts";
 import { ensureImage } from "./pull.ts";
 import { PullRecords } from "./pull_records.ts";
 
-const secret = (registries: Record<string, object>, type = ".dockerconfigjson") => {
+const secret = (registries: Record<string, object | null>, type = ".dockerconfigjson") => {
   const content = type === ".dockercfg" ? registries : { auths: registries };
   return { metadata: { name: "s" }, data: { [type]: btoa(JSON.stringify(content)) } };
 };
@@ -31,6 +31,7 @@ const CASES: [string, string[]][] = [
   ["busybox", ["hub"]],
   ["someone/app:1", ["hub"]],
   ["docker.io/library/busybox@sha256:00", ["hub"]],
+  ["index.docker.io/someone/app", ["hub"]],
   ["registry.example/app:1", ["all"]],
   ["registry.example/team/app", ["team", "all"]],
   ["registry.example:5000/app", []],
@@ -68,9 +69,31 @@ Deno.test("a local image stays available with its Secret after the password was 
   const records = new PullRecords(`${machine.context.root}/records`);
   await records.begin(image);
   await records.end(image, { imageId: "i1", login: logins("1", "old")[0], imageIds: ["i1"] });
-  const allows = (uid: string) =>
-    records.allows("i1", image, () => Promise.resolve(logins(uid, "new")));
-  assert.deepEqual([await allows("1"), await allows("2")], [true, false]);
+  const allows = (uid: string, password: string) =>
+    new PullRecords(`${machine.context.root}/records`)
+      .allows("i1", image, () => Promise.resolve(logins(uid, password)));
+  assert.equal(await allows("2", "new"), false);
+  assert.equal(await allows("1", "new"), true);
+  assert.equal(await allows("2", "new"), true, "the Secret was recreated");
+  assert.equal(await allows("2", "newest"), true);
+  assert.equal(await allows("3", "other"), false);
+  for (let count = 0; count < 200; count++) assert.equal(await allows("2", `${count}`), true);
+  assert.equal(await allows("3", "199"), false, "a full record does not grow");
+});
+
+Deno.test("the key docker.io matches images of index.docker.io", () => {
+  const usernames = (key: string, image: string) =>
+    credentialsFor(image, [secret({ [key]: login("a") })]).map(({ username }) => username);
+  assert.deepEqual(usernames("docker.io", "index.docker.io/team/app:1"), ["a"]);
+  assert.deepEqual(usernames("docker.io/library", "index.docker.io/busybox"), ["a"]);
+  assert.deepEqual(usernames("index.docker.io/team", "index.docker.io/team/app"), ["a"]);
+  assert.deepEqual(usernames("docker.io", "index.docker.io.example/app"), []);
+});
+
+Deno.test("a null entry does not hide the other logins of a Secret", () => {
+  const secrets = [secret({ "other.example": null, "registry.example": login("a") })];
+  assert.equal(credentialsFor("registry.example/app", secrets)[0].username, "a");
+  assert.deepEqual(credentialsFor("other.example/app", secrets), []);
 });
 
 Deno.test("an invalid image pull Secret is reported by name, without its content", () => {

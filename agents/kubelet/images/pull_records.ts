@@ -23,6 +23,9 @@ interface Records {
   readonly images: Readonly<Record<string, Readonly<Record<string, PulledAs>>>>;
 }
 
+/** A record with this many digests grows only by pulls. */
+const MAX_DIGESTS = 200;
+
 export class PullRecords {
   readonly #path: string;
   readonly #warn: (message: string, error: Error) => void;
@@ -72,7 +75,25 @@ export class PullRecords {
     if (pulled === undefined) return false;
     if (pulled.byAnybody) return true;
     const own = await Promise.all((await credentials()).map((one) => digestsOf(salt, one)));
-    return own.flat().some((one) => pulled.logins.includes(one));
+    const known = own.filter((digests) => digests.some((one) => pulled.logins.includes(one)));
+    const added = known.flat().filter((one) => !pulled.logins.includes(one));
+    if (added.length > 0 && pulled.logins.length < MAX_DIGESTS) {
+      await this.#learn(imageId, fullName(image), added).catch((error) => {
+        this.#warn("failed to record a renewed login of an image", error);
+      });
+    }
+    return known.length > 0;
+  }
+
+  /** Follows a Secret whose password is renewed, and a login that moves to another Secret. */
+  async #learn(imageId: string, name: string, digests: readonly string[]): Promise<void> {
+    await this.#change((records) => {
+      const pulled = records.images[imageId]?.[name];
+      if (pulled === undefined) return records;
+      const logins = [...new Set([...pulled.logins, ...digests])];
+      const own = { ...records.images[imageId], [name]: { ...pulled, logins } };
+      return { ...records, images: { ...records.images, [imageId]: own } };
+    });
   }
 
   /** Errors: rejects if the file can't be written. */
