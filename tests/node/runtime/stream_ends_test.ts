@@ -22,6 +22,9 @@ import { TIMEOUT, until, untilPasses } from "../../until.ts";
 /** Killed clients of each kind: some at the same time, in several rounds. */
 const [AT_ONCE, ROUNDS] = isSoak ? [20, 10] : [2, 1];
 
+/** Idle connections of the kubelet that can close during a round. */
+const SPARE_SOCKETS = 1;
+
 const SERVERS = "nc -ll -p 81 -e cat & nc -ll -p 82 -e sleep 3600 & nc -ll -p 83 -e yes &";
 
 const POD = `apiVersion: v1
@@ -97,7 +100,8 @@ async function connectTo(port: number): Promise<Deno.Conn> {
   return connection;
 }
 
-type Start = (scene: Scene) => Promise<Deno.ChildProcess>;
+/** @param before the kubelet's sockets before the round */
+type Start = (scene: Scene, before: number) => Promise<Deno.ChildProcess>;
 
 const UNREAD = "an exec that does not read its input";
 
@@ -127,17 +131,17 @@ const UPGRADED: Readonly<Record<string, Start>> = {
 
 const PLAIN: Readonly<Record<string, Start>> = {
   "logs -f": (scene) => started(spawn(scene, "logs", "-f", "p", "-c", "c")),
-  "a proxied request without a response": async (scene) => {
-    const before = socketsOf(scene.kubelet);
+  "a proxied request without a response": async (scene, before) => {
     const child = spawn(scene, "get", "--raw", "/api/v1/namespaces/default/pods/p:82/proxy/");
-    await until(() => socketsOf(scene.kubelet) >= before + 2 * AT_ONCE, 20);
+    await until(() => socketsOf(scene.kubelet) >= before + 2 * AT_ONCE - SPARE_SOCKETS, 20);
     return child;
   },
 };
 
 async function killClients(scene: Scene, start: Start, idle: readonly number[]): Promise<void> {
   for (let round = 0; round < ROUNDS; round++) {
-    const clients = await Promise.all(Array.from({ length: AT_ONCE }, () => start(scene)));
+    const before = socketsOf(scene.kubelet);
+    const clients = await Promise.all(Array.from({ length: AT_ONCE }, () => start(scene, before)));
     assert(socketsOf(scene.kubelet) > idle[1], "the clients have reached the kubelet");
     await Promise.all(clients.map(kill));
     await untilPasses(() => {
