@@ -16,6 +16,7 @@ import { cloudControllers } from "./controllers.ts";
 import { loadBalancerController } from "./plan_load_balancer.ts";
 import { unservedServiceController } from "./plan_unserved_service.ts";
 import type { CloudProvider } from "./provider.ts";
+import { addressLeaseController } from "./plan_address_leases.ts";
 
 const ready = (status = "True") => [{ type: "Ready", status }];
 const UNINITIALIZED = {
@@ -226,6 +227,19 @@ Deno.test("bare metal: a Service keeps its address of the pool and does not shar
 });
 
 const MERGE = "application/merge-patch+json";
+
+Deno.test("bare metal: the first address of the pool gets a Lease, with its namespace", async () => {
+  const range = parseAddressRange("192.168.1.240");
+  assert(range !== null);
+  const world = new PlanWorld(addressLeaseController([range]));
+  const client = world.api.client();
+  const service = await client.create(services, serviceOf("a"));
+  const balanced = { ...service, ...ingress("192.168.1.240") };
+  await client.update(services, balanced, { subresource: "status" });
+  await world.settle();
+  const counts = ["namespaces", "rolebindings", "leases"].map((one) => world.api.all(one).length);
+  assert.deepEqual(counts, [1, 1, 1]);
+});
 
 Deno.test("bare metal: a Service gets no port of the nodes that is in use, also by an update", async () => {
   const { api, client, manager, settle, find } = await world(bareMetal([]));

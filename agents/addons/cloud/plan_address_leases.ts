@@ -22,6 +22,7 @@ export function addressLeaseController(pool: readonly AddressRange[]): Controlle
     name: "load-balancer-lease-controller",
     workers: 1,
     namespaceOf: allNamespaces,
+    clusterResources: [namespaces],
     watches: [
       { resource: services, keysOf: () => [KEY] },
       {
