@@ -86,7 +86,9 @@ export class KeySet {
     try {
       const { keys } = Object(await this.#deps.read()) as { keys?: JWK[] };
       if (!Array.isArray(keys)) throw new Error("the response is not a JWK set");
-      this.#keys = keys.map((key) => createLocalJWKSet({ keys: [key] }));
+      // As upstream, only the ID and the signature select a key; jose would also check its purpose.
+      const anyPurpose = { alg: undefined, use: undefined, key_ops: undefined };
+      this.#keys = keys.map((key) => createLocalJWKSet({ keys: [{ ...key, ...anyPurpose }] }));
       this.#failure = null;
     } catch (error) {
       this.#deps.onFailure(this.#failure = (error as Error).message);

@@ -51,12 +51,14 @@ Deno.test("OIDC keys: each key that matches a token is tried", async () => {
     [[one.named("a"), two.named("b")]],
     [[two.named("a"), two.named("a")], "a"],
     [[...unusable, one.named("a"), two.named("a")], "a"],
+    [[{ ...two.named("a"), key_ops: ["sign", "verify"] }], "a"],
+    [[{ ...two.named("a"), use: "enc", alg: "ECDH-ES" }], "a"],
   ];
   for (const [keys, kid] of table) {
     assert.equal(await new Issuer(keys).verify(await two.sign(kid)), "valid");
   }
-  const forEncryption = new Issuer([{ ...one.named("a"), use: "enc" }]);
-  assert.match(await forEncryption.verify(await one.sign("a")), /^no key of the issuer/);
+  const other = new Issuer([one.named("a")]);
+  assert.match(await other.verify(await two.sign("a")), /^no key of the issuer/);
 });
 
 Deno.test("OIDC keys: a new key works immediately, with a new ID or the former one", async () => {
