@@ -1,7 +1,7 @@
 /**
  * Requires that the author of a policy or a binding can read its parameters: the server reads them
- * for the policy, whose messages and mutations can show them. An update that refers to the same
- * parameters is not checked.
+ * for the policy, whose messages and mutations can show them. An update of a policy is checked
+ * if `paramKind` changes, and one of a binding if its spec does: it selects who sees the messages.
  * Source: authz.go of the four registries of policies and bindings (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";
@@ -80,10 +80,9 @@ export function bindingCauses(
   found: Causes,
   deps: PolicyDependencies,
 ): Causes | Promise<Causes> {
-  const { paramRef, policyName } = request.object!.spec ?? {};
-  if (found.length > 0 || paramRef === undefined || isMaster(request.user)) return found;
-  const before = request.old?.spec;
-  if (policyName === before?.policyName && equalJson(paramRef, before?.paramRef)) return found;
+  const { spec } = request.object!;
+  if (found.length > 0 || spec?.paramRef === undefined || isMaster(request.user)) return found;
+  if (equalJson(spec, request.old?.spec)) return found;
   // The policy can have been written through another server just now.
   return waitFresh(deps.watchCache).then(() => referenceErrors(request, deps));
 }

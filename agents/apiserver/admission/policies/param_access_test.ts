@@ -86,18 +86,30 @@ for (const [kind, policyFields, bindingFields] of KINDS) {
     assert.equal((await create(bindings, binding("secret", selected))).status, 201);
   });
 
-  apiTest(`${kind} policy and binding: only other parameters are checked again`, async (api) => {
-    await setUp(api);
-    const made = await api.ask("POST", bindings, binding("secret", { name: "one" }));
-    const [stored, bound] = [`${policies}/secret`, `${bindings}/${made.json.metadata.name}`];
-    const patch = (path: string, spec: object) =>
-      api.ask("PATCH", path, { spec }, { user: AUTHOR, headers: MERGE });
-    assert.equal((await patch(stored, { failurePolicy: "Ignore" })).status, 200);
-    assert.equal((await patch(bound, { matchResources: { resourceRules: [RULE] } })).status, 200);
-    assertDenied(await patch(stored, { paramKind: MAP }), "spec.paramKind", /kind=ConfigMap/);
-    assertDenied(await patch(bound, { paramRef: { name: "two" } }), "spec.paramRef", /"get"/);
-    assertDenied(await patch(bound, { policyName: "map" }), "spec.paramRef", /"get"/);
-    assert.equal((await patch(bound, { paramRef: null })).status, 200);
-    assert.equal((await patch(stored, { paramKind: null })).status, 200);
-  });
+  apiTest(
+    `${kind} policy and binding: another paramKind and any other binding are checked again`,
+    async (api) => {
+      await setUp(api);
+      const made = await api.ask("POST", bindings, binding("secret", { name: "one" }));
+      const [stored, bound] = [`${policies}/secret`, `${bindings}/${made.json.metadata.name}`];
+      const patch = (path: string, spec: object) =>
+        api.ask("PATCH", path, { spec }, { user: AUTHOR, headers: MERGE });
+      assert.equal((await patch(stored, { failurePolicy: "Ignore" })).status, 200);
+      const labelled = { metadata: { labels: { a: "b" } } };
+      assert.equal(
+        (await api.ask("PATCH", bound, labelled, { user: AUTHOR, headers: MERGE })).status,
+        200,
+      );
+      assertDenied(
+        await patch(bound, { matchResources: { resourceRules: [RULE] } }),
+        "spec.paramRef",
+        /"get"/,
+      );
+      assertDenied(await patch(stored, { paramKind: MAP }), "spec.paramKind", /kind=ConfigMap/);
+      assertDenied(await patch(bound, { paramRef: { name: "two" } }), "spec.paramRef", /"get"/);
+      assertDenied(await patch(bound, { policyName: "map" }), "spec.paramRef", /"get"/);
+      assert.equal((await patch(bound, { paramRef: null })).status, 200);
+      assert.equal((await patch(stored, { paramKind: null })).status, 200);
+    },
+  );
 }
