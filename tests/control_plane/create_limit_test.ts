@@ -131,10 +131,10 @@ for (const resource of [replicaSets, statefulSets]) {
     const more = resource === statefulSets && { podManagementPolicy: "Parallel" };
     await create(resource, "w", { ...workload(30, UNSCHEDULED), ...more });
     await pass(6);
-    const [first, ...others] = await all(pods);
+    const others = (await all(pods)).slice(1);
     const old = new Set(others.map(({ metadata }) => metadata.uid));
     await reject(tools, 10, ({ metadata }) => !old.has(metadata.uid));
-    assert(await isSlowed(tools), first.metadata.name);
+    assert(await isSlowed(tools));
     for (const { metadata } of others) await patch(pods, metadata.name!, FAILED, "status");
     await pass(0.1);
     assert((await all(pods)).filter(isActive).length >= others.length);
