@@ -149,7 +149,11 @@ class RevisionWalk implements EntryWalk {
   }
 
   isReady(): boolean {
-    return this.#kv.history.isReady(this.#version);
+    const { history } = this.#kv;
+    if (history.isReady(this.#version)) return true;
+    const [base, recent] = [this.#base.fork(), this.#recent.fork()];
+    history.readAhead(() => base.next() || recent.next());
+    return false;
   }
 
   get value(): Uint8Array {
@@ -178,6 +182,12 @@ class RunMerge {
       this.#heap.push(run);
       this.#up(run);
     }
+  }
+
+  /** @returns a merge that continues from the same place */
+  fork(): RunMerge {
+    const rest = this.#runs.map((run, i) => run.subarray(this.#positions[i]));
+    return new RunMerge(rest, this.#compare);
   }
 
   /** @returns the next version, 0 at the end */

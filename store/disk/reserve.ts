@@ -11,6 +11,10 @@ import { isDiskFull } from "./disk_full.ts";
 /** Together they hold the batch that finds the disk full, of about 4 MiB at most, and the deletes. */
 const FILES = 8;
 const FILE_BYTES = 1024 * 1024;
+/** The free space that must remain after a refill, in files. */
+const MARGIN_FILES = FILES / 2;
+/** While the reported free space is too small, a refill is tried this often nevertheless. */
+const TRIAL_MILLIS = 10_000;
 /** The limit of `getRandomValues`. */
 const RANDOM_BYTES = 65_536;
 
@@ -21,6 +25,7 @@ export class Reserve {
   /** Paths. */
   readonly #held: string[] = [];
   readonly #missing: string[] = [];
+  #trialAt: number | null = null;
 
   /** @returns null if the file system overwrites in place */
   static open(disk: Disk, directory: string, segmentBytes: number): Reserve | null {
@@ -56,10 +61,10 @@ export class Reserve {
   }
 
   /** Creates the missing files, if that leaves space for the log. @returns whether all exist */
-  refill(): boolean {
+  refill(nowMillis: number): boolean {
     if (this.#missing.length === 0) return true;
-    const neededBytes = (this.#missing.length + FILES / 2) * this.#fileBytes;
-    if (this.#disk.freeBytes(this.#directory) < neededBytes) return false;
+    if (!this.#hasRoom(this.#missing.length + MARGIN_FILES, nowMillis)) return false;
+    this.#trialAt = null;
     try {
       while (this.#missing.length > 0) {
         this.#create(this.#missing[0]);
@@ -88,7 +93,22 @@ export class Reserve {
     }
   }
 
-  #create(path: string): void {
+  /** Root can write more than the reported space, so a trial decides from time to time. */
+  #hasRoom(files: number, nowMillis: number): boolean {
+    if (this.#disk.freeBytes(this.#directory) >= files * this.#fileBytes) return true;
+    if (nowMillis < (this.#trialAt ??= nowMillis + TRIAL_MILLIS)) return false;
+    this.#trialAt = null;
+    try {
+      this.#create(this.#missing[0], files);
+      this.#disk.remove(this.#missing[0]);
+      return true;
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+      return false;
+    }
+  }
+
+  #create(path: string, files = 1): void {
     // These file systems can compress and deduplicate. The bytes are never read.
     const bytes = new Uint8Array(this.#fileBytes);
     for (let at = 0; at < bytes.length; at += RANDOM_BYTES) {
@@ -97,7 +117,7 @@ export class Reserve {
     const file = this.#disk.open(path, { create: true });
     try {
       file.truncate(0);
-      file.writeAt(0, bytes);
+      for (let i = 0; i < files; i++) file.writeAt(i * bytes.length, bytes);
     } catch (error) {
       this.#disk.remove(path);
       throw error;

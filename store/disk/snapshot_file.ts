@@ -3,7 +3,7 @@
  * final name only when complete. Chunks are opaque, and only one is in memory at a time. Layout:
  * frames of `record.ts`; frame 0 is the head, an empty frame is the end.
  */
-import type { Disk, DiskFile } from "../interfaces.ts";
+import type { Disk, DiskFile, Timer } from "../interfaces.ts";
 import { crc32c } from "../crc32c.ts";
 import { isStorageVersion } from "../mvcc/storage_version.ts";
 import {
@@ -95,8 +95,13 @@ export class SnapshotWriter {
     this.#directory = directory;
     this.#marker = head;
     this.#file = disk.open(`${directory}/${snapshotName(head)}.tmp`, { create: true });
-    this.#file.truncate(0);
-    this.write(encodeHead(head));
+    try {
+      this.#file.truncate(0);
+      this.write(encodeHead(head));
+    } catch (error) {
+      this.#file.close();
+      throw error;
+    }
   }
 
   /** The offset that the next chunk will have. */
@@ -142,12 +147,15 @@ export class SnapshotWriter {
 
   /**
    * Makes the snapshot durable under its final name.
-   * Errors: rejects when a write or sync fails; call `discard` then.
+   * Errors: rejects when a write or sync fails; the file is closed then too.
    */
   async finish(): Promise<void> {
-    this.write(new Uint8Array(0));
-    await this.#file.sync("large");
-    this.#file.close();
+    try {
+      this.write(new Uint8Array(0));
+      await this.#file.sync("large");
+    } finally {
+      this.#file.close();
+    }
     const path = `${this.#directory}/${snapshotName(this.#marker)}`;
     this.#disk.rename(`${path}.tmp`, path);
     await this.#disk.syncDirectory(this.#directory);
@@ -261,6 +269,30 @@ export function openSnapshotFile(
     return { kind: "damaged", path, detail: `the file has index ${head.index}` };
   }
   return { kind: "opened", head, reader };
+}
+
+/**
+ * Reads a whole file, one chunk per turn.
+ * @returns null if it is intact
+ * Errors: rejects with Deno's error when the file is missing or can't be read.
+ */
+export async function findSnapshotDamage(
+  { disk, timer }: { readonly disk: Disk; readonly timer: Timer },
+  path: string,
+  marker: SnapshotMarker,
+): Promise<string | null> {
+  const opened = openSnapshotFile(disk, path, marker);
+  if (opened.kind === "damaged") return opened.detail;
+  try {
+    while (true) {
+      const read = opened.reader.next();
+      if (read.kind === "end") return null;
+      if (read.kind === "damaged") return `offset ${read.offset}: ${read.detail}`;
+      await new Promise<void>((resolve) => timer.soon(resolve));
+    }
+  } finally {
+    opened.reader.close();
+  }
 }
 
 function encodeHead(head: SnapshotHead): Uint8Array {

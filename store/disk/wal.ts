@@ -50,7 +50,7 @@ export interface WalOptions {
   readonly segmentBytes: number;
   /** @returns an unpredictable unsigned 32-bit integer */
   readonly newSalt: () => number;
-  /** Clock for `Wal.syncs`, milliseconds; without one every sync takes no time. */
+  /** Clock for `Wal.syncs` and the reserve, milliseconds; without one every sync takes no time. */
   readonly now?: () => number;
   /** Receives the place of each entry. */
   readonly files?: ValueFiles;
@@ -389,7 +389,7 @@ export class Wal {
     const limit = this.#options.segmentBytes;
     const wanted = Math.min(limit, position + ZEROS_AHEAD_BYTES);
     const reserve = this.#reserve;
-    if (reserve !== null) this.#spaceLow = !reserve.refill();
+    if (reserve !== null) this.#spaceLow = !reserve.refill(this.#options.now?.() ?? 0);
     // Without a reserve, new zeros show that there is space again.
     if (this.#allocated >= wanted && (!this.#spaceLow || reserve !== null)) return;
     const piece = this.#spaceLow ? ALLOCATE_BYTES : Math.min(pieceBytes, ALLOCATE_BYTES);

@@ -30,6 +30,7 @@ import { decodeObject, encodeObject, type PeerRequest, type PeerResponse } from 
 import { type Done, encodeAlone, Proposals } from "./proposals.ts";
 import { confChangeRefusal, forwardedProposal, raftConfigOf } from "./raft_inputs.ts";
 import { type ReadDone, Reads } from "./reads.ts";
+import { SnapshotSupply } from "./snapshot_supply.ts";
 import { Snapshotter } from "./snapshotter.ts";
 import { ReadTask, type ValueReads } from "./value_reads.ts";
 
@@ -84,6 +85,7 @@ export class Member {
   readonly #proposals: Proposals;
   readonly #reads: Reads;
   readonly #snapshotter: Snapshotter;
+  readonly #supply: SnapshotSupply;
   readonly #snapshotTask = new ReadTask();
   readonly #catchUpTask = new ReadTask();
   readonly #tickers: (() => void)[] = [];
@@ -132,6 +134,13 @@ export class Member {
     });
     this.#snapshotter.count(started.replayed?.entries ?? 0, started.replayed?.bytes ?? 0);
     this.#raft = createRaft(raftConfigOf(config, this.id, random), started.initial);
+    this.#supply = new SnapshotSupply({
+      ...parts,
+      directory: started.snapshotDirectory,
+      raft: this.#raft,
+      snapshotter: this.#snapshotter,
+      isResponsive: (id) => this.activeSince(id) !== null,
+    });
     this.#applier = new Applier({
       raft: this.#raft,
       machine: parts.machine,
@@ -328,6 +337,7 @@ export class Member {
         this.#raft.reportUnreachable(id);
       },
       snapshotSent: (id, ok) => {
+        if (!ok && this.#failure === null) this.#supply.transferFailed(id);
         this.#raft.reportSnapshot(id, ok);
         this.#wake();
       },
@@ -410,7 +420,7 @@ export class Member {
       this.#log("warn", "failed to record the end of the log", { reason: reasonOf(error) });
     }
     wal.close();
-    await this.values.close();
+    await Promise.all([this.values.close(), this.#supply.close()]);
   }
 
   #wake(): void {
@@ -451,6 +461,7 @@ export class Member {
       this.#writer.probeSpace();
       this.#reportSpace();
       this.#parts.files.sweep();
+      this.#supply.tick();
       for (const ticker of this.#tickers) ticker();
     } catch (error) {
       this.fail(error);
@@ -544,9 +555,9 @@ export class Member {
     if (messages.length === 0 || this.#peers === null) return;
     const plain: Message[] = [];
     for (const message of messages) {
-      if (message.type === "snapshot") {
-        this.#peers.sendSnapshot(message);
-      } else plain.push(message);
+      if (message.type !== "snapshot") plain.push(message);
+      else if (this.#supply.canSend(message.snapshot!)) this.#peers.sendSnapshot(message);
+      else this.#raft.reportSnapshot(message.to, false);
     }
     if (plain.length > 0) this.#peers.send(plain);
   }
@@ -591,7 +602,7 @@ export class Member {
     // A snapshot would slow the replay of the log at a start, and hold back its compactions.
     const isReplayed = this.#applier.index >= this.#parts.started.initial.hardState.commit;
     const canStart = isReplayed && !this.#applier.isInstalling;
-    const isWanted = this.#raft.wantsSnapshot || this.#replacesFiles();
+    const isWanted = this.#supply.isWanted(this.applied) || this.#replacesFiles();
     // A snapshot pauses a compaction, and would copy the values that it is about to free.
     const waits = this.#compacting && !isWanted;
     const sizes = machine.storedSizes();
@@ -626,7 +637,7 @@ export class Member {
 
   /** @returns whether the next slice can follow */
   #stepSnapshot(): boolean {
-    this.#snapshotter.step(this.isWriting, this.#raft.wantsSnapshot)?.then((marker) => {
+    this.#snapshotter.step(this.isWriting, this.#supply.isAwaited)?.then((marker) => {
       if (marker !== null) this.#writer.mark(marker, this.#snapshotVersion);
       this.scheduleWork();
     }, (error) => this.fail(error));

@@ -24,6 +24,7 @@ import {
   type LogGrowth,
   type SnapshotPolicy,
 } from "./plan_snapshot.ts";
+import { type FailedSnapshot, isRetryDue, noteFailure } from "./snapshot_retry.ts";
 
 /** Size of one slice; a quarter of this while writes are pending. */
 const SLICE_BYTES = 256 * 1024;
@@ -42,8 +43,6 @@ const FLUSH_BYTES = 4 * 1024 * 1024;
 const GENTLE = { flushBytes: 512 * 1024, restFactor: 2, maxRestMillis: 50 } as const;
 /** Clients count as writing for this long after an entry. */
 const WRITING_MILLIS = 100;
-/** Time between attempts on a full disk; each attempt costs a copy of small tables. */
-const FULL_DISK_REST_MILLIS = 1_000;
 
 const SPACE_POLL_MILLIS = 1_000;
 
@@ -70,7 +69,6 @@ export class Snapshotter {
   #uncheckedBytes = 0;
   /** Lets a nearly empty store clean a full disk; null until there is a segment to remove. */
   #reserve: Reserve | null = null;
-  #isShortageLogged = false;
   /** Removals run one after the other, so that a crash leaves no gap between segments. */
   #removal: Promise<void> = Promise.resolve();
   #lastBytes = 0;
@@ -81,8 +79,10 @@ export class Snapshotter {
   #discarded = false;
   /** A finished snapshot that the log does not reference yet. */
   #adopting: SnapshotMeta | null = null;
-  /** The disk was full; nothing is started before this moment of the timer. */
-  #restsUntil = 0;
+  /** Set if the last attempt found the disk full. */
+  #failed: FailedSnapshot | null = null;
+  /** The estimated size of the snapshot that was last due. */
+  #dueBytes = 0;
   /** When the running snapshot last saw an applied entry, and when its unflushed part began. */
   #entryMillis = -Infinity;
   #partMillis = 0;
@@ -112,6 +112,7 @@ export class Snapshotter {
 
   /** The state machine was loaded from this snapshot. */
   installed(marker: SnapshotMarker): void {
+    this.#failed = null;
     this.#growth = { entries: 0, bytes: 0, rebuiltBytes: 0 };
     const file = this.#disk.open(`${this.#directory}/${snapshotName(marker)}`, { create: false });
     this.#lastBytes = file.size();
@@ -126,6 +127,11 @@ export class Snapshotter {
   /** True if a slice is ready to be written. */
   get isRunning(): boolean {
     return this.#running !== null && !this.#syncing;
+  }
+
+  /** True if the last attempt found the disk full, and no other is under way. */
+  get lacksSpace(): boolean {
+    return this.#failed !== null && this.pendingIndex === null;
   }
 
   /** Index of a snapshot that was started and can't be sent to a member yet. */
@@ -143,13 +149,16 @@ export class Snapshotter {
   }
 
   /**
-   * True if a snapshot should start. One that does not fit would only take the log's space.
+   * True if a snapshot should start. Only an attempt shows whether it fits.
    * @param isWanted a follower needs one, so it is written regardless of cost
    */
   isDue(isWanted: boolean, sizes: StoredSizes): boolean {
-    if (this.pendingIndex !== null || this.#timer.now() < this.#restsUntil) return false;
-    if (isWanted) return true;
-    return this.#freeBytes >= sizes.snapshotBytes && this.#isUseful(sizes);
+    if (this.pendingIndex !== null || !(isWanted || this.#isUseful(sizes))) return false;
+    const room = {
+      freeBytes: this.#freeBytes,
+      snapshotBytes: this.#dueBytes = sizes.snapshotBytes,
+    };
+    return this.#failed === null || isRetryDue(this.#failed, room, this.#timer.now());
   }
 
   #isUseful(sizes: StoredSizes): boolean {
@@ -159,8 +168,8 @@ export class Snapshotter {
   }
 
   /**
-   * Reads the free space from time to time. If it is short, removes the older snapshot and its log,
-   * and then the reserve, if that makes a snapshot fit.
+   * Reads the free space from time to time. If it is short, removes the older snapshot and its log.
+   * After a failed attempt it also removes the reserve, if that makes a snapshot fit.
    * @returns that removal
    */
   checkSpace(sizes: StoredSizes, wal: Wal): Promise<void> | null {
@@ -175,27 +184,17 @@ export class Snapshotter {
     if (this.#lastBytes + this.#growth.bytes >= segmentBytes) {
       this.#reserve ??= new Reserve(this.#disk, directory, segmentBytes);
     }
-    const [reserve, isUseful] = [this.#reserve, this.#isUseful(sizes)];
-    if (!isUseful) reserve?.refill();
-    // The size is an estimate, and the log's zeros take a part of the freed space.
-    const isClose = reserve !== null &&
-      Math.abs(freeBytes - sizes.snapshotBytes) < reserve.bytes / 2;
-    if (!isSpaceShort(freeBytes, sizes, this.#policy)) this.#isShortageLogged = false;
-    else if (this.#kept.length > 1) {
+    const [reserve, failed] = [this.#reserve, this.#failed];
+    if (!this.#isUseful(sizes)) reserve?.refill(this.#timer.now());
+    const retry = () => void (this.#failed = null);
+    const isShort = failed !== null || isSpaceShort(freeBytes, sizes, this.#policy);
+    if (isShort && this.#kept.length > 1) {
       this.#kept.length = 1;
-      return this.#removeUnkept(wal);
-    } else if (isUseful && isClose) {
-      return reserve.spendAll().then(() => void (this.#spaceCheckAt = 0));
-    } else if (freeBytes < sizes.snapshotBytes && !this.#isShortageLogged) {
-      this.#isShortageLogged = true;
-      this.#log("warn", "no disk space for a snapshot, so the log can't be shortened", {
-        directory,
-        freeBytes,
-        neededBytes: sizes.snapshotBytes,
-        advice: "free that much space on this disk, or enlarge it",
-      });
+      return this.#removeUnkept(wal).then(retry);
     }
-    return null;
+    // The size is an estimate, and the log's zeros take a part of the freed space.
+    if (failed === null || !reserve?.bytes || failed.missingBytes >= reserve.bytes / 2) return null;
+    return reserve.spendAll().then(retry);
   }
 
   /** @returns Infinity if the file system does not report it; a write then shows a full disk */
@@ -332,6 +331,7 @@ export class Snapshotter {
     } catch (error) {
       this.#files?.dropSnapshot(place);
       this.#discarded = false;
+      if (isDiskFull(error)) await this.#disk.removeLarge(`${path}.tmp`);
       this.#giveUp(error, running);
       return null;
     } finally {
@@ -346,14 +346,22 @@ export class Snapshotter {
     const { index, term, conf } = running.head;
     this.#adopting = { index, term, conf };
     this.#lastBytes = running.writer.bytes;
+    this.#failed = null;
     this.#log("info", "snapshot written", { index, term, bytes: running.writer.bytes });
     return { index, term };
   }
 
-  #giveUp(error: unknown, { covered }: Partial<Running> = {}): void {
+  #giveUp(error: unknown, { covered, writer }: Partial<Running> = {}): void {
     if (!isDiskFull(error)) throw error;
     if (covered !== undefined) this.count(covered.entries, covered.bytes, covered.rebuiltBytes);
-    this.#restsUntil = this.#timer.now() + FULL_DISK_REST_MILLIS;
-    this.#log("warn", "no disk space for a snapshot, trying again later", {});
+    const room = { freeBytes: this.#freeBytes, snapshotBytes: this.#dueBytes };
+    const attempt = { room, atMillis: this.#timer.now(), writtenBytes: writer?.bytes ?? 0 };
+    this.#failed = noteFailure(this.#failed, attempt);
+    this.#log("warn", "no disk space for a snapshot, so the log can't be shortened", {
+      directory: this.#directory,
+      freeBytes: room.freeBytes,
+      neededBytes: room.snapshotBytes,
+      advice: "free that much space on this disk, or enlarge it",
+    });
   }
 }

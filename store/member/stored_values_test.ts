@@ -9,6 +9,8 @@ import { until } from "../../tests/until.ts";
 const snapshotsOf = ({ disk }: ValueMember) =>
   disk.paths().filter((path) => path.endsWith(".snap"));
 
+const reportingNoSpace = (disk: FakeDisk) => Object.assign(disk, { freeBytes: () => 0 });
+
 for (const memoryLimitBytes of [0, 1_000_000, Infinity]) {
   Deno.test(`every version reads as written across snapshots, compactions and power losses, with a memory limit of ${memoryLimitBytes}`, async () => {
     const options = { snapshotCount: 25, snapshotLogBytes: 60_000, memoryLimitBytes };
@@ -102,14 +104,15 @@ Deno.test("steady updates continue on a disk with room for 3.5 times the data", 
   assert.deepEqual(member.messages.filter((message) => /disk/.test(message)), []);
 });
 
-Deno.test("a snapshot that does not fit is not begun; after deletions it frees the disk", async () => {
+Deno.test("a snapshot that does not fit is rarely tried; after deletions it frees the disk", async () => {
   await using member = await openValueMember(undefined, { memoryLimitBytes: 0 });
   const { disk, messages, store, timer } = member;
   for (let i = 0; i < 2 * PODS; i++) await member.write(i % PODS, 15_000);
   disk.capacityBytes = disk.usedBytes + 90_000;
   await store.compact(store.revision);
-  const { writtenBytes } = disk;
   await timer.advance(3_000);
+  const { writtenBytes } = disk;
+  await timer.advance(50_000);
   assert.equal(disk.writtenBytes, writtenBytes);
   assert.deepEqual(messages.filter((message) => /disk/.test(message)), [
     "no disk space for a snapshot, so the log can't be shortened",
@@ -142,4 +145,37 @@ Deno.test("a store that has filled its disk to the last byte recovers after its 
     assert(disk.freeBytes() >= 400_000, `${disk.freeBytes()}`);
     await member.store.close();
   }
+});
+
+Deno.test("a store cleans its files although the disk reports no free space, as it does to root", async () => {
+  const disk = new FakeDisk();
+  disk.capacityBytes = 1_000_000;
+  await using member = await openValueMember(reportingNoSpace(disk), { memoryLimitBytes: 0 });
+  for (let i = 0; i < 200; i++) {
+    assert.equal((await member.write(i % 4, 15_000)).kind, "txn");
+    await member.store.compact(member.store.revision);
+    await member.timer.advance(200);
+  }
+  assert(disk.paths().includes("/d/snapshots/reserve-7"));
+  assert.deepEqual(member.messages.filter((message) => /disk/.test(message)), []);
+});
+
+Deno.test("a disk that copies on write accepts data although it reports no free space", async () => {
+  const disk = Object.assign(reportingNoSpace(new FakeDisk()), { isCopying: true });
+  await using member = await openValueMember(disk);
+  await member.timer.advance(11_000);
+  assert.equal((await member.write(0)).kind, "txn");
+});
+
+Deno.test("a snapshot is tried again if the reported space does not show that some was freed", async () => {
+  const disk = reportingNoSpace(new FakeDisk());
+  await using member = await openValueMember(disk, { memoryLimitBytes: 0 });
+  for (let i = 0; i < 2 * PODS; i++) await member.write(i % PODS, 15_000);
+  disk.capacityBytes = disk.usedBytes + 90_000;
+  await member.store.compact(member.store.revision);
+  await member.timer.advance(3_000);
+  disk.capacityBytes = Infinity;
+  assert(!member.messages.includes("snapshot written"));
+  await member.timer.advance(60_000);
+  await until(() => member.messages.includes("snapshot written"));
 });

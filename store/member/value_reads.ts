@@ -18,6 +18,8 @@ const MAX_BACKGROUND_READS = 8;
 /** Values that a step still lacks after these rounds were written meanwhile, so they are cached. */
 const MAX_ROUNDS = 3;
 const PRELOAD_BYTES = 1024 * 1024;
+/** A reader that can pause at any value loads this much in one wait. */
+const READ_AHEAD_BYTES = 1024 * 1024;
 const STOPPED = { kind: "stopped" } as const;
 
 interface Wanted {
@@ -33,6 +35,10 @@ export class ReadTask {
   loaded: Map<number, Uint8Array | null> | null = null;
   wanted: Map<number, Wanted> | null = null;
   rounds = 0;
+  /** Of the values that are read ahead in one wait. */
+  aheadBytes = 0;
+  /** True if the current step took one of those, so the next may need the others. */
+  keepsLoaded = false;
 
   /** @param isRepeatable true if the result of a step that lacked a value is dropped */
   constructor(readonly isRepeatable: boolean = false) {}
@@ -72,11 +78,12 @@ export class ValueReads implements ValueSource {
   run<T>(task: ReadTask, step: () => T): T {
     const outer = this.#task;
     this.#task = task;
+    task.keepsLoaded = false;
     try {
       const result = step();
       if (task.wanted !== null) task.loading = this.#load(task, task.wanted);
       else {
-        task.loaded = null;
+        if (!task.keepsLoaded) task.loaded = null;
         task.rounds = 0;
       }
       return result;
@@ -126,11 +133,20 @@ export class ValueReads implements ValueSource {
 
   isReady(place: number, checksum: number, length: number): boolean {
     const task = this.#task;
-    if (task === null || !this.isSlow || task.loaded?.has(place)) return true;
+    if (task === null) return true;
+    if (task.loaded?.has(place)) return task.keepsLoaded = true;
+    if (!this.isSlow) return true;
     // This reader has passed the earlier values.
     task.loaded = null;
     task.rounds = 0;
+    task.aheadBytes = length;
     return !this.#defers(task, place, checksum, length);
+  }
+
+  readAhead(place: number, checksum: number, length: number): boolean {
+    const task = this.#task;
+    return task !== null && (task.aheadBytes += length) <= READ_AHEAD_BYTES &&
+      this.#defers(task, place, checksum, length);
   }
 
   preload(place: number, checksum: number, length: number): boolean {

@@ -8,6 +8,8 @@ import {
   type ValueMember,
 } from "../../tests/support/value_member.ts";
 import { until } from "../../tests/until.ts";
+import { ProtoWriter } from "../base/protobuf.ts";
+import type { RangeRequest } from "../mvcc/types.ts";
 
 async function filled(): Promise<ValueMember> {
   const member = await openValueMember();
@@ -98,3 +100,38 @@ Deno.test("the error for a deleted segment advises putting it back", async () =>
     /0001.wal .* missing; put it back/,
   );
 });
+
+/** Reads pods in slices, as RangeStream does. */
+async function stream({ api }: ValueMember, request: RangeRequest): Promise<unknown> {
+  const cursor = await api.openRange(request, null);
+  assert(!("kind" in cursor));
+  const [slices, writer] = [api.slices(), new ProtoWriter()];
+  for (; !cursor.done; await slices.next()) slices.run(() => cursor.encodeInto(writer, 15));
+  cursor.close();
+  return writer.finish();
+}
+
+const LONG_READS: Record<string, (member: ValueMember) => Promise<unknown>> = {
+  "a list": (member) => stream(member, ALL_PODS),
+  "a sorted list": (member) => stream(member, { ...ALL_PODS, sortOrder: "descend" }),
+  "a hash": READERS["a hash"],
+  "a backup": READERS["a backup"],
+  "a snapshot": async ({ messages, store }) => {
+    await store.compact(2);
+    await until(() => messages.includes("snapshot written"));
+  },
+};
+
+for (const [name, read] of Object.entries(LONG_READS)) {
+  Deno.test(`${name} reads ahead while reads are slow, instead of a turn for each value`, async () => {
+    const measure = async (millis: number) => {
+      await using member = await openValueMember(undefined, { snapshotCount: 3 });
+      await member.writeAll();
+      Object.assign(member.reads, { millis, turns: 0 });
+      return { result: await read(member), turns: member.reads.turns };
+    };
+    const [quick, slow] = [await measure(0), await measure(10)];
+    assert.deepEqual(slow.result, quick.result);
+    assert(slow.turns <= quick.turns + 5, `${slow.turns} turns instead of ${quick.turns}`);
+  });
+}

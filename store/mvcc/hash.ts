@@ -44,7 +44,10 @@ class KvHash implements HashReader {
     let left = budgetRecords;
     while (left > 0) {
       if (this.#version !== 0) {
-        if (!kv.history.isReady(this.#version)) break;
+        if (!kv.history.isReady(this.#version)) {
+          this.#readAhead(cursor, end);
+          break;
+        }
         this.#addVersion(this.#version);
         left--;
         continue;
@@ -59,6 +62,17 @@ class KvHash implements HashReader {
     }
     if (last >= 0) this.#after = kv.keys.bytesOf(last);
     return undefined;
+  }
+
+  #readAhead(cursor: OrderCursor, end: OrderCursor): void {
+    const { history, keys, order, versions } = this.#kv;
+    let version = this.#version;
+    history.readAhead(() => {
+      const isLast = version === 0 || versions.revisionOf(version) <= this.#compactRevision;
+      if (!isLast) return version = versions.previousOf(version);
+      const id = order.next(cursor, end);
+      return version = id < 0 ? 0 : versions.at(keys.newest(id), this.#revision);
+    });
   }
 
   /** A key's versions are added newest first, down to the one that compaction keeps. */

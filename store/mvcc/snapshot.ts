@@ -129,7 +129,8 @@ class StateReader implements SnapshotViewer {
     if (successor === 0 || versions.revisionOf(successor) > this.revision) {
       if (!history.isReady(version)) {
         this.#waiting = version;
-        return;
+        const ahead = this.#walk.fork();
+        return history.readAhead(() => ahead.next());
       }
       const record = history.recordOf(version, this.#memory);
       this.#encoder.record(record, sub, flags);

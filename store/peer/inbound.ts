@@ -161,7 +161,13 @@ export class Inbound {
       problem = String(error);
     }
     if (problem === null) this.#parts.host.receive([incoming.message]);
-    else this.#parts.log("warn", "a received snapshot is damaged", { problem });
+    else {
+      this.#parts.log("warn", "a received snapshot is damaged", {
+        from: incoming.message.from.toString(16),
+        problem,
+        advice: "if this repeats, check the disks of both members, or restart the sender",
+      });
+    }
     if (this.#socket.destroyed) return;
     this.#socket.write(encodeFrame(FRAME.snapshotDone, Uint8Array.of(problem === null ? 1 : 0)));
   }

@@ -28,6 +28,7 @@ const MAX_BACKOFF_MILLIS = 2_000;
 const CALL_TIMEOUT_MILLIS = 5_000;
 /** A transfer that makes no progress for this long has failed. */
 const SNAPSHOT_STALL_MILLIS = 30_000;
+const UNREADABLE = "failed to read the snapshot for a follower";
 
 export interface OutboundParts {
   readonly id: bigint;
@@ -118,7 +119,7 @@ export class Outbound {
       this.#watchTransfer(this.#transfer);
       if (this.#connected) this.#beginTransfer();
     } catch (error) {
-      log("error", "failed to read the snapshot for a follower", { detail: String(error) });
+      log("error", UNREADABLE, { detail: String(error) });
       timer.soon(() => host.snapshotSent(id, false));
     }
   }
@@ -207,7 +208,13 @@ export class Outbound {
     const transfer = this.#transfer;
     const socket = this.#socket;
     if (transfer === null || socket === null || !this.#connected) return;
-    const chunk = transfer.file.next();
+    let chunk: ReturnType<OutgoingSnapshot["next"]>;
+    try {
+      chunk = transfer.file.next();
+    } catch (error) {
+      this.#parts.log("error", UNREADABLE, { detail: String(error) });
+      return this.#endTransfer(false);
+    }
     transfer.stallAt = this.#parts.timer.now() + SNAPSHOT_STALL_MILLIS;
     if (chunk === null) {
       socket.write(encodeFrame(FRAME.snapshotEnd));

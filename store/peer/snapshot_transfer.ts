@@ -2,7 +2,7 @@
  * Sender and receiver of a snapshot transfer from the leader to a follower. A transfer resumes
  * after a broken connection, and the file is verified before use.
  */
-import { openSnapshotFile, snapshotName } from "../disk/snapshot_file.ts";
+import { findSnapshotDamage, snapshotName } from "../disk/snapshot_file.ts";
 import type { Disk, DiskFile, Timer } from "../interfaces.ts";
 import type { SnapshotMeta } from "../raft/types.ts";
 
@@ -112,7 +112,7 @@ export class IncomingSnapshot {
     await this.#file.sync("large");
     this.#file.close();
     const problem = this.#received === this.#size
-      ? await this.#verify(timer)
+      ? await findSnapshotDamage({ disk: this.#disk, timer }, path, this.meta)
       : `${this.#received} of ${this.#size} bytes arrived`;
     if (problem !== null) {
       this.#disk.remove(path);
@@ -126,20 +126,5 @@ export class IncomingSnapshot {
   /** The connection broke; the received part is kept for the next attempt. */
   suspend(): void {
     this.#file.close();
-  }
-
-  async #verify(timer: Timer): Promise<string | null> {
-    const opened = openSnapshotFile(this.#disk, this.#file.path, this.meta);
-    if (opened.kind === "damaged") return opened.detail;
-    try {
-      while (true) {
-        const read = opened.reader.next();
-        if (read.kind === "end") return null;
-        if (read.kind === "damaged") return `offset ${read.offset}: ${read.detail}`;
-        await new Promise<void>((resolve) => timer.soon(resolve));
-      }
-    } finally {
-      opened.reader.close();
-    }
   }
 }

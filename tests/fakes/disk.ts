@@ -173,7 +173,7 @@ export class FakeDisk implements Disk {
 
   #file(path: string, inode: Inode): DiskFile {
     const reserve = (bytes: number) => {
-      if (bytes > 0 && bytes > this.freeBytes()) throw new FakeDiskFull();
+      if (bytes > 0 && bytes > this.capacityBytes - this.usedBytes) throw new FakeDiskFull();
     };
     const grow = (length: number) => {
       if (length <= inode.size) return;
@@ -201,7 +201,7 @@ export class FakeDisk implements Disk {
         // A write into a hole is torn at the first sector without space.
         for (let sector = Math.floor(offset / SECTOR); sector * SECTOR < end; sector++) {
           if (!inode.holes.has(sector)) continue;
-          if (this.freeBytes() < SECTOR) {
+          if (this.capacityBytes - this.usedBytes < SECTOR) {
             inode.bytes.set(bytes.subarray(0, Math.max(0, sector * SECTOR - offset)), offset);
             throw new FakeDiskFull();
           }

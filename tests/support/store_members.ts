@@ -1,5 +1,6 @@
 /** Members of a store over loopback TCP, each on a fake disk. */
 import { denoDeps } from "../../store/deno_runtime.ts";
+import type { Log } from "../../store/interfaces.ts";
 import type { StoreOptions } from "../../store/member/config.ts";
 import { type OpenedMember, openMember } from "../../store/member/open.ts";
 import { COMMAND } from "../../store/mvcc/command.ts";
@@ -23,12 +24,18 @@ export function startMember(
   ports: readonly number[],
   disk: FakeDisk,
   more: Partial<StoreOptions> = {},
+  log?: Log,
 ): Promise<OpenedMember> {
-  return open({ ...optionsOf(NAMES[i], ports), ...more }, disk, i + 1);
+  return open({ ...optionsOf(NAMES[i], ports), ...more }, disk, i + 1, log);
 }
 
-export function open(options: StoreOptions, disk: FakeDisk, seed: number): Promise<OpenedMember> {
-  const own = { disk, timer: steadyTimer(), random: seededRandom(seed), log: () => {} };
+export function open(
+  options: StoreOptions,
+  disk: FakeDisk,
+  seed: number,
+  log: Log = () => {},
+): Promise<OpenedMember> {
+  const own = { disk, timer: steadyTimer(), random: seededRandom(seed), log };
   return openMember(options, { ...denoDeps(), ...own });
 }
 

@@ -19,11 +19,14 @@ export type ValueMember = Awaited<ReturnType<typeof openValueMember>>;
 
 export async function openValueMember(disk = new FakeDisk(), options: Partial<StoreOptions> = {}) {
   /** A read on the thread takes `millis` of the clock; `blockedMillis` is their sum. */
-  const reads = { millis: 0, fails: false, blockedMillis: 0, openFiles: 0 };
+  const reads = { millis: 0, fails: false, blockedMillis: 0, openFiles: 0, turns: 0 };
   const timer = new FakeTimer();
   const [now, open] = [timer.now.bind(timer), disk.open.bind(disk)];
   timer.now = () => now() + reads.blockedMillis;
-  timer.soon = (callback) => void setImmediate(callback);
+  timer.soon = (callback) => {
+    reads.turns++;
+    setImmediate(callback);
+  };
   disk.open = (path, flags: { create: boolean; readOnly?: boolean }) => {
     const file = open(path, flags);
     if (!flags.readOnly) return file;

@@ -11,6 +11,8 @@ export interface ValueSource {
   read(place: number, checksum: number, into: Uint8Array): void;
   /** For a step that can end before any value. @returns false if it must end before this one */
   isReady(place: number, checksum: number, length: number): boolean;
+  /** After `isReady` was false: loads a later value with it. @returns false if that is enough */
+  readAhead(place: number, checksum: number, length: number): boolean;
   /** For a step that can't be interrupted. @returns false if it must not begin yet */
   preload(place: number, checksum: number, length: number): boolean;
 }
@@ -86,6 +88,12 @@ export class FileValues {
     const length = this.lengthOf(version);
     return length === 0 ||
       this.source!.isReady(this.#placeOf(version), this.#get(version, CHECKSUM), length);
+  }
+
+  readAhead(version: number): boolean {
+    const length = this.lengthOf(version);
+    return length === 0 ||
+      this.source!.readAhead(this.#placeOf(version), this.#get(version, CHECKSUM), length);
   }
 
   preload(version: number): boolean {

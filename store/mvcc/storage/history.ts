@@ -24,6 +24,7 @@ import { type Allocate, LARGE_VALUE_BYTES, LargeRecords } from "./large_records.
 import { RecordFields, TAG_VALUE } from "./record.ts";
 import type { VersionTable } from "./version_table.ts";
 
+const READ_AHEAD_VERSIONS = 256;
 /** Distance between the `starts` of a segment: 16 KiB. */
 const START_UNITS = 4096;
 
@@ -133,6 +134,17 @@ export class History {
   /** @returns false if a reader in slices must end its slice before this version */
   isReady(version: number): boolean {
     return this.filed.isReady(this.#wholeFor(version));
+  }
+
+  /**
+   * Call it after `isReady` was false, so that the next values are loaded in the same wait.
+   * @param next returns the versions that the reader will need, or 0 for none
+   */
+  readAhead(next: () => number): void {
+    for (let i = 0; i < READ_AHEAD_VERSIONS; i++) {
+      const version = next();
+      if (version !== 0 && !this.filed.readAhead(this.#wholeFor(version))) return;
+    }
   }
 
   /** @returns false if work that reads these versions must not begin yet */
@@ -297,6 +309,13 @@ export class HistoryWalk {
     this.#index = index;
     this.#revision = revision;
     this.#unit = segments[index]?.starts.findLast((one) => one.revision < revision)?.unit ?? 0;
+  }
+
+  /** @returns a walk that continues from the same place */
+  fork(): HistoryWalk {
+    const walk = new HistoryWalk(this.#versions, this.#segments, this.#index, this.#revision);
+    walk.#unit = this.#unit;
+    return walk;
   }
 
   /** @returns the next live version, 0 at the end (call again after more was appended) */

@@ -114,7 +114,11 @@ class SelectedCursor extends PinnedCursor implements RangeCursor {
     const first = this.#at;
     const end = Math.min(this.#versions.length, first + budgetKeys);
     for (; this.#at < end && writer.length < fullBytes; this.#at++) {
-      if (this.waitsFor(this.#versions[this.#at], this.#keysOnly)) break;
+      if (this.waitsFor(this.#versions[this.#at], this.#keysOnly)) {
+        let ahead = this.#at;
+        this.kv.history.readAhead(() => this.#versions[++ahead] ?? 0);
+        break;
+      }
       this.write(writer, this.#versions[this.#at], this.#keysOnly);
     }
     return this.#at - first;
@@ -181,7 +185,17 @@ class WalkingCursor extends PinnedCursor implements RangeCursor {
       }
     }
     if (last >= 0) this.#after = kv.keys.bytesOf(last);
+    if (this.isWaiting) this.#readAhead(from, to);
     return this.#emitted - before;
+  }
+
+  #readAhead(from: OrderCursor, to: OrderCursor): void {
+    const { kv } = this;
+    let left = this.#limit - this.#emitted;
+    kv.history.readAhead(() => {
+      const id = --left > 0 ? kv.order.next(from, to) : -1;
+      return id < 0 ? 0 : kv.visible(id, this.#at);
+    });
   }
 
   #visit(writer: ProtoWriter, id: number): void {
