@@ -4,7 +4,7 @@
  */
 import { remainderOf } from "./crc32c_fold.ts";
 
-const POLYNOMIAL = 0x82f63b78;
+export const POLYNOMIAL = 0x82f63b78;
 
 /** Slicing-by-16 tables, one after the other: Int32Array[16 * 256]. */
 const TABLES = buildTables();

@@ -29,6 +29,7 @@ export {
 } from "./mvcc/storage/checked_delta.ts";
 export { firstRevisionAfter } from "./member/new_history.ts";
 export { resetCluster } from "./member/reset.ts";
+export type { Damage } from "./member/salvage.ts";
 export {
   checkDigest,
   DigestError,

@@ -60,7 +60,7 @@ export const COMMANDS: CommandList = {
     load: () => import("./member/remove.ts"),
   },
   "member reset": {
-    summary: "Continue with this server alone, after a permanent loss of quorum",
+    summary: "Continue with this server alone, after a loss of quorum or with damaged data",
     load: () => import("./member/reset.ts"),
   },
   apiserver: {

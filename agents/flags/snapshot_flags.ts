@@ -97,6 +97,12 @@ export const SAVE_FLAGS = {
 export const PLACE_FLAGS = { ...DATA_FLAGS, ...DIRECTORY_FLAGS } as const satisfies FlagTable;
 
 // deno-fmt-ignore
+export const RESET_FLAGS = {
+  ...PLACE_FLAGS,
+  "repair": [boolean, "false", "continue although the data is damaged, with the loss that is printed"],
+} as const satisfies FlagTable;
+
+// deno-fmt-ignore
 export const LIST_FLAGS = {
   ...PLACE_FLAGS,
   "all": [boolean, "false", "also snapshots of other clusters in --snapshot-dir"],

@@ -1,14 +1,58 @@
-/** Resets the member of a stopped server. */
-import { denoPorts, MemberError, resetCluster } from "../../store/mod.ts";
+/** Resets the member of a stopped server, and describes what damaged data would lose by that. */
+import { join } from "node:path";
+import { type Damage, denoPorts, MemberError, resetCluster } from "../../store/mod.ts";
 import { StartupError } from "../machine/startup_error.ts";
 
-/** Errors: rejects with StartupError. */
-export async function resetMember(dataDirectory: string): ReturnType<typeof resetCluster> {
+const LISTED_KEYS = 200;
+const RESTORE = "balsa snapshot restore --help";
+
+/** The newest snapshot of the cluster, or why there is none. */
+export type Backup = { readonly file: string; readonly revision: number } | string;
+
+/**
+ * @param dataDir of a cluster, or of a store on its own
+ * Errors: rejects with StartupError.
+ */
+export async function resetMember(
+  dataDir: string,
+  onDamage: (damage: Damage) => Promise<void>,
+): ReturnType<typeof resetCluster> {
+  const has = (name: string) => Deno.stat(join(dataDir, name)).then(() => true, () => false);
+  const dataDirectory = !await has("store") && await has("lock") ? dataDir : join(dataDir, "store");
   try {
-    return await resetCluster({ dataDirectory }, denoPorts());
+    return await resetCluster({ dataDirectory }, denoPorts(), onDamage);
   } catch (error) {
-    const isInUse = error instanceof MemberError && error.kind === "configuration";
-    const advice = isInUse ? "stop the server first" : "nothing was changed";
+    if (error instanceof StartupError) throw error;
+    const kind = error instanceof MemberError ? error.kind : null;
+    const advice = kind === "configuration"
+      ? "stop the server first"
+      : `nothing was changed${kind === "data" ? `: restore a snapshot (${RESTORE})` : ""}`;
     throw new StartupError((error as Error).message, advice);
   }
+}
+
+export function describeDamage(
+  { findings, keyCount, loss, revision }: Damage,
+  backup: Backup,
+): string {
+  const lines = ["the data is damaged:", ...findings.map((finding) => `  ${finding}`)];
+  const kept = `a repair keeps ${keyCount} keys, at revision ${revision}`;
+  if (loss === null) lines.push(`${kept}, and loses no write`);
+  else {
+    lines.push(`${kept}, and loses all later writes: any in the damaged part, which are unknown`);
+    const { keys, requests } = loss;
+    if (requests > 0) {
+      lines.push(`it also loses ${requests} requests after that part, with the keys:`);
+    }
+    for (const key of keys.slice(0, LISTED_KEYS)) {
+      lines.push(`  ${JSON.stringify(key).slice(1, -1)}`);
+    }
+    if (keys.length > LISTED_KEYS) lines.push(`  and ${keys.length - LISTED_KEYS} more`);
+  }
+  if (typeof backup === "string") return [...lines, backup].join("\n");
+  const verdict = backup.revision > revision
+    ? `is newer: restoring it loses less (${RESTORE})`
+    : "is not newer";
+  return [...lines, `the snapshot ${backup.file}, at revision ${backup.revision}, ${verdict}`]
+    .join("\n");
 }

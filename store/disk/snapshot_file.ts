@@ -305,7 +305,8 @@ function encodeHead(head: SnapshotHead): Uint8Array {
   return bytes;
 }
 
-function decodeHead(bytes: Uint8Array): SnapshotHead | string {
+/** @returns the problem if the payload is not a head */
+export function decodeHead(bytes: Uint8Array): SnapshotHead | string {
   if (bytes.length < HEAD_FIXED_BYTES) return "the head is cut short";
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const version = view.getUint32(0, true);

@@ -19,6 +19,7 @@ import {
 } from "./wal.ts";
 import {
   END_NOTE,
+  type LogEnd,
   readEndNote,
   readZerosNote,
   writeZerosNote,
@@ -101,8 +102,11 @@ export async function openWal(
     const detail = scan.damage ?? disagreement(scan, { isLast, replay, name }) ??
       (hasZeros && isCutOff(bytes, scan, zeros.segmentBytes) ? cutOff(directory) : null);
     if (detail !== null) return { kind: "damaged", path, offset: scan.position, detail };
-    const lost = isLast ? findLostEnd(disk, directory, scan) : null;
-    if (lost !== null) return lost;
+    const end = { segment: scan.head!.segment, position: scan.position };
+    const lost = isLast ? findLostEnd(disk, directory, end) : null;
+    if (lost !== null) {
+      return { kind: "damaged", path, offset: end.position, detail: `${lost}: copy it again` };
+    }
     if (apply) await replay.applyCommitted(apply, following < TAIL_SEGMENTS ? TAIL_BYTES : 0);
     replay.copyOutOf(bytes.buffer);
     if (isLast) return await resume({ disk, directory, options, closed, zeros }, scan, replay);
@@ -111,25 +115,20 @@ export async function openWal(
   throw new Error("openWal needs an existing log");
 }
 
-/** @returns the damage if other files show that the log continued after its last readable frame */
-function findLostEnd(disk: Disk, directory: string, scan: SegmentScan): WalOpened | null {
-  const { segment } = scan.head!;
+/** @returns the problem if other files show that the log continued after its last readable frame */
+export function findLostEnd(disk: Disk, directory: string, last: LogEnd): string | null {
+  const { position, segment } = last;
   const end = readEndNote(disk, directory) ?? { segment: 0, position: 0 };
   // A spare is created after the segment before it, also by releases that write no note.
-  const witnesses = draftsOf(disk, directory).filter((name) => name > draftName(segment + 1));
-  const isMissing = end.segment > segment || witnesses.length > 0;
-  const isShort = end.segment === segment && end.position > scan.position;
-  if (isShort || end.segment > segment) witnesses.push(END_NOTE);
-  if (witnesses.length === 0) return null;
-  const problem = isMissing
-    ? `the log continued in ${segmentName(segment + 1)}, which is missing: put it back`
-    : `the file had acknowledged writes up to offset ${end.position}: copy it again`;
-  const paths = witnesses.map((name) => `${directory}/${name}`).join(" and ");
-  const detail = `${problem} (if no copy, snapshot or other member exists, moving ${paths} away ` +
-    "drops those writes; then run `balsa member reset` before the next start, or their " +
-    "revisions are used again)";
-  const path = `${directory}/${segmentName(segment)}`;
-  return { kind: "damaged", path, offset: scan.position, detail };
+  const spare = draftsOf(disk, directory).find((name) => name > draftName(segment + 1));
+  const witness = end.segment > segment ? END_NOTE : spare;
+  if (witness !== undefined) {
+    return `the log continued in ${
+      segmentName(segment + 1)
+    }, which is missing, as ${witness} shows`;
+  }
+  if (end.segment < segment || end.position <= position) return null;
+  return `the file had acknowledged writes up to offset ${end.position}, as ${END_NOTE} shows`;
 }
 
 /** Continues the last segment. */
@@ -177,7 +176,8 @@ function draftsOf(disk: Disk, directory: string): string[] {
   return disk.list(directory).filter((name) => /^[0-9a-f]{16}\.wal\.tmp$/.test(name));
 }
 
-function segmentsOf(disk: Disk, directory: string): string[] {
+/** @returns the file names, in order */
+export function segmentsOf(disk: Disk, directory: string): string[] {
   return disk.list(directory).filter((name) => /^[0-9a-f]{16}\.wal$/.test(name)).sort();
 }
 

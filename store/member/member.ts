@@ -6,7 +6,7 @@
  * Source: Ongaro's thesis section 10.2; etcd's raftNode for the order of effects.
  */
 import type { DurationHistogram } from "../disk/duration_histogram.ts";
-import type { ValueFiles } from "../disk/value_files.ts";
+import { ValueDamaged, type ValueFiles } from "../disk/value_files.ts";
 import type { StateMachine } from "../mvcc/state_machine.ts";
 import { isPut, someOp } from "../mvcc/request_check.ts";
 import { COMMAND, type CommandKind } from "../mvcc/command.ts";
@@ -415,7 +415,8 @@ export class Member {
     while (this.#writer.busy) await new Promise<void>((resolve) => this.#timer.soon(resolve));
     const { wal } = this.#parts.started;
     try {
-      if (this.#error === null) await wal.noteEnd();
+      // Without the note, a start can take a damaged last write for a torn one.
+      if (this.#error === null || this.#error.cause instanceof ValueDamaged) await wal.noteEnd();
     } catch (error) {
       this.#log("warn", "failed to record the end of the log", { reason: reasonOf(error) });
     }

@@ -35,8 +35,17 @@ export class MemberError extends Error {
 
 /** @returns advice for a member whose data is unusable */
 export function recoveryAdvice(dataDirectory: string): string {
-  return "restore a snapshot of the cluster or, if its other members have the data, remove this " +
-    `member from the cluster, move ${dataDirectory} away and add the member again`;
+  // A cluster has its store in a subdirectory.
+  const parent = /^(.+)\/store$/.exec(dataDirectory)?.[1];
+  const restore = parent === undefined ? "deno task store restore" : "balsa snapshot restore";
+  const directory = parent ?? dataDirectory;
+  const quoted = /^[\w./-]+$/.test(directory)
+    ? directory
+    : `'${directory.replaceAll("'", "'\\''")}'`;
+  return `restore a snapshot of the cluster (${restore}) or, if its other members have the data, ` +
+    `remove this member from the cluster, move ${dataDirectory} away and add the member again. ` +
+    `If it is the only member, first run \`balsa member reset --data-dir ${quoted}\`, which ` +
+    "shows how much of damaged data it can recover";
 }
 
 /** @returns an error of the member in `dataDirectory`, with advice added */

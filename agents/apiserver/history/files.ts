@@ -15,6 +15,9 @@ const UNSYNCED_MILLIS = 60_000;
 const BLOCK_BYTES = 4096;
 /** Files that wait in memory for the disk; further ones are written with the thread blocked. */
 const MAX_UNWRITTEN = 8;
+/** Files wait in memory up to this size while the process can't open any. */
+const MAX_DELAYED_BYTES = 32 * 1024 * 1024;
+const SHORTAGES = ["EMFILE", "ENFILE", "ENOMEM"];
 const DIRECTORY = { recursive: true, mode: 0o700 } as const;
 const FILE = { mode: 0o600 } as const;
 
@@ -33,12 +36,19 @@ export interface HistoryDeps {
 
 const diskBytes = ({ bytes }: FileName) => Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES;
 
+/** True for an error that is the fault of neither the file nor the disk. */
+export function isShortage(error: unknown): boolean {
+  return SHORTAGES.includes((error as NodeJS.ErrnoException).code!);
+}
+
 export class HistoryFiles {
   readonly #options: HistoryOptions;
   readonly #deps: HistoryDeps;
   /** Oldest first. */
   readonly #files: FileName[] = [];
   readonly #unwritten = new Map<FileName, Uint8Array>();
+  /** Those of them whose write failed for a shortage. */
+  readonly #delayed = new Set<FileName>();
   #bytes = 0;
   /** Of the files whose removal is pending. */
   #removingBytes = 0;
@@ -89,6 +99,7 @@ export class HistoryFiles {
   add(file: FileName, bytes: Uint8Array): void {
     this.#files.push(file);
     this.#bytes += diskBytes(file);
+    this.#writeDelayed();
     if (this.#unwritten.size < MAX_UNWRITTEN) this.#writeLater(file, bytes);
     else this.#writeNow(file, bytes);
     this.prune();
@@ -103,7 +114,7 @@ export class HistoryFiles {
       await Deno.writeFile(this.#pathOf(file), bytes, FILE);
       this.#unwritten.delete(file);
       this.#isFailing = false;
-    }).catch((error) => this.#failed(error));
+    }).catch((error) => this.#delay(file, bytes, error));
   }
 
   #writeNow(file: FileName, bytes: Uint8Array): void {
@@ -111,8 +122,24 @@ export class HistoryFiles {
       Deno.mkdirSync(this.#options.directory, DIRECTORY);
       Deno.writeFileSync(this.#pathOf(file), bytes, FILE);
     } catch (error) {
-      this.#failed(error);
+      this.#delay(file, bytes, error);
     }
+  }
+
+  #delay(file: FileName, bytes: Uint8Array, error: unknown): void {
+    const waitingBytes = this.#unwritten.keys().reduce((sum, one) => sum + diskBytes(one), 0);
+    if (!isShortage(error) || waitingBytes > MAX_DELAYED_BYTES) return this.#failed(error);
+    if (!this.#files.includes(file)) return;
+    this.#unwritten.set(file, bytes);
+    this.#delayed.add(file);
+  }
+
+  #writeDelayed(): void {
+    for (const file of this.#delayed) {
+      const bytes = this.#unwritten.get(file);
+      if (bytes !== undefined) this.#writeLater(file, bytes);
+    }
+    this.#delayed.clear();
   }
 
   /** Errors: rejects if the file is missing or damaged. */
@@ -166,6 +193,7 @@ export class HistoryFiles {
 
   /** Resolves when all files are written or removed. */
   async settle(): Promise<void> {
+    this.#writeDelayed();
     for (let last; last !== this.#work;) await (last = this.#work);
   }
 

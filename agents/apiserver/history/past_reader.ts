@@ -10,6 +10,7 @@ import {
 import { decodeKey, encodeKey } from "../store_keys.ts";
 import { TimeSlice } from "../time_slice.ts";
 import type { Clock } from "../../machine/clock.ts";
+import { isShortage } from "./files.ts";
 import { BEFORE, type Changes, changesOf } from "./format.ts";
 import { NODE_LEASES, type Recorder } from "./recorder.ts";
 
@@ -19,8 +20,6 @@ const CACHE_MILLIS = 30_000;
 const CACHE_BYTES = 32 * 1024 * 1024;
 /** Memory of an entry, besides its key and value. */
 const ENTRY_BYTES = 200;
-/** Errors of a read that are not the file's fault. */
-const SHORTAGES = ["EMFILE", "ENFILE", "ENOMEM"];
 
 export interface PastRange {
   readonly from: string;
@@ -114,7 +113,7 @@ export class PastReader {
       try {
         bytes += collect(await files.read(file), range, before);
       } catch (error) {
-        if (SHORTAGES.includes((error as NodeJS.ErrnoException).code!)) throw error;
+        if (isShortage(error)) throw error;
         files.discard(file, error);
         return null;
       }

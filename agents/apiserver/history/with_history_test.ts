@@ -267,6 +267,27 @@ Deno.test("a directory that can't be written is reported once, and the store con
   assert.deepEqual(bed.warnings, ["discarded the history, because its files can't be written"]);
 });
 
+Deno.test("a file that can't be opened for lack of descriptors is written later", async () => {
+  await using bed = await new Bed().start();
+  const { writeFile } = Deno;
+  const revisions: number[] = [];
+  for (const value of ["0", "1", "2"]) {
+    let isTried = false;
+    Deno.writeFile = (...args) => {
+      isTried = true;
+      const error = Object.assign(new Error("Too many open files"), { code: "EMFILE" });
+      return value === "1" ? Promise.reject(error) : writeFile(...args);
+    };
+    revisions.push(await bed.put(`${PODS}a`, value));
+    await bed.clock.advance(3 * MINUTE);
+    await until(() => isTried).finally(() => Deno.writeFile = writeFile);
+  }
+  await bed.history.stop();
+  await bed.start();
+  assert.deepEqual(await bed.at(revisions[0]), [`a=0@${revisions[0]}`]);
+  assert.deepEqual(bed.warnings, []);
+});
+
 Deno.test("without a history, its files are removed, and no others", async () => {
   await using bed = await new Bed().start();
   await bed.put(`${PODS}a`, "0");

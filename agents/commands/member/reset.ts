@@ -1,20 +1,34 @@
 /** `balsa member reset`: continues a cluster with the data of one server. */
-import { join } from "node:path";
 import { defineCommand } from "../command.ts";
-import { ADMIN_FLAGS } from "../../flags/server_flags.ts";
+import { RESET_FLAGS } from "../../flags/snapshot_flags.ts";
+import { StartupError } from "../../machine/startup_error.ts";
 
 export const command = defineCommand({
   description:
     "Makes this machine's server the only one of its cluster, with the data that it has. Use it\n" +
     "after a permanent loss of quorum: stop this server, reset it, start it again, and let other\n" +
-    "servers join with empty data directories. Its old log is kept next to the new one.",
-  sections: { "Flags": ADMIN_FLAGS },
-  async run({ dataDir: given }) {
+    "servers join with empty data directories. Its old log is kept next to the new one.\n\n" +
+    "If the data is damaged, it prints what a repair would lose and whether a snapshot is newer,\n" +
+    "and continues only with --repair. If other servers have the data, join them again instead.",
+  sections: { "Flags": RESET_FLAGS },
+  async run({ dataDir: given, repair, snapshotDir, ...s3 }) {
     const { findDataDirectory } = await import("../../operations/data_directory.ts");
-    const { resetMember } = await import("../../operations/reset_member.ts");
+    const { describeDamage, resetMember } = await import("../../operations/reset_member.ts");
     const { forgetCluster } = await import("../../operations/snapshots/identify_cluster.ts");
+    const { findNewestBackup } = await import("../../operations/snapshots/newest_backup.ts");
+    const { openPlace } = await import("../../operations/snapshots/place.ts");
     const dataDir = await findDataDirectory(given);
-    const { keyCount, previous } = await resetMember(join(dataDir, "store"));
+    const { keyCount, previous } = await resetMember(dataDir, async (damage) => {
+      const backup = await openPlace(dataDir, snapshotDir, s3)
+        .then((place) => findNewestBackup(dataDir, place))
+        .catch((error: Error) => `the snapshots can't be compared: ${error.message}`);
+      console.log(describeDamage(damage, backup));
+      if (repair) return;
+      throw new StartupError(
+        "nothing was changed",
+        "if no other server has the data, repeat this command with --repair",
+      );
+    });
     await forgetCluster(dataDir);
     console.log(`reset the cluster to this server, with ${keyCount} keys; start it again`);
     console.log(`its old log is in ${previous}: delete it when the cluster works`);

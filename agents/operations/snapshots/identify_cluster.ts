@@ -48,7 +48,8 @@ export async function forgetCluster(dataDir: string): Promise<void> {
   await Deno.remove(join(dataDir, FILE)).catch(nullIfMissing);
 }
 
-async function notedCluster(dataDir: string): Promise<string | null> {
+/** The last recorded ID. */
+export async function notedCluster(dataDir: string): Promise<string | null> {
   const text = await Deno.readTextFile(join(dataDir, FILE)).catch(nullIfMissing);
   return text?.trim() || null;
 }

@@ -136,6 +136,7 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
       served.thread?.collectGarbage();
       return { ...datastore, thread: served.thread };
     }
+    await refuseOtherVoters(served, config.dataDir);
     await waitForSpace(served.store, log);
     await recordStore(config.dataDir, "started");
     const { store, ports: servedPorts } = served;
@@ -163,6 +164,18 @@ async function openOwn(config: DatastoreConfig, log: Log): Promise<Datastore> {
   } catch (error) {
     throw storeProblem(error, config);
   }
+}
+
+/** A member outside a group has no connections to others, so it would never have a quorum. */
+async function refuseOtherVoters({ group, store }: ServedStore, dataDir: string): Promise<void> {
+  const count = group.list().filter(({ isLearner }) => !isLearner).length;
+  if (count <= 1) return;
+  await store.close();
+  throw new StartupError(
+    `${dataDir} belongs to one of ${count} servers`,
+    "start it with balsa server; if the others are permanently lost, run balsa member reset " +
+      `--data-dir ${dataDir} first`,
+  );
 }
 
 /**
@@ -257,7 +270,7 @@ async function openToClients(
 
 /** Errors of opening a data directory, with advice for each. */
 function storeProblem(error: unknown, { dataDir }: DatastoreConfig): unknown {
-  if (!(error instanceof Error)) return error;
+  if (!(error instanceof Error) || error instanceof StartupError) return error;
   const message = error.message.includes(dataDir) ? error.message : `${dataDir}: ${error.message}`;
   // The store's own errors contain the advice.
   if (error instanceof MemberError) return new StartupError(message);

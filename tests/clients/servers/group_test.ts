@@ -94,6 +94,8 @@ systemTest("a cluster can continue with the data of one server of three", [], as
     assert.equal(saved.code, 0, saved.stderr);
     assert.match(saved.stderr, /no quorum responds .* can lack the last writes/);
     await group.stop(three);
+    const up = await balsa("up", "--data-dir", dataDir, "--cri", "none");
+    assert.match(up.stderr, /one of 3 servers; start it with balsa server; .* balsa member reset/);
     await group.run(three, "member", "reset");
     const alone = await group.start("three");
     await assertHolds(alone, written);

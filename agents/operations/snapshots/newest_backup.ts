@@ -1,0 +1,18 @@
+/** Finds the snapshot to compare with damaged data, without opening the store. */
+import type { Backup } from "../reset_member.ts";
+import { readArchiveHead } from "./archive.ts";
+import type { SnapshotPlace } from "./contract.ts";
+import { notedCluster } from "./identify_cluster.ts";
+import { ownSnapshots } from "./plan_snapshots.ts";
+
+/** Errors: rejects if the place can't be listed. */
+export async function findNewestBackup(dataDir: string, place: SnapshotPlace): Promise<Backup> {
+  const cluster = await notedCluster(dataDir);
+  const own = ownSnapshots(await place.list(), { cluster, isShared: place.isShared });
+  for (const { file } of own.toReversed()) {
+    const { done, path } = await place.open(file, "beginning");
+    const head = await readArchiveHead(path).catch(() => null).finally(done);
+    if (head !== null) return { file, revision: head.revision };
+  }
+  return `${place.name} has no readable snapshot of this cluster; --snapshot-dir sets another place`;
+}
