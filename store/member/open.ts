@@ -153,7 +153,7 @@ async function start(
     await runFirstStart(member, first, { log, network, timer });
   }
   const votesAlone = member.raft.conf.voters.length === 1 && config.initialCluster.length === 1;
-  if (votesAlone) await member.serving;
+  if (votesAlone || peers === null) await serveIfAlone(member);
   if (member.error !== null) {
     await member.close();
     throw member.error;
@@ -174,6 +174,19 @@ async function start(
       release();
     },
   };
+}
+
+/** Resolves when the member serves, or when its log has shown that it needs other voters for that. */
+function serveIfAlone(member: Member): Promise<void> {
+  return new Promise((resolve) => {
+    const check = () => {
+      const { commit, conf } = member.raft;
+      if (member.applied >= commit && conf.voters.some((id) => id !== member.id)) resolve();
+    };
+    check();
+    member.onTick(check);
+    void member.serving.then(resolve);
+  });
 }
 
 /**
