@@ -46,6 +46,18 @@ export interface WriteOptions {
   readonly fieldValidation?: "Strict" | "Warn" | "Ignore";
 }
 
+/** The client of a request. It ends when it disconnects, or when the request's time is over. */
+export interface Caller {
+  readonly hasEnded: boolean;
+  /** Errors: throws ApiError 504 if the caller has ended. */
+  check(): void;
+  /**
+   * Calls `callback` at the end; immediately if that has passed.
+   * @returns a function that removes it
+   */
+  onEnd(callback: () => void): () => void;
+}
+
 export interface CallTarget {
   readonly resource: Resource;
   /** "" for the object itself. */
@@ -59,6 +71,8 @@ export interface CallTarget {
   readonly auditAnnotations?: Map<string, string>;
   /** Warnings for the client, in addition to the response; absent if no client reads them. */
   readonly warnings?: string[];
+  /** Absent = the work is finished in any case. */
+  readonly caller?: Caller | undefined;
 }
 
 export type ApiCall =

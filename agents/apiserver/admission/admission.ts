@@ -87,7 +87,7 @@ export function releasing(
   steps: () => void | Promise<void>,
 ): void | Promise<void> {
   const fail = (error: unknown): never => {
-    for (const release of request.releases ?? []) release();
+    release(request);
     throw error;
   };
   try {
@@ -95,6 +95,11 @@ export function releasing(
   } catch (error) {
     return fail(error);
   }
+}
+
+/** Releases the resources that plugins have reserved for a request that is not stored. */
+export function release({ releases }: AdmissionRequest): void {
+  for (const one of releases ?? []) one();
 }
 
 /** The current round; creates the first one. */
@@ -145,7 +150,10 @@ function runFrom(
       const pending = looks[at](request, deps);
       if (pending !== undefined) {
         return pending.then(
-          () => runFrom(at + 1, looks, request, deps),
+          () => {
+            request.caller?.check();
+            return runFrom(at + 1, looks, request, deps);
+          },
           (error) => rethrow(request, error),
         );
       }
@@ -156,8 +164,10 @@ function runFrom(
 }
 
 /** Adds the cause for the log to a plugin's error. */
-function rethrow({ resource }: AdmissionRequest, error: unknown): never {
+function rethrow({ caller, resource }: AdmissionRequest, error: unknown): never {
   if (!(error instanceof ApiError)) throw error;
+  // The plugin has not rejected the request if it was interrupted.
+  caller?.check();
   let cause = error.message;
   if (resource.plural === "secrets" && error.quota === undefined) {
     const [author = "a plugin"] = /(webhook|[Pp]olicy) ["'][\w.-]+["']/.exec(cause) ?? [];

@@ -80,7 +80,7 @@ export class Aggregation {
     return cacheOf(this.deps.watchCache, apiServices).lastChangeRevision;
   }
 
-  /** Forwards an authorized request; 503 if there is no response. */
+  /** Forwards an authorized request; 503 if there is no response. Errors: as `forward`. */
   proxy(service: APIService, request: ApiRequest): Promise<ApiResponse> {
     if (request.upgrade !== undefined) return this.#tunnel(service, request, request.upgrade);
     return this.forward(service, request, isDiscovery(request) ? DISCOVERY_MILLIS : 0);
@@ -89,6 +89,7 @@ export class Aggregation {
   /**
    * The same for a request that is not upgraded.
    * @param timeoutMillis 0 = no timeout
+   * Errors: rejects with ApiError 504 if the caller ends before the response begins.
    */
   async forward(
     service: APIService,
@@ -97,7 +98,9 @@ export class Aggregation {
   ): Promise<ApiResponse> {
     const remote = isAvailable(service) ? this.remoteOf(service) : "not available";
     if (typeof remote === "string") return refusal("service unavailable");
+    request.caller?.check();
     const abort = new AbortController();
+    const stopListening = request.caller?.onEnd(() => abort.abort());
     const stop = timeoutMillis === 0
       ? () => {}
       : this.deps.clock.after(timeoutMillis, () => abort.abort());
@@ -112,12 +115,14 @@ export class Aggregation {
       }, abort.signal);
       return withoutRedirect(response);
     } catch (error) {
+      request.caller?.check();
       const reason = error instanceof Error ? error.message : String(error);
       return refusal(
         `error trying to reach service: ${abort.signal.aborted ? DEADLINE : reason}`,
       );
     } finally {
       stop();
+      stopListening?.();
     }
   }
 

@@ -3,6 +3,7 @@
  * change of identity from a webhook; of metadata only labels and annotations.
  * Source: apiextensions-apiserver's apiserver/conversion/webhook_converter.go (v1.36).
  */
+import type { Caller } from "../../api/call.ts";
 import {
   type CustomResourceDefinition,
 } from "../../api/kinds/extensions/custom_resource_definition.ts";
@@ -37,9 +38,10 @@ export function convertStored(
   deps: ConversionDependencies,
   resource: Resource,
   objects: readonly KubeObject[],
+  caller?: Caller,
 ): Promise<void> {
   const prepare = (stored: KubeObject) => resource.custom!.conversion.decode(stored);
-  return convert(deps, resource, objects, { wanted: apiVersionOf(resource), prepare });
+  return convert(deps, resource, objects, { wanted: apiVersionOf(resource), prepare, caller });
 }
 
 /**
@@ -50,9 +52,10 @@ export function convertDraft(
   deps: ConversionDependencies,
   resource: Resource,
   draft: KubeObject,
+  caller?: Caller,
 ): Promise<void> {
   const { group, version } = resource.storedAs ?? resource;
-  return convert(deps, resource, [draft], { wanted: `${group}/${version}` });
+  return convert(deps, resource, [draft], { wanted: `${group}/${version}`, caller });
 }
 
 /**
@@ -64,10 +67,11 @@ export async function convertObjects(
   deps: ConversionDependencies,
   resource: Resource,
   objects: readonly KubeObject[],
+  caller?: Caller,
 ): Promise<KubeObject[]> {
   const wanted = apiVersionOf(resource);
   const { check, conversion } = resource.custom!;
-  await convert(deps, resource, objects, { wanted });
+  await convert(deps, resource, objects, { wanted, caller });
   return objects.map((object) => {
     const made = copyJson(conversion.converted(object, wanted) ?? object);
     const checked = check(made);
@@ -81,13 +85,15 @@ interface Wanted {
   readonly wanted: string;
   /** Makes the object that the webhook receives. Default: the object itself. */
   readonly prepare?: (object: KubeObject) => KubeObject;
+  /** Its end interrupts the conversion, with ApiError 504. */
+  readonly caller: Caller | undefined;
 }
 
 async function convert(
   deps: ConversionDependencies,
   resource: Resource,
   objects: readonly KubeObject[],
-  { wanted, prepare = (object) => object }: Wanted,
+  { wanted, prepare = (object) => object, caller }: Wanted,
 ): Promise<void> {
   const { conversion } = resource.custom!;
   const waiting = objects.filter((object) =>
@@ -95,7 +101,7 @@ async function convert(
   );
   for (let at = 0; at < waiting.length; at += BATCH) {
     const batch = waiting.slice(at, at + BATCH);
-    const made = await ask(deps, resource, batch.map(prepare), wanted);
+    const made = await ask(deps, resource, batch.map(prepare), { wanted, caller });
     batch.forEach((object, index) =>
       conversion.remember(object, deepFreeze(conversion.fit(made[index], wanted)))
     );
@@ -107,7 +113,7 @@ async function ask(
   deps: ConversionDependencies,
   resource: Resource,
   objects: readonly KubeObject[],
-  wanted: string,
+  { wanted, caller }: Wanted,
 ): Promise<KubeObject[]> {
   const fail = (message: string) => {
     const from = objects[0].apiVersion;
@@ -129,6 +135,7 @@ async function ask(
   const outcome = await deps.webhooks.post(deps, webhook.clientConfig, {
     body,
     seconds: TIMEOUT_SECONDS,
+    caller,
   });
   if (outcome.kind === "failed") throw fail(outcome.message);
   const made = readReview(outcome.text, { uid, wanted, count: objects.length });

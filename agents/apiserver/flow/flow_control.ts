@@ -4,6 +4,7 @@
  * a list until it is sent.
  * Source: apiserver's util/flowcontrol (v1.36).
  */
+import type { Caller } from "../../api/call.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { flowSchemas, priorityLevelConfigurations } from "../../api/resources.ts";
@@ -49,6 +50,13 @@ const MAX_FLOWS = 4096;
 /** A key contains a path or a namespace, which a client can make long. */
 const LONGEST_KEY = 512;
 const NO_HAND = new Int32Array(0);
+
+interface Entry {
+  /** The request leaves its queue when this ends. */
+  readonly caller?: Caller;
+  /** True if the request had seats before, and is not to be counted again. */
+  readonly isResumed?: boolean;
+}
 
 /** The flows of one user. */
 interface UserFlows {
@@ -98,18 +106,17 @@ export class FlowControl {
   /**
    * Requests seats.
    * @param seats requested; limited to the maximum that the level allows for one request
-   * @param isResumed true if the request had seats before, and is not to be counted again
    * @returns a Pass to be released at the end; a Promise only if the request has to wait
-   * Errors: throws or rejects with ApiError 429.
+   * Errors: throws or rejects with ApiError 429; 504 if the caller ends while it waits.
    */
   enter(
     user: UserInfo,
     request: FlowAttributes,
     seats: number,
-    isResumed: boolean = false,
+    { caller, isResumed }: Entry = {},
   ): Pass | Promise<Pass> {
     const flow = this.#flowOf(user, request);
-    const entered = this.#enter(flow, seats);
+    const entered = this.#enter(flow, seats, caller);
     if (isResumed) return entered;
     return entered instanceof Promise
       ? entered.then((pass) => dispatched(flow, pass))
@@ -121,7 +128,7 @@ export class FlowControl {
     return this.#flowOf(user, request).headers;
   }
 
-  #enter(flow: Flow, seats: number): Pass | Promise<Pass> {
+  #enter(flow: Flow, seats: number, caller?: Caller): Pass | Promise<Pass> {
     const { level, fair } = flow;
     if (level.isExempt) {
       level.holdExempt(seats);
@@ -131,7 +138,7 @@ export class FlowControl {
     level.observe(now);
     const taken = Math.min(seats, Math.max(1, Math.ceil(level.bounds.nominal * WIDEST)));
     if (fair.tryRun(taken)) return new Pass(this.#clock, flow, taken, now);
-    return this.#wait(flow, taken, now);
+    return this.#wait(flow, taken, now, caller);
   }
 
   /** Resolves when the status of the existing FlowSchemas is written. */
@@ -153,7 +160,7 @@ export class FlowControl {
     this.#stopLending();
   }
 
-  #wait(flow: Flow, seats: number, now: number): Promise<Pass> {
+  #wait(flow: Flow, seats: number, now: number, caller?: Caller): Promise<Pass> {
     const { counts, fair, hand } = flow;
     let run!: WaitingRun;
     const turn = new Promise<number>((resolve) => run = resolve);
@@ -163,15 +170,22 @@ export class FlowControl {
     const { waiting } = arrival;
     counts.waitingRequests++;
     counts.waitingSeats += seats;
-    const stopTimer = this.#clock.after(WAIT_MILLIS, () => {
+    const giveUp = () => {
       flow.level.observe(this.#clock.nowMillis());
       if (fair.giveUp(waiting)) run(-1);
-    });
+    };
+    const stopTimer = this.#clock.after(WAIT_MILLIS, giveUp);
+    const stopListening = caller?.onEnd(giveUp);
     return turn.then((started) => {
       stopTimer();
+      stopListening?.();
       counts.waitingRequests--;
       counts.waitingSeats -= seats;
-      if (started < 0) throw refusal(flow, "time-out");
+      if (started < 0) {
+        const error = refusal(flow, "time-out");
+        caller?.check();
+        throw error;
+      }
       counts.waited++;
       counts.waitedMillis += started - now;
       return new Pass(this.#clock, flow, seats, started, waiting);

@@ -37,7 +37,7 @@ type Sources = {
   readonly aggregation: Pick<Aggregation, "find">;
 };
 
-const CONNECT_SUBRESOURCES: ReadonlySet<string> = new Set([
+export const CONNECT_SUBRESOURCES: ReadonlySet<string> = new Set([
   "log",
   "exec",
   "attach",

@@ -3,6 +3,7 @@
  * trusted.
  * Source: apiserver's util/webhook/client.go (v1.36).
  */
+import type { Caller } from "../../api/call.ts";
 import { LOCAL_POD_IP, LOOPBACK } from "../../api/kinds/pod/local_programs.ts";
 import { endpointSlices, services } from "../../api/resources.ts";
 import type { WebhookClientConfig } from "../../api/schema/generated/admissionregistration_v1.ts";
@@ -68,6 +69,7 @@ export class WebhookCaller {
   /**
    * @param parts.seconds the webhook's timeout
    * @param parts.plugin absent = no credentials are sent
+   * Errors: rejects with ApiError 504 when the caller ends, which is not a failure of the webhook.
    */
   async post(
     context: CallContext,
@@ -77,8 +79,10 @@ export class WebhookCaller {
       readonly seconds: number;
       readonly plugin?: WebhookPlugin;
       readonly hasSideEffects?: boolean;
+      readonly caller?: Caller | undefined;
     },
   ): Promise<CallOutcome> {
+    parts.caller?.check();
     const target = this.targetOf(context, config);
     if (typeof target === "string") return { kind: "failed", message: target };
     target.url.pathname = cleanPath(target.url.pathname);
@@ -89,6 +93,7 @@ export class WebhookCaller {
     });
     const abort = new AbortController();
     const stop = context.clock.after(parts.seconds * 1000, () => abort.abort());
+    const stopListening = parts.caller?.onEnd(() => abort.abort());
     if (parts.plugin !== undefined) this.#admissionCalls++;
     try {
       const { status, text } = await this.#poster.send({
@@ -104,10 +109,12 @@ export class WebhookCaller {
       if (status >= 200 && status < 300) return { kind: "answered", text };
       return { kind: "failed", message: refusalOf(status, text) };
     } catch (error) {
+      parts.caller?.check();
       return fail(abort.signal.aborted ? "context deadline exceeded" : messageOf(error));
     } finally {
       if (parts.plugin !== undefined) this.#admissionCalls--;
       stop();
+      stopListening?.();
     }
   }
 

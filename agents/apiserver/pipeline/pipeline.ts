@@ -4,7 +4,8 @@
  *   authenticate -> audit -> impersonate -> flow control -> authorize -> read the body ->
  *   perform (the verb, with admission) -> encode
  *
- * A step returns a `Promise` only if it has to wait. Every failure becomes a Status.
+ * A step returns a `Promise` only if it has to wait, and ends with the request's caller
+ * (`requests/caller.ts`). Every failure becomes a Status.
  * Source of the order: DefaultBuildHandlerChain of apiserver's server/config.go (v1.36).
  */
 import type { KubeObject, UserInfo } from "../../api/meta.ts";
@@ -43,7 +44,7 @@ import { Budget, budgetBytesOf } from "../requests/budget.ts";
 import type { ApiRequest, ApiResponse } from "../requests/message.ts";
 import type { PageRequest } from "../http/pages.ts";
 import type { PathResponse } from "../http/paths.ts";
-import { checkTimeout, watchOptions } from "../requests/query.ts";
+import { watchOptions } from "../requests/query.ts";
 import type { RequestMetrics } from "../http/request_metrics.ts";
 import type { ResourceRoute } from "../http/route.ts";
 import { notFoundAt } from "../http/unserved.ts";
@@ -54,6 +55,8 @@ import { workOfRequest } from "./noted_work.ts";
 import { requestFields } from "./log_request.ts";
 import { isVerbose, VERBOSITY } from "../../machine/log.ts";
 import { VERBOSITY_PATH } from "../../runtime/serving/verbosity_route.ts";
+import { type Deadlines, RequestCaller } from "../requests/caller.ts";
+import { timeLimitMillis } from "../http/time_limit.ts";
 
 /** An authenticated request to its response, without a socket. */
 export type Handler = (request: ApiRequest) => Promise<ApiResponse>;
@@ -65,6 +68,7 @@ export interface PipelineParts {
   /** Null if requests are not queued. */
   readonly flow: FlowControl | null;
   readonly requests: RequestMetrics;
+  readonly deadlines: Deadlines;
   /** The web UI, which is served without authentication. */
   readonly pages: {
     readonly has: (head: PageRequest) => boolean;
@@ -169,6 +173,7 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
   let request = received;
   let pass: Pass | null = null;
   let destination: Destination | undefined;
+  let caller: RequestCaller | undefined;
   let isTerminated = false;
   let response: ApiResponse | undefined;
   try {
@@ -181,42 +186,44 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
 
     destination = findDestination(parts, request);
     const { access } = destination;
-    // The query of a proxied request belongs to its backend.
-    if (destination.kind !== "connect" && access.verb !== "watch") checkTimeout(request.query);
+    const deadlineMillis = startMillis + timeLimitMillis(request, destination);
+    caller = new RequestCaller(parts.deadlines, request, deadlineMillis);
 
     const seats = flow === null ? 0 : seatsOf(deps.watchCache, destination);
     if (flow !== null && seats > 0) {
       isTerminated = true;
-      const entered = flow.enter(user, access, seats);
+      const entered = flow.enter(user, access, seats, { caller });
       pass = entered instanceof Promise ? await entered : entered;
       isTerminated = false;
     }
 
     const authorized = authorize(deps.authorizer, request, access);
-    if (authorized !== undefined) await authorized;
+    if (authorized !== undefined) await caller.wait(authorized);
 
     const { holding, incoming } = request;
-    if (incoming !== undefined && isForwarded(parts, request.path)) {
-      request = { ...request, upload: incoming.stream() };
-    } else if (incoming !== undefined) {
-      let body = incoming.read(BODY_LIMIT_BYTES);
-      if (body instanceof Promise) {
-        // A client that sends slowly must not keep seats from the others of its priority level.
-        pass?.leave();
-        pass = null;
-        body = await body;
-        if (flow !== null && seats > 0) {
-          isTerminated = true;
-          pass = await flow.enter(user, access, seats, true);
-          isTerminated = false;
-        }
-        const isOld = deps.clock.nowMillis() - startMillis > DECISION_MILLIS;
-        if (isOld) await authorize(deps.authorizer, request, access);
+    const isUpload = incoming !== undefined && isForwarded(parts, request.path);
+    let body = incoming === undefined || isUpload ? request.body : incoming.read(BODY_LIMIT_BYTES);
+    if (body instanceof Promise) {
+      // A client that sends slowly must not keep seats from the others of its priority level.
+      pass?.leave();
+      pass = null;
+      body = await body;
+      if (flow !== null && seats > 0) {
+        isTerminated = true;
+        pass = await flow.enter(user, access, seats, { caller, isResumed: true });
+        isTerminated = false;
       }
-      request = { ...request, body };
+      const isOld = deps.clock.nowMillis() - startMillis > DECISION_MILLIS;
+      if (isOld) await authorize(deps.authorizer, request, access);
+      caller.check();
     }
+    request = { ...request, body, caller };
+    if (isUpload) request = { ...request, upload: incoming.stream() };
 
-    const answered = withFlow(await answer(parts, request, destination), pass?.headers);
+    const work = answer(parts, request, destination);
+    const abandon = () => pass = cleanUpAfter(work, pass, holding);
+    const done = work instanceof Promise ? await caller.untilDeadline(work, abandon) : work;
+    const answered = withFlow(done, pass?.headers);
     holdResponse(request, answered);
     // The items of a list are encoded while it is sent.
     if (holding !== undefined && answered.body.kind === "chunks") {
@@ -227,10 +234,25 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
     const rejected = isTerminated ? flow!.headersOf(request.user, destination!.access) : null;
     return response = withFlow(failed(deps, request, error), rejected ?? pass?.headers);
   } finally {
+    caller?.finish();
     pass?.leave();
     const millis = deps.clock.nowMillis() - startMillis;
     record(parts, request, destination, { code: response?.status ?? 500, isTerminated, millis });
   }
+}
+
+/** Work that outlasts its 504, such as a write in the store, keeps its seats until it ends. */
+function cleanUpAfter(
+  work: ApiResponse | Promise<ApiResponse>,
+  pass: Pass | null,
+  holding: ApiRequest["holding"],
+): null {
+  const drop = ({ body }: ApiResponse) => body.kind === "stream" && body.stream.close();
+  void Promise.resolve(work).then(drop, () => {}).finally(() => {
+    pass?.leave();
+    holding?.release();
+  });
+  return null;
 }
 
 function record(

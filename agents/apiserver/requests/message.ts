@@ -1,6 +1,7 @@
 /** The handler's request and response types, independent of sockets. */
 import type { IncomingMessage } from "node:http";
 import type { Duplex, Readable } from "node:stream";
+import type { Caller } from "../../api/call.ts";
 import type { UserInfo } from "../../api/meta.ts";
 import type { ApiError } from "../../api/status.ts";
 import { encodeUtf8 } from "../../api/text/utf8.ts";
@@ -26,6 +27,8 @@ export interface ApiRequest {
   readonly holding?: Holding | undefined;
   /** Adds a callback for a client that disconnects; it can also run after the response. */
   readonly onClose?: ((callback: () => void) => void) | undefined;
+  /** Set by the pipeline. */
+  readonly caller?: Caller | undefined;
   /** The body of a forwarded request, as a stream; `body` is empty then. */
   readonly upload?: Readable;
   /** Present if the client requests another protocol. */

@@ -190,6 +190,7 @@ function headOf(message: IncomingMessage, peer: Peer): OpenRequest {
     incoming: undefined,
     holding: undefined,
     onClose: undefined,
+    caller: undefined,
     user: ANONYMOUS,
   };
 }

@@ -66,6 +66,7 @@ function requestOf(
     incoming,
     holding: undefined,
     onClose: (callback) => stream.open ? void onClose(stream, callback) : callback(),
+    caller: undefined,
     user: ANONYMOUS,
   };
 }

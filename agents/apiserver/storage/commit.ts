@@ -1,9 +1,11 @@
 /**
  * The two writes of the API server: put or delete one object if its key has the expected revision.
- * The calling verb retries after a conflict.
+ * The calling verb retries after a conflict. A write is not sent after its caller has ended; one
+ * that was sent completes.
  */
 import { Buffer } from "node:buffer";
 import type { RequestOp, Store, TxnRequest } from "../../../store/mod.ts";
+import type { Caller } from "../../api/call.ts";
 import type { Resource } from "../../api/resource.ts";
 import { hasMagic } from "../../api/schema/protobuf.ts";
 import { becomesTooDeep, TOO_DEEP } from "../../api/nesting.ts";
@@ -59,12 +61,13 @@ export interface PutParts {
   readonly isApply?: boolean;
   /** True for a write of the status: a conversion with losses must not change the stored spec. */
   readonly keepsSpec?: boolean;
+  readonly caller?: Caller | undefined;
 }
 
 /**
  * @returns the new version, or null if the key was not at the expected revision, or another object
  *   has taken one of the draft's numbers; the caches then contain the other change
- * Errors: rejects with ApiError if the store can't write.
+ * Errors: throws or rejects with ApiError if the store can't write; 504 if the caller has ended.
  */
 export function commitPut(deps: CommitDependencies, parts: PutParts): Promise<StoredObject | null> {
   const { resource, draft } = parts;
@@ -111,6 +114,7 @@ interface DryRun {
   readonly resource: Resource;
   readonly draft: KubeObject;
   readonly created: boolean;
+  readonly caller?: Caller | undefined;
 }
 
 /**
@@ -119,15 +123,15 @@ interface DryRun {
  */
 export async function dryRunResponse(
   deps: CommitDependencies,
-  { resource, draft, created }: DryRun,
+  { resource, draft, created, caller }: DryRun,
 ): Promise<VerbResponse> {
   const { custom, storedAs } = resource;
   if (created) refuseDeep(resource, draft);
   let object = draft;
   if (custom !== undefined && storedAs !== undefined) {
-    if (custom.callsWebhook) await convertDraft(deps, resource, draft);
+    if (custom.callsWebhook) await convertDraft(deps, resource, draft, caller);
     const stored = storedAs.toStored(draft);
-    if (custom.callsWebhook) await convertStored(deps, resource, [stored]);
+    if (custom.callsWebhook) await convertStored(deps, resource, [stored], caller);
     object = storedAs.fromStored(stored);
   }
   return { kind: "plain", object: deepFreeze(object), created };
@@ -139,7 +143,7 @@ async function commitConverted(
   parts: PutParts,
 ): Promise<StoredObject | null> {
   const { resource, draft } = parts;
-  await convertDraft(deps, resource, draft);
+  await convertDraft(deps, resource, draft, parts.caller);
   refuseDeep(resource, resource.storedAs!.toStored(draft), parts.before);
   const kept = copyJson(resource.storedAs!.toStored(draft));
   return await commitChanged(deps, parts, kept);
@@ -202,6 +206,7 @@ function putBytes(
   lease: bigint,
 ): Promise<StoredObject | null> {
   const { resource, key, draft, expectedRevision } = parts;
+  parts.caller?.check();
   const keyBytes = encodeKey(key);
   const cache = cacheOf(deps.watchCache, resource);
   const old = () => expectedRevision === 0 ? null : cache.get(key)?.object ?? null;
@@ -238,11 +243,19 @@ export function storedResponse(stored: StoredObject | null): VerbResponse | null
   return stored === null ? null : { kind: "stored", stored, created: false };
 }
 
-/** @returns the deletion's revision, or null when the race was lost */
+interface DeleteParts extends Pick<PutParts, "caller" | "resource"> {
+  readonly current: StoredObject;
+}
+
+/**
+ * @returns the deletion's revision, or null when the race was lost
+ * Errors: as `commitPut`.
+ */
 export function commitDelete(
   deps: Pick<CommitDependencies, "store" | "watchCache" | "writeMetrics">,
-  { resource, current }: { readonly resource: Resource; readonly current: StoredObject },
+  { resource, current, caller }: DeleteParts,
 ): Promise<number | null> {
+  caller?.check();
   const { key, revision } = current;
   const keyBytes = encodeKey(key);
   // The numbers of an unreadable Service are unknown, and stay reserved.

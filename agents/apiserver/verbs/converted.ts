@@ -14,13 +14,14 @@ export async function performConverted(
   call: ApiCall,
   run: () => Promise<VerbResponse>,
 ): Promise<VerbResponse> {
-  const { resource } = call;
+  const { caller, resource } = call;
   if (call.verb === "list") await convertState(deps, call, call.options);
   else if (call.verb === "deletecollection") await convertState(deps, call, call.list);
   const response = await run();
-  if (response.kind === "stored") await convertStored(deps, resource, [response.stored.object]);
-  else if (response.kind === "list") {
-    await convertStored(deps, resource, response.items.map(({ object }) => object));
+  if (response.kind === "stored") {
+    await convertStored(deps, resource, [response.stored.object], caller);
+  } else if (response.kind === "list") {
+    await convertStored(deps, resource, response.items.map(({ object }) => object), caller);
   }
   return response;
 }
@@ -34,5 +35,5 @@ async function convertState(
   const { resource } = target;
   const { keyPrefix } = selectionOf(target, selectors);
   const state = cacheOf(deps.watchCache, resource).select({ keyPrefix });
-  await convertStored(deps, resource, state.map(({ object }) => object));
+  await convertStored(deps, resource, state.map(({ object }) => object), target.caller);
 }

@@ -12,7 +12,7 @@ import {
   invalid,
   methodNotAllowed,
 } from "../../api/status.ts";
-import { admit, releasing, warn } from "../admission/admission.ts";
+import { admit, release, releasing, warn } from "../admission/admission.ts";
 import { validateDraft } from "../admission/validate_draft.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 import type { Random } from "../interfaces.ts";
@@ -77,7 +77,7 @@ async function createNamed(
   draft: KubeObject,
   options: ChangeOptions,
 ): Promise<VerbResponse | null> {
-  const { resource, namespace } = target;
+  const { caller, resource, namespace } = target;
   const { resourceVersion } = draft.metadata;
   // Upstream ignores 0 and values that are not numbers.
   const hasVersion = Number(resourceVersion) > 0;
@@ -111,11 +111,24 @@ async function createNamed(
   if (options.dryRun) {
     if (cacheOf(deps.watchCache, resource).get(key) !== undefined) return null;
     if (hasVersion) draft.metadata.resourceVersion = resourceVersion;
-    return await dryRunResponse(deps, { resource, draft, created: true });
+    return await dryRunResponse(deps, { resource, draft, created: true, caller });
   }
   const { isApply } = options;
-  const stored = await commitPut(deps, { resource, key, draft, expectedRevision: 0, isApply });
-  return stored === null ? null : { kind: "stored", stored, created: true };
+  try {
+    const stored = await commitPut(deps, {
+      resource,
+      key,
+      draft,
+      expectedRevision: 0,
+      isApply,
+      caller,
+    });
+    return stored === null ? null : { kind: "stored", stored, created: true };
+  } catch (error) {
+    // If the store has the write after all, its reservations keep the numbers unique.
+    release(request);
+    throw error;
+  }
 }
 
 /** The definition can have been deleted while the create waited for its turn or for a webhook. */

@@ -22,7 +22,9 @@ export async function readStored(
   if (!deps.watchCache.isFresh) await waitFresh(deps.watchCache);
   const stored = readCached(deps.watchCache, target);
   const { resource } = target;
-  if (resource.custom?.callsWebhook) await convertStored(deps, resource, [stored.object]);
+  if (resource.custom?.callsWebhook) {
+    await convertStored(deps, resource, [stored.object], target.caller);
+  }
   return stored;
 }
 

@@ -223,7 +223,10 @@ type PastParts = ListParts & { readonly revision: number; readonly from: string 
 function pageAt(deps: ListDependencies, parts: PastParts): Promise<ListResponse> {
   if (!parts.isExact && parts.limit > 0 && parts.limit <= PAGE_KEYS) return readPage(deps, parts);
   const queue = parts.isExact ? deps.listQueues.history : deps.listQueues.store;
-  return queue.run(deps.clock, () => readPage(deps, parts));
+  return queue.run(deps.clock, () => {
+    parts.target.caller?.check();
+    return readPage(deps, parts);
+  });
 }
 
 async function readPage(deps: ListDependencies, parts: PastParts): Promise<ListResponse> {

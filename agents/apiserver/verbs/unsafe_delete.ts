@@ -60,7 +60,8 @@ export async function deleteUnreadable(
     const detail = "unsafe deletion is not allowed because the object is decodable from storage";
     throw conflict(of, name, detail);
   }
-  if (!options.dryRun?.length && await commitDelete(deps, { resource, current }) === null) {
+  const parts = { resource, current, caller: target.caller };
+  if (!options.dryRun?.length && await commitDelete(deps, parts) === null) {
     throw conflict(of, name);
   }
   return { kind: "plain", object: success(of, name) as unknown as KubeObject, created: false };

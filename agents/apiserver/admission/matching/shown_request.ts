@@ -57,7 +57,9 @@ export class ShownRequest {
     const next = checkedAs(resource, expected, changed);
     resource.rules.setDefaults?.(next);
     if (!own.custom?.callsWebhook) return takeDraft(request, toOtherVersion(resource, own, next));
-    return convertObjects(this.#deps, own, [next]).then(([back]) => takeDraft(request, back));
+    return convertObjects(this.#deps, own, [next], request.caller).then(([back]) =>
+      takeDraft(request, back)
+    );
   }
 
   /** A subresource with its own kind, such as a Scale, is the same in all versions. */
@@ -66,11 +68,11 @@ export class ShownRequest {
   }
 
   async #convert(resource: Resource): Promise<Shown> {
-    const { object, old } = this.#request;
+    const { caller, object, old } = this.#request;
     // Conversions are cached by object, and the draft still changes.
     const [shown, shownOld] = await Promise.all(
       [object && copyJson(object), old].map((one) =>
-        one && convertObjects(this.#deps, resource, [one]).then(([made]) => made)
+        one && convertObjects(this.#deps, resource, [one], caller).then(([made]) => made)
       ),
     );
     return { resource, object: shown, old: shownOld };

@@ -127,6 +127,11 @@ export class QuotaGate {
     const paying: Waiter[] = [];
     for (const waiter of waiting) {
       const { request, measure, resolve, reject } = waiter;
+      // Admission ends such a request before its next step.
+      if (request.caller?.hasEnded) {
+        resolve();
+        continue;
+      }
       const running = quotas.map(({ object }) => ({
         quota: object,
         used: charged.get(object.metadata.name!) ?? object.status?.used ?? {},

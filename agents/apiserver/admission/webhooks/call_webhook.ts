@@ -73,6 +73,7 @@ async function send(deps: WebhookDependencies, hook: Hook, parts: HookCall): Pro
     body: encodeReview(request, { shown, version, uid }),
     seconds: config.timeoutSeconds ?? DEFAULT_SECONDS,
     hasSideEffects: config.sideEffects !== "None",
+    caller: request.caller,
     plugin: mayPatch ? "MutatingAdmissionWebhook" : "ValidatingAdmissionWebhook",
   });
   if (outcome.kind === "failed") {

@@ -13,12 +13,12 @@ import type { ReadYaml } from "./yaml_thread.ts";
 
 /** Errors: throws ApiError 404 and 405 for a verb that the resource lacks. */
 export function decodeTarget(
-  { user, trail }: Pick<ApiRequest, "user" | "trail">,
+  { caller, user, trail }: Pick<ApiRequest, "caller" | "user" | "trail">,
   { resource, subresource, namespace, name }: ResourceRoute,
   verb: Verb,
 ): CallTarget {
   refuseVerb({ resource, subresource, verb });
-  const target = { resource, subresource, namespace, name, user };
+  const target = { resource, subresource, namespace, name, user, caller };
   return trail === undefined ? target : { ...target, auditAnnotations: trail.annotations };
 }
 
@@ -27,7 +27,7 @@ export function decodeTarget(
  * Errors: throws ApiError 400, 404, 405, 413, 415.
  */
 export function decodeCall(
-  request: Pick<ApiRequest, "body" | "header" | "trail" | "user">,
+  request: Pick<ApiRequest, "body" | "caller" | "header" | "trail" | "user">,
   { route, query, verb }: Pick<ResourceDestination, "query" | "route" | "verb">,
   yaml?: ReadYaml,
 ): ApiCall {

@@ -154,7 +154,7 @@ async function appliedTo(
   const isLarge = countValues([live, call.config]) >= MIN_PAUSING_VALUES;
   // A retry with more stages than a patch would lose against each of a steady flow of patches.
   const pausesAs = isLarge && !call.isRetry ? target : undefined;
-  const outcome = await runConverting(deps, resource, applyInVersions(parts, versions), pausesAs);
+  const outcome = await runConverting(deps, target, applyInVersions(parts, versions), pausesAs);
   return draftOfOutcome(target, parts, outcome);
 }
 

@@ -13,7 +13,6 @@ import type { KubeObject, ManagedFieldsEntry } from "../../../api/meta.ts";
 import { trackUpdate, type UpdateParts, withoutManagers } from "../../../api/patch/apply/apply.ts";
 import { compareInVersions, type OtherVersions } from "../../../api/patch/apply/versions.ts";
 import { BadValue } from "../../../api/patch/apply/walk.ts";
-import type { Resource } from "../../../api/resource.ts";
 import { ApiError } from "../../../api/status.ts";
 import type { ConversionDependencies } from "../../custom/webhook.ts";
 import { apiVersionOf } from "../../../api/resource_names.ts";
@@ -62,7 +61,7 @@ export function trackDraft(deps: ConversionDependencies, parts: DraftParts): voi
   const entries = sent?.length ? sent : old.metadata.managedFields;
   const versions = otherVersionsOf(deps, { resource, apiVersion: manager.apiVersion }, entries);
   if (versions.size === 0 || equalJson(draft, old)) return setManagers(draft, trackUpdate(update));
-  return changesIn(deps, resource, versions, update)
+  return changesIn(deps, target, versions, update)
     .then((changes) => setManagers(draft, trackUpdate({ ...update, changes })));
 }
 
@@ -78,13 +77,13 @@ function setManagers(draft: KubeObject, entries: readonly ManagedFieldsEntry[] |
  */
 async function changesIn(
   deps: ConversionDependencies,
-  resource: Resource,
+  target: CallTarget,
   versions: OtherVersions,
   { old, next }: UpdateParts,
 ): Promise<UpdateParts["changes"]> {
   const steps = compareInVersions(versions, withoutManagers(old!), withoutManagers(next));
   try {
-    return await runConverting(deps, resource, steps);
+    return await runConverting(deps, target, steps);
   } catch (error) {
     if (error instanceof ApiError || error instanceof BadValue) return undefined;
     throw error;

@@ -17,6 +17,7 @@ import type { Tenant } from "../../../machine/turns/budget.ts";
 import { type ConversionDependencies, convertObjects } from "../../custom/webhook.ts";
 import { isTurnSpent, nextStage } from "../../stages.ts";
 import { toOtherVersion } from "../../storage/other_version.ts";
+import type { CallTarget } from "../../../api/call.ts";
 
 type Served = Pick<ConversionDependencies, "served">;
 
@@ -72,6 +73,8 @@ export function withAdaptedFields(
   return { ...object, metadata: { ...object.metadata, managedFields } };
 }
 
+type ConversionTarget = Pick<CallTarget, "caller" | "resource">;
+
 /**
  * Runs a computation with the conversions that it requests.
  * @param pausesAs absent = it does not wait for the thread's budget between its steps
@@ -79,7 +82,7 @@ export function withAdaptedFields(
  */
 export async function runConverting<Result>(
   deps: ConversionDependencies,
-  resource: Resource,
+  target: ConversionTarget,
   steps: Converting<Result>,
   pausesAs?: Tenant,
 ): Promise<Result> {
@@ -88,19 +91,19 @@ export async function runConverting<Result>(
     if (step.done) return step.value;
     step = step.value === undefined
       ? steps.next()
-      : steps.next(await convert(deps, resource, step.value));
+      : steps.next(await convert(deps, target, step.value));
   }
 }
 
 function convert(
   deps: ConversionDependencies,
-  resource: Resource,
+  { caller, resource }: ConversionTarget,
   { objects, apiVersion }: ConversionRequest,
 ): readonly KubeObject[] | Promise<readonly KubeObject[]> {
   // The definition can have lost a version while a webhook was called.
   const rowOf = (version: string) => rowInVersion(deps, resource, version) ?? resource;
   const to = rowOf(apiVersion);
-  if (resource.custom?.callsWebhook) return convertObjects(deps, to, objects);
+  if (resource.custom?.callsWebhook) return convertObjects(deps, to, objects, caller);
   return objects.map((object) => {
     const from = rowOf(object.apiVersion);
     if (from.custom !== undefined) return toOtherVersion(from, to, object);

@@ -143,9 +143,16 @@ async function bindOne(
     }
     if (labels !== undefined) draft.metadata.labels = { ...pod.metadata.labels, ...labels };
     const { key, revision: expectedRevision } = stored;
-    const parts = { resource: pods, key, draft, expectedRevision, before: stored };
+    const parts = {
+      resource: pods,
+      key,
+      draft,
+      expectedRevision,
+      before: stored,
+      caller: target.caller,
+    };
     if (await commitPut(deps, parts) !== null) return;
-    if (!mayRetry(deps.clock, attempt, startMillis)) throw conflict(BINDING, name);
+    if (!mayRetry(deps.clock, target, attempt, startMillis)) throw conflict(BINDING, name);
   }
 }
 

@@ -97,8 +97,10 @@ async function evictWithBudget(
   target: CallTarget,
   { stored, deletion, isDryRun }: Eviction,
 ): Promise<void> {
-  const spending = await spendBudget(deps, stored.object as Pod, isDryRun);
-  if (!spending.isPinned) return await markAndDelete(deps, target, deletion);
+  const spending = await spendBudget(deps, target, stored.object as Pod, isDryRun);
+  // A budget that was spent in vain would prevent other evictions for two minutes.
+  const paid = spending.isSpent ? { ...target, caller: undefined } : target;
+  if (!spending.isPinned) return await markAndDelete(deps, paid, deletion);
   try {
     await markAndDelete(deps, target, pinned(deletion, stored));
   } catch (error) {
@@ -117,9 +119,10 @@ function pinned(deletion: DeleteOptions, { object }: StoredObject): DeleteOption
 /** @returns whether the pod must not have changed since, as the budget named was not spent. */
 async function spendBudget(
   deps: CallDependencies,
+  { caller }: CallTarget,
   pod: Pod,
   isDryRun: boolean,
-): Promise<{ readonly isPinned: boolean; readonly budget: string }> {
+): Promise<{ readonly isPinned: boolean; readonly budget: string; readonly isSpent?: boolean }> {
   const resource = disruptionBudgets;
   const { namespace = "", labels } = pod.metadata;
   const { keyPrefix } = selectionOf({ resource, namespace }, {});
@@ -133,8 +136,10 @@ async function spendBudget(
     if (verdict.kind === "allowed") return { isPinned: verdict.isPinned, budget };
     if (isDryRun) return { isPinned: false, budget };
     const { key, revision } = found[0];
-    const parts = { resource, key, draft: verdict.next, expectedRevision: revision };
-    if (await commitStatus(deps, APISERVER, parts) !== null) return { isPinned: false, budget };
+    const parts = { resource, key, draft: verdict.next, expectedRevision: revision, caller };
+    if (await commitStatus(deps, APISERVER, parts) !== null) {
+      return { isPinned: false, budget, isSpent: true };
+    }
   }
   throw timeout(`couldn't update PodDisruptionBudget "${budget}" due to conflicts`, 10);
 }
@@ -169,5 +174,9 @@ async function markAndDelete(
     ? deletion.preconditions
     : { ...deletion.preconditions, resourceVersion: stored.object.metadata.resourceVersion };
   const options = { ...deletion, preconditions };
-  await deleteObject(deps, target, options, { known: stored, isAdmitted: true });
+  // The condition must not stay on a pod that continues to run.
+  await deleteObject(deps, { ...target, caller: undefined }, options, {
+    known: stored,
+    isAdmitted: true,
+  });
 }
