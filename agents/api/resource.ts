@@ -188,6 +188,8 @@ export interface Conversion {
  * @internal
  */
 export interface CustomType {
+  /** Of the CustomResourceDefinition. */
+  readonly definitionUid?: string | undefined;
   /** The kind of a list, if it is not the kind with the suffix `List`. */
   readonly listKind?: string;
   /** True if a webhook converts between the versions, so that reading objects is asynchronous. */

@@ -87,6 +87,7 @@ export { randomFrom } from "./interfaces.ts";
 import { limitLog } from "../../store/base/log_limit.ts";
 import { waitAtStart, writeAtStart } from "../client/write_at_start.ts";
 import { rejectionLog } from "../../store/base/rejection_log.ts";
+import { reportLeftovers } from "./verbs/leftovers.ts";
 
 export interface ApiServerPorts {
   readonly store: Store;
@@ -369,6 +370,7 @@ async function begin(
   followClusterRoles(deps);
   followDefinitions(deps);
   followPolicies(deps);
+  reportLeftovers(deps);
   const aggregation = new Aggregation(deps, () => pki().frontProxy.client);
   const stops = [stopWriting, followApiServices(deps, aggregation, registration)];
   return { aggregation, stopChecks: () => stops.forEach((stop) => stop()) };

@@ -2,11 +2,13 @@
  * Rejects objects in missing or terminating namespaces, and the deletion of system namespaces.
  * Source: apiserver's plugin/namespace/lifecycle (v1.36).
  */
+import type { KubeObject } from "../../api/meta.ts";
+import { groupResourceOf } from "../../api/resource_names.ts";
 import { namespaces } from "../../api/resources.ts";
-import { type ApiError, forbidden, notFound } from "../../api/status.ts";
+import { type ApiError, conflict, forbidden, notFound } from "../../api/status.ts";
 import type { WatchCache } from "../cache/watch_cache.ts";
 import { waitFresh } from "../storage/store_errors.ts";
-import { cacheOf, keyOf } from "../cache/lookup.ts";
+import { cachedObject } from "../cache/lookup.ts";
 import { type AdmissionPlugin, rejection } from "./admission.ts";
 import type { AdmissionRequest } from "../requests/admission_request.ts";
 
@@ -24,15 +26,17 @@ export const namespaceLifecycle: AdmissionPlugin = {
         "this namespace may not be deleted",
       );
     }
+    if (isNamespace && request.operation === "CREATE") request.needsEmptyNamespace = true;
     if (!createsContent(request)) return undefined;
-    const found = phaseOf(deps.watchCache, request.namespace);
-    if (found === null && !deps.watchCache.isFresh) return checkAgain(request, deps.watchCache);
-    refuse(request, found);
-    return undefined;
+    const { watchCache } = deps;
+    if (watchCache.isFresh || namespaceOf(request, watchCache) !== undefined) {
+      return checkNamespace(request, watchCache);
+    }
+    return waitFresh(watchCache).then(() => checkNamespace(request, watchCache));
   },
   // The namespace can have been emptied while the create waited for its turn or for a webhook.
   validate(request, deps) {
-    if (createsContent(request)) refuse(request, phaseOf(deps.watchCache, request.namespace));
+    if (createsContent(request)) checkNamespace(request, deps.watchCache);
   },
 };
 
@@ -42,21 +46,25 @@ function createsContent({ namespace, operation, resource }: AdmissionRequest): b
     resource.group !== "authorization.k8s.io";
 }
 
-async function checkAgain(request: AdmissionRequest, watchCache: WatchCache): Promise<void> {
-  await waitFresh(watchCache);
-  refuse(request, phaseOf(watchCache, request.namespace));
+function namespaceOf(
+  { namespace }: AdmissionRequest,
+  watchCache: WatchCache,
+): KubeObject | undefined {
+  return cachedObject(watchCache, namespaces, { name: namespace });
 }
 
-function phaseOf(watchCache: WatchCache, name: string): "active" | "terminating" | null {
-  const key = keyOf({ resource: namespaces, namespace: "", name });
-  const stored = cacheOf(watchCache, namespaces).get(key);
-  if (stored === undefined) return null;
-  return stored.object.metadata.deletionTimestamp === undefined ? "active" : "terminating";
-}
-
-function refuse(request: AdmissionRequest, phase: "active" | "terminating" | null): void {
-  if (phase === null) throw notFound({ group: "", resource: "namespaces" }, request.namespace);
-  if (phase === "terminating") throw terminating(request);
+/**
+ * Checks that the namespace of a create is active, and the same as at the first check.
+ * Errors: throws ApiError 403, 404, 409.
+ */
+export function checkNamespace(request: AdmissionRequest, watchCache: WatchCache): void {
+  const found = namespaceOf(request, watchCache);
+  if (found === undefined) throw notFound(groupResourceOf(namespaces), request.namespace);
+  const { deletionTimestamp, uid = "" } = found.metadata;
+  if (deletionTimestamp !== undefined) throw terminating(request);
+  if ((request.namespaceUid ??= uid) === uid) return;
+  const detail = `namespace ${request.namespace} was deleted and created again during the request`;
+  throw conflict(groupResourceOf(request.resource), request.name, detail);
 }
 
 function terminating(request: AdmissionRequest): ApiError {

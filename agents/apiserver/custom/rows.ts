@@ -62,6 +62,7 @@ function rowOf(
   const hasStatus = version.subresources?.status !== undefined;
   const custom: CustomType = {
     ...(names.listKind ? { listKind: names.listKind } : {}),
+    definitionUid: metadata.uid,
     callsWebhook: spec!.conversion?.strategy === "Webhook",
     conversion,
     check: (object) => checkObject(schema, object as Record<string, unknown>),

@@ -19,6 +19,10 @@ export interface AdmissionRequest extends CallTarget {
   readonly dryRun: boolean;
   /** Release the plugins' reservations for this request; called if it is rejected. */
   releases?: (() => void)[];
+  /** Of the namespace that a create was admitted to; it must still be active at the commit. */
+  namespaceUid?: string;
+  /** True for a new namespace that must not contain the objects of an earlier one. */
+  needsEmptyNamespace?: boolean;
   /** Set while mutating plugins run; stores their state for a second round. */
   round?: AdmissionRound;
   /**

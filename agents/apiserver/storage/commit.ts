@@ -4,12 +4,12 @@
  * that was sent completes.
  */
 import { Buffer } from "node:buffer";
-import type { RequestOp, Store, TxnRequest } from "../../../store/mod.ts";
+import type { Compare, RequestOp, Store, TxnRequest } from "../../../store/mod.ts";
 import type { Caller } from "../../api/call.ts";
 import type { Resource } from "../../api/resource.ts";
 import { hasMagic } from "../../api/schema/protobuf.ts";
 import { becomesTooDeep, TOO_DEEP } from "../../api/nesting.ts";
-import { badRequest, requestEntityTooLarge } from "../../api/status.ts";
+import { badRequest, requestEntityTooLarge, serverTimeout } from "../../api/status.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { canBeProtobuf, encodeStored } from "../cache/stored_bytes.ts";
 import { type ConversionDependencies, convertDraft, convertStored } from "../custom/webhook.ts";
@@ -27,11 +27,15 @@ import { storeError } from "./store_errors.ts";
 import { BODY_LIMIT_BYTES } from "../body_limit.ts";
 import { cacheOf } from "../cache/lookup.ts";
 import { countValues, tooManyValues } from "../../api/value_count.ts";
+import { hasNewerMarker, markDeletion, notDeletedAfter, type Parents } from "./parents.ts";
 
 /** Values of this size are close to the default limit of a request to the store or to etcd. */
 const NEAR_LIMIT_BYTES = 1500 * 1024;
 /** Lengthens the write of such a value, so that the store's limit leaves room for its deletion. */
 const ROOM: readonly RequestOp[] = [{ kind: "range", key: new Uint8Array(4096).fill(255) }];
+
+/** Each needs the deletion of another parent with the same marker, within one round trip. */
+const MAX_RESENDS = 16;
 
 /** Dependencies for writing an admitted object. */
 export interface CommitDependencies extends ConversionDependencies {
@@ -61,6 +65,8 @@ export interface PutParts {
   readonly isApply?: boolean;
   /** True for a write of the status: a conversion with losses must not change the stored spec. */
   readonly keepsSpec?: boolean;
+  /** Of a create: they must not be deleted before it is stored. */
+  readonly parents?: Parents | undefined;
   readonly caller?: Caller | undefined;
 }
 
@@ -204,9 +210,12 @@ function putBytes(
   parts: PutParts,
   value: Uint8Array,
   lease: bigint,
+  resends = 0,
 ): Promise<StoredObject | null> {
-  const { resource, key, draft, expectedRevision } = parts;
+  const { resource, key, draft, expectedRevision, before, parents } = parts;
   parts.caller?.check();
+  parents?.check();
+  const checkedRevision = deps.watchCache.revision;
   const keyBytes = encodeKey(key);
   const cache = cacheOf(deps.watchCache, resource);
   const old = () => expectedRevision === 0 ? null : cache.get(key)?.object ?? null;
@@ -216,6 +225,10 @@ function putBytes(
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "put", key: keyBytes, value, lease };
   const txn = onlyAt(keyBytes, expectedRevision, operation);
+  if (parents !== undefined) txn.compare.push(...notDeletedAfter(parents, checkedRevision));
+  if (before !== undefined && draft.metadata.deletionTimestamp !== undefined) {
+    txn.success.push(...markDeletion(resource, before));
+  }
   const needsRoom = value.length > NEAR_LIMIT_BYTES && !draft.metadata.deletionTimestamp;
   const startMillis = performance.now();
   return transact(deps.store, needsRoom ? { ...txn, failure: ROOM } : txn, reserved).then(
@@ -231,11 +244,36 @@ function putBytes(
         if (response.kind === "requestTooLarge") return commitUntracked(deps, parts, error);
         throw error;
       }
-      if (!response.succeeded) return deps.watchCache.waitFor(response.revision).then(nothing);
+      if (!response.succeeded) {
+        return deps.watchCache.waitFor(response.revision).then(() => {
+          if (parents === undefined || cache.get(key) !== undefined) return null;
+          const resend = () => putBytes(deps, parts, value, lease, resends + 1);
+          return resendIfMarked(deps, parts, { checkedRevision, resends, resend });
+        });
+      }
       if (put.stored?.revision === response.revision) return put.stored;
       return new StoredObject(key, value, response.revision, draft);
     },
   );
+}
+
+interface FailedCreate {
+  readonly checkedRevision: number;
+  readonly resends: number;
+  readonly resend: () => Promise<StoredObject | null>;
+}
+
+/** @returns null if the create has failed because of its own key or its numbers */
+async function resendIfMarked(
+  { store }: CommitDependencies,
+  { parents, resource }: PutParts,
+  { checkedRevision, resends, resend }: FailedCreate,
+): Promise<StoredObject | null> {
+  const isMarked = await hasNewerMarker(store, parents!, checkedRevision);
+  if (isMarked === false) return null;
+  if (isMarked !== true) throw storeError(isMarked, groupResourceOf(resource), "write");
+  if (resends === MAX_RESENDS) throw serverTimeout(groupResourceOf(resource), "write", 1);
+  return await resend();
 }
 
 /** The result of a verb after `commitPut`. */
@@ -265,8 +303,10 @@ export function commitDelete(
   const write: OwnWrite = { key, keyBytes, cache, put: null, isNotified: false };
   deps.watchCache.writes.add(write);
   const operation: RequestOp = { kind: "deleteRange", key: keyBytes };
+  const txn = onlyAt(keyBytes, revision, operation);
+  txn.success.push(...markDeletion(resource, current));
   const startMillis = performance.now();
-  return transact(deps.store, onlyAt(keyBytes, revision, operation), reserved).then((response) => {
+  return transact(deps.store, txn, reserved).then((response) => {
     deps.writeMetrics.observe(resource, "delete", startMillis);
     deps.watchCache.writes.remove(write);
     if (response.kind !== "txn") throw storeError(response, groupResourceOf(resource), "delete");
@@ -276,8 +316,12 @@ export function commitDelete(
 }
 
 /** An operation on a key that must be at a given revision. */
-function onlyAt(key: Uint8Array, revision: number, operation: RequestOp): TxnRequest {
-  const compare = [{ key, target: "mod", result: "equal", value: revision }] as const;
+function onlyAt(
+  key: Uint8Array,
+  revision: number,
+  operation: RequestOp,
+): TxnRequest & { readonly compare: Compare[]; readonly success: RequestOp[] } {
+  const compare: Compare[] = [{ key, target: "mod", result: "equal", value: revision }];
   return { kind: "txn", compare, success: [operation], failure: [] };
 }
 

@@ -12,8 +12,8 @@ import { decodeKey, encodeKey, encodePrefixEnd } from "../registry.ts";
 
 /** Outside the prefix that the caches watch. */
 const ROOT = "/balsa/reserved";
-/** etcd's default of 128 comparisons or operations in a transaction, less the object's own. */
-const MAX_OPERATIONS = 127;
+/** etcd's default of 128 comparisons or operations, less those of the object and its namespace. */
+const MAX_OPERATIONS = 126;
 /** A nested transaction has what its parents leave of that limit; this allows three levels. */
 const NESTED_OPERATIONS = 42;
 

@@ -8,6 +8,7 @@ import type { FieldError, Resource, Rules } from "../../api/resource.ts";
 import {
   alreadyExists,
   badRequest,
+  conflict,
   generateNameConflict,
   invalid,
   methodNotAllowed,
@@ -20,12 +21,15 @@ import { remember } from "../../api/parts.ts";
 import { copyAroundParts, shareSpec } from "../../api/request_parts.ts";
 import { nextStage } from "../stages.ts";
 import { commitPut, dryRunResponse } from "../storage/commit.ts";
+import type { Parents } from "../storage/parents.ts";
 import type { VerbResponse } from "../storage/responses.ts";
 import { ruleContextOf, type WriteDependencies } from "../dependencies.ts";
 import { apiVersionOf, groupResourceOf } from "../../api/resource_names.ts";
 import { cacheOf, keyOf } from "../cache/lookup.ts";
 import { type ChangeOptions, trackDraft } from "./apply/managed.ts";
 import { fillDraft, formatTime, validateMeta } from "./meta_rules.ts";
+import { checkNamespace } from "../admission/namespace_lifecycle.ts";
+import { clearNamespace } from "./leftovers.ts";
 
 const GENERATED_SUFFIX_LENGTH = 5;
 const MAX_GENERATED_BASE = 63 - GENERATED_SUFFIX_LENGTH;
@@ -101,7 +105,7 @@ async function createNamed(
     const errors = evaluateDraft(deps, request, draft);
     await nextStage(deps, target);
     await validateDraft(deps, request, errors);
-    if (resource.custom !== undefined) refuseDeletedKind(deps, resource);
+    if (resource.custom !== undefined) refuseDeletedKind(deps, request);
     // Upstream checks this in its storage, which a dry run does not reach.
     if (hasVersion && !options.dryRun) {
       throw badRequest("resourceVersion should not be set on objects to be created");
@@ -113,16 +117,15 @@ async function createNamed(
     if (hasVersion) draft.metadata.resourceVersion = resourceVersion;
     return await dryRunResponse(deps, { resource, draft, created: true, caller });
   }
+  if (request.needsEmptyNamespace) {
+    const isFree = clearNamespace(deps, request);
+    if (!(isFree instanceof Promise ? await isFree : isFree)) return null;
+  }
   const { isApply } = options;
+  const parents = parentsOf(deps, request);
   try {
-    const stored = await commitPut(deps, {
-      resource,
-      key,
-      draft,
-      expectedRevision: 0,
-      isApply,
-      caller,
-    });
+    const parts = { resource, key, draft, expectedRevision: 0, isApply, caller, parents };
+    const stored = await commitPut(deps, parts);
     return stored === null ? null : { kind: "stored", stored, created: true };
   } catch (error) {
     // If the store has the write after all, its reservations keep the numbers unique.
@@ -131,12 +134,27 @@ async function createNamed(
   }
 }
 
+function parentsOf(deps: WriteDependencies, request: AdmissionRequest): Parents | undefined {
+  const { namespace, namespaceUid, resource: { custom, group, plural } } = request;
+  const names = namespaceUid === undefined ? [] : [namespace];
+  if (custom !== undefined) names.push(`${plural}.${group}`);
+  const check = () => {
+    if (namespaceUid !== undefined) checkNamespace(request, deps.watchCache);
+    if (custom !== undefined) refuseDeletedKind(deps, request);
+  };
+  return names.length === 0 ? undefined : { names, check };
+}
+
 /** The definition can have been deleted while the create waited for its turn or for a webhook. */
-function refuseDeletedKind({ served }: WriteDependencies, resource: Resource): void {
-  if (served.find(resource.group, resource.version, resource.plural)?.verbs.includes("create")) {
-    return;
-  }
-  throw methodNotAllowed(groupResourceOf(resource), "create");
+function refuseDeletedKind(
+  { served }: WriteDependencies,
+  { name, resource }: AdmissionRequest,
+): void {
+  const now = served.find(resource.group, resource.version, resource.plural);
+  if (!now?.verbs.includes("create")) throw methodNotAllowed(groupResourceOf(resource), "create");
+  if (now.custom?.definitionUid === resource.custom!.definitionUid) return;
+  const detail = "its CustomResourceDefinition was deleted and created again during the request";
+  throw conflict(groupResourceOf(resource), name, detail);
 }
 
 /** Sets kind, apiVersion and namespace to those of the request, or rejects other values. */
