@@ -541,7 +541,11 @@ Deno.test("hollow: pods of a Job terminate by themselves, and report their phase
   const told: Pod = { ...running, metadata: held, status: { phase: "Failed" } };
   assert.deepEqual(planPod(told, place), { kind: "remove" });
   const free = { ...running, metadata: { ...held, finalizers: undefined } };
-  assert.deepEqual(planPod(free, place), { kind: "remove" });
+  const unready = planPod(free, place);
+  assert.ok(unready.kind === "report", "a deleted pod is unready before it is removed");
+  const stopping: Pod = { ...free, status: { ...running.status, ...unready.status } };
+  assert.equal(stopping.status?.conditions?.find(({ type }) => type === "Ready")?.status, "False");
+  assert.deepEqual(planPod(stopping, place), { kind: "remove" });
 });
 
 Deno.test("hollow: a pod is unready until its readiness gates are True", () => {

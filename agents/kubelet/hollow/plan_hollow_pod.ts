@@ -34,7 +34,8 @@ export function planPod(pod: Pod, place: PodPlace): PodAction {
   const isOver = phase === "Succeeded" || phase === "Failed";
   if (pod.metadata.deletionTimestamp !== undefined) {
     // The owner of a finalizer, such as a Job, waits for the result.
-    if (isOver || !pod.metadata.finalizers?.length) return { kind: "remove" };
+    if (isOver) return { kind: "remove" };
+    if (!pod.metadata.finalizers?.length) return planRemoval(pod, nowMillis);
     const status = exitedStatus(pod, { exitCode: TERMINATED, restarts: false, nowMillis });
     return { kind: "report", started: false, status };
   }
@@ -51,6 +52,27 @@ export function planPod(pod: Pod, place: PodPlace): PodAction {
     return { kind: "report", status: runningStatus(pod, place), started: false };
   }
   return planExit(pod, place);
+}
+
+/** Clients wait for a deleted pod to become unready, which a kubelet reports before it removes it. */
+function planRemoval({ status }: Pod, nowMillis: number): PodAction {
+  const before = status?.conditions ?? [];
+  if (!isConditionTrue(before, "Ready")) return { kind: "remove" };
+  const conditions = unready(before, "ContainersNotReady", formatTime(nowMillis));
+  const containerStatuses = status?.containerStatuses?.map((one) => ({ ...one, ready: false }));
+  return {
+    kind: "report",
+    started: false,
+    status: { conditions, ...containerStatuses && { containerStatuses } },
+  };
+}
+
+function unready(conditions: readonly PodCondition[], reason: string, now: string) {
+  return conditions.map((one) =>
+    one.type !== "Ready" && one.type !== "ContainersReady"
+      ? one
+      : { ...one, status: "False", reason, lastTransitionTime: now }
+  );
 }
 
 /** True if the status belongs to the current spec. */
@@ -243,14 +265,7 @@ function exitedStatus(pod: Pod, exit: Exit): Record<string, unknown> {
   });
   if (restarts) return { containerStatuses };
   const done = exitCode === 0;
-  const conditions = before.map((one) =>
-    one.type !== "Ready" && one.type !== "ContainersReady" ? one : {
-      ...one,
-      status: "False",
-      reason: done ? "PodCompleted" : "PodFailed",
-      lastTransitionTime: now,
-    }
-  );
+  const conditions = unready(before, done ? "PodCompleted" : "PodFailed", now);
   // Sidecars end with the containers that they serve.
   const initContainerStatuses = pod.status?.initContainerStatuses?.map(
     (status) => status.state?.running ? stopped(status, 0) : status,
