@@ -4,6 +4,7 @@ import { isLogged } from "../../store/base/verbosity.ts";
 
 export { droppedLines, escapeControls, guardConsole } from "../../store/base/process_output.ts";
 export {
+  changeVerbosity,
   currentVerbosity,
   isVerbose,
   setVerbosity,

@@ -9,7 +9,10 @@ export const VERBOSITY = { info: 1, plans: 2, requests: 3, debug: 4 } as const;
 
 const RANK: Record<LogLevel, number> = { debug: 0, info: 1, warn: 2, error: 3 };
 
+type Warn = (message: string, fields: Record<string, unknown>) => void;
+
 let verbosity = 0;
+let logChange: Warn = () => {};
 
 export function currentVerbosity(): number {
   return verbosity;
@@ -17,6 +20,15 @@ export function currentVerbosity(): number {
 
 export function setVerbosity(next: number): void {
   verbosity = next;
+}
+
+/**
+ * Sets the verbosity of a running process, and logs that.
+ * @param cause fields of the line
+ */
+export function changeVerbosity(next: number, cause: Record<string, unknown> = {}): void {
+  verbosity = next;
+  logChange("changed the verbosity", { v: next, ...cause });
 }
 
 /** Frequent code checks this first, so that it builds no line for a disabled level. */
@@ -37,11 +49,11 @@ export function isLogged(level: LogLevel, least: LogLevel): boolean {
  */
 export function startVerbosity(
   initial: number,
-  warn: (message: string, fields: Record<string, unknown>) => void,
+  warn: Warn,
 ): void {
   verbosity = initial;
+  logChange = warn;
   Deno.addSignalListener("SIGUSR2", () => {
-    verbosity = [VERBOSITY.plans, VERBOSITY.debug].find((step) => step > verbosity) ?? 0;
-    warn("changed the verbosity", { v: verbosity });
+    changeVerbosity([VERBOSITY.plans, VERBOSITY.debug].find((step) => step > verbosity) ?? 0);
   });
 }

@@ -101,8 +101,8 @@ export function createPaths(parts: PathParts): (request: ApiRequest) => PathResp
     get("/debug/api_priority_and_fairness/dump_priority_levels", () => {
       return textResponse(200, debugged.dump(), "text/plain; charset=utf-8");
     });
-    get(VERBOSITY_PATH, async ({ body, method }) => {
-      const { code, contentType, text } = await serveVerbosity(method, [body]);
+    get(VERBOSITY_PATH, async ({ body, method, user }) => {
+      const { code, contentType, text } = await serveVerbosity(method, [body], user.name);
       return textResponse(code, text, contentType);
     });
     get("/debug/pprof/:kind", ({ method, query }, { kind }) => {

@@ -2,7 +2,7 @@
  * `/debug/flags/v`, which reads or changes the verbosity of the process. The caller authorizes it.
  * Source: apiserver's server/routes/flags.go (v1.36).
  */
-import { currentVerbosity, setVerbosity } from "../../machine/log.ts";
+import { changeVerbosity, currentVerbosity } from "../../machine/log.ts";
 
 export const VERBOSITY_PATH = "/debug/flags/v";
 
@@ -15,10 +15,14 @@ export interface VerbosityResponse {
   readonly text: string;
 }
 
-/** Errors: rejects if the client disconnects before the end of its body. */
+/**
+ * @param user for the log, if the caller knows it
+ * Errors: rejects if the client disconnects before the end of its body.
+ */
 export async function serveVerbosity(
   method: string | undefined,
   body: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  user?: string,
 ): Promise<VerbosityResponse> {
   const respond = (code: number, text: string) => ({
     code,
@@ -34,6 +38,6 @@ export async function serveVerbosity(
   if (text.length > MAX_CHARS || !/^\d{1,9}$/.test(text.trim())) {
     return respond(400, "the body must be a verbosity, such as 2");
   }
-  setVerbosity(Number(text));
+  changeVerbosity(Number(text), { request: `PUT ${VERBOSITY_PATH}`, ...user && { user } });
   return respond(200, `successfully set klog.logging.verbosity to ${currentVerbosity()}`);
 }
