@@ -2,6 +2,8 @@
 import type { Json } from "./patch/outcome.ts";
 import type { Resource } from "./resource.ts";
 
+type Limited = Pick<Resource, "kind" | "custom">;
+
 const MAX_VALUES = 50_000;
 /** The kinds of which ordinary objects can have more. */
 const MAX_VALUES_OF: Readonly<Record<string, number>> = {
@@ -22,13 +24,20 @@ export const VALUES_PER_CHAR = 1 / 32;
  * @returns why an object is too large, or null
  */
 export function tooManyValues(
-  { kind, custom }: Pick<Resource, "kind" | "custom">,
+  type: Limited,
   content: Json,
   bytes: number,
 ): string | null {
-  if (bytes <= 2 * MAX_VALUES) return null;
+  return bytes <= 2 * MAX_VALUES ? null : excessOf(type, countValues(content));
+}
+
+/** Like `tooManyValues` for a JSON text, in a small part of the time that parsing it takes. */
+export function tooManyJsonValues(type: Limited, text: Uint8Array): string | null {
+  return text.length <= 2 * MAX_VALUES ? null : excessOf(type, countJsonValues(text));
+}
+
+function excessOf({ kind, custom }: Limited, count: number): string | null {
   const most = custom !== undefined ? MAX_CUSTOM_VALUES : MAX_VALUES_OF[kind] ?? MAX_VALUES;
-  const count = countValues(content);
   if (count <= most) return null;
   return `the ${kind} has ${count} values (fields, items and entries), and the limit is ${most}`;
 }
@@ -47,6 +56,49 @@ export function countValues(value: Json, valuesPerChar = 0): number {
     for (const name in value) {
       if (name !== "fieldsV1") count += countValues(value[name], valuesPerChar);
     }
+  }
+  return count;
+}
+
+const codesOf = (text: string) => Array.from(text, (one) => one.charCodeAt(0));
+const [QUOTE, BACKSLASH] = codesOf('"\\');
+const UNCOUNTED_KEY = codesOf('"fieldsV1"');
+const [OTHER, SPACE, SCALAR, OPEN, CLOSE, COMMA, COLON] = [0, 1, 2, 3, 4, 5, 6];
+/** The class of each byte outside of strings. */
+const CLASSES = new Uint8Array(256);
+["", " \t\r\n", '"0123456789+-.Eetrufalsn', "{[", "}]", ",", ":"].forEach((members, index) => {
+  for (const code of codesOf(members)) CLASSES[code] = index;
+});
+
+/**
+ * `countValues` of a JSON text; a duplicate key counts each time.
+ * @returns 0 for a text with other tokens than those of JSON, such as YAML
+ */
+export function countJsonValues(text: Uint8Array): number {
+  let [count, depth, stringAt] = [0, 0, 0];
+  let previous = COMMA;
+  /** The depth of the key whose value is not counted. */
+  let skippedDepth = Infinity;
+  for (let at = 0; at < text.length; at++) {
+    const type = CLASSES[text[at]];
+    if (type === SPACE) continue;
+    if (type === OTHER || (depth === 0 && (type !== OPEN || count > 0))) return 0;
+    if (type === COMMA || type === CLOSE) {
+      if (depth === skippedDepth) skippedDepth = Infinity;
+    } else if (type === COLON) {
+      const isUncounted = depth < skippedDepth &&
+        UNCOUNTED_KEY.every((code, index) => text[stringAt + index] === code);
+      // Its key has been counted as the beginning of a member.
+      if (isUncounted) [skippedDepth, count] = [depth, count - 1];
+    } else if ((previous === COMMA || previous === OPEN) && depth < skippedDepth) count++;
+    if (type === OPEN) depth++;
+    else if (type === CLOSE) depth--;
+    else if (text[at] === QUOTE) {
+      for (stringAt = at++; at < text.length && text[at] !== QUOTE; at++) {
+        if (text[at] === BACKSLASH) at++;
+      }
+    }
+    previous = type;
   }
   return count;
 }

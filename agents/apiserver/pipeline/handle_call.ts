@@ -8,7 +8,7 @@ import { decodeCall } from "../http/formats/decode_call.ts";
 import { encodeResponse, encodeValue, withWarnings } from "../http/formats/encode.ts";
 import { negotiate, negotiateStatus, OFFERS, wantsPretty } from "../http/formats/negotiate.ts";
 import { hasProtobuf } from "../http/formats/protobuf.ts";
-import { readLongYaml } from "../http/formats/yaml_thread.ts";
+import { readLongYaml, refuseLongJson } from "../http/formats/yaml_thread.ts";
 import { type ApiRequest, type ApiResponse, errorResponse } from "../requests/message.ts";
 import { inTurn, isTurnSpent, nextStage } from "../stages.ts";
 import type { VerbResponse } from "../storage/responses.ts";
@@ -63,10 +63,11 @@ async function respond(
   destination: Target,
 ): Promise<ApiResponse> {
   const encode = encoderOf(deps, request, destination);
-  const yaml = readLongYaml(request);
   const tenant = { user: request.user, namespace: destination.route.namespace };
   let call: ApiCall;
   try {
+    refuseLongJson(destination.route.resource, request.body);
+    const yaml = readLongYaml(request, destination.route.resource);
     const parsed = yaml === null ? undefined : await yaml;
     if (isTurnSpent(deps)) await nextStage(deps, tenant);
     call = decodeCall(request, destination, parsed);
