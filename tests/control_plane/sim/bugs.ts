@@ -1,7 +1,8 @@
 /**
- * Mistakes that controllers could make, added one at a time to check that the simulation detects
- * them. The product's code is only wrapped, and has no hooks for this.
+ * Mistakes that controllers and the API server could make, added one at a time to check that the
+ * simulation detects them. The product's code is only wrapped, and has no hooks for this.
  */
+import { RequestCaller } from "../../../agents/apiserver/requests/caller.ts";
 import type { ControllerManagerConfig } from "../../../agents/controller_manager/run.ts";
 import type { Action, Controller, Write } from "../../../agents/runtime/controller.ts";
 import { Expectations } from "../../../agents/runtime/expectations.ts";
@@ -17,7 +18,7 @@ export interface Bug {
   readonly controller?: string;
   readonly change?: (controller: Controller) => Controller;
   /**
-   * Adds the mistake to the dependencies of controllers.
+   * Adds the mistake to the API server, or to the dependencies of controllers.
    * @returns a function that removes it
    */
   readonly patch?: () => () => void;
@@ -160,5 +161,17 @@ export const BUGS: readonly Bug[] = [
     problem: /^EndpointSlice \S+: leads to /,
     controller: "endpoint-slice-controller",
     change: without((write) => write.kind === "update" && write.object.endpoints?.length < 3),
+  },
+  {
+    name: "a request continues after its caller has ended",
+    seed: 1,
+    problem: /an abandoned patch undid a later write$/,
+    patch: () => {
+      const undo = [
+        replace(RequestCaller.prototype, "check", () => {}),
+        replace(RequestCaller.prototype, "onEnd", () => () => {}),
+      ];
+      return () => undo.forEach((restore) => restore());
+    },
   },
 ];

@@ -33,8 +33,9 @@ import { Administrator } from "./administrator.ts";
 import { findProblems, type Objects, summarize } from "./checks.ts";
 import { Component, type ComponentOptions } from "./component.ts";
 import { Flow } from "./flow.ts";
+import { LateWrites } from "./late_writes.ts";
 import { PEACE } from "./link.ts";
-import { HANGING_SERVICE, NOTES_SERVICE, simulateNetwork } from "./network.ts";
+import { HANGING_SERVICE, NOTES_SERVICE, simulateNetwork, SLOW_SERVICE } from "./network.ts";
 import { NAMESPACES, template } from "./objects.ts";
 import { People } from "./people.ts";
 import { type Stage, Tenants } from "./tenants.ts";
@@ -128,6 +129,7 @@ class World {
   readonly #random: SimRandom;
   readonly #tenants: Tenants;
   readonly #flow: Flow;
+  readonly #lateWrites: LateWrites;
   readonly #administrator: Administrator;
   readonly #restoreNetwork: () => void;
   /** Invariants that were violated during the run. */
@@ -174,8 +176,13 @@ class World {
     say(`the Service of dead webhooks is ${stage.site.deadService.name}`);
     this.#tenants = new Tenants(stage);
     this.#flow = new Flow(stage);
+    this.#lateWrites = new LateWrites(
+      stage,
+      (request) => api.server.handler(request),
+      SimRandom.stream(seed, "late writes"),
+    );
     this.#administrator = new Administrator(stage);
-    this.#restoreNetwork = simulateNetwork(stage.site.notes);
+    this.#restoreNetwork = simulateNetwork(stage.site.notes, clock);
   }
 
   #report(problem: string): void {
@@ -212,13 +219,14 @@ class World {
     await this.#people.restore();
     await this.#flow.begin();
     await this.#copier?.begin();
-    for (const metadata of [NOTES_SERVICE, HANGING_SERVICE]) {
+    for (const metadata of [NOTES_SERVICE, HANGING_SERVICE, SLOW_SERVICE]) {
       const spec = { type: "ExternalName", externalName: "localhost" };
       await this.#client.create<KubeObject>(services, { metadata, spec });
     }
     await clock.advance(10_000);
     await this.#administrator.act(this.#random);
     for (let count = 0; count < 2; count++) this.#tenants.start(anyScenario(this.#random));
+    this.#tenants.start(this.#lateWrites.scenario());
     this.#maybeLimitTurns();
   }
 
@@ -238,6 +246,7 @@ class World {
     if (random.chance(0.04)) await this.#finish(this.#administrator.act(random));
     if (random.chance(0.03)) this.#tenants.start(anyScenario(random));
     if (random.chance(0.03)) this.#tenants.start([...ordinaryWork(random), deleteNamespace]);
+    if (this.#lateWrites.isDue()) this.#tenants.start(this.#lateWrites.scenario());
     for (let millis = 0; millis < 1_000; millis += FLOW_MILLIS) {
       await this.#finish(this.#flow.step());
       await this.#clock.advance(FLOW_MILLIS);
