@@ -19,6 +19,8 @@ interface Step {
   /** Of the compared revision from the key's, if it is not right. */
   readonly offset: number;
   readonly readsOnFailure: boolean;
+  /** Further keys, with a bound of their revisions. */
+  readonly parents: readonly (readonly [string, number])[];
   readonly action: "txn" | "deletingTxn" | "put" | "delete" | "grant" | "revoke" | "full" | "roomy";
 }
 
@@ -31,6 +33,10 @@ const STEP: fc.Arbitrary<Step> = fc.record({
   result: fc.constantFrom("equal", "equal", "notEqual", "greater", "less"),
   offset: fc.constantFrom(-1, 1),
   readsOnFailure: fc.boolean(),
+  parents: fc.oneof(
+    fc.constant([]),
+    fc.array(fc.tuple(fc.constantFrom("a", "b", "z", ""), fc.nat(8)), { maxLength: 3 }),
+  ),
   action: fc.constantFrom(
     ...([
       "txn",
@@ -66,7 +72,12 @@ function requestOf(drive: Drive, step: Step): TxnRequest {
   const changed = otherKey ? bytes(step.key + "2") : key;
   return {
     kind: "txn",
-    compare: [{ key, target: "mod", result, value: isRight ? revision : revision + offset }],
+    compare: [
+      { key, target: "mod", result, value: isRight ? revision : revision + offset },
+      ...step.parents.map((
+        [name, value],
+      ) => ({ key: bytes(name), target: "mod", result: "less", value } as const)),
+    ],
     success: [
       step.action === "deletingTxn"
         ? { kind: "deleteRange", key: changed }
@@ -107,11 +118,11 @@ Deno.test("a conditional write has the same effect as the fully decoded transact
         assert.deepEqual(short.machine.leaseKeys(id), long.machine.leaseKeys(id));
       }
     }),
-    { numRuns: 500 },
+    { numRuns: 1_000 },
   );
 });
 
-Deno.test("only a compare of one key's revision with one write of that key takes the fast path", () => {
+Deno.test("only compares of revisions with one write of the first key take the fast path", () => {
   const key = bytes("key");
   const put = { kind: "put", key, value: bytes("value") } as const;
   const compare = { key, target: "mod", result: "equal", value: 5 } as const;
@@ -126,9 +137,14 @@ Deno.test("only a compare of one key's revision with one write of that key takes
   assert.equal(reads({ ...plain, success: [deletion] }), "delete");
   assert.equal(reads({ ...plain, compare: [{ ...compare, result: "greater" }] }), "put");
   assert.equal(reads({ ...plain, failure: [{ kind: "range", key }] }), "put");
+  const absent = { ...compare, value: 0 };
+  const parent = { ...compare, key: bytes("parent"), result: "less" } as const;
+  assert.equal(reads({ ...plain, compare: [absent, parent, parent] }), "put");
   const others: Partial<TxnRequest>[] = [
     { compare: [] },
     { compare: [compare, compare] },
+    { compare: [absent, parent, parent, parent] },
+    { compare: [absent, parent], success: [deletion] },
     { compare: [{ ...compare, target: "version" }] },
     { compare: [{ ...compare, rangeEnd: bytes("l") }] },
     { compare: [{ ...compare, key: bytes("kez") }] },
@@ -149,4 +165,21 @@ Deno.test("only a compare of one key's revision with one write of that key takes
   const body = encode(plain, false);
   const reader = new ConditionalWriteReader();
   for (let end = 0; end < body.length; end++) assert.equal(reader.read(body, 0, end), undefined);
+});
+
+Deno.test("a create depends on the revisions of its parents as in the decoded transaction", () => {
+  const parent = fc.tuple(fc.constantFrom("a", "b", "deleted", "absent"), fc.nat(6));
+  fc.assert(fc.property(fc.array(parent, { minLength: 1, maxLength: 2 }), (parents) => {
+    const step: Step = {
+      ...{ action: "txn", key: "new", otherKey: false, value: "x", lease: 0n, parents },
+      ...{ isRight: true, result: "equal", offset: 0, readsOnFailure: false },
+    };
+    const [short, long] = [false, true].map((isLong) => {
+      const drive = new Drive();
+      for (const key of ["a", "deleted", "b"]) drive.put(key, "x");
+      drive.delete("deleted");
+      return run(drive, step, isLong);
+    });
+    assert.deepEqual(short, long);
+  }));
 });

@@ -270,7 +270,11 @@ export class StateMachine {
     const conditional = this.#conditional;
     const action = auth.enabled ? undefined : conditional.read(bytes, start, end);
     if (action === undefined) return undefined;
-    const { put } = conditional;
+    const { put, compareCount } = conditional;
+    if (
+      compareCount > 1 &&
+      (compareCount > this.#options.maxTxnOps || !conditional.othersHold(this.#state.kv))
+    ) return undefined;
     if (put.lease !== 0n && !leases.has(put.lease)) return undefined;
     const outcome = action === "delete"
       ? alarms.checkData() ?? this.#executor.deleteIf(put, conditional)

@@ -34,10 +34,6 @@ export const namespaceLifecycle: AdmissionPlugin = {
     }
     return waitFresh(watchCache).then(() => checkNamespace(request, watchCache));
   },
-  // The namespace can have been emptied while the create waited for its turn or for a webhook.
-  validate(request, deps) {
-    if (createsContent(request)) checkNamespace(request, deps.watchCache);
-  },
 };
 
 function createsContent({ namespace, operation, resource }: AdmissionRequest): boolean {
@@ -54,7 +50,8 @@ function namespaceOf(
 }
 
 /**
- * Checks that the namespace of a create is active, and the same as at the first check.
+ * Checks that the namespace of a create is active, and the same as at the first check. The commit
+ * checks again.
  * Errors: throws ApiError 403, 404, 409.
  */
 export function checkNamespace(request: AdmissionRequest, watchCache: WatchCache): void {
