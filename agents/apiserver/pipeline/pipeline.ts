@@ -55,7 +55,7 @@ import { workOfRequest } from "./noted_work.ts";
 import { requestFields } from "./log_request.ts";
 import { isVerbose, VERBOSITY } from "../../machine/log.ts";
 import { VERBOSITY_PATH } from "../../runtime/serving/verbosity_route.ts";
-import { type Deadlines, RequestCaller } from "../requests/caller.ts";
+import type { Deadlines, RequestCaller } from "../requests/caller.ts";
 import { timeLimitMillis } from "../http/time_limit.ts";
 
 /** An authenticated request to its response, without a socket. */
@@ -186,8 +186,7 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
 
     destination = findDestination(parts, request);
     const { access } = destination;
-    const deadlineMillis = startMillis + timeLimitMillis(request, destination);
-    caller = new RequestCaller(parts.deadlines, request, deadlineMillis);
+    caller = parts.deadlines.begin(request, startMillis + timeLimitMillis(request, destination));
 
     const seats = flow === null ? 0 : seatsOf(deps.watchCache, destination);
     if (flow !== null && seats > 0) {
@@ -226,9 +225,7 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
     const answered = withFlow(done, pass?.headers);
     holdResponse(request, answered);
     // The items of a list are encoded while it is sent.
-    if (holding !== undefined && answered.body.kind === "chunks") {
-      [holding.seats, pass] = [pass, null];
-    }
+    if (holding && answered.body.kind === "chunks") [holding.seats, pass] = [pass, null];
     return response = answered;
   } catch (error) {
     const rejected = isTerminated ? flow!.headersOf(request.user, destination!.access) : null;

@@ -23,9 +23,12 @@ export class Deadlines {
     this.clock = clock;
   }
 
-  add(caller: RequestCaller): void {
-    this.#callers.add(caller);
-    if (caller.deadlineMillis < this.#timerMillis) this.#setTimer(caller.deadlineMillis);
+  /** @returns a caller whose `finish` has to be called with the response */
+  begin(request: ApiRequest, deadlineMillis: number): RequestCaller {
+    const caller = new RequestCaller(this, request, deadlineMillis);
+    if (deadlineMillis !== Infinity) this.#callers.add(caller);
+    if (deadlineMillis < this.#timerMillis) this.#setTimer(deadlineMillis);
+    return caller;
   }
 
   delete(caller: RequestCaller): void {
@@ -66,12 +69,10 @@ export class RequestCaller implements Caller {
   #callbacks: Set<() => void> | undefined;
   #reject: ((error: ApiError) => void) | undefined;
 
-  /** `finish` has to be called with the response. */
   constructor(deadlines: Deadlines, { onClose }: ApiRequest, deadlineMillis: number) {
     this.deadlineMillis = deadlineMillis;
     this.#deadlines = deadlines;
     this.#onClose = onClose;
-    if (deadlineMillis !== Infinity) deadlines.add(this);
   }
 
   get hasEnded(): boolean {

@@ -130,7 +130,7 @@ async function changeScale(
   });
   if (response.kind === "list" || response.kind === "plainList") return response;
   if (response.kind === "stored" && target.resource.custom?.callsWebhook) {
-    await convertStored(deps, target.resource, [response.stored.object]);
+    await convertStored(deps, target.resource, [response.stored.object], target.caller);
   }
   const object = response.kind === "stored"
     ? serve(target.resource, response.stored)
