@@ -49,13 +49,14 @@ export function notDeletedAfter({ names }: Parents, revision: number): Compare[]
 
 /** True if the conditions of `notDeletedAfter` fail now. */
 export async function hasNewerMarker(
-  store: Pick<Store, "txn">,
-  parents: Parents,
+  store: Pick<Store, "range">,
+  { names }: Parents,
   revision: number,
 ): Promise<boolean | StoreFailure> {
-  const compare = notDeletedAfter(parents, revision);
-  // Without an operation, etcd would read the state of a member that can lag.
-  const success: RequestOp[] = [{ kind: "range", key: compare[0].key }];
-  const response = await store.txn({ kind: "txn", compare, success, failure: [] });
-  return response.kind === "txn" ? !response.succeeded : response;
+  for (const name of names) {
+    const response = await store.range({ kind: "range", key: markerOf(name) });
+    if (response.kind !== "range") return response;
+    if (response.kvs.some(({ modRevision }) => modRevision > revision)) return true;
+  }
+  return false;
 }

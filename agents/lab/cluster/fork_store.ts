@@ -175,8 +175,10 @@ export class ForkStore implements Store {
 
   /** @returns null for a comparison that is not supported */
   #compare({ key, rangeEnd, result, target, value }: Compare): boolean | null {
-    if (rangeEnd !== undefined || result !== "equal") return null;
+    if (rangeEnd !== undefined) return null;
     const entry = this.#entries.get(decodeKey(key));
+    if (target === "mod" && result === "less") return (entry?.modRevision ?? 0) < Number(value);
+    if (result !== "equal") return null;
     if (target === "mod") return (entry?.modRevision ?? 0) === value;
     return target === "create" ? (entry?.createRevision ?? 0) === value : null;
   }
