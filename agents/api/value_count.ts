@@ -63,10 +63,10 @@ export function countValues(value: Json, valuesPerChar = 0): number {
 const codesOf = (text: string) => Array.from(text, (one) => one.charCodeAt(0));
 const [QUOTE, BACKSLASH] = codesOf('"\\');
 const UNCOUNTED_KEY = codesOf('"fieldsV1"');
-const [OTHER, SPACE, SCALAR, OPEN, CLOSE, COMMA, COLON] = [0, 1, 2, 3, 4, 5, 6];
-/** The class of each byte outside of strings. */
+const [OTHER, SPACE, OPEN, CLOSE, COMMA, COLON] = [0, 1, 2, 3, 4, 5];
+/** The class of each byte outside of strings; the last one is that of scalars. */
 const CLASSES = new Uint8Array(256);
-["", " \t\r\n", '"0123456789+-.Eetrufalsn', "{[", "}]", ",", ":"].forEach((members, index) => {
+["", " \t\r\n", "{[", "}]", ",", ":", '"0123456789+-.Eetrufalsn'].forEach((members, index) => {
   for (const code of codesOf(members)) CLASSES[code] = index;
 });
 
