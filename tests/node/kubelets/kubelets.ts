@@ -10,6 +10,8 @@ export interface NodePlace {
   readonly kubeconfig: string;
   readonly socketPath: string;
   readonly cgroupRoot: string;
+  /** Without it, each status of Kubernetes' kubelet waits for a DNS server that doesn't respond. */
+  readonly nodeIp?: string;
 }
 
 export interface TestKubelet {
@@ -17,13 +19,19 @@ export interface TestKubelet {
   stop(): Promise<unknown>;
 }
 
-export type StartKubelet = (place: NodePlace) => Promise<TestKubelet>;
+/** @param more fields of its KubeletConfiguration */
+export type StartKubelet = (place: NodePlace, more?: object) => Promise<TestKubelet>;
 
 export const NODE_NAME = "n1";
 
+/** The kubelet's `--root-dir`. */
+export function rootOf({ directory }: Pick<NodePlace, "directory">): string {
+  return join(directory, "root");
+}
+
 /**
  * Hides the machine's sockets and directories, and the kernel settings that the kubelet would
- * change for the whole machine.
+ * change for the whole machine. `$0` is its root directory, which it ignores for device plugins.
  */
 const ISOLATE = `set -e
 mount --make-slave /
@@ -35,6 +43,8 @@ for path in vm/overcommit_memory vm/panic_on_oom kernel/panic kernel/panic_on_oo
   kernel/keys/root_maxkeys kernel/keys/root_maxbytes; do
   echo 0 > /run/setting && mount --bind /run/setting /proc/sys/$path && rm /run/setting
 done
+mkdir -p "$0/device-plugins" /var/lib/kubelet/device-plugins
+mount --bind "$0/device-plugins" /var/lib/kubelet/device-plugins
 mkfifo /run/kmsg && exec 3<>/run/kmsg && mount --bind /run/kmsg /dev/kmsg
 exec "$@"`;
 
@@ -54,12 +64,15 @@ async function flagsOf(place: NodePlace, more: object = {}): Promise<readonly st
   };
   await Deno.mkdir(settings.podLogsDir, { recursive: true });
   await Deno.writeTextFile(config, JSON.stringify({ ...settings, ...more }));
-  return ["--config", config, "--kubeconfig", kubeconfig, "--root-dir", join(directory, "root")];
+  return [
+    ...["--config", config, "--kubeconfig", kubeconfig, "--root-dir", rootOf(place)],
+    ...place.nodeIp === undefined ? [] : ["--node-ip", place.nodeIp],
+  ];
 }
 
-export const startOurs: StartKubelet = async (place) =>
+export const startOurs: StartKubelet = async (place, more) =>
   await startBalsa([
-    ...["kubelet", ...await flagsOf(place), "--node-name", NODE_NAME, "--port", "0"],
+    ...["kubelet", ...await flagsOf(place, more), "--node-name", NODE_NAME, "--port", "0"],
     ...["--service-proxy", "none", "--pod-network", "none"],
   ]);
 
@@ -82,7 +95,7 @@ export async function startUpstream(place: NodePlace, more: object = {}): Promis
   });
   const child = new Deno.Command("unshare", {
     args: [
-      ...["--mount", "--propagation", "unchanged", "sh", "-c", ISOLATE, "sh"],
+      ...["--mount", "--propagation", "unchanged", "sh", "-c", ISOLATE, rootOf(place)],
       ...[requireTool("kubelet"), ...flags, "--hostname-override", NODE_NAME],
     ],
     stdin: "null",

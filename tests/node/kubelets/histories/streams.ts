@@ -1,0 +1,145 @@
+/** Histories of logs, exec and port forwarding. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { run } from "../../../system/runtime/directory.ts";
+import { COUNT } from "./failures.ts";
+import type { Histories, History, Play } from "./play.ts";
+import { box, IDLE, SERVE } from "./pod.ts";
+import { now, sleep, waitFor } from "./timeline.ts";
+
+const lines = (count: number, line: (index: number) => string) =>
+  Array.from({ length: count }, (_, index) => `${line(index)}\n`).join("");
+
+/** Short lines in a burst, a line of several records, Latin-1, and an archive. */
+function unusualOutput(): Uint8Array {
+  const encode = (text: string) => [...new TextEncoder().encode(text)];
+  const archive = [...gzipSync(lines(5000, String))];
+  return Uint8Array.from([
+    ...encode(lines(1000, (index) => `${index} 注文を受け付けました。`)),
+    ...encode(`${"é".repeat(20_000)}x${"é".repeat(20_000)}\n`),
+    ...[0x63, 0x61, 0x66, 0xe9, 0x0a],
+    // containerd drops a carriage return before a line feed.
+    ...archive.filter((byte) => byte !== 0x0d),
+    0x0a,
+  ]);
+}
+
+/** Starts `kubectl port-forward` to a web server with the endless file /cgi-bin/zeros. */
+async function forward(play: Play) {
+  const script = `mkdir /tmp/cgi-bin; cd /tmp/cgi-bin
+    printf '#!/bin/sh\\necho; cat /dev/zero' >zeros; chmod +x zeros; ${SERVE}; ${IDLE}`;
+  const pod = await play.readyPod({ containers: [box(script)] });
+  await pod.noted("listening");
+  const kubectl = play.spawnKubectl(["port-forward", pod.name, ":80"]);
+  let printed = "";
+  for (const stream of [kubectl.stdout, kubectl.stderr]) {
+    const write = (chunk: Uint8Array) => void (printed += new TextDecoder().decode(chunk));
+    stream.pipeTo(new WritableStream({ write })).catch(() => {});
+  }
+  await waitFor("the forwarded port", () => printed.includes(" -> 80"));
+  const port = Number(/127\.0\.0\.1:(\d+)/.exec(printed)![1]);
+  const request = async (path: string) => {
+    const connection = await Deno.connect({ port }).catch(() => assert.fail(printed));
+    await connection.write(new TextEncoder().encode(`GET ${path} HTTP/1.0\r\n\r\n`));
+    return connection;
+  };
+  // It doesn't wait for the end of the connection, which containerd delays by a second.
+  const check = async () => {
+    let text = "";
+    for await (const chunk of (await request("/")).readable) {
+      text += new TextDecoder().decode(chunk);
+      if (text.endsWith("ok\n")) return;
+    }
+    assert.fail(`the response is "${text}" after:\n${printed}`);
+  };
+  return { request, check };
+}
+
+const interrupted = (isWebSocket: boolean): History => async (play) => {
+  const pod = await play.readyPod();
+  const script = "while head -c 500000 /dev/zero; do echo >>/h/sent; sleep 0.2; done";
+  const kubectl = play.spawnKubectl(["exec", pod.name, "--", "sh", "-c", script], {
+    KUBECTL_REMOTE_COMMAND_WEBSOCKETS: String(isWebSocket),
+  });
+  kubectl.stdout.pipeTo(new WritableStream()).catch(() => {});
+  const sent = () => Deno.stat(join(pod.directory, "sent")).then(({ size }) => size, () => 0);
+  await waitFor("the command's output", async () => await sent() >= 3);
+  kubectl.kill("SIGINT");
+  await waitFor("the end of the command's output", async () => {
+    const before = await sent();
+    await sleep(4);
+    return await sent() === before;
+  }, 40);
+};
+
+export const STREAMS: Histories = {
+  async "logs return the container's bytes"(play) {
+    const pod = await play.pod({ containers: [box("on go; cat /h/out")], restartPolicy: "Never" });
+    const output = unusualOutput();
+    await Deno.writeFile(join(pod.directory, "out"), output);
+    pod.signal("go");
+    await pod.shows(/^Succeeded/);
+    const { stdout } = await play.spawnKubectl(["logs", pod.name]).output();
+    assert.equal(stdout.length, output.length);
+    assert.equal(stdout.findIndex((byte, index) => byte !== output[index]), -1);
+  },
+
+  async "exec returns the output and the exit code"(play) {
+    const pod = await play.readyPod();
+    const text = await play.kubectl("exec", pod.name, "--", "sh", "-c", "echo out; exit 42");
+    assert.equal(text, "out\ncommand terminated with exit code 42\n");
+  },
+
+  "the output of exec stops with its client, over WebSocket": interrupted(true),
+
+  async "a cancelled download does not end port-forward"(play) {
+    const { check, request } = await forward(play);
+    for (let count = 0; count < 4; count++) {
+      const download = await request("/cgi-bin/zeros");
+      await download.read(new Uint8Array(1000));
+      await sleep(1);
+      download.close();
+      await sleep(1);
+      await check();
+    }
+  },
+};
+
+export const LONG_STREAMS: Histories = {
+  "the output of exec stops with its client, over SPDY": interrupted(false),
+
+  async "in a back-off, the previous log is that of the last crash"(play) {
+    const pod = await play.pod({ containers: [box(`${COUNT}; echo run $n; exit $n`)] });
+    // The pause after the fourth run is long enough for both requests.
+    await pod.shows(/c=CrashLoopBackOff#3/, 180);
+    assert.equal(pod.object.status.containerStatuses[0].lastState.terminated.exitCode, 4);
+    assert.equal(await play.kubectl("logs", "--previous", pod.name), "run 4\n");
+    assert.equal(await play.kubectl("logs", pod.name), "run 4\n");
+  },
+
+  async "a deleted log file returns"(play) {
+    const containers = [box(`while sleep 1; do echo tick; done & ${IDLE}`)];
+    const pod = await play.readyPod({ containers });
+    const logs = join(play.node.place.directory, "logs");
+    await run("sh", ["-c", `rm ${logs}/default_${pod.name}_*/c/0.log`]);
+    const removal = now();
+    const back = await waitFor("the log", async () => {
+      await sleep(2);
+      return await play.kubectl("logs", "--tail=1", pod.name) === "tick\n";
+    });
+    // Both kubelets check every 10 s.
+    play.noLonger("until it returns", back - removal, 15);
+  },
+
+  async "port-forward serves 300 short requests"(play) {
+    const { check } = await forward(play);
+    // The pods of the other histories have started by then.
+    await sleep(90);
+    const start = now();
+    await Promise.all(Array.from({ length: 6 }, async () => {
+      for (let count = 0; count < 50; count++) await check();
+    }));
+    play.noLonger("all requests", now() - start);
+  },
+};
