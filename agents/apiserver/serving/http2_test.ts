@@ -33,6 +33,7 @@ function request(
     },
     ...{ peers: new Peers(log), overdue: new Overdue(hand), clock: hand, log },
     streams: new Set<never>(),
+    sessions: new Map<never, never>(),
   };
   const exchange = () => {
     for (const [from, to] of [[client, server], [server, client]]) {
