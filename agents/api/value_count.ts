@@ -1,4 +1,5 @@
 /** PURE. The number of values in an object, on which the work of a write depends more than on bytes. */
+import { MAX_NESTING } from "./nesting.ts";
 import type { Json } from "./patch/outcome.ts";
 import type { Resource } from "./resource.ts";
 
@@ -72,7 +73,8 @@ const CLASSES = new Uint8Array(256);
 
 /**
  * `countValues` of a JSON text; a duplicate key counts each time.
- * @returns 0 for a text with other tokens than those of JSON, such as YAML
+ * @returns 0 for a text with other tokens than those of JSON, such as YAML, and for one that is
+ *   too deep for the parser
  */
 export function countJsonValues(text: Uint8Array): number {
   let [count, depth, stringAt] = [0, 0, 0];
@@ -82,6 +84,7 @@ export function countJsonValues(text: Uint8Array): number {
   for (let at = 0; at < text.length; at++) {
     const type = CLASSES[text[at]];
     if (type === SPACE) continue;
+    if (depth > MAX_NESTING) return 0;
     if (type === OTHER || (depth === 0 && (type !== OPEN || count > 0))) return 0;
     if (type === COMMA || type === CLOSE) {
       if (depth === skippedDepth) skippedDepth = Infinity;

@@ -221,7 +221,7 @@ async function serve(parts: PipelineParts, received: ApiRequest): Promise<ApiRes
 
     const work = answer(parts, request, destination);
     const abandon = () => pass = cleanUpAfter(work, pass, holding);
-    const done = work instanceof Promise ? await caller.untilDeadline(work, abandon) : work;
+    const done = await (work instanceof Promise ? caller.untilDeadline(work, abandon) : work);
     const answered = withFlow(done, pass?.headers);
     holdResponse(request, answered);
     // The items of a list are encoded while it is sent.
