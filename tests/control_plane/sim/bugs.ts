@@ -72,7 +72,7 @@ function replace<T extends object, K extends keyof T>(prototype: T, name: K, met
 export const BUGS: readonly Bug[] = [
   {
     name: "a controller plans before it sees what it wrote",
-    seed: 13,
+    seed: 14,
     problem: /^three more replicas made \d+ pods/,
     patch: () => replace(Expectations.prototype, "isSettled", () => true),
   },
@@ -98,14 +98,14 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "a stateful set leaves pods of an old revision",
-    seed: 3,
+    seed: 8,
     problem: /^StatefulSet \S+: runs /,
     controller: "statefulset-controller",
     change: without((write) => write.kind === "delete" && write.resource.plural === "pods"),
   },
   {
     name: "a job's pod is let go before it is counted",
-    seed: 8,
+    seed: 10,
     problem: /^Job \S+: left out pods/,
     controller: "job-controller",
     change: (controller) => ({
@@ -157,7 +157,7 @@ export const BUGS: readonly Bug[] = [
   },
   {
     name: "an endpoint slice forgets no pod",
-    seed: 25,
+    seed: 26,
     problem: /^EndpointSlice \S+: leads to /,
     controller: "endpoint-slice-controller",
     change: without((write) => write.kind === "update" && write.object.endpoints?.length < 3),
