@@ -15,7 +15,7 @@ cat > sbin/mount.nfs <<END
 #!/bin/sh
 echo "\\$1 \\$4" >> $PWD/calls
 case "\\$1" in
-  denied:*) echo "mount.nfs: access denied by server" >&2; exit 32;;
+  denied:*) for attempt in 1 2; do echo "mount.nfs: access denied by server" >&2; done; exit 32;;
   background:*) exit 0;;
   silent:*) echo \\$\\$ > $PWD/helper; exec sleep 600;;
   lost:*) exec mount --bind --no-canonicalize $PWD/hanging "\\$2";;
@@ -68,7 +68,7 @@ systemTest("a pod gets no directory of the node in place of an export that is no
     `${PRELUDE} for (const server of Deno.args) console.log(await setUp(nfsPod(server)));`,
   );
   const [denied, background, noHelper] = lines(output);
-  assert.match(denied, /"v" : denied:\/data can't be mounted: mount.nfs: access denied by server/);
+  assert.match(denied, /"v" : denied:\/data can't be mounted: mount.nfs: access denied by server$/);
   assert.match(background, /can't be mounted: the server does not respond/);
   assert.match(noHelper, /no mount.nfs program: install the package nfs-common/);
 });

@@ -70,6 +70,7 @@ async function mountExport(
     ? NO_NFS_HELPER
     : outcome === null
     ? `the server did not respond within ${MOUNT_SECONDS} s`
-    : outcome.stderr || "the server does not respond";
+    // The helper repeats its message at each attempt.
+    : [...new Set(outcome.stderr.split("\n"))].join(" ") || "the server does not respond";
   throw new Error(`${words.at(-1)} can't be mounted: ${reason}`);
 }
