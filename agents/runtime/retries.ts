@@ -26,19 +26,25 @@ export class Retries {
   readonly #limits: RetryLimits;
   /** By namespace, while it has failing keys. */
   readonly #buckets = new Map<string, Bucket>();
+  /** The sum of the steps by which the wall clock was set back. */
+  #setBackMillis = 0;
+  #lastMillis = -Infinity;
 
   constructor(limits: Partial<RetryLimits> = {}) {
     this.#limits = { ...DEFAULT_LIMITS, ...limits };
   }
 
   /** Records a failure. A key that a change has queued before its retry keeps that retry. */
-  delayMillis(key: string, nowMillis: number): number {
+  delayMillis(key: string, wallMillis: number): number {
+    this.#setBackMillis += Math.max(0, this.#lastMillis - wallMillis);
+    this.#lastMillis = wallMillis;
+    const nowMillis = wallMillis + this.#setBackMillis;
     const { baseMillis, maxMillis, perSecond } = this.#limits;
     const namespace = namespaceOfKey(key);
     const bucket: Bucket = this.#buckets.get(namespace) ?? { fullMillis: 0, keys: new Map() };
     this.#buckets.set(namespace, bucket);
     const { count = 0, dueMillis = 0 } = bucket.keys.get(key) ?? {};
-    // Timers can fire a millisecond early, and the wall clock can be set back.
+    // Timers can fire a millisecond early.
     if (dueMillis > nowMillis + 1) return Math.min(dueMillis - nowMillis, maxMillis);
     const tokenMillis = 1_000 / perSecond;
     bucket.fullMillis = Math.max(bucket.fullMillis, nowMillis) + tokenMillis;
