@@ -28,3 +28,15 @@ Deno.test("a user who leaks watches gets 429 and is named in the log; other user
   watch("leaking");
   watch("other");
 });
+
+Deno.test("the watches of 1,500 nodes leave room for lists and large bodies", () => {
+  const budget = new Budget(512 * 2 ** 20, { hit() {} });
+  const get = (name: string, body: object) => {
+    const holding = new Holding(budget, { name });
+    holdResponse({ holding, method: "GET" } as ApiRequest, { body } as ApiResponse);
+  };
+  const watch = { kind: "stream", stream: { close() {} } };
+  for (let index = 0; index < 1_500 * 100; index++) get(`node-${index % 1_500}`, watch);
+  for (let index = 0; index < 20; index++) get("admin", { kind: "chunks" });
+  assert.equal(new Holding(budget, { name: "helm" }).hold(1_400_000, "request-bodies"), null);
+});

@@ -5,6 +5,9 @@
  * A user can hold as many bytes as remain free, so one user takes at most half of the
  * budget, the next one a quarter. Small amounts have a higher limit, so that the user's own reads
  * and deletes still work.
+ *
+ * Open watches have a separate budget of the same size. The nodes of a large cluster can fill it
+ * permanently, which must not leave other requests without memory.
  */
 import { ConnectionBudget } from "../../../store/base/connection_budget.ts";
 import type { UserInfo } from "../../api/meta.ts";
@@ -33,6 +36,12 @@ const SUBJECTS: Readonly<Record<Use, string>> = {
   "watches": "open watches",
 };
 
+interface Account {
+  /** By user name; without users that hold nothing. */
+  readonly held: Map<string, number>;
+  usedBytes: number;
+}
+
 /** @param memoryBytes the memory limit of the process */
 export function budgetBytesOf(memoryBytes: number): number {
   return Math.min(Math.floor(memoryBytes / 10), MAX_BUDGET_BYTES);
@@ -46,9 +55,8 @@ export class Budget {
   readonly #wholeBytes: number;
   readonly #isShort: () => boolean;
   readonly #limits: Pick<Limits, "hit">;
-  /** By user name; without users that hold nothing. */
-  readonly #held = new Map<string, number>();
-  #usedBytes = 0;
+  readonly #watches: Account = { held: new Map(), usedBytes: 0 };
+  readonly #transfers: Account = { held: new Map(), usedBytes: 0 };
 
   /** @param isShort true while the server is short of memory or of its quota */
   constructor(bytes: number, limits: Pick<Limits, "hit">, isShort: () => boolean = () => false) {
@@ -67,22 +75,28 @@ export class Budget {
     return this.#isShort() ? this.#wholeBytes / SHORT_DIVISOR : this.#wholeBytes;
   }
 
+  #accountOf(use: Use): Account {
+    return use === "watches" ? this.#watches : this.#transfers;
+  }
+
   /** @param isPreferred true if the higher limit applies */
-  allows(user: string, bytes: number, isPreferred: boolean): boolean {
-    const held = this.#held.get(user) ?? 0;
+  allows(user: string, bytes: number, use: Use, isPreferred: boolean): boolean {
+    const account = this.#accountOf(use);
+    const held = account.held.get(user) ?? 0;
     if (held + bytes <= GUARANTEED_BYTES) return true;
-    const free = this.#bytes - this.#usedBytes;
+    const free = this.#bytes - account.usedBytes;
     // Otherwise a response that exceeds a user's share could never be sent.
     if (held <= GUARANTEED_BYTES && free >= this.#bytes / 2) return true;
     return held + bytes <= (free - bytes) * (isPreferred ? SMALL_FACTOR : 1);
   }
 
   /** @param bytes negative to return them */
-  add(user: string, bytes: number): void {
-    const held = (this.#held.get(user) ?? 0) + bytes;
-    if (held === 0) this.#held.delete(user);
-    else this.#held.set(user, held);
-    this.#usedBytes += bytes;
+  add(user: string, bytes: number, use: Use): void {
+    const account = this.#accountOf(use);
+    const held = (account.held.get(user) ?? 0) + bytes;
+    if (held === 0) account.held.delete(user);
+    else account.held.set(user, held);
+    account.usedBytes += bytes;
   }
 
   /** Ends the responses whose clients have stopped reading: they hold replaced objects. */
@@ -92,7 +106,8 @@ export class Budget {
 
   /** Reports that a request of the user is rejected or ended. @returns ApiError 429 */
   reject(user: string, use: Use): ApiError {
-    const [held, used] = [this.#held.get(user) ?? 0, this.#usedBytes];
+    const account = this.#accountOf(use);
+    const [held, used] = [account.held.get(user) ?? 0, account.usedBytes];
     const cause = `too many ${SUBJECTS[use]}: user ${JSON.stringify(user)} holds ` +
       `${formatSize(held)}, all users ${formatSize(used)} of ${formatSize(this.#bytes)}`;
     this.#limits.hit(use, () => ({
@@ -111,6 +126,7 @@ export class Holding {
   readonly #budget: Budget;
   readonly #user: string;
   #bytes = 0;
+  #use: Use = "request-bodies";
 
   constructor(budget: Budget, user: Pick<UserInfo, "name">) {
     this.#budget = budget;
@@ -123,11 +139,13 @@ export class Holding {
    * @returns null, or the reported error if the user's share is used up
    */
   hold(bytes: number, use: Use, isPreferred: boolean = bytes <= SMALL_BYTES): ApiError | null {
+    if ((use === "watches") !== (this.#use === "watches")) this.#returnBytes();
+    this.#use = use;
     const more = bytes - this.#bytes;
-    if (more > 0 && !this.#budget.allows(this.#user, more, isPreferred)) {
+    if (more > 0 && !this.#budget.allows(this.#user, more, use, isPreferred)) {
       return this.#budget.reject(this.#user, use);
     }
-    if (more !== 0) this.#budget.add(this.#user, more);
+    if (more !== 0) this.#budget.add(this.#user, more, use);
     this.#bytes = bytes;
     return null;
   }
@@ -162,7 +180,11 @@ export class Holding {
   /** Can be called more than once. */
   release(): void {
     this.leaveSeats();
-    if (this.#bytes > 0) this.#budget.add(this.#user, -this.#bytes);
+    this.#returnBytes();
+  }
+
+  #returnBytes(): void {
+    if (this.#bytes > 0) this.#budget.add(this.#user, -this.#bytes, this.#use);
     this.#bytes = 0;
   }
 }
