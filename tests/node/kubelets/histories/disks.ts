@@ -15,7 +15,7 @@ import { Timeline } from "./timeline.ts";
 
 export const DRIVER = "disks.test";
 /** For each attachment and each detachment. */
-const ATTACHER_MILLIS = 4_000;
+const ATTACHER_MILLIS = 8_000;
 const STAGE_UNSTAGE_VOLUME = 1;
 
 type Method = `Node${"Stage" | "Unstage" | "Publish" | "Unpublish"}Volume`;

@@ -68,7 +68,7 @@ const interrupted = (isWebSocket: boolean): History => async (play) => {
   kubectl.kill("SIGINT");
   await waitFor("the end of the command's output", async () => {
     const before = await sent();
-    await sleep(4);
+    await sleep(6);
     return await sent() === before;
   }, 40);
 };

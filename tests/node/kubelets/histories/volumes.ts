@@ -12,10 +12,10 @@ import { now, sleep, waitFor } from "./timeline.ts";
 
 const READER = [box(`note $(cat /d/precious); ${IDLE}`)];
 /** Longer than a detachment. */
-const DETACHMENT_SECONDS = 6;
+const DETACHMENT_SECONDS = 10;
 
 /** Waits until the node has given the disk back, with its data. */
-export async function released(play: Play, disk: Disk): Promise<number> {
+async function released(play: Play, disk: Disk): Promise<number> {
   const isFree = () => !play.isInUse(disk) && !disk.nodes.has(NODE_NAME);
   const at = await waitFor(`the release of ${disk.name}`, isFree);
   assert.deepEqual([...disk.damage, ...disk.mounts], []);
@@ -45,7 +45,7 @@ const restarts = (count: number): History => async (play) => {
     assert.match(await play.kubectl("rollout", "restart", `statefulset/${name}`), /restarted/);
     const end = await pod.gone();
     // The disk is either kept, or detached and attached again.
-    play.noLonger(`restart ${done + 1}`, await pod.ready() - end, 15);
+    play.noLonger(`restart ${done + 1}`, await pod.ready() - end, 20);
     await staysAttached(play, disk);
   }
   assert.deepEqual(pod.notes.texts, Array(count + 1).fill("data"));
