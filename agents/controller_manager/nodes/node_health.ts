@@ -51,6 +51,13 @@ export class NodeHealth {
     }
   }
 
+  /** Extends every node's grace by a time in which no heartbeat could be observed. */
+  extend(millis: number): void {
+    for (const [name, seen] of this.#seen) {
+      this.#seen.set(name, { ...seen, sinceMillis: seen.sinceMillis + millis });
+    }
+  }
+
   /**
    * Starts the node's grace again if the API server has a renewal that was not seen before.
    * @param renewal result of `readRenewal`

@@ -352,3 +352,14 @@ Deno.test("the TTL for cached Secrets on nodes increases with the number of node
   plan(89, "n89");
   assert.equal(plan(89), "0");
 });
+
+Deno.test("node lifecycle: a pause of the controller does not count as silence of a node", () => {
+  const row = nodeLifecycleController();
+  const view = memoryView(row, [[nodes, [node("True")]]]);
+  const plan = (key: string, seconds: number) =>
+    kinds(withLease("", row.plan(key, { view, nowMillis: START + seconds * 1000 })));
+  plan("/", 0);
+  // Each pause counts as one period of 5 s, so a server that keeps pausing still finds the node.
+  for (let hours = 1; hours <= 10; hours++) assert.deepEqual(plan("n1", hours * 3600), ["requeue"]);
+  assert.deepEqual(plan("n1", 36_001), ["update nodes", "event", "requeue"]);
+});

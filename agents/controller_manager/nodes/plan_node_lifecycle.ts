@@ -35,6 +35,8 @@ const NEW_NODES_MILLIS = 1_000;
  */
 const POLL_MILLIS_WHEN_HEALTHY = 10_000;
 const POLLS_IN_GRACE = 5;
+/** If the periodic check is this late, the process was paused or its clock was set forward. */
+const PAUSE_MILLIS = 10_000;
 
 /** Conditions that, when True, taint a node with NoSchedule. */
 const PRESSURE_TAINTS: Readonly<Record<string, string>> = {
@@ -89,6 +91,9 @@ export function nodeLifecycleController(
     met: new Set<string>(),
     lostPollMillis: whole.lostPollMillis ?? POLL_MILLIS,
   };
+  const pollMillis = whole.pollMillis ?? POLL_MILLIS;
+  /** Time of the last plan; null until the periodic check has started. */
+  let plannedMillis: number | null = null;
   return {
     name: "node-controller",
     workers: 64,
@@ -103,9 +108,13 @@ export function nodeLifecycleController(
       { resource: pods, indexes: { [BY_NODE]: nodeIndex } },
     ],
     plan(key, input) {
+      // The only server keeps its Lease through a pause, so this state outlasts one.
+      const lateMillis = plannedMillis === null ? 0 : input.nowMillis - plannedMillis - pollMillis;
+      if (lateMillis >= PAUSE_MILLIS) monitor.health.extend(lateMillis);
+      if (key === ALL_NODES || plannedMillis !== null) plannedMillis = input.nowMillis;
       if (key !== ALL_NODES) return planNode(key, input, monitor);
       checkAll(input, monitor);
-      return [{ kind: "requeue", afterMillis: whole.pollMillis ?? POLL_MILLIS }];
+      return [{ kind: "requeue", afterMillis: pollMillis }];
     },
     call: (name, client) => readRenewal(name as string, client),
   };
