@@ -15,6 +15,8 @@ import {
 } from "./certificates.ts";
 import { readTokenKey } from "./token_keys.ts";
 
+const PUT_BACK =
+  "put it back from another server or a snapshot (balsa snapshot extract FILE FOLDER)";
 const DAY_MILLIS = 86_400_000;
 const CA_LIFETIME_MILLIS = 3650 * DAY_MILLIS;
 const LEAF_LIFETIME_MILLIS = 365 * DAY_MILLIS;
@@ -290,7 +292,7 @@ async function keep(
     const [missing, left] = certificate === null ? ["crt", "key"] : ["key", "crt"];
     throw new StartupError(
       `${directory}/${name}.${missing} is missing, but ${name}.${left} exists`,
-      "put it back from another server or a snapshot (balsa snapshot extract FILE FOLDER)",
+      PUT_BACK,
     );
   }
   const pair = await make();
@@ -304,7 +306,8 @@ async function keepKey(directory: string): Promise<string> {
   const found = await readText(path);
   if (found !== null) {
     await readTokenKey(found).catch(() => {
-      throw new TextFileError(path, "holds no RSA or EC private key that can sign tokens");
+      const reason = "holds no RSA or EC private key that can sign tokens";
+      throw new TextFileError(path, `${reason}; ${PUT_BACK}`);
     });
     return found;
   }

@@ -72,7 +72,7 @@ Deno.test("PKI: the error for a token key that can't sign names the file", async
     await Deno.writeTextFile(path, String(privateKey.export({ type: "pkcs8", format: "pem" })));
     await assert.rejects(openPki({ directory, serverNames: [], nowMillis: Date.now() }), {
       name: "TextFileError",
-      message: `${path}: holds no RSA or EC private key that can sign tokens`,
+      message: /sa\.key: holds no RSA or EC private key that can sign tokens; .*snapshot extract/,
     });
   } finally {
     await Deno.remove(directory, { recursive: true });
