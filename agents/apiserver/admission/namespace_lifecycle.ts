@@ -2,6 +2,7 @@
  * Rejects objects in missing or terminating namespaces, and the deletion of system namespaces.
  * Source: apiserver's plugin/namespace/lifecycle (v1.36).
  */
+import type { CallTarget } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { groupResourceOf } from "../../api/resource_names.ts";
 import { namespaces } from "../../api/resources.ts";
@@ -43,7 +44,7 @@ function createsContent({ namespace, operation, resource }: AdmissionRequest): b
 }
 
 function namespaceOf(
-  { namespace }: AdmissionRequest,
+  { namespace }: Pick<CallTarget, "namespace">,
   watchCache: WatchCache,
 ): KubeObject | undefined {
   return cachedObject(watchCache, namespaces, { name: namespace });
@@ -59,9 +60,31 @@ export function checkNamespace(request: AdmissionRequest, watchCache: WatchCache
   if (found === undefined) throw notFound(groupResourceOf(namespaces), request.namespace);
   const { deletionTimestamp, uid = "" } = found.metadata;
   if (deletionTimestamp !== undefined) throw terminating(request);
-  if ((request.namespaceUid ??= uid) === uid) return;
-  const detail = `namespace ${request.namespace} was deleted and created again during the request`;
-  throw conflict(groupResourceOf(request.resource), request.name, detail);
+  if ((request.namespaceUid ??= uid) !== uid) throw replaced(request);
+}
+
+/** @returns undefined if the target has no namespace, or if that is unknown */
+export function namespaceUidOf(target: CallTarget, watchCache: WatchCache): string | undefined {
+  return target.namespace === "" ? undefined : namespaceOf(target, watchCache)?.metadata.uid;
+}
+
+/**
+ * For the next attempt of an update, which was not authorized in another namespace of that name.
+ * @param uid from `namespaceUidOf`, before the first attempt
+ * Errors: throws ApiError 409.
+ */
+export function refuseNextNamespace(
+  target: CallTarget,
+  watchCache: WatchCache,
+  uid: string | undefined,
+): void {
+  if (uid === undefined) return;
+  if ((namespaceUidOf(target, watchCache) ?? uid) !== uid) throw replaced(target);
+}
+
+function replaced(target: Pick<CallTarget, "name" | "namespace" | "resource">): ApiError {
+  const detail = `namespace ${target.namespace} was deleted and created again during the request`;
+  return conflict(groupResourceOf(target.resource), target.name, detail);
 }
 
 function terminating(request: AdmissionRequest): ApiError {

@@ -128,6 +128,42 @@ parentTest("a create that waits for a webhook does not enter the next namespace"
   }
 });
 
+const BINDINGS = "/apis/rbac.authorization.k8s.io/v1/namespaces/team/rolebindings";
+const BINDING = {
+  apiVersion: "rbac.authorization.k8s.io/v1",
+  kind: "RoleBinding",
+  roleRef: { apiGroup: "rbac.authorization.k8s.io", kind: "ClusterRole", name: "admin" },
+  ...named("late"),
+};
+const APPLY = { headers: { "content-type": "application/apply-patch+yaml" } };
+
+for (
+  const [method, options, hasNamesake] of [
+    ["PUT", {}, false],
+    ["PATCH", APPLY, false],
+    ["PATCH", MERGE, true],
+  ] as const
+) {
+  const target = hasNamesake ? "change an object of" : "create its object in";
+  parentTest(`a slow ${method} does not ${target} the next namespace`, async (api, other) => {
+    await expect(201, api, "POST", BINDINGS, BINDING);
+    let isReplaced = false;
+    delayCreate(api.store, async () => {
+      if (isReplaced) return;
+      isReplaced = true;
+      await expect(200, other, "DELETE", `${BINDINGS}/late`);
+      await removeNamespace(other, "team");
+      await expect(201, other, "POST", NAMESPACES, named("team"));
+      if (hasNamesake) await expect(201, other, "POST", BINDINGS, BINDING);
+    });
+    const body = { ...BINDING, subjects: [{ kind: "User", name: "former" }] };
+    const url = `${BINDINGS}/late?fieldManager=test`;
+    const { message } = await expect(409, api, method, url, body, options);
+    assert.match(message, /namespace team was deleted and created again/);
+    assert.doesNotMatch((await api.ask("GET", BINDINGS)).text, /former/);
+  });
+}
+
 for (const [parent, url] of [[`${NAMESPACES}/team`, MAPS], [DEFINITION, WIDGETS]]) {
   parentTest(`updates of ${parent} do not delay a create`, async (api, other) => {
     const patch = (send: number) => ({ metadata: { labels: { send: String(send) } } });

@@ -5,6 +5,7 @@
 import type { CallTarget } from "../../api/call.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { ApiError } from "../../api/status.ts";
+import { namespaceUidOf, refuseNextNamespace } from "../admission/namespace_lifecycle.ts";
 import type { Authorizer } from "../auth/authorize.ts";
 import { authorize } from "../auth/authorize_request.ts";
 import type { ChangeOptions } from "./apply/managed.ts";
@@ -28,6 +29,7 @@ export async function changeOrCreate(
   target: CallTarget,
   { options, change, makeDraft }: ChangeOrCreate,
 ): Promise<VerbResponse> {
+  const namespaceUid = namespaceUidOf(target, deps.watchCache);
   for (let attempt = 1;; attempt++) {
     try {
       return await change();
@@ -37,6 +39,7 @@ export async function changeOrCreate(
     try {
       const draft = makeDraft();
       await authorizeCreate(deps.authorizer, target);
+      refuseNextNamespace(target, deps.watchCache, namespaceUid);
       return await createObject(deps, target, draft, options);
     } catch (error) {
       // Another writer created it in between.
