@@ -135,8 +135,8 @@ export const ADMISSION_BUGS: readonly PlantedBug[] = [
   {
     effect: "Objects can be created in a namespace that is being deleted.",
     file: "agents/apiserver/admission/namespace_lifecycle.ts",
-    old: "stored.object.metadata.deletionTimestamp === undefined",
-    new: 'stored.object.status?.phase !== "Terminated"',
+    old: "if (deletionTimestamp !== undefined)",
+    new: 'if (found.status?.phase === "Terminated")',
     testFile: "agents/apiserver/verbs/verbs_test.ts",
     test: "create: rejected in a missing or terminating namespace",
   },

@@ -60,9 +60,9 @@ export const API_BUGS: readonly PlantedBug[] = [
   },
   {
     effect: "An update of the status also changes the spec.",
-    file: "agents/apiserver/verbs/update.ts",
-    old: 'field === "status" || field === "metadata"',
-    new: 'field === "status" || field === "metadata" || field === "spec"',
+    file: "agents/apiserver/verbs/subresource_rules.ts",
+    old: 'name === field || name === "metadata"',
+    new: 'name === field || name === "metadata" || name === "spec"',
     testFile: "agents/apiserver/verbs/verbs_test.ts",
     test: "generation: increases with spec changes, not with status changes",
   },
