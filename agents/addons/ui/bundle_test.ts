@@ -9,6 +9,20 @@ const [MAX_FIRST_BYTES, MAX_BYTES] = [70_000, 300_000];
 /** The parts that are loaded on demand; no page needs two of them. */
 const PARTS = [["scheduler.js"], ["editor.js"], ["terminal.js", "terminal.css"]];
 
+Deno.test("compressing a bundle does not block the thread", async () => {
+  const start = performance.now();
+  let [last, longest] = [start, 0];
+  const tick = () => {
+    longest = Math.max(longest, performance.now() - last);
+    last = performance.now();
+  };
+  const timer = setInterval(tick, 1);
+  await uiFile("scheduler.js");
+  clearInterval(timer);
+  tick();
+  assert.ok(longest < (last - start) / 2, `${longest} of ${last - start} ms`);
+});
+
 Deno.test("the first page needs less than 70 kB, and with any part on demand less than 300 kB", async () => {
   const page = await uiFile("")!;
   const html = brotliDecompressSync(page.bytes).toString();

@@ -3,7 +3,7 @@
  * first, so that a server without open pages does not hold them.
  */
 import { createHash } from "node:crypto";
-import { brotliCompressSync, constants } from "node:zlib";
+import { ThreadClient } from "../../../store/base/threads/requests.ts";
 
 export interface UiFile {
   readonly contentType: string;
@@ -45,11 +45,9 @@ const HEADERS: readonly string[] = [
 /** xterm.js writes its styles into the page. */
 const TERMINAL = "terminal.html";
 
-/**
- * Deno compresses on the calling thread, also with the asynchronous functions. The largest file
- * takes 80 ms at this quality, and 3 s at the best one, which saves only a tenth.
- */
-const QUALITY = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
+const brotli = new ThreadClient<string, Uint8Array>(() =>
+  new Worker(new URL("./brotli_worker.ts", import.meta.url), { type: "module" })
+);
 
 const loaded = new Map<string, Promise<UiFile>>();
 
@@ -59,6 +57,7 @@ export function uiFile(name: string, encoding: Encoding = "br"): Promise<UiFile>
   const key = `${name} ${encoding}`;
   const found = loaded.get(key) ?? load(name === "" ? "index.html" : name, TYPES[name], encoding);
   loaded.set(key, found);
+  found.catch(() => loaded.delete(key));
   return found;
 }
 
@@ -72,6 +71,6 @@ async function load(file: string, contentType: string, encoding: Encoding): Prom
     contentType,
     etag: `"${digest}-${encoding ?? "identity"}"`,
     headers: ["content-security-policy", policy, ...HEADERS],
-    bytes: encoding === null ? new TextEncoder().encode(text) : brotliCompressSync(text, QUALITY),
+    bytes: encoding === null ? new TextEncoder().encode(text) : await brotli.request(text),
   };
 }
