@@ -48,7 +48,7 @@ export class KeySet {
   async verify(token: string, options: JWTVerifyOptions): Promise<JWTPayload> {
     const nowMillis = this.#deps.nowMillis();
     const isOld = nowMillis - this.#fetchedMillis >= KEYS_MILLIS;
-    if (isOld) await this.#fetch();
+    if (isOld) await this.#refresh();
     // A fetch that began before the token arrived can lack its key.
     const earlier = this.#running;
     const tried = this.#keys;
@@ -61,7 +61,7 @@ export class KeySet {
     const hasJustFailed = (isOld || earlier !== null) && this.#failure !== null;
     if (claims === null && !hasJustFailed) {
       const before = this.#keys;
-      await this.#fetch();
+      await this.#refresh();
       if (this.#keys !== before) claims = await verifyWith(this.#keys, token, options);
     }
     if (claims !== null) return claims;
@@ -70,7 +70,7 @@ export class KeySet {
   }
 
   /** Joins the running fetch, or starts one. @returns null if the rate limit is reached */
-  #fetch(): Promise<void> | null {
+  #refresh(): Promise<void> | null {
     if (this.#running !== null) return this.#running;
     const nowMillis = this.#deps.nowMillis();
     // The clock can be set back.
