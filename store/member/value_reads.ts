@@ -39,6 +39,8 @@ export class ReadTask {
   aheadBytes = 0;
   /** True if the current step took one of those, so the next may need the others. */
   keepsLoaded = false;
+  /** True if the current step has read a value that could not be read in the background. */
+  hasBlocked = false;
 
   /** @param isRepeatable true if the result of a step that lacked a value is dropped */
   constructor(readonly isRepeatable: boolean = false) {}
@@ -78,7 +80,7 @@ export class ValueReads implements ValueSource {
   run<T>(task: ReadTask, step: () => T): T {
     const outer = this.#task;
     this.#task = task;
-    task.keepsLoaded = false;
+    task.keepsLoaded = task.hasBlocked = false;
     try {
       const result = step();
       if (task.wanted !== null) task.loading = this.#load(task, task.wanted);
@@ -127,14 +129,17 @@ export class ValueReads implements ValueSource {
     if (value) into.set(value);
     else if (task?.isRepeatable && this.#defers(task, place, checksum, into.length)) into.fill(0);
     else this.#readNow(place, checksum, into);
+    if (value !== null) return;
+    task!.hasBlocked = true;
     // Each delta of this value would block the thread again.
-    if (value === null) task!.loaded!.set(place, into.slice());
+    task!.loaded!.set(place, into.slice());
   }
 
   isReady(place: number, checksum: number, length: number): boolean {
     const task = this.#task;
     if (task === null) return true;
-    if (task.loaded?.has(place)) return task.keepsLoaded = true;
+    const value = task.loaded?.get(place);
+    if (value || (value === null && !task.hasBlocked)) return task.keepsLoaded = true;
     if (!this.isSlow) return true;
     // This reader has passed the earlier values.
     task.loaded = null;
