@@ -111,7 +111,13 @@ async function volumes(test: Deno.TestContext, kubectl: Kubectl, dataDir: string
     await create(kubectl, "git", { volumeMounts: [{ name: "v", mountPath: "/v" }] }, {
       volumes: [{ name: "v", gitRepo: { repository: join(dataDir, "repository") } }],
     });
-    assert.match(await outcomeOf(kubectl, "git"), /volume kind gitRepo is not supported/);
+    const failures = "get events --field-selector involvedObject.name=git,reason=FailedMount";
+    await until(
+      async () => /volume kind gitRepo is not supported/.test(await kubectl(failures)),
+      300,
+    );
+    const state = await kubectl("get pod git -o jsonpath={.status.containerStatuses[0].state}");
+    assert.doesNotMatch(state, /running|terminated/);
   });
 }
 
