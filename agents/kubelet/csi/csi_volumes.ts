@@ -58,7 +58,7 @@ export interface CsiOptions extends AttachmentOptions {
   readonly hasSELinux: () => Promise<boolean>;
 }
 
-/** What the calls for one mount of a pod have in common. */
+/** The common fields of the calls for one mount of a pod. */
 interface Mounting extends Place {
   readonly volume: CsiVolume;
   readonly driver: Driver;

@@ -204,7 +204,7 @@ Deno.test("if the runtime can't reopen a log, the old file is kept", async () =>
   await Deno.remove(directory, { recursive: true });
 });
 
-Deno.test("the runtime is asked to reopen a log that was deleted", async () => {
+Deno.test("the runtime is called to reopen a log that was deleted", async () => {
   const directory = await Deno.makeTempDir();
   const path = join(directory, "0.log");
   const runtime = { reopenLog: (id: string) => Deno.writeTextFile(path, id) };

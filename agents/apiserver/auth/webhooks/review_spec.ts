@@ -14,7 +14,7 @@ interface Requirement {
   readonly values: readonly string[];
 }
 
-/** A review has no `gt` and `lt`. Without such a requirement it asks for more, never for less. */
+/** A review has no `gt` and `lt`. Without such a requirement it covers more, never less. */
 const OPERATORS: Readonly<Partial<Record<LabelOperator, string>>> = {
   "in": "In",
   "=": "In",

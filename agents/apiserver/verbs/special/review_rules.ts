@@ -84,7 +84,7 @@ export function labelSelectorText(selector: Selector | undefined): string {
   });
 }
 
-/** @param format undefined omits a requirement, so that the review asks for more */
+/** @param format undefined omits a requirement, so that the review covers more */
 function selectorText(
   selector: Selector | undefined,
   format: (requirement: Requirement) => string | undefined,
