@@ -24,7 +24,7 @@ export async function createDurably(path: string, text: string): Promise<void> {
 }
 
 /** Writes a file, or the names in a directory, to the disk. */
-export async function syncPath(path: string): Promise<void> {
+async function syncPath(path: string): Promise<void> {
   using opened = await Deno.open(path);
   await opened.sync();
 }
