@@ -76,7 +76,11 @@ for (const [name, { endpoint, signal }] of Object.entries(MOCKS)) {
         plugins = await startKubelet(root);
         await until(() => hasNoticed);
         assert.equal(await allocate(plugins, "running"), "a");
+        // Deno deletes the path of a closed listener later; this file shows when it has.
+        const path = join(root, "device-plugins", endpoint);
+        await Deno.writeTextFile(path, "");
         await plugin.stop();
+        await until(async () => !await exists(path));
         plugin = await startDevicePlugin(root, DEVICES, options);
         await until(isOffered);
         assert.equal(await allocate(plugins, "new"), "b");
