@@ -24,7 +24,7 @@ export type Action =
     readonly victims: readonly PodRow[];
     /** Less important pods that the node was nominated for, and is no more. */
     readonly displaced?: readonly PodRow[];
-    /** "namespace/name" of an unused claim whose devices keep the pod from its nodes. */
+    /** "namespace/name" of an unused claim whose devices the pod gives up. */
     readonly idleClaim?: string;
     /** Set when nothing was decided, as the pod can't be tried as it is. */
     readonly isError?: true;

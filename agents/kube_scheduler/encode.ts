@@ -201,7 +201,7 @@ export function isEvicted(pod: Pod): boolean {
   return target?.status === "True" && target.reason === "PreemptionByScheduler";
 }
 
-function groupOf({ metadata, spec }: Pod): string {
+export function groupOf({ metadata, spec }: Pod): string {
   const name = spec.schedulingGroup?.podGroupName;
   return name ? `${metadata.namespace}/${name}` : "";
 }

@@ -1,5 +1,9 @@
 /**
- * Pod groups: their policies, and which of their pods wait or have a node.
+ * Pod groups: their policies, and which of their pods wait or have a node. A terminating pod is
+ * not a member any more.
+ *
+ * A group is incomplete if pods wait, but it lacks its policy or some of its minCount pods. That is
+ * normal while a controller creates them, so the scheduler acts only when it has stopped growing.
  * Source: Kubernetes v1.37 scheduling.k8s.io PodGroup and the GangScheduling plugin.
  */
 
@@ -20,9 +24,31 @@ interface Group {
   policy: GroupPolicy | null;
   readonly waiting: Set<string>;
   readonly placed: Set<string>;
+  readonly succeeded: Set<string>;
+  /** Null = it is not incomplete. */
+  shortage: Shortage | null;
   /** The queue that a pod entered last; "" = the group was tried since. */
   queue: string;
 }
+
+interface Shortage {
+  /** The most pods that the group had. */
+  peak: number;
+  /** True if no further pod is expected. */
+  isSettled: boolean;
+  /** The messages of its pods, by uid. */
+  readonly reported: Map<string, string>;
+}
+
+/** An incomplete group that has stopped growing. */
+export interface SettledGroup extends Pick<Shortage, "reported"> {
+  readonly name: string;
+  /** As of `PodGroups.gate`. */
+  readonly gate: string;
+}
+
+/** Longer than the Job controller collects changes of pods. */
+const SETTLE_MS = 2000;
 
 const TOO_FEW = "waiting for minCount pods from a gang to appear in scheduling queue";
 
@@ -34,6 +60,10 @@ export class PodGroups {
   readonly #partial = new Set<string>();
   /** Groups that are evicted together and have pods on nodes. */
   readonly #whole = new Set<string>();
+  /** Incomplete groups that have changed since the last `settle`. */
+  readonly #changed = new Set<string>();
+  /** When incomplete groups settle, the earliest first. */
+  readonly #due = new Map<string, number>();
 
   /** @param policy null = the group was deleted */
   setPolicy(name: string, policy: GroupPolicy | null): void {
@@ -54,7 +84,13 @@ export class PodGroups {
 
   /** Counts a pod that has a node. */
   place(pod: PodRow): void {
-    this.#count(pod, "placed");
+    if (pod.terminating) this.remove(pod.uid);
+    else this.#count(pod, "placed");
+  }
+
+  /** Counts a pod that has done its work, and so might get no replacement. */
+  succeed(uid: string, group: string): void {
+    this.#count({ uid, group }, "succeeded");
   }
 
   /** Removes a deleted pod. */
@@ -64,12 +100,14 @@ export class PodGroups {
     const group = this.#groups.get(name)!;
     group.waiting.delete(uid);
     group.placed.delete(uid);
+    group.succeeded.delete(uid);
+    group.shortage?.reported.delete(uid);
     this.#groupOf.delete(uid);
     this.#update(name);
   }
 
   /** @returns why the pod must not be tried yet; "" = it can be */
-  gate({ group: name }: PodRow): string {
+  gate({ group: name }: Pick<PodRow, "group">): string {
     if (name === "") return "";
     const group = this.#groups.get(name);
     if (group === undefined || group.policy === null) {
@@ -77,7 +115,35 @@ export class PodGroups {
       return `waiting for pods's pod group "${own}" to appear in scheduling queue`;
     }
     const count = group.waiting.size + group.placed.size;
-    return count < group.policy.minCount ? TOO_FEW : "";
+    return count < quorumOf(group) ? TOO_FEW : "";
+  }
+
+  /** When `settle` has something to do, milliseconds; Infinity = never. */
+  get dueMs(): number {
+    if (this.#changed.size > 0) return 0;
+    return this.#due.size === 0 ? Infinity : this.#due.values().next().value!;
+  }
+
+  /** @returns the incomplete groups that have changed, and then not grown for a while */
+  settle(nowMs: number): SettledGroup[] {
+    for (const name of this.#changed) this.#due.set(name, this.#due.get(name) ?? nowMs + SETTLE_MS);
+    this.#changed.clear();
+    const settled: SettledGroup[] = [];
+    for (const [name, dueMs] of this.#due) {
+      if (dueMs > nowMs) break;
+      this.#due.delete(name);
+      const shortage = this.#groups.get(name)!.shortage!;
+      shortage.isSettled = true;
+      settled.push({ name, gate: this.gate({ group: name }), reported: shortage.reported });
+    }
+    return settled;
+  }
+
+  /** Lets `settle` return a gated group again. @param unreported uid of a pod that lacks its message */
+  review(name: string, unreported = ""): void {
+    const shortage = this.#groups.get(name)?.shortage;
+    shortage?.reported.delete(unreported);
+    if (shortage && this.gate({ group: name }) !== "") this.#changed.add(name);
   }
 
   /** @returns 0 if the group's pods start independently, or it does not exist */
@@ -88,7 +154,7 @@ export class PodGroups {
   /** @returns how many more pods of the group need a node before any can start */
   missing(name: string): number {
     const group = this.#groups.get(name);
-    return Math.max(0, (group?.policy?.minCount ?? 0) - (group?.placed.size ?? 0));
+    return group === undefined ? 0 : Math.max(0, quorumOf(group) - group.placed.size);
   }
 
   /** True if enough pods of the group have a node. */
@@ -157,10 +223,14 @@ export class PodGroups {
     }
   }
 
-  #count(pod: PodRow, as: "waiting" | "placed"): void {
-    this.remove(pod.uid);
+  #count(pod: Pick<PodRow, "uid" | "group">, as: "waiting" | "placed" | "succeeded"): void {
+    if (this.#groupOf.get(pod.uid) !== pod.group) this.remove(pod.uid);
     if (pod.group === "") return;
-    this.#group(pod.group)[as].add(pod.uid);
+    const group = this.#group(pod.group);
+    if (group[as].has(pod.uid)) return;
+    const isKnown = group.waiting.delete(pod.uid) || group.placed.delete(pod.uid);
+    if (!isKnown && as === "waiting" && group.shortage) group.shortage.isSettled = false;
+    group[as].add(pod.uid);
     this.#groupOf.set(pod.uid, pod.group);
     this.#update(pod.group);
   }
@@ -168,18 +238,44 @@ export class PodGroups {
   #group(name: string): Group {
     let group = this.#groups.get(name);
     if (group === undefined) {
-      group = { policy: null, waiting: new Set(), placed: new Set(), queue: "" };
+      group = {
+        policy: null,
+        waiting: new Set(),
+        placed: new Set(),
+        succeeded: new Set(),
+        shortage: null,
+        queue: "",
+      };
       this.#groups.set(name, group);
     }
     return group;
   }
 
   #update(name: string): void {
-    const { policy, waiting, placed } = this.#groups.get(name)!;
+    const group = this.#groups.get(name)!;
+    const { policy, waiting, placed, succeeded } = group;
     if (placed.size > 0 && placed.size < (policy?.minCount ?? 0)) this.#partial.add(name);
     else this.#partial.delete(name);
     if (placed.size > 0 && policy?.isEvictedTogether) this.#whole.add(name);
     else this.#whole.delete(name);
-    if (policy === null && waiting.size === 0 && placed.size === 0) this.#groups.delete(name);
+    const count = waiting.size + placed.size;
+    if (waiting.size > 0 && count < (policy?.minCount ?? Infinity)) {
+      const shortage = group.shortage ??= { peak: 0, isSettled: false, reported: new Map() };
+      if (count > shortage.peak) this.#due.delete(name);
+      shortage.peak = Math.max(shortage.peak, count);
+      this.#changed.add(name);
+    } else if (group.shortage !== null) {
+      group.shortage = null;
+      this.#changed.delete(name);
+      this.#due.delete(name);
+    }
+    if (policy === null && count + succeeded.size === 0) this.#groups.delete(name);
   }
+}
+
+/** @returns how many pods must have nodes together. Succeeded pods replace only absent ones. */
+function quorumOf({ policy, waiting, placed, succeeded, shortage }: Group): number {
+  const minCount = policy?.minCount ?? 0;
+  if (!shortage?.isSettled) return minCount;
+  return Math.max(waiting.size + placed.size, minCount - succeeded.size);
 }

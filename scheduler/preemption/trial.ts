@@ -189,7 +189,7 @@ interface Unit {
 function unitsOf(potential: readonly PodRow[], { table, pod, groups }: TrialInput): Unit[] {
   const parts = Map.groupBy(
     potential,
-    (one) => groups!.isEvictedTogether(one.group) ? one.group : one,
+    (one) => !one.terminating && groups!.isEvictedTogether(one.group) ? one.group : one,
   );
   const units = [...parts].map(([key, here]): Unit => {
     if (typeof key !== "string") return { pods: here, here, isGroup: false };

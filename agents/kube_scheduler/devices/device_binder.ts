@@ -229,10 +229,12 @@ export class DeviceBinder {
 
   /**
    * Deallocates the devices of an unused claim; a claim for extended resources is deleted.
+   * @param isIdle called after earlier writes; a pod can have been placed with the claim since
    * Errors: rejects with ApiError.
    */
-  deallocate(key: string): Promise<void> {
+  deallocate(key: string, isIdle: () => boolean): Promise<void> {
     return this.#order.run([key], async () => {
+      if (!isIdle()) return;
       const claim = this.#claims.get(targetOf(key));
       if (claim?.metadata.annotations?.[FOR_EXTENDED] === "true") return this.#remove(key);
       if (claim?.status?.allocation === undefined) return;

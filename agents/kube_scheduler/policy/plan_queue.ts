@@ -314,17 +314,16 @@ export class PolicyQueue {
       }
     }
     return members.flatMap((member): Action | [] => {
-      const entry = this.#pending.has(member) && this.#scheduler.queue.find(member.row.uid)?.entry;
-      if (!entry) return [];
+      if (!this.#pending.has(member)) return [];
       const reason = member.place !== null
         ? `it starts on ${member.place.nodeName} when stopped pods have left and been replaced`
         : member.job.state === "running"
         ? "its job runs with fewer pods"
         : this.#driver.describe(member.job);
       const message = `policy ${this.#options.name}: ${reason}`;
-      if (message === member.message && entry.pod.nominatedNode === "") return [];
+      const isReported = message === member.message;
       member.message = message;
-      return { kind: "reject", entry, message, nominatedNode: "", victims: [] };
+      return this.#scheduler.rejectHeld(member.row.uid, message, isReported, nowMillis) ?? [];
     });
   }
 
