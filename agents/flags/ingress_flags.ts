@@ -4,6 +4,7 @@ import {
   boolean,
   choice,
   list,
+  name,
   optional,
   port,
   single,
@@ -44,6 +45,7 @@ export const INGRESS_FLAGS = {
   "idle-timeout": [seconds, "75s", "time after which a client's connection without requests is closed; set it above that of load balancers in front of this machine, e.g. 620s for Google Cloud"],
   "trusted-proxies": [addressRanges, "", "IP ranges of proxies in front of this machine whose X-Forwarded-For and X-Forwarded-Proto are trusted, e.g. 10.0.0.0/8"],
   "access-log": [boolean, "false", "log each request: client, host, path without the query, status, duration and route"],
+  "cluster-domain": [name, "cluster.local", "DNS domain of Services, for ExternalNames that refer to them"],
   "publish-address": [list(place), "", "IP addresses or DNS names for the status of Ingresses, e.g. those of all machines with this proxy (default: this machine's address)"],
 } as const satisfies FlagTable;
 

@@ -273,6 +273,21 @@ Deno.test("a TCPRoute forwards connections once its port is free, until the list
   });
 });
 
+Deno.test("a TCPRoute resolves an ExternalName of the cluster, and rejects a loopback address", () =>
+  withIngress(async ({ client, logged }) => {
+    const port = freePort();
+    await define(client);
+    await serve(client, "local", [port]);
+    const spec = { type: "ExternalName", externalName: "local.shop.svc", ports: [{ port: 80 }] };
+    await client.create(services, { metadata: { namespace: NAMESPACE, name: "db" }, spec });
+    await makeGateway(client, [{ name: "db", port, protocol: "TCP" }]);
+    await makeRoute(client, "tcproutes", "db");
+    await statusOf(client, "gateways", "main", /"attachedRoutes":1.*Programmed=True/);
+    using connection = await Deno.connect({ hostname: HOST, port });
+    await connection.read(new Uint8Array(1));
+    assert.match(logged.join(), /shop.svc has the address 127.0.0.1/);
+  }));
+
 Deno.test("a UDPRoute keeps a client with its endpoint until that is removed", async () => {
   const backends = [createSocket("udp4"), createSocket("udp4")];
   for (const one of backends) {

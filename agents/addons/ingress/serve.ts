@@ -104,7 +104,8 @@ export class LocalProxy implements ProxyServer {
   constructor(private readonly settings: ProxySettings, private readonly context: ProxyContext) {
     const { clock, isShared, onPorts, sources } = context;
     const { random } = clock;
-    const backends = this.#backends = new Backends(clock, (name) => resolveExternal(name, cluster));
+    const resolve = (name: string) => resolveExternal(name, cluster);
+    const backends = this.#backends = new Backends(clock, resolve);
     const endpoints = followEndpoints(sources, { gone: (gone) => backends.forget(gone), random });
     const cluster: Cluster = {
       domain: settings.clusterDomain ?? "cluster.local",
@@ -124,6 +125,7 @@ export class LocalProxy implements ProxyServer {
       ...shared,
       clock,
       isShared,
+      resolve,
       listenAddress: settings.listenAddress,
       contextOf: (name) => this.#streamCertificates.contextOf(name),
       onProblems: onPorts,

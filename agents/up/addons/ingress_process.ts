@@ -44,6 +44,7 @@ export async function bringUpIngress(
         ...context,
         ...await proxySettings(config),
         listenAddress,
+        clusterDomain: config.clusterDomain.toLowerCase(),
         publishedAddresses: publishAddress.length > 0 ? publishAddress : [machineAddress()],
         isLeading: () => isLeading,
       });

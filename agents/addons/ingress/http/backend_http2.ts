@@ -6,13 +6,26 @@ import type { Http2Client } from "../../../../store/base/http2/client.ts";
 import { encodeStateless } from "../../../../store/base/http2/hpack.ts";
 import { ErrorCode } from "../../../../store/base/http2/frames.ts";
 import type { Http2Stream } from "../../../../store/base/http2/stream.ts";
+import type { Cancel, Clock } from "../../../machine/clock.ts";
 import type { OutgoingHead } from "./backend_http1.ts";
 import type { BackendRequest, ResponseSink } from "./exchange.ts";
+
+/** The longest time without data in either direction. */
+interface IdleLimit {
+  readonly clock: Clock;
+  readonly millis: number;
+}
+
+const CHECK_MILLIS = 1_000;
 
 /** Sends a request; only while the connection `canOpen`. */
 export function sendHttp2(
   connection: Http2Client,
-  { head, isTls }: { readonly head: OutgoingHead; readonly isTls: boolean },
+  { head, isTls, limit }: {
+    readonly head: OutgoingHead;
+    readonly isTls: boolean;
+    readonly limit: IdleLimit;
+  },
   sink: ResponseSink,
 ): BackendRequest {
   const { method, target, authority, fields, bodyBytes } = head;
@@ -24,7 +37,9 @@ export function sendHttp2(
     ...["te", "trailers"],
   ]);
   const stream = connection.request(block, bodyBytes === 0);
-  return new Http2Exchange(connection, stream, sink, method === "HEAD");
+  const exchange = new Http2Exchange(connection, stream, sink, method === "HEAD");
+  if (limit.millis < Infinity) exchange.limit(limit);
+  return exchange;
 }
 
 class Http2Exchange implements BackendRequest {
@@ -35,6 +50,8 @@ class Http2Exchange implements BackendRequest {
   #isPaused = false;
   #isRead = false;
   #isOver = false;
+  #idleChecks = 0;
+  #stopChecks: Cancel | null = null;
 
   constructor(connection: Http2Client, stream: Http2Stream, sink: ResponseSink, isHead: boolean) {
     this.#connection = connection;
@@ -42,6 +59,7 @@ class Http2Exchange implements BackendRequest {
     this.#sink = sink;
     stream.manualCredit = true;
     stream.onHeaders = ({ status, fields, contentLength }) => {
+      this.#idleChecks = 0;
       if (status < 200) return;
       if (stream.remoteClosed && contentLength > 0 && !isHead && status !== 304) {
         // A client with HTTP/1.1 would read the next response as this one's body.
@@ -67,7 +85,19 @@ class Http2Exchange implements BackendRequest {
     stream.onDrain = () => sink.drained();
   }
 
+  limit({ clock, millis }: IdleLimit): void {
+    this.#stopChecks = clock.every(CHECK_MILLIS, () => {
+      // The time for which the client does not read is not the backend's.
+      if (this.#isPaused) this.#idleChecks = 0;
+      else if (this.#idleChecks++ * CHECK_MILLIS >= millis) {
+        this.abort();
+        this.#sink.failed({ reason: "did not respond in time", kind: "late" });
+      }
+    });
+  }
+
   write(bytes: Uint8Array): boolean {
+    this.#idleChecks = 0;
     return !this.#stream.writable || this.#stream.writeCopy(bytes, bytes.length);
   }
 
@@ -89,6 +119,7 @@ class Http2Exchange implements BackendRequest {
   }
 
   #hand(bytes: Uint8Array): void {
+    this.#idleChecks = 0;
     if (!this.#sink.data(bytes)) this.#isPaused = true;
     this.#stream.credit(bytes.length);
   }
@@ -104,6 +135,7 @@ class Http2Exchange implements BackendRequest {
 
   #over(): void {
     this.#isOver = true;
+    this.#stopChecks?.();
     this.#connection.ended();
   }
 }

@@ -29,6 +29,8 @@ export interface Timeouts {
   readonly connectMillis: number;
   /** Between two reads of a response. */
   readonly readMillis: number;
+  /** The same for HTTP/2. Absent = none, because subscriptions of gRPC can be idle for hours. */
+  readonly streamMillis?: number;
 }
 
 /**
@@ -85,7 +87,10 @@ export class Backends implements BackendOwner {
       for (let tries = 0; tries <= MAX_HTTP2_CONNECTIONS; tries++) {
         const open = [...this.#streams.get(keyOf(target))?.open ?? []];
         const free = open.find(({ canOpen }) => canOpen);
-        if (free !== undefined) return sendHttp2(free, { head, isTls }, sink);
+        if (free !== undefined) {
+          const limit = { clock: this.#clock, millis: timeouts.streamMillis ?? Infinity };
+          return sendHttp2(free, { head, isTls, limit }, sink);
+        }
         if (open.filter(({ usable }) => usable).length >= MAX_HTTP2_CONNECTIONS) break;
         await this.#connectHttp2(target, timeouts);
       }

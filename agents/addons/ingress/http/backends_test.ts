@@ -3,7 +3,15 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { settle } from "../../../../tests/fakes/timer.ts";
-import { HOST, startBackend, until } from "../../../../tests/fakes/ingress_world.ts";
+import {
+  HOST,
+  pathTo,
+  route,
+  serve,
+  startBackend,
+  until,
+  withIngress,
+} from "../../../../tests/fakes/ingress_world.ts";
 import { ConnectionDriver } from "../../../../store/base/http2/driver.ts";
 import { socketOfConn } from "../../../../store/base/http2/socket.ts";
 import type { Http2Stream } from "../../../../store/base/http2/stream.ts";
@@ -203,7 +211,8 @@ Deno.test("an ExternalName can refer to a Service of the cluster", async () => {
   const specs: Record<string, object> = {
     web: { clusterIP: "10.96.0.7" },
     db: { clusterIP: "None" },
-    alias: { type: "ExternalName", externalName: "web.shop.svc.k8s.test." },
+    alias: { type: "ExternalName", externalName: "short.shop.svc.k8s.test." },
+    short: { type: "ExternalName", externalName: "web.shop.svc" },
     circle: { type: "ExternalName", externalName: "circle.shop.svc.k8s.test" },
     local: { type: "ExternalName", externalName: "127.0.0.1" },
   };
@@ -221,4 +230,32 @@ Deno.test("an ExternalName can refer to a Service of the cluster", async () => {
   );
   for (const name of ["none", "circle"]) await assert.rejects(resolve(name), /has no address/);
   await assert.rejects(resolve("local"), /can't have/);
+});
+
+Deno.test("a route's read timeout ends a request that an HTTP/2 backend leaves idle", async () => {
+  using listener = Deno.listen({ hostname: HOST, port: 0 });
+  const streams: Http2Stream[] = [];
+  void listener.accept().then((conn) =>
+    new ConnectionDriver(socketOfConn(conn), {
+      role: "server",
+      now: () => performance.now(),
+      onStream: (stream) => void streams.push(stream),
+    }).start()
+  );
+  const clock = new ManualClock();
+  await withIngress(async ({ client, http }) => {
+    await serve(client, "web", [listener.addr.port], { appProtocol: "kubernetes.io/h2c" });
+    const spec = { rules: [{ http: { paths: [pathTo("web")] } }] };
+    await route(client, "web", { annotations: { "proxy-read-timeout": "3" }, spec });
+    const late = fetch(http, { method: "HEAD" });
+    await until(() => streams.length === 1);
+    const slow = fetch(http);
+    await until(() => streams.length === 2);
+    await clock.advance(3_000);
+    streams[1].respond(200, []);
+    const response = await slow;
+    await clock.advance(3_000);
+    streams[1].end();
+    assert.deepEqual([(await late).status, await response.text()], [504, ""]);
+  }, { clock: { ...systemClock, every: (millis, action) => clock.every(millis, action) } });
 });

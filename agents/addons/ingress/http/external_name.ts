@@ -38,8 +38,9 @@ async function addressesOf(
   aliasesLeft: number,
 ): Promise<readonly string[]> {
   if (parseAddress(name) !== null) return [name];
-  const suffix = `.svc.${cluster?.domain}`;
-  if (cluster === undefined || !name.endsWith(suffix)) {
+  // Not `web.shop`, with which a namespace such as `com` would take over outside names.
+  const suffix = [`.svc.${cluster?.domain}`, ".svc"].find((one) => name.endsWith(one));
+  if (cluster === undefined || suffix === undefined) {
     return (await lookup(name, { all: true })).map(({ address }) => address);
   }
   const [namespace, service = "", ...host] = name.slice(0, -suffix.length).split(".").reverse();

@@ -10,7 +10,6 @@ import { HANDSHAKE_MILLIS } from "../../../../store/base/node_server.ts";
 import type { Clock } from "../../../machine/clock.ts";
 import type { RoundRobin } from "../endpoints.ts";
 import { connectBackendTls, splitAddress } from "../http/dial.ts";
-import { resolveExternal } from "../http/external_name.ts";
 import { chooseBackend, type ServicePortRef } from "../routes.ts";
 import { readClientHello } from "./client_hello.ts";
 import type { StreamRoute } from "./stream_routes.ts";
@@ -18,6 +17,8 @@ import type { StreamRoute } from "./stream_routes.ts";
 export interface StreamParts {
   readonly clock: Clock;
   readonly endpointsOf: (port: ServicePortRef) => RoundRobin | null;
+  /** Finds the address of an ExternalName. */
+  readonly resolve: (name: string) => Promise<string>;
   readonly contextOf: (serverName: string) => SecureContext | undefined;
   readonly log: (message: string, fields: Readonly<Record<string, string>>) => void;
 }
@@ -102,7 +103,7 @@ async function dial({ backends }: StreamRoute, parts: StreamParts): Promise<Sock
     let socket: Socket | undefined;
     try {
       const { name, port } = splitAddress(address);
-      const host = balancer.isExternal ? await resolveExternal(name) : name;
+      const host = balancer.isExternal ? await parts.resolve(name) : name;
       const tls = chosen?.tls;
       socket = tls === undefined
         ? connect({ host, port })

@@ -7,7 +7,6 @@ import { once } from "node:events";
 import { isIPv6 } from "node:net";
 import { paceDatagrams } from "../../../../store/base/deno/paced_reads.ts";
 import { splitAddress } from "../http/dial.ts";
-import { resolveExternal } from "../http/external_name.ts";
 import { chooseBackend, type ServicePortRef } from "../routes.ts";
 import type { StreamParts } from "./connections.ts";
 import type { StreamRoute } from "./stream_routes.ts";
@@ -88,13 +87,13 @@ class Flows {
   }
 
   #open(key: string, client: RemoteInfo, { backends }: StreamRoute): Flow | undefined {
-    const { clock, endpointsOf } = this.#parts;
+    const { clock, endpointsOf, resolve } = this.#parts;
     const backend = chooseBackend(backends, clock.random)?.backend;
     const balancer = backend ? endpointsOf(backend) : null;
     const address = balancer?.take([]);
     if (!backend || balancer === null || address === undefined) return undefined;
     if (this.#flows.size >= MAX_FLOWS) this.#end(this.#flows.keys().next().value!);
-    const socket = connectTo(address, balancer.isExternal, (bytes) => {
+    const socket = connectTo(address, balancer.isExternal ? resolve : null, (bytes) => {
       if (this.#flows.get(key) !== flow) return;
       flow.usedMillis = clock.nowMillis();
       this.#listener.send(bytes, client.port, client.address);
@@ -111,11 +110,11 @@ class Flows {
 
 async function connectTo(
   address: string,
-  isExternal: boolean,
+  resolve: StreamParts["resolve"] | null,
   onReply: (bytes: Uint8Array) => void,
 ): Promise<Socket> {
   const { name, port } = splitAddress(address);
-  const host = isExternal ? await resolveExternal(name) : name;
+  const host = await resolve?.(name) ?? name;
   const socket = createSocket(isIPv6(host) ? "udp6" : "udp4", onReply).on("error", () => {});
   paceDatagrams(socket).connect(port, host);
   await once(socket, "connect").catch((error) => {
