@@ -21,6 +21,8 @@ export interface Listening {
 interface Responder {
   readonly resolver: Resolver;
   readonly metrics: DnsMetrics;
+  /** As in `DnsClient`. */
+  readonly isOnLink: boolean;
 }
 
 interface From {
@@ -74,7 +76,7 @@ export async function listenDns(
 function answer(
   message: Uint8Array,
   { address, transport }: From,
-  { metrics, resolver }: Responder,
+  { isOnLink, metrics, resolver }: Responder,
   send: (bytes: Uint8Array) => void,
 ): void {
   const startMillis = performance.now();
@@ -90,7 +92,7 @@ function answer(
   }
   const { query } = read;
   const limitBytes = transport === "udp" ? datagramBytes(query) : TCP_BYTES;
-  const resolved = resolver.resolve(query, { address, limitBytes });
+  const resolved = resolver.resolve(query, { address, isOnLink, limitBytes });
   if (!(resolved instanceof Promise)) return finish(resolved, query.type);
   const failed = { bytes: encodeRefusal(query.id, RCODE.SERVFAIL), rcode: RCODE.SERVFAIL };
   resolved.catch(() => failed).then((one) => finish(one, query.type));

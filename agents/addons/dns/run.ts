@@ -1,10 +1,18 @@
 /** The cluster's DNS server: watches the cluster for `serve.ts`, and never writes to it. */
 import type { Resource } from "../../api/resource.ts";
-import { configMaps, endpointSlices, namespaces, pods, services } from "../../api/resources.ts";
-import type { ConfigMap, EndpointSlice, Pod, Service } from "../../api/types.ts";
+import {
+  configMaps,
+  endpointSlices,
+  namespaces,
+  nodes,
+  pods,
+  services,
+} from "../../api/resources.ts";
+import type { ConfigMap, EndpointSlice, Node, Pod, Service } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { Informer } from "../../client/informer.ts";
 import { InformerSet, resourceName } from "../../client/informer_set.ts";
+import { logOnce } from "../../machine/log.ts";
 import type { ServerAddress } from "./forward/resolv_conf.ts";
 import { CUSTOM, type DnsServerOptions, type DnsSources, LocalDns } from "./serve.ts";
 
@@ -48,7 +56,23 @@ export function watchNames(
   const onFailure = (resource: Resource, { message }: Error) =>
     log("warn", `dns: failed to watch ${resourceName(resource)}`, { reason: message });
   const informers = new InformerSet({ client, clock, onFailure });
+  const withoutNodes = Promise.withResolvers<void>();
+  const warnOnce = logOnce((reason) =>
+    log("warn", "dns: can't watch nodes; queries from their public addresses are refused", {
+      reason,
+    })
+  );
   const sources = {
+    nodes: new Informer<Node>({
+      client,
+      clock,
+      resource: nodes,
+      onFailure(error) {
+        if (error.code !== 403) return onFailure(nodes, error);
+        warnOnce(error.message);
+        withoutNodes.resolve();
+      },
+    }),
     services: informers.of<Service>(services),
     slices: informers.of<EndpointSlice>(endpointSlices),
     pods: informers.of<Pod>(pods),
@@ -64,9 +88,13 @@ export function watchNames(
   };
   const all = Object.values(sources);
   for (const informer of all) informer.start();
+  const { nodes: optional, ...required } = sources;
   return {
     sources,
-    ready: Promise.all(all.map((informer) => informer.whenSynced())),
+    ready: Promise.all([
+      ...Object.values(required).map((informer) => informer.whenSynced()),
+      Promise.race([optional.whenSynced(), withoutNodes.promise]),
+    ]),
     stop: () => all.forEach((informer) => informer.stop()),
   };
 }

@@ -2,12 +2,13 @@
  * The half of the DNS server that responds to queries. It needs no API server: its copies of the
  * cluster's objects can come from another process.
  */
-import type { ConfigMap } from "../../api/types.ts";
+import { POD_DNS_ADDRESS } from "../../api/dns_server.ts";
+import type { ConfigMap, Node } from "../../api/types.ts";
 import type { Watched } from "../../client/informer.ts";
 import { type Clock, sleep } from "../../machine/clock.ts";
 import { type Log, messageOf } from "../../machine/log.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
-import { followCluster, type NameSources } from "./cluster_names.ts";
+import { followCluster, followMembers, type NameSources } from "./cluster_names.ts";
 import { NO_CUSTOM, planCustom } from "./custom/plan_custom.ts";
 import { exchange } from "./forward/exchange.ts";
 import { Forwarder } from "./forward/forwarder.ts";
@@ -25,6 +26,7 @@ const READ_AGAIN_MILLIS = 30_000;
 
 export interface DnsSources extends NameSources {
   readonly custom: Watched<ConfigMap>;
+  readonly nodes: Watched<Node>;
 }
 
 export interface DnsServerOptions {
@@ -77,6 +79,7 @@ export class LocalDns implements DnsServer {
     this.#resolver = new Resolver({
       zone: { domain: clusterDomain, servers: this.#named, ttlSeconds: TTL_SECONDS },
       names: followCluster(sources),
+      isMember: followMembers(sources),
       isSynced,
       isOutdated: options.isOutdated,
       custom: () => custom,
@@ -104,7 +107,8 @@ export class LocalDns implements DnsServer {
       const key = JSON.stringify(socket);
       try {
         if (!unused.delete(key)) {
-          const responder = { resolver: this.#resolver, metrics: this.#metrics };
+          const isOnLink = socket.address === POD_DNS_ADDRESS;
+          const responder = { resolver: this.#resolver, metrics: this.#metrics, isOnLink };
           this.#open.set(key, { ...socket, ...await listenDns(socket, responder) });
         }
         opened.push({ ...socket, port: this.#open.get(key)!.port });

@@ -13,6 +13,7 @@ export const exchange: Exchange = (server, bytes, { transport, timeoutMillis }) 
     ? overUdp(server, bytes, timeoutMillis)
     : overTcp(server, bytes, timeoutMillis);
 
+/** A closed port is a timeout: Deno's `connect` does not reach the kernel, so ICMP errors are lost. */
 function overUdp(
   { address, port }: ServerAddress,
   bytes: Uint8Array,

@@ -30,6 +30,8 @@ export interface KeptReply {
   readonly reply: Reply;
   readonly ageSeconds: number;
   readonly isStale: boolean;
+  /** Counts the uses of the reply. */
+  readonly turn: number;
 }
 
 export interface ForwarderStatistics {
@@ -43,13 +45,14 @@ interface Entry {
   readonly reply: Reply;
   readonly atMillis: number;
   readonly ttlSeconds: number;
+  uses: number;
 }
 
 /** Clients time out after five seconds, which is enough for two servers. */
 const TIMEOUT_MILLIS = 2_000;
 const ATTEMPTS = 2;
-/** A server that did not respond is tried last for this time. */
-const AVOID_MILLIS = 10_000;
+/** Time between two checks of a server that did not respond. */
+const CHECK_MILLIS = 1_000;
 /** A server that rejected EDNS gets queries without it for this time. */
 const PLAIN_MILLIS = 600_000;
 /**
@@ -70,7 +73,8 @@ export class Forwarder {
   readonly #clock: Clock;
   readonly #entries = new Map<string, Entry>();
   readonly #underWay = new Map<string, Promise<Reply | null>>();
-  readonly #avoidUntil = new Map<string, number>();
+  /** Servers whose last query got no response, with the time of their next check. */
+  readonly #down = new Map<string, number>();
   /** Servers without support for EDNS. */
   readonly #plainUntil = new Map<string, number>();
 
@@ -96,7 +100,7 @@ export class Forwarder {
     const ageOf = ({ atMillis }: Entry) => Math.max(0, (nowMillis - atMillis) / 1000);
     if (known !== undefined && ageOf(known) < known.ttlSeconds) {
       this.statistics.hits++;
-      return { reply: known.reply, ageSeconds: ageOf(known), isStale: false };
+      return { reply: known.reply, ageSeconds: ageOf(known), isStale: false, turn: ++known.uses };
     }
     this.statistics.misses++;
     let pending = this.#underWay.get(key);
@@ -106,14 +110,18 @@ export class Forwarder {
       pending = this.#queryServers(query, options).finally(() => this.#underWay.delete(key));
       this.#underWay.set(key, pending);
     }
-    const reply = await pending;
-    if (reply !== null && (reply.rcode !== RCODE.SERVFAIL || known === undefined)) {
+    const fresh = pending.then((reply) => {
+      if (reply === null || (reply.rcode === RCODE.SERVFAIL && known !== undefined)) return null;
       this.#keep(key, reply);
-      return { reply, ageSeconds: 0, isStale: false };
-    }
-    if (known !== undefined && nowMillis - known.atMillis < STALE_MILLIS) {
+      return reply;
+    });
+    const hasStale = known !== undefined && nowMillis - known.atMillis < STALE_MILLIS;
+    const isOutage = options.servers.every((server) => this.#isDown(server));
+    const reply = hasStale && isOutage ? null : await fresh;
+    if (reply !== null) return { reply, ageSeconds: 0, isStale: false, turn: 0 };
+    if (hasStale) {
       this.statistics.stale++;
-      return { reply: known.reply, ageSeconds: ageOf(known), isStale: true };
+      return { reply: known.reply, ageSeconds: ageOf(known), isStale: true, turn: ++known.uses };
     }
     this.statistics.failures++;
     return null;
@@ -131,11 +139,17 @@ export class Forwarder {
     if (this.#entries.size >= MAX_ENTRIES) {
       this.#entries.delete(this.#entries.keys().next().value!);
     }
-    this.#entries.set(key, { reply, atMillis: this.#clock.nowMillis(), ttlSeconds });
+    this.#entries.set(key, { reply, atMillis: this.#clock.nowMillis(), ttlSeconds, uses: 0 });
   }
 
   async #queryServers(query: Query, options: ForwardOptions): Promise<Reply | null> {
     const order = this.#ordered(options);
+    // No client waits for these copies of its query.
+    for (const server of order.slice(1)) {
+      if ((this.#down.get(serverKey(server)) ?? Infinity) > this.#clock.nowMillis()) continue;
+      this.#down.set(serverKey(server), Infinity);
+      void this.#queryServer(server, query, { ...options, isRepeated: false });
+    }
     let refusal: Reply | null = null;
     for (let attempt = 0; attempt < ATTEMPTS && order.length > 0; attempt++) {
       const server = order[attempt % order.length];
@@ -152,12 +166,13 @@ export class Forwarder {
 
   /** Servers that responded last time are tried first. */
   #ordered({ servers, order }: ForwardOptions): readonly ServerAddress[] {
-    const nowMillis = this.#clock.nowMillis();
     const start = order === "random" ? Math.floor(this.#clock.random() * servers.length) : 0;
     const turned = [...servers.slice(start), ...servers.slice(0, start)];
-    const isAvoided = (server: ServerAddress) =>
-      (this.#avoidUntil.get(serverKey(server)) ?? 0) > nowMillis;
-    return [...turned.filter((one) => !isAvoided(one)), ...turned.filter(isAvoided)];
+    return turned.sort((a, b) => Number(this.#isDown(a)) - Number(this.#isDown(b)));
+  }
+
+  #isDown(server: ServerAddress): boolean {
+    return this.#down.has(serverKey(server));
   }
 
   async #queryServer(
@@ -184,12 +199,13 @@ export class Forwarder {
     };
     try {
       const reply = await exchange(isTcpOnly ? "tcp" : "udp");
+      if (reply !== null) this.#down.delete(key);
       if (reply?.isTruncated && !isTcpOnly) return await exchange("tcp").catch(() => reply);
       if (reply !== null) return reply;
     } catch {
       // The kind of failure does not matter: the next server is tried.
     }
-    this.#avoidUntil.set(key, this.#clock.nowMillis() + AVOID_MILLIS);
+    this.#down.set(key, this.#clock.nowMillis() + CHECK_MILLIS);
     return null;
   }
 }

@@ -1,5 +1,7 @@
 /** Tests of forwarding: the selection of servers, and the cache. */
 import assert from "node:assert/strict";
+import { settle } from "../../../../tests/fakes/timer.ts";
+import { sleep } from "../../../machine/clock.ts";
 import { ManualClock } from "../../../machine/manual_clock.ts";
 import {
   decodeQuery,
@@ -169,4 +171,48 @@ Deno.test("only clients with private addresses can have queries forwarded", () =
   near.push("::1", "fd00::1", "fe80::1%eth0", "::ffff:10.0.0.1");
   const far = ["8.8.8.8", "172.32.0.1", "100.128.0.1", "2001:db8::1", "::ffff:8.8.8.8", ""];
   assert.deepEqual([...near, ...far].filter(isNear), near);
+});
+
+/** As `servers`, but a server that does not respond takes the whole timeout. */
+function timedServers(behaviours: Record<string, Behaviour>) {
+  const clock = new ManualClock();
+  const { exchange, ...rest } = servers(behaviours);
+  const forwarder = new Forwarder(
+    (server, bytes, options) =>
+      exchange(server, bytes, options).catch(async (error) => {
+        await sleep(clock, options.timeoutMillis);
+        throw error;
+      }),
+    clock,
+  );
+  /** Lets the response expire afterwards. */
+  const lookUp = async () => {
+    const startMillis = clock.nowMillis();
+    const result = forwarder.ask(QUERY, rest.options)
+      .then((kept) => `${clock.nowMillis() - startMillis} ms${kept!.isStale ? ", stale" : ""}`);
+    for (const millis of [0, 2_000, 2_000, 60_000]) {
+      await settle(1).then(() => clock.advance(millis));
+    }
+    return await result;
+  };
+  return { ...rest, lookUp };
+}
+
+Deno.test("a dead server delays one query, and is used again once a check gets a response", async () => {
+  const { asked, behaviours, lookUp } = timedServers({ a: "silent", b: "answers" });
+  assert.deepEqual([await lookUp(), await lookUp(), await lookUp()], ["2000 ms", "0 ms", "0 ms"]);
+  behaviours.a = "answers";
+  await lookUp();
+  asked.length = 0;
+  await lookUp();
+  assert.deepEqual(asked, ["udp a"]);
+});
+
+Deno.test("while all servers are dead, an expired response is served immediately", async () => {
+  const { behaviours, lookUp } = timedServers({ a: "answers", b: "silent" });
+  await lookUp();
+  behaviours.a = "silent";
+  assert.deepEqual([await lookUp(), await lookUp()], ["4000 ms, stale", "0 ms, stale"]);
+  behaviours.b = "answers";
+  assert.deepEqual([await lookUp(), await lookUp()], ["0 ms, stale", "0 ms"]);
 });

@@ -1,5 +1,5 @@
 /**
- * PURE. Checks whether a client's address can use this server for recursive queries.
+ * PURE. Checks whether a client's address is private.
  * Source: RFC 1918, 3927, 4193, 4291, 6598.
  */
 import { parseAddress } from "../../../api/ip.ts";
@@ -9,6 +9,8 @@ import { parseAddress } from "../../../api/ip.ts";
  * owner.
  */
 export function isNear(address: string): boolean {
+  // The usual clients need no parsing.
+  if (address.startsWith("10.") || address.startsWith("127.")) return true;
   const parsed = parseAddress(address.replace(/%.*$/, ""));
   if (parsed === null) return false;
   const mapped = parsed.family === 6 && parsed.bits >> 32n === 0xffffn;

@@ -20,6 +20,7 @@ import { MalformedMessage, NameWriter, readName } from "./name.ts";
 const HEADER_BYTES = 12;
 const EDNS_BYTES = 11;
 const LONGEST_NAME = 255;
+const ADDRESS_BYTES: Readonly<Record<number, number>> = { [TYPE.A]: 4, [TYPE.AAAA]: 16 };
 
 /** A reply that matched its question. */
 export interface Reply {
@@ -31,6 +32,8 @@ export interface Reply {
   readonly ttlSeconds: number;
   /** Offsets of the times to live, which decrease while it is cached. */
   readonly ttlStarts: readonly number[];
+  /** The addresses in the answer, which all have one name and type. */
+  readonly addresses: readonly { readonly dataStart: number; readonly end: number }[];
 }
 
 /**
@@ -87,6 +90,7 @@ function readRecords(bytes: Uint8Array, start: number): Reply {
   const [answers, authority, additional] = [6, 8, 10].map((at) => number16(bytes, at));
   const total = answers + authority + additional;
   const ttlStarts: number[] = [];
+  const addresses: ReturnType<typeof readRecordHead>[] = [];
   let ttlSeconds = Infinity;
   let at = start;
   let end = bytes.length;
@@ -97,6 +101,11 @@ function readRecords(bytes: Uint8Array, start: number): Reply {
       if (i === total - 1) end = at;
     } else {
       ttlStarts.push(head.ttlStart);
+      const { name, type } = addresses[0] ?? head;
+      const isAddress = head.end - head.dataStart === ADDRESS_BYTES[head.type];
+      if (i < answers && isAddress && head.name === name && head.type === type) {
+        addresses.push(head);
+      }
       // The zone's SOA record limits the caching of a negative response.
       const limit = head.type === TYPE.SOA && i >= answers
         ? number16(bytes, head.end - 4) * 2 ** 16 + number16(bytes, head.end - 2)
@@ -113,6 +122,7 @@ function readRecords(bytes: Uint8Array, start: number): Reply {
     isTruncated: (bytes[2] & 2) !== 0,
     ttlSeconds: Number.isFinite(ttlSeconds) ? ttlSeconds : 0,
     ttlStarts,
+    addresses: addresses.map(({ dataStart, end }) => ({ dataStart, end })),
   };
 }
 
@@ -120,11 +130,13 @@ function readRecords(bytes: Uint8Array, start: number): Reply {
  * Converts a cached response for a client.
  * @param ageSeconds since it was received; `leastSeconds` is the time to live of an expired one
  * @param limitBytes beyond this, the response is only marked as truncated
+ * @param turn rotates the addresses by this many places
  */
 export function encodeReply(
-  { bytes, ttlStarts, rcode }: Reply,
+  { addresses, bytes, ttlStarts, rcode }: Reply,
   query: Query,
-  { ageSeconds, leastSeconds, limitBytes }: {
+  { ageSeconds, leastSeconds, limitBytes, turn = 0 }: {
+    readonly turn?: number;
     readonly ageSeconds: number;
     readonly leastSeconds: number;
     readonly limitBytes: number;
@@ -143,6 +155,10 @@ export function encodeReply(
   out.set(questionBytes, HEADER_BYTES);
   if (!isWhole) out.fill(0, 6, HEADER_BYTES);
   else {
+    addresses.forEach((place, i) => {
+      const { dataStart, end } = addresses[(i + turn) % addresses.length];
+      out.set(bytes.subarray(dataStart, end), place.dataStart);
+    });
     for (const at of ttlStarts) {
       const ttl = number16(out, at) * 2 ** 16 + number16(out, at + 2);
       const left = Math.max(leastSeconds, ttl - Math.floor(ageSeconds));
