@@ -55,6 +55,8 @@ export class TrafficFeed {
   /** Resolves with the response to the next update. */
   #next = Promise.withResolvers<Status>();
   #connection: Deno.Conn | null = null;
+  /** A stopping service continues until this connection closes. */
+  #predecessor: Deno.Conn | null = null;
   #isComplete = false;
   #proxy = CLOSED;
   #onPorts = () => {};
@@ -113,7 +115,10 @@ export class TrafficFeed {
 
   /** The service continues. */
   stop(): void {
-    void this.#loop.stop().then(() => this.#disconnect());
+    void this.#loop.stop().then(() => {
+      this.#disconnect();
+      this.#releasePredecessor();
+    });
     this.#disconnect();
   }
 
@@ -140,17 +145,31 @@ export class TrafficFeed {
   async #sync(): Promise<void> {
     if (this.#connection === null) {
       this.#changes.clear();
-      this.#connection = await this.options.connect();
+      this.#connection = await this.options.connect().catch((error) => {
+        // After a signal from another program, systemd starts the successor once it has exited.
+        this.#releasePredecessor();
+        throw error;
+      });
       this.#unsent = { ...this.#unsent, ...this.#served };
       for (const name of this.#sources.keys()) this.#sendAll(name);
     }
     const isComplete = this.#served.dns !== undefined && this.#served.ingress !== undefined;
-    await this.#send(this.#connection);
+    if ((await this.#send(this.#connection)).isStopping) {
+      this.#releasePredecessor();
+      [this.#predecessor, this.#connection, this.#isComplete] = [this.#connection, null, false];
+      return this.#loop.changed();
+    }
     if (isComplete && !this.#isComplete) await this.options.onComplete();
     this.#isComplete = isComplete;
+    this.#releasePredecessor();
   }
 
-  async #send(connection: Deno.Conn): Promise<void> {
+  #releasePredecessor(): void {
+    this.#predecessor?.close();
+    this.#predecessor = null;
+  }
+
+  async #send(connection: Deno.Conn): Promise<Status> {
     const [update, response] = [{ ...this.#unsent, changes: this.#changes }, this.#next];
     const slices = this.#sources.get("slices");
     const isCurrent = slices !== undefined && !slices.isRejected;
@@ -168,6 +187,7 @@ export class TrafficFeed {
       this.#proxy = status.proxy ?? CLOSED;
       if (!equalJson(before, this.#proxy)) this.#onPorts();
       response.resolve(status);
+      return status;
     } catch (error) {
       this.#disconnect();
       response.resolve(this.#next.promise);
@@ -188,6 +208,14 @@ export class TrafficFeed {
 function neededOf(source: SourceName, object: KubeObject): KubeObject {
   const { labels, name, namespace } = object.metadata;
   if (source === "namespaces") return { metadata: { name } };
+  if (source === "nodes") {
+    const { spec, status } = object;
+    return {
+      metadata: { name },
+      spec: { podCIDRs: spec?.podCIDRs },
+      status: { addresses: status?.addresses },
+    };
+  }
   if (source !== "pods") return { ...object, metadata: { labels, name, namespace } };
   const { phase, podIPs } = object.status ?? {};
   return { metadata: { name, namespace }, status: { phase, podIPs } };

@@ -41,6 +41,8 @@ export interface Status {
   readonly sockets: readonly OpenedSocket[];
   readonly proxy: ProxyState | null;
   readonly metrics: readonly string[];
+  /** True if the service needs a successor. It serves until the agent closes this connection. */
+  readonly isStopping?: boolean;
 }
 
 /** Errors: rejects if the connection is closed. */

@@ -4,8 +4,8 @@
  */
 import { join } from "node:path";
 import { deserialize, serialize } from "node:v8";
-import type { ConfigMap, EndpointSlice, Pod, Service } from "../../api/types.ts";
-import { systemClock as clock } from "../../machine/clock.ts";
+import type { ConfigMap, EndpointSlice, Node, Pod, Service } from "../../api/types.ts";
+import { systemClock as clock, within } from "../../machine/clock.ts";
 import { isVerbose, type Log, messageOf, setVerbosity, VERBOSITY } from "../../machine/log.ts";
 import { followResolvConf } from "../../machine/resolv_conf.ts";
 import { LocalDns, type OpenedSocket } from "../dns/serve.ts";
@@ -26,6 +26,10 @@ import { completeChanges, Replica } from "./replica.ts";
 const GRACE_MILLIS = 30_000;
 /** A client that sent a request this recently can have the next one under way. */
 const IDLE_MILLIS = 5_000;
+/** For an agent to start a successor. With the grace period, less than systemd's 90 s. */
+const SUCCESSOR_MILLIS = 45_000;
+/** Without a successor, the ports are closed until this process has exited and started again. */
+const SHORT_GRACE_MILLIS = 1_000;
 /** Saving blocks the thread, and so may take a fiftieth of its time. */
 const SAVE_PAUSE_FACTOR = 50;
 
@@ -38,6 +42,7 @@ export class TrafficService {
     services: new Replica<Service>(),
     slices: new Replica<EndpointSlice>(),
     pods: new Replica<Pod>(),
+    nodes: new Replica<Node>(),
     namespaces: new Replica(),
     custom: new Replica<ConfigMap>(),
   };
@@ -51,6 +56,9 @@ export class TrafficService {
   #listener: Deno.Listener | null = null;
   #agent: Deno.Conn | null = null;
   #accepting = Promise.resolve();
+  #isStopping = false;
+  /** The TCP ports that the proxy had when it stopped. */
+  #leftPorts: readonly number[] = [];
   #nextSaveMillis = 0;
   #cancelSave: (() => void) | null = null;
 
@@ -81,16 +89,19 @@ export class TrafficService {
     this.#accepting = this.#accept(this.#listener);
   }
 
-  /** Leaves new connections to a successor, and completes the open ones. */
+  /** Leaves new connections to a successor, and completes the open ones if there is one. */
   async stop(): Promise<void> {
     this.#age.stop();
+    this.#isStopping = true;
     this.#listener?.close();
+    await within(clock, this.#accepting, SUCCESSOR_MILLIS);
     this.#agent?.close();
     await this.#accepting;
     if (this.#cancelSave !== null) this.#save();
-    await this.#apply({ dns: null, ingress: null });
+    const closed = this.#apply({ dns: null, ingress: null });
+    await Promise.all([closed, within(clock, this.#draining, SHORT_GRACE_MILLIS)]);
     this.#dns?.stop();
-    await this.#draining;
+    if (this.#leftPorts.some(hasListener)) await this.#draining;
   }
 
   /** Serves one connection at a time, so that updates keep their order. */
@@ -140,6 +151,8 @@ export class TrafficService {
       });
       await this.#proxy.use(ingress.routes);
     } else if (ingress === null && this.#proxy !== null) {
+      const { httpPort, httpsPort } = this.#proxy.state();
+      this.#leftPorts = [httpPort, httpsPort].filter((port) => port !== null);
       this.#draining = Promise.all([this.#draining, this.#proxy.stop(GRACE_MILLIS, IDLE_MILLIS)]);
       this.#proxy = null;
     }
@@ -157,6 +170,7 @@ export class TrafficService {
       this.#sockets = await this.#dns?.listen(sockets ?? []) ?? [];
     }
     return {
+      isStopping: this.#isStopping,
       sockets: this.#sockets,
       proxy: this.#proxy?.state() ?? null,
       metrics: wantsMetrics ? [this.#dns, this.#proxy].flatMap((one) => one?.metrics() ?? []) : [],
@@ -183,5 +197,14 @@ export class TrafficService {
       this.log("warn", "can't save the state for a restart", { reason: messageOf(error) });
     }
     this.#nextSaveMillis = startMillis + (performance.now() - startMillis) * SAVE_PAUSE_FACTOR;
+  }
+}
+
+function hasListener(port: number): boolean {
+  try {
+    Deno.listen({ port }).close();
+    return false;
+  } catch {
+    return true;
   }
 }

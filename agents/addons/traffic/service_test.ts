@@ -14,7 +14,7 @@ import {
   pods,
   services,
 } from "../../api/resources.ts";
-import { systemClock as clock } from "../../machine/clock.ts";
+import { systemClock as clock, within } from "../../machine/clock.ts";
 import { watchNames } from "../dns/run.ts";
 import { runIngress } from "../ingress/run.ts";
 import { TrafficFeed } from "./feed.ts";
@@ -93,9 +93,8 @@ async function startSiteWith<Service extends { readonly directory: string }>(
     spec: { clusterIP: "10.96.0.7", clusterIPs: ["10.96.0.7"] },
   });
   const base = { client, clock, log, publishedAddresses: ["192.0.2.1"], isLeading: () => true };
-  const startAgent = (directory: string) => {
+  const startAgent = (directory: string, connect = () => connectTo(directory)) => {
     const complete = Promise.withResolvers<void>();
-    const connect = () => connectTo(directory);
     const onComplete = () => Promise.resolve(complete.resolve());
     const feed = new TrafficFeed({ clock, log, connect, onComplete, servers: () => ["a", "b"] });
     const names = watchNames(base);
@@ -261,6 +260,41 @@ Deno.test("a connection to a replaced service gets one more response, which clos
   assert.match(await new Response(idle.readable).text(), /^HTTP\/1.1 200 .*connection: close/s);
   assert.equal((await stopped).code, 0);
   await site.serves();
+});
+
+Deno.test("a service that is stopped beside its agent serves until its successor does", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { agent, serves, service, startAgent } = await startSite(stack);
+  agent.stop();
+  let connections = 0;
+  const failures: unknown[] = [];
+  const { complete, feed } = startAgent(service.directory, async () => {
+    if (connections++ === 0) return connectTo(service.directory);
+    const { directory } = await startService(stack);
+    await serves().catch((error) => failures.push(error));
+    return connectTo(directory);
+  });
+  await complete;
+  const stopped = service.stop("SIGTERM");
+  await until(() => (void feed.serve({}), connections === 2));
+  assert.equal((await stopped).code, 0);
+  await serves();
+  assert.deepEqual(failures, []);
+});
+
+Deno.test("without a successor, an open request does not delay the restart of the service", async () => {
+  await using stack = new AsyncDisposableStack();
+  const { agent, serves, service, settings } = await startSite(stack);
+  using upload = await Deno.connect({ hostname: HOST, port: settings.httpPort });
+  await upload.write(
+    new TextEncoder().encode("PUT / HTTP/1.1\r\nhost: a\r\ncontent-length: 9\r\n\r\n"),
+  );
+  await serves();
+  agent.stop();
+  let hasExited = false;
+  // The grace period is 30 s.
+  await within(clock, service.stop("SIGTERM").then(() => void (hasExited = true)), 25_000);
+  assert(hasExited);
 });
 
 Deno.test("a successor opens the TCP ports of Gateways beside its predecessor, and the UDP ports after it", async () => {
