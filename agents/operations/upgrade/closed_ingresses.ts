@@ -1,5 +1,6 @@
-/** Warnings of `balsa upgrade` about Ingresses with protections of other controllers. */
+/** Warnings of `balsa upgrade` about Ingresses with protections that can't be applied. */
 import { planOthers, SERVE_WITHOUT } from "../../addons/ingress/plan/annotations.ts";
+import { planIngress, REJECTED_PATTERN } from "../../addons/ingress/plan/plan_ingress.ts";
 import { isOurs } from "../../addons/ingress/plan/plan_table.ts";
 import { ingressClasses, ingresses } from "../../api/resources.ts";
 import type { Ingress, IngressClass } from "../../api/types.ts";
@@ -12,11 +13,22 @@ export async function describeClosedIngresses(client: Client): Promise<readonly 
   try {
     const { items: classes } = await client.list<IngressClass>(ingressClasses);
     const { items } = await client.list<Ingress>(ingresses);
-    const lines = items.filter((one) => isOurs(one, classes)).flatMap((one) => {
+    const served = items.filter((one) => isOurs(one, classes));
+    const patterns = served.filter((one) =>
+      planIngress(one, () => undefined).routes.some(({ policy }) =>
+        policy.refusal === REJECTED_PATTERN
+      )
+    ).map((one) =>
+      `warning: releases after 1.1.0 deny paths of the Ingress ${
+        objectKey(one)
+      }: ${REJECTED_PATTERN}; rewrite it for RE2`
+    );
+    const lines = served.flatMap((one) => {
       const { refused } = planOthers(one.metadata.annotations ?? {});
       return refused.length === 0 ? [] : [`  ${objectKey(one)}: ${refused.join(",")}`];
     });
-    return lines.length === 0 ? [] : [
+    return lines.length === 0 ? patterns : [
+      ...patterns,
       "warning: releases after 1.1.0 deny all requests to these Ingresses, because they can't " +
       "apply their protections:",
       ...lines,

@@ -19,4 +19,11 @@ Deno.test("an upgrade names the served Ingresses that another controller's annot
   await add("admin", "balsa");
   const lines = await describeClosedIngresses(client);
   assert.deepEqual(lines.slice(1, -1), ["  shop/admin: konghq.com/plugins"]);
+  const prefix = "nginx.ingress.kubernetes.io";
+  const annotations = { [`${prefix}/use-regex`]: "true", [`${prefix}/auth-type`]: "basic" };
+  await client.create(ingresses, {
+    metadata: { namespace: "shop", name: "pattern", annotations },
+    spec: { ingressClassName: "balsa", rules: [{ http: { paths: [{ path: "/a(?!b)" }] } }] },
+  });
+  assert.match((await describeClosedIngresses(client))[0], /shop\/pattern: the pattern/);
 });
