@@ -5,6 +5,7 @@
  */
 import { DNS_PORT, type ServerAddress } from "../../addons/dns/forward/resolv_conf.ts";
 import { POD_DNS_ADDRESS } from "../../api/dns_server.ts";
+import { conntrackTable } from "../../kube_proxy/conntrack.ts";
 import type { Clock } from "../../machine/clock.ts";
 import type { Log } from "../../machine/log.ts";
 import { nftRunner, TableWatch } from "../../machine/nft.ts";
@@ -66,7 +67,7 @@ export async function redirectDnsAddress(address?: string): Promise<void> {
   else if (!isTaken(POD_DNS_SOCKET.port, POD_DNS_ADDRESS)) await removeDnsAddress();
 }
 
-function translateTo({ address, port }: ServerAddress): Promise<void> {
+async function translateTo({ address, port }: ServerAddress): Promise<void> {
   const chains = ["prerouting", "output"].map((hook) =>
     `  chain ${hook} {
     type nat hook ${hook} priority ${PRIORITY};
@@ -74,7 +75,17 @@ function translateTo({ address, port }: ServerAddress): Promise<void> {
     ip daddr ${POD_DNS_ADDRESS} tcp dport ${DNS_PORT} dnat to ${address}:${port}
   }\n`
   );
-  return nftRunner()(`${NO_TABLE}table ${DNS_TABLE} {\n${chains.join("")}}\n`);
+  await nftRunner()(`${NO_TABLE}table ${DNS_TABLE} {\n${chains.join("")}}\n`);
+  // A socket that keeps sending would keep its earlier translation, or the lack of one.
+  const table = conntrackTable();
+  // The program is optional; the service proxy reports its absence.
+  const stale = (await table.list(4).catch(() => [])).filter(({ original, reply }) =>
+    original.address === POD_DNS_ADDRESS && original.port === DNS_PORT &&
+    (reply.address !== address || reply.port !== port)
+  );
+  for (const [flow] of Map.groupBy(stale, (flow) => JSON.stringify(flow)).values()) {
+    await table.forget(flow);
+  }
 }
 
 /** Errors: rejects with nft's message. */
