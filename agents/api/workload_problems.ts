@@ -57,9 +57,12 @@ export function formatWorkload({ kind, name, namespace }: WorkloadName): string 
   return `${kind} ${namespace}/${name}`;
 }
 
+const POST_FILTER =
+  / (no new claims to deallocate|still not schedulable|\w+ of ResourceClaim completed|preemption:).*/s;
+
 /** The scheduler's message without the results of preemption and other PostFilter plugins. */
 export function filterMessage(message = ""): string {
-  return message.replace(/ (no new claims to deallocate|preemption:).*/s, "");
+  return message.replace(POST_FILTER, "");
 }
 
 const SINGULAR: Readonly<Record<string, string>> = { have: "has", are: "is", "don't": "doesn't" };

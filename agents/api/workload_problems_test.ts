@@ -2,7 +2,12 @@
 import assert from "node:assert/strict";
 import type { KubeObject } from "./meta.ts";
 import { traitsOf } from "./placement.ts";
-import { pendingCause, shortReasons, workloadProblems } from "./workload_problems.ts";
+import {
+  filterMessage,
+  pendingCause,
+  shortReasons,
+  workloadProblems,
+} from "./workload_problems.ts";
 
 const TAIL = " no new claims to deallocate, preemption: 0/200 nodes are available: 200 No victims.";
 const FULL = "0/200 nodes are available: 153 Insufficient memory, 180 Insufficient cpu, " +
@@ -141,4 +146,17 @@ Deno.test("an outdated pod, a paused Deployment and another scheduler are named 
   assert.match(pg.what, /pg-1 has an outdated template/);
   assert.equal(pg.advice, "kubectl delete pod -n shop pg-1");
   assert.deepEqual(problemsAt("pg-old")[2].causes, ["no node has disk=nvme"]);
+});
+
+Deno.test("the scheduler's message ends before the result of any PostFilter plugin", () => {
+  const reasons = "0/2 nodes are available: 2 cannot allocate all claims.";
+  const results = [
+    "no new claims to deallocate",
+    "still not schedulable",
+    "deallocation of ResourceClaim completed",
+    "deletion of ResourceClaim completed",
+  ];
+  for (const result of results) {
+    assert.equal(filterMessage(`${reasons} ${result}, preemption: not eligible.`), reasons);
+  }
 });

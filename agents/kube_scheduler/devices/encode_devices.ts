@@ -67,7 +67,7 @@ function encodeDevice(slice: ResourceSlice, device: Device): DeviceRow {
     attributes,
     taints: (device.taints ?? []).map(({ key, value = "", effect }) => ({ key, value, effect })),
     consumes: (device.consumesCounters ?? []).flatMap(({ counterSet, counters = {} }) =>
-      amountsOf(counterSet, counters)
+      amountsOf(scopeOf(slice) + counterSet, counters)
     ),
     reach: perDeviceNodeSelection ? reachOf(device) : null,
     capacities: Object.entries(device.capacity ?? {}).map(encodeCapacity)
@@ -105,6 +105,11 @@ export function conditionsOf(
   return { awaited: bindingConditions, failing: bindingFailureConditions };
 }
 
+/** Until Kubernetes 1.34, counter sets are in the slice of their devices, and are local to it. */
+function scopeOf({ metadata, spec }: ResourceSlice): string {
+  return spec.sharedCounters?.length && spec.devices?.length ? `${metadata.name}/` : "";
+}
+
 function amountsOf(
   set: string,
   counters: Readonly<Record<string, { readonly value: string | number }>>,
@@ -122,7 +127,8 @@ export function encodeSlice(
   onDevice: (row: DeviceRow, device: Device) => void,
 ): SliceRow {
   const { spec } = slice;
-  const isEach = spec.perDeviceNodeSelection === true || spec.sharedCounters !== undefined;
+  const hasOnlyCounters = spec.sharedCounters !== undefined && !spec.devices?.length;
+  const isEach = spec.perDeviceNodeSelection === true || hasOnlyCounters;
   return {
     name: slice.metadata.name ?? "",
     driver: spec.driver,
@@ -136,7 +142,7 @@ export function encodeSlice(
       return row;
     }),
     counters: (spec.sharedCounters ?? []).flatMap(({ name, counters = {} }) =>
-      amountsOf(name, counters)
+      amountsOf(scopeOf(slice) + name, counters)
     ),
   };
 }

@@ -42,7 +42,7 @@ export function obstaclesOf(
     const changes = smallestChange(input, row)?.map((it) => formatChange(it, overhead)) ??
       objectionsOf(best);
     const equal = group.filter((it) => shortfallOf(it) === shortfallOf(best));
-    return { nodes: equal.map(({ nodeName }) => nodeName), changes };
+    return { nodes: equal.map(({ nodeName }) => nodeName), changes: [...new Set(changes)] };
   }).sort((a, b) => b.nodes.length - a.nodes.length);
 }
 
@@ -59,6 +59,9 @@ function formatChange(change: Change, overhead: Readonly<Record<string, string>>
       return `${isStateTaint(subject) ? "resolve the cause of" : "tolerate"} taint ${subject}`;
     case "NodeResourcesFit":
       return formatRequest(change, overhead[subject]);
+    case "DynamicResources":
+      // A claim from a template has a generated name, and exists only in the fork.
+      return "request fewer or other devices, or free some";
     default:
       return `drop ${demand}`;
   }
