@@ -160,7 +160,7 @@ export { gpuDemandIn, gpuOfferIn, NVIDIA_GPU } from "./gpus/whole_gpus.ts";
 
 // Types that the signatures above refer to.
 export type { DecideInput } from "./decide/decide.ts";
-export type { AllocateOutcome } from "./devices/allocate.ts";
+export type { AllocateOutcome } from "./devices/outcome.ts";
 export type {
   AttributeConstraint,
   CapacityRange,

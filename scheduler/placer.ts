@@ -10,6 +10,7 @@ import { decide, FIRST_OF_EQUALS, pickRank } from "./decide/decide.ts";
 import type { DecideInput, Outcome } from "./decide/decide.ts";
 import { explain } from "./decide/message.ts";
 import { DeviceLedger } from "./devices/ledger.ts";
+import { SearchAhead } from "./devices/search_ahead.ts";
 import { EXTENDER_HINT, Extenders } from "./extenders/extenders.ts";
 import { PodGroups } from "./groups/pod_groups.ts";
 import type { Plugin, PostFilterResult } from "./plugins/plugin.ts";
@@ -36,6 +37,7 @@ export class Placer {
   readonly groups = new PodGroups();
   readonly nominated = new NominatedPods(this.table);
   readonly devices: DeviceLedger;
+  readonly searches: SearchAhead;
   readonly profiles: ReadonlyMap<string, Profile>;
   readonly preemptor: Preemptor;
   /** Null = there are none. */
@@ -52,6 +54,9 @@ export class Placer {
   constructor(config: SchedulerConfig) {
     const { profiles = [{}], matchDevice, watch, shareColumns, seed, extenderVerbs } = config;
     this.devices = new DeviceLedger(matchDevice, () => this.table.reconsider());
+    this.devices.overtime.clock = config.searchClock ?? null;
+    this.devices.selfCheck = config.selfCheck;
+    this.searches = new SearchAhead(this.table, this.devices);
     this.extenders = extenderVerbs === undefined ? null : new Extenders(this.table, extenderVerbs);
     const built = profiles
       .map((it) => extenderVerbs ? { ...it, plugins: [...it.plugins ?? [], EXTENDER_HINT] } : it)
@@ -81,9 +86,10 @@ export class Placer {
   /**
    * @param mayPreempt true if a preemption follows if the pod fits nowhere
    * @param budgets as of `RefusedPod`
-   * @returns true if the decision has to wait for `extenders.request`
+   * @returns true if the decision has to wait for `extenders.request`, or `searches` has paused
    */
   needsCall(entry: QueuedPod, mayPreempt: boolean, budgets?: Budgets): boolean {
+    if (this.searches.pauses(entry)) return true;
     return this.extenders !== null && this.#needsCall(entry, mayPreempt, budgets);
   }
 

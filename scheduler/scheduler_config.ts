@@ -27,6 +27,11 @@ export interface SchedulerConfig {
   readonly selfCheck?: (shortcut: string, found: string, plain: string) => void;
   /** Evaluates device selectors; absent = no device is selected. */
   readonly matchDevice?: DeviceMatcher;
+  /**
+   * A clock in milliseconds, by which long searches for devices pause; absent = they never do. See
+   * `Scheduler.isBusy` and `Scheduler.endSlice`.
+   */
+  readonly searchClock?: () => number;
   /** 32-bit seed that breaks all ties. Default 1. */
   readonly seed?: number;
   /** Receives the durations of preemptions, and is the clock of group cycles. */

@@ -1,15 +1,13 @@
 /**
- * Compares the allocator with brute force on small random nodes: it finds a solution if and only if
- * one exists, the first request gets its earliest alternative, and the solution is valid. Run one
- * case with `SEED=n`.
+ * Compares the allocator with an exhaustive search on small random nodes: both find the same first
+ * solution, or none. Run one case with `SEED=n`.
  */
 
 import assert from "node:assert/strict";
 import { Dice } from "../../tests/support/scheduler/generate.ts";
-import { allocate } from "./allocate.ts";
-import { Shares } from "./capacity.ts";
-import type { Allocation, Alternative, ClaimRow, DeviceRow } from "./device_row.ts";
-import { buildPool } from "./pools.ts";
+import { scaled } from "../../tests/scale.ts";
+import { type Alternative, type ClaimRow, type DeviceRow, NO_CONDITIONS } from "./device_row.ts";
+import { DeviceLedger } from "./ledger.ts";
 import {
   ask,
   attributes,
@@ -20,61 +18,99 @@ import {
 } from "../../tests/support/scheduler/devices.ts";
 import { deviceClass, nodeNamed, slice } from "../../tests/support/scheduler/devices.ts";
 
-const CASES = 1500;
-const CLASSES = new Map([["gpu", deviceClass("gpu")]]);
-const COUNTER = { set: "s", counter: "c" };
-const ATTRIBUTE = "gpu.example.com/root";
+const CASES = scaled(30_000);
+const COUNTERS = ["s", "t"].flatMap((set) => ["c", "d"].map((counter) => ({ set, counter })));
+const [ROOT, SOCKET] = ["gpu.example.com/root", "gpu.example.com/socket"];
 
 interface World {
   readonly devices: readonly DeviceRow[];
   readonly taken: ReadonlySet<string>;
   /** Parts of devices that others hold. */
   readonly parts: ReadonlyMap<string, bigint>;
+  /** The total of each counter. */
   readonly counter: bigint;
   readonly claims: readonly ClaimRow[];
 }
 
-function randomAsk(dice: Dice, name: string): Alternative {
-  return ask(name, {
-    count: 1 + dice.roll(2),
-    mode: dice.chance(15) ? "All" : "ExactCount",
-    selectors: dice.chance(40) ? [`kind=${dice.pick(["x", "y"])}`] : [],
-    adminAccess: dice.chance(10),
-    tolerations: dice.chance(30) ? [{ key: "t", operator: "Exists", value: "", effect: "" }] : [],
-    capacities: new Map(dice.chance(40) ? [["memory", BigInt(1 + dice.roll(2))]] : []),
+/** Percentages. Each world has only some features, so that many have equal devices and requests. */
+type Odds = Record<"all" | "admin" | "taint" | "counter" | "share" | "capacity" | "list", number>;
+
+function randomAsk(dice: Dice, odds: Odds): Alternative {
+  return ask("", {
+    count: dice.pick([1, 1, 1, 2, 2, 3]),
+    mode: dice.chance(odds.all) ? "All" : "ExactCount",
+    selectors: dice.chance(50) ? [`kind=${dice.pick(["x", "y"])}`] : [],
+    adminAccess: dice.chance(odds.admin),
+    tolerations: dice.chance(odds.taint)
+      ? [{ key: "t", operator: "Exists", value: "", effect: "" }]
+      : [],
+    capacities: new Map(dice.chance(odds.capacity) ? [["memory", BigInt(1 + dice.roll(2))]] : []),
   });
 }
 
+function randomClaim(
+  dice: Dice,
+  name: string,
+  size: number,
+  asks: readonly Alternative[],
+  odds: Odds,
+): ClaimRow {
+  const names = Array.from({ length: size }, (_, at) => `r${at}`);
+  const named = (name: string) => ({ ...dice.pick(asks), name });
+  const requests = names.map((it) =>
+    dice.chance(odds.list) ? [named(`${it}/a`), named(`${it}/b`)] : named(it)
+  );
+  const groups = dice.pick([
+    [],
+    [[]],
+    [["r0", "r1"], ["r2", "r3"]],
+    [["r0", "r2"], ["r1", "r3"]],
+    [["r0"], ["r1"], []],
+    [0, 1].map(() => [...names, "r0/b", "r1/a"].filter(() => dice.chance(50))),
+  ]);
+  const constraints = groups.map((requests) => ({
+    requests,
+    attribute: dice.chance(75) ? ROOT : SOCKET,
+    isDistinct: dice.chance(25),
+  }));
+  return claim(name, requests, { constraints });
+}
+
 function randomWorld(dice: Dice): World {
-  const devices = Array.from({ length: 1 + dice.roll(5) }, (_, i) =>
+  const maybe = (percent: number) => dice.chance(35) ? percent : 0;
+  const odds = {
+    all: maybe(15),
+    admin: maybe(20),
+    taint: maybe(20),
+    counter: maybe(50),
+    share: maybe(50),
+    capacity: maybe(80),
+    list: maybe(50),
+  };
+  // Devices that several requests can have multiply the work of the exhaustive search.
+  const length = odds.share + odds.admin > 0 ? 2 + dice.roll(4) : 4 + dice.roll(5);
+  const devices = Array.from({ length }, (_, i) =>
     device(`d${i}`, {
-      attributes: attributes({ kind: dice.pick(["x", "y"]), root: dice.pick(["a", "b"]) }),
-      taints: dice.chance(15) ? [{ key: "t", value: "", effect: "NoSchedule" }] : [],
-      consumes: dice.chance(40) ? [{ ...COUNTER, amount: BigInt(1 + dice.roll(3)) }] : [],
-      isShareable: dice.chance(40),
-      capacities: dice.chance(60) ? [capacity("memory", BigInt(1 + dice.roll(4)))] : [],
+      attributes: attributes({
+        kind: dice.pick(["x", "y"]),
+        root: dice.pick(["a", "b", "c"]),
+        ...dice.chance(90) && { socket: dice.pick(["0", "1"]) },
+      }),
+      taints: dice.chance(odds.taint) ? [{ key: "t", value: "", effect: "NoSchedule" }] : [],
+      consumes: COUNTERS.filter(() => dice.chance(odds.counter)).map((it) => ({
+        ...it,
+        amount: BigInt(1 + dice.roll(2)),
+      })),
+      isShareable: dice.chance(odds.share),
+      capacities: dice.chance(odds.capacity) ? [capacity("memory", BigInt(1 + dice.roll(4)))] : [],
     }));
-  const held = devices.filter(() => dice.chance(20));
+  const held = devices.filter(() => dice.chance(10));
   const taken = new Set(held.filter((one) => !one.isShareable).map(({ id }) => id));
   const parts = new Map(held.filter((one) => one.isShareable).map(({ id }) => [id, 1n]));
-  const claims = Array.from({ length: 1 + dice.roll(2) }, (_, c) => {
-    const asks = Array.from(
-      { length: 1 + dice.roll(2) },
-      (_, r) =>
-        dice.chance(30)
-          ? [randomAsk(dice, `r${r}/a`), randomAsk(dice, `r${r}/b`)]
-          : randomAsk(dice, `r${r}`),
-    );
-    const constraints = dice.chance(30)
-      ? [{
-        requests: dice.chance(50) ? [] : ["r0"],
-        attribute: ATTRIBUTE,
-        isDistinct: dice.chance(40),
-      }]
-      : [];
-    return claim(`c${c}`, asks, { constraints });
-  });
-  return { devices, taken, parts, counter: BigInt(dice.roll(6)), claims };
+  const asks = Array.from({ length: 1 + dice.roll(3) }, () => randomAsk(dice, odds));
+  const claims = dice.pick([[1], [2], [3], [4], [4], [1, 2], [2, 2]])
+    .map((size, at) => randomClaim(dice, `c${at}`, size, asks, odds));
+  return { devices, taken, parts, counter: BigInt(1 + dice.roll(5)), claims };
 }
 
 /** The device memory that an alternative consumes; undefined if there is too little. */
@@ -106,10 +142,7 @@ function isValid(world: World, chosen: readonly Chosen[], choice: Choice): boole
   const holders = new Map<string, Set<number>>();
   const parts = new Map(world.parts);
   const inUse = new Set([...world.taken, ...world.parts.keys()]);
-  let used = 0n;
-  for (const { id, consumes } of world.devices) {
-    if (inUse.has(id)) used += consumes.reduce((sum, { amount }) => sum + amount, 0n);
-  }
+  const used = world.devices.filter(({ id }) => inUse.has(id)).flatMap(({ consumes }) => consumes);
   for (let i = 0; i < chosen.length; i++) {
     const { claim, alternative } = chosen[i];
     for (const one of choice[i]) {
@@ -122,9 +155,10 @@ function isValid(world: World, chosen: readonly Chosen[], choice: Choice): boole
       } else if (!mayHold(world, { id: one.id, claim, alternative }, holders)) return false;
       if (isShared) continue;
       inUse.add(one.id);
-      for (const { amount } of one.consumes) {
-        used += amount;
-        if (used > world.counter) return false;
+      used.push(...one.consumes);
+      for (const { set, counter } of one.consumes) {
+        const same = used.filter((it) => it.set === set && it.counter === counter);
+        if (same.reduce((sum, { amount }) => sum + amount, 0n) > world.counter) return false;
       }
     }
   }
@@ -151,12 +185,14 @@ function keepsConstraints(
   chosen: readonly Chosen[],
   choice: Choice,
 ): boolean {
-  return world.claims[index].constraints.every(({ requests, isDistinct }) => {
+  return world.claims[index].constraints.every(({ requests, attribute, isDistinct }) => {
     const roots = chosen.flatMap(({ claim, alternative }, i) => {
       const own = alternative.name.split("/")[0];
-      const counts = claim === index && (requests.length === 0 || requests.includes(own));
-      return counts ? choice[i].map((it) => it.attributes.get(ATTRIBUTE)) : [];
+      const counts = claim === index &&
+        (requests.length === 0 || requests.includes(own) || requests.includes(alternative.name));
+      return counts ? choice[i].map((it) => it.attributes.get(attribute)) : [];
     });
+    if (roots.includes(undefined)) return false;
     const values = new Set(roots).size;
     return isDistinct ? values === roots.length : values <= 1;
   });
@@ -174,96 +210,74 @@ function* subsets<T>(items: readonly T[], size: number, from = 0): Generator<T[]
   }
 }
 
-function hasSolution(world: World, chosen: readonly Chosen[], choice: Choice = []): boolean {
-  if (choice.length === chosen.length) return isValid(world, chosen, choice);
-  const { alternative } = chosen[choice.length];
-  const fitting = world.devices.filter((one) => selects(world, alternative, one));
-  if (alternative.mode === "All") {
-    return fitting.length > 0 && hasSolution(world, chosen, [...choice, fitting]);
+/** @returns "request:device" of the first solution; null = there is none */
+function firstSolution(
+  world: World,
+  chosen: readonly Chosen[] = [],
+  choice: Choice = [],
+): string[] | null {
+  if (!isValid(world, chosen, choice)) return null;
+  const next =
+    world.claims.flatMap(({ requests }, claim) =>
+      requests.map((it) => ({ ...it, claim }))
+    )[chosen.length];
+  if (next === undefined) {
+    return chosen.flatMap(({ alternative }, i) =>
+      choice[i].map((it) => `${alternative.name}:${it.name}`)
+    );
   }
-  for (const some of subsets(fitting, alternative.count)) {
-    if (hasSolution(world, chosen, [...choice, some])) return true;
-  }
-  return false;
-}
-
-/** Every way to choose among alternatives, earliest first. */
-function* ways(world: World): Generator<Chosen[]> {
-  const requests = world.claims.flatMap(({ requests }, claim) =>
-    requests.map(({ alternatives }) => ({ claim, alternatives }))
-  );
-  function* from(index: number): Generator<Chosen[]> {
-    if (index === requests.length) return yield [];
-    const { claim, alternatives } = requests[index];
-    for (const alternative of alternatives) {
-      for (const rest of from(index + 1)) yield [{ claim, alternative }, ...rest];
+  for (const alternative of next.alternatives) {
+    const fitting = world.devices.filter((one) => selects(world, alternative, one));
+    const count = alternative.mode === "All" ? fitting.length || 1 : alternative.count;
+    for (const some of subsets(fitting, count)) {
+      const found = firstSolution(world, [...chosen, { claim: next.claim, alternative }], [
+        ...choice,
+        some,
+      ]);
+      if (found !== null) return found;
     }
   }
-  yield* from(0);
+  return null;
 }
 
-function choiceOf(world: World, chosen: readonly Chosen[], found: readonly Allocation[]): Choice {
-  return chosen.map(({ claim, alternative }) =>
-    found[claim].devices.filter(({ request }) => request === alternative.name)
-      .map(({ device }) => world.devices.find(({ name }) => name === device)!)
+function ledgerOf({ devices, counter, taken, parts }: World): DeviceLedger {
+  const ledger = new DeviceLedger(byAttribute);
+  ledger.setClass("gpu", deviceClass("gpu"));
+  ledger.setSlice(slice(devices, { counters: COUNTERS.map((it) => ({ ...it, amount: counter })) }));
+  const held = devices.filter(({ id }) => taken.has(id) || parts.has(id)).map((it) => ({
+    ...{ request: "r", driver: it.driver, pool: it.pool, device: it.name, adminAccess: false },
+    share: parts.has(it.id) ? new Map([["memory", parts.get(it.id)!]]) : null,
+    conditions: NO_CONDITIONS,
+  }));
+  ledger.setClaim(
+    "default/held",
+    claim("held", [], { allocation: { devices: held, terms: null } }),
   );
+  return ledger;
 }
 
-function run(seed: number): void {
-  const world = randomWorld(new Dice(seed));
-  const counters = [{ ...COUNTER, amount: world.counter }];
-  const parts = [
-    slice(world.devices, { sliceCount: 2 }),
-    slice([], { name: "counters", sliceCount: 2, reach: null, counters, pool: "pool" }),
-  ];
-  const pool = buildPool("pool", parts);
-  const shares = new Shares();
-  for (const [id, part] of world.parts) shares.add(id, new Map([["memory", part]]));
-  const outcome = allocate({
-    claims: world.claims,
-    node: nodeNamed("n1"),
-    views: [{ pool, devices: world.devices, isInvalid: false, isLast: false }],
-    classes: CLASSES,
-    matches: byAttribute,
-    isTaken: (id) => world.taken.has(id),
-    shares,
-  });
-  // A constraint that forbids a request for all devices is the claim's own fault.
-  if (outcome.kind === "problem") {
-    return assert.match(outcome.reason, /claim constraint would not be satisfied/, `SEED=${seed}`);
-  }
-  const best: readonly Chosen[] | undefined = [...ways(world)].find((chosen) =>
-    hasSolution(world, chosen)
-  );
-  assert.equal(outcome.kind, best === undefined ? "none" : "allocated", `SEED=${seed}`);
-  if (outcome.kind === "none" || best === undefined) return;
-  assert.equal(chosenBy(world, outcome.allocations)[0].alternative, best[0].alternative);
-  checkSolution(world, outcome.allocations, `SEED=${seed}`);
-}
-
-/** @returns which alternative of each request was taken */
-function chosenBy(world: World, found: readonly Allocation[]): Chosen[] {
-  return world.claims.flatMap(({ requests }, claim) =>
-    requests.map(({ alternatives }) => {
-      const given = (name: string) => found[claim].devices.some(({ request }) => request === name);
-      return { claim, alternative: alternatives.find(({ name }) => given(name))! };
-    })
-  );
-}
-
-function checkSolution(world: World, found: readonly Allocation[], note: string): void {
-  const chosen = chosenBy(world, found);
-  const choice = choiceOf(world, chosen, found);
-  chosen.forEach(({ alternative }, i) => {
-    const fitting = world.devices.filter((one) => selects(world, alternative, one));
-    const count = alternative.mode === "All" ? fitting.length : alternative.count;
-    assert.equal(choice[i].length, count, `${note}: ${alternative.name}`);
-    assert(choice[i].every((one) => fitting.includes(one)), note);
-  });
-  assert(isValid(world, chosen, choice), `${note}: what was found breaks a rule`);
-}
-
-Deno.test("finds a valid solution if and only if brute force finds one", () => {
+Deno.test("finds the first solution of an exhaustive search", () => {
   const only = Number(Deno.env.get("SEED") ?? "");
-  for (let seed = only || 1; seed <= (only || CASES); seed++) run(seed);
+  const counts = { allocated: 0, none: 0, problem: 0 };
+  for (let seed = only || 1; seed <= (only || CASES); seed++) {
+    const world = randomWorld(new Dice(seed));
+    const outcome = ledgerOf(world).tryOn(world.claims, nodeNamed("n1"));
+    counts[outcome.kind]++;
+    // A constraint that forbids a request for all devices is the claim's own fault.
+    if (outcome.kind === "problem") {
+      assert.match(
+        outcome.reason,
+        /claim constraint would not be satisfied|exceeds the claim/,
+        `SEED=${seed}`,
+      );
+      continue;
+    }
+    const found = outcome.kind === "none"
+      ? null
+      : outcome.allocations.flatMap(({ devices }) => devices).map((it) =>
+        `${it.request}:${it.device}`
+      );
+    assert.deepEqual({ seed, found }, { seed, found: firstSolution(world) });
+  }
+  assert(only > 0 || Math.min(counts.allocated, counts.none) > CASES / 5, JSON.stringify(counts));
 });

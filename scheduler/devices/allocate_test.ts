@@ -317,7 +317,7 @@ Deno.test("uses only the newest generation of a pool, and only when it is comple
   assert.equal(tell(ledger, all), "r:new0 r:new1");
 });
 
-Deno.test("limits a claim to 32 devices, and bounds a search without a solution", () => {
+Deno.test("limits a claim to 32 devices, and ends a search without a solution", () => {
   const devices = Array.from({ length: 40 }, (_, i) => device(`g${String(i).padStart(2, "0")}`));
   const ledger = ledgerOf([slice(devices)]);
   const tooMany = (count: number) =>
@@ -329,5 +329,14 @@ Deno.test("limits a claim to 32 devices, and bounds a search without a solution"
   const hopeless = claim("a", [ask("r", { count: 8 }), ask("q", { count: 8 })], {
     constraints: [{ requests: ["q"], attribute: "gpu.example.com/root", isDistinct: false }],
   });
-  assert.equal(tell(odd, [hopeless]), "node n1: timed out trying to allocate devices");
+  assert.equal(tell(odd, [hopeless]), "none");
+});
+
+Deno.test("a selector that fails on a device is an error only if the search gets there", () => {
+  const ledger = new DeviceLedger(({ name }) => name !== "g2" || "no such key");
+  ledger.setClass("gpu", deviceClass("gpu", { selectors: ["any"] }));
+  ledger.setSlice(slice(mixed));
+  const results = [2, 3, 4].map((count) => tell(ledger, [claim("a", [ask("r", { count })])]));
+  const error = "class gpu: selector #0: no such key";
+  assert.deepEqual(results, ["r:g0 r:g1", error, error]);
 });

@@ -139,6 +139,11 @@ export class ExtendedNeeds {
     return [...this.#classes.values()].some((className) => className !== "");
   }
 
+  /** Equal for pods with equal needs on every node. */
+  get shape(): string {
+    return JSON.stringify(this.#pod.template.spec.devices.containers);
+  }
+
   on({ allocatable }: NodeRow): ExtendedNeed {
     const wanted = new Map<string, string>();
     for (const [resource, className] of this.#classes) {

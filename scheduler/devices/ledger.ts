@@ -7,7 +7,6 @@
 import type { NodeRow } from "../rows/node_row.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { Reservations } from "../rows/reservations.ts";
-import { allocate, type AllocateOutcome } from "./allocate.ts";
 import { Shares } from "./capacity.ts";
 import { DeviceClasses } from "./classes.ts";
 import {
@@ -20,8 +19,11 @@ import {
   type SliceRow,
 } from "./device_row.ts";
 import { type ExtendedClaim, ExtendedNeeds } from "./extended_resources.ts";
+import { Inventories } from "./inventory.ts";
+import type { AllocateOutcome } from "./outcome.ts";
+import { Overtime, PodSearch } from "./pod_search.ts";
 import { Pools } from "./pools.ts";
-import { SearchResults } from "./search_results.ts";
+import { FILTER_TIMEOUT_MS, SearchResults } from "./search_results.ts";
 
 /** An allocation that no claim shows yet. */
 interface Pending {
@@ -62,9 +64,11 @@ function extendedKey(claimKey: string, { extendedFor }: ClaimRow): string {
 }
 
 export class DeviceLedger {
-  readonly searches: SearchResults = new SearchResults();
-  readonly #matches: DeviceMatcher;
-  readonly #pools = new Pools((nodeName) => this.searches.forget(nodeName));
+  readonly searches: SearchResults;
+  readonly overtime: Overtime = new Overtime();
+  /** As `SchedulerConfig.selfCheck`. */
+  selfCheck: ((shortcut: string, found: string, plain: string) => void) | undefined;
+  readonly #pools = new Pools();
   readonly #classes = new DeviceClasses();
   readonly #onRemap: () => void;
   readonly #claims = new Map<string, ClaimRow>();
@@ -91,7 +95,8 @@ export class DeviceLedger {
    * @param onRemap called when devices provide other extended resources than before
    */
   constructor(matches: DeviceMatcher = () => false, onRemap: () => void = () => {}) {
-    this.#matches = matches;
+    const inventories = new Inventories(this.#pools, { taken: this.#taken, shares: this.#shares });
+    this.searches = new SearchResults({ inventories, classes: this.#classes.byName, matches });
     this.#onRemap = onRemap;
   }
 
@@ -104,7 +109,7 @@ export class DeviceLedger {
   }
 
   setClass(name: string, row: ClassRow | null): void {
-    this.searches.forget("");
+    this.searches.forget();
     if (this.#classes.set(name, row)) this.#onRemap();
   }
 
@@ -156,13 +161,14 @@ export class DeviceLedger {
   setClaim(key: string, row: ClaimRow | null): boolean {
     this.putBack(key);
     const before = this.#claims.get(key);
+    // In this order, devices that the claim keeps don't count as changed.
+    if (row?.allocation) this.#count(row.allocation, 1);
     if (before?.allocation) this.#count(before.allocation, -1);
     if (before !== undefined) this.#extended.delete(extendedKey(key, before));
     if (row === null) this.#claims.delete(key);
     else this.#claims.set(key, row);
     this.#moveUser(key, onlyUserOf(before), onlyUserOf(row));
     if (row !== null && row.extendedFor !== "") this.#extended.set(extendedKey(key, row), key);
-    if (row?.allocation) this.#count(row.allocation, 1);
     const pending = this.#pending.get(key);
     const isSettled = row === null || row.uid !== pending?.claimUid || row.allocation !== null;
     if (isSettled) this.#pending.settle(key);
@@ -230,15 +236,17 @@ export class DeviceLedger {
 
   /** The devices that a node could allocate to pending claims. */
   tryOn(claims: readonly ClaimRow[], node: NodeRow): AllocateOutcome {
-    return allocate({
-      claims,
-      node,
-      views: this.#pools.on(node),
-      classes: this.#classes.byName,
-      matches: this.#matches,
-      isTaken: (id) => this.#taken.has(id),
-      shares: this.#shares,
-    });
+    return new PodSearch(this.searches, claims, null, FILTER_TIMEOUT_MS).outcomeOn(node);
+  }
+
+  /** @param timeoutMs as `DynamicResourcesArgs.filterTimeoutMs` */
+  searchFor(pod: PodRow, timeoutMs: number = FILTER_TIMEOUT_MS): PodSearch {
+    const open: ClaimRow[] = [];
+    for (const key of pod.template.spec.devices.claims) {
+      const state = this.stateOf(key, pod);
+      if (state.kind === "open") open.push(state.claim);
+    }
+    return new PodSearch(this.searches, open, this.extendedNeeds(pod), timeoutMs);
   }
 
   /**
@@ -273,15 +281,15 @@ export class DeviceLedger {
   }
 
   /**
-   * Takes the devices for a pod that was placed; the search that passed the node finds the same
-   * devices again. @returns false when the node has none, and nothing is taken
+   * Takes the devices that the filter has found for a pod that was placed.
+   * @returns false when the node has none, and nothing is taken
    */
-  reserve(pod: PodRow, node: NodeRow): boolean {
+  reserve(pod: PodRow, node: NodeRow, filterTimeoutMs?: number): boolean {
     const states = pod.template.spec.devices.claims.map((key) => this.stateOf(key, pod));
     const open = states.flatMap((state) => state.kind === "open" ? [state.claim] : []);
     const need = this.extendedNeeds(pod)?.on(node);
     const extended = need?.kind === "claim" ? need.claim : null;
-    const outcome = this.tryOn(extended === null ? open : [...open, extended.row], node);
+    const outcome = this.searchFor(pod, filterTimeoutMs).outcomeOn(node);
     if (outcome.kind !== "allocated") return false;
     outcome.allocations.forEach((allocation, index) => {
       // A claim that has not been created yet has no key.
@@ -343,16 +351,15 @@ export class DeviceLedger {
   #count({ devices }: Allocation, sign: 1 | -1): void {
     for (const device of devices) {
       if (device.adminAccess) continue;
-      this.#pools.touch(`${device.driver}/${device.pool}`);
       const id = deviceId(device);
-      if (device.share !== null) {
-        if (sign === 1) this.#shares.add(id, device.share);
-        else this.#shares.remove(id, device.share);
-        continue;
-      }
-      const count = (this.#taken.get(id) ?? 0) + sign;
-      if (count === 0) this.#taken.delete(id);
-      else this.#taken.set(id, count);
+      if (device.share === null) {
+        const before = this.#taken.get(id) ?? 0;
+        if (before + sign === 0) this.#taken.delete(id);
+        else this.#taken.set(id, before + sign);
+        if (before > 0 && before + sign > 0) continue;
+      } else if (sign === 1) this.#shares.add(id, device.share);
+      else this.#shares.remove(id, device.share);
+      this.#pools.touch(`${device.driver}/${device.pool}`);
     }
   }
 }

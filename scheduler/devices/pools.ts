@@ -5,7 +5,21 @@
  */
 
 import type { NodeRow } from "../rows/node_row.ts";
-import { type DeviceRow, reaches, type SliceRow } from "./device_row.ts";
+import { type DeviceRow, type NodeReach, reaches, type SliceRow } from "./device_row.ts";
+
+/** A counter that the devices of a pool share (KEP-4815). Amounts are billionths. */
+export interface Counter {
+  /** In `Pool.counters`. */
+  readonly index: number;
+  /** Without the name of its set. */
+  readonly name: string;
+  readonly total: bigint;
+}
+
+export interface CounterUse {
+  readonly counter: Counter;
+  readonly amount: bigint;
+}
 
 export interface Pool {
   /** "driver/pool" */
@@ -17,27 +31,46 @@ export interface Pool {
   readonly driver: string;
   readonly name: string;
   readonly slices: readonly SliceRow[];
-  /** "set/counter" -> its total amount, billionths. */
-  readonly counters: ReadonlyMap<string, bigint>;
+  readonly counters: readonly Counter[];
+  /** Of the devices that consume counters. */
+  readonly uses: ReadonlyMap<DeviceRow, readonly CounterUse[]>;
+  /** Nodes that reach the same devices share a view. */
+  readonly views: Map<string, PoolView>;
+  /** Grows when one of its devices is allocated or freed. */
+  version: number;
+}
+
+/** A device in a view. */
+export interface Unit {
+  readonly device: DeviceRow;
+  readonly view: PoolView;
+  /** In `PoolView.units`. */
+  readonly index: number;
+  readonly reach: NodeReach;
+  readonly uses: readonly CounterUse[];
 }
 
 /** The part of a pool that a node can use. */
 export interface PoolView {
+  readonly id: number;
   readonly pool: Pool;
-  readonly devices: readonly DeviceRow[];
+  /** Empty if the view is invalid, or its pool incomplete. */
+  readonly units: readonly Unit[];
   /** True if the pool, or the part that the node can use, is inconsistent. */
   readonly isInvalid: boolean;
   /** Pools whose devices have binding conditions are tried last. */
   readonly isLast: boolean;
 }
 
+const NO_USES: readonly CounterUse[] = [];
+
 /** @param slices all that exist of one pool, of any generation; at least one */
-export function buildPool(id: string, slices: Iterable<SliceRow>): Pool {
+function buildPool(id: string, slices: Iterable<SliceRow>): Pool {
   const all = [...slices];
   const generation = Math.max(...all.map((slice) => slice.generation));
   const newest = all.filter((slice) => slice.generation === generation)
     .sort((a, b) => a.name < b.name ? -1 : 1);
-  const counters = new Map<string, bigint>();
+  const counters = new Map<string, Counter>();
   const sets = new Set<string>();
   let isInvalid = false;
   for (const { counters: offered } of newest) {
@@ -46,36 +79,69 @@ export function buildPool(id: string, slices: Iterable<SliceRow>): Pool {
       if (sets.has(set)) isInvalid = true;
       sets.add(set);
     }
-    for (const { set, counter, amount } of offered) counters.set(`${set}/${counter}`, amount);
+    for (const { set, counter: name, amount: total } of offered) {
+      const key = `${set}/${name}`;
+      counters.set(key, { index: counters.get(key)?.index ?? counters.size, name, total });
+    }
   }
-  isInvalid ||= newest.some(({ devices }) =>
-    devices.some(({ consumes }) =>
-      consumes.some(({ set, counter }) => !counters.has(`${set}/${counter}`))
-    )
-  );
-  const isIncomplete = newest.length !== newest[0].sliceCount;
-  const { driver, pool: name } = newest[0];
-  return { id, driver, name, isIncomplete, isInvalid, slices: newest, counters };
+  const uses = new Map<DeviceRow, CounterUse[]>();
+  for (const device of newest.flatMap(({ devices }) => devices)) {
+    if (device.consumes.length === 0) continue;
+    const amounts = new Map<Counter, bigint>();
+    for (const { set, counter: name, amount } of device.consumes) {
+      const counter = counters.get(`${set}/${name}`);
+      if (counter === undefined) isInvalid = true;
+      else amounts.set(counter, (amounts.get(counter) ?? 0n) + amount);
+    }
+    uses.set(device, Array.from(amounts, ([counter, amount]) => ({ counter, amount })));
+  }
+  const { driver, pool: name, sliceCount } = newest[0];
+  return {
+    id,
+    driver,
+    name,
+    isIncomplete: newest.length !== sliceCount,
+    isInvalid,
+    slices: newest,
+    counters: [...counters.values()],
+    uses,
+    views: new Map(),
+    version: 0,
+  };
 }
 
-/** @returns the part of a pool that a node can use; null = none. */
-export function viewOf(pool: Pool, node: NodeRow): PoolView | null {
-  const reached: SliceRow[] = [];
-  const devices: DeviceRow[] = [];
+/**
+ * @param id of the view, if it is a new one
+ * @returns the part of a pool that a node can use; null = none
+ */
+function viewOf(pool: Pool, node: NodeRow, id: number): PoolView | null {
+  const reached: (readonly [SliceRow, readonly DeviceRow[]])[] = [];
+  let key = "";
   for (const slice of pool.slices) {
+    if (slice.reach !== null && !reaches(slice.reach, node)) continue;
     const usable = slice.reach !== null
-      ? reaches(slice.reach, node) ? slice.devices : null
+      ? slice.devices
       : slice.devices.filter(({ reach }) => reach !== null && reaches(reach, node));
-    if (usable === null || (slice.reach === null && usable.length === 0)) continue;
-    reached.push(slice);
-    devices.push(...usable);
+    if (slice.reach === null && usable.length === 0) continue;
+    reached.push([slice, usable]);
+    key += `${slice.name}/${slice.reach === null ? usable.map(({ name }) => name) : ""}/`;
   }
   if (reached.length === 0) return null;
-  const names = new Set<string>();
-  const all = reached.flatMap((slice) => slice.devices);
-  const isAmbiguous = all.some(({ name }) => names.size === names.add(name).size);
+  const known = pool.views.get(key);
+  if (known !== undefined) return known;
+  const all = reached.flatMap(([slice]) => slice.devices);
+  const isInvalid = pool.isInvalid || new Set(all.map(({ name }) => name)).size < all.length;
   const isLast = all.some(({ conditions }) => conditions.awaited.length > 0);
-  return { pool, devices, isInvalid: pool.isInvalid || isAmbiguous, isLast };
+  const units: Unit[] = [];
+  const view = { id, pool, units, isInvalid, isLast };
+  for (const [slice, usable] of isInvalid || pool.isIncomplete ? [] : reached) {
+    for (const device of usable) {
+      const [reach, uses] = [slice.reach ?? device.reach!, pool.uses.get(device) ?? NO_USES];
+      units.push({ device, view, index: units.length, reach, uses });
+    }
+  }
+  pool.views.set(key, view);
+  return view;
 }
 
 function comesFirst(a: PoolView, b: PoolView): boolean {
@@ -97,23 +163,21 @@ function homeOf({ slices }: Pool): string {
 }
 
 export class Pools {
+  /** Grows when a slice changes. */
+  generation = 0;
   readonly #slices = new Map<string, SliceRow>();
   readonly #byPool = new Map<string, Map<string, SliceRow>>();
   readonly #pools = new Map<string, Pool>();
   /** Pools of one node each, by its name; those of several nodes under "". */
   readonly #byHome = new Map<string, Map<string, Pool>>();
-  readonly #onChange: (nodeName: string) => void;
-  #views = new WeakMap<NodeRow, readonly PoolView[]>();
+  /** Views of the pools of several nodes. */
+  #sharedViews = new WeakMap<NodeRow, readonly PoolView[]>();
+  #nextViewId = 0;
 
-  /** @param onChange called with the node that reaches a changed pool; "" = there may be several */
-  constructor(onChange: (nodeName: string) => void = () => {}) {
-    this.#onChange = onChange;
-  }
-
-  /** Reports that a pool or the use of its devices has changed. */
+  /** Reports that a device of a pool was allocated or freed. */
   touch(id: string): void {
     const pool = this.#pools.get(id);
-    if (pool !== undefined) this.#onChange(homeOf(pool));
+    if (pool !== undefined) pool.version++;
   }
 
   set(slice: SliceRow): void {
@@ -136,35 +200,43 @@ export class Pools {
   }
 
   #rebuild(id: string): void {
-    this.touch(id);
+    this.generation++;
     const before = this.#pools.get(id);
-    if (before !== undefined) this.#byHome.get(homeOf(before))?.delete(id);
-    this.#pools.delete(id);
-    this.#views = new WeakMap();
+    if (before !== undefined) this.#file(before, false);
     const members = this.#byPool.get(id)!;
-    if (members.size === 0) {
-      this.#byPool.delete(id);
-      return;
-    }
-    const pool = buildPool(id, members.values());
-    this.#pools.set(id, pool);
-    this.touch(id);
+    if (members.size === 0) this.#byPool.delete(id);
+    else this.#file(buildPool(id, members.values()), true);
+  }
+
+  /** Adds a pool to the indexes, or removes it. */
+  #file(pool: Pool, isPresent: boolean): void {
     const home = homeOf(pool);
-    let neighbours = this.#byHome.get(home);
-    if (neighbours === undefined) this.#byHome.set(home, neighbours = new Map());
-    neighbours.set(id, pool);
+    if (home === "") this.#sharedViews = new WeakMap();
+    const neighbours = this.#byHome.get(home) ?? new Map<string, Pool>();
+    for (const index of [this.#pools, neighbours]) {
+      if (isPresent) index.set(pool.id, pool);
+      else index.delete(pool.id);
+    }
+    if (neighbours.size === 0) this.#byHome.delete(home);
+    else this.#byHome.set(home, neighbours);
   }
 
   /** @returns the devices available to a node, in the order in which they are tried. */
   on(node: NodeRow): readonly PoolView[] {
-    let views = this.#views.get(node);
-    if (views === undefined) {
-      const near = [this.#byHome.get(node.name), this.#byHome.get("")];
-      views = near.flatMap((pools) => [...pools?.values() ?? []])
-        .flatMap((pool) => viewOf(pool, node) ?? [])
-        .sort((a, b) => comesFirst(a, b) ? -1 : 1);
-      this.#views.set(node, views);
-    }
-    return views;
+    let shared = this.#sharedViews.get(node);
+    if (shared === undefined) this.#sharedViews.set(node, shared = this.#viewsOf("", node));
+    return [...this.#viewsOf(node.name, node), ...shared].sort((a, b) => comesFirst(a, b) ? -1 : 1);
+  }
+
+  #viewsOf(home: string, node: NodeRow): PoolView[] {
+    const pools = [...this.#byHome.get(home)?.values() ?? []];
+    return pools.flatMap((pool) => viewOf(pool, node, this.#nextViewId++) ?? []);
+  }
+
+  /** @returns the same pools without anything that was cached, for the self-check */
+  copy(): Pools {
+    const copy = new Pools();
+    for (const [id, members] of this.#byPool) copy.#file(buildPool(id, members.values()), true);
+    return copy;
   }
 }

@@ -18,7 +18,7 @@ import {
 import { Dice } from "../../tests/support/scheduler/generate.ts";
 import { explain } from "../decide/message.ts";
 import { EMPTY_POD, EMPTY_SPEC, NO_DEVICES } from "../mod.ts";
-import type { ClaimRow, DeviceMatcher, NodeReach, PodRow } from "../mod.ts";
+import type { ClaimRow, DeviceMatcher, NodeReach, PodRow, SchedulerConfig } from "../mod.ts";
 import { Placer } from "../placer.ts";
 
 const NODES = ["n0", "n1", "n2", "n3"];
@@ -85,8 +85,8 @@ function place(placer: Placer, pod: PodRow): string {
   return decision.nodeName;
 }
 
-function placerOf(matchDevice: DeviceMatcher): Placer {
-  const placer = new Placer({ matchDevice });
+function placerOf(matchDevice: DeviceMatcher, selfCheck?: SchedulerConfig["selfCheck"]): Placer {
+  const placer = new Placer({ matchDevice, selfCheck });
   placer.devices.setClass("gpu", deviceClass("gpu", { extendedResource: GPU }));
   return placer;
 }
@@ -95,12 +95,15 @@ Deno.test("decisions with earlier searches equal those without, while devices ch
   let placed = 0;
   for (let seed = 1; seed <= scaled(400); seed++) {
     const dice = new Dice(seed);
-    const placers = [placerOf(byAttribute), placerOf(byAttribute)];
+    const placers = [
+      placerOf(byAttribute, (name, found, plain) => assert.equal(found, plain, name)),
+      placerOf(byAttribute),
+    ];
     for (let step = 0; step < 80; step++) {
       placers.forEach(changeOf(dice, step));
       const [uid, count] = [`p${step}`, dice.pick([0, 0, 0, 1, 2])];
       const own = claimOf(dice, uid);
-      placers[1].devices.searches.forget("");
+      placers[1].devices.searches.forget();
       const [found, expected] = placers.map((placer) => {
         placer.devices.setClaim(own.key, own);
         return place(placer, podOf(placer, uid, count));
@@ -112,18 +115,44 @@ Deno.test("decisions with earlier searches equal those without, while devices ch
   assert(placed > 200, `${placed} placed`);
 });
 
-Deno.test("a pod with an equal claim searches only the node whose devices were taken", () => {
-  const searched = new Set<string>();
-  const placer = placerOf(({ pool }) => searched.add(pool).size > 0);
-  for (const name of NODES) {
-    placer.table.setNode({ ...nodeNamed(name), allowedPods: 9 });
-    const devices = ["a", "b"].map((id) => device(id, { pool: name }));
-    placer.devices.setSlice(slice(devices, { name, reach: onNode(name) }));
+Deno.test("a result is retained until a pool that its node reaches changes", () => {
+  const placer = placerOf(byAttribute);
+  const { devices, table } = placer;
+  for (const [at, name] of NODES.entries()) {
+    const rack = `rack${at >> 1}`;
+    table.setNode({ ...nodeNamed(name, { rack }), allowedPods: 9 });
+    const expressions = [{ key: "rack", operator: "In" as const, values: [rack] }];
+    const reach = { ...NOWHERE, terms: [{ expressions, fields: [] }] };
+    devices.setSlice(slice([device("a", { pool: rack })], { name: rack, reach }));
   }
-  const [first, second] = ["p1", "p2"].map((uid) => {
-    searched.clear();
-    placer.devices.setClaim(`default/${uid}`, claim(uid, [ask("r", { selectors: ["any"] })]));
-    return place(placer, podOf(placer, uid, 0));
+  for (const uid of ["p1", "p2"]) devices.setClaim(`default/${uid}`, claim(uid, [ask("r")]));
+  const { shape } = devices.searchFor(podOf(placer, "p2", 0));
+  const retained = () => NODES.filter((_, row) => shape.retained(row, table.nodes[row]!) !== null);
+  const first = place(placer, podOf(placer, "p1", 0));
+  assert.deepEqual(retained(), first < "n2" ? ["n2", "n3"] : ["n0", "n1"]);
+
+  placer.decide({
+    pod: podOf(placer, "p2", 0),
+    profile: placer.profiles.get("default-scheduler")!,
   });
-  assert.deepEqual(searched, new Set([first, second]));
+  const [{ allocation }] = devices.bindingsOf("p1");
+  devices.setClaim("default/p1", claim("p1", [ask("r")], { allocation }));
+  devices.setClaim("default/p1", claim("p1", [ask("r")], { allocation, reservedFor: ["p1"] }));
+  assert.deepEqual(retained(), NODES);
+});
+
+Deno.test("a message names at most three problems of single nodes", () => {
+  const placer = placerOf(byAttribute);
+  for (let i = 0; i < 200; i++) {
+    const name = `n${i}`;
+    placer.table.setNode({ ...nodeNamed(name), allowedPods: 9 });
+    placer.devices.setSlice(
+      slice([device("a", { pool: name })], { name, reach: onNode(name), sliceCount: 2 }),
+    );
+  }
+  placer.devices.setClaim("default/p", claim("p", [ask("r", { mode: "All" })]));
+  assert.match(
+    place(placer, podOf(placer, "p", 0)),
+    /^0\/200 nodes are available: (1 claim .{60,120} being updated, ){3}197 cannot allocate all claims\.$/,
+  );
 });

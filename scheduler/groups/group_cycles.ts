@@ -20,6 +20,8 @@ import type { PodGroups } from "./pod_groups.ts";
 
 /** A group that was interrupted this often is tried in one step, so that its cycle ends. */
 const MAX_INTERRUPTIONS = 3;
+/** Even that step ends after this many slices of searches for devices. */
+const MAX_PAUSES = 16;
 
 const RESULTS = {
   starts: "scheduled",
@@ -119,16 +121,24 @@ export class GroupCycles {
    * Continues the current cycle.
    *
    * @param limit most decisions to make
+   * @param isSpent as of `Scheduler.plan`
    * @returns how many were made, and the cycle's outcome once it has ended
    */
-  advance(limit: number, nowMs: number): { readonly count: number; readonly ended?: EndedCycle } {
+  advance(
+    limit: number,
+    nowMs: number,
+    isSpent: () => boolean,
+  ): { readonly count: number; readonly ended?: EndedCycle } {
     const current = this.#current!;
     const isOneStep = (this.#interruptions.get(current.group) ?? 0) >= MAX_INTERRUPTIONS;
+    const { extenders, searches } = this.#placer;
+    let pausesLeft = isOneStep ? MAX_PAUSES : 1;
     return this.#sharingClaims(current.group, () => {
       for (let count = 1;; count++) {
         const { done, value } = current.steps.next();
         if (done) return { count, ...this.#end(current, value, nowMs) };
-        if ((!isOneStep && count >= limit) || this.#placer.extenders?.request) return { count };
+        if (extenders?.request || (searches.isPaused && --pausesLeft === 0)) return { count };
+        if (!isOneStep && (count >= limit || isSpent())) return { count };
       }
     });
   }

@@ -12,10 +12,9 @@ import {
   MAX_ALTERNATIVES,
   MAX_CONSUMERS,
 } from "../devices/device_row.ts";
-import type { ExtendedNeeds } from "../devices/extended_resources.ts";
 import type { DeviceLedger } from "../devices/ledger.ts";
-import type { RowResults } from "../devices/search_results.ts";
-import type { NodeRow } from "../rows/node_row.ts";
+import { formatProblem, type Found, type Problem } from "../devices/outcome.ts";
+import type { PodSearch } from "../devices/pod_search.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import { FEASIBLE, UNRESOLVABLE } from "./plugin.ts";
 import type { Cycle, FilterRun, Plugin, Rejection } from "./plugin.ts";
@@ -26,23 +25,17 @@ export const DYNAMIC_RESOURCES = "DynamicResources";
 const UNAVAILABLE = "resourceclaim not available on the node";
 const CANNOT_ALLOCATE = "cannot allocate all claims";
 const STALE = "cannot schedule extended resource claim";
-const CANNOT_FIT = "cannot fit resource";
+/** A problem can name a node's own pool; beyond this many, nodes get the general reason. */
+const MAX_PROBLEMS = 3;
 const NOTHING_TO_DEALLOCATE = { idleClaim: "", message: "no new claims to deallocate" };
 
 /** The state of a pod's claims, independent of the node. */
 interface Wanted {
   readonly open: readonly ClaimRow[];
   readonly allocated: readonly { readonly claim: ClaimRow; readonly allocation: Allocation }[];
-  /** Extended resources that devices must provide, null = none. */
-  readonly extended: ExtendedNeeds | null;
   /** A reason that holds on every node, "" = none. */
   readonly refusal: string;
 }
-
-/** Results of a search; others are the preference of the alternatives that it chose, from 0. */
-const NO_DEVICES = -1;
-const UNFIT = -2;
-const PROBLEM = -3;
 
 function inspect(ledger: DeviceLedger, pod: PodRow, timeoutMs: number): Wanted | Rejection {
   const open: ClaimRow[] = [];
@@ -71,7 +64,7 @@ function inspect(ledger: DeviceLedger, pod: PodRow, timeoutMs: number): Wanted |
   }
   const isGivenUp = allocated.some(({ claim }) => ledger.isGivenUp(claim, timeoutMs));
   const refusal = ledger.staleClaim(pod) !== "" ? STALE : isGivenUp ? UNAVAILABLE : "";
-  return { open, allocated, extended: ledger.extendedNeeds(pod), refusal };
+  return { open, allocated, refusal };
 }
 
 function nameOf(key: string): string {
@@ -90,21 +83,26 @@ function faultOf(ledger: DeviceLedger, { key, requests, unsupported }: ClaimRow)
   return "";
 }
 
-/** Searches a node once for filter and score, and for all pods that request the same. */
+/** The verdicts and preferences of the nodes for one pod. */
 class NodeResults {
   readonly #ledger: DeviceLedger;
   readonly #nodes: NodeTable["nodes"];
   readonly #wanted: Wanted;
-  readonly #known: RowResults;
-  /** They name the claim, so other pods don't share them. */
-  readonly #problems = new Map<number, string>();
+  readonly #search: PodSearch;
+  readonly #problems = new Set<string>();
 
-  constructor(ledger: DeviceLedger, { table, spec }: Cycle, wanted: Wanted) {
+  constructor(ledger: DeviceLedger, table: NodeTable, wanted: Wanted, search: PodSearch) {
     this.#ledger = ledger;
     this.#nodes = table.nodes;
     this.#wanted = wanted;
-    const containers = wanted.extended === null ? [] : spec.devices.containers;
-    this.#known = ledger.searches.of(table, wanted.open, containers);
+    this.#search = search;
+  }
+
+  /** As `FilterRun.shape`. */
+  get shape(): string {
+    const { allocated, refusal } = this.#wanted;
+    const isOwn = allocated.length > 0 || refusal !== "" || this.#problems.size > 0;
+    return isOwn ? "" : this.#search.shape.key;
   }
 
   /** @returns why the pod can't use a row; "" if it can */
@@ -113,37 +111,38 @@ class NodeResults {
     const { allocated, refusal } = this.#wanted;
     if (node === undefined) return CANNOT_ALLOCATE;
     if (refusal === STALE) return STALE;
-    const result = this.searched(row);
-    if (result === PROBLEM) return this.#problems.get(row)!;
-    if (result < 0) return result === UNFIT ? CANNOT_FIT : CANNOT_ALLOCATE;
+    const found = this.#foundAt(row);
+    if (found.kind === "none") return CANNOT_ALLOCATE;
+    if (found.kind === "problem") return this.#describe(found, row);
     if (refusal !== "") return refusal;
     for (const { allocation } of allocated) if (!isUsableOn(allocation, node)) return UNAVAILABLE;
     return "";
   }
 
-  /** @returns the result of the search on a row that has a node */
-  searched(row: number): number {
-    const node = this.#nodes[row]!;
-    const { nodes, results } = this.#known;
-    if (nodes[row] === node) return results[row];
-    const result = this.#problems.has(row) ? PROBLEM : this.#search(node, row);
-    if (result !== PROBLEM) [nodes[row], results[row]] = [node, result];
-    return result;
+  /** @returns the preference of the alternatives that the open claims get on a row */
+  preferenceAt(row: number): number {
+    const found = this.#foundAt(row);
+    if (found.kind !== "chosen") return 0;
+    return found.choices.reduce(
+      (sum, { option }, at, all) =>
+        at > 0 && all[at - 1].option === option ? sum : sum + option.preference,
+      0,
+    );
   }
 
-  #search(node: NodeRow, row: number): number {
-    const { open, extended } = this.#wanted;
-    const need = extended?.on(node);
-    if (need?.kind === "unfit") return UNFIT;
-    const claims = need?.kind === "claim" ? [...open, need.claim.row] : open;
-    if (claims.length === 0) return 0;
-    const outcome = this.#ledger.tryOn(claims, node);
-    if (outcome.kind === "none") return NO_DEVICES;
-    if (outcome.kind === "allocated") {
-      return open.reduce((sum, claim, at) => sum + preference(claim, outcome.allocations[at]), 0);
-    }
-    this.#problems.set(row, outcome.reason);
-    return PROBLEM;
+  #foundAt(row: number): Found {
+    const node = this.#nodes[row]!;
+    const search = this.#search;
+    const { overtime, selfCheck } = this.#ledger;
+    const found = search.shape.retained(row, node) ?? search.within(overtime, row, node);
+    if (selfCheck !== undefined) search.check(found, node, selfCheck);
+    return found;
+  }
+
+  #describe(problem: Problem, row: number): string {
+    const reason = formatProblem(problem, this.#search.claimsOn(this.#nodes[row]!));
+    if (this.#problems.size < MAX_PROBLEMS) this.#problems.add(reason);
+    return this.#problems.has(reason) ? reason : CANNOT_ALLOCATE;
   }
 }
 
@@ -176,15 +175,21 @@ function filterOf(results: NodeResults): FilterRun {
       }
     },
     reasons: (detail) => [texts[detail - 1]],
+    shape: () => results.shape,
   };
 }
 
 /**
  * @param ledger shared by all profiles; it includes recent reservations
  * @param timeoutMs how long the devices of a claim may take to be ready
+ * @param filterTimeoutMs as in `DynamicResourcesArgs`
  */
-export function createDynamicResources(ledger: DeviceLedger, timeoutMs: number): Plugin {
-  /** The last cycle, so that the score does not repeat the searches of the filter. */
+export function createDynamicResources(
+  ledger: DeviceLedger,
+  timeoutMs: number,
+  filterTimeoutMs?: number,
+): Plugin {
+  /** The last cycle, which filter and score share. */
   let last:
     | { readonly cycle: Cycle; readonly wanted: Wanted; readonly results: NodeResults }
     | null = null;
@@ -193,7 +198,8 @@ export function createDynamicResources(ledger: DeviceLedger, timeoutMs: number):
     if (last?.cycle === cycle) return last;
     const wanted = inspect(ledger, cycle.pod, timeoutMs);
     if ("reject" in wanted) return wanted;
-    last = { cycle, wanted, results: new NodeResults(ledger, cycle, wanted) };
+    const search = ledger.searchFor(cycle.pod, filterTimeoutMs);
+    last = { cycle, wanted, results: new NodeResults(ledger, cycle.table, wanted, search) };
     return last;
   }
 
@@ -218,14 +224,16 @@ export function createDynamicResources(ledger: DeviceLedger, timeoutMs: number):
         normalise: "max",
         score(out, verdicts, { from, to }) {
           for (let row = from; row < to; row++) {
-            if (verdicts[row] === FEASIBLE) out[row] = fixed + results.searched(row);
+            if (verdicts[row] === FEASIBLE) out[row] = fixed + results.preferenceAt(row);
           }
         },
       };
     },
     hint: (pod, event) => isHelpful(pod, event),
     reserve(pod, nodeName, table) {
-      if (ledger.isAskedBy(pod)) ledger.reserve(pod, table.nodes[table.rowOf(nodeName)]!);
+      if (ledger.isAskedBy(pod)) {
+        ledger.reserve(pod, table.nodes[table.rowOf(nodeName)]!, filterTimeoutMs);
+      }
       return pod;
     },
     unreserve: (uid) => ledger.release(uid),

@@ -136,6 +136,8 @@ export interface FilterRun {
   reasons(detail: number): readonly string[];
   /** @returns a readable explanation of why it rejects a row. */
   explain?(row: number): string;
+  /** After `filter`: a text that is equal for pods with the same verdicts and reasons; "" = none. */
+  shape?(): string;
   /** Absent = in lanes, too, it runs on all rows. */
   kinds?(): Kinds;
   /** Set if the run checks only that these, its `scalars` and one more pod fit. */

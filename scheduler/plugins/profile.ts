@@ -51,6 +51,8 @@ export interface PluginArgs {
 export interface DynamicResourcesArgs {
   /** How long a placed pod waits for its devices. Default 600,000 ms. */
   readonly bindTimeoutMs?: number;
+  /** Limit of the searches for a pod's devices on all nodes; 0 = none. Default 10,000 ms. */
+  readonly filterTimeoutMs?: number;
 }
 
 export interface VolumeBindingArgs {
@@ -113,7 +115,12 @@ export const PLUGINS: readonly PluginEntry[] = [
   {
     name: DYNAMIC_RESOURCES,
     weight: 2,
-    create: (args, devices) => createDynamicResources(devices, deviceTimeoutOf(args)),
+    create: (args, devices) =>
+      createDynamicResources(
+        devices,
+        deviceTimeoutOf(args),
+        args.DynamicResources?.filterTimeoutMs,
+      ),
   },
   { name: "DefaultPreemption", weight: 0 },
   {
@@ -199,6 +206,8 @@ export interface Profile {
   readonly bindTimeoutMs: number;
   /** How long it waits for its devices, milliseconds. */
   readonly deviceTimeoutMs: number;
+  /** As in `DynamicResourcesArgs`. */
+  readonly filterTimeoutMs?: number;
   readonly byName: ReadonlyMap<string, Plugin>;
   readonly ties: "random" | "first";
   /** False if an optional or custom plugin filters or scores. */
@@ -252,6 +261,7 @@ export function buildProfile(
     deallocation: config.deallocation ?? true,
     bindTimeoutMs: args.VolumeBinding?.bindTimeoutMs ?? BIND_TIMEOUT_MS,
     deviceTimeoutMs: deviceTimeoutOf(args),
+    filterTimeoutMs: args.DynamicResources?.filterTimeoutMs,
     byName,
     ties: config.ties ?? "random",
     hasOnlyDefaultPlugins: !hasCustomPlugins && running.every((it) => defaults.includes(it)),

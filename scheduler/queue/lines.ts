@@ -55,6 +55,8 @@ export class Lines {
   readonly #before: Order;
   readonly #onSkip: ((pods: Iterable<QueuedPod>) => void) | undefined;
   readonly #byKey = new Map<string, Line>();
+  /** Uids of the pods in lines, by the keys of their ResourceClaims. */
+  readonly #byClaim = new Map<string, Set<string>>();
   readonly #ready: KeyedHeap<Ranked>;
   /** Woken lines that wait for the backoff of their first pod, by its uid. */
   readonly #paused = new Map<string, Line>();
@@ -82,6 +84,11 @@ export class Lines {
     return line ? this.#byKey.get(line.key) : undefined;
   }
 
+  /** @returns uids of the pods that a change of a ResourceClaim can set apart from their lines */
+  usersOf(claim: string): readonly string[] {
+    return [...this.#byClaim.get(claim) ?? []];
+  }
+
   /** Adds a pod that has just failed. Its line waits for the next event. */
   join(entry: QueuedPod): void {
     const { key, message, needsRoom } = entry.line!;
@@ -96,11 +103,18 @@ export class Lines {
     }
     if (line.wake !== null) this.close(line);
     line.pods.add(entry);
+    for (const claim of entry.pod.template.spec.devices.claims) {
+      this.#byClaim.set(claim, (this.#byClaim.get(claim) ?? new Set<string>()).add(entry.pod.uid));
+    }
   }
 
   leave(entry: QueuedPod): void {
     const line = this.of(entry);
     if (line?.pods.remove(entry.pod.uid) === undefined) return;
+    for (const claim of entry.pod.template.spec.devices.claims) {
+      const users = this.#byClaim.get(claim);
+      if (users?.delete(entry.pod.uid) && users.size === 0) this.#byClaim.delete(claim);
+    }
     if (line.wake !== null) this.wokenCount--;
     if (line.pods.size > 0) return;
     line.wake = null;

@@ -134,7 +134,9 @@ profiles: [{ pluginConfig: [{ name: ${name}, args: ${args} }] }]
   assert(kept.kind === "ok");
   assert.equal(kept.config.profiles![0].args!.VolumeBinding!.bindTimeoutMs, 5000);
   assert.equal(config("DefaultPreemption", "{ minCandidateNodesAbsolute: 5 }").kind, "ok");
-  assert.equal(config("DynamicResources", "{ filterTimeout: 5s }").kind, "ok");
+  const limited = config("DynamicResources", "{ filterTimeout: 5s }");
+  assert(limited.kind === "ok");
+  assert.equal(limited.config.profiles![0].args!.DynamicResources!.filterTimeoutMs, 5000);
   const problems: readonly [string, string, string][] = [
     ["DefaultPreemption", "{ minCandidateNodesPercentage: 101 }", "minCandidateNodesPercentage"],
     ["VolumeBinding", "{ shape: [{}] }", "shape.0..utilization"],

@@ -27,10 +27,10 @@ export type SchedulerDocument = Readonly<Record<string, unknown>>;
 const API_VERSION = "kubescheduler.config.k8s.io/v1";
 const CPU_AND_MEMORY = [{ name: "cpu", weight: 1 }, { name: "memory", weight: 1 }];
 
-/** By plugin; a search for devices is limited by steps, so there is no filterTimeout. */
+/** By plugin. */
 const DEFAULT_ARGS: Readonly<Record<string, object>> = {
   DefaultPreemption: { minCandidateNodesPercentage: 10, minCandidateNodesAbsolute: 100 },
-  DynamicResources: { bindingTimeout: "10m0s" },
+  DynamicResources: { filterTimeout: "10s", bindingTimeout: "10m0s" },
   InterPodAffinity: { hardPodAffinityWeight: 1 },
   NodeAffinity: {},
   NodeResourcesBalancedAllocation: { resources: CPU_AND_MEMORY },

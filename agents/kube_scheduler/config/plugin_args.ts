@@ -176,13 +176,12 @@ const duration = z.string().transform((text, context) => {
   if (nanos === null) context.addIssue(`invalid duration ${JSON.stringify(text)}`);
   return (nanos ?? 0) / 1e6;
 });
-/** A search for devices is limited by steps instead of time. */
 const devicesArgs = z.strictObject({
   ...header,
   filterTimeout: duration.refine((millis) => millis >= 0, "must be zero or positive").optional(),
   bindingTimeout: duration.refine((millis) => millis >= 1000, "must be at least 1 second")
     .optional(),
-}).transform(({ bindingTimeout }) => ({ bindTimeoutMs: bindingTimeout }));
+}).transform((it) => ({ bindTimeoutMs: it.bindingTimeout, filterTimeoutMs: it.filterTimeout }));
 
 const gpuShareArgs = z.strictObject({
   ...header,

@@ -40,7 +40,9 @@ export class DeviceWatch {
   readonly lookUp: ClaimLookup;
   /** Pending pods with claims, by uid. */
   readonly #users = new Map<string, Pod>();
-  /** Claims that changed since the last call of `takeChanged`. */
+  /** Their uids, by the keys of their claims. */
+  readonly #byClaim = new Map<string, Set<string>>();
+  /** Uids of those with a claim that has changed since they were encoded. */
   readonly #changed = new Set<string>();
   readonly #slices: Lister<ResourceSlice>;
   readonly #rules: Lister<DeviceTaintRule>;
@@ -78,7 +80,7 @@ export class DeviceWatch {
     const claim = ({ type, object, old }: Change<ResourceClaim>) => {
       const key = keyOf(object);
       const freed = ledger.setClaim(key, type === "delete" ? null : encodeClaim(object));
-      this.#changed.add(key);
+      for (const uid of this.#byClaim.get(key) ?? []) this.#changed.add(uid);
       // Some changes are irrelevant, such as a driver's finalizer.
       const isUntouched = type === "update" && equalJson(old.status, object.status);
       notify({ resource: "claim", key, freed, isUntouched });
@@ -93,20 +95,34 @@ export class DeviceWatch {
 
   /** Registers a pod while it is pending. */
   waits(pod: Pod): void {
-    if (usesDevices(pod)) this.#users.set(pod.metadata.uid ?? "", pod);
+    if (!usesDevices(pod)) return;
+    const uid = pod.metadata.uid ?? "";
+    this.#users.set(uid, pod);
+    for (const key of claimKeys(pod)) {
+      this.#byClaim.set(key, (this.#byClaim.get(key) ?? new Set<string>()).add(uid));
+    }
   }
 
   forget(uid: string): void {
+    const pod = this.#users.get(uid);
+    if (pod === undefined) return;
     this.#users.delete(uid);
+    this.#changed.delete(uid);
+    for (const key of claimKeys(pod)) {
+      const users = this.#byClaim.get(key);
+      if (users?.delete(uid) && users.size === 0) this.#byClaim.delete(key);
+    }
   }
 
   /** @returns pending pods with a claim that was added, changed or deleted. */
   takeChanged(): readonly Pod[] {
     if (this.#changed.size === 0) return [];
-    const found = [...this.#users.values()].filter((pod) =>
-      claimNames(pod).some((name) => this.#changed.has(`${pod.metadata.namespace}/${name}`))
-    );
+    const found = Array.from(this.#changed, (uid) => this.#users.get(uid)!);
     this.#changed.clear();
     return found;
   }
+}
+
+function claimKeys(pod: Pod): string[] {
+  return claimNames(pod).map((name) => `${pod.metadata.namespace}/${name}`);
 }
