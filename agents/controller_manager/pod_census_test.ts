@@ -177,7 +177,7 @@ function summary(actions: readonly Action[], resource: Resource): string[] {
 }
 
 for (const [resource, create, specOf] of OWNERS) {
-  Deno.test(`${resource.kind}, budget and endpoints: plans from changed pods equal plans from all`, () => {
+  Deno.test(`${resource.kind}, budget and endpoints: plans from changed pods equal plans from all`, async () => {
     const kinds = { ofKind: () => resource } as unknown as ServedKinds;
     const compared = (make: () => Controller): Controller => {
       const [own, whole] = [make(), make()];
@@ -195,8 +195,8 @@ for (const [resource, create, specOf] of OWNERS) {
       minLength: 150,
       maxLength: 200,
     });
-    fc.assert(
-      fc.property(fc.nat(9_999), fc.noBias(steps), (fixed, history) => {
+    await fc.assert(
+      fc.asyncProperty(fc.nat(9_999), fc.noBias(steps), async (fixed, history) => {
         const controllers = [create, () => disruptionController(kinds), () => endpointsController]
           .map(compared);
         const slices = endpointSliceController(3);
@@ -211,7 +211,7 @@ for (const [resource, create, specOf] of OWNERS) {
           else if (kind < 18) world.nowMillis += 1_000 * (1 + choice % 3) ** 3;
           else {
             world.refuses = () => kind === 18;
-            for (const controller of [...controllers, slices]) world.run(controller, KEY);
+            for (const controller of [...controllers, slices]) await world.run(controller, KEY);
             if (kind === 18) continue;
             // Endpoints can be in any of the slices, so a plan without state checks the result.
             const left = slices.plan(KEY, { view: world.view, nowMillis: world.nowMillis });

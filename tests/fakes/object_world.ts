@@ -1,15 +1,18 @@
 /** A cluster's objects without time or network, to run plans in long random histories. */
+import type { DeleteOptions } from "../../agents/api/call.ts";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import type { Resource } from "../../agents/api/resource.ts";
+import { alreadyExists, conflict, notFound, serviceUnavailable } from "../../agents/api/status.ts";
+import type { Client } from "../../agents/client/client.ts";
 import type { Change } from "../../agents/client/informer.ts";
 import { resourceName } from "../../agents/client/informer_set.ts";
 import { ObjectStore } from "../../agents/client/lister.ts";
 import { viewOfListers } from "../../agents/runtime/control_loop.ts";
 import type { Action, Controller, View, Write } from "../../agents/runtime/controller.ts";
+import { perform } from "../../agents/runtime/perform.ts";
 import { PlanMemory } from "../../agents/runtime/plan_memory.ts";
 
-/** Thrown inside `run` to end a plan where a failing API server would. */
-class Refused extends Error {}
+type Place = Parameters<View["get"]>[1];
 
 export class ObjectWorld {
   nowMillis = 1_767_225_600_000;
@@ -21,8 +24,6 @@ export class ObjectWorld {
   readonly #stores = new Map<string, ObjectStore>();
   readonly #memories = new Map<Controller, PlanMemory>();
   #revision = 0;
-  /** The actions of the last plan that failed or were cancelled. */
-  readonly #refused = new Set<Action>();
 
   constructor(controllers: readonly Controller[]) {
     for (const watch of controllers.flatMap((controller) => controller.watches)) {
@@ -63,99 +64,69 @@ export class ObjectWorld {
     if (old !== undefined) this.#note(resource, { type: "delete", object: old });
   }
 
-  /** Plans a key once and performs its actions up to the first failure. */
-  run(controller: Controller, key: string): readonly Action[] {
+  /** Plans a key once, and performs its actions. */
+  async run(controller: Controller, key: string): Promise<readonly Action[]> {
     if (!this.#memories.has(controller)) this.#memories.set(controller, new PlanMemory());
     const actions = this.#memories.get(controller)!.lend(
       key,
       (memory) => controller.plan(key, { view: this.view, nowMillis: this.nowMillis, ...memory }),
     );
-    this.#refused.clear();
-    for (const action of actions) this.#attempt(action);
+    await perform(actions, {
+      client: this.#client as Client,
+      recorder: { record: ({ reason, message }) => void this.events.push(`${reason} ${message}`) },
+      onWritten() {},
+      onDeleted() {},
+    });
     return actions;
   }
 
-  #attempt(action: Action): boolean {
-    try {
-      if (action.needs?.some((one) => this.#refused.has(one))) throw new Refused();
-      this.#perform(action);
-      return true;
-    } catch (error) {
-      if (!(error instanceof Refused)) throw error;
-      this.#refused.add(action);
-      return false;
-    }
+  /** The verbs that plans use, without validation. A patch changes only metadata. */
+  readonly #client = {
+    get: (resource: Resource, place: Place) => Promise.try(() => this.#find(resource, place)),
+    create: (resource: Resource, object: KubeObject) =>
+      this.#write({ kind: "create", resource, object }, () => {
+        const { namespace, name = "" } = object.metadata;
+        if (this.view.get(resource, { namespace, name })) throw alreadyExists(resource, name);
+        return this.create(resource, object);
+      }),
+    update: (resource: Resource, object: KubeObject, options?: { subresource?: string }) =>
+      this.#write({ kind: "update", resource, object }, () => {
+        const old = this.#find(resource, object.metadata, object.metadata);
+        const { status, ...rest } = object;
+        if (options?.subresource === "status") return this.#put(resource, { ...old, status });
+        return this.#put(resource, { ...rest, ...old.status && { status: old.status } });
+      }),
+    patch: (resource: Resource, place: Place, { body }: { body: KubeObject }) =>
+      this.#write({ kind: "patch", resource, place, body }, () => {
+        const old = this.#find(resource, place);
+        return this.#put(resource, { ...old, metadata: { ...old.metadata, ...body.metadata } });
+      }),
+    delete: (resource: Resource, place: Place, options?: DeleteOptions) =>
+      Promise.try(() => {
+        const object = this.#find(resource, place, options?.preconditions);
+        return this.#write({ kind: "delete", resource, object }, () => {
+          this.delete(resource, object, Boolean(object.spec?.nodeName));
+          return object;
+        });
+      }),
+  };
+
+  #write(write: Write, apply: () => KubeObject): Promise<KubeObject> {
+    return this.refuses(write) ? Promise.reject(serviceUnavailable("refused")) : Promise.try(apply);
   }
 
-  #perform(action: Action): void {
-    switch (action.kind) {
-      case "requeue":
-        return;
-      case "event":
-        this.events.push(`${action.reason} ${action.message}`);
-        return;
-      case "batch":
-        if (action.writes.map((write) => this.#attempt(write)).includes(false)) throw new Refused();
-        return;
-      case "call":
-        throw new Error("not modelled");
-      default:
-        this.#write(action);
+  #find(
+    resource: Resource,
+    { namespace, name = "" }: Partial<Place>,
+    expected: DeleteOptions["preconditions"] = {},
+  ): KubeObject {
+    const found = this.view.get(resource, { namespace, name });
+    if (found === undefined) throw notFound(resource, name);
+    for (const field of ["uid", "resourceVersion"] as const) {
+      const value = expected[field];
+      if (value !== undefined && value !== found.metadata[field]) throw conflict(resource, name);
     }
-  }
-
-  #write(write: Write): void {
-    if (this.refuses(write)) throw new Refused();
-    const name = this.#apply(write);
-    const told = write.announce?.success;
-    if (told !== undefined) {
-      this.events.push(`${told.reason} ${told.message.replace("{name}", name ?? "")}`);
-    }
-  }
-
-  /** @returns the name of the created or deleted object */
-  #apply(write: Write): string | undefined {
-    const store = this.#storeOf(write.resource);
-    switch (write.kind) {
-      case "create": {
-        const { namespace, name } = write.object.metadata;
-        const isTaken = name !== undefined && store.get({ namespace, name }) !== undefined;
-        if (!isTaken) return this.create(write.resource, write.object).metadata.name;
-        if (!write.mayExist) throw new Refused();
-        return;
-      }
-      case "update": {
-        const { namespace, name = "", resourceVersion } = write.object.metadata;
-        const old = store.get({ namespace, name });
-        if (old?.metadata.resourceVersion !== resourceVersion) throw new Refused();
-        const { status, ...rest } = write.object;
-        this.#put(
-          write.resource,
-          write.subresource === "status" ? { ...old!, status } : {
-            ...rest,
-            ...(old!.status !== undefined && { status: old!.status }),
-          } as KubeObject,
-        );
-        return;
-      }
-      case "patch": {
-        const old = store.get(write.place);
-        if (old === undefined) return;
-        const { metadata } = write.body as KubeObject;
-        const { resourceVersion: _, ...changes } = metadata;
-        this.#put(write.resource, { ...old, metadata: { ...old.metadata, ...changes } });
-        return;
-      }
-      case "delete": {
-        const { namespace, name = "", uid } = write.object.metadata;
-        const old = store.get({ namespace, name });
-        if (old?.metadata.uid !== uid) return;
-        this.delete(write.resource, old!, Boolean(old!.spec?.nodeName));
-        return name;
-      }
-      case "deleteCollection":
-        throw new Error("not modelled");
-    }
+    return found;
   }
 
   #put(resource: Resource, object: KubeObject): KubeObject {

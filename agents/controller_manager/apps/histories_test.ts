@@ -96,24 +96,26 @@ abstract class History {
     this.world.change(this.#resource, set, { spec: { ...set.spec, ...spec } });
   }
 
-  play(steps: readonly Step[]): void {
-    for (const step of steps) this.#step(step);
+  async play(steps: readonly Step[]): Promise<void> {
+    for (const step of steps) await this.#step(step);
     this.#refusals = 0;
     for (let round = 0; round < 100; round++) {
       this.world.nowMillis += 15 * 60_000;
-      this.#plan();
+      await this.#plan();
       for (const pod of this.all) isLeaving(pod) ? this.#remove(pod) : this.#start(pod);
     }
-    const actions = this.#plan().filter(({ kind }) => kind !== "event" && kind !== "requeue");
+    const actions = (await this.#plan()).filter(({ kind }) =>
+      kind !== "event" && kind !== "requeue"
+    );
     assert.deepEqual(actions, [], "it comes to rest");
     this.checkAtRest();
   }
 
-  #step({ what, pick }: Step): void {
+  async #step({ what, pick }: Step): Promise<void> {
     const pod = this.all[pick % Math.max(1, this.all.length)];
     switch (what) {
       case "plan":
-        this.#plan();
+        await this.#plan();
         return;
       case "edit":
         return this.edit(pick);
@@ -292,7 +294,7 @@ function shareOf(share: number | string, total: number, round: "up" | "down", le
   return Math.max(least, resolveShare(share, { total, round })!);
 }
 
-Deno.test("stateful sets keep their guarantees in random histories", () => {
+Deno.test("stateful sets keep their guarantees in random histories", async () => {
   const fields = fc.record({
     podManagementPolicy: fc.constantFrom("OrderedReady", "Parallel"),
     updateStrategy: fc.constantFrom(undefined, 2, "50%").map((maxUnavailable) => ({
@@ -300,21 +302,21 @@ Deno.test("stateful sets keep their guarantees in random histories", () => {
       rollingUpdate: { partition: 0, ...(maxUnavailable && { maxUnavailable }) },
     })),
   });
-  fc.assert(
-    fc.property(fields, steps, (spec, history) => new StatefulHistory(spec).play(history)),
+  await fc.assert(
+    fc.asyncProperty(fields, steps, (spec, history) => new StatefulHistory(spec).play(history)),
     { numRuns: scaled(100) },
   );
 });
 
-Deno.test("daemon sets keep their guarantees in random histories", () => {
+Deno.test("daemon sets keep their guarantees in random histories", async () => {
   const limits = fc.constantFrom(
     { maxUnavailable: 1 },
     { maxUnavailable: "50%" },
     { maxUnavailable: 0, maxSurge: 1 },
     { maxUnavailable: 0, maxSurge: "40%" },
   );
-  fc.assert(
-    fc.property(limits, steps, (limit, history) => new DaemonHistory(limit).play(history)),
+  await fc.assert(
+    fc.asyncProperty(limits, steps, (limit, history) => new DaemonHistory(limit).play(history)),
     { numRuns: scaled(100) },
   );
 });

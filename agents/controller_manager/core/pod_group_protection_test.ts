@@ -4,16 +4,16 @@ import { ObjectWorld } from "../../../tests/fakes/object_world.ts";
 import { podGroups, pods } from "../../api/resources.ts";
 import { podGroupProtectionController as row } from "./plan_pod_group_protection.ts";
 
-Deno.test("a deleted PodGroup keeps its finalizer until its last pod has terminated", () => {
+Deno.test("a deleted PodGroup keeps its finalizer until its last pod has terminated", async () => {
   const world = new ObjectWorld([row]);
   const finalizers = ["other", "scheduling.k8s.io/podgroup-protection"];
   const place = { namespace: "n", name: "g" };
   const group = world.create(podGroups, { metadata: { ...place, finalizers } });
-  const afterPlan = () => {
-    world.run(row, "n/g");
+  const afterPlan = async () => {
+    await world.run(row, "n/g");
     return world.view.get(podGroups, place)!.metadata.finalizers;
   };
-  assert.deepEqual(afterPlan(), finalizers);
+  assert.deepEqual(await afterPlan(), finalizers);
   const [member] = [["n", "g"], ["n", "h"], ["m", "g"]].map(([namespace, podGroupName]) =>
     world.create(pods, {
       metadata: { namespace, name: podGroupName },
@@ -23,7 +23,7 @@ Deno.test("a deleted PodGroup keeps its finalizer until its last pod has termina
   const keys = () => row.watches[1].keysOf!(member, world.view);
   assert.deepEqual(keys(), []);
   world.delete(podGroups, group, true);
-  assert.deepEqual([keys(), afterPlan()], [["n/g"], finalizers]);
+  assert.deepEqual([keys(), await afterPlan()], [["n/g"], finalizers]);
   world.change(pods, member, { status: { phase: "Failed" } });
-  assert.deepEqual(afterPlan(), ["other"]);
+  assert.deepEqual(await afterPlan(), ["other"]);
 });

@@ -91,10 +91,10 @@ function compared(own: Controller): Controller {
   };
 }
 
-Deno.test("daemon set: a plan from the changed nodes equals a plan from all nodes", () => {
+Deno.test("daemon set: a plan from the changed nodes equals a plan from all nodes", async () => {
   const steps = fc.array(fc.tuple(fc.nat(19), fc.nat(9_999)), { minLength: 60, maxLength: 120 });
-  fc.assert(
-    fc.property(fc.noBias(steps), (history) => {
+  await fc.assert(
+    fc.asyncProperty(fc.noBias(steps), async (history) => {
       const controller = compared(daemonSetController());
       const world = new ObjectWorld([controller]);
       for (const choice of [2, 3, 4]) changeNode(world, choice);
@@ -106,7 +106,7 @@ Deno.test("daemon set: a plan from the changed nodes equals a plan from all node
         else if (kind < 7) changePod(world, choice);
         else if (kind < 10) runPods(world);
         else if (kind < 12) world.nowMillis += 1_000;
-        else world.run(controller, KEY);
+        else await world.run(controller, KEY);
       }
     }),
     { numRuns: 100 },

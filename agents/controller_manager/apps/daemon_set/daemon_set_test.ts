@@ -61,8 +61,8 @@ class Stage {
     }).sort().join(" ");
   }
 
-  plan(): this {
-    this.world.run(this.controller, KEY);
+  async plan(): Promise<this> {
+    await this.world.run(this.controller, KEY);
     return this;
   }
 
@@ -86,14 +86,14 @@ class Stage {
     return this;
   }
 
-  settle(): this {
-    for (let round = 0; round < 20; round++) this.plan().ready();
+  async settle(): Promise<this> {
+    for (let round = 0; round < 20; round++) (await this.plan()).ready();
     return this.plan();
   }
 }
 
-Deno.test("daemon set: creates one pod per node, bound to it, also for nodes that are added later", () => {
-  const stage = new Stage(2).plan();
+Deno.test("daemon set: creates one pod per node, bound to it, also for nodes that are added later", async () => {
+  const stage = await new Stage(2).plan();
   assert.equal(stage.pods, "n0:1! n1:1!");
   const [{ metadata, spec }] = stage.all;
   const terms = [{ matchFields: [{ key: "metadata.name", operator: "In", values: ["n0"] }] }];
@@ -108,7 +108,8 @@ Deno.test("daemon set: creates one pod per node, bound to it, also for nodes tha
   assert.deepEqual(metadata.labels, { app: "agent", "controller-revision-hash": hash });
   assert.equal(revision.metadata.name, `agent-${hash}`);
   stage.addNode("late");
-  assert.equal(stage.plan().pods, "late:1! n0:1! n1:1!");
+  await stage.plan();
+  assert.equal(stage.pods, "late:1! n0:1! n1:1!");
   assert.deepEqual(stage.world.events.map((event) => event.replace(/agent-\d+$/, "")), [
     "SuccessfulCreate Created pod: ",
     "SuccessfulCreate Created pod: ",
@@ -116,8 +117,8 @@ Deno.test("daemon set: creates one pod per node, bound to it, also for nodes tha
   ]);
 });
 
-Deno.test("daemon set: a changed node queues only the sets whose pod there is missing, has to leave or is surplus", () => {
-  const stage = new Stage(2).plan();
+Deno.test("daemon set: a changed node queues only the sets whose pod there is missing, has to leave or is surplus", async () => {
+  const stage = await new Stage(2).plan();
   const watch = stage.controller.watches.find(({ resource }) => resource === nodes)!;
   const keysOf = (node: KubeObject) => watch.keysOf!(node, stage.world.view);
   for (const pod of stage.all) {
@@ -206,125 +207,160 @@ Deno.test("daemon set: nodes that should run a pod", () => {
   assert.deepEqual([tolerations.length, tolerations[0]], [6, own], "for good, not for 5 s");
 });
 
-Deno.test("daemon set: deletes pods from nodes that no longer match, except where taints are tolerated", () => {
-  const stage = new Stage(3).settle();
+Deno.test("daemon set: deletes pods from nodes that no longer match, except where taints are tolerated", async () => {
+  const stage = await new Stage(3).settle();
   const taint = (name: string, effect: string) => {
     const node = stage.world.view.get(nodes, { name })!;
     stage.world.change(nodes, node, { spec: { taints: [{ key: "x", effect }] } });
   };
   taint("n0", "NoSchedule");
   taint("n1", "NoExecute");
-  assert.equal(stage.plan().pods, "n0:1 n2:1");
-  assert.equal(stage.plan().set.status!.numberMisscheduled, 1);
+  await stage.plan();
+  assert.equal(stage.pods, "n0:1 n2:1");
+  await stage.plan();
+  assert.equal(stage.set.status!.numberMisscheduled, 1);
   assert.equal(stage.set.status!.desiredNumberScheduled, 1);
 });
 
-Deno.test("daemon set: a new template replaces pods within maxUnavailable", () => {
-  const stage = new Stage(4, rolling(2)).settle().edit({ template: template("agent:2") });
-  assert.equal(stage.plan().pods, "n2:1 n3:1");
-  assert.equal(stage.plan().pods, "n0:2! n1:2! n2:1 n3:1");
-  assert.equal(stage.plan().pods, "n0:2! n1:2! n2:1 n3:1", "waits for the new ones");
-  assert.equal(stage.ready(true, ["n0"]).plan().pods, "n0:2 n1:2! n3:1");
-  assert.equal(stage.settle().pods, "n0:2 n1:2 n2:2 n3:2");
-  const half = new Stage(4, rolling("50%")).settle().edit({ template: template("agent:2") });
-  assert.equal(half.plan().pods, "n2:1 n3:1");
-  const manual = new Stage(2, { updateStrategy: { type: "OnDelete" } }).settle();
-  assert.equal(manual.edit({ template: template("agent:2") }).settle().pods, "n0:1 n1:1");
+Deno.test("daemon set: a new template replaces pods within maxUnavailable", async () => {
+  const stage = await new Stage(4, rolling(2)).settle();
+  stage.edit({ template: template("agent:2") });
+  await stage.plan();
+  assert.equal(stage.pods, "n2:1 n3:1");
+  await stage.plan();
+  assert.equal(stage.pods, "n0:2! n1:2! n2:1 n3:1");
+  await stage.plan();
+  assert.equal(stage.pods, "n0:2! n1:2! n2:1 n3:1", "waits for the new ones");
+  await stage.ready(true, ["n0"]).plan();
+  assert.equal(stage.pods, "n0:2 n1:2! n3:1");
+  await stage.settle();
+  assert.equal(stage.pods, "n0:2 n1:2 n2:2 n3:2");
+  const half = await new Stage(4, rolling("50%")).settle();
+  half.edit({ template: template("agent:2") });
+  await half.plan();
+  assert.equal(half.pods, "n2:1 n3:1");
+  const manual = await new Stage(2, { updateStrategy: { type: "OnDelete" } }).settle();
+  await manual.edit({ template: template("agent:2") }).settle();
+  assert.equal(manual.pods, "n0:1 n1:1");
   manual.world.remove(pods, manual.all[0]);
-  assert.equal(manual.settle().pods, "n0:2 n1:1");
+  await manual.settle();
+  assert.equal(manual.pods, "n0:2 n1:1");
 });
 
-Deno.test("daemon set: the pod on an excluded node serves on if percentages of no nodes allow no change", () => {
+Deno.test("daemon set: the pod on an excluded node serves on if percentages of no nodes allow no change", async () => {
   const taints = [{ key: "x", effect: "NoSchedule" }];
   for (const limits of [rolling("10%"), rolling(0, "25%")]) {
-    const stage = new Stage(1, limits).settle();
+    const stage = await new Stage(1, limits).settle();
     stage.world.change(nodes, stage.world.view.get(nodes, { name: "n0" })!, { spec: { taints } });
-    assert.equal(stage.edit({ template: template("agent:2") }).plan().pods, "n0:1");
+    await stage.edit({ template: template("agent:2") }).plan();
+    assert.equal(stage.pods, "n0:1");
   }
-  const stage = new Stage(1, rolling(1)).settle();
+  const stage = await new Stage(1, rolling(1)).settle();
   stage.world.change(nodes, stage.world.view.get(nodes, { name: "n0" })!, { spec: { taints } });
-  assert.equal(stage.edit({ template: template("agent:2") }).plan().pods, "");
+  await stage.edit({ template: template("agent:2") }).plan();
+  assert.equal(stage.pods, "");
 });
 
-Deno.test("daemon set: unavailable old pods are replaced first, and not counted against maxUnavailable", () => {
-  const stage = new Stage(4, rolling(1)).settle().ready(false, ["n2", "n3"]);
+Deno.test("daemon set: unavailable old pods are replaced first, and not counted against maxUnavailable", async () => {
+  const stage = await new Stage(4, rolling(1)).settle();
+  stage.ready(false, ["n2", "n3"]);
   stage.edit({ template: template("agent:2") });
-  assert.equal(stage.plan().pods, "n0:1 n1:1");
-  assert.equal(stage.plan().plan().pods, "n0:1 n1:1 n2:2! n3:2!");
+  await stage.plan();
+  assert.equal(stage.pods, "n0:1 n1:1");
+  await stage.plan();
+  await stage.plan();
+  assert.equal(stage.pods, "n0:1 n1:1 n2:2! n3:2!");
 });
 
-Deno.test("daemon set: with maxSurge the new pod is ready before the old one is deleted", () => {
-  const stage = new Stage(3, rolling(0, 1)).settle().edit({ template: template("agent:2") });
-  assert.equal(stage.plan().pods, "n0:1 n0:2! n1:1 n2:1");
-  assert.equal(stage.plan().pods, "n0:1 n0:2! n1:1 n2:1");
-  assert.equal(stage.ready().plan().pods, "n0:2 n1:1 n2:1");
-  assert.equal(stage.settle().pods, "n0:2 n1:2 n2:2");
-  const down = new Stage(2, rolling(0, 1)).settle().ready(false);
+Deno.test("daemon set: with maxSurge the new pod is ready before the old one is deleted", async () => {
+  const stage = await new Stage(3, rolling(0, 1)).settle();
+  stage.edit({ template: template("agent:2") });
+  await stage.plan();
+  assert.equal(stage.pods, "n0:1 n0:2! n1:1 n2:1");
+  await stage.plan();
+  assert.equal(stage.pods, "n0:1 n0:2! n1:1 n2:1");
+  await stage.ready().plan();
+  assert.equal(stage.pods, "n0:2 n1:1 n2:1");
+  await stage.settle();
+  assert.equal(stage.pods, "n0:2 n1:2 n2:2");
+  const down = await new Stage(2, rolling(0, 1)).settle();
+  down.ready(false);
+  await down.edit({ template: template("agent:2") }).plan();
   assert.equal(
-    down.edit({ template: template("agent:2") }).plan().pods,
+    down.pods,
     "n0:1! n0:2! n1:1! n1:2!",
     "where the old one is down, at once",
   );
-  assert.equal(down.plan().pods, "n0:2! n1:2!");
+  await down.plan();
+  assert.equal(down.pods, "n0:2! n1:2!");
 });
 
-Deno.test("daemon set: with maxSurge a pod on an excluded node is deleted once the new pods are ready", () => {
-  const stage = new Stage(1, rolling(0, 1)).settle();
+Deno.test("daemon set: with maxSurge a pod on an excluded node is deleted once the new pods are ready", async () => {
+  const stage = await new Stage(1, rolling(0, 1)).settle();
   stage.addNode("new", { metadata: { name: "new", labels: { zone: "b" } } });
   stage.world.change(nodes, stage.world.view.get(nodes, { name: "n0" })!, {
     spec: { taints: [{ key: "x", effect: "NoSchedule" }] },
   });
   stage.edit({ template: template("agent:2") });
-  assert.equal(stage.plan().plan().pods, "n0:1 new:2!");
-  assert.equal(stage.ready().plan().pods, "new:2");
+  await stage.plan();
+  await stage.plan();
+  assert.equal(stage.pods, "n0:1 new:2!");
+  await stage.ready().plan();
+  assert.equal(stage.pods, "new:2");
 });
 
-Deno.test("daemon set: failed pods are replaced with a growing back-off, succeeded ones immediately", () => {
-  const stage = new Stage(1).settle();
-  const end = (phase: string) => {
+Deno.test("daemon set: failed pods are replaced with a growing back-off, succeeded ones immediately", async () => {
+  const stage = await new Stage(1).settle();
+  const end = async (phase: string) => {
     stage.world.change(pods, stage.all[0], { status: { phase } });
-    stage.plan();
+    await stage.plan();
     const isReplaced = stage.all.length === 0;
     return isReplaced;
   };
-  assert.ok(end("Failed"));
+  assert.ok(await end("Failed"));
   assert.match(
     stage.world.events.at(-2)!,
     /^FailedDaemonPod Found failed daemon pod default\/agent-\d+ on node n0, will try to kill it$/,
   );
-  stage.plan();
-  assert.ok(!end("Failed"), "not within a second");
-  const requeue = stage.world.run(stage.controller, KEY).find(({ kind }) => kind === "requeue");
+  await stage.plan();
+  assert.ok(!await end("Failed"), "not within a second");
+  const requeue = (await stage.world.run(stage.controller, KEY)).find(({ kind }) =>
+    kind === "requeue"
+  );
   assert.deepEqual(requeue, { kind: "requeue", afterMillis: 1000 });
   stage.world.nowMillis += 1000;
-  assert.ok(end("Failed"));
-  stage.plan();
+  assert.ok(await end("Failed"));
+  await stage.plan();
   stage.world.nowMillis += 1000;
-  assert.ok(!end("Failed"), "the second delay is longer");
-  assert.ok(end("Succeeded"));
+  assert.ok(!await end("Failed"), "the second delay is longer");
+  assert.ok(await end("Succeeded"));
 });
 
-Deno.test("daemon set: of two pods on a node the older one is kept, and pods of deleted nodes are deleted", () => {
-  const stage = new Stage(1).settle();
+Deno.test("daemon set: of two pods on a node the older one is kept, and pods of deleted nodes are deleted", async () => {
+  const stage = await new Stage(1).settle();
   const [{ metadata, spec }] = stage.all;
   const { name: _name, ...copied } = metadata;
   stage.world.nowMillis += 5000;
   stage.world.create(pods, { metadata: copied, spec });
   assert.equal(stage.all.length, 2);
-  assert.equal(stage.plan().all[0].metadata.name, metadata.name);
+  await stage.plan();
+  assert.equal(stage.all[0].metadata.name, metadata.name);
   stage.world.nowMillis -= 60_000;
   const older = stage.world.create(pods, { metadata: copied, spec });
   stage.world.nowMillis += 60_000;
-  assert.deepEqual(stage.plan().all.map((one) => one.metadata.name), [older.metadata.name]);
+  await stage.plan();
+  assert.deepEqual(stage.all.map((one) => one.metadata.name), [older.metadata.name]);
   stage.ready();
   stage.addNode("lost");
-  assert.equal(stage.plan().pods, "lost:1! n0:1");
+  await stage.plan();
+  assert.equal(stage.pods, "lost:1! n0:1");
   stage.world.remove(nodes, stage.world.view.get(nodes, { name: "lost" })!);
-  assert.equal(stage.plan().pods, "n0:1");
+  await stage.plan();
+  assert.equal(stage.pods, "n0:1");
 });
 
-Deno.test("daemon set: the status counts pods by state", () => {
-  const stage = new Stage(2, { minReadySeconds: 5 }).plan();
+Deno.test("daemon set: the status counts pods by state", async () => {
+  const stage = await new Stage(2, { minReadySeconds: 5 }).plan();
   assert.deepEqual({ ...stage.set.status }, {
     observedGeneration: 1,
     desiredNumberScheduled: 2,
@@ -333,11 +369,12 @@ Deno.test("daemon set: the status counts pods by state", () => {
     numberReady: 0,
     numberUnavailable: 2,
   });
-  stage.ready().plan();
+  await stage.ready().plan();
   const { numberReady, numberAvailable, numberUnavailable } = stage.set.status!;
   assert.deepEqual([numberReady, numberAvailable, numberUnavailable], [2, undefined, 2]);
   stage.world.nowMillis += 5000;
-  assert.deepEqual(stage.plan().set.status, {
+  await stage.plan();
+  assert.deepEqual(stage.set.status, {
     observedGeneration: 1,
     desiredNumberScheduled: 2,
     currentNumberScheduled: 2,
@@ -346,15 +383,15 @@ Deno.test("daemon set: the status counts pods by state", () => {
     updatedNumberScheduled: 2,
     numberAvailable: 2,
   });
-  assert.deepEqual(stage.world.run(stage.controller, KEY), [], "at rest");
+  assert.deepEqual(await stage.world.run(stage.controller, KEY), [], "at rest");
 });
 
-Deno.test("daemon set: a rollback reuses its revision, and equal revisions are merged without a rollout", () => {
-  const stage = new Stage(1, { revisionHistoryLimit: 1 }).settle();
+Deno.test("daemon set: a rollback reuses its revision, and equal revisions are merged without a rollout", async () => {
+  const stage = await new Stage(1, { revisionHistoryLimit: 1 }).settle();
   const numbers = () =>
     stage.world.view.list(controllerRevisions).map(({ revision }) => revision).sort().join(" ");
-  stage.edit({ template: template("agent:2") }).settle();
-  stage.edit({ template: template("agent:1") }).settle();
+  await stage.edit({ template: template("agent:2") }).settle();
+  await stage.edit({ template: template("agent:1") }).settle();
   assert.equal(numbers(), "2 3");
   const [latest] = stage.world.view.list(controllerRevisions).filter((one) => one.revision === 3);
   const labels = { ...latest.metadata.labels, "controller-revision-hash": "twin" };
@@ -364,33 +401,39 @@ Deno.test("daemon set: a rollback reuses its revision, and equal revisions are m
     revision: 4,
   });
   const [{ metadata: { uid } }] = stage.all;
-  stage.settle();
+  await stage.settle();
   assert.equal(numbers(), "2 4");
   assert.equal(stage.all[0].metadata.uid, uid, "the pod goes on");
   assert.equal(stage.all[0].metadata.labels!["controller-revision-hash"], "twin");
 });
 
-Deno.test("daemon set: revisions that pods use count towards the limit of the history", () => {
+Deno.test("daemon set: revisions that pods use count towards the limit of the history", async () => {
   const updateStrategy = { type: "OnDelete" };
-  const stage = new Stage(1, { revisionHistoryLimit: 1, updateStrategy }).settle();
-  for (const image of ["agent:2", "agent:3"]) stage.edit({ template: template(image) }).settle();
+  const stage = await new Stage(1, { revisionHistoryLimit: 1, updateStrategy }).settle();
+  for (const image of ["agent:2", "agent:3"]) {
+    await stage.edit({ template: template(image) }).settle();
+  }
   const kept = stage.world.view.list(controllerRevisions).map(({ revision }) => revision);
   assert.deepEqual(kept.sort(), [1, 3]);
 });
 
-Deno.test("daemon set: an empty selector is reported, and a set that is being deleted creates no pods", () => {
-  const all = new Stage(1, { selector: {} }).plan();
+Deno.test("daemon set: an empty selector is reported, and a set that is being deleted creates no pods", async () => {
+  const all = await new Stage(1, { selector: {} }).plan();
   assert.equal(all.pods, "");
   assert.match(all.world.events[0], /^SelectingAll This daemon set is selecting all pods/);
   const leaving = new Stage(1);
   leaving.world.delete(daemonSets, leaving.set, true);
-  assert.equal(leaving.plan().pods, "");
+  await leaving.plan();
+  assert.equal(leaving.pods, "");
 });
 
-Deno.test("daemon set: a new pod that is ready but terminating counts against maxUnavailable", () => {
-  const stage = new Stage(2).settle().edit({ template: template("agent:2") });
-  for (let round = 0; round < 5; round++) stage.plan();
+Deno.test("daemon set: a new pod that is ready but terminating counts against maxUnavailable", async () => {
+  const stage = await new Stage(2).settle();
+  stage.edit({ template: template("agent:2") });
+  for (let round = 0; round < 5; round++) await stage.plan();
   assert.equal(stage.ready().pods, "n0:2 n1:1");
   stage.world.delete(pods, stage.all.find((pod) => targetNode(pod) === "n0")!, true);
-  assert.equal(stage.plan().plan().pods, "n0:2~ n1:1");
+  await stage.plan();
+  await stage.plan();
+  assert.equal(stage.pods, "n0:2~ n1:1");
 });

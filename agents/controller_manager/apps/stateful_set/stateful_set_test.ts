@@ -73,8 +73,8 @@ class Stage {
     return this.world.view.get(pods, { namespace: "default", name: `web-${ordinal}` })!;
   }
 
-  plan(): this {
-    this.world.run(statefulSetController, KEY);
+  async plan(): Promise<this> {
+    await this.world.run(statefulSetController, KEY);
     return this;
   }
 
@@ -93,9 +93,9 @@ class Stage {
   }
 
   /** Plans and makes pods ready until nothing more is to do. */
-  settle(): this {
+  async settle(): Promise<this> {
     for (let round = 0; round < 50; round++) {
-      this.plan();
+      await this.plan();
       const all = this.world.view.list(pods);
       const waiting = all.filter(({ status }) => status?.phase !== "Running");
       this.ready(...waiting.map(({ metadata }) => identityOf(metadata.name!)!.ordinal));
@@ -104,18 +104,22 @@ class Stage {
   }
 }
 
-Deno.test("stateful set: OrderedReady creates pods one after the other, Parallel all at the same time", () => {
-  const ordered = new Stage().plan();
+Deno.test("stateful set: OrderedReady creates pods one after the other, Parallel all at the same time", async () => {
+  const ordered = await new Stage().plan();
   assert.equal(ordered.pods, "web-0:1");
-  assert.equal(ordered.plan().pods, "web-0:1", "waits until it is ready");
-  assert.equal(ordered.ready(0).plan().pods, "web-0:1 web-1:1");
-  assert.equal(ordered.ready(1).plan().ready(2).plan().pods, "web-0:1 web-1:1 web-2:1");
-  const parallel = new Stage({ podManagementPolicy: "Parallel" }).plan();
+  await ordered.plan();
+  assert.equal(ordered.pods, "web-0:1", "waits until it is ready");
+  await ordered.ready(0).plan();
+  assert.equal(ordered.pods, "web-0:1 web-1:1");
+  await ordered.ready(1).plan();
+  await ordered.ready(2).plan();
+  assert.equal(ordered.pods, "web-0:1 web-1:1 web-2:1");
+  const parallel = await new Stage({ podManagementPolicy: "Parallel" }).plan();
   assert.equal(parallel.pods, "web-0:1 web-1:1 web-2:1");
 });
 
-Deno.test("stateful set: a pod has its hostname, subdomain and identity labels", () => {
-  const stage = new Stage({ ordinals: { start: 5 }, volumeClaimTemplates: [DATA] }).plan();
+Deno.test("stateful set: a pod has its hostname, subdomain and identity labels", async () => {
+  const stage = await new Stage({ ordinals: { start: 5 }, volumeClaimTemplates: [DATA] }).plan();
   const { metadata, spec } = stage.pod(5);
   const revision = stage.set.status!.updateRevision;
   assert.deepEqual(metadata.labels, {
@@ -146,76 +150,99 @@ Deno.test("stateful set: names", () => {
   }
 });
 
-Deno.test("stateful set: scales down from the highest ordinal, one pod at a time, only while all are healthy", () => {
-  const stage = new Stage().settle().edit({ replicas: 1 });
-  assert.equal(stage.plan().pods, "web-0:1 web-1:1");
-  assert.equal(stage.plan().pods, "web-0:1");
-  const ill = new Stage().settle();
+Deno.test("stateful set: scales down from the highest ordinal, one pod at a time, only while all are healthy", async () => {
+  const stage = await new Stage().settle();
+  stage.edit({ replicas: 1 });
+  await stage.plan();
+  assert.equal(stage.pods, "web-0:1 web-1:1");
+  await stage.plan();
+  assert.equal(stage.pods, "web-0:1");
+  const ill = await new Stage().settle();
   ill.world.change(pods, ill.pod(0), { status: { phase: "Running" } });
-  assert.equal(ill.edit({ replicas: 1 }).plan().pods, "web-0:1 web-1:1 web-2:1");
-  const parallel = new Stage({ podManagementPolicy: "Parallel" }).settle();
-  assert.equal(parallel.edit({ replicas: 1 }).plan().pods, "web-0:1");
+  await ill.edit({ replicas: 1 }).plan();
+  assert.equal(ill.pods, "web-0:1 web-1:1 web-2:1");
+  const parallel = await new Stage({ podManagementPolicy: "Parallel" }).settle();
+  await parallel.edit({ replicas: 1 }).plan();
+  assert.equal(parallel.pods, "web-0:1");
 });
 
-Deno.test("stateful set: a failed or succeeded pod is replaced by one of the same name", () => {
+Deno.test("stateful set: a failed or succeeded pod is replaced by one of the same name", async () => {
   for (const phase of ["Failed", "Succeeded"]) {
-    const stage = new Stage().settle();
+    const stage = await new Stage().settle();
     stage.world.change(pods, stage.pod(1), { status: { phase } });
-    assert.equal(stage.plan().pods, "web-0:1 web-2:1");
-    assert.equal(stage.plan().pods, "web-0:1 web-1:1 web-2:1");
+    await stage.plan();
+    assert.equal(stage.pods, "web-0:1 web-2:1");
+    await stage.plan();
+    assert.equal(stage.pods, "web-0:1 web-1:1 web-2:1");
   }
 });
 
-Deno.test("stateful set: a new template is rolled out from the highest ordinal down to the partition", () => {
+Deno.test("stateful set: a new template is rolled out from the highest ordinal down to the partition", async () => {
   const rolling = (rollingUpdate?: Record<string, unknown>) => ({
     updateStrategy: { type: "RollingUpdate", ...(rollingUpdate && { rollingUpdate }) },
     template: template("web:2"),
   });
-  const one = new Stage().settle().edit(rolling({ partition: 0 })).plan();
+  const one = await new Stage().settle();
+  await one.edit(rolling({ partition: 0 })).plan();
   assert.equal(one.pods, "web-0:1 web-1:1");
-  assert.equal(one.plan().plan().pods, "web-0:1 web-1:1 web-2:2", "waits for the new one");
-  assert.equal(one.ready(2).plan().pods, "web-0:1 web-2:2");
-  assert.equal(one.settle().pods, "web-0:2 web-1:2 web-2:2");
-  const canary = new Stage().settle().edit(rolling({ partition: 2 })).settle();
+  await one.plan();
+  await one.plan();
+  assert.equal(one.pods, "web-0:1 web-1:1 web-2:2", "waits for the new one");
+  await one.ready(2).plan();
+  assert.equal(one.pods, "web-0:1 web-2:2");
+  await one.settle();
+  assert.equal(one.pods, "web-0:2 web-1:2 web-2:2");
+  const canary = await new Stage().settle();
+  await canary.edit(rolling({ partition: 2 })).settle();
   assert.equal(canary.pods, "web-0:1 web-1:1 web-2:2");
   canary.world.remove(pods, canary.pod(1));
-  assert.equal(canary.settle().pods, "web-0:1 web-1:1 web-2:2", "made again as it was");
-  const plain = new Stage().settle().edit(rolling()).settle();
+  await canary.settle();
+  assert.equal(canary.pods, "web-0:1 web-1:1 web-2:2", "made again as it was");
+  const plain = await new Stage().settle();
+  await plain.edit(rolling()).settle();
   assert.equal(plain.pods, "web-0:2 web-1:2 web-2:2", "without a partition");
-  const manual = new Stage().settle()
+  const manual = await new Stage().settle();
+  await manual
     .edit({ updateStrategy: { type: "OnDelete" }, template: template("web:2") }).settle();
   assert.equal(manual.pods, "web-0:1 web-1:1 web-2:1");
   manual.world.remove(pods, manual.pod(1));
-  assert.equal(manual.settle().pods, "web-0:1 web-1:2 web-2:1");
+  await manual.settle();
+  assert.equal(manual.pods, "web-0:1 web-1:2 web-2:1");
 });
 
-Deno.test("stateful set: with ordinals.start the partition and the scale count from there", () => {
-  const stage = new Stage({ ordinals: { start: 5 } }).settle();
+Deno.test("stateful set: with ordinals.start the partition and the scale count from there", async () => {
+  const stage = await new Stage({ ordinals: { start: 5 } }).settle();
   assert.equal(stage.pods, "web-5:1 web-6:1 web-7:1");
   const updateStrategy = { type: "RollingUpdate", rollingUpdate: { partition: 2 } };
-  stage.edit({ updateStrategy, template: template("web:2") }).settle();
+  await stage.edit({ updateStrategy, template: template("web:2") }).settle();
   assert.equal(stage.pods, "web-5:1 web-6:1 web-7:2");
   stage.world.remove(pods, stage.pod(6));
-  assert.equal(stage.settle().pods, "web-5:1 web-6:1 web-7:2", "the same revision again");
-  assert.equal(stage.edit({ replicas: 1 }).settle().pods, "web-5:1");
+  await stage.settle();
+  assert.equal(stage.pods, "web-5:1 web-6:1 web-7:2", "the same revision again");
+  await stage.edit({ replicas: 1 }).settle();
+  assert.equal(stage.pods, "web-5:1");
 });
 
-Deno.test("stateful set: also a Parallel set updates the next pod only when the last one is available", () => {
-  const stage = new Stage({ podManagementPolicy: "Parallel" }).settle();
+Deno.test("stateful set: also a Parallel set updates the next pod only when the last one is available", async () => {
+  const stage = await new Stage({ podManagementPolicy: "Parallel" }).settle();
   stage.edit({ template: template("web:2") });
-  assert.equal(stage.plan().plan().plan().pods, "web-0:1 web-1:1 web-2:2");
-  assert.equal(stage.ready(2).plan().pods, "web-0:1 web-2:2");
+  await stage.plan();
+  await stage.plan();
+  await stage.plan();
+  assert.equal(stage.pods, "web-0:1 web-1:1 web-2:2");
+  await stage.ready(2).plan();
+  assert.equal(stage.pods, "web-0:1 web-2:2");
 });
 
-Deno.test("stateful set: updates maxUnavailable pods at a time, including those that are already unavailable", () => {
+Deno.test("stateful set: updates maxUnavailable pods at a time, including those that are already unavailable", async () => {
   const rolling = (maxUnavailable: number | string, partition = 3) => ({
     updateStrategy: { type: "RollingUpdate", rollingUpdate: { partition, maxUnavailable } },
     template: template("web:2"),
   });
-  const kept = (share: number | string, leaving: readonly number[]) => {
-    const stage = new Stage({ replicas: 6, podManagementPolicy: "Parallel" }).settle();
+  const kept = async (share: number | string, leaving: readonly number[]) => {
+    const stage = await new Stage({ replicas: 6, podManagementPolicy: "Parallel" }).settle();
     for (const ordinal of leaving) stage.world.delete(pods, stage.pod(ordinal), true);
-    return stage.edit(rolling(share)).plan().world.view.list(pods).length;
+    return (await stage.edit(rolling(share)).plan()).world.view.list(pods).length;
   };
   const cases: [number | string, number[], number][] = [
     [2, [], 4],
@@ -227,46 +254,49 @@ Deno.test("stateful set: updates maxUnavailable pods at a time, including those 
     ["10%", [], 5],
   ];
   for (const [share, leaving, expected] of cases) {
-    assert.equal(kept(share, leaving), expected, `${share} with ${leaving} on their way out`);
+    assert.equal(await kept(share, leaving), expected, `${share} with ${leaving} on their way out`);
   }
-  const broken = new Stage({ podManagementPolicy: "Parallel" }).plan();
+  const broken = await new Stage({ podManagementPolicy: "Parallel" }).plan();
   broken.edit(rolling(1, 0));
-  assert.equal(broken.plan().plan().pods, "web-0:2 web-1:2 web-2:2", "none was up anyway");
+  await broken.plan();
+  await broken.plan();
+  assert.equal(broken.pods, "web-0:2 web-1:2 web-2:2", "none was up anyway");
 });
 
-Deno.test("stateful set: revisions are created, reused by a rollback, and deleted beyond the limit", () => {
-  const stage = new Stage({ revisionHistoryLimit: 1 }).settle();
+Deno.test("stateful set: revisions are created, reused by a rollback, and deleted beyond the limit", async () => {
+  const stage = await new Stage({ revisionHistoryLimit: 1 }).settle();
   const revisions = () =>
     stage.world.view.list(controllerRevisions)
       .map(({ data, revision }) => `${revision}=${data.spec.template.spec.containers[0].image}`)
       .sort().join(" ");
   assert.equal(revisions(), "1=web:1");
-  stage.edit({ template: template("web:2") }).settle();
+  await stage.edit({ template: template("web:2") }).settle();
   assert.equal(revisions(), "1=web:1 2=web:2");
   assert.equal(stage.set.status!.currentRevision, stage.set.status!.updateRevision);
-  stage.edit({ template: template("web:1") }).settle();
+  await stage.edit({ template: template("web:1") }).settle();
   assert.equal(revisions(), "2=web:2 3=web:1");
-  stage.edit({ template: template("web:3") }).settle();
+  await stage.edit({ template: template("web:3") }).settle();
   assert.equal(revisions(), "3=web:1 4=web:3");
   const [{ data }] = stage.world.view.list(controllerRevisions);
   assert.equal(JSON.stringify(data).slice(0, 40), '{"spec":{"template":{"$patch":"replace",');
 });
 
-Deno.test("stateful set: a revision name that another template uses counts as a collision", () => {
-  const first = new Stage().plan();
+Deno.test("stateful set: a revision name that another template uses counts as a collision", async () => {
+  const first = await new Stage().plan();
   const [taken] = first.world.view.list(controllerRevisions);
   const stage = new Stage();
   const foreign = { data: { spec: { template: template("other") } }, revision: 1 };
   const { name, namespace } = taken.metadata;
   stage.world.create(controllerRevisions, { metadata: { name, namespace }, ...foreign });
-  stage.plan();
+  await stage.plan();
   assert.equal(stage.set.status!.collisionCount, 1);
   assert.notEqual(stage.set.status!.updateRevision, name);
-  assert.equal(stage.settle().pods, "web-0:1 web-1:1 web-2:1");
+  await stage.settle();
+  assert.equal(stage.pods, "web-0:1 web-1:1 web-2:1");
 });
 
-Deno.test("stateful set: the status counts pods as available after minReadySeconds", () => {
-  const stage = new Stage({ minReadySeconds: 10 }).plan();
+Deno.test("stateful set: the status counts pods as available after minReadySeconds", async () => {
+  const stage = await new Stage({ minReadySeconds: 10 }).plan();
   const { currentRevision, updateRevision, ...counts } = stage.set.status!;
   assert.equal(currentRevision, updateRevision);
   assert.deepEqual(counts, {
@@ -275,7 +305,7 @@ Deno.test("stateful set: the status counts pods as available after minReadySecon
     collisionCount: 0,
     availableReplicas: 0,
   });
-  const actions = stage.ready(0).world.run(statefulSetController, KEY);
+  const actions = await stage.ready(0).world.run(statefulSetController, KEY);
   assert.deepEqual(actions.find((action) => action.kind === "requeue"), {
     kind: "requeue",
     afterMillis: 10_000,
@@ -284,11 +314,12 @@ Deno.test("stateful set: the status counts pods as available after minReadySecon
   assert.equal(stage.set.status!.availableReplicas, 0);
   assert.equal(stage.pods, "web-0:1", "the next one waits until it is available");
   stage.world.nowMillis += 10_000;
-  assert.equal(stage.plan().pods, "web-0:1 web-1:1");
+  await stage.plan();
+  assert.equal(stage.pods, "web-0:1 web-1:1");
   assert.equal(stage.set.status!.availableReplicas, 1);
 });
 
-Deno.test("stateful set: adopts pods by name and selector, and releases those that no longer match", () => {
+Deno.test("stateful set: adopts pods by name and selector, and releases those that no longer match", async () => {
   const stage = new Stage({ replicas: 1, updateStrategy: { type: "OnDelete" } });
   const pod = (name: string, app: string) =>
     stage.world.create(pods, {
@@ -301,28 +332,31 @@ Deno.test("stateful set: adopts pods by name and selector, and releases those th
   pod("web-0", "web");
   pod("web-x", "web");
   pod("other-0", "web");
-  stage.plan();
+  await stage.plan();
   assert.deepEqual(["web-0", "web-x", "other-0"].map(owned), [1, undefined, undefined]);
-  stage.plan();
+  await stage.plan();
   assert.equal(stage.pod(0).metadata.labels!["statefulset.kubernetes.io/pod-name"], "web-0");
   stage.world.change(pods, stage.pod(0), { metadata: { ...stage.pod(0).metadata, labels: {} } });
-  stage.plan();
+  await stage.plan();
   assert.equal(owned("web-0") ?? 0, 0);
-  assert.equal(stage.plan().pods.split(" ").length, 3, "a stranger by the name is waited for");
+  await stage.plan();
+  assert.equal(stage.pods.split(" ").length, 3, "a stranger by the name is waited for");
 });
 
-Deno.test("stateful set: a pod is created only after its terminating claim is deleted, which an event reports", () => {
-  const stage = new Stage({ replicas: 1, volumeClaimTemplates: [DATA] }).settle();
+Deno.test("stateful set: a pod is created only after its terminating claim is deleted, which an event reports", async () => {
+  const stage = await new Stage({ replicas: 1, volumeClaimTemplates: [DATA] }).settle();
   const [claim] = stage.world.view.list(persistentVolumeClaims);
   stage.world.delete(persistentVolumeClaims, claim, true);
   stage.world.remove(pods, stage.pod(0));
-  assert.equal(stage.plan().pods, "");
+  await stage.plan();
+  assert.equal(stage.pods, "");
   assert.equal(
     stage.world.events.at(-1),
     "FailedCreate Create Pod web-0 in StatefulSet web failed error: pvc data-web-0 is being deleted",
   );
   stage.world.remove(persistentVolumeClaims, claim);
-  assert.equal(stage.plan().pods, "web-0:1");
+  await stage.plan();
+  assert.equal(stage.pods, "web-0:1");
   assert.equal(stage.claims, "data-web-0");
 });
 
@@ -384,8 +418,8 @@ Deno.test("stateful set: claims with other owners are not changed", () => {
   });
 });
 
-Deno.test("stateful set: with whenScaled Delete the claim of a surplus pod is owned by that pod", () => {
-  const stage = new Stage({
+Deno.test("stateful set: with whenScaled Delete the claim of a surplus pod is owned by that pod", async () => {
+  const stage = await new Stage({
     volumeClaimTemplates: [DATA],
     persistentVolumeClaimRetentionPolicy: { whenScaled: "Delete", whenDeleted: "Delete" },
   }).settle();
@@ -394,28 +428,31 @@ Deno.test("stateful set: with whenScaled Delete the claim of a surplus pod is ow
     return stage.world.view.get(persistentVolumeClaims, place)!.metadata.ownerReferences![0].name;
   };
   assert.equal(ownerOf(2), "web");
-  stage.edit({ replicas: 2 }).plan();
+  await stage.edit({ replicas: 2 }).plan();
   assert.equal(ownerOf(2), "web-2");
   assert.equal(ownerOf(1), "web");
   stage.edit({ replicas: 3 });
-  assert.equal(stage.settle().pods, "web-0:1 web-1:1", "the old claim must go first");
+  await stage.settle();
+  assert.equal(stage.pods, "web-0:1 web-1:1", "the old claim must go first");
   stage.world.remove(
     persistentVolumeClaims,
     stage.world.view.get(persistentVolumeClaims, { namespace: "default", name: "data-web-2" })!,
   );
-  assert.equal(stage.settle().pods, "web-0:1 web-1:1 web-2:1");
+  await stage.settle();
+  assert.equal(stage.pods, "web-0:1 web-1:1 web-2:1");
 });
 
-Deno.test("stateful set: a set that is being deleted creates no pods", () => {
+Deno.test("stateful set: a set that is being deleted creates no pods", async () => {
   const stage = new Stage();
   stage.world.delete(statefulSets, stage.set, true);
-  assert.equal(stage.plan().pods, "");
+  await stage.plan();
+  assert.equal(stage.pods, "");
   assert.equal(stage.world.view.list(controllerRevisions).length, 0);
 });
 
-Deno.test("stateful set: a claim that can't be created is reported in an event for the claim and one for its pod", () => {
+Deno.test("stateful set: a claim that can't be created is reported in an event for the claim and one for its pod", async () => {
   const stage = new Stage({ volumeClaimTemplates: [DATA] });
-  const [batch] = stage.world.run(statefulSetController, KEY).filter(({ kind }) =>
+  const [batch] = (await stage.world.run(statefulSetController, KEY)).filter(({ kind }) =>
     kind === "batch"
   );
   assert.ok(batch.kind === "batch");
@@ -426,53 +463,72 @@ Deno.test("stateful set: a claim that can't be created is reported in an event f
   ]);
 });
 
-Deno.test("stateful set: without maxUnavailable, Parallel waits while any updated pod is unavailable", () => {
-  const stage = new Stage({ podManagementPolicy: "Parallel" }).settle();
+Deno.test("stateful set: without maxUnavailable, Parallel waits while any updated pod is unavailable", async () => {
+  const stage = await new Stage({ podManagementPolicy: "Parallel" }).settle();
   stage.world.change(pods, stage.pod(0), { status: { phase: "Running" } });
   stage.edit({ template: template("web:2") });
-  assert.equal(stage.plan().plan().plan().pods, "web-0:2 web-1:1 web-2:1", "the broken pod first");
-  assert.equal(stage.ready(0).plan().plan().plan().pods, "web-0:2 web-1:1 web-2:2");
+  await stage.plan();
+  await stage.plan();
+  await stage.plan();
+  assert.equal(stage.pods, "web-0:2 web-1:1 web-2:1", "the broken pod first");
+  await stage.ready(0).plan();
+  await stage.plan();
+  await stage.plan();
+  assert.equal(stage.pods, "web-0:2 web-1:1 web-2:2");
 });
 
-Deno.test("stateful set: Parallel keeps ready pods that wait for minReadySeconds", () => {
-  const stage = new Stage({ podManagementPolicy: "Parallel" }).settle();
+Deno.test("stateful set: Parallel keeps ready pods that wait for minReadySeconds", async () => {
+  const stage = await new Stage({ podManagementPolicy: "Parallel" }).settle();
   stage.edit({ template: template("web:2"), minReadySeconds: 600 });
-  assert.equal(stage.plan().plan().plan().pods, "web-0:1 web-1:1 web-2:1");
+  await stage.plan();
+  await stage.plan();
+  await stage.plan();
+  assert.equal(stage.pods, "web-0:1 web-1:1 web-2:1");
 });
 
-Deno.test("stateful set: without a rollingUpdate block, Parallel updates from the highest ordinal", () => {
+Deno.test("stateful set: without a rollingUpdate block, Parallel updates from the highest ordinal", async () => {
   const updateStrategy = { type: "RollingUpdate" };
-  const stage = new Stage({ podManagementPolicy: "Parallel", updateStrategy }).settle();
+  const stage = await new Stage({ podManagementPolicy: "Parallel", updateStrategy }).settle();
   stage.world.change(pods, stage.pod(0), { status: { phase: "Pending" } });
   const { uid } = stage.pod(0).metadata;
   stage.edit({ template: template("web:2") });
-  assert.equal(stage.plan().plan().plan().pods, "web-0:1 web-1:1 web-2:2");
+  await stage.plan();
+  await stage.plan();
+  await stage.plan();
+  assert.equal(stage.pods, "web-0:1 web-1:1 web-2:2");
   assert.equal(stage.pod(0).metadata.uid, uid, "it would come back with the old template");
-  assert.equal(stage.ready(2).plan().plan().plan().pods, "web-0:1 web-1:2 web-2:2");
-  assert.equal(stage.ready(1).plan().plan().plan().pods, "web-0:2 web-1:2 web-2:2");
+  await stage.ready(2).plan();
+  await stage.plan();
+  await stage.plan();
+  assert.equal(stage.pods, "web-0:1 web-1:2 web-2:2");
+  await stage.ready(1).plan();
+  await stage.plan();
+  await stage.plan();
+  assert.equal(stage.pods, "web-0:2 web-1:2 web-2:2");
 });
 
-Deno.test("stateful set: with OnDelete the revision is current once all pods have it", () => {
-  const stage = new Stage({ replicas: 2, updateStrategy: { type: "OnDelete" } }).settle();
+Deno.test("stateful set: with OnDelete the revision is current once all pods have it", async () => {
+  const stage = await new Stage({ replicas: 2, updateStrategy: { type: "OnDelete" } }).settle();
   stage.edit({ template: template("web:2") });
-  const isCurrentWithout = (ordinal: number) => {
+  const isCurrentWithout = async (ordinal: number) => {
     stage.world.remove(pods, stage.pod(ordinal));
-    const { currentRevision, updateRevision } = stage.settle().set.status!;
+    await stage.settle();
+    const { currentRevision, updateRevision } = stage.set.status!;
     return currentRevision === updateRevision;
   };
-  assert.deepEqual([0, 1].map(isCurrentWithout), [false, true]);
+  assert.deepEqual([await isCurrentWithout(0), await isCurrentWithout(1)], [false, true]);
   assert.equal(stage.set.status!.currentReplicas, 2);
 });
 
-Deno.test("stateful set: a revision or template can't move pods and claims to another namespace", () => {
+Deno.test("stateful set: a revision or template can't move pods and claims to another namespace", async () => {
   const elsewhere = { namespace: "kube-system" };
-  const stage = new Stage({
+  const stage = await new Stage({
     replicas: 1,
     updateStrategy: { type: "RollingUpdate", rollingUpdate: { partition: 5 } },
     volumeClaimTemplates: [{ ...DATA, metadata: { ...DATA.metadata, ...elsewhere } }],
   }).settle();
   const [current] = stage.world.view.list(controllerRevisions);
-  stage.edit({ template: template("web:2") }).settle();
+  await stage.edit({ template: template("web:2") }).settle();
   const forged = {
     ...template("web:forged"),
     metadata: { ...template("").metadata, ...elsewhere },
@@ -480,43 +536,46 @@ Deno.test("stateful set: a revision or template can't move pods and claims to an
   const data = { metadata: { ...elsewhere, name: "other" }, spec: { template: forged } };
   stage.world.change(controllerRevisions, current, { data });
   // Pods below the partition are created from the current revision.
-  assert.equal(stage.edit({ replicas: 2 }).settle().pods, "web-0:1 web-1:forged");
+  await stage.edit({ replicas: 2 }).settle();
+  assert.equal(stage.pods, "web-0:1 web-1:forged");
   const created = [pods, persistentVolumeClaims].flatMap((one) => stage.world.view.list(one));
   assert.deepEqual(created.map(({ metadata }) => metadata.namespace), Array(4).fill("default"));
 });
 
 const MAX_REPLICAS = 2 ** 31 - 1;
 
-Deno.test("stateful set: the largest number of replicas costs one pod per plan with OrderedReady", () => {
-  const stage = new Stage({ replicas: MAX_REPLICAS, ordinals: { start: MAX_REPLICAS } }).plan();
+Deno.test("stateful set: the largest number of replicas costs one pod per plan with OrderedReady", async () => {
+  const stage = await new Stage({ replicas: MAX_REPLICAS, ordinals: { start: MAX_REPLICAS } })
+    .plan();
   assert.equal(stage.pods, "web-2147483647:1");
-  assert.equal(stage.ready(MAX_REPLICAS).plan().pods, "web-2147483647:1 web-2147483648:1");
+  await stage.ready(MAX_REPLICAS).plan();
+  assert.equal(stage.pods, "web-2147483647:1 web-2147483648:1");
 });
 
-Deno.test("stateful set: with Parallel, a plan creates a limited batch, and the next continues", () => {
+Deno.test("stateful set: with Parallel, a plan creates a limited batch, and the next continues", async () => {
   const count = (stage: Stage) =>
     [pods, persistentVolumeClaims].map((resource) => stage.world.view.list(resource).length);
   const spec = { replicas: MAX_REPLICAS, podManagementPolicy: "Parallel" };
-  const stage = new Stage(spec).plan();
+  const stage = await new Stage(spec).plan();
   assert.deepEqual(count(stage), [500, 0]);
-  assert.deepEqual(count(stage.plan()), [1000, 0]);
-  assert.deepEqual(count(stage.edit({ replicas: 1001 }).plan()), [1001, 0]);
+  assert.deepEqual(count(await stage.plan()), [1000, 0]);
+  assert.deepEqual(count(await stage.edit({ replicas: 1001 }).plan()), [1001, 0]);
   const volumeClaimTemplates = ["a", "b", "c", "d"].map((name) => ({
     ...DATA,
     metadata: { name },
   }));
-  assert.deepEqual(count(new Stage({ ...spec, volumeClaimTemplates }).plan()), [100, 400]);
+  assert.deepEqual(count(await new Stage({ ...spec, volumeClaimTemplates }).plan()), [100, 400]);
 });
 
-Deno.test("stateful set: pods beyond the batch are still updated, within the partition", () => {
+Deno.test("stateful set: pods beyond the batch are still updated, within the partition", async () => {
   for (const [maxUnavailable, left] of [["100%", [9000]], [1, [9000, 9001]]] as const) {
-    const stage = new Stage({
+    const stage = await new Stage({
       replicas: 2,
       ordinals: { start: 9000 },
       podManagementPolicy: "Parallel",
     }).settle();
     const rollingUpdate = { partition: 9001, maxUnavailable };
-    stage.edit({
+    await stage.edit({
       replicas: MAX_REPLICAS,
       ordinals: { start: 0 },
       template: template("web:2"),
