@@ -3,7 +3,7 @@
  * then writes the two snapshots that replace them and the earlier snapshots.
  */
 import { listSnapshots } from "../disk/snapshot_file.ts";
-import type { Disk, Timer } from "../interfaces.ts";
+import type { Disk } from "../interfaces.ts";
 import { encodeAlarm } from "../mvcc/admin_codec.ts";
 import { COMMAND } from "../mvcc/command.ts";
 import type { MachineState } from "../mvcc/machine_state.ts";
@@ -14,8 +14,6 @@ import type { Member } from "./member.ts";
 import type { Pauses } from "./pauses.ts";
 
 const POLL_MILLIS = 100;
-/** Snapshots of a large store take a while. */
-const TIMEOUT_MILLIS = 600_000;
 
 export type ReleaseOutcome = { readonly kind: "released" } | StoreFailure;
 
@@ -23,25 +21,23 @@ interface ReleaseParts {
   readonly member: Member;
   readonly started: Bootstrapped;
   readonly disk: Disk;
-  readonly timer: Timer;
   readonly pauses: Pauses;
 }
 
 /**
  * Resolves when no file has a value that was compacted before the call. It can be repeated after
- * any outcome.
+ * any outcome, but then begins again; so it has no time limit, which a slow disk would never meet.
  * Errors: rejects with Deno's error.
  */
 export async function releaseFiles(parts: ReleaseParts): Promise<ReleaseOutcome> {
-  const { disk, member, pauses, started: { snapshotDirectory, wal }, timer } = parts;
-  const deadline = timer.now() + TIMEOUT_MILLIS;
+  const { disk, member, pauses, started: { snapshotDirectory, wal } } = parts;
   const failure = await new Promise<StoreFailure | null>((done) => member.readIndex(done));
   if (failure !== null) return failure;
   const { compactRevision } = member.machine;
   // A leader's snapshot replaces the state, possibly by one whose compaction is unfinished.
   let compacted: MachineState | null = null;
   let index = 0;
-  for (; timer.now() < deadline; await pauses.wait(POLL_MILLIS)) {
+  for (;; await pauses.wait(POLL_MILLIS)) {
     if (member.stopped) return { kind: "stopped" };
     const { state } = member.machine;
     if (state !== compacted && state.kv.compaction.finishedRevision >= compactRevision) {
@@ -58,7 +54,6 @@ export async function releaseFiles(parts: ReleaseParts): Promise<ReleaseOutcome>
     const failure = await advanceLog(member);
     if (failure !== null) return failure;
   }
-  return { kind: "timeout" };
 }
 
 /** Each snapshot needs a new entry. Listing the alarms changes nothing, in every release. */

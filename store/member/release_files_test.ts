@@ -23,7 +23,7 @@ async function open(disk: FakeDisk) {
     }
     return kind;
   };
-  return { machine: opened.member.machine, put, release, store };
+  return { machine: opened.member.machine, put, release, store, timer };
 }
 
 /** @returns the extensions of the files that contain a text after a power loss */
@@ -74,4 +74,22 @@ Deno.test("a release of files reports a full disk and a stop", async () => {
   await store.close();
   const other = await open(new FakeDisk());
   assert.equal(await other.release(() => other.store.close()), "stopped");
+});
+
+Deno.test("a release of files completes on a disk that needs minutes for each snapshot", async () => {
+  const disk = new FakeDisk();
+  const { put, release, store, timer } = await open(disk);
+  for (const value of ["password", "sealed"]) await put("key", value);
+  await store.compact(store.revision);
+  let snapshots = 0;
+  const now = timer.now.bind(timer);
+  timer.now = () => now() + snapshots * 15 * 60_000;
+  const syncDirectory = disk.syncDirectory.bind(disk);
+  disk.syncDirectory = (path) => {
+    if (path === "/d/snapshots") snapshots++;
+    return syncDirectory(path);
+  };
+  assert.equal(await release(), "released");
+  assert(snapshots >= 2);
+  assert.deepEqual(filesWith(disk, "password"), []);
 });

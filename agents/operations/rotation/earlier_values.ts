@@ -7,8 +7,9 @@ import {
 } from "../../apiserver/shared_values/shared_keys.ts";
 import { type Access, shareValue, unanswered } from "./share_value.ts";
 
-/** Each server writes all its data twice. */
 const RELEASE_MILLIS = 300_000;
+/** Each server writes all its data twice, and a busy SD card takes only 2 MB per second. */
+const BYTES_PER_SECOND = 1e6;
 
 /** Errors: rejects with StartupError. */
 export async function removeEarlierValues(
@@ -34,7 +35,8 @@ export async function removeEarlierValues(
     text: crypto.randomUUID(),
     subject: "the removal of earlier files",
     advice: "then run balsa secrets-encrypt enable",
-    timeoutMillis: RELEASE_MILLIS,
+    timeoutMillis: RELEASE_MILLIS +
+      1000 * Math.floor(store.status().dbSizeBytes / BYTES_PER_SECOND),
   });
   const deleted = await store.deleteRange({ kind: "deleteRange", key: encode(RELEASE_KEY) });
   if (deleted.kind !== "deleteRange") throw unanswered(reasonOf(deleted));
