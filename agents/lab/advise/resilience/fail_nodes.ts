@@ -39,7 +39,7 @@ const STEP_MILLIS = 10_000;
 const REACTION_MILLIS = 3 * 60_000;
 /** The node controller taints one node of a zone in this time. */
 const TAINT_MILLIS = 10_000;
-/** A longer toleration or grace period counts as one without an end. */
+/** A longer toleration or grace period is not awaited. */
 const LONGEST_WAIT_SECONDS = 3_600;
 
 /** @param taintMillis time that the node controller needs for each node */
@@ -70,7 +70,8 @@ async function failNodes(
     for (const node of nodes) await components.nodes.fail(node);
     return stop;
   });
-  const tolerated = [...services.values()].flat().map(toleratedSeconds).filter(Number.isFinite);
+  const tolerated = [...services.values()].flat().map(toleratedSeconds)
+    .filter((seconds) => seconds <= LONGEST_WAIT_SECONDS);
   const endMillis = startMillis + REACTION_MILLIS + taintMillis * nodes.size +
     1000 * tolerated.reduce((a, b) => Math.max(a, b), 0);
   const isAwaited = (pod: KubeObject) =>
@@ -143,8 +144,7 @@ function toleratedSeconds({ spec }: KubeObject): number {
   const matching: Toleration[] = (spec.tolerations ?? [])
     .filter((it: Toleration) => tolerates(it, UNREACHABLE));
   if (matching.length === 0) return 0;
-  const seconds = Math.min(...matching.map((it) => it.tolerationSeconds ?? Infinity));
-  return seconds > LONGEST_WAIT_SECONDS ? Infinity : seconds;
+  return Math.min(...matching.map((it) => it.tolerationSeconds ?? Infinity));
 }
 
 /**
@@ -178,5 +178,8 @@ function lastingObstacleOf(pod: KubeObject): string | undefined {
   if (owner === undefined) return "no controller replaces it";
   if (resourceOfOwner(owner) === undefined) return "a fork does not run its controller";
   if (owner.kind === "StatefulSet") return "its pod is replaced only when the Node is deleted";
-  return toleratedSeconds(pod) === Infinity ? "it tolerates an unreachable node" : undefined;
+  const seconds = toleratedSeconds(pod);
+  if (seconds <= LONGEST_WAIT_SECONDS) return undefined;
+  const time = seconds === Infinity ? "" : ` for ${seconds} s, which was not awaited`;
+  return `it tolerates an unreachable node${time}`;
 }

@@ -170,3 +170,14 @@ Deno.test("a drain that waits for a replacement names the reason, not the budget
     assert.match(cause, /^an evicted pod is not replaced: .*Insufficient cpu/);
     assert.match(fix, /^keep a node/);
   }));
+
+Deno.test("a toleration that outlasts the rehearsal is reported with its time", () => {
+  const key = "node.kubernetes.io/unreachable";
+  const tolerations = [{ key, operator: "Exists", effect: "NoExecute", tolerationSeconds: 6000 }];
+  return withFork([...NODES, deployment("db", 1, podSpec(1, { tolerations }))], async (fork) => {
+    await fork.advance(30_000);
+    const { outages } = await adviseResilience(fork);
+    const { cause } = outages.find(({ event }) => event === "node")!;
+    assert.match(cause, /it tolerates an unreachable node for 6000 s, which was not awaited$/);
+  });
+});
