@@ -1,6 +1,6 @@
 /** The directory of a test's own container runtime, its network, and their removal. */
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { removeDirectories } from "../../../agents/kubelet/cgroups/cgroup_directories.ts";
 import { findHierarchy } from "../../../agents/kubelet/cgroups/hierarchy.ts";
 
@@ -47,7 +47,8 @@ export async function writeNetwork(directory: string, isInside: boolean): Promis
   const number = isInside ? 0 : await addBridge();
   const network = {
     cniVersion: "0.4.0",
-    name: "balsa-test",
+    // A starting CRI-O disconnects all pods of its network that it does not know.
+    name: basename(directory),
     plugins: [{
       type: "bridge",
       bridge: isInside ? BRIDGE : `${BRIDGE}${number}`,
