@@ -33,6 +33,8 @@ export interface RemoteStoreConfig {
   readonly requestTimeoutMillis?: number;
   /** How long one connection attempt may take. Default 2,000. */
   readonly connectTimeoutMillis?: number;
+  /** How long a member may leave a ping unanswered before its calls end. Default 2,000. */
+  readonly pingTimeoutMillis?: number;
 }
 
 export interface ClientDeps {
@@ -240,7 +242,7 @@ export class Endpoints {
       now: () => timer.now(),
       after: (delay, callback) => timer.after(delay, callback),
       pingMillis: PING_MILLIS,
-      pingTimeoutMillis: PING_TIMEOUT_MILLIS,
+      pingTimeoutMillis: this.#config.pingTimeoutMillis ?? PING_TIMEOUT_MILLIS,
       pingRestMillis: PING_REST_MILLIS,
       connectTimeoutMillis: this.#config.connectTimeoutMillis ?? 2000,
     });

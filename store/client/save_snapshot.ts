@@ -7,6 +7,8 @@ import { decodeRevision } from "../wire/etcd/decode.ts";
 import { type ClientDeps, Endpoints, type RemoteStoreConfig } from "./endpoints.ts";
 
 const SERVICE = "/etcdserverpb.Maintenance/";
+/** No other member can continue a snapshot, so leaving a busy one gains nothing. */
+const PING_TIMEOUT_MILLIS = 30_000;
 
 export interface RemoteSnapshot {
   /** Of the store when it began; for etcd, which does not send that, just before. */
@@ -28,7 +30,7 @@ export async function readSnapshot(
   deps: ClientDeps,
   options: { readonly needsLeader?: boolean } = {},
 ): Promise<RemoteSnapshot> {
-  const endpoints = new Endpoints(config, deps);
+  const endpoints = new Endpoints({ pingTimeoutMillis: PING_TIMEOUT_MILLIS, ...config }, deps);
   const first = Promise.withResolvers<number>();
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
   const writer = writable.getWriter();

@@ -7,7 +7,7 @@ import { readSnapshot } from "./save_snapshot.ts";
 const deps = { ...denoDeps(), log: () => {} };
 
 Deno.test({
-  name: "a snapshot arrives only as fast as it is read",
+  name: "a snapshot arrives only as fast as it is read, and outlasts a member's silence of 20 s",
   sanitizeOps: false,
   sanitizeResources: false,
 }, async () => {
@@ -20,7 +20,12 @@ Deno.test({
     }
     const config = { endpoints: [`127.0.0.1:${ports[0]}`] };
     const unread = await readSnapshot(config, deps);
-    const read = await new Response((await readSnapshot(config, deps)).bytes).bytes();
+    let nextSecond = () => {};
+    const after = (millis: number, callback: () => void) =>
+      millis === 1000 ? (nextSecond = callback, () => {}) : deps.timer.after(millis, callback);
+    const { bytes } = await readSnapshot(config, { ...deps, timer: { ...deps.timer, after } });
+    for (let second = 0; second < 20; second++) nextSecond();
+    const read = await new Response(bytes).bytes();
     const digest = createHash("sha256").update(read.subarray(0, -32)).digest();
     assert.ok(read.length > 24e6 && digest.equals(read.subarray(-32)));
     // The first one had as much time, but most of it is still in the member.
