@@ -37,10 +37,15 @@ const OF_CONTAINERD: Histories = {
 
 export const STOPS: Histories = {
   async "a sidecar's preStop hook runs at the deletion, and its SIGTERM comes last"(play) {
-    const pod = await play.readyPod({ initContainers: [SIDECAR], containers: [box(FLUSH)] });
+    const pod = await play.readyPod({
+      initContainers: [SIDECAR],
+      containers: [box(FLUSH.replace("sleep 5", "on hooked; sleep 5"))],
+      terminationGracePeriodSeconds: 90,
+    });
     await pod.noted("start");
     const deletion = await pod.delete();
     play.noLonger("until the hook", await pod.noted("proxy preStop") - deletion);
+    pod.signal("hooked");
     await pod.noted("flushed");
     await pod.noted("proxy TERM");
     play.noLonger("until it is gone", await pod.gone() - deletion);
