@@ -20,6 +20,7 @@ import { hold, release } from "./draft.ts";
 import { GROUP_UNSCHEDULABLE, placeGroup } from "./place_group.ts";
 import { type GroupPlacement, type TriedPod, WAITS_FOR_PREEMPTION } from "./place_group.ts";
 import type { PodGroups } from "./pod_groups.ts";
+import { skipping } from "./rearrange.ts";
 import { bestPlacements, byBestScore, cheapestPlacements } from "./score_domains.ts";
 import { type Domain, domainsOf } from "./score_domains.ts";
 
@@ -160,7 +161,9 @@ function* startInBest(
   }
   if (found.size === 0) return undefined;
   const chosen = pickBest(found, placer);
-  for (const { entry, nodeName } of placedOf(chosen)) hold(placer, entry, nodeName);
+  for (const { entry, nodeName } of placedOf(chosen)) {
+    skipping(chosen.skipped ?? 0, entry.pod, placer.devices, () => hold(placer, entry, nodeName));
+  }
   return chosen;
 }
 

@@ -39,8 +39,29 @@ export class GroupVictims {
       if (left > 0 && mayPreempt(draft) && (yield* this.#preempt(draft, budgets))) left--;
       budgets = budgetsAfter(draft.victims, budgets);
     }
-    if (left === 0) yield* this.#spareVictims();
-    return left === 0;
+    if (left > 0 || !(yield* this.#fitWithoutVictims())) return false;
+    yield* this.#spareVictims();
+    return true;
+  }
+
+  /** False if a pod needs the victim of a later one, for its affinity or its spreading. */
+  *#fitWithoutVictims(): Generator<void, boolean> {
+    const placer = this.#placer;
+    const needsOthers = ({ entry: { pod: { template: { spec } } } }: Draft) =>
+      spec.requiredAffinity.length + spec.spread.length > 0;
+    if (!this.#drafts.some(needsOthers)) return true;
+    const placed = this.#drafts.filter(({ nodeName }) => nodeName !== "")
+      .sort((a, b) => Number(mayPreempt(a)) - Number(mayPreempt(b)));
+    for (const { entry } of placed) placer.unreserve(entry.pod.uid);
+    for (const draft of placed) {
+      const { entry, narrowed, nodeName: nominatedNode } = draft;
+      const nominated = { ...narrowed, pod: { ...narrowed.pod, nominatedNode } };
+      do yield; while (placer.needsCall(nominated, false));
+      const { decision } = placer.decide(nominated);
+      if (decision.kind !== "placed") return false;
+      hold(placer, entry, draft.nodeName = decision.nodeName);
+    }
+    return true;
   }
 
   /** Puts the victims back into the table. */

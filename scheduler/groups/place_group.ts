@@ -5,13 +5,15 @@
  * Source: schedule_one_podgroup.go of Kubernetes v1.37 (default algorithm).
  */
 
-import { rejectorsOf } from "../decide/decide.ts";
+import { type Diagnosis, rejectorsOf } from "../decide/decide.ts";
 import { explain, NO_NODES_MESSAGE } from "../decide/message.ts";
 import type { Placer } from "../placer.ts";
 import type { QueuedPod } from "../queue/queued_pod.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { type Draft, hold, release } from "./draft.ts";
 import { GroupVictims } from "./group_victims.ts";
+import { Rearrangement } from "./rearrange.ts";
+import { isSaturated } from "./roles.ts";
 
 export const GROUP_UNSCHEDULABLE = "pod group is unschedulable";
 /** The message of a pod that fits, while its group does not. */
@@ -35,12 +37,24 @@ export interface TriedPod {
 export interface GroupPlacement {
   /** "starts": bind the pods that have a node. "waits": for evictions. "fails": none has a node. */
   readonly result: "starts" | "waits" | "fails";
+  /** In the order of their placements. */
   readonly tried: readonly TriedPod[];
+  /** As of `skipping`; absent = 0. */
+  readonly skipped?: number;
+}
+
+/** The arguments of `placeGroup`. */
+interface Attempt {
+  readonly entries: readonly QueuedPod[];
+  readonly missing: number;
+  readonly placer: Placer;
+  readonly narrow: (entry: QueuedPod) => QueuedPod;
+  readonly isProbe: boolean;
 }
 
 /**
- * Tries the waiting pods of a group, in order. Yields between decisions; after a `return` there no
- * pod of the group is in the table.
+ * Tries the waiting pods of a group, in order, and then in other arrangements. Yields between
+ * decisions; after a `return` there no pod of the group is in the table.
  *
  * @param missing pods that must fit for the group to start
  * @param narrow the pod as it is decided for, such as within one domain
@@ -53,7 +67,81 @@ export function* placeGroup(
   narrow: (entry: QueuedPod) => QueuedPod = (entry) => entry,
   isProbe = false,
 ): Generator<void, GroupPlacement> {
+  const attempt = { entries, missing, placer, narrow, isProbe };
   const drafts: Draft[] = [];
+  let placement = yield* placeInOrder(attempt, drafts);
+  const search = placement.result === "starts" ? null : searchAfter(drafts, attempt);
+  if (search === null) return placement;
+  const byUid = new Map(entries.map((entry) => [entry.pod.uid, entry]));
+  const found = yield* rearrange(search, byUid, placer);
+  if (found !== null) return found;
+  const reordered = search.order.map(({ uid }) => byUid.get(uid)!);
+  const mayEvict = !isProbe && placer.table.lowestPriority < reordered[0].priority;
+  if (placement.result === "fails" && mayEvict && reordered[0] !== entries[0]) {
+    const second = yield* placeInOrder({ ...attempt, entries: reordered }, []);
+    if (second.result !== "fails") placement = second;
+  }
+  const [first, ...others] = placement.tried;
+  const rejectedBy = search.rejectedBy.union(first.rejectedBy);
+  return { ...placement, tried: [{ ...first, rejectedBy }, ...others] };
+}
+
+/** @returns null if the failure of these drafts is final */
+function searchAfter(drafts: readonly Draft[], attempt: Attempt): Rearrangement | null {
+  const { entries, missing: needed, placer, narrow } = attempt;
+  const failed = drafts.findIndex(({ outcome }) => outcome.decision.kind === "unschedulable");
+  if (failed < 0) return null;
+  const failures = new Set<Diagnosis>();
+  for (const { outcome: { decision } } of drafts) {
+    if (decision.kind === "unschedulable") failures.add(decision.diagnosis);
+  }
+  if (isSaturated(entries.map(({ pod }) => pod), [...failures])) return null;
+  const pods = entries.map((entry) => narrow(entry).pod);
+  const [{ profile }] = entries;
+  return Rearrangement.of(
+    { pods, profile, needed, failed: pods[failed], failures: [...failures] },
+    placer,
+  );
+}
+
+/** @returns null if the search finds no start without evictions */
+function* rearrange(
+  search: Rearrangement,
+  byUid: ReadonlyMap<string, QueuedPod>,
+  placer: Placer,
+): Generator<void, GroupPlacement | null> {
+  const placed: TriedPod[] = [];
+  const blank = { nodeName: "", victims: [], message: "", rejectedBy: new Set<string>() };
+  // A pod takes its nominated node if it fits there.
+  const aimed = (pod: PodRow, nominatedNode: string) => ({
+    ...byUid.get(pod.uid)!,
+    pod: { ...pod, nominatedNode },
+  });
+  const push = (pod: PodRow, wanted: string) => {
+    const { decision } = placer.decide(aimed(pod, wanted));
+    for (const name of rejectorsOf(decision)) search.rejectedBy.add(name);
+    if (decision.kind !== "placed" || (wanted !== "" && decision.nodeName !== wanted)) return "";
+    const entry = byUid.get(pod.uid)!;
+    placer.reserve(entry, decision.nodeName);
+    placed.push({ ...blank, entry, nodeName: decision.nodeName });
+    return decision.nodeName;
+  };
+  const waits = (pod: PodRow, wanted: string) => placer.needsCall(aimed(pod, wanted), false);
+  const pop = () => placer.unreserve(placed.pop()!.entry.pod.uid);
+  const unplaced = () => byUid.values().filter(({ pod }) => !placer.table.pod(pod.uid));
+  for (const { pod } of unplaced()) placer.nominated.set(pod, "");
+  try {
+    if (!(yield* search.run({ waits, push, pop }))) return null;
+  } finally {
+    for (const { pod } of unplaced()) placer.nominated.set(pod, pod.nominatedNode);
+  }
+  const tried = [...placed, ...unplaced().map((entry) => ({ ...blank, entry }))];
+  return { result: "starts", tried, skipped: search.skipped };
+}
+
+/** @param drafts receives the decisions */
+function* placeInOrder(attempt: Attempt, drafts: Draft[]): Generator<void, GroupPlacement> {
+  const { entries, missing, placer, narrow, isProbe } = attempt;
   const victims = new GroupVictims(drafts, placer);
   let starts = false;
   let fitsAfterEvictions = false;

@@ -170,3 +170,54 @@ Deno.test("continuous changes can't starve a group", () => {
   }
   assert.fail("it never started");
 });
+
+/** @returns the actions until an incomplete group has settled */
+function settle(scheduler: Scheduler, fromMs = 0): Action[] {
+  return [...scheduler.plan(fromMs, 100), ...scheduler.plan(fromMs + 2000, 100)];
+}
+
+Deno.test("an incomplete group says so once it has stopped growing, and only once", () => {
+  const scheduler = machine(3);
+  scheduler.setGroup(GROUP, { minCount: 3 }, 0);
+  for (const [at, uid] of ["a", "b"].entries()) {
+    wait(scheduler, uid);
+    assert.deepEqual(scheduler.plan(1500 * at, 10), []);
+  }
+  assert.equal(scheduler.queue.nextTickMs(), 3500);
+  const [first] = scheduler.plan(3500, 10);
+  assert.match(first.kind === "reject" ? first.message : "", /minCount pods from a gang to appear/);
+  scheduler.removePod("b", 4000);
+  assert.deepEqual(settle(scheduler, 4000), []);
+});
+
+Deno.test("a group that lacks a member gives up its nominations", () => {
+  const scheduler = machine(1);
+  scheduler.setGroup(GROUP, { minCount: 2 }, 0);
+  scheduler.setPending({ ...pod(scheduler, "a"), nominatedNode: "n0" }, PROFILE, 0);
+  scheduler.setPending(pod(scheduler, "rival", ""), PROFILE, 0);
+  assert.deepEqual(bound(settle(scheduler)), ["rival"]);
+});
+
+Deno.test("the replacements of terminating members start together", () => {
+  const scheduler = machine(3);
+  scheduler.setGroup(GROUP, { minCount: 2 }, 0);
+  for (const name of ["n0", "n1"]) {
+    scheduler.setAssigned({ ...pod(scheduler, name), terminating: true }, name, 0);
+  }
+  wait(scheduler, "a", "b");
+  assert.deepEqual(bound(settle(scheduler)), []);
+  scheduler.removePod("n0", 3000);
+  assert.deepEqual(bound(settle(scheduler, 3000)), ["a", "b"]);
+});
+
+Deno.test("succeeded members replace absent pods, but none that waits", () => {
+  const scheduler = machine(1);
+  scheduler.setGroup(GROUP, { minCount: 3 }, 0);
+  for (const uid of ["x", "y", "z"]) scheduler.setSucceeded(uid, GROUP);
+  wait(scheduler, "a");
+  assert.deepEqual(scheduler.plan(0, 10), []);
+  wait(scheduler, "b");
+  assert.deepEqual(bound(settle(scheduler)), []);
+  addNode(scheduler, "n1", 3000);
+  assert.deepEqual(bound(scheduler.plan(3000, 10)), ["a", "b"]);
+});

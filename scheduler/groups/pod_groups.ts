@@ -68,6 +68,7 @@ export class PodGroups {
   /** @param policy null = the group was deleted */
   setPolicy(name: string, policy: GroupPolicy | null): void {
     this.#group(name).policy = policy;
+    this.#due.delete(name);
     this.#update(name);
   }
 

@@ -21,7 +21,7 @@ export const FIT = "NodeResourcesFit";
 const [SHAPE, VOLUMES, TEMPLATE] = [0, 1, 2];
 
 /** Filters that read only the shape of a pod, and one node. */
-const OF_ONE_NODE: ReadonlySet<string> = new Set([
+export const OF_ONE_NODE: ReadonlySet<string> = new Set([
   ...[FIT, "GpuShare", "NodeAffinity", "NodeDeclaredFeatures", "NodeName", "NodePorts"],
   ...["NodeUnschedulable", "TaintToleration"],
 ]);
@@ -115,7 +115,7 @@ function keyOf(kind: string, { pod: { template }, profile }: QueuedPod, detail: 
 }
 
 /** @returns what the filters read of a pod, without volumes, devices and most of its labels */
-function shapeOf(template: PodTemplate): string {
+export function shapeOf(template: PodTemplate): string {
   let shape = shapes.get(template);
   if (shape !== undefined) return shape;
   const { spec } = template;
