@@ -6,7 +6,7 @@ import type { Preemptor } from "../preemption/preemptor.ts";
 import type { DisruptionBudget } from "../preemption/trial.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { matchesLabels } from "../rows/selector.ts";
-import type { PlacedPod } from "./host.ts";
+import type { Effect, PlacedPod } from "./host.ts";
 
 interface Stopped {
   readonly pod: PodRow;
@@ -18,6 +18,8 @@ interface Stopped {
 export class Budgets {
   readonly #preemptor: Preemptor;
   readonly #stopped = new Map<string, Stopped>();
+  /** Those that the current call of the policy has added. */
+  readonly #recent = new Set<string>();
 
   constructor(preemptor: Preemptor) {
     this.#preemptor = preemptor;
@@ -44,8 +46,18 @@ export class Budgets {
     }
     for (const { pod } of allocations) {
       const budgets = this.#budgetsOf(pod);
-      if (budgets.length > 0) this.#stopped.set(pod.uid, { pod, budgets, hasTerminated: false });
+      if (budgets.length === 0) continue;
+      if (!this.#stopped.has(pod.uid)) this.#recent.add(pod.uid);
+      this.#stopped.set(pod.uid, { pod, budgets, hasTerminated: false });
     }
+  }
+
+  /** Ends a call of the policy: only the pods that its net effects stop continue to count. */
+  confirm(effects: readonly Effect[]): void {
+    if (this.#recent.size === 0) return;
+    for (const { stopped } of effects) for (const { pod } of stopped) this.#recent.delete(pod.uid);
+    for (const uid of this.#recent) this.#stopped.delete(uid);
+    this.#recent.clear();
   }
 
   /** See `Driver.settleStop`. */

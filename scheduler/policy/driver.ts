@@ -168,7 +168,6 @@ export class PolicyDriver implements Driver {
     }
     const changes = session.changes = this.#changes;
     this.#changes = [];
-    const effects = jobs.effects = [];
     let problem = "";
     try {
       this.#schedule(changes);
@@ -176,6 +175,8 @@ export class PolicyDriver implements Driver {
       problem = `${describeError(error)}, at nowMillis ${nowMillis}`;
     }
     session.isOpen = false;
+    const effects = jobs.finish();
+    jobs.allocator.finish();
     for (const change of changes) if (change.kind === "end") jobs.byId.delete(change.job.id);
     return { effects, problem };
   }
@@ -192,6 +193,7 @@ export class PolicyDriver implements Driver {
     const { allocator, queues } = this.#jobs;
     const reservation = allocator.reservations.of(job);
     const reason = this.#whyNot(job);
+    allocator.finish();
     if (reservation !== undefined) {
       const names = [...new Set(reservation.nodes)];
       const more = names.length > 3 ? ` and ${names.length - 3} more nodes` : "";

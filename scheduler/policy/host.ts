@@ -89,7 +89,7 @@ export interface Effect {
 }
 
 export interface StepResult {
-  /** In order. They are valid also if the policy failed afterwards. */
+  /** The net effects of the call, in order. They are valid also if the policy failed afterwards. */
   readonly effects: readonly Effect[];
   /** The error of the policy, with the time and the place in its code; "" = none. */
   readonly problem: string;

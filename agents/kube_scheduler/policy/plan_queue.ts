@@ -18,7 +18,7 @@ import {
   type Scheduler,
 } from "../../../scheduler/mod.ts";
 import type { Pod } from "../../api/types.ts";
-import { encodePod } from "../encode.ts";
+import { encodePod, groupOf } from "../encode.ts";
 import { estimateMillisOf } from "./job_attributes.ts";
 import { Arrivals, createdMillisOf, isExempt } from "./plan_arrivals.ts";
 import { Evictions, isInTheWay, replacementKeyOf, type Terminating } from "./plan_evictions.ts";
@@ -87,6 +87,8 @@ export class PolicyQueue {
   readonly #updated = new Set<Member>();
   /** Stopped pods whose bindings were rejected afterwards. */
   readonly #refused = new Set<string>();
+  /** Groups that may have lost a pod on a node. */
+  readonly #shrunk = new Set<string>();
   /** Bindings of exempt pods, to nodes that a stopped pod still uses. */
   #delayed: Action[] = [];
   #unreported: Member[] = [];
@@ -124,7 +126,9 @@ export class PolicyQueue {
    * @param isGone true if it was deleted or has finished
    * @returns true if the scheduler must not see it
    */
-  observe({ metadata, spec }: Pod, isGone: boolean, nowMillis: number): boolean {
+  observe(pod: Pod, isGone: boolean, nowMillis: number): boolean {
+    const { metadata, spec } = pod;
+    if (isGone || metadata.deletionTimestamp !== undefined) this.#shrunk.add(groupOf(pod));
     const uid = metadata.uid ?? "";
     // The table has a stopped pod where its replacement will run, or not at all.
     if (this.#evictions.isTerminating(uid) || this.#evictions.isVacant(uid)) {
@@ -219,6 +223,7 @@ export class PolicyQueue {
     }
     this.#replaceUpdated(nowMillis);
     this.#returnReplaced();
+    this.#regroup(nowMillis);
     this.#submitArrivals(nowMillis);
     const evictions: Eviction[] = [];
     const problem = this.#step(nowMillis, evictions);
@@ -263,7 +268,7 @@ export class PolicyQueue {
     }
     for (const place of started) this.#members.get(place.pod.uid)!.place = place;
     if (started.length > 0) this.#starting.add(job);
-    if (kind !== "evict" || !this.#lacksPods(job)) return;
+    if (job.state === "running" || !this.#lacksPods(job)) return;
     this.#absent.add(job);
     this.#driver.setAbsent(job, true);
   }
@@ -371,6 +376,20 @@ export class PolicyQueue {
     this.#updated.clear();
   }
 
+  /** A job that would no longer complete its gang arrives again, with the other pods that it needs. */
+  #regroup(nowMillis: number): void {
+    const { groups } = this.#scheduler.placer;
+    for (const group of this.#shrunk) {
+      const jobs = groups.waiting(group).flatMap((uid) => this.#members.get(uid)?.job ?? []);
+      for (const job of new Set(jobs)) {
+        const waiting = [...this.#membersOf.get(job)!].filter(({ isBound }) => !isBound);
+        if (waiting.length >= groups.missing(group)) continue;
+        for (const member of waiting) this.#remove(member, nowMillis);
+      }
+    }
+    this.#shrunk.clear();
+  }
+
   #submitArrivals(nowMillis: number): void {
     const { queue, placer: { groups } } = this.#scheduler;
     const isWaiting = (uid: string) => queue.find(uid)?.entry.pod.terminating === false;
@@ -436,6 +455,7 @@ export class PolicyQueue {
     const { job, row: { uid } } = member;
     const others = this.#membersOf.get(job)!;
     if (!others.delete(member)) return;
+    this.#shrunk.add(member.row.group);
     this.#members.delete(uid);
     this.#pending.delete(member);
     this.#driver.removePod(uid, nowMillis);

@@ -107,7 +107,7 @@ Deno.test("a held job is in no queue until it is released", () => {
 });
 
 Deno.test("checkpoints, restarts and migrations delay the end of a job", () => {
-  const evict = at(35, (cluster, job) => cluster.evict(job));
+  const evict = at(35, (cluster, job) => cluster.evict(job) && cluster.bind(job, "n10"));
   const migrate = at(35, (cluster, job) => cluster.migrate(job, "n10"));
   const lose = { savesOnEviction: false };
   const cases = [

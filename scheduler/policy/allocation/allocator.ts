@@ -4,6 +4,7 @@
  */
 import { explain, NO_NODES_MESSAGE } from "../../decide/message.ts";
 import { GPU_MILLI } from "../../gpus/gpu_row.ts";
+import { Rearrangement } from "../../groups/rearrange.ts";
 import type { Placer } from "../../placer.ts";
 import type { Profile } from "../../plugins/profile.ts";
 import type { NodeTable } from "../../rows/node_table.ts";
@@ -14,6 +15,7 @@ import { NodeOrder } from "../node_order.ts";
 import { groupByTemplate } from "../jobs/parts.ts";
 import { Reservations } from "./reservations.ts";
 import { FreeCapacities, type FreeCapacity } from "./free_capacity.ts";
+import { StandIns } from "./stand_ins.ts";
 import { type Step, Timelines } from "./timelines.ts";
 
 /** Up to this many candidates are scored directly; more take the scheduler's shared columns. */
@@ -30,6 +32,7 @@ export class Allocator {
   readonly timelines: Timelines;
   readonly reservations: Reservations;
   readonly order: NodeOrder;
+  readonly standIns: StandIns;
   readonly #placer: Placer;
   readonly #capacities: FreeCapacities;
   readonly #evaluator: RowEvaluator;
@@ -37,6 +40,7 @@ export class Allocator {
   constructor(placer: Placer) {
     const table = this.table = placer.table;
     this.#placer = placer;
+    this.standIns = new StandIns(placer);
     this.timelines = new Timelines(table);
     this.order = new NodeOrder(table);
     this.reservations = new Reservations(table, this.timelines, this.order);
@@ -119,11 +123,7 @@ export class Allocator {
       for (const [at, target] of targets.entries()) {
         const pod = pods[at];
         const capacity = this.#capacities.of(pod, job.profile).refresh();
-        const isOff = this.timelines.switchedOff.has(this.table.nodeName(target.row));
-        const reason = isOff
-          ? "the node is not on"
-          : this.#evaluator.rejection(pod, job.profile, target.row) ||
-            this.#conflict(capacity, target, untilMillis);
+        const reason = this.#rejection(job, pod, capacity, target, untilMillis);
         if (reason !== "") {
           this.deallocate(allocations);
           const which = targets.length === 1 ? "it" : `pod ${at + 1} of ${targets.length}`;
@@ -138,18 +138,30 @@ export class Allocator {
   deallocate(allocations: readonly PodAllocation[]): void {
     for (const { pod, row, step } of allocations) {
       this.table.removeAt(pod, row);
-      this.#placer.unreserveInPlugins(pod.uid);
+      if (!this.standIns.has(pod.uid)) this.#placer.unreserveInPlugins(pod.uid);
       this.timelines.remove(step);
     }
   }
 
+  /** Ends a call of the policy. */
+  finish(): void {
+    this.#placer.devices.group = "";
+    this.standIns.end();
+  }
+
   /** Takes pods off their nodes for a trial; their devices stay reserved. */
   withdraw(allocations: readonly PodAllocation[]): void {
+    this.refresh(allocations);
     for (const allocation of allocations) {
-      // The host can have replaced the row.
-      allocation.pod = this.table.pod(allocation.pod.uid)?.pod ?? allocation.pod;
       this.table.removePod(allocation.pod.uid);
       this.timelines.remove(allocation.step);
+    }
+  }
+
+  /** Reads the rows of pods again, which the host can have replaced. */
+  refresh(allocations: readonly PodAllocation[]): void {
+    for (const allocation of allocations) {
+      allocation.pod = this.table.pod(allocation.pod.uid)?.pod ?? allocation.pod;
     }
   }
 
@@ -234,13 +246,59 @@ export class Allocator {
       for (const pod of pods) {
         const row = this.#bestRow(job, pod, capacity.refresh(), untilMillis);
         if (row < 0) {
-          this.deallocate(allocations.slice(0, count));
-          return null;
+          return this.#rearrange(job, parts, pod, allocations.slice(0, count), untilMillis);
         }
         allocations[count++] = this.#put(job, pod, capacity, { row }, untilMillis);
       }
     }
     return allocations;
+  }
+
+  /** Takes back the first pods of a gang, and searches for a placement that has room for all. */
+  #rearrange(
+    job: JobRecord,
+    parts: readonly Part[],
+    failed: PodRow,
+    placed: PodAllocation[],
+    untilMillis: number,
+  ): PodAllocation[] | null {
+    if (placed.length === 0 && parts.length === 1) return null;
+    const [{ profile }, pods] = [job, parts.flatMap((part) => part.pods)];
+    const { decision } = this.#placer.decide({ pod: failed, profile });
+    const failures = decision.kind === "unschedulable" ? [decision.diagnosis] : [];
+    this.deallocate(placed.splice(0));
+    const gang = { pods, profile, needed: pods.length, failed, failures };
+    const steps = Rearrangement.of(gang, this.#placer)?.run({
+      waits: () => false,
+      push: (pod, wanted) => {
+        const capacity = this.#capacities.of(pod, profile).refresh();
+        const row = wanted
+          ? this.table.rowOf(wanted)
+          : this.#bestRow(job, pod, capacity, untilMillis);
+        if (row < 0 || this.#rejection(job, pod, capacity, { row }, untilMillis) !== "") return "";
+        placed.push(this.#put(job, pod, capacity, { row }, untilMillis));
+        return this.table.nodeName(row);
+      },
+      pop: () => this.deallocate(placed.splice(-1)),
+    });
+    while (steps?.next().done === false);
+    const byUid = new Map(placed.map((allocation) => [allocation.pod.uid, allocation]));
+    return placed.length === 0 ? null : pods.map(({ uid }) => byUid.get(uid)!);
+  }
+
+  /** @returns why a pod can't take a target; "" = it can */
+  #rejection(
+    { profile }: JobRecord,
+    pod: PodRow,
+    capacity: FreeCapacity,
+    target: Target,
+    untilMillis: number,
+  ): string {
+    if (this.timelines.switchedOff.has(this.table.nodeName(target.row))) {
+      return "the node is not on";
+    }
+    return this.#evaluator.rejection(pod, profile, target.row) ||
+      this.#conflict(capacity, target, untilMillis);
   }
 
   /** @returns -1 = none */
@@ -322,6 +380,8 @@ export class Allocator {
       if (usable.length >= gpu.count) gpus = usable.slice(0, gpu.count);
     }
     const nodeName = this.table.nodeName(row);
+    // The next pods of its gang can share the claims that it allocates.
+    this.#placer.devices.group = pod.group;
     const reserved = this.#placer.reserveInPlugins(pod, job.profile, nodeName);
     const placed = gpus === undefined ? reserved : { ...reserved, gpus };
     this.table.addNew(placed, row);

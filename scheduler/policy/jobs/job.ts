@@ -27,7 +27,7 @@ export interface PodAllocation extends PlacedPod {
   pod: PodRow;
   /** Of its node, at the time of the placement. */
   readonly row: number;
-  readonly step: Step;
+  step: Step;
 }
 
 export const NONE: readonly never[] = [];

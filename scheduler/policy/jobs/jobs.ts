@@ -7,6 +7,7 @@ import { IdTable } from "./id_table.ts";
 import { type JobContext, type JobRecord, NONE, type PodAllocation } from "./job.ts";
 import { doneAt, finishOf, type Progress, started, stopped, type StopReason } from "./progress.ts";
 import { paused, unpaused, withSpeed } from "./progress.ts";
+import { toNetEffects, type Transition } from "./net_effect.ts";
 import { Queues } from "./queues.ts";
 import type { Allocator, Target } from "../allocation/allocator.ts";
 
@@ -21,8 +22,10 @@ export class Jobs {
   readonly context: JobContext;
   readonly budgets: Budgets;
   readonly byId = new IdTable<JobRecord>();
+  /** True if the policy has named GPUs in this step. */
+  hasChosenGpus = false;
   /** Since the beginning of the step. */
-  effects: Effect[] = [];
+  #transitions: Transition[] = [];
   readonly #costs: Costs;
   /** null = no policy has read it. */
   #running: Set<JobRecord> | null = null;
@@ -116,6 +119,7 @@ export class Jobs {
       this.untilOf(job, targets.length),
     );
     if (typeof allocations === "string") return allocations;
+    this.hasChosenGpus ||= targets[0].gpus !== undefined;
     this.#begin(job, allocations);
     return "";
   }
@@ -130,7 +134,60 @@ export class Jobs {
   }
 
   evict(job: JobRecord): void {
-    this.#emit(this.stop(job, "evict"));
+    const before = this.#stateOf(job);
+    this.allocator.standIns.begin(job);
+    this.#emit({ ...before, ...this.stop(job, "evict") });
+  }
+
+  /** Ends a step. @returns its net effects */
+  finish(): readonly Effect[] {
+    if (this.#transitions.length === 0) return NONE;
+    const effects = toNetEffects(this, this.#transitions);
+    this.#transitions = [];
+    this.hasChosenGpus = false;
+    this.budgets.confirm(effects);
+    const { standIns } = this.allocator;
+    for (const job of standIns.jobs) this.#update(job, () => standIns.restore(job));
+    return effects;
+  }
+
+  /** Returns jobs that have their former places to their state before a transition. */
+  revert(unchanged: ReadonlyMap<JobRecord, Transition>): void {
+    for (const [job, { allocations, progress, startNumber }] of unchanged) {
+      this.allocator.withdraw(job.allocations);
+      this.allocator.restore(allocations);
+      this.#update(job, () => Object.assign(job, { allocations, progress, startNumber }));
+    }
+    if (unchanged.size === 0 || this.#running === null) return;
+    this.#running = new Set([...this.#running].sort((a, b) => a.startNumber - b.startNumber));
+  }
+
+  /**
+   * Gives a job the costs of at most one stop since an earlier progress.
+   * @returns the work that is lost
+   */
+  interruptOnce(job: JobRecord, before: Progress, reason: StopReason): number {
+    const { allocations } = job;
+    this.#update(job, () => {
+      job.progress = before;
+      job.progress = allocations.length > 0
+        ? this.#resumed(job, allocations.length, reason)
+        : stopped(before, this.#now, reason, this.#costs);
+    });
+    this.allocator.postpone(allocations, this.#now + this.#lengthOf(job, job.progress));
+    return doneAt(before, this.#now) - job.progress.doneMillis;
+  }
+
+  /** Changes what the queue of a pending job has indexed. */
+  #update(job: JobRecord, change: () => void): void {
+    this.queues.remove(job);
+    change();
+    if (job.state === "pending") this.enqueue(job);
+  }
+
+  #stateOf({ allocations, progress, startNumber }: JobRecord): Omit<Transition, keyof Effect> {
+    this.allocator.refresh(allocations);
+    return { allocations: allocations.slice(), progress, startNumber };
   }
 
   /** Takes a running job off its nodes, and puts it into its queue. */
@@ -148,7 +205,8 @@ export class Jobs {
   migrate(job: JobRecord, targets: readonly Target[]): string {
     const reason = this.conflict(job, targets);
     if (reason !== "") return reason;
-    const before = job.allocations;
+    const [state, before] = [this.#stateOf(job), job.allocations];
+    this.hasChosenGpus ||= targets[0].gpus !== undefined;
     const untilMillis = this.untilOf(job, targets.length);
     this.leave(job, before);
     const allocations = this.allocator.allocateAt(job, job.pods, targets, untilMillis);
@@ -161,6 +219,7 @@ export class Jobs {
     const lostMillis = this.#advance(job, this.#resumed(job, allocations.length, "migrate"));
     this.#run(job, allocations);
     this.#emit({
+      ...state,
       kind: "migrate",
       job: job.view,
       stopped: before,
@@ -180,6 +239,7 @@ export class Jobs {
       .slice(0, Math.max(0, count - allocated.size));
     const added = more.length === 0 ? [] : this.allocator.allocate(job, more, untilMillis);
     if (added === null) return false;
+    const state = this.#stateOf(job);
     const removed = job.allocations.slice(count);
     this.leave(job, removed);
     job.allocations = job.allocations.map((allocation) =>
@@ -187,7 +247,14 @@ export class Jobs {
     );
     job.progress = progress;
     this.#run(job, added);
-    this.#emit({ kind: "resize", job: job.view, stopped: removed, started: added, lostMillis: 0 });
+    this.#emit({
+      ...state,
+      kind: "resize",
+      job: job.view,
+      stopped: removed,
+      started: added,
+      lostMillis: 0,
+    });
     return true;
   }
 
@@ -243,6 +310,7 @@ export class Jobs {
 
   #begin(job: JobRecord, allocations: PodAllocation[]): void {
     this.dequeue(job);
+    const { progress, startNumber } = job;
     job.parts = null;
     job.progress = this.#resumed(job, allocations.length, "migrate");
     this.#run(job, allocations);
@@ -252,6 +320,9 @@ export class Jobs {
       stopped: NO_PODS,
       started: allocations,
       lostMillis: 0,
+      allocations: NONE,
+      progress,
+      startNumber,
     });
   }
 
@@ -265,8 +336,8 @@ export class Jobs {
     this.#charge(job, allocations, 1);
   }
 
-  #emit(effect: Effect): void {
-    this.effects.push(effect);
+  #emit(effect: Transition): void {
+    this.#transitions.push(effect);
     this.budgets.charge(effect.stopped);
     this.queues.actions++;
   }

@@ -115,13 +115,14 @@ systemTest(
         "        assert (cluster.first() is None) == (not cluster.start(job))",
         "    elif job.ran_millis >= 60_000 * (1 + len(stops)):",
         "        assert job.ran_millis == 60_000 * (1 + len(stops)), job.ran_millis",
-        "        stops.append(cluster.evict(job) if len(stops) % 2 else cluster.migrate(job, 'a'))",
+        "        other = 'b' if job.nodes == ['a'] else 'a'",
+        "        stops.append(cluster.evict(job) if len(stops) % 2 else cluster.migrate(job, other))",
         "        assert len(stops) < 7, 'seventh stop after %d minutes' % ((cluster.now_millis - job.arrival_millis) / 60_000)",
         "    if job.state == 'running':",
         "        cluster.wake(cluster.now_millis + 60_000 * (1 + len(stops)) - job.ran_millis)",
         "stops = []",
       ],
-      [node("a", 4)],
+      [node("a", 4), node("b", 4)],
       async (fork) => {
         const rules = [{ action: "Ignore", onPodConditions: [{ type: "DisruptionTarget" }] }];
         await send(fork, "POST", "/apis/batch/v1/namespaces/default/jobs", {

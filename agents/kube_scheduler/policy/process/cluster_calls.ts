@@ -8,6 +8,7 @@ import type { Call } from "./messages.ts";
 /** Methods whose first argument is a job, and whose results are plain data. */
 const QUESTIONS = ["fits", "filter", "scores", "reserve", "unreserve", "rank"];
 const ACTIONS = ["start", "bind", "evict", "migrate", "resize", "hold", "release", "reject"];
+const STOPS = ["evict", "migrate", "resize"];
 /** Methods without jobs in their arguments and results. */
 const PLAIN = ["queues", "usage", "wake", "switchOff", "switchOn"];
 const ITERATIONS = ["pending", "fitting", "contenders"];
@@ -26,6 +27,9 @@ export class ClusterCalls {
   /** Iterations of the current moment, by the numbers that the policy chose. */
   readonly #iterators = new Map<unknown, Iterator<Job>>();
   readonly #changed = new Set<Job>();
+  /** The jobs of this moment's actions; after a stop, only their net effect remains. */
+  #acted: Job[] = [];
+  #hasStopped = false;
   /** The driver returns the same object until a node changes. */
   #capacity: object | null = null;
   #lastId = -1;
@@ -45,6 +49,8 @@ export class ClusterCalls {
   /** The request that starts a moment. */
   observe(cluster: Cluster): object {
     this.#iterators.clear();
+    for (const job of this.#hasStopped ? this.#acted : []) this.#updated(job);
+    [this.#acted, this.#hasStopped] = [[], false];
     const changes = cluster.changes.map((change) =>
       "job" in change ? { kind: change.kind, job: this.#updated(change.job) } : change
     );
@@ -112,7 +118,10 @@ export class ClusterCalls {
     if (ACTIONS.includes(name)) {
       const job = jobOf(first);
       const value = call(name, job, ...rest);
-      if (value !== false) this.#updated(job);
+      if (value === false) return value;
+      this.#updated(job);
+      this.#acted.push(job);
+      this.#hasStopped ||= STOPS.includes(name);
       return value;
     }
     const iterate = (method: unknown, queue: unknown, skipped: unknown = 0) => {
@@ -137,8 +146,12 @@ export class ClusterCalls {
       case "job":
         return this.#id(call(name, first) as Job | undefined);
       case "running":
-      case "startFitting":
-        return (call(name, first) as Job[]).map((job) => this.#updated(job));
+        return cluster.running().map((job) => this.#updated(job));
+      case "startFitting": {
+        const started = call(name, first) as Job[];
+        this.#acted = this.#acted.concat(started);
+        return started.map((job) => this.#updated(job));
+      }
       case "victims":
         return cluster.victims(jobOf(first), Array.from(rest[0] as unknown[], jobOf))
           ?.map((job) => this.#id(job));
