@@ -11,6 +11,8 @@ export interface Inventory {
   readonly stocks: readonly Stock[];
   /** Equal for two inventories only if they have the same devices in the same state. */
   readonly key: string;
+  /** The last version of the pools at which it was found current. */
+  checked: number;
 }
 
 export class Inventories {
@@ -24,20 +26,27 @@ export class Inventories {
     this.#usage = usage;
   }
 
-  isCurrent({ generation, stocks }: Inventory): boolean {
-    for (const { version, view } of stocks) if (version !== view.pool.version) return false;
-    return generation === this.#pools.generation;
+  isCurrent(inventory: Inventory): boolean {
+    const pools = this.#pools;
+    if (inventory.checked === pools.version) return true;
+    if (inventory.generation !== pools.generation) return false;
+    for (const { version, view } of inventory.stocks) {
+      if (version !== view.pool.version) return false;
+    }
+    inventory.checked = pools.version;
+    return true;
   }
 
   of(node: NodeRow): Inventory {
     const known = this.#byNode.get(node);
     if (known !== undefined && this.isCurrent(known)) return known;
-    const { generation } = this.#pools;
+    const { generation, version } = this.#pools;
     const views = known?.generation === generation
       ? known.stocks.map(({ view }) => view)
       : this.#pools.on(node);
     const stocks = views.map((view) => this.#stockOf(view));
-    const inventory = { node, generation, stocks, key: stocks.map(({ key }) => key).join(";") };
+    const key = stocks.map((stock) => stock.key).join(";");
+    const inventory = { node, generation, stocks, key, checked: version };
     this.#byNode.set(node, inventory);
     return inventory;
   }

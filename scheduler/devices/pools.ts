@@ -165,6 +165,8 @@ function homeOf({ slices }: Pool): string {
 export class Pools {
   /** Grows when a slice changes. */
   generation = 0;
+  /** Grows with the generation, and with the version of any pool. */
+  version = 0;
   readonly #slices = new Map<string, SliceRow>();
   readonly #byPool = new Map<string, Map<string, SliceRow>>();
   readonly #pools = new Map<string, Pool>();
@@ -177,7 +179,7 @@ export class Pools {
   /** Reports that a device of a pool was allocated or freed. */
   touch(id: string): void {
     const pool = this.#pools.get(id);
-    if (pool !== undefined) pool.version++;
+    if (pool !== undefined) pool.version = ++this.version;
   }
 
   set(slice: SliceRow): void {
@@ -200,7 +202,7 @@ export class Pools {
   }
 
   #rebuild(id: string): void {
-    this.generation++;
+    this.generation = ++this.version;
     const before = this.#pools.get(id);
     if (before !== undefined) this.#file(before, false);
     const members = this.#byPool.get(id)!;

@@ -29,6 +29,7 @@ const OF_VOLUMES: ReadonlySet<string> = new Set([
   ...["NodeVolumeLimits", "VolumeBinding", "VolumeRestrictions", "VolumeZone"],
 ]);
 
+const NO_SHAPES: ReadonlyMap<string, string> = new Map();
 const shapes = new WeakMap<PodTemplate, string>();
 
 /**
@@ -47,19 +48,20 @@ export function ticketOf(
   // An extender gets the whole pod, with its name.
   if (diagnosis.plugins.has(EXTENDER)) return null;
   const needsRoom = readsOneNode(entry, outcome, diagnosis);
+  const own = ownShapes(entry, outcome, diagnosis, trials);
   const detail = Math.max(
     entry.line?.detail ?? SHAPE,
-    detailOf(pod.template.spec, diagnosis),
-    trials === undefined ? SHAPE : detailOf(pod.template.spec, trials),
+    detailOf(pod.template.spec, diagnosis, own),
+    trials === undefined ? SHAPE : detailOf(pod.template.spec, trials, own),
   );
   if (nodeName === "") {
     if (pod.nominatedNode !== "" || (!isLocal && trials === undefined)) return null;
-    const key = keyOf("single", entry, detail);
+    const key = keyOf("single", entry, detail) + [...own.values()].join();
     return { kind: "single", key, detail, needsRoom: needsRoom && isLocal, size: 1, message };
   }
   const hasVictims = victims.length > 0 || leavingFor(pod, table).length > 0;
   if (!hasVictims || !needsRoom || !diagnosis.plugins.has(FIT)) return null;
-  const key = keyOf("nominated", entry, detail);
+  const key = keyOf("nominated", entry, detail) + [...own.values()].join();
   return { kind: "nominated", key, detail, needsRoom, size: 1, message: "" };
 }
 
@@ -94,11 +96,32 @@ function readsOneNode({ profile }: QueuedPod, { filtering }: Outcome, { plugins 
   );
 }
 
-function detailOf({ spread }: PodSpecRow, { plugins, reasons }: Diagnosis): number {
+/** @returns what rejecting filters have read of the pod, by plugin, if they state it themselves */
+function ownShapes(
+  { profile }: QueuedPod,
+  { filtering }: Outcome,
+  { plugins }: Diagnosis,
+  trials?: Diagnosis,
+): ReadonlyMap<string, string> {
+  let own = NO_SHAPES;
+  for (const { run, mark } of filtering.filters) {
+    const shape = run.shape?.();
+    if (!shape) continue;
+    const { name } = profile.filters[verdictOrdinal(mark) - 1];
+    if (plugins.has(name) || trials?.plugins.has(name)) own = new Map(own).set(name, shape);
+  }
+  return own;
+}
+
+function detailOf(
+  { spread }: PodSpecRow,
+  { plugins, reasons }: Diagnosis,
+  own: ReadonlyMap<string, string>,
+): number {
   let detail = SHAPE;
   for (const name of plugins) {
     // The terms of other pods, and the selectors of default constraints, can read any label.
-    const isOfShape = OF_ONE_NODE.has(name) ||
+    const isOfShape = OF_ONE_NODE.has(name) || own.has(name) ||
       (name === "PodTopologySpread" && spread.length > 0) ||
       (name === "InterPodAffinity" && !reasons.has(REPELLED));
     if (OF_VOLUMES.has(name)) detail = VOLUMES;
