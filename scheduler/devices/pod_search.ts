@@ -9,7 +9,7 @@ import { type Search, type SearchResults, Shape } from "./search_results.ts";
 import { Meter } from "./selection.ts";
 
 /** Time per slice for searches within decisions, milliseconds. */
-const OVERTIME_MS = 50;
+const OVERTIME_MS = 60;
 
 const UNFINISHED: Problem = { kind: "problem", text: "still searching for devices" };
 /** For a node that lacks an extended resource which devices don't provide. */
@@ -30,8 +30,13 @@ export class Overtime {
   /** Milliseconds; null = searches take no time. */
   clock: (() => number) | null = null;
   spentMs = 0;
-  /** True if a node was rejected for lack of time. */
+  /** True if a node or a job was rejected for lack of time. */
   isExceeded = false;
+
+  /** True if a job has to wait for the next slice. Half of the time is left for the last job. */
+  defersJob(): boolean {
+    return this.isExceeded ||= this.spentMs >= OVERTIME_MS / 2;
+  }
 
   /** Ends a slice. @returns true if its rejected pods have to be tried again */
   reset(): boolean {

@@ -136,7 +136,7 @@ export class PolicyCluster implements Cluster {
     let allowed = [...running].filter(({ view }) => view.isEvictable);
     while (!job.isAbsent) {
       const victims = findVictims(allocator, job, allowed, this.#jobs.untilOf(job));
-      if (victims === null) break;
+      if (victims === null || allocator.lacksTime(job.whole)) break;
       const excess = budgets.firstExcess(victims.flatMap(({ allocations }) => allocations));
       if (excess === undefined) return victims.map(({ view }) => view);
       allowed = allowed.filter(({ allocations }) =>

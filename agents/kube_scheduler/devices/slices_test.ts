@@ -127,6 +127,25 @@ slowTest("a policy is called again until new devices have been searched", async 
   assert(slow.longestMillis <= 70, `${slow.longestMillis} ms`);
 });
 
+slowTest(
+  "a policy's next job with devices waits if searches have used up the call",
+  async (world, slow) => {
+    for (const name of ["a", "b"]) {
+      await makePod(world, name, name, {
+        nodeSelector: { pool: name },
+      });
+    }
+    await slow.start(0.75, "easy-backfill");
+    await slow.pass(10);
+    for (const name of ["a", "b"]) {
+      await makeSlice(world, name, DEVICES);
+      await world.node(name, "1", { pool: name });
+    }
+    assert.deepEqual(await slow.bound(2), ["a", "b"]);
+    assert.equal(slow.longestMillis, 0.75 * DEVICES.length);
+  },
+);
+
 slowTest("the clock is read after every decision", async (world, slow) => {
   const plugin = { name: "Slow", prepareFilter: () => (slow.workMillis += 100, null) };
   for (let i = 0; i < 5; i++) await world.pod(`p${i}`);

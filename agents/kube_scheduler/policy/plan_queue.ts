@@ -232,7 +232,8 @@ export class PolicyQueue {
       it.kind === "bind" && this.#evictions.blocks(it.entry.pod, it.nodeName);
     this.#delayed = all.filter(waits);
     const actions = all.filter((it) => !waits(it)).concat(this.#bindReady(nowMillis));
-    const reports = problem === "" ? this.#report(nowMillis) : [];
+    const isFinal = problem === "" && !this.#scheduler.devices.overtime.isExceeded;
+    const reports = isFinal ? this.#report(nowMillis) : [];
     this.#seenGeneration = this.#scheduler.table.generation;
     return { actions: actions.concat(reports), evictions, problem };
   }

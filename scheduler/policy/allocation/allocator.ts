@@ -73,6 +73,7 @@ export class Allocator {
 
   /** True if a job without allocations fits until a time. */
   fits(job: JobRecord, pods: readonly PodRow[], untilMillis: number): boolean {
+    if (this.lacksTime(pods)) return false;
     const parts = this.partsOf(job, pods);
     if (!this.hasCapacity(parts, -Infinity)) return false;
     return this.reservations.without(job, () => {
@@ -86,6 +87,7 @@ export class Allocator {
 
   /** Places pods on the best nodes, all or none. @returns null if they don't fit */
   allocate(job: JobRecord, pods: readonly PodRow[], untilMillis: number): PodAllocation[] | null {
+    if (this.lacksTime(pods)) return null;
     const parts = this.partsOf(job, pods);
     const allocations = parts.length === 1
       ? this.#allocateDirectly(job, parts[0], untilMillis)
@@ -96,6 +98,14 @@ export class Allocator {
       return this.#allocateReserved(job, parts, untilMillis);
     }
     return this.hasCapacity(parts, untilMillis) ? this.#allocateAll(job, parts, untilMillis) : null;
+  }
+
+  /** True if searches for devices have used up this call of the policy; another one follows. */
+  lacksTime(pods: readonly PodRow[]): boolean {
+    const { devices } = this.#placer;
+    if (devices.overtime.spentMs === 0) return false;
+    for (const pod of pods) if (devices.isAskedBy(pod)) return devices.overtime.defersJob();
+    return false;
   }
 
   /** It is a method of its own because each call of a method with a closure allocates. */

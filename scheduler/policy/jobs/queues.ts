@@ -244,7 +244,7 @@ export class Queues {
         // A job with more memory or a later end has no more slots.
         const untilMillis = search.nowMillis + place.shortestMillis;
         if (!this.#allocator.hasCapacity(place.smallest.jobs.parts, untilMillis)) return;
-        this.#searchShelf(place.left, search);
+        if (hasJobsLeft(place, search.after)) this.#searchShelf(place.left, search);
       }
       if (search.best !== null && isBefore(search.best, place)) return;
       this.#searchClass(place.jobs, search);
@@ -283,6 +283,12 @@ export class Queues {
   }
 }
 
+/** False if the left subtree has no job behind a position, so that an iteration skips it. */
+function hasJobsLeft(place: Place, after: Position | null): boolean {
+  const { left } = place;
+  return left !== null && (after === null || !left.areAllSingle || isBefore(after, place));
+}
+
 /** @returns the first job of a subtree behind a position, or `rival` if that is earlier */
 function firstIn(
   root: Place | null,
@@ -292,7 +298,7 @@ function firstIn(
 ): JobRecord | null {
   let best = rival;
   for (let place = root; place !== null; place = place.right) {
-    if (place.left !== null) best = firstIn(place.left, after, hidden, best);
+    if (hasJobsLeft(place, after)) best = firstIn(place.left, after, hidden, best);
     if (best !== null && isBefore(best, place)) break;
     const { jobs } = place;
     const job = hidden.size > 0 && hidden.has(jobs) ? null : jobs.first(after);

@@ -9,20 +9,26 @@ import { ClassMember, JobClass } from "./job_class.ts";
 export class Shelved<C> extends ClassMember {
   readonly jobs: C;
   readonly memoryBytes: number;
+  /** True only if the class has one job, as that of a pod with a claim of its own. */
+  readonly isSingle: boolean;
   /** Of its subtree. */
+  areAllSingle = false;
   smallest: Shelved<C> = this;
 
-  constructor(jobs: C, head: ClassMember, shortestMillis: number, memoryBytes: number) {
+  constructor(jobs: C, head: ClassMember, root: ClassMember, memoryBytes: number) {
     super(head.id);
     this.jobs = jobs;
     this.rank = head.rank;
     this.rest = head.rest;
-    this.lengthMillis = shortestMillis;
+    this.lengthMillis = root.shortestMillis;
+    this.isSingle = isLeaf(root);
     this.memoryBytes = memoryBytes;
   }
 
   override summarize(): void {
     const { left, right } = this;
+    this.areAllSingle = this.isSingle && left?.areAllSingle !== false &&
+      right?.areAllSingle !== false;
     this.smallest = this;
     if (left !== null && left.smallest.memoryBytes < this.memoryBytes) {
       this.smallest = left.smallest;
@@ -31,6 +37,10 @@ export class Shelved<C> extends ClassMember {
       this.smallest = right.smallest;
     }
   }
+}
+
+function isLeaf({ left, right }: ClassMember): boolean {
+  return left === null && right === null;
 }
 
 /** A class that can be on a shelf. */
@@ -47,10 +57,10 @@ export class Shelf<C extends ShelvedClass<ClassMember>> extends JobClass<Shelved
     const { head, place, root } = jobs;
     const isSame = place !== null && head !== null && place.id === head.id &&
       place.rank === head.rank && place.rest === head.rest &&
-      place.lengthMillis === root!.shortestMillis;
+      place.lengthMillis === root!.shortestMillis && (!place.isSingle || isLeaf(root!));
     if (isSame) return;
     if (place !== null) this.remove(place);
-    jobs.place = head && new Shelved(jobs, head, root!.shortestMillis, jobs.memoryBytes);
+    jobs.place = head && new Shelved(jobs, head, root!, jobs.memoryBytes);
     if (jobs.place !== null) this.add(jobs.place);
   }
 }
