@@ -126,3 +126,14 @@ Deno.test("a renewal that went to a silent leader is repeated at the next one", 
   const renewal = await timed(world, followers[0].store!.leaseKeepAlive(7n));
   ok(renewal.kind === "lease" && renewal.millis < 4_500, JSON.stringify(renewal));
 });
+
+Deno.test("a lease does not expire while the threads of all members are blocked, and does afterwards", async () => {
+  const { world, leader, followers } = await startCluster();
+  await timed(world, leader.store!.leaseGrant({ id: 7n, ttlSeconds: 2 }));
+  await world.run(world.now + 500);
+  for (const { process } of world.machines) process!.pause();
+  await world.run(world.now + 10_000);
+  for (const { process } of world.machines) process!.resume();
+  equal((await timed(world, followers[0].store!.leaseKeepAlive(7n))).kind, "lease");
+  ok(await world.runUntil(() => leader.opened!.member.machine.leases.get(7n) === undefined, 2_300));
+});
