@@ -13,13 +13,15 @@
  * Failures?" (ATC '20).
  */
 import type { Disk, DiskFile } from "../interfaces.ts";
-import type { Entry, HardState } from "../raft/types.ts";
+import { assert } from "../raft/assert.ts";
+import type { HardState } from "../raft/types.ts";
 import { isDiskFull } from "./disk_full.ts";
 import { DurationHistogram } from "./duration_histogram.ts";
 import { Reserve } from "./reserve.ts";
 import type { ValueFiles } from "./value_files.ts";
 import { writeEndNote, writeZerosNote, type ZerosState } from "./wal_notes.ts";
-import { BatchBuffer, type SegmentHead, type SnapshotMarker } from "./wal_record.ts";
+import { BatchBuffer, type SegmentHead } from "./wal_record.ts";
+import { assertContinues, lastIndexAfter, type WalWrite } from "./wal_write.ts";
 
 /** A new segment starts once the current one holds this much. */
 export const SEGMENT_BYTES = 64 * 1024 * 1024;
@@ -59,15 +61,6 @@ export interface WalOptions {
 export interface WalIdentity {
   readonly clusterId: bigint;
   readonly memberId: bigint;
-}
-
-export interface WalWrite {
-  readonly hardState: HardState | null;
-  readonly entries: readonly Entry[];
-  /** Names a snapshot whose file is already durable; a received one can be followed by entries. */
-  readonly marker: SnapshotMarker | null;
-  /** The storage version that the entries and that snapshot need; default 1. */
-  readonly version?: number;
 }
 
 /** "noSpace": nothing was lost; free some space and call `retry`. */
@@ -110,10 +103,14 @@ export class Wal {
   readonly #closed: ClosedSegment[];
   /** Released segments that a power loss could bring back. */
   readonly #removing = new Set<ClosedSegment>();
+  /** The outcome of the last batch, which is held until it is durable. A failure stays "writing". */
+  #state: WalOutcome | "writing" = "durable";
   #current: OpenSegment;
+  /** End of the segment's durable frames; position ≤ allocated. */
   #position: number;
   #sequence: number;
   #allocated: number;
+  /** Like the hard state, it includes the batch; commit ≤ lastIndex. */
   #lastIndex: number;
   #hardState: HardState;
   #batch = new BatchBuffer(BUFFER_BYTES);
@@ -206,7 +203,8 @@ export class Wal {
    * any more.
    */
   append(write: WalWrite): Promise<WalOutcome> {
-    if (!this.#batch.isEmpty) throw new Error("the log's last batch is still waiting for space");
+    assert(this.#state === "durable", "a batch follows only a durable one");
+    assertContinues(write, this.#hardState, this.#lastIndex);
     this.#batchHasHardState = false;
     if (write.hardState !== null) this.#addHardState(write.hardState);
     const { entries, marker, version = 1 } = write;
@@ -219,8 +217,7 @@ export class Wal {
       at: this.#batch.entry(entry),
     }));
     if (marker !== null && !continues) this.#batch.marker(marker);
-    const last = entries.at(-1)?.index ?? this.#lastIndex;
-    this.#lastIndex = Math.max(last, marker?.index ?? 0);
+    this.#lastIndex = lastIndexAfter(write, this.#lastIndex);
     this.#batchFirstIndex = Math.min(entries[0]?.index ?? Infinity, marker?.index ?? Infinity);
     // Not in a retry: only the last segment can end in a torn write.
     return this.#flush(this.#firstIndex <= this.#retiredIndex && !this.#spaceLow);
@@ -228,12 +225,13 @@ export class Wal {
 
   /** Writes the batch that `append` found no space for. */
   retry(): Promise<WalOutcome> {
+    assert(this.#state === "noSpace", "only a batch that found no space is retried");
     return this.#flush();
   }
 
   /** Tries to reserve space again after `spaceLow`. @returns whether there is some */
   probeSpace(): boolean {
-    if (!this.#batch.isEmpty) return false;
+    if (this.#state !== "durable") return false;
     this.#allocateAhead();
     return !this.#spaceLow;
   }
@@ -243,6 +241,7 @@ export class Wal {
    * @param index of the oldest snapshot that is kept
    */
   async release(index: number): Promise<void> {
+    assert(index <= this.#lastIndex, "only a snapshot inside the log releases segments");
     const removed: ClosedSegment[] = [];
     while (this.#closed.length > 0 && this.#closed[0].lastIndex < index) {
       const segment = this.#closed.shift()!;
@@ -277,6 +276,7 @@ export class Wal {
 
   async #flush(isRetired = false): Promise<WalOutcome> {
     if (this.#batch.isEmpty) return "durable";
+    this.#state = "writing";
     try {
       if (isRetired) {
         // Deletes must not wait for the space of a segment that they don't need.
@@ -288,11 +288,20 @@ export class Wal {
       if (!isDiskFull(error)) throw writeError(error, this.#current.file.path);
       this.#spaceLow = true;
       await this.#noteZeros(false);
-      return "noSpace";
+      return this.#state = "noSpace";
     }
     if (this.#batch.capacity > KEPT_BUFFER_BYTES) this.#batch = new BatchBuffer(BUFFER_BYTES);
     this.#batch.clear();
-    return "durable";
+    this.#assertDurable();
+    return this.#state = "durable";
+  }
+
+  #assertDurable(): void {
+    assert(this.#position <= this.#allocated, "the durable frames are inside the file");
+    assert(this.#sequence > 1, "the current segment has a hard state");
+    assert(this.#current.head.version === this.#batchVersion, "a batch has its segment's version");
+    assert(this.#firstIndex <= this.#batchFirstIndex, "no record is below the first index");
+    assert(!this.#endsEarly, "a segment that must end gets no further batch");
   }
 
   async #write(): Promise<void> {

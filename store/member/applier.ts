@@ -7,6 +7,7 @@ import type { StoreFailure } from "../mvcc/types.ts";
 import type { Log, Timer } from "../interfaces.ts";
 import { free, FREED_BYTES } from "../base/free_buffer.ts";
 import type { ValueFiles } from "../disk/value_files.ts";
+import { assert } from "../raft/assert.ts";
 import { decodeConfChange } from "../raft/conf_change.ts";
 import type { Entry, RaftCore, SnapshotMeta } from "../raft/types.ts";
 import type { Membership } from "./membership.ts";
@@ -109,9 +110,11 @@ export class Applier {
     while (this.hasWork) {
       const entry = this.#entries[this.#head++];
       if (entry.index <= this.#index) continue;
+      const commands = this.#commands;
       if (entry.kind === "confChange") this.#applyConfChange(entry);
       else values.run(this.#task, () => this.#applyBatch(entry));
       if (this.#task.loading !== null) {
+        assert(this.#commands === commands, "an entry that waits for values has had no effect");
         this.#head--;
         return void this.#task.loading.then(this.#parts.onLoaded);
       }

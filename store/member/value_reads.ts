@@ -12,6 +12,7 @@ import { checksumOf, type ValueFiles, ValueUnreadable } from "../disk/value_file
 import type { Timer } from "../interfaces.ts";
 import type { ValueSource } from "../mvcc/storage/file_values.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
+import { assert } from "../raft/assert.ts";
 
 /** Each takes a thread and a file descriptor. */
 const MAX_BACKGROUND_READS = 8;
@@ -33,7 +34,9 @@ export class ReadTask {
   loading: Promise<void> | null = null;
   /** Checked values by place; null for one that could not be read in the background. */
   loaded: Map<number, Uint8Array | null> | null = null;
+  /** The values that the current step lacks: none of `loaded`, and null between steps. */
   wanted: Map<number, Wanted> | null = null;
+  /** Waits since the reader last made progress; at most `MAX_ROUNDS`. */
   rounds = 0;
   /** Of the values that are read ahead in one wait. */
   aheadBytes = 0;
@@ -79,13 +82,19 @@ export class ValueReads implements ValueSource {
    */
   run<T>(task: ReadTask, step: () => T): T {
     const outer = this.#task;
+    const bufferUsed = this.#bufferUsed;
+    assert(task.loading === null, "a step waits for the values that the last one lacked");
+    assert(task !== outer, "a reader runs one step at a time");
     this.#task = task;
     task.keepsLoaded = task.hasBlocked = false;
     try {
       const result = step();
-      if (task.wanted !== null) task.loading = this.#load(task, task.wanted);
-      else {
+      if (task.wanted !== null) {
+        assert(task.rounds < MAX_ROUNDS, "a step is repeated a bounded number of times");
+        task.loading = this.#load(task, task.wanted);
+      } else {
         if (!task.keepsLoaded) task.loaded = null;
+        else assert(this.#bufferUsed === bufferUsed, "no value outlasts its step in the buffer");
         task.rounds = 0;
       }
       return result;
@@ -111,6 +120,7 @@ export class ValueReads implements ValueSource {
     done: (result: NoInfer<T> | StoreFailure) => void,
     task: ReadTask = new ReadTask(true),
   ): void {
+    assert(task.isRepeatable, "only a step without effects is repeated");
     const result = this.serve(task, step);
     if (task.loading === null) done(result);
     else void task.loading.then(() => this.attempt(step, done, task));
@@ -126,6 +136,7 @@ export class ValueReads implements ValueSource {
   read(place: number, checksum: number, into: Uint8Array): void {
     const task = this.#task;
     const value = task?.loaded?.get(place);
+    assert(!value || value.length === into.length, "a place holds one value");
     if (value) into.set(value);
     else if (task?.isRepeatable && this.#defers(task, place, checksum, into.length)) into.fill(0);
     else this.#readNow(place, checksum, into);

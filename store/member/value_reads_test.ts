@@ -1,5 +1,6 @@
 /** Tests of every reader of values on a slow, a damaged and a failing disk. */
 import assert from "node:assert/strict";
+import { FakeDisk } from "../../tests/fakes/disk.ts";
 import { ALL_PODS, podValue } from "../../tests/support/pod_values.ts";
 import {
   openValueMember,
@@ -9,7 +10,10 @@ import {
 } from "../../tests/support/value_member.ts";
 import { until } from "../../tests/until.ts";
 import { ProtoWriter } from "../base/protobuf.ts";
+import { denoDeps } from "../deno_runtime.ts";
+import { checksumOf, ValueFiles } from "../disk/value_files.ts";
 import type { RangeRequest } from "../mvcc/types.ts";
+import { ReadTask, ValueReads } from "./value_reads.ts";
 
 async function filled(): Promise<ValueMember> {
   const member = await openValueMember();
@@ -135,3 +139,26 @@ for (const [name, read] of Object.entries(LONG_READS)) {
     assert(slow.turns <= quick.turns + 5, `${slow.turns} turns instead of ${quick.turns}`);
   });
 }
+
+Deno.test("a reader that breaks an invariant fails, instead of getting wrong bytes", () => {
+  const [disk, value] = [new FakeDisk(), Uint8Array.of(1, 2, 3)];
+  disk.makeDirectory("/d");
+  disk.open("/d/values", { create: true }).writeAt(0, value);
+  const files = new ValueFiles(disk);
+  const [place, checksum] = [files.addSnapshot("/d/values"), checksumOf(value)];
+  const values = new ValueReads(files, denoDeps().timer);
+  const mistakes: [(task: ReadTask) => unknown, RegExp][] = [
+    [() => values.isReady(place, checksum, value.length), /outlasts its step/],
+    [() => values.read(place, checksum, new Uint8Array(4)), /one value/],
+    [(task) => values.run(task, () => {}), /one step at a time/],
+    [(task) => values.run({ ...task, loading: Promise.resolve() }, () => {}), /waits for/],
+    [() => values.attempt(() => {}, () => {}, new ReadTask()), /without effects/],
+  ];
+  for (const [mistake, message] of mistakes) {
+    const task = new ReadTask();
+    // Without rounds left, it does not depend on the speed of the reads.
+    task.rounds = Infinity;
+    const step = () => values.preload(place, checksum, value.length) && mistake(task);
+    assert.throws(() => values.run(task, step), message);
+  }
+});

@@ -1,8 +1,9 @@
 /** Tests of the behaviour that etcd's advisories protect, on a real member behind a socket. */
 import assert from "node:assert/strict";
 import { openRemoteStore } from "../../store/client.ts";
-import { createWal } from "../../store/disk/wal.ts";
+import { segmentName } from "../../store/disk/wal.ts";
 import { openWal } from "../../store/disk/wal_open.ts";
+import { BatchBuffer } from "../../store/disk/wal_record.ts";
 import { denoDeps, openServedStore, type Store, type WatchNotice } from "../../store/mod.ts";
 import { parseServerFlags } from "../../store/server_flags.ts";
 import { decodeToken } from "../../store/wire/etcd/decode.ts";
@@ -294,10 +295,16 @@ Deno.test("etcd: an entry of the log with a huge index is reported as damage", a
   const disk = new FakeDisk();
   disk.makeDirectory("/wal");
   const options = { segmentBytes: 16 * 1024, newSalt: () => 1 };
-  const wal = await createWal(disk, "/wal", { identity: { clusterId: 7n, memberId: 9n }, options });
+  // `Wal` would not write it.
+  const [head, batch] = [new BatchBuffer(512), new BatchBuffer(512)];
+  head.head({ clusterId: 7n, memberId: 9n, segment: 1, version: 1, salt: 1 });
   for (const index of [1, 2 ** 52]) {
-    const entries = [{ term: 1, index, kind: "normal", data: bytes("x") } as const];
-    await wal.append({ hardState: { term: 1, vote: 0n, commit: 0 }, entries, marker: null });
+    batch.entry({ term: 1, index, kind: "normal", data: bytes("x") });
   }
-  assert.equal((await openWal(disk.crash(), "/wal", options)).kind, "damaged");
+  const file = disk.open(`/wal/${segmentName(1)}`, { create: true });
+  file.writeAt(0, head.seal({ sequence: 0, salt: 0 }));
+  file.writeAt(file.size(), batch.seal({ sequence: 1, salt: 1 }));
+  const opened = await openWal(disk, "/wal", options);
+  assert(opened.kind === "damaged");
+  assert.match(opened.detail, /follows entry 1/);
 });
