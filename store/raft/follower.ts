@@ -8,7 +8,7 @@ import { parseConfChange } from "./conf_change.ts";
 import { LogContradiction } from "./contradiction.ts";
 import { unknownTerm } from "./log.ts";
 import type { RaftState } from "./state.ts";
-import { KEEPS_TO_TERM, type Message } from "./types.ts";
+import { KEEPS_TO_TERM, type Message, ONLY_COMMIT } from "./types.ts";
 
 /** Ticks within which a live leader with a broken connection would send again. */
 const LOST_LEADER_TICKS = 2;
@@ -89,6 +89,7 @@ function stepAppend(r: RaftState, message: Message): void {
       response.logTerm = Math.max(0, r.log.termAt(hint));
     }
   }
+  if (message.context === ONLY_COMMIT && !response.reject) return;
   r.messagesAfterPersist.push(response);
 }
 
