@@ -137,3 +137,17 @@ Deno.test("a lease does not expire while the threads of all members are blocked,
   equal((await timed(world, followers[0].store!.leaseKeepAlive(7n))).kind, "lease");
   ok(await world.runUntil(() => leader.opened!.member.machine.leases.get(7n) === undefined, 2_300));
 });
+
+Deno.test("a follower forwards a write during its own sync, but not while its disk hangs", async () => {
+  const { world, leader, followers: [follower] } = await startCluster();
+  follower.disk.faults.hangs = true;
+  const { revision } = leader.store!;
+  void put(leader);
+  await world.run(world.now + ROUND_TRIP_MILLIS / 2 + 2);
+  void put(follower);
+  await world.run(world.now + 200);
+  equal(leader.store!.revision, revision + 2);
+  void put(follower);
+  await world.run(world.now + 200);
+  equal(leader.store!.revision, revision + 2);
+});
