@@ -29,17 +29,19 @@ let reusingSockets = 0;
  * Listens for the data of a socket.
  * @param onRead while `canReuse` is true, and afterwards, its bytes are valid only during the call
  * @param canReuse false while the peer is not trusted
+ * @param busyBytes 0 for a socket that is known to be busy, even with short reads
  */
 export function readReusing(
   socket: Socket,
   onRead: (bytes: Uint8Array) => void,
   canReuse: () => boolean,
+  busyBytes: number = BUSY_BYTES,
 ): void {
   let isSwitching = false;
   socket.on("data", ({ buffer, byteOffset, length }: Uint8Array) => {
     // With `Buffer` as a second class of bytes, V8 would compile the parsers for both.
     onRead(new Uint8Array(buffer, byteOffset, length));
-    if (isSwitching || length < BUSY_BYTES || !canReuse()) return;
+    if (isSwitching || length < busyBytes || !canReuse()) return;
     isSwitching = true;
     // Not during a read.
     setImmediate(() => {
