@@ -49,6 +49,25 @@ Deno.test("a call reaches a member that has restarted, before the next attempt t
   }
 });
 
+Deno.test("a member that returns is dialled without waiting for the next attempt", async () => {
+  const [first, port] = [`http://127.0.0.1:${freePort()}`, freePort()];
+  const refused = Promise.withResolvers<bigint>();
+  const leader = await connect(1n, first, { unreachable: refused.resolve });
+  leader.addPeer(2n, [`http://127.0.0.1:${port}`]);
+  await refused.promise;
+  const accepted: Socket[] = [];
+  const listener = createServer((socket) => accepted.push(socket.destroy()));
+  await new Promise<void>((resolve) => listener.listen(port, "127.0.0.1", resolve));
+  const follower = await connect(2n, `http://127.0.0.1:${freePort()}`, {});
+  try {
+    follower.addPeer(1n, [first]);
+    await until(() => accepted.length === 1);
+  } finally {
+    await Promise.all([follower.close(), leader.close()]);
+    listener.close();
+  }
+});
+
 /** Member 1 dials member 2 through a relay, which can lose everything of a connection. */
 async function connectPair() {
   const [port, relayPort] = [freePort(), freePort()];
