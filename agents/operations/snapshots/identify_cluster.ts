@@ -30,6 +30,8 @@ export async function identifyCluster(dataDir: string, store: Store): Promise<st
   }
   const text = `${store.status().clusterId.toString(16)} ${uid}`;
   const id = createHash("sha256").update(text).digest("hex").slice(0, 8);
+  // On a full disk, writing it again would leave it empty.
+  if (await notedCluster(dataDir) === id) return id;
   await Deno.writeTextFile(join(dataDir, FILE), `${id}\n`, { mode: 0o600 });
   return id;
 }
