@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import type { ClusterMember } from "../../../store/client.ts";
-import type { ServedStore, StoreOptions } from "../../../store/mod.ts";
+import type { ServedStore, Store, StoreOptions } from "../../../store/mod.ts";
 import { formatHostPort } from "../../api/ip.ts";
 import { type EtcdPki, openEtcdPki } from "../../apiserver/mod.ts";
 import type { Log } from "../../machine/log.ts";
@@ -117,7 +117,7 @@ export function renewStoreCertificates(
   });
 }
 
-/** Resolves when this member votes and there is a leader, without a time limit. */
+/** Resolves when this member votes and has caught up with a leader, without a time limit. */
 export async function settleMember(
   { group, store }: ServedStore,
   peerUrl: string,
@@ -131,9 +131,10 @@ export async function settleMember(
     const hasLeader = store.status().leaderId !== 0n;
     if (hasLeader && own !== undefined) {
       if (own.isLearner) await group.change({ ask: "memberPromote", id });
-      else if (own.peerUrls.join() === peerUrl) return;
-      // The machine's address has changed since its last start.
-      else await group.change({ ask: "memberUpdate", id, peerUrls: [peerUrl] });
+      else if (own.peerUrls.join() !== peerUrl) {
+        // The machine's address has changed since its last start.
+        await group.change({ ask: "memberUpdate", id, peerUrls: [peerUrl] });
+      } else if (!await isBehind(store)) return;
     }
     if (!isLogged && performance.now() - started > NOTICE_MILLIS) {
       isLogged = true;
@@ -141,6 +142,12 @@ export async function settleMember(
     }
     await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));
   }
+}
+
+/** A linearizable read waits for all that the member has missed, but only until its deadline. */
+async function isBehind(store: Store): Promise<boolean> {
+  const { kind } = await store.range({ kind: "range", key: Uint8Array.of(0) });
+  return kind === "timeout" || kind === "noLeader";
 }
 
 function waitingFor(count: number, hasLeader: boolean): string {
