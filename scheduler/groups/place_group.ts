@@ -151,7 +151,7 @@ function* placeInOrder(attempt: Attempt, drafts: Draft[]): Generator<void, Group
       if (drafts.length > 0) yield;
       const narrowed = narrow(entry);
       while (placer.needsCall(narrowed, false)) yield;
-      const draft = place(entry, narrowed, placer);
+      const draft = place(entry, narrowed, placer, drafts.at(-1));
       drafts.push(draft);
       if (draft.nodeName !== "") lacking--;
       if (isProbe && lacking > entries.length - drafts.length) break;
@@ -177,19 +177,23 @@ function* placeInOrder(attempt: Attempt, drafts: Draft[]): Generator<void, Group
   return { result: fitsAfterEvictions ? "waits" : "fails", tried: drafts.map(finish) };
 }
 
-function place(entry: QueuedPod, narrowed: QueuedPod, placer: Placer): Draft {
+/** @param last of the previous pod; equal pods that are rejected share their outcome */
+function place(entry: QueuedPod, narrowed: QueuedPod, placer: Placer, last?: Draft): Draft {
   const outcome = placer.decide(narrowed);
   const { decision } = outcome;
   const draft = { entry, narrowed, outcome, nodeName: "", victims: [], message: "" };
   switch (decision.kind) {
     case "placed":
       hold(placer, entry, decision.nodeName);
-      return { ...draft, nodeName: decision.nodeName };
+      draft.nodeName = decision.nodeName;
+      break;
     case "noNodes":
-      return { ...draft, message: NO_NODES_MESSAGE };
+      draft.message = NO_NODES_MESSAGE;
+      break;
     case "unschedulable":
-      return { ...draft, message: explain(decision.diagnosis) };
+      draft.message = last?.outcome === outcome ? last.message : explain(decision.diagnosis);
   }
+  return draft;
 }
 
 function finish({ entry, outcome, nodeName, victims, message }: Draft): TriedPod {

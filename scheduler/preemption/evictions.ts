@@ -33,6 +33,7 @@ export class PendingEvictions {
 
   /** Reserves the victims of a pod. @param name as of `Wait` */
   reserve(name: string, uid: string, victims: readonly PodRow[]): void {
+    if (victims.length === 0) return;
     for (const victim of victims) {
       if (!victim.terminating) this.#victims.reserve(victim.uid, victim, uid);
     }
@@ -45,7 +46,7 @@ export class PendingEvictions {
 
   /** Lets a pod wait for the victims that are reserved under a name. @returns false if none is */
   join(name: string, uid: string): boolean {
-    const wait = this.#waits.get(name);
+    const wait = this.#waits.size === 0 ? undefined : this.#waits.get(name);
     wait?.uids.push(uid);
     return wait !== undefined;
   }

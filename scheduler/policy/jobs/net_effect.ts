@@ -6,14 +6,21 @@ import { GPU_MILLI } from "../../gpus/gpu_row.ts";
 import type { Allocator } from "../allocation/allocator.ts";
 import type { Effect } from "../host.ts";
 import { type JobRecord, NONE, type PodAllocation, recordOf } from "./job.ts";
-import type { Jobs } from "./jobs.ts";
-import type { Progress } from "./progress.ts";
+import type { Progress, StopReason } from "./progress.ts";
 
 /** An effect, with the state of its job before. */
 export interface Transition extends Effect {
   readonly allocations: readonly PodAllocation[];
   readonly progress: Progress;
   readonly startNumber: number;
+}
+
+/** The parts of the class of that name that are used here. */
+interface Jobs {
+  readonly allocator: Allocator;
+  readonly hasChosenGpus: boolean;
+  revert(unchanged: ReadonlyMap<JobRecord, Transition>): void;
+  interruptOnce(job: JobRecord, before: Progress, reason: StopReason): number;
 }
 
 type ByNode = ReadonlyMap<string, readonly PodAllocation[]>;
