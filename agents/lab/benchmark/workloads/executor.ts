@@ -186,7 +186,7 @@ export class Executor {
         for (const it of this.#podOperations(operation, index)) await this.#createPods(...it);
         return;
       case "createJobs":
-        return this.#createJobs(operation, `namespace-${index}`);
+        return this.#createJobs(operation, operation.namespace ?? `namespace-${index}`);
       case "replay":
         return this.#replay(operation);
       case "createAny": {

@@ -74,6 +74,8 @@ export interface CreateJobs {
   readonly opcode: "createJobs";
   readonly count: Count;
   readonly podsPerJob: Count;
+  /** As that of `CreatePods`. */
+  readonly namespace?: string;
   /** Time from a pod's start to its end. */
   readonly runSeconds: Count;
   /** Equal Jobs that are bound before the measurement. Default: none. */

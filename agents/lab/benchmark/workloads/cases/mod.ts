@@ -1,6 +1,7 @@
 /** All workloads, in the order they are reported. */
 import type { TestCase } from "../workload.ts";
 import { AFFINITY } from "./affinity.ts";
+import { DEVICES } from "./devices.ts";
 import { GANGS } from "./gangs.ts";
 import { BURSTS } from "./bursts.ts";
 import { PLAIN } from "./plain.ts";
@@ -15,4 +16,4 @@ export const TEST_CASES: readonly TestCase[] = [
 ];
 
 /** Also the cases that need a Job controller and kubelets. */
-export const ALL_CASES: readonly TestCase[] = [...TEST_CASES, ...BURSTS];
+export const ALL_CASES: readonly TestCase[] = [...TEST_CASES, ...BURSTS, ...DEVICES];
