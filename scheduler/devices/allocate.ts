@@ -20,6 +20,12 @@ const INVALID_POOLS: Problem = { kind: "problem", text: "invalid resource pools 
 const NO_OFFER: Offer = { candidates: [], all: 0, failure: null };
 /** Requests that a bound includes, which limits the work between two yields. */
 const LOOKAHEAD = 64;
+/** Devices of a pod in a search that backtracks; each is a level of recursion. */
+const MAX_DEPTH = 512;
+const TOO_DEEP: Problem = {
+  kind: "problem",
+  text: `cannot search for more than ${MAX_DEPTH} devices of one pod`,
+};
 
 /** An alternative with its candidates on the node. */
 interface Way extends Need {
@@ -119,6 +125,12 @@ function* solve(
     if (meter.isDue()) yield;
     if (taken === true) continue;
     if (taken !== false) return taken;
+    const counts = requests.map((ways) =>
+      Math.max(...ways.filter(hasEnough).map((it) => it.count))
+    );
+    if (counts.reduce((sum, count) => sum + Math.min(count, MAX_RESULTS), 0) > MAX_DEPTH) {
+      return TOO_DEEP;
+    }
     selection.truncate(0);
     if (yield* new Backtracking(query, requests, selection).place(0)) break;
     return NONE;

@@ -340,3 +340,13 @@ Deno.test("a selector that fails on a device is an error only if the search gets
   const error = "class gpu: selector #0: no such key";
   assert.deepEqual(results, ["r:g0 r:g1", error, error]);
 });
+
+Deno.test("the claims of one pod can't exhaust the stack", () => {
+  const ledger = ledgerOf([slice([mixed[1], device("s", { isShareable: true })])]);
+  const claims = (length: number) => [
+    claim("first", [ask("r"), ask("q", { className: "big" })]),
+    ...Array.from({ length: length - 2 }, (_, i) => claim(`c${i}`, [ask("r")])),
+  ];
+  assert.match(tell(ledger, claims(512)), /^r:s q:g1 \| r:s/);
+  assert.equal(tell(ledger, claims(513)), "cannot search for more than 512 devices of one pod");
+});

@@ -120,7 +120,7 @@ Deno.test("the nodes share filterTimeout, and have one reason if it is used up",
       ...EMPTY_SPEC,
       devices: { ...NO_DEVICES, claims: ["default/c"] },
     });
-    scheduler.setPending({ ...EMPTY_POD, uid: "p", template }, "default-scheduler", 0);
+    scheduler.setPending({ ...EMPTY_POD, uid: "p", name: "p", template }, "default-scheduler", 0);
     const [action] = scheduler.plan(0, 1);
     return action.kind === "reject" && action.message.match(/: (.*?)\./)![1];
   });

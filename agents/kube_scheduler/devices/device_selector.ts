@@ -20,6 +20,8 @@ import { int64Of } from "../../api/large_integers.ts";
 const COST_LIMIT = 1_000_000;
 /** Number of cached programs; classes and templates share few expressions. */
 const MAX_PROGRAMS = 1024;
+/** Number of cached results per device. */
+const MAX_RESULTS = 128;
 
 const NOTHING = new LazyMap([], () => null);
 
@@ -94,7 +96,9 @@ export class DeviceSelector {
     let results = this.#results.get(row);
     if (results === undefined) this.#results.set(row, results = new Map());
     let result = results.get(selector);
-    if (result === undefined) results.set(selector, result = this.#evaluate(row, selector));
+    if (result !== undefined) return result;
+    if (results.size >= MAX_RESULTS) results.clear();
+    results.set(selector, result = this.#evaluate(row, selector));
     return result;
   };
 
