@@ -30,3 +30,9 @@ export function readAddressLease({ metadata }: KubeObject): AddressLease | null 
   const { [ADDRESS]: address = "", [SERVICE]: service = "" } = metadata.annotations ?? {};
   return parseAddress(address) === null ? null : { address, service };
 }
+
+/** True if a node's label excludes it from all load balancers. */
+export function isExcludedNode({ metadata: { labels } }: KubeObject): boolean {
+  const value = labels?.["node.kubernetes.io/exclude-from-external-load-balancers"];
+  return value !== undefined && value !== "false";
+}

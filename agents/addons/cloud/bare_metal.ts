@@ -117,9 +117,12 @@ function isReserved({ port, protocol }: Port): boolean {
   return protocol === "UDP" ? port === TUNNEL_PORT : protocol === "TCP" && isReservedPort(port);
 }
 
-function nodeAddresses({ service, nodes }: BalancerRequest): readonly string[] {
+/** A Service without endpoints has all nodes: with an empty status it would lose its ports. */
+function nodeAddresses({ endpointNodes, service, nodes }: BalancerRequest): readonly string[] {
   const families = familiesOf(service);
-  return nodes.filter(isReady).flatMap((node) =>
+  const ready = nodes.filter(isReady);
+  const local = ready.filter(({ metadata: { name = "" } }) => endpointNodes?.has(name));
+  return (local.length > 0 ? local : ready).flatMap((node) =>
     families.flatMap((family) => addressOf(node, family) ?? [])
   );
 }

@@ -7,7 +7,7 @@ import { ManualClock } from "../../machine/manual_clock.ts";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { PlanWorld } from "../../../tests/fakes/plan_world.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { events, nodes, services } from "../../api/resources.ts";
+import { endpointSlices, events, nodes, services } from "../../api/resources.ts";
 import type { Node, Service } from "../../api/types.ts";
 import { runControllerManager } from "../../controller_manager/run.ts";
 import { parseAddressRange } from "./address_range.ts";
@@ -352,5 +352,25 @@ Deno.test("an event names --cloud-provider if no load balancer serves a Service"
   const [event] = api.all(events.plural);
   const text = String(event.note ?? event.message);
   assert.match(text, /--cloud-provider bare-metal .* each node's address, port 30080$/);
+  await manager.stop();
+});
+
+Deno.test("with externalTrafficPolicy Local, only nodes with a ready endpoint are published", async () => {
+  const { client, manager, settle, find } = await world(bareMetal([]));
+  for (const name of ["n1", "n2"]) await client.create(nodes, nodeOf(name));
+  await client.create(services, serviceOf("web", { externalTrafficPolicy: "Local" }));
+  const labels = { "kubernetes.io/service-name": "web" };
+  const metadata = { namespace: "default", name: "web-1", labels };
+  let slice = await client.create<KubeObject>(endpointSlices, { metadata });
+  const publishedWith = async (home: string) => {
+    const endpoints = ["n1", "n2"]
+      .map((nodeName) => ({ nodeName, conditions: { ready: nodeName === home } }));
+    slice = await client.update(endpointSlices, { ...slice, endpoints });
+    await settle();
+    return find<Service>(services, "web")?.status?.loadBalancer?.ingress?.map(({ ip }) => ip);
+  };
+  assert.deepEqual(await publishedWith("n1"), ["10.0.0.1"]);
+  assert.deepEqual(await publishedWith("n2"), ["10.0.0.2"]);
+  assert.deepEqual(await publishedWith(""), ["10.0.0.1", "10.0.0.2"], "it keeps its port");
   await manager.stop();
 });

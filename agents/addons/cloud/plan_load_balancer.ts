@@ -3,11 +3,13 @@
  * is deleted or when the type changes. Ignores Services with a `loadBalancerClass`.
  * Source: k8s.io/cloud-provider/controllers/service (v1.36).
  */
+import { isExcludedNode } from "../../api/address_lease.ts";
 import { findCondition } from "../../api/conditions.ts";
 import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { nodes, services } from "../../api/resources.ts";
-import type { LoadBalancerIngress, Node, Service } from "../../api/types.ts";
+import { endpointSlices, nodes, services } from "../../api/resources.ts";
+import { fromLabelSelector } from "../../api/selector.ts";
+import type { EndpointSlice, LoadBalancerIngress, Node, Service } from "../../api/types.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Call, Controller, PlanInput, View } from "../../runtime/controller.ts";
 import { allNamespaces } from "../../runtime/reach.ts";
@@ -16,7 +18,7 @@ import type { BalancerRequest, LoadBalancers } from "./provider.ts";
 import { inOrder } from "../../runtime/in_order.ts";
 
 const FINALIZER = "service.kubernetes.io/load-balancer-cleanup";
-const EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers";
+const SERVICE_LABEL = "kubernetes.io/service-name";
 /** Taint of the cluster autoscaler on nodes that it is about to remove. */
 const GOING = "ToBeDeletedByClusterAutoscaler";
 
@@ -45,6 +47,14 @@ export function loadBalancerController(balancers: LoadBalancers): Controller {
         ignoreUpdate: (node, old) => equalJson(targetOf(node as Node), targetOf(old as Node)),
         settleMillis: 1_000,
       },
+      {
+        resource: endpointSlices,
+        keysOf: ({ metadata: { labels, namespace } }, view) => {
+          const name = labels?.[SERVICE_LABEL] ?? "";
+          const service = view.get<Service>(services, { namespace, name });
+          return service && isBalanced(service) && isLocal(service) ? [objectKey(service)] : [];
+        },
+      },
     ],
     plan: planLoadBalancer,
     call: (call: BalancerCall) =>
@@ -63,10 +73,22 @@ function targetOf(node: Node): unknown[] {
   return [isTarget(node), node.spec?.providerID ?? "", node.status?.addresses ?? [], ready];
 }
 
-function isTarget({ metadata, spec }: Node): boolean {
-  const excluded = metadata.labels?.[EXCLUDED];
-  return metadata.deletionTimestamp === undefined &&
-    (excluded === undefined || excluded === "false") &&
+function isLocal({ spec }: Service): boolean {
+  return spec.externalTrafficPolicy === "Local";
+}
+
+function endpointNodesOf({ metadata: { name, namespace } }: Service, view: View): Set<string> {
+  const selector = fromLabelSelector({ matchLabels: { [SERVICE_LABEL]: name! } })!;
+  return new Set(
+    view.select<EndpointSlice>(endpointSlices, { namespace, selector })
+      .flatMap(({ endpoints }) => endpoints ?? [])
+      .flatMap(({ conditions, nodeName }) => conditions?.ready === false ? [] : nodeName ?? []),
+  );
+}
+
+function isTarget(node: Node): boolean {
+  const { metadata, spec } = node;
+  return metadata.deletionTimestamp === undefined && !isExcludedNode(node) &&
     !(spec?.taints?.some(({ key }) => key === GOING) ?? false);
 }
 
@@ -126,7 +148,8 @@ export function planLoadBalancer(key: string, { view, failure }: PlanInput): rea
   // its Service.
   if (!isHeld) return [writeFinalizers(service, [...finalizers, FINALIZER])];
   const targets = view.list<Node>(nodes).filter(isTarget);
-  const request = { service, nodes: targets, ...rivalsOf(service, view) };
+  const endpointNodes = isLocal(service) ? endpointNodesOf(service, view) : undefined;
+  const request = { service, nodes: targets, endpointNodes, ...rivalsOf(service, view) };
   const call: Call<BalancerCall, readonly LoadBalancerIngress[]> = {
     kind: "call",
     request: { kind: "ensure", request },

@@ -32,6 +32,8 @@ export interface BalancerRequest {
   readonly service: Service;
   /** Nodes that can receive its traffic. */
   readonly nodes: readonly Node[];
+  /** With `externalTrafficPolicy: Local`, the names of the nodes that have a ready endpoint. */
+  readonly endpointNodes?: ReadonlySet<string>;
   /** All other services with a load balancer, including those that are being deleted. */
   readonly others: readonly Service[];
   /** The node ports of all other services, such as `30080/TCP`. */
