@@ -16,6 +16,8 @@ export interface FlowTable {
    * Errors: rejects if this process lacks permission to change sysctls.
    */
   protectTcp(): Promise<void>;
+  /** Raises a low limit of the table. Errors: rejects in a container, which can't change it. */
+  raiseLimit?(): Promise<void>;
   /**
    * Number of connections, and their limit.
    * Errors: as `list`.
@@ -36,12 +38,22 @@ const TCP_SETTINGS = [
   [`${PREFIX}be_liberal`, 1],
 ] as const;
 
+/**
+ * The kernel's default is lower on small machines, and each DNS query takes an entry.
+ * Source: kube-proxy's `conntrack.min` (v1.36).
+ */
+const LEAST_LIMIT = 131_072;
+
 const FAMILY_NAMES = { 4: "ipv4", 6: "ipv6" } as const;
 
 /** @param prefix a command prefix for `conntrack`, such as `ip netns exec NAME` */
 export function conntrackTable(prefix: readonly string[] = []): FlowTable {
   const run = (args: readonly string[]) => runProgram([...prefix, "conntrack", ...args]);
   const flags = (family: Family) => ["--family", FAMILY_NAMES[family], "--proto", "udp"];
+  const raise = async (name: string, least: number) => {
+    if (Number(await mustRun([...prefix, "sysctl", "-n", name])) >= least) return;
+    await mustRun([...prefix, "sysctl", "-qw", `${name}=${least}`]);
+  };
   return {
     async list(family) {
       const { success, stdout, stderr } = await run(["--dump", ...flags(family)]);
@@ -61,11 +73,9 @@ export function conntrackTable(prefix: readonly string[] = []): FlowTable {
       return Number(deleted[1]);
     },
     async protectTcp() {
-      for (const [name, least] of TCP_SETTINGS) {
-        if (Number(await mustRun([...prefix, "sysctl", "-n", name])) >= least) continue;
-        await mustRun([...prefix, "sysctl", "-qw", `${name}=${least}`]);
-      }
+      for (const [name, least] of TCP_SETTINGS) await raise(name, least);
     },
+    raiseLimit: () => raise("net.netfilter.nf_conntrack_max", LEAST_LIMIT),
     async usage() {
       const names = ["count", "max"].map((name) => `net.netfilter.nf_conntrack_${name}`);
       const text = await mustRun([...prefix, "sysctl", "-n", ...names]);

@@ -2,6 +2,7 @@
  * PURE. The proxy's configuration from its Node and the cluster's IP ranges.
  * Source: NodeIPs and NodePortAddresses of pkg/proxy/util (v1.36); ToBeDeletedTaint of healthcheck.
  */
+import { isExcludedNode } from "../api/address_lease.ts";
 import { mainAddressesOf } from "../api/kinds/core/node_addresses.ts";
 import type { Node, ServiceCIDR } from "../api/types.ts";
 import type { NodeNetwork } from "./data_plane.ts";
@@ -23,6 +24,8 @@ export interface NodePlan {
   readonly network: NodeNetwork;
   /** True if load balancers should send new connections to this node. */
   readonly isEligible: boolean;
+  /** True if its label excludes it from load balancers; health checks ignore that. */
+  readonly isExcluded: boolean;
 }
 
 /** @param node undefined = it is not registered yet, or was deleted */
@@ -42,6 +45,7 @@ export function planNode(
       serviceBlocks: ranges.flatMap(({ spec }) => spec?.cidrs ?? []).sort(),
     },
     isEligible: node !== undefined && !isLeaving,
+    isExcluded: node !== undefined && isExcludedNode(node),
   };
 }
 

@@ -52,9 +52,7 @@ export interface RunningKubeProxy {
   health(): ProxyHealth;
   /** True if any Service has a load balancer. */
   hasBalancers(): boolean;
-  /**
-   * True if this node forwards connections of external clients to an endpoint of `namespace/name`.
-   */
+  /** True if this node should receive the external clients of `namespace/name`. */
   servesOutside(service: string): boolean;
   /** @returns lines of /metrics */
   metricLines(): readonly string[];
@@ -165,6 +163,8 @@ class KubeProxy implements RunningKubeProxy {
         error: error.message,
       });
     });
+    // A limit that stays too low is reported when the table fills.
+    await this.#config.flows.raiseLimit?.().catch(() => {});
     this.#tasks.repeat("new connections may fail", TABLE_POLL_MILLIS, () => this.#checkTable());
     this.#tasks.repeat(
       "services may have been unreachable for some seconds",
@@ -219,7 +219,8 @@ class KubeProxy implements RunningKubeProxy {
 
   servesOutside(service: string): boolean {
     const plan = this.#plans.get(service);
-    return plan !== undefined && !plan.lacksLocal.external;
+    const { isEligible, isExcluded } = this.#nodePlan;
+    return isEligible && !isExcluded && plan !== undefined && !plan.lacksLocal.external;
   }
 
   metricLines(): readonly string[] {

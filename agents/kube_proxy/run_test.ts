@@ -247,3 +247,13 @@ Deno.test("a change while a sync waits for its turn reaches the rules", async ()
     assert.deepEqual(plane.log.slice(1), ["change default/web=4", "change default/web=5"]);
   });
 });
+
+Deno.test("a node that is excluded from load balancers does not announce their addresses", async () => {
+  await withProxy(async ({ api, proxy, seen }) => {
+    assert(proxy.servesOutside("default/web"));
+    const labels = { "node.kubernetes.io/exclude-from-external-load-balancers": "" };
+    await api.update(nodes, { ...node("192.0.2.1"), metadata: { name: "n1", labels } });
+    await seen();
+    assert(!proxy.servesOutside("default/web"));
+  });
+});
