@@ -1,12 +1,13 @@
 /** The machine's network interfaces, from the output of `ip -json address`. */
 import { type Block, contains, parseAddress, parseBlock } from "../api/ip.ts";
 
-/** An Ethernet-like interface: one that can announce addresses to its neighbours. */
 export interface Interface {
   readonly name: string;
   readonly index: number;
-  /** MAC address: `02:00:00:00:00:01`. */
+  /** MAC address: `02:00:00:00:00:01`; "" = not Ethernet-like, such as a VPN's device. */
   readonly hardwareAddress: string;
+  /** False if it is down or unplugged. */
+  readonly hasCarrier?: boolean;
   /** MTU in bytes. */
   readonly mtu: number;
   /** Its addresses, each with the prefix length of its subnet. */
@@ -16,6 +17,7 @@ export interface Interface {
 interface ShownInterface {
   readonly ifindex?: number;
   readonly ifname?: string;
+  readonly flags?: readonly string[];
   readonly link_type?: string;
   readonly address?: string;
   readonly mtu?: number;
@@ -26,13 +28,13 @@ interface ShownInterface {
   }[];
 }
 
-/** Omits interfaces that are not Ethernet-like. */
 export function parseInterfaces(text: string): readonly Interface[] {
   const all: readonly ShownInterface[] = JSON.parse(text || "[]");
-  return all.filter(({ link_type }) => link_type === "ether").map((one) => ({
+  return all.map((one) => ({
     name: one.ifname ?? "",
     index: one.ifindex ?? 0,
-    hardwareAddress: one.address ?? "",
+    hardwareAddress: one.link_type === "ether" ? one.address ?? "" : "",
+    hasCarrier: one.flags?.includes("LOWER_UP"),
     mtu: one.mtu ?? 1500,
     blocks: (one.addr_info ?? []).flatMap(({ local, prefixlen }) =>
       parseBlock(`${local}/${prefixlen}`) ?? []
@@ -47,7 +49,7 @@ export function parseAddresses(text: string): readonly string[] {
     .flatMap(({ local, scope }) => scope === "global" && local !== undefined ? [local] : []);
 }
 
-/** The interface whose subnet contains an address: only its neighbours resolve the address. */
+/** The Ethernet-like interface whose subnet contains an address: its neighbours resolve it. */
 export function interfaceFor(
   address: string,
   interfaces: readonly Interface[],
@@ -56,16 +58,17 @@ export function interfaceFor(
   if (parsed === null) return null;
   // A block with one address has no neighbours.
   const isNear = (block: Block) => !isSingle(block) && contains(block, parsed);
-  return interfaces.find(({ blocks }) => blocks.some(isNear)) ?? null;
+  return interfaces.find((one) => one.hardwareAddress !== "" && one.blocks.some(isNear)) ?? null;
 }
 
-/** The interface that has this address. */
+/** The interface that has this address; not the loopback device, which carries no packet out. */
 export function interfaceWith(
   address: string,
   interfaces: readonly Interface[],
 ): Interface | null {
   const parsed = parseAddress(address);
-  return interfaces.find(({ blocks }) =>
+  return interfaces.find(({ blocks, name }) =>
+    name !== "lo" &&
     blocks.some(({ bits, family }) => bits === parsed?.bits && family === parsed.family)
   ) ?? null;
 }

@@ -8,13 +8,15 @@ import { newAddressLease } from "../../agents/api/address_lease.ts";
 import { leases } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
-import { addressHost } from "../../agents/addons/network/announce/host.ts";
+import { addressHost, removeAddresses } from "../../agents/addons/network/announce/host.ts";
 import { runAnnouncer } from "../../agents/addons/network/announce/run.ts";
 import { MemoryApi } from "../fakes/memory_api.ts";
 import { run } from "../system/cluster.ts";
-import { must } from "../system/service_network.ts";
+import { must, startAgent } from "../system/service_network.ts";
+import { TCP_PORT } from "../system/service_places.ts";
+import { inside } from "./pod_network.ts";
 import { systemTest } from "../system/tools.ts";
-import { until, untilPasses } from "../until.ts";
+import { untilPasses } from "../until.ts";
 
 const ADDRESSES = ["192.0.2.40", "2001:db8::40"];
 const PLACES = ["link", "client", "n1", "n2"] as const;
@@ -22,8 +24,8 @@ const PLACES = ["link", "client", "n1", "n2"] as const;
 const nameOf = (place: typeof PLACES[number]) => `balsa${Deno.pid}${place}`;
 
 systemTest(
-  "a load balancer's address is served by one node, and by another after that one crashes",
-  ["root", "ip"],
+  "a load balancer's address stays through a restart, and moves without a server",
+  ["root", "ip", "nft"],
   async () => {
     try {
       for (const place of PLACES) await must(["ip", "netns", "add", nameOf(place)]);
@@ -43,62 +45,71 @@ systemTest(
           `addr add 2001:db8::${index + 1}/64 dev eth0 nodad`,
         ]);
       }
-      const client = new MemoryApi(systemClock).client();
-      for (const address of ADDRESSES) {
-        await client.create(leases, newAddressLease({ address, service: "default/web" }));
-      }
-      // A crashed node stops completely: it renews no leases, and releases none.
-      let living = "n1";
-      /** Nodes that can't reach the API server. */
-      let cut = "";
-      const announcers = (["n1", "n2"] as const).map((nodeName) => {
-        const host = addressHost(nameOf(nodeName));
-        return runAnnouncer({
-          client: new Proxy(client, {
-            get: (target, name: keyof Client) =>
-              name === "update" && cut === nodeName
-                ? () => new Promise(() => {})
-                : target[name].bind(target),
-          }),
-          clock: {
-            ...systemClock,
-            after(millis, act) {
-              const actIfAlive = () => {
-                if (living.includes(nodeName)) act();
-                else cancel = systemClock.after(100, actIfAlive);
-              };
-              let cancel = systemClock.after(millis, actIfAlive);
-              return () => cancel();
-            },
-          },
-          host,
-          nodeName,
-          log: (_, message) => assert.fail(message),
-          serves: () => true,
-          hasBalancers: () => true,
-        });
-      });
-      try {
-        for (const address of ADDRESSES) await answersAt(address, "n1");
-        living = "n2";
-        for (const address of ADDRESSES) await answersAt(address, "n2");
-        await until(async () => !await has("n1", "192.0.2.40"), 200);
-        // A disconnected node continues to serve until it is notified that another one has the
-        // address.
-        cut = "n2";
-        await new Promise((resolve) => setTimeout(resolve, 7_000));
-        for (const address of ADDRESSES) await answersAt(address, "n2");
-        living = "n1 n2";
-        for (const address of ADDRESSES) await answersAt(address, "n1");
-        for (const address of ADDRESSES) await until(async () => !await has("n2", address), 200);
-      } finally {
-        for (const one of announcers) await one.stop();
-      }
+      await playHistory();
     } finally {
       for (const place of PLACES) await run("ip", ["netns", "del", nameOf(place)]);
     }
   },
 );
+
+async function playHistory(): Promise<void> {
+  const api = new MemoryApi(systemClock).client();
+  for (const address of ADDRESSES) {
+    await api.create(leases, newAddressLease({ address, service: "default/web" }));
+  }
+  let hasServer = true;
+  const client = new Proxy(api, {
+    get: (target, name: keyof Client) =>
+      hasServer ? target[name].bind(target) : () => Promise.reject(new Error("no server")),
+  });
+  const start = (nodeName: "n1" | "n2") =>
+    runAnnouncer({
+      ...{ client, clock: systemClock, host: addressHost(nameOf(nodeName)), nodeName },
+      log: (_, message) => assert(!hasServer, message),
+      serves: () => true,
+      hasBalancers: () => true,
+    });
+  const staysAt = async (holder: "n1" | "n2", millis: number) => {
+    await new Promise((resolve) => setTimeout(resolve, millis));
+    for (const address of ADDRESSES) {
+      const found = [await has("n1", address), await has("n2", address)];
+      assert.deepEqual(found, [holder === "n1", holder === "n2"], address);
+    }
+  };
+  const announcers = [start("n1")];
+  try {
+    for (const address of ADDRESSES) await answersAt(address, "n1");
+    await announcers[0].stop();
+    announcers.push(start("n2"));
+    await Promise.all([staysAt("n1", 7_000), checkOwnPorts()]);
+    announcers.push(start("n1"));
+    await staysAt("n1", 3_000);
+    hasServer = false;
+    await must(["ip", "-n", nameOf("link"), "link", "set", "n1", "down"]);
+    for (const address of ADDRESSES) await answersAt(address, "n2");
+    await must(["ip", "-n", nameOf("link"), "link", "set", "n1", "up"]);
+    await staysAt("n2", 3_000);
+  } finally {
+    for (const one of announcers) await one.stop();
+  }
+  await removeAddresses(addressHost(nameOf("n2")));
+  for (const address of ADDRESSES) assert(!await has("n2", address));
+  assert(await has("n2", "192.0.2.3"));
+}
+
+/** A server of `n1` that listens on all addresses is not reachable at those of the pool. */
+async function checkOwnPorts(): Promise<void> {
+  const agents = await Promise.all(["client", "n1"].map((one) => startAgent(inside(one), one)));
+  const connect = (host: string) => agents[0].ask({ kind: "tcp", host, port: TCP_PORT });
+  try {
+    assert.deepEqual(await connect("192.0.2.2"), ["n1 192.0.2.1"]);
+    for (const address of ADDRESSES) {
+      assert.match((await connect(address))[0], /^(refused|silent)$/);
+    }
+  } finally {
+    for (const agent of agents) await agent.stop();
+  }
+}
 
 async function answersAt(address: string, node: "n1" | "n2"): Promise<void> {
   const [{ address: hardware }] = JSON.parse(

@@ -6,6 +6,8 @@ import { runAnnouncer } from "../../addons/network/announce/run.ts";
 import type { RunningKubeProxy } from "../../kube_proxy/run.ts";
 import type { NodeContext } from "../processes/component.ts";
 
+export { removeAddresses } from "../../addons/network/announce/host.ts";
+
 export function startAnnouncer(
   context: NodeContext,
   proxy: RunningKubeProxy,

@@ -13,6 +13,7 @@ import { StartupError } from "../../machine/startup_error.ts";
 import { bringUpComponent, readKubeconfig } from "./component.ts";
 import { openProxyPorts } from "../node/kube_proxy_ports.ts";
 import { proxyServices } from "../node/service_proxy.ts";
+import { removeAddresses } from "../addons/announcer.ts";
 import { checkAddress } from "../listen_address.ts";
 import type { RunningCluster } from "../progress.ts";
 
@@ -56,6 +57,7 @@ export async function bringUpKubeProxy(
 /** Errors: rejects with StartupError. */
 export async function removeRules(): Promise<void> {
   await requireNft();
+  await removeAddresses();
   await new RuleWriter(nftRunner(), null).remove();
   await removeIpvs();
 }

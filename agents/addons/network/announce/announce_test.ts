@@ -1,28 +1,17 @@
-/**
- * Tests of the announcement of load balancer addresses: frames, leases, and two nodes that share
- * the addresses.
- */
+/** Tests of the frames and Leases of load balancer addresses. */
 import assert from "node:assert/strict";
 import { ManualClock } from "../../../machine/manual_clock.ts";
 import { MemoryApi } from "../../../../tests/fakes/memory_api.ts";
 import { withApi } from "../../../../tests/fakes/api_server.ts";
 import { ADDRESS_LEASES, newAddressLease } from "../../../api/address_lease.ts";
-import { parseBlock } from "../../../api/ip.ts";
 import type { KubeObject } from "../../../api/meta.ts";
-import type { Client } from "../../../client/client.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { leases, services } from "../../../api/resources.ts";
 import { runControllerManager } from "../../../controller_manager/run.ts";
-import {
-  type Interface,
-  interfaceFor,
-  parseInterfaces,
-} from "../../../machine/network_interfaces.ts";
+import { interfaceFor, parseInterfaces } from "../../../machine/network_interfaces.ts";
 import { parseAddressRange } from "../../cloud/address_range.ts";
 import { addressLeaseController, permissions } from "../../cloud/plan_address_leases.ts";
-import type { AddressHost } from "./host.ts";
-import { claimOf, neighbourFrames, questionFrame } from "./neighbour_frames.ts";
-import { runAnnouncer } from "./run.ts";
+import { neighbourFrames, parseFrame, questionFrame } from "./neighbour_frames.ts";
 
 const HARDWARE = "02:00:00:00:00:01";
 const hex = (bytes: Uint8Array) => bytes.toHex();
@@ -50,16 +39,17 @@ Deno.test("probes for an address, and their responses", () => {
   );
   assert.equal(
     hex(questionFrame("2001:db8::40", HARDWARE)).slice(0, 108),
-    "3333ff000040" + "020000000001" + "86dd" + "60000000" + "00183aff" + "00".repeat(16) +
+    "ffffffffffff" + "020000000001" + "86dd" + "60000000" + "00183aff" + "00".repeat(16) +
       "ff0200000000000000000001ff000040",
   );
   for (const address of ["192.0.2.40", "2001:db8::40"]) {
     for (const frame of neighbourFrames(address, HARDWARE)) {
-      assert.deepEqual(claimOf(frame), { address, hardwareAddress: HARDWARE });
-      assert.equal(claimOf(frame.subarray(0, 40)), null);
+      assert.deepEqual(parseFrame(frame), { kind: "claim", address, hardwareAddress: HARDWARE });
+      assert.equal(parseFrame(frame.subarray(0, 40)), null);
     }
+    const probe = parseFrame(questionFrame(address, HARDWARE));
+    assert.deepEqual(probe, { kind: "probe", address, hardwareAddress: HARDWARE });
   }
-  assert.equal(claimOf(questionFrame("2001:db8::40", HARDWARE)), null);
 });
 
 Deno.test("an address belongs to the interface whose subnet contains it", () => {
@@ -140,114 +130,3 @@ Deno.test("a node may update the Lease of an address, but not create or delete o
     const other = newAddressLease({ address: "192.0.2.41", service: "default/web" });
     assert.equal(await as("POST", path, other), 403);
   }));
-
-/** A fake machine that records its addresses and its announcements. */
-class NotedHost implements AddressHost {
-  readonly has = new Set<string>();
-  announced = 0;
-  rival: ReadonlySet<string> = new Set();
-
-  interfaces(): Promise<readonly Interface[]> {
-    const blocks = [parseBlock("192.0.2.1/24")!];
-    return Promise.resolve([{
-      name: "eth0",
-      index: 2,
-      hardwareAddress: HARDWARE,
-      mtu: 1500,
-      blocks,
-    }]);
-  }
-
-  hold(placements: Parameters<AddressHost["hold"]>[0]): Promise<void> {
-    for (const { address } of placements) this.has.add(address);
-    return Promise.resolve();
-  }
-
-  drop(placements: Parameters<AddressHost["drop"]>[0]): Promise<void> {
-    for (const { address } of placements) this.has.delete(address);
-    return Promise.resolve();
-  }
-
-  announce(): void {
-    this.announced++;
-  }
-
-  rivals(): Promise<ReadonlySet<string>> {
-    return Promise.resolve(this.rival);
-  }
-}
-
-Deno.test("one node holds an address; another takes it when the Service has no endpoint on the first", async () => {
-  const clock = new ManualClock();
-  const client = new MemoryApi(clock).client();
-  await client.create(leases, newAddressLease({ address: "192.0.2.40", service: "default/web" }));
-  let home = "n1";
-  let hasSome = false;
-  const nodes = ["n1", "n2"].map((nodeName) => {
-    const host = new NotedHost();
-    const log = (_: string, message: string) => assert.fail(message);
-    const serves = () => home === nodeName;
-    return {
-      host,
-      announcer: runAnnouncer({
-        client,
-        clock,
-        host,
-        nodeName,
-        log,
-        serves,
-        hasBalancers: () => hasSome,
-      }),
-    };
-  });
-  const holders = async (seconds: number) => {
-    for (let tenth = 0; tenth < seconds * 10; tenth++) await clock.advance(100);
-    return nodes.map(({ host }) => [...host.has]);
-  };
-  assert.deepEqual(await holders(3), [[], []]);
-  hasSome = true;
-  assert.deepEqual(await holders(3), [["192.0.2.40"], []]);
-  assert(nodes[0].host.announced > 0);
-  home = "n2";
-  assert.deepEqual(await holders(4), [[], ["192.0.2.40"]]);
-  await nodes[1].announcer.stop();
-  assert.deepEqual(await holders(0), [[], []]);
-  home = "n1";
-  assert.deepEqual(await holders(3), [["192.0.2.40"], []], "a stopping node releases its address");
-  await nodes[0].announcer.stop();
-});
-
-Deno.test("without an API server a node keeps an address until another one has it", async () => {
-  const clock = new ManualClock();
-  const client = new MemoryApi(clock).client();
-  await client.create(leases, newAddressLease({ address: "192.0.2.40", service: "default/web" }));
-  let isReachable = true;
-  const hang = () => new Promise(() => {});
-  const flaky = new Proxy(client, {
-    get: (target, name: keyof Client) =>
-      name === "update" && !isReachable ? hang : target[name].bind(target),
-  });
-  const host = new NotedHost();
-  const announcer = runAnnouncer({
-    client: flaky,
-    clock,
-    host,
-    nodeName: "n1",
-    log: (_, message) => assert.fail(message),
-    serves: () => true,
-    hasBalancers: () => true,
-  });
-  const holds = async (seconds: number) => {
-    for (let tenth = 0; tenth < seconds * 10; tenth++) await clock.advance(100);
-    return [...host.has];
-  };
-  assert.deepEqual(await holds(3), ["192.0.2.40"]);
-  isReachable = false;
-  assert.deepEqual(await holds(60), ["192.0.2.40"]);
-  host.rival = new Set(["192.0.2.40"]);
-  assert.deepEqual(await holds(3), []);
-  isReachable = true;
-  host.rival = new Set();
-  assert.deepEqual(await holds(6), ["192.0.2.40"], "a hanging request blocks nothing");
-  await announcer.stop();
-});

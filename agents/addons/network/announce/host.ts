@@ -1,63 +1,67 @@
-/**
- * Adds and removes the announcer's addresses on the machine's interfaces. Their lifetime is a few
- * seconds, so the kernel removes them after a crash and no two nodes have the same one.
- */
+/** The announcer's addresses on the machine's interfaces, and its frames on their links. */
+import { namespacePrefix } from "../../../machine/netlink/namespace.ts";
 import { type Interface, parseInterfaces } from "../../../machine/network_interfaces.ts";
+import { nftRunner, TableWatch } from "../../../machine/nft.ts";
 import { runProgram } from "../../../machine/program.ts";
 import type { Placement } from "./plan_announcements.ts";
 import {
-  type Claim,
-  claimOf,
+  type Heard,
+  NEIGHBOUR_FILTER,
   neighbourFrames,
+  parseFrame,
   PROTOCOLS,
   questionFrame,
 } from "./neighbour_frames.ts";
-import { openPackets } from "./packet_socket.ts";
+import { openPackets, type PacketSocket } from "./packet_socket.ts";
 
-/** Time for responses of neighbours. */
-const TIMEOUT_MILLIS = 300;
+/** Distinguishes the announcer's addresses from those of other programs. */
+const METRIC = 9898;
+const TABLE = "inet balsa-pool";
 
 export interface AddressHost {
-  interfaces(): Promise<readonly Interface[]>;
+  /** @returns the interfaces, and the addresses of `hold`, also those of an earlier run */
+  read(): Promise<
+    { readonly interfaces: readonly Interface[]; readonly held: readonly Placement[] }
+  >;
   /**
-   * Adds addresses, or extends their lifetime.
-   * Errors: rejects with the error of `ip`.
+   * Adds addresses, or extends their lifetime, and closes the machine's own ports at them.
+   * @param placements all that the machine holds
+   * Errors: rejects with the error of `ip` or `nft`.
    */
   hold(placements: readonly Placement[], seconds: number): Promise<void>;
   /** Removes addresses; missing ones are no error. */
   drop(placements: readonly Placement[]): Promise<void>;
-  /**
-   * Announces the addresses to all neighbours.
-   * Errors: throws if Deno has no permission to call the C library; then neighbours resolve them
-   * later, some after minutes.
-   */
-  announce(placements: readonly Placement[]): void;
-  /**
-   * Probes whether another machine has the addresses.
-   * @returns those that another machine has
-   * Errors: rejects if Deno has no permission to call the C library.
-   */
-  rivals(placements: readonly Placement[]): Promise<ReadonlySet<string>>;
+  /** @returns false without permission to call the C library or to send frames */
+  probe(placements: readonly Placement[]): boolean;
+  /** Updates the caches of all neighbours, if `probe` has succeeded. */
+  announce(placement: Placement): void;
+  /** @returns frames since the last call, each with the index of its interface */
+  heard(): readonly (Heard & { readonly index: number })[];
+  close(): void;
 }
 
 /** @param namespace network namespace of `ip netns`; null = this process's */
 export function addressHost(namespace: string | null = null): AddressHost {
   const runIp = ipRunner(namespace);
-  const interfaces = async () => parseInterfaces(await runIp(["-json", "address", "show", "up"]));
+  const nft = nftRunner(namespacePrefix(namespace), namespace);
+  const watch = new TableWatch(nft);
+  let applied = "";
   return {
-    interfaces,
+    read: async () => parseHeld(await runIp(["-json", "address", "show"])),
     async hold(placements, seconds) {
-      await runIp(
-        ["-batch", "-"],
-        placements.map((one) => {
-          // Deprecated (lifetime 0), so that the machine's own connections keep their source
-          // address.
-          const times = `valid_lft ${seconds} preferred_lft 0`;
-          return `address replace ${blockOf(one)} dev ${one.on.name} ${times}${
-            one.address.includes(":") ? " nodad" : ""
-          }`;
-        }),
-      );
+      const rules = formatRules(placements);
+      if (rules !== applied || (await watch.lost()).length > 0) {
+        await nft(rules);
+        await watch.expect(placements.length === 0 ? [] : [TABLE]);
+        applied = rules;
+      }
+      // Deprecated (lifetime 0), so that the machine's own connections keep their source address.
+      const options = `metric ${METRIC} valid_lft ${seconds} preferred_lft 0`;
+      const lines = placements.map((one) => {
+        const flags = one.address.includes(":") ? " nodad" : "";
+        return `address replace ${blockOf(one)} dev ${one.on.name} ${options}${flags}`;
+      });
+      if (lines.length > 0) await runIp(["-batch", "-"], lines);
     },
     async drop(placements) {
       await runIp(
@@ -65,43 +69,77 @@ export function addressHost(namespace: string | null = null): AddressHost {
         placements.map((one) => `address del ${blockOf(one)} dev ${one.on.name}`),
       ).catch(() => {});
     },
-    announce(placements) {
-      const socket = openPackets(0, namespace);
-      try {
-        for (const { address, on } of placements) {
-          for (const frame of neighbourFrames(address, on.hardwareAddress)) {
-            socket.send(on.index, frame);
-          }
-        }
-      } finally {
-        socket.close();
-      }
-    },
-    async rivals(placements) {
-      const claims = await queryNeighbours(placements, namespace);
-      // A machine with two interfaces on one link responds to itself.
-      const own = new Set((await interfaces()).map(({ hardwareAddress }) => hardwareAddress));
-      const others = claims.filter(({ hardwareAddress }) => !own.has(hardwareAddress));
-      return new Set(others.map(({ address }) => address));
-    },
+    ...neighbours(namespace),
   };
 }
 
-/** @returns the claims of neighbours that arrived in this time */
-async function queryNeighbours(
-  placements: readonly Placement[],
-  namespace: string | null,
-): Promise<readonly Claim[]> {
-  const sockets = Object.values(PROTOCOLS).map((protocol) => openPackets(protocol, namespace));
-  try {
-    for (const { address, on } of placements) {
-      sockets[0].send(on.index, questionFrame(address, on.hardwareAddress));
-    }
-    await new Promise((resolve) => setTimeout(resolve, TIMEOUT_MILLIS));
-    return sockets.flatMap((socket) => socket.received()).flatMap((frame) => claimOf(frame) ?? []);
-  } finally {
-    for (const socket of sockets) socket.close();
+/** Removes the addresses that a stopped announcer has left, and their rules. */
+export async function removeAddresses(host: AddressHost = addressHost()): Promise<void> {
+  // Without the program `ip`, there are none.
+  await host.read().then(({ held }) => host.drop(held), () => {});
+  await host.hold([], 0);
+}
+
+function neighbours(namespace: string | null): Omit<AddressHost, "read" | "hold" | "drop"> {
+  const sockets: PacketSocket[] = [];
+  return {
+    probe(placements) {
+      try {
+        sockets[0] ??= openPackets(PROTOCOLS.arp, namespace);
+        sockets[1] ??= openPackets(PROTOCOLS.ipv6, namespace, NEIGHBOUR_FILTER);
+      } catch {
+        return false;
+      }
+      for (const { address, on } of placements) {
+        sockets[0].send(on.index, questionFrame(address, on.hardwareAddress));
+      }
+      return true;
+    },
+    announce({ address, on }) {
+      for (const one of neighbourFrames(address, on.hardwareAddress)) {
+        sockets[0].send(on.index, one);
+      }
+    },
+    heard: () =>
+      sockets.flatMap((socket) => socket.received()).flatMap(({ frame, index }) => {
+        const heard = parseFrame(frame);
+        return heard === null ? [] : { ...heard, index };
+      }),
+    close: () => sockets.splice(0).forEach((socket) => socket.close()),
+  };
+}
+
+interface ShownInterface {
+  readonly addr_info?: readonly { readonly local: string; readonly metric?: number }[];
+}
+
+function parseHeld(text: string): Awaited<ReturnType<AddressHost["read"]>> {
+  const interfaces = parseInterfaces(text);
+  const shown: readonly ShownInterface[] = JSON.parse(text || "[]");
+  const held = shown.flatMap(({ addr_info = [] }, at) =>
+    addr_info.filter(({ metric }) => metric === METRIC)
+      .map(({ local }) => ({ address: local, on: interfaces[at] }))
+  );
+  return { interfaces, held };
+}
+
+/** Connections to Services don't get this far: they are translated, or IPVS takes them at 98. */
+function formatRules(placements: readonly Placement[]): string {
+  const start = `add table ${TABLE}\ndelete table ${TABLE}\n`;
+  if (placements.length === 0) return start;
+  const rules = placements.map(({ address }) =>
+    `${
+      address.includes(":") ? "ip6" : "ip"
+    } daddr ${address} meta l4proto { tcp, udp, sctp } reject`
+  );
+  return `${start}table ${TABLE} {
+  chain input {
+    type filter hook input priority 200;
+    ct direction reply accept
+    ${rules.join("\n    ")}
   }
+}
+`;
 }
 
 function blockOf({ address }: Placement): string {

@@ -21,6 +21,17 @@ const ADVERTISEMENT = 136;
 /** Flag: neighbours replace their cached entry. */
 const OVERRIDE = 0x20;
 
+/** Classic BPF that passes only the solicitations and advertisements among IPv6 frames. */
+export const NEIGHBOUR_FILTER = [
+  [0x30, 0, 0, 20], // ldb: the next header
+  [0x15, 0, 4, ICMPV6], // jeq
+  [0x30, 0, 0, 54], // ldb: the message's type
+  [0x15, 1, 0, SOLICITATION],
+  [0x15, 0, 1, ADVERTISEMENT],
+  [0x06, 0, 0, 128], // ret: bytes to keep
+  [0x06, 0, 0, 0],
+] as const;
+
 /** @param hardwareAddress MAC address of the interface: `02:00:00:00:00:01` */
 export function neighbourFrames(
   address: string,
@@ -49,7 +60,8 @@ export function questionFrame(
   }
   const end = own.slice(13);
   return icmpFrame({
-    hardware: [...[0x33, 0x33, 0xff, ...end], ...source],
+    // Other candidates must receive it, which are not in the multicast group.
+    hardware: [...BROADCAST, ...source],
     from: new Array(16).fill(0),
     // The solicited-node multicast address.
     to: [0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xff, ...end],
@@ -57,24 +69,28 @@ export function questionFrame(
   });
 }
 
-export interface Claim {
+export interface Heard {
+  /** A machine has the address, or probes for it. */
+  readonly kind: "claim" | "probe";
   readonly address: string;
   readonly hardwareAddress: string;
 }
 
-/** @returns the claim in a frame; null = it contains none */
-export function claimOf(frame: Uint8Array): Claim | null {
+/** @returns null = neither a claim nor a probe */
+export function parseFrame(frame: Uint8Array): Heard | null {
   const protocol = (frame[12] << 8) | frame[13];
   const hardware = (start: number) =>
     Array.from(frame.subarray(start, start + 6), (byte) => byte.toString(16).padStart(2, "0"))
       .join(":");
+  const isZero = (start: number, end: number) => frame.subarray(start, end).every((one) => !one);
   if (protocol === PROTOCOLS.arp && frame.length >= 42) {
-    return { address: textOf(frame.subarray(28, 32)), hardwareAddress: hardware(22) };
+    const [kind, at] = isZero(28, 32) ? ["probe", 38] as const : ["claim", 28] as const;
+    return { kind, address: textOf(frame.subarray(at, at + 4)), hardwareAddress: hardware(22) };
   }
-  const isAdvertisement = protocol === PROTOCOLS.ipv6 && frame.length >= 78 &&
-    frame[20] === ICMPV6 && frame[54] === ADVERTISEMENT;
-  if (!isAdvertisement) return null;
-  return { address: textOf(frame.subarray(62, 78)), hardwareAddress: hardware(6) };
+  if (protocol !== PROTOCOLS.ipv6 || frame.length < 78 || frame[20] !== ICMPV6) return null;
+  const about = { address: textOf(frame.subarray(62, 78)), hardwareAddress: hardware(6) };
+  if (frame[54] === ADVERTISEMENT) return { kind: "claim", ...about };
+  return frame[54] === SOLICITATION && isZero(22, 38) ? { kind: "probe", ...about } : null;
 }
 
 function textOf(bytes: Uint8Array): string {

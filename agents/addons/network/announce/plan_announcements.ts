@@ -1,64 +1,115 @@
 /**
- * Plans one node's actions for the Leases of load balancers' addresses: which Leases to acquire,
- * renew or release, and which addresses to add or remove.
+ * PURE. One node's part in the election of an address's holder. The link decides, so that it works
+ * without the API server: a node takes an address that no machine claims and that no preferred node
+ * probes for (RFC 5227, 2.1.1). While the holder renews the Lease, the others need not probe.
  */
-import { readAddressLease } from "../../../api/address_lease.ts";
-import type { KubeObject } from "../../../api/meta.ts";
-import {
-  type LeaderRecord,
-  type Observed,
-  planElection,
-  resigned,
-} from "../../../runtime/election/plan_leader.ts";
+import { fnv1a } from "../../../api/text/fnv.ts";
+import type { Interface } from "../../../machine/network_interfaces.ts";
+import type { LeaderRecord, Observed } from "../../../runtime/election/plan_leader.ts";
+import type { Heard } from "./neighbour_frames.ts";
 
-import { type Interface, interfaceFor } from "../../../machine/network_interfaces.ts";
-
-/** Without a renewal for this time, another node takes the address. */
+/** Without a renewal for this time, a node that can't probe takes the address. */
 export const LEASE_SECONDS = 5;
+/** Without a renewal for this time, nodes probe for the holder. */
+export const SUSPECT_MILLIS = 2_500;
+/** A node that no longer follows the cluster keeps its addresses this long. */
+export const MAX_AGE_SECONDS = 120;
+/** Probes without a response, after which an address is free. */
+const SILENT_ROUNDS = 4;
+/**
+ * Rounds for which a holder tolerates another one. Even the best yields in the end: the other one
+ * might have no agent that could.
+ */
+const RIVAL_ROUNDS = { outranked: 1, preferred: 3, renewing: 5 } as const;
+/** Time that a holder that has yielded leaves to the others. */
+const REST_MILLIS = 15_000;
+/** A single frame can be lost, or arrive before the old holder's last response. */
+export const ANNOUNCEMENTS = 5;
 
 export interface Placement {
   readonly address: string;
   readonly on: Interface;
 }
 
-export interface SeenLease {
-  readonly lease: KubeObject;
-  readonly observed: Observed;
+export interface Holder {
+  readonly kind: "holder";
+  /** `leaseTransitions` of the Lease; a higher number means that another node has taken it. */
+  readonly transitions: number;
+  readonly rivalRounds: number;
+  /** Rounds that are left in which it announces the address. */
+  readonly announcements: number;
 }
 
-export interface LeaseWrite {
-  readonly lease: KubeObject;
-  readonly record: LeaderRecord;
-  /** Address and interface after this write; null = the node releases the address. */
-  readonly placement: Placement | null;
+export interface Candidate {
+  readonly kind: "candidate";
+  readonly silentRounds: number;
+  /** It sends no probe before this time. */
+  readonly restUntilMillis: number;
 }
 
-export interface NodeView {
+export type Role = Holder | Candidate;
+
+export const WAITING: Candidate = { kind: "candidate", silentRounds: 0, restUntilMillis: 0 };
+
+export function holding(transitions: number): Holder {
+  return { kind: "holder", transitions, rivalRounds: 0, announcements: ANNOUNCEMENTS };
+}
+
+export interface Election {
   readonly identity: string;
-  readonly interfaces: readonly Interface[];
-  /** True if this node forwards external clients to an endpoint of the Service. */
-  readonly serves: (service: string) => boolean;
+  readonly placement: Placement;
+  readonly observed: Observed & { readonly record: LeaderRecord };
   readonly nowMillis: number;
-  /** The same time in the format MicroTime. */
-  readonly now: string;
 }
 
-/** @returns Leases to write; those that other nodes renew are left alone */
-export function planAnnouncements(
-  seen: readonly SeenLease[],
-  { identity, interfaces, serves, nowMillis, now }: NodeView,
-): readonly LeaseWrite[] {
-  return seen.flatMap(({ lease, observed }): readonly LeaseWrite[] => {
-    const wanted = readAddressLease(lease);
-    if (wanted === null || observed.record === null) return [];
-    const on = serves(wanted.service) ? interfaceFor(wanted.address, interfaces) : null;
-    if (on === null) {
-      const isOurs = observed.record.holder === identity;
-      return isOurs ? [{ lease, record: resigned(observed.record, now), placement: null }] : [];
-    }
-    const candidate = { identity, durationSeconds: LEASE_SECONDS };
-    const action = planElection(candidate, observed, { nowMillis, now });
-    if (action.kind === "wait") return [];
-    return [{ lease, record: action.record, placement: { address: wanted.address, on } }];
-  });
+/** @returns the node that renews the Lease; "" = none does */
+export function renewerOf({ nowMillis, observed: { record, sinceMillis } }: Election): string {
+  return nowMillis - sinceMillis < SUSPECT_MILLIS ? record.holder : "";
+}
+
+export function wantsProbe(role: Role, election: Election): boolean {
+  if (role.kind === "holder") return true;
+  const restMillis = role.restUntilMillis - election.nowMillis;
+  // A longer rest means that the clock was set back.
+  if (restMillis > 0 && restMillis <= REST_MILLIS) return false;
+  return ["", election.identity].includes(renewerOf(election));
+}
+
+/** @param heard frames of other machines about the address, since the last round */
+export function planRole(role: Role, election: Election, heard: readonly Heard[]): Role {
+  const { identity, nowMillis, observed: { record }, placement } = election;
+  const claims = heard.filter(({ kind }) => kind === "claim");
+  const isPreferred = ({ hardwareAddress }: Heard) =>
+    rankOf(hardwareAddress, placement) < rankOf(placement.on.hardwareAddress, placement);
+  if (role.kind === "candidate") {
+    if (!wantsProbe(role, election)) return { ...role, silentRounds: 0 };
+    if (claims.length > 0 || heard.some(isPreferred)) return WAITING;
+    const silentRounds = role.silentRounds + 1;
+    return silentRounds < SILENT_ROUNDS ? { ...role, silentRounds } : holding(record.transitions);
+  }
+  const renewer = renewerOf(election);
+  if (!["", identity].includes(renewer) && record.transitions > role.transitions) return WAITING;
+  if (claims.length === 0) {
+    const announcements = role.rivalRounds > 0 ? ANNOUNCEMENTS : role.announcements - 1;
+    return { ...holding(record.transitions), announcements: Math.max(0, announcements) };
+  }
+  const rank = claims.some(isPreferred) ? "outranked" : "preferred";
+  const rivalRounds = role.rivalRounds + 1;
+  return rivalRounds < RIVAL_ROUNDS[renewer === identity ? "renewing" : rank]
+    ? { ...role, rivalRounds, announcements: 0 }
+    : { ...WAITING, restUntilMillis: nowMillis + REST_MILLIS };
+}
+
+/** The order differs by address, which spreads the addresses over the nodes. */
+function rankOf(hardwareAddress: string, { address }: Placement): string {
+  return `${fnv1a(`${address} ${hardwareAddress} ${address}`)} ${hardwareAddress}`;
+}
+
+/** For a node that can't probe: it holds an address only while no other node can take the Lease. */
+export function planRoleByLease(
+  { identity, nowMillis, observed: { record } }: Election,
+  writtenMillis: number,
+): Role {
+  const isSure = record.holder === identity && nowMillis - writtenMillis < SUSPECT_MILLIS;
+  return isSure ? { ...holding(record.transitions), announcements: 0 } : WAITING;
 }

@@ -1,44 +1,48 @@
 /**
- * Announces each load balancer address from the node that holds its Lease. If that node crashes,
- * its kernel removes the address. If the Lease can't be renewed, the address stays until another
- * machine has it, so that clients don't depend on the API server.
+ * Holds and announces the load balancer addresses for which this node is elected. They remain when
+ * the program stops, until its next run adopts them or the kernel ends their lifetime.
  */
-import { ADDRESS_LEASES } from "../../../api/address_lease.ts";
+import { ADDRESS_LEASES, readAddressLease } from "../../../api/address_lease.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { leases } from "../../../api/resources.ts";
 import { ApiError } from "../../../api/status.ts";
 import { formatMicroTime } from "../../../api/time.ts";
 import type { Client } from "../../../client/client.ts";
-import { type Clock, within } from "../../../machine/clock.ts";
+import { type Clock, sleep, within } from "../../../machine/clock.ts";
 import { Informer } from "../../../client/informer.ts";
 import { recordOf, specOf } from "../../../runtime/election/leader_election.ts";
 import {
   NOTHING_SEEN,
   observe,
-  type Observed,
+  planElection,
   resigned,
 } from "../../../runtime/election/plan_leader.ts";
-import type { Interface } from "../../../machine/network_interfaces.ts";
+import { type Interface, interfaceFor } from "../../../machine/network_interfaces.ts";
 import { type Log, logOnce, messageOf } from "../../../machine/log.ts";
 import { SyncLoop } from "../../../runtime/sync_loop.ts";
 import type { AddressHost } from "./host.ts";
+import type { Heard } from "./neighbour_frames.ts";
 import {
+  ANNOUNCEMENTS,
+  type Election,
+  holding,
   LEASE_SECONDS,
-  type LeaseWrite,
+  MAX_AGE_SECONDS,
   type Placement,
-  planAnnouncements,
+  planRole,
+  planRoleByLease,
+  renewerOf,
+  type Role,
+  WAITING,
+  wantsProbe,
 } from "./plan_announcements.ts";
 
-const TURN_MILLIS = 1_000;
-/** Interfaces are read again after this number of rounds. */
-const INTERFACE_TURNS = 15;
-/** Time after the last renewal in which no other node can take the Lease. */
-const SURE_MILLIS = (LEASE_SECONDS - 1) * 1000;
-/**
- * Number of announcements: a single frame can be lost, or arrive before the old holder's last
- * response.
- */
-const ANNOUNCEMENTS = 5;
+/** A round takes a second: the time for responses to its probes, and a pause. */
+const [RESPONSE_MILLIS, PAUSE_MILLIS] = [300, 700];
+/** Rounds between a candidate's checks that a server runs, while the holder renews no Lease. */
+const AGE_ROUNDS = 5;
+/** A node that only waits reads its interfaces again after this number of rounds. */
+const INTERFACE_ROUNDS = 15;
 
 export interface AnnouncerConfig {
   readonly client: Client;
@@ -52,18 +56,18 @@ export interface AnnouncerConfig {
   readonly serves: (service: string) => boolean;
 }
 
-interface Held {
-  readonly placement: Placement;
-  readonly lease: KubeObject;
-  /** `leaseTransitions` of the Lease. */
-  readonly transitions: number;
-  /** Start of the last successful renewal. */
-  sinceMillis: number;
-  announcements: number;
+/** An address that this node could hold. */
+interface Entry {
+  lease: KubeObject;
+  election: Election;
+  role: Role;
+  /** Start of this node's last successful write of the Lease. */
+  writtenMillis: number;
+  /** Rounds in which a server ran and no node renewed the Lease. */
+  age: number;
 }
 
 export interface RunningAnnouncer {
-  /** Releases all addresses, so that other nodes can take them immediately. */
   stop(): Promise<void>;
 }
 
@@ -74,14 +78,16 @@ export function runAnnouncer(config: AnnouncerConfig): RunningAnnouncer {
 class Announcer implements RunningAnnouncer {
   readonly #config: AnnouncerConfig;
   readonly #leases: Informer;
-  readonly #observed = new Map<string, Observed>();
-  readonly #held = new Map<string, Held>();
-  /** Leases with a pending write: an API server that hangs must not block anything else. */
-  readonly #writing = new Map<string, Promise<void>>();
+  /** By address. */
+  #entries = new Map<string, Entry>();
+  /** Leases with a pending request: an API server that hangs must not block anything else. */
+  readonly #pending = new Set<string>();
   readonly #loop: SyncLoop;
   readonly #warn: (reason: string | null) => void;
   #interfaces: readonly Interface[] = [];
-  #turns = 0;
+  /** The addresses that the kernel has; null = not read yet. */
+  #held: readonly Placement[] | null = null;
+  #rounds = 0;
   #isWatching = false;
 
   constructor(config: AnnouncerConfig) {
@@ -93,123 +99,166 @@ class Announcer implements RunningAnnouncer {
       clock,
       sync: () => this.#sync(),
       warn: this.#warn,
-      retryMillis: TURN_MILLIS,
-      checkMillis: TURN_MILLIS,
+      retryMillis: PAUSE_MILLIS,
+      checkMillis: PAUSE_MILLIS,
     });
   }
 
   async stop(): Promise<void> {
     await this.#loop.stop();
-    const held = [...this.#held.values()];
-    this.#held.clear();
-    await this.#config.host.drop(held.map(({ placement }) => placement));
-    const now = formatMicroTime(this.#config.clock.nowMillis());
-    for (const { lease } of held) {
-      const { namespace, name = "" } = lease.metadata;
-      const current = this.#leases.lister.get({ namespace, name }) ?? lease;
-      await this.#write(current, resigned(recordOf(current), now));
-    }
     this.#leases.stop();
+    this.#config.host.close();
   }
 
   async #sync(): Promise<void> {
+    const { hasBalancers, host } = this.#config;
+    // Without the program `ip`, no earlier run has left an address.
+    this.#held ??= await host.read().then(({ held }) => held, () => []);
     if (!this.#isWatching) {
-      if (!this.#config.hasBalancers()) return;
+      if (!hasBalancers() && this.#held.length === 0) return;
       this.#isWatching = true;
       this.#leases.start();
     }
-    const all = this.#leases.lister.list();
-    if (all.length === 0 && this.#held.size === 0) return;
-    const { clock, host, nodeName, serves } = this.#config;
-    if (this.#turns++ % INTERFACE_TURNS === 0) this.#interfaces = await host.interfaces();
+    if (!this.#leases.hasSynced) return;
+    if (this.#leases.lister.list().length === 0 && this.#held.length === 0) return;
+    const isActive = this.#held.length > 0 || this.#toProbe().length > 0 ||
+      this.#interfaces.some(({ hasCarrier }) => hasCarrier === false);
+    if (this.#rounds++ % INTERFACE_ROUNDS === 0 || isActive) {
+      ({ held: this.#held, interfaces: this.#interfaces } = await host.read());
+    }
+    this.#observe(this.#held);
+    const heard = await this.#probe();
+    for (const [address, entry] of this.#entries) {
+      entry.role = heard === null
+        ? planRoleByLease(entry.election, entry.writtenMillis)
+        : planRole(entry.role, entry.election, heard.get(address) ?? []);
+    }
+    await this.#perform(this.#held, heard !== null);
+  }
+
+  #observe(held: readonly Placement[]): void {
+    const { clock, nodeName: identity, serves } = this.#config;
     const nowMillis = clock.nowMillis();
-    const seen = all.map((lease) => {
-      const name = lease.metadata.name ?? "";
-      const observed = observe(
-        this.#observed.get(name) ?? NOTHING_SEEN,
-        recordOf(lease),
-        nowMillis,
-      );
-      this.#observed.set(name, observed);
-      return { lease, observed };
-    });
-    const view = { identity: nodeName, interfaces: this.#interfaces, serves };
-    const writes = planAnnouncements(seen, { ...view, nowMillis, now: formatMicroTime(nowMillis) });
-    for (const one of writes) this.#begin(one, nowMillis);
-    await within(clock, Promise.all(this.#writing.values()), TURN_MILLIS / 2);
-    await this.#settle();
-  }
-
-  #begin(write: LeaseWrite, nowMillis: number): void {
-    const name = write.lease.metadata.name ?? "";
-    if (this.#writing.has(name)) return;
-    const written = this.#perform(write, nowMillis).catch((error) => this.#warn(messageOf(error)));
-    const done = within(this.#config.clock, written, LEASE_SECONDS * 1000)
-      .finally(() => this.#writing.delete(name));
-    this.#writing.set(name, done);
-  }
-
-  async #perform({ lease, record, placement }: LeaseWrite, requestedMillis: number): Promise<void> {
-    const name = lease.metadata.name ?? "";
-    if (placement === null) {
-      await this.#drop(name);
-      await this.#write(lease, record);
-    } else if (await this.#write(lease, record)) {
-      const held = this.#held.get(name);
-      if (held === undefined) {
-        const { transitions } = record;
-        const held = {
-          placement,
-          lease,
-          transitions,
-          sinceMillis: requestedMillis,
-          announcements: 0,
-        };
-        this.#held.set(name, held);
-      } else held.sinceMillis = requestedMillis;
-    }
-  }
-
-  /** Drops addresses whose Leases were not renewed, and extends the others. */
-  async #settle(): Promise<void> {
-    const { clock, host } = this.#config;
-    const unsure: [string, Held][] = [];
-    for (const [name, held] of this.#held) {
-      const lease = this.#leases.lister.get({ namespace: ADDRESS_LEASES, name });
-      const isLost = lease === undefined || recordOf(lease).transitions > held.transitions;
-      if (isLost) await this.#drop(name);
-      else if (clock.nowMillis() - held.sinceMillis > SURE_MILLIS) unsure.push([name, held]);
-    }
-    if (unsure.length > 0) {
-      const placements = unsure.map(([, { placement }]) => placement);
-      const rivals = await host.rivals(placements).catch(() => null);
-      for (const [name, { placement }] of unsure) {
-        if (rivals === null || rivals.has(placement.address)) await this.#drop(name);
+    const before = this.#entries;
+    this.#entries = new Map();
+    const links = this.#interfaces.filter(({ hasCarrier }) => hasCarrier !== false);
+    for (const lease of this.#leases.lister.list()) {
+      const { address = "", service = "" } = readAddressLease(lease) ?? {};
+      const record = recordOf(lease);
+      const on = serves(service) ? interfaceFor(address, links) : null;
+      if (on === null) {
+        if (record.holder !== identity) continue;
+        this.#write(lease, resigned(record, formatMicroTime(nowMillis)));
+        continue;
       }
+      const old = before.get(address);
+      const { sinceMillis } = observe(old?.election.observed ?? NOTHING_SEEN, record, nowMillis);
+      const placement = { address, on };
+      const election = { identity, placement, observed: { record, sinceMillis }, nowMillis };
+      const entry: Entry = old ??
+        { lease, election, role: WAITING, writtenMillis: -Infinity, age: 0 };
+      // An earlier run can have left the address, and it can have expired while this one hung.
+      const isHeld = held.some((one) => isSame(one, placement));
+      if (isHeld !== (entry.role.kind === "holder")) {
+        entry.role = isHeld ? holding(record.transitions) : WAITING;
+      }
+      this.#entries.set(address, Object.assign(entry, { lease, election }));
     }
-    const held = [...this.#held.values()];
-    if (held.length === 0) return;
-    await host.hold(held.map(({ placement }) => placement), LEASE_SECONDS - 1);
-    const fresh = held.filter((one) => one.announcements++ < ANNOUNCEMENTS);
-    if (fresh.length > 0) host.announce(fresh.map(({ placement }) => placement));
-    this.#warn(null);
   }
 
-  async #drop(name: string): Promise<void> {
-    const held = this.#held.get(name);
-    this.#held.delete(name);
-    if (held !== undefined) await this.#config.host.drop([held.placement]);
+  #toProbe(): readonly Placement[] {
+    return [...this.#entries.values()].filter(({ election, role }) => wantsProbe(role, election))
+      .map(({ election }) => election.placement);
   }
 
-  /** @returns whether the write succeeded; another node can be faster */
-  async #write(lease: KubeObject, record: Parameters<typeof specOf>[0]): Promise<boolean> {
-    try {
+  /** @returns other machines' frames by address; null = this process can't probe */
+  async #probe(): Promise<ReadonlyMap<string, readonly Heard[]> | null> {
+    const { clock, host } = this.#config;
+    const canProbe = host.probe(this.#toProbe());
+    await sleep(clock, RESPONSE_MILLIS);
+    if (!canProbe) return null;
+    // A machine with two interfaces on one link responds to itself.
+    const own = new Set(this.#interfaces.map(({ hardwareAddress }) => hardwareAddress));
+    const heard = host.heard().filter(({ address, hardwareAddress, index }) =>
+      !own.has(hardwareAddress) && this.#entries.get(address)?.election.placement.on.index === index
+    );
+    return Map.groupBy(heard, ({ address }) => address);
+  }
+
+  async #perform(before: readonly Placement[], canProbe: boolean): Promise<void> {
+    const { host } = this.#config;
+    const entries = [...this.#entries.values()];
+    const held = entries.filter(({ role }) => role.kind === "holder")
+      .map(({ election }) => election.placement);
+    const lost = before.filter((old) => !held.some((one) => isSame(one, old)));
+    if (lost.length > 0) await host.drop(lost);
+    this.#held = held;
+    if (held.length + lost.length > 0) {
+      await host.hold(held, canProbe ? MAX_AGE_SECONDS : LEASE_SECONDS - 2);
+    }
+    for (const entry of entries) {
+      const { election, role } = entry;
+      if (role.kind === "holder" || !canProbe) this.#renew(entry);
+      else if (role.silentRounds > 0) this.#loop.changed();
+      else this.#ageHolder(entry);
+      if (role.kind === "holder" && role.announcements > 0) host.announce(election.placement);
+    }
+  }
+
+  #renew(entry: Entry): void {
+    const { election: { identity, nowMillis, observed }, lease, role } = entry;
+    entry.age = 0;
+    const action = planElection(
+      { identity, durationSeconds: LEASE_SECONDS },
+      // A holder does not wait for the end of its predecessor's Lease.
+      role.kind === "holder" ? { ...observed, sinceMillis: -Infinity } : observed,
+      { nowMillis, now: formatMicroTime(nowMillis) },
+    );
+    if (action.kind === "wait") return;
+    this.#write(lease, action.record, () => entry.writtenMillis = nowMillis);
+  }
+
+  /**
+   * A holder that reaches no server can't know that the cluster continues without it. This node
+   * can, and makes it yield by claiming the address.
+   */
+  #ageHolder(entry: Entry): void {
+    const { client, host } = this.#config;
+    const { election, lease } = entry;
+    const { namespace, name = "" } = lease.metadata;
+    if (renewerOf(election) !== "") entry.age = 0;
+    else if (entry.age > MAX_AGE_SECONDS) {
+      this.#warn(`a machine has ${election.placement.address} without renewing its Lease`);
+      host.announce(election.placement);
+      if (++entry.age >= MAX_AGE_SECONDS + AGE_ROUNDS + ANNOUNCEMENTS) entry.age = 0;
+    } else if (this.#rounds % AGE_ROUNDS === 0) {
+      this.#request(lease, async () => {
+        await client.get(leases, { namespace, name });
+        entry.age += AGE_ROUNDS;
+      });
+    }
+  }
+
+  #write(lease: KubeObject, record: Parameters<typeof specOf>[0], onDone?: () => void): void {
+    this.#request(lease, async () => {
       await this.#config.client.update(leases, { ...lease, spec: specOf(record) });
-      return true;
-    } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      if (error.reason !== "Conflict" && error.reason !== "NotFound") this.#warn(error.message);
-      return false;
-    }
+      onDone?.();
+      this.#warn(null);
+    });
   }
+
+  #request({ metadata: { name = "" } }: KubeObject, send: () => Promise<void>): void {
+    if (this.#pending.has(name)) return;
+    this.#pending.add(name);
+    const sent = send().catch((error) => {
+      const isLate = error instanceof ApiError && ["Conflict", "NotFound"].includes(error.reason);
+      if (!isLate) this.#warn(messageOf(error));
+    });
+    void within(this.#config.clock, sent, LEASE_SECONDS * 1000)
+      .then(() => this.#pending.delete(name));
+  }
+}
+
+function isSame(one: Placement, other: Placement): boolean {
+  return one.address === other.address && one.on.index === other.on.index;
 }
