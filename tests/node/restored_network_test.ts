@@ -30,7 +30,7 @@ import {
   startAgent,
   withServiceNetwork,
 } from "../system/service_network.ts";
-import { TCP_PORT } from "../system/service_network_agent.ts";
+import { TCP_PORT, UDP_PORT } from "../system/service_network_agent.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
 import { until } from "../until.ts";
 
@@ -186,6 +186,64 @@ systemTest(
           assert.match(logged[0], /^pod network: another program (removed|changed) .*restored it$/);
         });
       }
+    } finally {
+      for (const stop of stops) await stop();
+      for (const agent of agents) await agent.stop();
+      for (const place of ["n1", "n1pod", "n2", "n2pod", "outside", "switch"]) {
+        await run(requireTool("ip"), ["netns", "del", nameOf(place)]);
+      }
+      await Deno.remove(directory, { recursive: true });
+    }
+  },
+);
+
+/** Commands for `n1`, whose pod then can't reach that of `n2`. */
+const DAMAGES = [
+  "ip link set balsa-vxlan down && ip link set balsa-vxlan up",
+  "ip neigh flush dev balsa-vxlan nud permanent",
+  "bridge fdb del $(bridge fdb show dev balsa-vxlan | grep dst | cut -d' ' -f1-3) dev balsa-vxlan",
+  "ip link del balsa-vxlan",
+  "ip address flush dev balsa0",
+  "ip link set balsa0 down",
+];
+
+systemTest(
+  "the tunnel's entries, the bridge's address and conntrack entries are repaired",
+  ["root", "ip", "nft", "conntrack", "cni-plugins"],
+  async () => {
+    const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });
+    const client = new MemoryApi(systemClock).client();
+    const stops: (() => Promise<void>)[] = [];
+    const agents: Agent[] = [];
+    const logged: string[] = [];
+    try {
+      await connect([["n1", ONE.address], ["n2", TWO.address], ["outside", OUTSIDE]]);
+      const log = (_: string, message: string) => void logged.push(message);
+      const clock = new ManualClock();
+      const configure = (name: string) => ({
+        isTunnelled: true,
+        ...name === "n1" && { log, clock },
+      });
+      await startNodes([ONE, TWO], { directory, client, stops, configure });
+      for (const place of ["n1pod", "n2pod", "outside"]) {
+        agents.push(await startAgent(inside(place), place));
+      }
+      const toPod = () => agents[0].ask({ kind: "tcp", host: TWO.pod, port: TCP_PORT });
+      await runChecks(clock, clock);
+      assert.equal(logged.join(), "");
+      for (const damage of DAMAGES) {
+        await mustRun([...inside("n1"), "sh", "-c", damage]);
+        await runChecks(clock, clock);
+        assert.match(logged.splice(0).join(), /another program changed balsa/, damage);
+        await eventually(toPod, [`n2pod ${ONE.pod}`]);
+      }
+      // The firewall's own rule keeps connection tracking active.
+      const chain = "chain input { type filter hook input priority 0; ct state new accept; }";
+      await mustRun([...inside("n1"), "nft", `flush ruleset; table inet filter { ${chain}; }`]);
+      const datagram = { kind: "udp", host: OUTSIDE, port: UDP_PORT } as const;
+      assert.deepEqual(await agents[0].ask({ ...datagram, waitMillis: 200 }), ["silent"]);
+      await runChecks(clock);
+      assert.deepEqual(await agents[0].ask(datagram), [`outside ${ONE.address}`]);
     } finally {
       for (const stop of stops) await stop();
       for (const agent of agents) await agent.stop();

@@ -4,14 +4,15 @@
  */
 import { join } from "node:path";
 import { firstOf, formatAddress, parseBlock } from "../../api/ip.ts";
-import { TUNNEL_PORT } from "../../api/reserved_ports.ts";
 import { type Interface, parseInterfaces } from "../../machine/network_interfaces.ts";
 import { nftRunner, TableWatch } from "../../machine/nft.ts";
-import { type Finished, runProgram } from "../../machine/program.ts";
+import { runProgram } from "../../machine/program.ts";
 import { nullIfMissing } from "../../machine/text_file.ts";
 import { type KernelSettings, kernelSettings } from "./kernel_settings.ts";
+import { forgetUnmasqueraded } from "./stale_flows.ts";
+import { setBridge, setTunnel } from "./links.ts";
 import { BRIDGE, type Family, type Route, type RouteChanges } from "./plan_pod_network.ts";
-import { TUNNEL, type Tunnel, TUNNEL_ID, tunnelCommands, type TunnelPeer } from "./plan_tunnel.ts";
+import { TUNNEL, type Tunnel } from "./plan_tunnel.ts";
 import { WIREGUARD } from "./plan_wireguard.ts";
 
 /** Protocol number of Balsa's routes; no program in /etc/iproute2/rt_protos uses it. */
@@ -25,10 +26,14 @@ export interface NetworkHost extends KernelSettings {
   outsideMtu(): Promise<number | null>;
   /**
    * Sets up this node's end of the tunnel, or removes it.
-   * @param before peers that it had
+   * @returns whether the kernel's state differed
    * Errors: rejects with the message of `ip`, for example if the kernel lacks VXLAN.
    */
-  setTunnel(tunnel: Tunnel | null, before: readonly TunnelPeer[]): Promise<void>;
+  setTunnel(tunnel: Tunnel | null): Promise<boolean>;
+  /** Corrects the bridge's addresses. @returns whether they differed; null = there is no bridge */
+  setBridge(ranges: readonly string[]): Promise<boolean | null>;
+  /** Deletes the conntrack entries of pods' UDP flows that began while the rules were missing. */
+  forgetUnmasqueraded(own: readonly string[], others: readonly string[]): Promise<void>;
   /** Routes that this program made. @param families default: both */
   listRoutes(families?: readonly Family[]): Promise<readonly Route[]>;
   /** @returns a problem for each route that the kernel rejected; the others are applied */
@@ -73,7 +78,9 @@ export function networkHost(configDirectory: string, prefix: readonly string[] =
       const mtus = shown.flatMap(({ stdout }) => mtusOfDefaultRoutes(stdout));
       return mtus.length === 0 ? null : Math.min(...mtus);
     },
-    setTunnel: (tunnel, before) => setTunnel(run, tunnel, before),
+    setTunnel: (tunnel) => setTunnel(run, tunnel),
+    setBridge: (ranges) => setBridge(run, ranges),
+    forgetUnmasqueraded: (own, others) => forgetUnmasqueraded(run, own, others),
     async listRoutes(families = [4, 6]) {
       const routes: Route[] = [];
       for (const family of families) {
@@ -114,50 +121,6 @@ export function networkHost(configDirectory: string, prefix: readonly string[] =
 /** Tables that commands create: `table ip balsa-network {`. */
 function tablesOf(commands: string): readonly string[] {
   return Array.from(commands.matchAll(/^table (\S+ \S+) \{$/gm), ([, name]) => name);
-}
-
-type Run = (words: readonly string[], stdin?: string) => Promise<Finished>;
-
-async function setTunnel(
-  run: Run,
-  tunnel: Tunnel | null,
-  before: readonly TunnelPeer[],
-): Promise<void> {
-  const must = async (words: readonly string[], lines: readonly string[] = []) => {
-    const { success, stderr } = await run(words, lines.map((line) => `${line}\n`).join(""));
-    if (!success) throw new Error(`${words[0]} can't set up the tunnel ${TUNNEL}: ${stderr}`);
-  };
-  const found = await run(["ip", "-details", "-json", "link", "show", "dev", TUNNEL]);
-  const isThere = found.success;
-  const isSame = tunnel !== null && isThere && isEndOf(tunnel, found.stdout);
-  if (isThere && !isSame) await must(["ip", "link", "del", TUNNEL]);
-  if (tunnel === null) return;
-  if (!isSame) {
-    const { address, hardwareAddress } = tunnel;
-    const kind = `vxlan id ${TUNNEL_ID} dstport ${TUNNEL_PORT} local ${address} nolearning`;
-    const words = `link add ${TUNNEL} address ${hardwareAddress} type ${kind}`;
-    await must(["ip", ...words.split(" ")]).catch(({ message }: Error) => {
-      // Ubuntu for the Raspberry Pi has the module in a package of its own.
-      const advice = "load the kernel module vxlan, or start the nodes with --pod-network direct";
-      throw new Error(`${message}; ${advice}`);
-    });
-  }
-  // Pods can send frames to the tunnel's port. `-e`: a kernel without IPv6 lacks the setting.
-  await must(["sysctl", "-qew", `net/ipv6/conf/${TUNNEL}/accept_ra=0`]);
-  const commands = tunnelCommands(tunnel, isSame ? before : []);
-  await must(["ip", "-batch", "-"], commands.ip);
-  await must(["bridge", "-batch", "-"], commands.bridge);
-}
-
-/**
- * Properties that can't be changed after the device was created.
- * @param shown output of `ip -details`
- */
-function isEndOf({ address, hardwareAddress }: Tunnel, shown: string): boolean {
-  const [{ address: hardware, linkinfo = {} }] = JSON.parse(shown);
-  const { id, port, local, local6 } = linkinfo.info_data ?? {};
-  return hardware === hardwareAddress && (local ?? local6) === address && id === TUNNEL_ID &&
-    port === TUNNEL_PORT;
 }
 
 function formatRoute(verb: "del" | "replace", { to, via, device }: Route): string {

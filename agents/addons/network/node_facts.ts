@@ -29,6 +29,12 @@ export function gatewaysOf(ranges: readonly string[]): readonly string[] {
   return ranges.map((range) => range.split("/")[0]);
 }
 
+/** The second address of a range: that of the node's bridge, which no pod gets. */
+export function bridgeAddressOf(range: string): string {
+  const { bits, family } = firstOf(parseBlock(range)!);
+  return formatAddress({ family, bits: bits + 1n });
+}
+
 export function usesTunnel({ metadata: { annotations } }: Node): boolean {
   return annotations?.[TUNNEL_ANNOTATION] === TUNNEL_KIND;
 }

@@ -70,6 +70,7 @@ export interface PodNetworkPlan {
   readonly rules: string;
 }
 
+export const NETWORK_NAME = "balsa";
 export const BRIDGE = "balsa0";
 export const TABLE = "balsa-network";
 const FAMILIES: readonly Family[] = [4, 6];
@@ -215,7 +216,7 @@ function formatCniConfig(ranges: readonly string[], mtu: number): string {
   const config = {
     // From 0.4.0, CRI-O runs CHECK, which fails if udev has changed the MAC address of a veth.
     cniVersion: "0.3.1",
-    name: "balsa",
+    name: NETWORK_NAME,
     plugins: [
       {
         type: "bridge",

@@ -1,5 +1,6 @@
 /** Tests of the plan for the pod network, for a given list of nodes. */
 import assert from "node:assert/strict";
+import { parseInterfaces } from "../../machine/network_interfaces.ts";
 import { parseBlock } from "../../api/ip.ts";
 import type { Node } from "../../api/types.ts";
 import type { Interface } from "../../machine/network_interfaces.ts";
@@ -120,17 +121,32 @@ Deno.test("entries of deleted or moved peers are removed from the tunnel", () =>
     gateways: [`10.42.${number}.0`],
   });
   const tunnel: Tunnel = { ...end(1, "192.0.2.1"), mtu: 1450, peers: [end(2, "198.51.100.2")] };
-  const { ip, bridge } = tunnelCommands(tunnel, [end(2, "198.51.100.2"), end(3, "198.51.100.3")]);
+  const { ip, bridge } = tunnelCommands(tunnel, {
+    addresses: ["10.42.9.0/32"],
+    neighbours: ["10.42.3.0 lladdr 02:00:00:00:00:03"],
+    forwarding: ["02:00:00:00:00:02 dst 198.51.100.2", "02:00:00:00:00:03 dst 198.51.100.3"],
+  });
   assert.deepEqual(ip, [
-    "link set balsa-vxlan mtu 1450 up",
     "address replace 10.42.1.0/32 dev balsa-vxlan",
+    "address del 10.42.9.0/32 dev balsa-vxlan",
     "neigh del 10.42.3.0 lladdr 02:00:00:00:00:03 dev balsa-vxlan nud permanent",
     "neigh replace 10.42.2.0 lladdr 02:00:00:00:00:02 dev balsa-vxlan nud permanent",
   ]);
   assert.deepEqual(bridge, [
-    "fdb del 02:00:00:00:00:03 dev balsa-vxlan dst 198.51.100.3 self permanent",
-    "fdb replace 02:00:00:00:00:02 dev balsa-vxlan dst 198.51.100.2 self permanent",
+    "fdb del 02:00:00:00:00:03 dst 198.51.100.3 dev balsa-vxlan self permanent",
   ]);
+});
+
+Deno.test("pods get the MTU of a VPN's device, whose subnet has no neighbours", () => {
+  const addresses = [{ local: "192.0.2.1", prefixlen: 24 }];
+  const shown = [{ ifname: "tun0", link_type: "none", mtu: 1280, addr_info: addresses }];
+  const { cniConfig, routes } = planPodNetwork(
+    [N1, N2],
+    "n1",
+    parseInterfaces(JSON.stringify(shown)),
+  );
+  assert.equal(JSON.parse(cniConfig!).plugins[0].mtu, 1230);
+  assert.deepEqual(routes.map(({ device }) => device), ["balsa-vxlan"]);
 });
 
 const tunnelled = (one: Node): Node => {

@@ -4,7 +4,7 @@
  */
 import { isSimulated } from "../../api/diagnose.ts";
 import { addressesOf } from "../../api/kinds/core/node_addresses.ts";
-import { parseAddress } from "../../api/ip.ts";
+import { formatAddress, parseAddress } from "../../api/ip.ts";
 import { fnv1a } from "../../api/text/fnv.ts";
 import type { Node } from "../../api/types.ts";
 import { type Interface, interfaceWith } from "../../machine/network_interfaces.ts";
@@ -56,7 +56,7 @@ export function tunnelEnd(
   const address = addressesOf(node).find((one) => parseAddress(one)?.family === family);
   if (address === undefined) return null;
   return {
-    address,
+    address: formatAddress(parseAddress(address)!),
     hardwareAddress: hardwareAddressOf(node),
     gateways: gatewaysOf(ranges),
   };
@@ -94,35 +94,41 @@ export interface TunnelCommands {
   readonly bridge: readonly string[];
 }
 
-/** @param before peers that the tunnel had */
-export function tunnelCommands(
-  { gateways, mtu, peers }: Tunnel,
-  before: readonly TunnelPeer[],
-): TunnelCommands {
-  const keyOf = (peer: TunnelPeer) => JSON.stringify(peer);
-  const kept = new Set(peers.map(keyOf));
-  const gone = before.filter((peer) => !kept.has(keyOf(peer)));
-  const neighbours = ({ gateways, hardwareAddress }: TunnelPeer, verb: string) =>
-    gateways.map((gateway) =>
-      `neigh ${verb} ${gateway} lladdr ${hardwareAddress} dev ${TUNNEL} nud permanent`
-    );
-  const forwarding = ({ address, hardwareAddress }: TunnelPeer, verb: string) =>
-    `fdb ${verb} ${hardwareAddress} dev ${TUNNEL} dst ${address} self permanent`;
+/** The entries that a tunnel has in the kernel, or should have. */
+export interface TunnelEntries {
+  /** `10.42.1.0/32` */
+  readonly addresses: readonly string[];
+  /** `10.42.2.0 lladdr MAC` */
+  readonly neighbours: readonly string[];
+  /** `MAC dst 192.0.2.2` */
+  readonly forwarding: readonly string[];
+}
+
+/** @returns commands that correct the differences */
+export function tunnelCommands({ gateways, peers }: Tunnel, found: TunnelEntries): TunnelCommands {
+  const wanted: TunnelEntries = {
+    addresses: gateways.map((one) => `${one}/${one.includes(":") ? 128 : 32}`),
+    neighbours: peers.flatMap(({ gateways, hardwareAddress }) =>
+      gateways.map((gateway) => `${gateway} lladdr ${hardwareAddress}`)
+    ),
+    forwarding: peers.map(({ address, hardwareAddress }) => `${hardwareAddress} dst ${address}`),
+  };
+  const changes = (verb: "del" | "replace", part: keyof TunnelEntries) => {
+    const [from, without] = verb === "del" ? [found, wanted] : [wanted, found];
+    return [...new Set(from[part]).difference(new Set(without[part]))]
+      .map((entry) => `${verb} ${entry} dev ${TUNNEL}`);
+  };
+  const both = (
+    part: keyof TunnelEntries,
+  ) => [...changes("del", part), ...changes("replace", part)];
   return {
     ip: [
-      `link set ${TUNNEL} mtu ${mtu} up`,
-      ...gateways.map((address) => {
-        const isSix = address.includes(":");
-        return `address replace ${address}/${isSix ? "128" : "32"} dev ${TUNNEL}${
-          isSix ? " nodad" : ""
-        }`;
-      }),
-      ...gone.flatMap((peer) => neighbours(peer, "del")),
-      ...peers.flatMap((peer) => neighbours(peer, "replace")),
+      // New ones first: the kernel removes all routes with the last address.
+      ...changes("replace", "addresses")
+        .map((one) => `address ${one}${one.includes(":") ? " nodad" : ""}`),
+      ...changes("del", "addresses").map((one) => `address ${one}`),
+      ...both("neighbours").map((one) => `neigh ${one} nud permanent`),
     ],
-    bridge: [
-      ...gone.map((peer) => forwarding(peer, "del")),
-      ...peers.map((peer) => forwarding(peer, "replace")),
-    ],
+    bridge: both("forwarding").map((one) => `fdb ${one} self permanent`),
   };
 }

@@ -13,11 +13,14 @@ import { SyncLoop } from "../../runtime/sync_loop.ts";
 import type { NetworkHost } from "./host.ts";
 import { isSameToOthers } from "./node_facts.ts";
 import {
+  BRIDGE,
   planPodNetwork,
   planRouteChanges,
   type PodNetworkPlan,
   type Route,
 } from "./plan_pod_network.ts";
+import { TUNNEL } from "./plan_tunnel.ts";
+import { WIREGUARD, type WireguardPeer } from "./plan_wireguard.ts";
 import type { WireguardHost } from "./wireguard_host.ts";
 
 /**
@@ -51,6 +54,8 @@ export interface PodNetworkConfig {
 export interface RunningPodNetwork {
   /** Resolves when the machine follows all that was seen by now, or another network has it. */
   whenSettled(): Promise<void>;
+  /** Ranges from which new pods get addresses; none = unknown, or another network has them. */
+  readonly ranges: readonly string[];
   /** Routes and rules remain, since pods keep running. */
   stop(): Promise<void>;
 }
@@ -61,12 +66,13 @@ export function runPodNetwork(config: PodNetworkConfig): RunningPodNetwork {
 }
 
 class PodNetwork implements RunningPodNetwork {
+  ranges: readonly string[] = [];
   readonly #config: PodNetworkConfig;
   readonly #nodes: Informer<Node>;
   readonly #loop: SyncLoop;
   /** The applied plan, as text; unchanged parts are not applied again. */
-  #done = { settings: "", rules: "", tunnel: "" };
-  #tunnels: Pick<PodNetworkPlan, "tunnel" | "wireguard"> = { tunnel: null, wireguard: null };
+  #done = { settings: "", rules: "", tunnel: "", bridge: "" };
+  #peers: readonly WireguardPeer[] = [];
   /** Null = the nodes have changed since. */
   #plan: { readonly madeMillis: number; readonly plan: PodNetworkPlan } | null = null;
   #foreign: string | null = null;
@@ -139,6 +145,7 @@ class PodNetwork implements RunningPodNetwork {
     const { client, encryption, host, nodeName } = this.#config;
     const foreign = await host.writeConfig(cniConfig);
     if (foreign !== null) {
+      this.ranges = [];
       if (foreign !== this.#foreign) {
         const [level, note] = encryption === undefined
           ? ["info", ""] as const
@@ -148,13 +155,13 @@ class PodNetwork implements RunningPodNetwork {
       }
       return [];
     }
-    const messages = [...await this.#applySettings(plan), ...await this.#applyRules(plan)];
-    let { lost, problems } = await this.#lead(plan);
-    if (problems.length > 0) {
-      // Another program may have removed the tunnel, and its routes with it.
-      this.#done.tunnel = "";
-      ({ problems } = await this.#lead(plan));
-    }
+    const messages = [
+      ...await this.#applySettings(plan),
+      ...await this.#applyRules(plan),
+      ...await this.#applyBridge(plan),
+    ];
+    this.ranges = plan.ranges;
+    const { changed, lost, problems } = await this.#lead(plan);
     if (annotations !== null && this.#done.tunnel !== "") {
       // Peers start a handshake with a new key immediately, and retry only after 5 s: it has to be
       // active by then.
@@ -166,6 +173,7 @@ class PodNetwork implements RunningPodNetwork {
     return [
       ...messages,
       ...await this.#config.keepFirewalls?.(plan) ?? [],
+      ...changed.map((device) => restored("changed", [device])),
       ...lost.length === 0 ? [] : [restored("removed", lost)],
       ...problem === null ? [] : [`no route to the pods of some nodes: ${problem}`],
     ];
@@ -185,60 +193,73 @@ class PodNetwork implements RunningPodNetwork {
     }
   }
 
-  async #applyRules({ rules }: PodNetworkPlan): Promise<readonly string[]> {
+  async #applyBridge({ ranges }: PodNetworkPlan): Promise<readonly string[]> {
+    const isCheck = ranges.join() === this.#done.bridge;
+    try {
+      const differed = await this.#config.host.setBridge(ranges);
+      this.#done.bridge = differed === null ? "" : ranges.join();
+      return isCheck && differed ? [restored("changed", [BRIDGE])] : [];
+    } catch (error) {
+      return [messageOf(error)];
+    }
+  }
+
+  async #applyRules({ ranges, routes, rules }: PodNetworkPlan): Promise<readonly string[]> {
     const { host } = this.#config;
     const isCheck = rules === this.#done.rules;
-    const lost = isCheck ? await host.lostTables() : [];
+    const isFirst = this.#done.rules === "";
+    const lost = await host.lostTables();
     if (isCheck && lost.length === 0) return [];
     await host.setRules(rules);
     this.#done.rules = rules;
-    return lost.length === 0 ? [] : [restored("removed", lost.map((name) => `table ${name}`))];
+    const messages = lost.length === 0
+      ? []
+      : [restored("removed", lost.map((one) => `table ${one}`))];
+    if (isFirst || lost.length > 0) {
+      await host.forgetUnmasqueraded(ranges, routes.map(({ to }) => to)).catch((error) => {
+        messages.push(`UDP flows that began without its rules stay broken: ${messageOf(error)}`);
+      });
+    }
+    return messages;
   }
 
   /**
    * Sets up tunnels and routes.
-   * @returns their problems, and routes that another program removed
+   * @returns their problems, and the devices and routes that another program changed or removed
    */
   async #lead(
     plan: PodNetworkPlan,
-  ): Promise<{ readonly problems: readonly string[]; readonly lost: readonly string[] }> {
+  ): Promise<Record<"changed" | "lost" | "problems", readonly string[]>> {
     const { host } = this.#config;
     const isCheck = tunnelText(plan) === this.#done.tunnel;
-    const problem = await this.#setTunnels(plan);
-    // Without a tunnel, neighbours are reached all the same.
-    const possible = plan.routes.filter(({ device }) => problem === null || device === null);
+    const problems: string[] = [];
+    const changed = await this.#setTunnels(plan, isCheck).catch((error) => {
+      problems.push(messageOf(error));
+      return [];
+    });
+    this.#done.tunnel = problems.length === 0 ? tunnelText(plan) : "";
     // A plan that is in place already has no routes to remove.
     const families = plan === this.#led
-      ? [...new Set(possible.map(({ family }) => family))]
+      ? [...new Set(plan.routes.map(({ family }) => family))]
       : undefined;
-    const changes = planRouteChanges(possible, await host.listRoutes(families));
-    const lost = changes.add.map(formatWay).filter((way) => isCheck && this.#ways.has(way));
-    const problems = [
-      ...problem === null ? [] : [problem],
-      ...await host.changeRoutes(changes),
-    ];
-    this.#ways = new Set(problems.length === 0 ? possible.map(formatWay) : []);
+    const { add, remove } = planRouteChanges(plan.routes, await host.listRoutes(families));
+    const lost = add.map(formatWay).filter((way) => isCheck && this.#ways.has(way));
+    // After a failure of the tunnel, the routes that it has remain, and neighbours are reached.
+    const possible = add.filter(({ device }) => problems.length === 0 || device === null);
+    problems.push(...await host.changeRoutes({ add: possible, remove }));
+    this.#ways = new Set(problems.length === 0 ? plan.routes.map(formatWay) : []);
     this.#led = problems.length === 0 ? plan : null;
-    return { problems, lost };
+    return { changed: isCheck ? changed : [], lost: problems.length === 0 ? lost : [], problems };
   }
 
-  /** @returns their problems */
-  async #setTunnels(plan: PodNetworkPlan): Promise<string | null> {
-    const { tunnel, wireguard } = plan;
-    const text = tunnelText(plan);
-    if (text === this.#done.tunnel) return null;
+  /** @returns the devices that differed from the plan */
+  async #setTunnels({ tunnel, wireguard }: PodNetworkPlan, isCheck: boolean): Promise<string[]> {
     const { encryption, host } = this.#config;
-    try {
-      await host.setTunnel(tunnel, this.#tunnels.tunnel?.peers ?? []);
-      if (wireguard !== null) {
-        await encryption?.host.set(wireguard, this.#tunnels.wireguard?.peers ?? []);
-      }
-    } catch (error) {
-      return messageOf(error);
-    }
-    this.#tunnels = { tunnel, wireguard };
-    this.#done.tunnel = text;
-    return null;
+    if ((tunnel !== null || !isCheck) && await host.setTunnel(tunnel)) return [TUNNEL];
+    if (wireguard === null || (isCheck && await encryption?.host.has(wireguard))) return [];
+    await encryption?.host.set(wireguard, isCheck ? [] : this.#peers);
+    this.#peers = wireguard.peers;
+    return [WIREGUARD];
   }
 
   /** Logs each message once for as long as it is true. */

@@ -25,7 +25,9 @@ class NotedHost implements NetworkHost {
     this.routes = [...this.routes.filter((route) => !remove.includes(route)), ...add];
     return Promise.resolve([]);
   }
-  setTunnel = () => Promise.resolve();
+  setTunnel = () => Promise.resolve(false);
+  setBridge = () => Promise.resolve(null);
+  forgetUnmasqueraded = () => Promise.resolve();
   rules = 0;
   /** State that another program removed or changed, until it is restored. */
   tables: string[] = [];

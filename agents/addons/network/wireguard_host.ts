@@ -33,6 +33,8 @@ export interface WireguardHost {
    * Errors: rejects with the output of ip or wg.
    */
   set(wireguard: Wireguard, before: readonly WireguardPeer[]): Promise<void>;
+  /** True if the interface is up, with these addresses and peers. */
+  has(wireguard: Wireguard): Promise<boolean>;
   /** True if a key exists, also from an earlier start. */
   hasKey(): Promise<boolean>;
   /** Removes the interface, and the key at last. */
@@ -67,6 +69,15 @@ export function wireguardHost(keyFile: string, run: Run = runProgram): Wireguard
       await must(["ip", "-batch", "-"], `${interfaceCommands(wireguard, existing).join("\n")}\n`);
       const text = formatConfiguration(wireguard, await readKey(keyFile) ?? "", known);
       await must(["wg", "syncconf", WIREGUARD, "/dev/stdin"], text);
+    },
+    async has({ gateways, mtu, peers }) {
+      const { stdout } = await show();
+      const [link] = JSON.parse(stdout || "[]");
+      if (!link?.flags.includes("UP") || link.mtu !== mtu) return false;
+      const { stdout: allowed } = await run(["wg", "show", WIREGUARD, "allowed-ips"]);
+      const found = new Set([...parseAddresses(stdout), ...allowed.split(/\s+/)]);
+      return [...gateways, ...peers.flatMap(({ publicKey, ranges }) => [publicKey, ...ranges])]
+        .every((one) => found.has(one));
     },
     hasKey: async () => await readKey(keyFile) !== null,
     async remove() {

@@ -13,6 +13,7 @@ import { type NodeContext, readKubeconfig } from "../processes/component.ts";
 import { CNI_DIRECTORY } from "./pod_network.ts";
 import type { Part } from "../progress.ts";
 import { reachServer } from "../processes/reach_server.ts";
+import { wrapRuntime } from "./wrap_runtime.ts";
 
 export interface GuardedRuntime {
   readonly runtime: ContainerRuntime;
@@ -124,11 +125,5 @@ function guard(
     }
     return id;
   };
-  return new Proxy(runtime, {
-    get(target, name) {
-      if (name === "runSandbox") return runSandbox;
-      const value = Reflect.get(target, name, target);
-      return typeof value === "function" ? value.bind(target) : value;
-    },
-  });
+  return wrapRuntime(runtime, { runSandbox });
 }

@@ -43,10 +43,12 @@ export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
   },
   {
     name: "pod network",
-    start: ({ network }, node) => {
+    async start({ network }, node) {
       const object = newNode(node.identity, node.facts);
       const context = { ...contextOf(node, "kubelet"), node: object, runtime: node.runtime };
-      return startPodNetwork(network, node.root, context);
+      const { runtime, stop } = await startPodNetwork(network, node.root, context);
+      node.runtime = runtime;
+      return stop;
     },
   },
 ];

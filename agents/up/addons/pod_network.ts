@@ -19,6 +19,8 @@ import { type WireguardHost, wireguardHost } from "../../addons/network/wireguar
 import { withdrawWireguard } from "../../addons/network/withdraw_wireguard.ts";
 import type { Log } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
+import { markStale } from "../../addons/network/stale_sandboxes.ts";
+import { wrapRuntime } from "./wrap_runtime.ts";
 import { cniPluginProblem } from "./cni_plugins.ts";
 
 /** Default CNI configuration directory of CRI-O and containerd. */
@@ -55,14 +57,14 @@ const POLL_MILLIS = 50;
  * Sets up the pod network before the kubelet starts, so that its first report has the condition
  * Ready. The node is registered first, because that assigns its pod addresses.
  * @param root directory of the node's files, with its key
- * @returns a function that stops updates; the network itself stays, like pods
+ * @returns the runtime for the kubelet; `stop` ends updates, and the network stays, like pods
  * Errors: rejects with StartupError if encryption is required but not possible.
  */
 export async function startPodNetwork(
   { podNetwork, cniConfDir = CNI_DIRECTORY, wireguardPort = WIREGUARD_PORT }: PodNetworkSettings,
   root: string,
   context: PodNetworkContext,
-): Promise<() => Promise<void>> {
+): Promise<{ readonly runtime: ContainerRuntime; readonly stop: () => Promise<void> }> {
   const { client, clock, log, node, runtime } = context;
   const host = requiringPlugins(networkHost(cniConfDir), runtime);
   const wireguard = wireguardHost(join(root, "wireguard.key"));
@@ -73,12 +75,12 @@ export async function startPodNetwork(
       log("warn", `failed to remove parts of the encrypted pod network: ${message}`);
     });
   }
-  if (podNetwork === "none") return () => Promise.resolve();
+  if (podNetwork === "none") return { runtime, stop: () => Promise.resolve() };
   const { problem } = await findNft();
   if (isEncrypted) await prepareEncryption(host, wireguard, problem);
   if (problem !== null) {
     log("warn", `failed to set up the pod network: ${problem}`);
-    return () => Promise.resolve();
+    return { runtime, stop: () => Promise.resolve() };
   }
   const { isTunnelled, name } = await registerWithTunnel(context, podNetwork);
   const encryption = isEncrypted ? { host: wireguard, port: wireguardPort } : undefined;
@@ -99,7 +101,9 @@ export async function startPodNetwork(
   }
   const isReady = () => runtime.problems().then((all) => all.length === 0, () => false);
   while (!await isReady() && clock.nowMillis() < deadline) await sleep(clock, POLL_MILLIS);
-  return () => network.stop();
+  const listSandboxes: ContainerRuntime["listSandboxes"] = async (...args) =>
+    markStale(await runtime.listSandboxes(...args), network.ranges);
+  return { runtime: wrapRuntime(runtime, { listSandboxes }), stop: () => network.stop() };
 }
 
 /**

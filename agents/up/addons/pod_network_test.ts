@@ -32,7 +32,7 @@ Deno.test("pods of another network would not be encrypted, so the node does not 
         "move that file away, or leave out the flag",
       ),
     );
-    await (await startPodNetwork({ ...settings, podNetwork: "none" }, directory, context))();
+    await (await startPodNetwork({ ...settings, podNetwork: "none" }, directory, context)).stop();
   } finally {
     await Deno.remove(directory, { recursive: true });
   }

@@ -7,10 +7,8 @@ import { WIREGUARD } from "../../addons/network/plan_wireguard.ts";
 import { TABLE as POLICIES } from "../../addons/network_policy/render_policies.ts";
 import { removeIfEmpty, removeTree } from "../../kubelet/volumes/remove_tree.ts";
 import { runProgram } from "../../machine/program.ts";
+import { ADDRESSES } from "../../addons/network/stale_sandboxes.ts";
 import { removeDnsAddress } from "./dns_address.ts";
-
-/** Directory in which the CNI plugin host-local records addresses, by the network's name. */
-const ADDRESSES = "/var/lib/cni/networks";
 
 /**
  * @param cniConfDir CNI configuration directory of the container runtime.
@@ -24,7 +22,7 @@ export async function removeNetwork(cniConfDir: string): Promise<void> {
   await removeDnsAddress();
   const [problem] = await host.changeRoutes({ remove: await host.listRoutes(), add: [] });
   if (problem !== undefined) throw new Error(problem);
-  await host.setTunnel(null, []);
+  await host.setTunnel(null);
   for (const name of [WIREGUARD, BRIDGE]) {
     const shown = await runProgram(["ip", "link", "show", "dev", name]);
     if (!shown.success) continue;
