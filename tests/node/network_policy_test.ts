@@ -8,6 +8,7 @@ import { networkPolicies } from "../../agents/api/rows/networking.ts";
 import type { NetworkPolicySpec } from "../../agents/api/types.ts";
 import { systemClock } from "../../agents/machine/clock.ts";
 import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
+import { openGuard } from "../../agents/addons/network_policy/guard.ts";
 import { nftRunner } from "../../agents/machine/nft.ts";
 import { MemoryApi } from "../fakes/memory_api.ts";
 import {
@@ -119,6 +120,7 @@ systemTest(
         clock: systemClock,
         nodeName: NODE_NAME,
         nft: nftRunner(onNode),
+        guard: openGuard(onNode.at(-1)),
         log: (level, message, fields) =>
           assert.fail(`${level} ${message} ${JSON.stringify(fields)}`),
       });

@@ -13,6 +13,7 @@ import { conntrackTable } from "../../agents/kube_proxy/conntrack.ts";
 import { openNftables } from "../../agents/kube_proxy/nftables/nft.ts";
 import { runKubeProxy } from "../../agents/kube_proxy/run.ts";
 import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
+import { openGuard } from "../../agents/addons/network_policy/guard.ts";
 import { mustRun } from "../../agents/machine/program.ts";
 import { namespaceFile } from "../../agents/machine/netlink/namespace.ts";
 import { readTables } from "../../agents/machine/netlink/nftables.ts";
@@ -56,7 +57,7 @@ function podOf(name: "a" | "b"): KubeObject {
   return {
     metadata: { name, namespace, uid: name, labels: { app: name } },
     spec: { nodeName: NODE_NAME, containers: [{ name: "c" }] },
-    status: { phase: "Running", podIPs: [{ ip: PODS[name].address }] },
+    status: { phase: "Running", podIPs: [{ ip: PODS[name].address }, { ip: PODS[name].address6 }] },
   } as KubeObject;
 }
 
@@ -80,7 +81,7 @@ async function newWorld() {
 }
 
 systemTest(
-  "Services and NetworkPolicies are in force again after `nft flush ruleset`",
+  "isolated pods stay closed, and all rules return, after `nft flush ruleset`",
   ["root", "ip", "nft", "conntrack"],
   () =>
     withServiceNetwork(async ({ ask, onNode }) => {
@@ -104,6 +105,7 @@ systemTest(
         ...options,
         clock: policyClock,
         nft: nftRunner(onNode),
+        guard: openGuard(onNode.at(-1)),
       });
       const toService = () => ask("client", { kind: "tcp", host: "10.96.0.1", port: 80 });
       const toDenied = () => ask("a", { kind: "tcp", host: PODS.b.address, port: TCP_PORT });
@@ -111,11 +113,14 @@ systemTest(
         // Users' nodes read the tables without `nft`.
         const tables = await readTables(namespaceFile(onNode.at(-1)!));
         assert.deepEqual([...tables.keys()].sort(), [
+          "inet balsa-guard ",
           "inet balsa-policy",
           "ip balsa-proxy",
           "ip6 balsa-proxy",
         ]);
         assert.deepEqual(tables, await nftRunner(onNode).tables!());
+        const overSix = () => ask("a", { kind: "tcp", host: PODS.b.address6, port: TCP_PORT });
+        await eventually(overSix, ["refused"]);
         for (const round of [1, 2]) {
           await eventually(toService, [`a ${NODE_FOR_PODS}`]);
           await eventually(toDenied, ["refused"]);
@@ -124,6 +129,12 @@ systemTest(
           const rules = round === 1 ? "" : saved.replaceAll(PODS.a.address, "10.244.1.99");
           await mustRun([...onNode, "nft", "-f", "-"], `flush ruleset\n${rules}`);
           assert.notDeepEqual(await toService(), [`a ${NODE_FOR_PODS}`]);
+          assert.deepEqual(await toDenied(), [round === 1 ? "silent" : "refused"]);
+          if (round === 1) {
+            assert.deepEqual(await overSix(), ["silent"]);
+          }
+          const allowed = { kind: "tcp", host: PODS.a.address, port: TCP_PORT } as const;
+          assert.deepEqual(await ask("b", allowed), [`a ${PODS.b.address}`]);
           await runChecks(proxyClock, policyClock);
         }
         await eventually(toService, [`a ${NODE_FOR_PODS}`]);

@@ -12,6 +12,12 @@ export const ENDPOINT_ANNOTATION = "balsa.dev/wireguard-endpoint";
  */
 export const TUNNEL_ANNOTATION = "balsa.dev/pod-tunnel";
 export const TUNNEL_KIND = "vxlan";
+/**
+ * Of a node that reserves its bridge's address for its ingress proxy, as the source of connections to
+ * the pods of other nodes with this annotation. Its value is `PROXY_KIND`.
+ */
+export const PROXY_ANNOTATION = "balsa.dev/ingress-source";
+export const PROXY_KIND = "bridge";
 
 const MAX_NAMES = 3;
 
@@ -39,6 +45,10 @@ export function usesTunnel({ metadata: { annotations } }: Node): boolean {
   return annotations?.[TUNNEL_ANNOTATION] === TUNNEL_KIND;
 }
 
+export function hasProxyAddress({ metadata: { annotations } }: Node): boolean {
+  return annotations?.[PROXY_ANNOTATION] === PROXY_KIND;
+}
+
 /** For a message, which must not grow with the cluster. */
 export function listNames(nodes: readonly Node[]): string {
   const names = nodes.map(({ metadata }) => metadata.name);
@@ -52,8 +62,8 @@ export function isSameToOthers(old: Node, node: Node): boolean {
 }
 
 function factsOf({ metadata: { annotations, uid }, spec, status }: Node): string {
-  const own = [KEY_ANNOTATION, ENDPOINT_ANNOTATION, TUNNEL_ANNOTATION].map((one) =>
-    annotations?.[one]
-  );
+  const own = [KEY_ANNOTATION, ENDPOINT_ANNOTATION, TUNNEL_ANNOTATION, PROXY_ANNOTATION].map((
+    one,
+  ) => annotations?.[one]);
   return JSON.stringify([uid, spec?.podCIDRs ?? spec?.podCIDR, status?.addresses, ...own]);
 }

@@ -5,8 +5,19 @@
 import { addressesOf } from "../../api/kinds/core/node_addresses.ts";
 import { formatAddress, parseAddress, parseBlock } from "../../api/ip.ts";
 import type { Node } from "../../api/types.ts";
+import { MARK } from "../../kube_proxy/nftables/base_table.ts";
 import { type Interface, interfaceFor } from "../../machine/network_interfaces.ts";
-import { listNames, rangesOf, TUNNEL_ANNOTATION, TUNNEL_KIND, usesTunnel } from "./node_facts.ts";
+import {
+  bridgeAddressOf,
+  hasProxyAddress,
+  listNames,
+  PROXY_ANNOTATION,
+  PROXY_KIND,
+  rangesOf,
+  TUNNEL_ANNOTATION,
+  TUNNEL_KIND,
+  usesTunnel,
+} from "./node_facts.ts";
 import {
   linkMtu,
   outerFamily,
@@ -35,6 +46,8 @@ export interface PodNetworkOptions {
   readonly encryption?: Encryption | null;
   /** True if packets to neighbours use the tunnel; absent = as in the node's annotation. */
   readonly isTunnelled?: boolean;
+  /** Group of the ingress proxy's sockets; absent = it has no source address of its own. */
+  readonly proxyGroup?: number;
   /** Least MTU of the links with a default route; null = there is none. */
   readonly outsideMtu?: number | null;
 }
@@ -88,20 +101,22 @@ export function planPodNetwork(
   nodes: readonly Node[],
   ownName: string,
   interfaces: readonly Interface[],
-  { encryption = null, isTunnelled, outsideMtu = null }: PodNetworkOptions = {},
+  { encryption = null, isTunnelled, outsideMtu = null, proxyGroup }: PodNetworkOptions = {},
 ): PodNetworkPlan {
   const own = nodes.find(({ metadata }) => metadata.name === ownName);
   const ranges = own === undefined ? [] : rangesOf(own);
-  const rules = formatRules(ranges, nodes.flatMap(rangesOf), encryption !== null);
+  const others = nodes.filter((node) => node !== own);
+  const rules = formatRules(ranges, nodes.flatMap(rangesOf), encryption !== null) +
+    formatProxyRules(ranges, others.filter(hasProxyAddress).flatMap(rangesOf), proxyGroup);
   if (own === undefined || ranges.length === 0) {
     return { ranges, cniConfig: null, routes: [], ...NO_TUNNEL, rules };
   }
-  const others = nodes.filter((node) => node !== own);
   const ways = encryption === null
     ? plainWays(own, others, interfaces)
     : encryptedWays(own, others, interfaces, encryption);
   const annotations = {
     ...ways.annotations,
+    ...proxyGroup === undefined || hasProxyAddress(own) ? {} : { [PROXY_ANNOTATION]: PROXY_KIND },
     ...isTunnelled === undefined ? {} : missingTunnelAnnotation(own, isTunnelled),
   };
   // Machines behind firewalls that drop ICMP never learn of a smaller MTU on the way to a pod.
@@ -266,6 +281,33 @@ function formatRules(
     ];
     const start = withoutTable(family);
     return chains.length === 0 ? start : `${start}table ${ip} ${TABLE} {\n${chains.join("")}}\n`;
+  }).join("");
+}
+
+/**
+ * Gives the bridge's address to the ingress proxy, and to no other process. The chain precedes that
+ * of the service proxy, and so clears its mark.
+ */
+function formatProxyRules(
+  own: readonly string[],
+  others: readonly string[],
+  group?: number,
+): string {
+  return own.map((range) => {
+    const { family } = parseBlock(range)!;
+    const pods = [...new Set(others)].filter((one) => parseBlock(one)!.family === family);
+    if (group === undefined || pods.length === 0) return "";
+    const [ip, address] = [FAMILY_NAMES[family], bridgeAddressOf(range)];
+    const unmark = `meta mark set meta mark and ${~Number(MARK) >>> 0}`;
+    return `table ${ip} ${TABLE} {
+  chain proxy {
+    type nat hook postrouting priority 99;
+    ${ip} daddr != { ${pods.join(", ")} } return
+    meta skgid ${group} fib saddr type local ${unmark} snat to ${address}
+    ${ip} saddr ${address} ${unmark} ${MASQUERADE}
+  }
+}
+`;
   }).join("");
 }
 

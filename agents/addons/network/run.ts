@@ -21,6 +21,7 @@ import {
 } from "./plan_pod_network.ts";
 import { TUNNEL } from "./plan_tunnel.ts";
 import { WIREGUARD, type WireguardPeer } from "./plan_wireguard.ts";
+import { withdrawProxyAddress } from "./withdraw_proxy_address.ts";
 import type { WireguardHost } from "./wireguard_host.ts";
 
 /**
@@ -47,6 +48,7 @@ export interface PodNetworkConfig {
   };
   /** As in `PodNetworkOptions`. */
   readonly isTunnelled?: boolean;
+  readonly proxyGroup?: number;
   /** Lets pod traffic pass the firewalls of other programs; resolves with messages for the log. */
   readonly keepFirewalls?: (plan: PodNetworkPlan) => Promise<readonly string[]>;
 }
@@ -124,7 +126,7 @@ class PodNetwork implements RunningPodNetwork {
   }
 
   async #currentPlan(): Promise<PodNetworkPlan> {
-    const { clock, encryption, host, isTunnelled, nodeName } = this.#config;
+    const { clock, encryption, host, isTunnelled, nodeName, proxyGroup } = this.#config;
     const nowMillis = clock.nowMillis();
     if (this.#plan !== null && nowMillis - this.#plan.madeMillis < PLAN_MILLIS) {
       return this.#plan.plan;
@@ -133,7 +135,7 @@ class PodNetwork implements RunningPodNetwork {
       ? null
       : { port: encryption.port, publicKey: await encryption.host.publicKey() };
     const [interfaces, outsideMtu] = await Promise.all([host.interfaces(), host.outsideMtu()]);
-    const options = { encryption: own, isTunnelled, outsideMtu };
+    const options = { encryption: own, isTunnelled, outsideMtu, proxyGroup };
     const plan = planPodNetwork(this.#nodes.lister.list(), nodeName, interfaces, options);
     this.#plan = { madeMillis: nowMillis, plan };
     return plan;
@@ -147,6 +149,7 @@ class PodNetwork implements RunningPodNetwork {
     if (foreign !== null) {
       this.ranges = [];
       if (foreign !== this.#foreign) {
+        await withdrawProxyAddress(client, nodeName);
         const [level, note] = encryption === undefined
           ? ["info", ""] as const
           : ["warn", ", which isn't encrypted"] as const;

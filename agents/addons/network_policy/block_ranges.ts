@@ -1,5 +1,5 @@
 /** PURE. The `ipBlock`s of a rule as elements of a set, in which nftables allows no overlaps. */
-import { firstOf, formatAddress, parseBlock } from "../../api/ip.ts";
+import { firstOf, formatAddress, parseAddress, parseBlock } from "../../api/ip.ts";
 import type { IPBlock } from "../../api/schema/generated/networking_v1.ts";
 
 /** From the first address to the one after the last. */
@@ -8,14 +8,29 @@ type Range = [start: bigint, end: bigint];
 /** @returns such as `10.0.0.0-10.0.0.7, 10.0.1.1`; "" without an address of the family */
 export function formatRanges(blocks: readonly IPBlock[], family: 4 | 6): string {
   const format = (bits: bigint) => formatAddress({ family, bits });
-  const allowed = blocks.flatMap(({ cidr, except = [] }) =>
-    rangeOf(cidr, family).flatMap((range) =>
-      without(range, merged(except.flatMap((hole) => rangeOf(hole, family))))
-    )
-  );
-  return merged(allowed).map(([start, end]) =>
+  return allowedRanges(blocks, family).map(([start, end]) =>
     end - start === 1n ? format(start) : `${format(start)}-${format(end - 1n)}`
   ).join(", ");
+}
+
+/** @returns a test of addresses against the blocks */
+export function allows(blocks: readonly IPBlock[], family: 4 | 6): (address: string) => boolean {
+  const ranges = allowedRanges(blocks, family);
+  return (text) => {
+    const address = parseAddress(text);
+    return address?.family === family &&
+      ranges.some(([start, end]) => start <= address.bits && address.bits < end);
+  };
+}
+
+function allowedRanges(blocks: readonly IPBlock[], family: 4 | 6): Range[] {
+  return merged(
+    blocks.flatMap(({ cidr, except = [] }) =>
+      rangeOf(cidr, family).flatMap((range) =>
+        without(range, merged(except.flatMap((hole) => rangeOf(hole, family))))
+      )
+    ),
+  );
 }
 
 function rangeOf(cidr: string, family: 4 | 6): Range[] {

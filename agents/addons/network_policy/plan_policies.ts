@@ -13,7 +13,12 @@ import type {
   NetworkPolicyPort,
   Pod,
 } from "../../api/types.ts";
-import { formatRanges } from "./block_ranges.ts";
+import { allows, formatRanges } from "./block_ranges.ts";
+import type { IngressProxy } from "./plan_nodes.ts";
+
+/** Policies select the built-in ingress proxy as if it were this pod. */
+const PROXY = { namespace: "kube-system", labels: { "app.kubernetes.io/name": "balsa-ingress" } };
+const NO_PROXIES: readonly IngressProxy[] = [];
 
 export const DIRECTIONS = ["ingress", "egress"] as const;
 export type Direction = typeof DIRECTIONS[number];
@@ -71,7 +76,9 @@ export interface PolicyInput {
   readonly namespaces: readonly Namespace[];
   readonly pods: readonly Pod[];
   readonly nodeName: string;
-  /** Addresses of pods of this node by uid, known before they are in the status. */
+  /** Of other nodes. */
+  readonly proxies?: readonly IngressProxy[];
+  /** Addresses of this node's sandboxes by the pod's uid, whatever its status says. */
   readonly admitted: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -86,7 +93,7 @@ function placedPods({ admitted, pods }: PolicyInput): readonly PlacedPod[] {
   return pods.flatMap((pod) => {
     const { metadata: { uid = "" }, spec, status } = pod;
     const isOver = status?.phase === "Succeeded" || status?.phase === "Failed";
-    if (spec?.hostNetwork === true || isOver) return [];
+    if (spec?.hostNetwork === true || (isOver && !admitted.has(uid))) return [];
     const reported = (status?.podIPs ?? []).map(({ ip }) => ip ?? "")
       .filter((address) => (owners.get(address) ?? uid) === uid);
     const addresses = (admitted.get(uid) ?? reported).flatMap((text) => {
@@ -103,12 +110,14 @@ export function planPolicies(input: PolicyInput): PolicyPlan {
 
 class Planner {
   readonly #input: PolicyInput;
+  readonly #proxyNamespace: Namespace | undefined;
   readonly #byNamespace = new Map<string, PlacedPod[]>();
   readonly #podSets = new Map<string, readonly string[]>();
   readonly #portSets = new Map<string, readonly (readonly [string, number])[]>();
 
   constructor(input: PolicyInput) {
     this.#input = input;
+    this.#proxyNamespace = input.namespaces.find((one) => one.metadata.name === PROXY.namespace);
     for (const placed of placedPods(input)) {
       const { namespace = "" } = placed.pod.metadata;
       const known = this.#byNamespace.get(namespace);
@@ -144,19 +153,39 @@ class Planner {
 
   #rulesOf({ metadata, spec }: NetworkPolicy, direction: Direction): readonly AllowRule[] {
     const { namespace = "" } = metadata;
+    const { proxies = NO_PROXIES } = this.#input;
     const rules = direction === "ingress"
       ? (spec.ingress ?? []).map(({ from, ports }) => ({ peers: from, ports }))
       : (spec.egress ?? []).map(({ to, ports }) => ({ peers: to, ports }));
     return rules.map(({ peers = [], ports = [] }) => ({
       // A list that is missing or empty leaves the question open.
       peers: peers.length === 0 ? [{ kind: "any" }] : [
-        ...blocksOf(peers),
+        ...blocksOf(peers, direction === "ingress" ? proxies : NO_PROXIES),
+        ...direction === "ingress" ? this.#proxies(peers, namespace) : [],
         ...peers.filter(({ ipBlock }) => ipBlock === undefined).map((one) =>
           this.#pods(one, namespace)
         ),
       ],
       ports: ports.length === 0 ? [{ kind: "any" }] : ports.map((one) => this.#port(one)),
     }));
+  }
+
+  /** Only as clients: as a destination, a proxy's address is its node. */
+  #proxies(peers: readonly NetworkPolicyPeer[], namespace: string): readonly Peer[] {
+    const { proxies = NO_PROXIES } = this.#input;
+    if (proxies.length === 0) return [];
+    const matches = (selector: LabelSelector, labels?: Labels) =>
+      matchesLabels(fromLabelSelector(selector) ?? [], labels);
+    const isSelected = peers.some(({ ipBlock, namespaceSelector, podSelector = {} }) =>
+      ipBlock === undefined && matches(podSelector, PROXY.labels) &&
+      (namespaceSelector === undefined
+        ? namespace === PROXY.namespace
+        : matches(namespaceSelector, this.#proxyNamespace?.metadata.labels))
+    );
+    if (!isSelected) return [];
+    const set = "ingress proxies";
+    if (!this.#podSets.has(set)) this.#podSets.set(set, proxies.map(({ address }) => address));
+    return [{ kind: "pods", set }];
   }
 
   #pods({ namespaceSelector, podSelector }: NetworkPolicyPeer, namespace: string): Peer {
@@ -214,21 +243,27 @@ class Planner {
   }
 }
 
-/** Each new pod causes a plan, but blocks change only with their policy. */
-const knownBlocks = new WeakMap<readonly NetworkPolicyPeer[], readonly Peer[]>();
+/** Each new pod causes a plan, but blocks change only with their policy and the nodes. */
+const knownBlocks = new WeakMap<object, { proxies: object; result: readonly Peer[] }>();
 
-function blocksOf(peers: readonly NetworkPolicyPeer[]): readonly Peer[] {
-  let known = knownBlocks.get(peers);
-  if (known === undefined) {
-    const blocks = peers.flatMap(({ ipBlock }) => ipBlock ?? []);
-    known = ([4, 6] as const).map((
-      family,
-    ) => ({ kind: "blocks", family, ranges: formatRanges(blocks, family) } as const)).filter((
-      { ranges },
-    ) => ranges !== "");
-    knownBlocks.set(peers, known);
-  }
-  return known;
+function blocksOf(
+  peers: readonly NetworkPolicyPeer[],
+  proxies: readonly IngressProxy[],
+): readonly Peer[] {
+  const known = knownBlocks.get(peers);
+  if (known?.proxies === proxies) return known.result;
+  const blocks = peers.flatMap(({ ipBlock }) => ipBlock ?? []);
+  const result = ([4, 6] as const).flatMap((family): readonly Peer[] => {
+    const isAllowed = blocks.length > 0 && proxies.length > 0 ? allows(blocks, family) : null;
+    const admitted = isAllowed === null
+      ? []
+      : proxies.filter((one) => one.nodeAddresses.some(isAllowed))
+        .map(({ address }) => ({ cidr: `${address}/${address.includes(":") ? 128 : 32}` }));
+    const ranges = formatRanges([...blocks, ...admitted], family);
+    return ranges === "" ? [] : [{ kind: "blocks", family, ranges }];
+  });
+  knownBlocks.set(peers, { proxies, result });
+  return result;
 }
 
 function labelsOf({ metadata }: KubeObject): Labels | undefined {

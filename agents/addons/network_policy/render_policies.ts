@@ -8,7 +8,7 @@
  *
  * Neighbour discovery of IPv6 always passes `forward`.
  *
- * A group is the policies that select a pod; other packets are rejected at its end. IPVS receives
+ * A group is the policies that select a pod; other packets are denied at its end. IPVS receives
  * packets for Services and resends them to a pod's address, so they skip the forward hook. They are
  * checked in `output`, where their source distinguishes them from the node's own packets, such as
  * probes.
@@ -20,9 +20,22 @@ import {
   type PolicyPlan,
   type Port,
 } from "./plan_policies.ts";
+import type { AbsentNode, Ranges } from "./plan_nodes.ts";
 import type { NftSet, NftTable } from "./table.ts";
 
 export const TABLE = "inet balsa-policy";
+/** Of forwarded packets that this table has checked, only while they pass the guard's chain. */
+export const CHECKED_MARK = 0x8000;
+export const GUARD_PRIORITY = 6;
+
+export interface Surroundings {
+  /** Of other nodes. */
+  readonly pods: Ranges;
+  /** With the addresses of this node that have a new pod since. */
+  readonly absent: readonly (AbsentNode & { readonly reused: readonly string[] })[];
+}
+
+const ALONE: Surroundings = { pods: { 4: "", 6: "" }, absent: [] };
 
 /** Short, stable names: a key keeps its name for the lifetime of the table. */
 export class KeyNames {
@@ -51,7 +64,7 @@ const FAMILIES: readonly Words[] = [
 /** Target of allowed packets. */
 const ALLOWED: Readonly<Record<Direction, string>> = { egress: "goto ingress", ingress: "accept" };
 /**
- * Denied connections are rejected immediately. The kernel limits ICMP messages to a few per second,
+ * Rejects a connection immediately. The kernel limits ICMP messages to a few per second,
  * so TCP connections are reset; but for a Service's address on one bridge, resets would have the
  * pod's own address. Packets from IPVS have no input interface.
  */
@@ -73,15 +86,21 @@ const KNOWN = [
  */
 const NEIGHBOUR_DISCOVERY = "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept";
 
-export function renderPolicies(plan: PolicyPlan, names: KeyNames): NftTable {
+export function renderPolicies(
+  plan: PolicyPlan,
+  names: KeyNames,
+  others: Surroundings = ALONE,
+): NftTable {
   const sets = new Map<string, NftSet>();
   const evaluate = [
+    ...fenceRules(others),
     ...FAMILIES.map(({ ip, family }) => `${ip} saddr vmap @egress-of-${family}`),
     "goto ingress",
   ];
   const chains = new Map<string, readonly string[]>([
     ["forward", [NEIGHBOUR_DISCOVERY, ...KNOWN, ...evaluate]],
     ["output", [...KNOWN, "fib saddr type local accept", ...evaluate]],
+    ["deny", denyRules(others)],
     ["ingress", [
       ...FAMILIES.map(({ ip, family }) => `${ip} daddr vmap @ingress-of-${family}`),
       "accept",
@@ -96,7 +115,10 @@ export function renderPolicies(plan: PolicyPlan, names: KeyNames): NftTable {
         const policies = [...keys].sort();
         const group = names.of("group", policies.join(" "));
         elements.set(address, `jump ${group}`);
-        chains.set(group, [...policies.map((key) => `jump ${names.of("policy", key)}`), ...REFUSE]);
+        chains.set(group, [
+          ...policies.map((key) => `jump ${names.of("policy", key)}`),
+          "goto deny",
+        ]);
       }
       const definition = `type ${words.address} : verdict;`;
       sets.set(`${direction}-of-${words.family}`, { kind: "map", definition, elements });
@@ -116,11 +138,38 @@ export function renderPolicies(plan: PolicyPlan, names: KeyNames): NftTable {
     });
     chains.set(policy, lines);
   }
-  const hooks = {
-    forward: "type filter hook forward priority filter; policy accept;",
-    output: "type filter hook output priority filter; policy accept;",
-  };
-  return { sets, chains, hooks };
+  if (plan.policies.size > 0) {
+    chains.set("before-guard", [`meta mark set meta mark or ${CHECKED_MARK}`]);
+    chains.set("after-guard", [`meta mark set meta mark and ${~CHECKED_MARK >>> 0}`]);
+  }
+  return { sets, chains, hooks: HOOKS };
+}
+
+const HOOKS = {
+  forward: "type filter hook forward priority filter; policy accept;",
+  output: "type filter hook output priority filter; policy accept;",
+  "before-guard": `type filter hook forward priority ${GUARD_PRIORITY - 1};`,
+  "after-guard": `type filter hook forward priority ${GUARD_PRIORITY + 1};`,
+};
+
+/** A pod of another node runs before its address is known here. After a drop, TCP tries again. */
+function denyRules({ pods }: Surroundings): readonly string[] {
+  const drops = FAMILIES.filter(({ family }) => pods[family] !== "").flatMap(({ family, ip }) =>
+    ["saddr", "daddr"].map((side) => `${ip} ${side} { ${pods[family]} } drop`)
+  );
+  return [...drops, ...REFUSE];
+}
+
+/** An absent node takes a reused address for the earlier pod: as an endpoint, and as a client. */
+function fenceRules({ absent }: Surroundings): readonly string[] {
+  return absent.flatMap(({ pods, reused, sources }) =>
+    FAMILIES.flatMap((words) => {
+      const { family, ip } = words;
+      const own = reused.filter((one) => isOf(one, words)).join(", ");
+      return [[sources[family], own], [own, pods[family]]].filter((pair) => !pair.includes(""))
+        .map(([from, to]) => `${ip} saddr { ${from} } ${ip} daddr { ${to} } drop`);
+    })
+  );
 }
 
 function addSets(

@@ -4,17 +4,21 @@
  */
 import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { namespaces, pods } from "../../api/resources.ts";
+import { namespaces, nodes, pods } from "../../api/resources.ts";
 import { networkPolicies } from "../../api/rows/networking.ts";
-import type { Namespace, NetworkPolicy, Pod } from "../../api/types.ts";
+import type { Namespace, NetworkPolicy, Node, Pod } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 import { type Clock, sleep } from "../../machine/clock.ts";
-import type { Change, Informer } from "../../client/informer.ts";
+import { type Change, Informer } from "../../client/informer.ts";
 import { InformerSet, resourceName } from "../../client/informer_set.ts";
-import type { Log } from "../../machine/log.ts";
+import { type Log, logOnce, messageOf } from "../../machine/log.ts";
 import { type RunNft, TableWatch } from "../../machine/nft.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
 import { PeriodicTasks } from "../../runtime/periodic_tasks.ts";
+import { isSameToOthers } from "../network/node_facts.ts";
+import type { Guard } from "./guard.ts";
+import { LocalPods, type Sandboxes, type SavedPods } from "./local_pods.ts";
+import { type AbsentNode, absentSince, type OtherNodes, planNodes } from "./plan_nodes.ts";
 import { planPolicies } from "./plan_policies.ts";
 import { KeyNames, renderPolicies, TABLE } from "./render_policies.ts";
 import { formatChanges, formatTable, type NftTable } from "./table.ts";
@@ -25,8 +29,12 @@ export interface NetworkPolicyOptions {
   readonly nodeName: string;
   readonly nft: RunNft;
   readonly log: Log;
-  /** Checks that the runtime has a sandbox of a pod. Default: pods end with their objects. */
-  readonly hasSandbox?: (podUid: string) => Promise<boolean>;
+  readonly guard?: Guard;
+  /** Default: pods end with their objects. */
+  readonly sandboxes?: () => Promise<Sandboxes>;
+  /** The last text that an earlier run passed to `save`, parsed. */
+  readonly saved?: SavedPods | null;
+  readonly save?: (text: string) => Promise<void>;
 }
 
 /** A pod that has a sandbox but no container yet. */
@@ -67,10 +75,18 @@ class Enforcer implements RunningNetworkPolicy {
   readonly #namespaces: Informer<Namespace>;
   readonly #policies: Informer<NetworkPolicy>;
   readonly #names = new KeyNames();
-  /** Of pods that were admitted here, by uid: an address may have had another pod before. */
-  readonly #admitted = new Map<string, readonly string[]>();
-  /** Deleted pods of this node by uid: after a forced deletion, they run for their grace period. */
-  readonly #deleted = new Map<string, Pod>();
+  readonly #nodes: Informer<Node>;
+  /** Resolved also by a failure: the account of `balsa kubelet` might lack the permission. */
+  readonly #nodesRead = Promise.withResolvers<void>();
+  /** Null = the nodes have changed since. */
+  #others: OtherNodes | null = null;
+  /** At the last two checks: a node that returns is Ready before its service proxy has synced. */
+  #wereAbsent: readonly (readonly AbsentNode[])[] = [[], []];
+  readonly #local: LocalPods;
+  #savedText: string;
+  /** Apart from the rules, so that a slow or full disk delays no pod. */
+  readonly #saving: SyncLoop;
+  readonly #reportGuard: (reason: string | null) => void;
   /** The kernel's rules; null if unknown. */
   #table: NftTable | null = null;
   readonly #watch: TableWatch;
@@ -106,17 +122,48 @@ class Enforcer implements RunningNetworkPolicy {
     this.#pods = this.#informers.of(pods);
     this.#namespaces = this.#informers.of(namespaces);
     this.#policies = this.#informers.of(networkPolicies);
+    const warning = (text: string) =>
+      logOnce((reason) => log("warn", `network policies: ${text}`, { reason }));
+    const reportNodes = warning("can't follow nodes");
+    const onFailure = ({ message }: Error) => {
+      reportNodes(message);
+      this.#nodesRead.resolve();
+    };
+    this.#nodes = new Informer({ client, clock, resource: nodes, onFailure });
+    this.#reportGuard = warning("a reload of the firewall can suspend them for 5 s");
+    this.#local = new LocalPods(options.saved ?? null);
+    this.#savedText = JSON.stringify(this.#local);
+    this.#saving = new SyncLoop({
+      clock,
+      sync: () => this.#save(),
+      warn: warning("can't save the pods' addresses for a restart"),
+      retryMillis: CHECK_MILLIS,
+    });
   }
 
   async start(): Promise<void> {
     this.#informers.start();
+    this.#nodes.start();
     await this.#informers.whenSynced();
+    await Promise.race([this.#nodes.whenSynced(), this.#nodesRead.promise]);
+    // A failure occurs again in the first check, which reports it.
+    await this.#readSandboxes().catch(() => {});
+    const { clock, sandboxes } = this.#options;
     const changed = () => this.#loop.changed();
     this.#pods.addHandler((changes) => {
-      for (const { object, type } of changes) {
-        if (type === "delete") this.#onDeleted(object);
+      for (const { object: { metadata: { uid = "" } }, type } of changes) {
+        if (type === "delete" && sandboxes === undefined) {
+          this.#local.remove(uid, clock.nowMillis());
+        }
       }
       if (changes.some(matters)) changed();
+    });
+    this.#nodes.addHandler((changes) => {
+      const isSame = ({ object, old }: Change<Node>) =>
+        old && isSameToOthers(old, object) && absentSince(old) === absentSince(object);
+      if (changes.every(isSame)) return;
+      this.#others = null;
+      changed();
     });
     this.#namespaces.addHandler((changes) => {
       if (changes.some(matters)) changed();
@@ -132,24 +179,44 @@ class Enforcer implements RunningNetworkPolicy {
     this.#tasks.repeat(
       "network policies: failed to check whether a deleted pod still runs",
       CHECK_MILLIS,
-      () => this.#forgetStopped(),
+      async () => {
+        const [last, oldest] = this.#wereAbsent;
+        this.#wereAbsent = [this.#otherNodes().absent, last];
+        if (oldest !== last && oldest.length > 0) changed();
+        await this.#readSandboxes();
+      },
     );
   }
 
-  #onDeleted(pod: Pod): void {
-    const { hasSandbox, nodeName } = this.#options;
-    const { uid = "" } = pod.metadata;
-    if (hasSandbox !== undefined && pod.spec?.nodeName === nodeName) this.#deleted.set(uid, pod);
-    else this.#admitted.delete(uid);
-  }
-
-  async #forgetStopped(): Promise<void> {
-    for (const uid of [...this.#deleted.keys()]) {
-      if (await this.#options.hasSandbox?.(uid)) continue;
-      this.#deleted.delete(uid);
-      this.#admitted.delete(uid);
+  async #readSandboxes(): Promise<void> {
+    const { clock, sandboxes } = this.#options;
+    if (sandboxes === undefined) return;
+    const known = this.#local.addresses;
+    const before = new Map(known);
+    const running = await sandboxes();
+    // `admit` has newer facts about the sandboxes that were created during the call.
+    for (const [uid, addresses] of before) {
+      if (running.has(uid) || known.get(uid) !== addresses) continue;
+      this.#local.remove(uid, clock.nowMillis());
       this.#loop.changed();
     }
+    const used = new Set([...known.values()].flat());
+    for (const [uid, addresses] of running) {
+      if (known.get(uid) !== before.get(uid) || addresses.every((one) => used.has(one))) continue;
+      this.#local.add(uid, addresses, clock.nowMillis());
+      this.#loop.changed();
+    }
+  }
+
+  async #save(): Promise<void> {
+    const text = JSON.stringify(this.#local);
+    if (text !== this.#savedText) await this.#options.save?.(text);
+    this.#savedText = text;
+  }
+
+  #otherNodes(): OtherNodes {
+    const isOther = ({ metadata }: Node) => metadata.name !== this.#options.nodeName;
+    return this.#others ??= planNodes(this.#nodes.lister.list().filter(isOther));
   }
 
   /** Errors: after restoring rules that another program removed, rejects with their description. */
@@ -170,21 +237,14 @@ class Enforcer implements RunningNetworkPolicy {
     if (addresses.length === 0) return;
     const { clock } = this.#options;
     const deadline = clock.nowMillis() + ADMIT_MILLIS;
-    // The runtime has taken these addresses from their earlier pods.
-    for (const [other, own] of this.#admitted) {
-      if (this.#deleted.has(other) && own.some((one) => addresses.includes(one))) {
-        this.#deleted.delete(other);
-        this.#admitted.delete(other);
-      }
-    }
-    this.#admitted.set(uid, addresses);
+    this.#local.add(uid, addresses, clock.nowMillis());
     this.#loop.changed();
     const isKnown = () => this.#pods.lister.get({ namespace, name })?.metadata.uid === uid;
     for (;;) {
       await this.#loop.whenSynced();
       if (isKnown() && this.#loop.isSynced) return;
       if (this.#isStopped || clock.nowMillis() >= deadline) {
-        this.#admitted.delete(uid);
+        this.#local.remove(uid, clock.nowMillis());
         const reason = this.#loop.failure ?? "the API server has not reported the pod";
         throw new Error(`the pod's network policies are not in force: ${reason}`);
       }
@@ -200,22 +260,27 @@ class Enforcer implements RunningNetworkPolicy {
     this.#isStopped = true;
     this.#tasks.stop();
     this.#informers.stop();
+    this.#nodes.stop();
     await this.#loop.stop();
+    await this.#saving.stop();
+    await this.#options.guard?.close();
   }
 
   /** Errors: rejects if `nft` failed. Another program can have changed the table: it is replaced. */
   async #sync(): Promise<void> {
-    const listed = this.#pods.lister.list();
-    const next = renderPolicies(
-      planPolicies({
-        policies: this.#policies.lister.list(),
-        namespaces: this.#namespaces.lister.list(),
-        pods: this.#deleted.size === 0 ? listed : [...listed, ...this.#deleted.values()],
-        nodeName: this.#options.nodeName,
-        admitted: this.#admitted,
-      }),
-      this.#names,
-    );
+    const others = this.#otherNodes();
+    const plan = planPolicies({
+      policies: this.#policies.lister.list(),
+      namespaces: this.#namespaces.lister.list(),
+      pods: this.#local.complete(this.#pods.lister.list()),
+      nodeName: this.#options.nodeName,
+      admitted: this.#local.addresses,
+      proxies: others.proxies,
+    });
+    this.#saving.changed();
+    const absent = [...new Set([others.absent, ...this.#wereAbsent].flat())]
+      .map((node) => ({ ...node, reused: this.#local.reusedSince(node.sinceMillis) }));
+    const next = renderPolicies(plan, this.#names, { pods: others.pods, absent });
     const current = this.#table;
     this.#table = null;
     const commands = current === null
@@ -224,6 +289,9 @@ class Enforcer implements RunningNetworkPolicy {
     if (commands !== "") await this.#options.nft(commands);
     if (current === null) await this.#watch.expect([TABLE]);
     this.#table = next;
+    const { egress, ingress } = plan.isolated;
+    await this.#options.guard?.set({ egress: [...egress.keys()], ingress: [...ingress.keys()] })
+      .catch((error) => this.#reportGuard(messageOf(error)));
   }
 }
 

@@ -5,6 +5,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { namespaces, pods } from "../../api/resources.ts";
 import { networkPolicies } from "../../api/rows/networking.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
+import type { SavedPods } from "./local_pods.ts";
 import { runNetworkPolicy } from "./run.ts";
 
 const ADDRESS = "10.42.0.7";
@@ -18,35 +19,51 @@ async function deleteIsolatedPod() {
     metadata: { name: "deny", namespace: "default" },
     spec: { podSelector: { matchLabels: { app: "old" } }, policyTypes: ["Egress"] },
   });
-  const state = { hasSandbox: true, isIsolated: false };
+  const state = { sandboxes: new Map<string, string[]>(), isIsolated: false };
   const nft = (commands: string) => {
+    if (commands.includes("delete table")) state.isIsolated = false;
     for (const line of commands.split("\n").filter((one) => one.includes(ADDRESS))) {
       state.isIsolated = !line.startsWith("delete");
     }
     return Promise.resolve();
   };
-  const hasSandbox = () => Promise.resolve(state.hasSandbox);
-  const options = { client, clock, nodeName: "n1", nft, log: () => {}, hasSandbox };
-  const [enforcer] = await Promise.all([runNetworkPolicy(options), clock.advance(1_000)]);
+  let saved: SavedPods | null = null;
+  const save = (text: string) => Promise.resolve(void (saved = JSON.parse(text)));
+  const sandboxes = () => Promise.resolve(state.sandboxes);
+  const options = { client, clock, nodeName: "n1", nft, log: () => {}, sandboxes, save };
+  const run = () => Promise.all([runNetworkPolicy({ ...options, saved }), clock.advance(1_000)]);
+  let [enforcer] = await run();
+  const restart = async () => {
+    await enforcer.stop();
+    [enforcer] = await run();
+  };
   const start = async (name: string) => {
     const key = { name, namespace: "default" };
     const { metadata: { uid = "" } } = await client.create<KubeObject>(pods, {
       metadata: { ...key, labels: { app: name } },
       spec: { nodeName: "n1", containers: [] },
     });
+    state.sandboxes = new Map([[uid, [ADDRESS]]]);
     await Promise.all([enforcer.admit({ ...key, uid, addresses: [ADDRESS] }), clock.advance(100)]);
   };
   await start("old");
   assert.ok(state.isIsolated);
+  // As the garbage collector of pods does.
+  const old = await client.get(pods, { name: "old", namespace: "default" });
+  await client.update(pods, { ...old, status: { phase: "Failed" } }, { subresource: "status" });
+  await clock.advance(100);
+  assert.ok(state.isIsolated);
   await client.delete(pods, { name: "old", namespace: "default" }, { gracePeriodSeconds: 0 });
   await clock.advance(30_000);
-  return { clock, start, state, [Symbol.asyncDispose]: () => enforcer.stop() };
+  return { clock, restart, start, state, [Symbol.asyncDispose]: () => enforcer.stop() };
 }
 
 Deno.test("a force-deleted pod stays isolated until its sandbox is removed", async () => {
   await using node = await deleteIsolatedPod();
   assert.ok(node.state.isIsolated);
-  node.state.hasSandbox = false;
+  await node.restart();
+  assert.ok(node.state.isIsolated, "also after a restart");
+  node.state.sandboxes.clear();
   await node.clock.advance(5_000);
   assert.ok(!node.state.isIsolated);
 });

@@ -15,7 +15,7 @@ import type { Family, NodeNetwork, Protocol } from "../data_plane.ts";
 const PROTOCOLS: readonly Protocol[] = ["TCP", "UDP", "SCTP"];
 export const TABLE = "balsa-proxy";
 /** The bit of a packet's mark that requests masquerading, as in kube-proxy. */
-const MARK = "0x4000";
+export const MARK = "0x4000";
 
 /** Maps and sets that services fill. */
 export type Container =

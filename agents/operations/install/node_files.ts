@@ -26,6 +26,7 @@ const STATE_FILES = [
   "eviction-hard.json",
   "imported-images.json",
   "pki/kubelet-server-current.pem",
+  "pod-addresses.json",
   "pulled-images.json",
   "wireguard.key",
   "balsa.json",

@@ -1,6 +1,10 @@
 /**
  * Network policies for the pods of this machine, in force before a pod's first container starts.
  */
+import { join } from "node:path";
+import { openGuard } from "../../addons/network_policy/guard.ts";
+import type { SavedPods } from "../../addons/network_policy/local_pods.ts";
+import { readOrSetAside, writeDurably } from "../../kubelet/durable_file.ts";
 import { networkPolicies } from "../../api/rows/networking.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import type { ContainerRuntime } from "../../kubelet/runtime_port.ts";
@@ -15,6 +19,11 @@ import type { Part } from "../progress.ts";
 import { reachServer } from "../processes/reach_server.ts";
 import { wrapRuntime } from "./wrap_runtime.ts";
 
+interface PolicyContext extends NodeContext {
+  /** Directory of the node's files. */
+  readonly root: string;
+}
+
 export interface GuardedRuntime {
   readonly runtime: ContainerRuntime;
   /** Problems for the user; empty = none. */
@@ -25,7 +34,7 @@ export interface GuardedRuntime {
 /** @returns the runtime, whose sandboxes are ready only when their policies are enforced */
 export async function startNetworkPolicy(
   runtime: ContainerRuntime,
-  context: NodeContext,
+  context: PolicyContext,
 ): Promise<GuardedRuntime> {
   const { problem } = await findNft();
   if (problem !== null) {
@@ -34,9 +43,23 @@ export async function startNetworkPolicy(
   }
   const host = networkHost(CNI_DIRECTORY);
   const settings = await filterBridges(host, context);
-  const hasSandbox = async (uid: string) =>
-    (await runtime.listSandboxes(uid)).some(({ podUid }) => podUid === uid);
-  const policies = await runNetworkPolicy({ ...context, nft: nftRunner(), hasSandbox });
+  const file = join(context.root, "pod-addresses.json");
+  const policies = await runNetworkPolicy({
+    ...context,
+    nft: nftRunner(),
+    guard: openGuard(),
+    async sandboxes() {
+      // One whose status is unreadable has no addresses here, and keeps those that are known.
+      const running = (await runtime.listSandboxes(undefined, () => {})).filter((one) => one.ready);
+      return new Map(running.map(({ ips, podUid }) => [podUid, ips]));
+    },
+    saved: await readOrSetAside<SavedPods>(
+      file,
+      (one) => [one?.pods, one?.addresses, one?.released].every(Array.isArray),
+      ({ message }) => context.log("warn", `network policies: ${message}`),
+    ),
+    save: (text) => writeDurably(file, text),
+  });
   const admit: RunningNetworkPolicy["admit"] = async (pod) => {
     await host.forgetNeighbours(pod.addresses).catch(({ message }: Error) => {
       context.log(
@@ -86,7 +109,7 @@ async function filterBridges(
 export async function guardByKubeconfig(
   runtime: ContainerRuntime,
   kubeconfig: string,
-  { parts, print, ...context }: Omit<NodeContext, "client"> & {
+  { parts, print, ...context }: Omit<PolicyContext, "client"> & {
     readonly parts: Part[];
     readonly print: (line: string) => void;
   },

@@ -32,7 +32,7 @@ export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
     name: "network policies",
     isWanted: ({ networkPolicy }) => networkPolicy !== "none",
     async start({ networkPolicy }, node) {
-      const context = contextOf(node, "network-policy");
+      const context = { ...contextOf(node, "network-policy"), root: node.root };
       const guarded = typeof networkPolicy === "string"
         ? await startNetworkPolicy(node.runtime, context)
         : await guardByKubeconfig(node.runtime, networkPolicy.kubeconfig, { ...node, ...context });
@@ -45,7 +45,12 @@ export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
     name: "pod network",
     async start({ network }, node) {
       const object = newNode(node.identity, node.facts);
-      const context = { ...contextOf(node, "kubelet"), node: object, runtime: node.runtime };
+      const context = {
+        ...contextOf(node, "kubelet"),
+        node: object,
+        runtime: node.runtime,
+        hasTrafficService: node.traffic !== undefined,
+      };
       const { runtime, stop } = await startPodNetwork(network, node.root, context);
       node.runtime = runtime;
       return stop;

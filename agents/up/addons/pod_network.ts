@@ -21,6 +21,10 @@ import type { Log } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { markStale } from "../../addons/network/stale_sandboxes.ts";
 import { wrapRuntime } from "./wrap_runtime.ts";
+import { PROXY_GROUP, useProxyGroup } from "../../addons/network/proxy_group.ts";
+import { withdrawProxyAddress } from "../../addons/network/withdraw_proxy_address.ts";
+import { unitProperty } from "../transient_unit.ts";
+import { listUnits } from "./traffic/units.ts";
 import { cniPluginProblem } from "./cni_plugins.ts";
 
 /** Default CNI configuration directory of CRI-O and containerd. */
@@ -33,6 +37,8 @@ export interface PodNetworkContext {
   readonly node: KubeObject;
   readonly runtime: ContainerRuntime;
   readonly log: Log;
+  /** True if the ingress proxy runs in the traffic service, not in this process. */
+  readonly hasTrafficService?: boolean;
 }
 
 /** Settings from flags. */
@@ -75,7 +81,10 @@ export async function startPodNetwork(
       log("warn", `failed to remove parts of the encrypted pod network: ${message}`);
     });
   }
-  if (podNetwork === "none") return { runtime, stop: () => Promise.resolve() };
+  if (podNetwork === "none") {
+    await withdrawProxyAddress(client, node.metadata.name ?? "");
+    return { runtime, stop: () => Promise.resolve() };
+  }
   const { problem } = await findNft();
   if (isEncrypted) await prepareEncryption(host, wireguard, problem);
   if (problem !== null) {
@@ -92,6 +101,7 @@ export async function startPodNetwork(
     host,
     encryption,
     isTunnelled,
+    proxyGroup: await findProxyGroup(context),
     keepFirewalls: firewallKeeper(),
   });
   const deadline = clock.nowMillis() + LONGEST_WAIT_MILLIS;
@@ -104,6 +114,22 @@ export async function startPodNetwork(
   const listSandboxes: ContainerRuntime["listSandboxes"] = async (...args) =>
     markStale(await runtime.listSandboxes(...args), network.ranges);
   return { runtime: wrapRuntime(runtime, { listSandboxes }), stop: () => network.stop() };
+}
+
+async function findProxyGroup({ hasTrafficService, log }: PodNetworkContext): Promise<number> {
+  try {
+    if (!hasTrafficService) useProxyGroup();
+    else {
+      // All units of the service have the same group.
+      const [unit] = await listUnits("active");
+      const group = Number(await unitProperty(unit, "GID"));
+      if (group > 0) return group;
+      throw new Error(`systemd reports no group of ${unit}`);
+    }
+  } catch (reason) {
+    log("warn", "NetworkPolicies can admit this node's ingress proxy only by ipBlock", { reason });
+  }
+  return PROXY_GROUP;
 }
 
 /**

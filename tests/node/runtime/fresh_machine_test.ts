@@ -110,7 +110,7 @@ systemTest("a fresh machine runs pods that are reachable through Services", NEED
 systemTest(
   "a fresh machine that joins with a token runs pods that are reachable through Services",
   NEEDS,
-  async () => {
+  async (t) => {
     await withMachines(async ({ dataDir, runtime, running }) => {
       const directory = join(dataDir, "server");
       running.push(await startBalsa(["server", "--data-dir", directory], inside("client")));
@@ -137,6 +137,15 @@ systemTest(
       await untilResponse("client", kubeconfig, /\(10\.96\.0\.80\): No route to host/);
       await kubectl("delete networkpolicy deny");
       await untilResponse("client", kubeconfig, /hello from a pod/);
+      await t.step("after the node registers again, its pod moves to the new range", async () => {
+        const podAddress = () => kubectl("get pods -o jsonpath={.items[*].status.podIP}");
+        assert.match(await podAddress(), /^10\.42\.0\./);
+        await running.pop()!.stop();
+        await kubectl("delete node worker");
+        running.push(await startBalsa(agent, inside("node")));
+        await untilPasses(async () => assert.match(await podAddress(), /^10\.42\.1\./), 300);
+        await untilResponse("client", kubeconfig, /hello from a pod/);
+      });
       await stopWeb(kubectl);
     });
   },
