@@ -32,7 +32,7 @@ const SOCKETS = `
   import { createSocket } from "node:dgram";
   import { once } from "node:events";
   import { connect } from "node:net";
-  import { asProxy, useProxyGroup } from "${
+  import { asProxy, boundFor, useProxyGroup } from "${
   import.meta.resolve("../../agents/addons/network/proxy_group.ts")
 }";
   const [host, port] = ["${TWO.pod}", ${TCP_PORT}];
@@ -41,7 +41,7 @@ const SOCKETS = `
   const { signal } = new AbortController();
   const first = await asProxy(() => Deno.connect({ hostname: host, port, signal, autoSelectFamily: false }));
   print((await first.readable.getReader().read()).value);
-  print(...await once(asProxy(() => connect({ host, port })), "data"));
+  print(...await once(asProxy(() => connect({ host, port, ...boundFor(host) })), "data"));
   const udp = createSocket("udp4");
   asProxy(() => udp.connect(${UDP_PORT}, host, () => udp.send("x")));
   print(...await once(udp, "message"));

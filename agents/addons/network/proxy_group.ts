@@ -28,3 +28,8 @@ export function asProxy<T>(open: () => T): T {
     process.nextTick(setGroup, own);
   }
 }
+
+/** Options of `node:net` for `asProxy`: a socket that is not bound would be created later. */
+export function boundFor(host: string): { readonly localAddress?: string } {
+  return setGroup === null ? {} : { localAddress: host.includes(":") ? "::" : "0.0.0.0" };
+}
