@@ -119,7 +119,7 @@ systemTest(
         client: api,
         clock: systemClock,
         nodeName: NODE_NAME,
-        nft: nftRunner(onNode),
+        nft: nftRunner(onNode, onNode.at(-1)),
         guard: openGuard(onNode.at(-1)),
         log: (level, message, fields) =>
           assert.fail(`${level} ${message} ${JSON.stringify(fields)}`),

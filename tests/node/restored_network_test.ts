@@ -104,7 +104,7 @@ systemTest(
       const policies = await runNetworkPolicy({
         ...options,
         clock: policyClock,
-        nft: nftRunner(onNode),
+        nft: nftRunner(onNode, onNode.at(-1)),
         guard: openGuard(onNode.at(-1)),
       });
       const toService = () => ask("client", { kind: "tcp", host: "10.96.0.1", port: 80 });
@@ -118,7 +118,6 @@ systemTest(
           "ip balsa-proxy",
           "ip6 balsa-proxy",
         ]);
-        assert.deepEqual(tables, await nftRunner(onNode).tables!());
         const overSix = () => ask("a", { kind: "tcp", host: PODS.b.address6, port: TCP_PORT });
         await eventually(overSix, ["refused"]);
         for (const round of [1, 2]) {
@@ -143,6 +142,9 @@ systemTest(
         await policies.stop();
         await proxy.stop();
       }
+      const left = await readTables(namespaceFile(onNode.at(-1)!));
+      assert.equal(left.size, 3, "the guard ends with its process");
+      assert.deepEqual(left, await nftRunner(onNode).tables!());
       for (const part of ["services may have been", "network policies may not have been"]) {
         const { length } = logged.filter((message) => message.startsWith(part));
         assert(length === 1 || length === 2, logged.join("\n"));

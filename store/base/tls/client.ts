@@ -15,6 +15,7 @@ import { nameProblem, type ServerNames } from "./server_names.ts";
 export interface TlsPlace {
   readonly host: string;
   readonly port: number;
+  readonly localAddress?: string;
   /** An open connection to that place, such as a proxy's tunnel. */
   readonly socket?: Socket | undefined;
 }
@@ -43,7 +44,7 @@ const REJECTED = "CERT_REJECTED";
  * @param onVerified called only if the certificate is accepted
  */
 export function connectTls(
-  { host, port, socket: below }: TlsPlace,
+  { host, localAddress, port, socket: below }: TlsPlace,
   client: TlsClient,
   onVerified?: () => void,
 ): TLSSocket {
@@ -51,7 +52,7 @@ export function connectTls(
   const name = client.serverName || host;
   const socket = connect({
     host,
-    ...(below === undefined ? { port } : { socket: below }),
+    ...(below === undefined ? { localAddress, port } : { socket: below }),
     ...(ca ? { ca: pemBlocks(ca, "certificate") } : {}),
     ...(cert ? { cert, key } : {}),
     ...(isIP(name) === 0 ? { servername: name } : {}),

@@ -11,6 +11,7 @@ import { resolveExternal } from "./external_name.ts";
 import { type BackendOwner, Http1Backend, type OutgoingHead } from "./backend_http1.ts";
 import { sendHttp2 } from "./backend_http2.ts";
 import type { BackendRequest, ResponseSink } from "./exchange.ts";
+import { asProxy, boundFor } from "../../network/proxy_group.ts";
 
 /** Protocol of a backend: HTTP/1.1 or HTTP/2, with or without TLS. */
 export type BackendProtocol = "http" | "https" | "h2c" | "h2";
@@ -193,7 +194,7 @@ export class Backends implements BackendOwner {
       if (protocol === "http" || protocol === "h2c") {
         const signal = giveUp.signal;
         return socketOfConn(
-          await Deno.connect({ hostname, port, signal, autoSelectFamily: false }),
+          await asProxy(() => Deno.connect({ hostname, port, signal, autoSelectFamily: false })),
         );
       }
       return await dialTls(
@@ -237,12 +238,14 @@ function dialTls(
   signal: AbortSignal,
 ): Promise<ByteSocket> {
   return new Promise((resolve, reject) => {
-    const place = { host: hostname, port };
+    const place = { host: hostname, port, ...boundFor(hostname) };
     const protocols = isHttp2 ? ["h2"] : ["http/1.1"];
     const onSecure = () => resolve(socketOfTls(socket));
-    const socket = tls === undefined
-      ? connectTls(place, { insecure: true, serverName: name, protocols }, onSecure)
-      : connectBackendTls({ ...place, protocols }, tls, onSecure);
+    const socket = asProxy(() =>
+      tls === undefined
+        ? connectTls(place, { insecure: true, serverName: name, protocols }, onSecure)
+        : connectBackendTls({ ...place, protocols }, tls, onSecure)
+    );
     socket.once("error", reject);
     signal.addEventListener("abort", () => {
       socket.destroy();

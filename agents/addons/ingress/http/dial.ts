@@ -31,6 +31,7 @@ export function connectBackendTls(
   { protocols, ...place }: {
     readonly host: string;
     readonly port: number;
+    readonly localAddress?: string;
     readonly protocols?: readonly string[];
   },
   { ca, clientPair, hostname, hostnames, uris }: BackendTls,

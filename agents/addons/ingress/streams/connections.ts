@@ -13,6 +13,7 @@ import { connectBackendTls, splitAddress } from "../http/dial.ts";
 import { chooseBackend, type ServicePortRef } from "../routes.ts";
 import { readClientHello } from "./client_hello.ts";
 import type { StreamRoute } from "./stream_routes.ts";
+import { asProxy, boundFor } from "../../network/proxy_group.ts";
 
 export interface StreamParts {
   readonly clock: Clock;
@@ -105,9 +106,12 @@ async function dial({ backends }: StreamRoute, parts: StreamParts): Promise<Sock
       const { name, port } = splitAddress(address);
       const host = balancer.isExternal ? await parts.resolve(name) : name;
       const tls = chosen?.tls;
-      socket = tls === undefined
-        ? connect({ host, port })
-        : connectBackendTls({ host, port }, tls, () => socket?.emit("verified"));
+      const place = { host, port, ...boundFor(host) };
+      socket = asProxy(() =>
+        tls === undefined
+          ? connect(place)
+          : connectBackendTls(place, tls, () => socket?.emit("verified"))
+      );
       socket.on("error", () => {});
       const signal = AbortSignal.timeout(CONNECT_MILLIS);
       await once(socket, tls === undefined ? "connect" : "verified", { signal });

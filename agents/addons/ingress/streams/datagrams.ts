@@ -10,6 +10,7 @@ import { splitAddress } from "../http/dial.ts";
 import { chooseBackend, type ServicePortRef } from "../routes.ts";
 import type { StreamParts } from "./connections.ts";
 import type { StreamRoute } from "./stream_routes.ts";
+import { asProxy } from "../../network/proxy_group.ts";
 
 const IDLE_MILLIS = 60_000;
 /** Each takes a file descriptor; the one that was used longest ago makes room. */
@@ -116,7 +117,7 @@ async function connectTo(
   const { name, port } = splitAddress(address);
   const host = await resolve?.(name) ?? name;
   const socket = createSocket(isIPv6(host) ? "udp6" : "udp4", onReply).on("error", () => {});
-  paceDatagrams(socket).connect(port, host);
+  asProxy(() => paceDatagrams(socket).connect(port, host));
   await once(socket, "connect").catch((error) => {
     socket.close();
     throw error;
