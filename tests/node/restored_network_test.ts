@@ -73,7 +73,7 @@ async function newWorld() {
   for (const name of ["a", "b"] as const) await api.create(pods, podOf(name));
   await api.create(networkPolicies, {
     metadata: { name: "deny", namespace },
-    spec: { podSelector: { matchLabels: { app: "b" } }, policyTypes: ["Ingress"] },
+    spec: { podSelector: { matchLabels: { app: "b" } }, policyTypes: ["Ingress", "Egress"] },
   });
   await api.create(services, serviceOf("web", { clusterIP: "10.96.0.1" }));
   await api.create(endpointSlices, sliceOf("web", { a: "ready" }));
@@ -132,8 +132,8 @@ systemTest(
           if (round === 1) {
             assert.deepEqual(await overSix(), ["silent"]);
           }
-          const allowed = { kind: "tcp", host: PODS.a.address, port: TCP_PORT } as const;
-          assert.deepEqual(await ask("b", allowed), [`a ${PODS.b.address}`]);
+          const toOpen = { kind: "tcp", host: PODS.a.address, port: TCP_PORT } as const;
+          assert.deepEqual(await ask("b", toOpen), [round === 1 ? "silent" : "refused"]);
           await runChecks(proxyClock, policyClock);
         }
         await eventually(toService, [`a ${NODE_FOR_PODS}`]);

@@ -220,6 +220,8 @@ class PodNetwork implements RunningPodNetwork {
       : [restored("removed", lost.map((one) => `table ${one}`))];
     if (isFirst || lost.length > 0) {
       await host.forgetUnmasqueraded(ranges, routes.map(({ to }) => to)).catch((error) => {
+        // `conntrack` is optional, and at most starts no table was missing.
+        if (isFirst) return;
         messages.push(`UDP flows that began without its rules stay broken: ${messageOf(error)}`);
       });
     }

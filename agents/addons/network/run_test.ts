@@ -120,3 +120,19 @@ Deno.test("the route to a node's pods is removed with the last other node", asyn
   assert.deepEqual(host.routes, []);
   await network.stop();
 });
+
+Deno.test("a failed change of the tunnel keeps the routes to the remaining nodes", async () => {
+  const clock = new ManualClock();
+  const client = new MemoryApi(clock).client();
+  const host = new NotedHost();
+  for (const at of [1, 2, 3]) {
+    await client.create(nodes, nodeOf(`n${at}`, `192.0.2.${at}`, `10.42.${at}.0/24`));
+  }
+  const network = runPodNetwork({ client, clock, host, nodeName: "n1", log: () => {} });
+  await clock.advance(100);
+  host.setTunnel = () => Promise.reject(new Error("no such entry"));
+  await client.delete(nodes, { name: "n3" });
+  await clock.advance(100);
+  assert.deepEqual(host.routes.map(({ to }) => to), ["10.42.2.0/24"]);
+  await network.stop();
+});

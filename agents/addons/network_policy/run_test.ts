@@ -19,8 +19,9 @@ async function deleteIsolatedPod() {
     metadata: { name: "deny", namespace: "default" },
     spec: { podSelector: { matchLabels: { app: "old" } }, policyTypes: ["Egress"] },
   });
-  const state = { sandboxes: new Map<string, string[]>(), isIsolated: false };
+  const state = { sandboxes: new Map<string, string[]>(), isIsolated: false, isBroken: false };
   const nft = (commands: string) => {
+    if (state.isBroken) return Promise.reject(new Error("no memory"));
     if (commands.includes("delete table")) state.isIsolated = false;
     for (const line of commands.split("\n").filter((one) => one.includes(ADDRESS))) {
       state.isIsolated = !line.startsWith("delete");
@@ -44,7 +45,10 @@ async function deleteIsolatedPod() {
       spec: { nodeName: "n1", containers: [] },
     });
     state.sandboxes = new Map([[uid, [ADDRESS]]]);
-    await Promise.all([enforcer.admit({ ...key, uid, addresses: [ADDRESS] }), clock.advance(100)]);
+    await Promise.all([
+      enforcer.admit({ ...key, uid, addresses: [ADDRESS] }),
+      clock.advance(10_000),
+    ]);
   };
   await start("old");
   assert.ok(state.isIsolated);
@@ -72,4 +76,10 @@ Deno.test("the next pod with the address of a deleted one does not get its polic
   await using node = await deleteIsolatedPod();
   await node.start("new");
   assert.ok(!node.state.isIsolated);
+});
+
+Deno.test("a pod is not admitted while its rules can't be applied", async () => {
+  await using node = await deleteIsolatedPod();
+  node.state.isBroken = true;
+  await assert.rejects(node.start("new"), /policies are not in force: no memory/);
 });

@@ -88,7 +88,8 @@ export function planRole(role: Role, election: Election, heard: readonly Heard[]
     return silentRounds < SILENT_ROUNDS ? { ...role, silentRounds } : holding(record.transitions);
   }
   const renewer = renewerOf(election);
-  if (!["", identity].includes(renewer) && record.transitions > role.transitions) return WAITING;
+  const hasRival = claims.length > 0 || record.transitions > role.transitions;
+  if (hasRival && !["", identity].includes(renewer)) return WAITING;
   if (claims.length === 0) {
     const announcements = role.rivalRounds > 0 ? ANNOUNCEMENTS : role.announcements - 1;
     return { ...holding(record.transitions), announcements: Math.max(0, announcements) };

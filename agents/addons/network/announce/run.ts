@@ -120,9 +120,11 @@ class Announcer implements RunningAnnouncer {
       this.#leases.start();
     }
     if (!this.#leases.hasSynced) return;
-    if (this.#leases.lister.list().length === 0 && this.#held.length === 0) return;
+    const all = this.#leases.lister.list();
+    if (all.length === 0 && this.#held.length === 0) return;
+    const unplugged = this.#interfaces.filter(({ hasCarrier }) => hasCarrier === false);
     const isActive = this.#held.length > 0 || this.#toProbe().length > 0 ||
-      this.#interfaces.some(({ hasCarrier }) => hasCarrier === false);
+      all.some((lease) => interfaceFor(readAddressLease(lease)?.address ?? "", unplugged));
     if (this.#rounds++ % INTERFACE_ROUNDS === 0 || isActive) {
       ({ held: this.#held, interfaces: this.#interfaces } = await host.read());
     }
@@ -208,10 +210,12 @@ class Announcer implements RunningAnnouncer {
   #renew(entry: Entry): void {
     const { election: { identity, nowMillis, observed }, lease, role } = entry;
     entry.age = 0;
+    // The only holder does not wait for the end of its predecessor's Lease.
+    const isAlone = role.kind === "holder" && role.rivalRounds === 0 &&
+      renewerOf(entry.election) === "";
     const action = planElection(
       { identity, durationSeconds: LEASE_SECONDS },
-      // A holder does not wait for the end of its predecessor's Lease.
-      role.kind === "holder" ? { ...observed, sinceMillis: -Infinity } : observed,
+      isAlone ? { ...observed, sinceMillis: -Infinity } : observed,
       { nowMillis, now: formatMicroTime(nowMillis) },
     );
     if (action.kind === "wait") return;

@@ -144,6 +144,21 @@ Deno.test("an unplugged holder is replaced without a server, and does not take t
   assert.equal((await link.client.get(leases, LEASE)).spec.holderIdentity, name);
 });
 
+Deno.test("a node that was alone on its part of the link does not displace the holder", async () => {
+  await using link = new Link();
+  const first = await link.start();
+  for (const other of link.machines.filter((one) => one !== first)) {
+    link.setServer(other.isJoined = false);
+    await link.watch(8);
+    assert(other.holds);
+    first.hasServer = true;
+    await link.watch(8);
+    link.setServer(other.isJoined = true);
+    await link.clock.advance(3_000);
+    assert.deepEqual(await link.watch(10), [first.name]);
+  }
+});
+
 Deno.test("the address leaves a node that no longer serves it, and ends with its Lease", async () => {
   await using link = new Link();
   const first = await link.start();
