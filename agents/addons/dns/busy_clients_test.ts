@@ -16,6 +16,7 @@ async function start(stack: DisposableStack, count: () => void): Promise<number>
   const { close, port } = await listenDns({ address: HOST, port: 0 }, {
     resolver: resolver as Resolver,
     metrics: metrics as DnsMetrics,
+    isOnLink: false,
   });
   stack.defer(close);
   return port;

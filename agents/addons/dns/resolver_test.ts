@@ -49,7 +49,7 @@ async function loadResolver(canWatchNodes = true) {
   });
   api.beforeCall = ({ resource }) =>
     resource.kind === "Node" && !canWatchNodes
-      ? Promise.reject(forbidden(nodes, "", "no"))
+      ? Promise.reject(forbidden({ group: "", resource: "nodes" }, "", "no"))
       : undefined;
   const logged: string[] = [];
   const { ready, sources, stop } = watchNames({
