@@ -39,7 +39,7 @@ export const command = defineCommand({
       "at": [
         optional(integer(1)),
         "",
-        "explain the cluster as it was at this resourceVersion (default: now)",
+        "explain the cluster as it was at this resourceVersion (default: at the pod's binding, or now)",
       ],
       "scheduler-config": [
         file,

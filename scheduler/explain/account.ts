@@ -3,10 +3,18 @@
  * the same plugins one at a time, without the optimisations of a real decision.
  */
 
-import { decide, filterRows, prepareFilters, prepareScores, Scratch } from "../decide/decide.ts";
+import {
+  decide,
+  filterRow,
+  filterRows,
+  prepareFilters,
+  prepareScores,
+  Scratch,
+} from "../decide/decide.ts";
 import type { DecideInput } from "../decide/decide.ts";
 import { DETAIL_MASK, FEASIBLE, normaliseScores, UNRESOLVABLE } from "../plugins/plugin.ts";
 import type { Cycle } from "../plugins/plugin.ts";
+import { nominatedPodsOf } from "../rows/nominations.ts";
 import { relax, type Relaxation } from "./relax.ts";
 
 /** The result of one filter for one node. */
@@ -43,6 +51,8 @@ export interface NodeAccount {
 export interface Account {
   /** "" when there is none. */
   readonly winner: string;
+  /** True if the winner is the pod's nominated node, and another has a higher total. */
+  readonly isByNomination?: true;
   readonly feasibleCount: number;
   /**
    * The chosen node, feasible nodes by descending total, the others by their rejections; then by
@@ -66,7 +76,9 @@ export function account(input: DecideInput): Account {
   const verdicts = scratch.verdicts.slice(0, rows);
   const cycle: Cycle = { table, pod, spec: pod.template.spec, verdicts };
   const filtering = prepareFilters(profile, cycle);
-  const winner = decision.kind === "placed" ? decision.nodeName : "";
+  const highest = decision.kind === "placed" ? decision.nodeName : "";
+  const fitsNominated = highest !== "" && verdicts[table.rowOf(pod.nominatedNode)] === FEASIBLE;
+  const winner = fitsNominated ? pod.nominatedNode : highest;
   const empty = { winner, feasibleCount: 0, nodes: [], tied: 0, relaxations: [] };
   if (table.nodeCount === 0) return { ...empty, rejection: "there are no nodes" };
   if (filtering.rejection !== "") {
@@ -84,9 +96,10 @@ export function account(input: DecideInput): Account {
     nodes.push({ nodeName, feasible, filters: filters[row], scores: scores[row] ?? [], total });
   }
   nodes.sort((a, b) => byTotal(a, b, winner));
-  const best = nodes[0]?.total ?? null;
+  const best = nodes.find(({ nodeName }) => nodeName === highest)?.total ?? null;
   return {
     winner,
+    ...nodes[0].total !== best && { isByNomination: true },
     feasibleCount: nodes.filter(({ feasible }) => feasible).length,
     nodes,
     tied: best === null ? 0 : nodes.filter(({ total }) => total === best).length,
@@ -96,10 +109,10 @@ export function account(input: DecideInput): Account {
 }
 
 function byTotal(a: NodeAccount, b: NodeAccount, winner: string): number {
-  const difference = (b.total ?? -1) - (a.total ?? -1);
-  if (difference !== 0) return difference;
   if (a.nodeName === winner) return -1;
   if (b.nodeName === winner) return 1;
+  const difference = (b.total ?? -1) - (a.total ?? -1);
+  if (difference !== 0) return difference;
   const objections = objectionsOf(a) - objectionsOf(b);
   if (objections !== 0) return objections;
   return a.nodeName < b.nodeName ? -1 : 1;
@@ -111,7 +124,7 @@ function objectionsOf({ filters }: NodeAccount): number {
 
 /** Runs every filter on every row, as if it were the only one. */
 function filterAccounts(
-  { table, profile }: DecideInput,
+  { table, profile, pod, nominations }: DecideInput,
   filtering: ReturnType<typeof prepareFilters>,
 ): FilterAccount[][] {
   const accounts: FilterAccount[][] = Array.from({ length: table.rows }, () => []);
@@ -130,10 +143,22 @@ function filterAccounts(
     alone.fill(FEASIBLE);
     run.filter(alone, range, mark);
     const plugin = profile.filters[(mark >>> 26) - 1].name;
+    const own = { ...filtering, onlyNodes: null, filters: [{ run, mark }] };
     for (let row = 0; row < table.rows; row++) {
+      const nominated = alone[row] === FEASIBLE && table.alive[row] !== 0
+        ? nominatedPodsOf(nominations.get(table.nodeName(row)) ?? [], pod, table)
+        : [];
+      if (nominated.length > 0) {
+        filterRow({ table, filtering: own, pod, nominations }, alone, { from: row, to: row + 1 });
+      }
+      const names = nominated.map(({ name, template }) => `${template.spec.namespace}/${name}`);
       const verdict = alone[row];
       const reasons = verdict === FEASIBLE ? [] : run.reasons(verdict & DETAIL_MASK);
-      const detail = verdict === FEASIBLE ? "" : run.explain?.(row) ?? "";
+      const detail = verdict === FEASIBLE
+        ? ""
+        : names.length > 0
+        ? `the node is nominated for ${names.join(", ")}`
+        : run.explain?.(row) ?? "";
       const resolvable = (verdict & UNRESOLVABLE) === 0;
       accounts[row].push({ plugin, reasons, detail, resolvable });
     }

@@ -1,36 +1,44 @@
 /** Finds the revision at which a pod got its node, by bisection of the store's history. */
+import type { KubeObject } from "../../api/meta.ts";
 import { pods } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { ExplainTarget, ListingClient } from "./cluster.ts";
+
+export interface Binding {
+  readonly revision: string;
+  /** The pod's nominated node until then; "" = none. */
+  readonly nominatedNode: string;
+}
 
 /**
  * @returns null if the pod has no node, was created with one, or got it before the oldest revision
  * Errors: rejects as `Client.list`.
  */
-export async function bindingRevision(
+export async function findBinding(
   client: ListingClient,
   { namespace, name }: Omit<ExplainTarget, "at">,
-): Promise<string | null> {
+): Promise<Binding | null> {
   const own = { namespace, fieldSelector: `metadata.name=${name}` };
   const { items: [current], metadata } = await client.list(pods, own);
   if (!current?.spec.nodeName) return null;
-  const stateAt = async (revision: number) => {
+  const podAt = async (revision: number) => {
     try {
       const exactly = { resourceVersion: `${revision}`, resourceVersionMatch: "Exact" } as const;
       const { items: [pod] } = await client.list(pods, { ...own, ...exactly });
-      if (pod?.metadata.uid !== current.metadata.uid) return "unknown";
-      return pod.spec.nodeName ? "bound" : "pending";
+      return pod?.metadata.uid === current.metadata.uid ? pod : null;
     } catch (error) {
-      if (error instanceof ApiError && error.code === 410) return "unknown";
+      if (error instanceof ApiError && error.code === 410) return null;
       throw error;
     }
   };
-  let [before, bound, wasPending] = [0, Number(metadata.resourceVersion), false];
+  let [before, bound] = [0, Number(metadata.resourceVersion)];
+  let pending: KubeObject | null = null;
   while (bound - before > 1) {
     const middle = Math.floor((before + bound) / 2);
-    const state = await stateAt(middle);
-    if (state === "bound") bound = middle;
-    else [before, wasPending] = [middle, state === "pending"];
+    const pod = await podAt(middle);
+    if (pod?.spec.nodeName) bound = middle;
+    else [before, pending] = [middle, pod];
   }
-  return wasPending ? `${bound}` : null;
+  return pending &&
+    { revision: `${bound}`, nominatedNode: pending.status?.nominatedNodeName ?? "" };
 }

@@ -1,13 +1,13 @@
 /** Tests of the search for the revision of a pod's binding. */
 import assert from "node:assert/strict";
 import { ApiError } from "../../api/status.ts";
-import { bindingRevision } from "./binding_revision.ts";
+import { findBinding } from "./binding_revision.ts";
 import type { ListingClient } from "./cluster.ts";
 
 const NEWEST = 1_000;
 
 /** An earlier pod of the same name had a node until the creation. */
-function find(oldest: number, created: number, bound: number): Promise<string | null> {
+async function find(oldest: number, created: number, bound: number): Promise<string | null> {
   const list = (_: unknown, { resourceVersion = `${NEWEST}` }) => {
     const revision = Number(resourceVersion);
     if (revision < oldest) {
@@ -17,7 +17,11 @@ function find(oldest: number, created: number, bound: number): Promise<string | 
     const spec = revision < created || revision >= bound ? { nodeName: "a" } : {};
     return Promise.resolve({ items: [{ metadata: { uid }, spec }], metadata: { resourceVersion } });
   };
-  return bindingRevision({ list } as unknown as ListingClient, { namespace: "n", name: "p" });
+  const found = await findBinding({ list } as unknown as ListingClient, {
+    namespace: "n",
+    name: "p",
+  });
+  return found && found.revision;
 }
 
 Deno.test("a binding is found only if the history shows the same pod without a node", async () => {

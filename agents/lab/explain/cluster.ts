@@ -1,7 +1,4 @@
-/**
- * Reads the cluster once for the scheduler, now or at a revision. Nominations of preemptions are
- * omitted.
- */
+/** Reads the cluster once for the scheduler, now or at a revision. */
 import { findCondition } from "../../api/conditions.ts";
 import type { KubeList, KubeObject } from "../../api/meta.ts";
 import {
@@ -173,7 +170,7 @@ export interface ClusterSnapshot {
 }
 
 /**
- * Reads a whole cluster. All lists have the same revision.
+ * Reads a whole cluster. All lists have the same revision. The scheduler gets no pending pods.
  * @param isLeftOut selects a pod to ignore
  * Errors: rejects with ApiError if a list is rejected, for example for a compacted revision.
  */
@@ -194,7 +191,7 @@ export async function readSnapshot(
   const read = reader(client, revision, unread);
   const selector = new DeviceSelector();
   const scheduler = new Scheduler({ matchDevice: selector.matches, ...config });
-  const claims = await readDevices(read, scheduler, selector);
+  const claims = await readDevices(read, scheduler, selector, first.items.find(isLeftOut));
   const volumes = {
     ...await readVolumes(read),
     areClaimsUnread: areClaimsUnread ?? unread?.has("persistentvolumeclaims"),
@@ -235,6 +232,7 @@ export async function readSnapshot(
 
 /**
  * Reads the cluster for explaining one pod.
+ * @param nominatedNode of a bound pod, before its binding
  * Errors: as `readSnapshot`.
  * @returns null if the pod does not exist at that revision.
  */
@@ -242,6 +240,7 @@ export async function readCluster(
   client: ListingClient,
   { namespace, name, at }: ExplainTarget,
   config: SchedulerConfig = {},
+  nominatedNode = "",
 ): Promise<ExplainedCluster | null> {
   const isLeftOut = ({ metadata }: Pod) =>
     metadata.namespace === namespace && metadata.name === name;
@@ -250,9 +249,21 @@ export async function readCluster(
   const { scheduler, read, rowOf, revision, volumes } = snapshot;
   const wanted = snapshot.pods.find(isLeftOut);
   if (wanted === undefined) return null;
-  const pod = { ...rowOf(wanted, true), nominatedNode: "" };
-  const members = snapshot.pods.filter((it) => pod.group !== "" && groupOf(it) === pod.group);
-  const group = await readGroup(read, { name: pod.group, members, rowOf });
+  const pod = { ...rowOf(wanted, true), ...wanted.spec.nodeName && { nominatedNode } };
+  const groups = snapshot.pods.some(({ spec }) => spec.schedulingGroup)
+    ? await read<PodGroup>(podGroups)
+    : [];
+  const policies = new Map(groups.map((it) => [keyOf(it), encodeGroup(it)]));
+  for (const [key, policy] of policies) scheduler.setGroup(key, policy, 0);
+  for (const other of snapshot.pods) {
+    if (!holdsNomination(other) || !scheduler.profiles.has(schedulerOf(other))) continue;
+    const row = rowOf(other, true);
+    scheduler.placer.nominated.set(row, row.nominatedNode);
+  }
+  const members = snapshot.pods.filter((it) => groupOf(it) === pod.group);
+  const group = pod.group === ""
+    ? null
+    : { policy: policies.get(pod.group) ?? null, ...membersOf(members, rowOf) };
   return {
     scheduler,
     pod,
@@ -264,6 +275,12 @@ export async function readCluster(
     unread: [...unread],
     revision,
   };
+}
+
+function holdsNomination(pod: Pod): boolean {
+  const { metadata, spec, status } = pod;
+  if (!status?.nominatedNodeName || spec.nodeName) return false;
+  return metadata.deletionTimestamp === undefined && !isFinished(pod);
 }
 
 function podStateOf(pod: Pod): PodState {
@@ -287,12 +304,14 @@ function groupOf({ metadata, spec }: Pod): string {
 
 /**
  * Fills the ledger of devices.
+ * @param leftOut a pod whose extended resources don't count if it is bound
  * @returns a function that finds claims
  */
 async function readDevices(
   read: Read,
   { devices }: Scheduler,
   selector: DeviceSelector,
+  leftOut?: Pod,
 ): Promise<ClaimLookup> {
   const rules = await read<DeviceTaintRule>(deviceTaintRules);
   for (const slice of await read<ResourceSlice>(resourceSlices)) {
@@ -304,31 +323,26 @@ async function readDevices(
   }
   const claims = new Map<string, ResourceClaim>();
   for (const claim of await read<ResourceClaim>(resourceClaims)) {
+    const row = encodeClaim(claim);
+    if (leftOut?.spec.nodeName && row.extendedFor === leftOut.metadata.uid) continue;
     claims.set(claimKeyOf(claim), claim);
-    devices.setClaim(claimKeyOf(claim), encodeClaim(claim));
+    devices.setClaim(claimKeyOf(claim), row);
   }
   return (namespace, name) => claims.get(`${namespace}/${name}`);
 }
 
-async function readGroup(
-  read: Read,
-  { name, members, rowOf }: {
-    readonly name: string;
-    readonly members: readonly Pod[];
-    readonly rowOf: (pod: Pod, waits: boolean) => PodRow;
-  },
-): Promise<GroupParts | null> {
-  if (name === "") return null;
-  const group = (await read<PodGroup>(podGroups)).find((it) => keyOf(it) === name);
+function membersOf(
+  members: readonly Pod[],
+  rowOf: ClusterSnapshot["rowOf"],
+): Omit<GroupParts, "policy"> {
   const alive = members.filter((pod) => !isFinished(pod));
   return {
-    policy: group === undefined ? null : encodeGroup(group),
     bound: alive.flatMap((pod) => {
       const { nodeName = "" } = pod.spec;
       return nodeName === "" ? [] : [{ row: rowOf(pod, false), nodeName }];
     }),
     waiting: alive.filter((pod) => !pod.spec.nodeName).map((pod) => ({
-      row: { ...rowOf(pod, true), nominatedNode: "" },
+      row: rowOf(pod, true),
       schedulerName: schedulerOf(pod),
     })),
   };

@@ -228,3 +228,55 @@ Deno.test("preemption victims, the nominated node and the last message are liste
   });
   assert.match(await tell({ nodes, pods: [leaving] }, "a"), /The pod is being deleted\./);
 });
+
+Deno.test("a node that is nominated for another pod is not offered, and the preemptor waits for it", async () => {
+  const victim = {
+    ...pod("low", { nodeName: "a" }),
+    metadata: {
+      name: "low",
+      namespace: "default",
+      uid: "low",
+      deletionTimestamp: "2026-01-01T00:00:00Z",
+    },
+    status: {
+      conditions: [{ type: "DisruptionTarget", status: "True", reason: "PreemptionByScheduler" }],
+    },
+  };
+  const containers = [{ name: "c", image: "i", resources: { requests: { cpu: "2" } } }];
+  const urgent = {
+    ...pod("urgent", { priority: 9, containers }),
+    status: { nominatedNodeName: "a" },
+  };
+  const objects = { nodes: [node("a", "2")], pods: [victim, urgent, pod("small")] };
+  const small = await tell(objects, "small");
+  assert.match(small, /0 of 1 nodes are feasible/);
+  assert.match(small, /Insufficient cpu \(the node is nominated for default\/urgent\)/);
+  assert.match(await tell(objects, "urgent"), /It waits for default\/low to terminate on a\./);
+  const freed = { nodes: [node("a", "2"), node("b", "64")], pods: [urgent] };
+  assert.match(await tell(freed, "urgent"), /\na wins: it is nominated for the pod/);
+});
+
+Deno.test("all victims are named: those of a group that is evicted together, and those for a gang", async () => {
+  const nodes = [node("n1", "1"), node("n2", "1")];
+  const running = (spec = {}) =>
+    ["n1", "n2"].map((it) => pod(`on-${it}`, { ...spec, nodeName: it }));
+  const whole = gang(2);
+  whole.spec.disruptionMode = { all: {} };
+  const both = /Preempting default\/on-n[12], default\/on-n[12] would/;
+  const pods = [...running(team), pod("urgent", { priority: 9 })];
+  assert.match(await tell({ nodes, pods, podgroups: [whole] }, "urgent"), both);
+  const members = ["a", "b"].map((name) => pod(name, { ...team, priority: 9 }));
+  assert.match(
+    await tell({ nodes, pods: [...running(), ...members], podgroups: [gang(2)] }, "a"),
+    both,
+  );
+});
+
+Deno.test("no node wins for a pod that a gate or its gang holds back", async () => {
+  const pods = [pod("a", team), pod("b", team), pod("c", { schedulingGates: [{ name: "g" }] })];
+  for (const name of ["a", "c"]) {
+    const text = await tell({ nodes: [node("n1", "1")], pods, podgroups: [gang(2)] }, name);
+    assert.match(text, /1 of 1 nodes are feasible/);
+    assert.doesNotMatch(text, / wins/);
+  }
+});

@@ -88,15 +88,17 @@ Deno.test("for a bound pod, its node is listed, and whether it would be selected
     const text = await on(drawn, name);
     assert.match(
       text,
-      new RegExp(`The pod is on ${name}.\n${name} wins: .* chosen at random among 2 equal nodes`),
+      new RegExp(
+        `The pod is on ${name}. .*\n${name} wins: .* chosen at random among 2 equal nodes`,
+      ),
     );
   }
   const elsewhere = await on([node("large", "8"), node("small", "2")], "small");
   assert.match(
     elsewhere,
-    /The pod is on small\.\nIf it were scheduled now, it would not get that node; --at/,
+    /The pod is on small\. This is the present state, .*\nIf it were scheduled now, it would not get that node/,
   );
-  assert.match(elsewhere, /\nlarge wins: /);
+  assert.doesNotMatch(elsewhere, / wins/);
 });
 
 Deno.test("JSON contains every node, plugin and score", async () => {

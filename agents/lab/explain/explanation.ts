@@ -12,6 +12,8 @@ export interface Explanation {
   readonly schedulerName: string;
   /** The revision of the explained state. */
   readonly revision: string;
+  /** Why it is that revision. */
+  readonly moment: "binding" | "present" | "requested";
   /** Node of the pod, "" if it has none. */
   readonly nodeName: string;
   readonly account: Account;
@@ -42,26 +44,32 @@ export function inFavourOf(account: Account, nodeName: string): Account {
   return { ...account, winner: nodeName, nodes: [own, ...others] };
 }
 
-const MISMATCH =
-  "If it were scheduled now, it would not get that node; --at REVISION explains an earlier state.";
+/** For a bound pod: the explained state, and the sentence for a node that does not win in it. */
+const MOMENTS = {
+  binding: [
+    " This is the state at its binding.",
+    "In this state it would not get that node. The scheduler also counts pods whose bindings are " +
+    "in progress, and can score only a part of a large cluster.",
+  ],
+  present: [
+    " This is the present state, not that of its binding.",
+    "If it were scheduled now, it would not get that node.",
+  ],
+  requested: ["", "If it were scheduled in this state, it would not get that node."],
+} as const;
 
-/**
- * @param mismatch the sentence for a pod that would get another node than its own
- * @returns sentences with the result and its main reasons.
- */
-export function summaryOf(
-  { account, nodeName, context, policy, omissions = [] }: Explanation,
-  mismatch = MISMATCH,
-): string[] {
+/** @returns sentences with the result and its main reasons. */
+export function summaryOf(explanation: Explanation): string[] {
+  const { account, nodeName, context, policy, omissions = [] } = explanation;
   const isPartial = policy?.isIncluded === false || policy?.hasQueue === true;
   return [
     ...omissions.map(({ what, effect }) => `Left out: ${what}; ${effect}.`),
-    ...placeLines(account, nodeName, mismatch).slice(0, isPartial ? 1 : undefined),
+    ...placeLines(explanation).slice(0, isPartial ? 1 : undefined),
     ...policy === undefined ? [] : [policyLine(policy)],
     ...context.heldBy.map((reason) => `Scheduling is blocked: ${reason}.`),
     ...isPartial && account.winner !== ""
       ? [`${account.feasibleCount} of ${account.nodes.length} nodes pass the other filters.`]
-      : verdictLines(account),
+      : verdictLines(account, getsWinner(explanation)),
     ...policy?.hasQueue ? [] : evictionLines(account, context),
     ...(context.group === null ? [] : groupLines(context.group)),
     ...contextLines(context, nodeName !== ""),
@@ -79,26 +87,38 @@ function policyLine({ name, isIncluded, hasQueue, isBuiltIn }: ExplainedPolicy):
     `here; balsa explain --policy ${name} includes them.`;
 }
 
-function placeLines({ winner, nodes }: Account, nodeName: string, mismatch: string): string[] {
+function placeLines({ account: { winner, nodes }, nodeName, moment }: Explanation): string[] {
   if (nodeName === "") return [];
-  const line = `The pod is on ${nodeName}.`;
+  const [state, mismatch] = MOMENTS[moment];
+  const line = `The pod is on ${nodeName}.${state}`;
   if (!nodes.some((node) => node.nodeName === nodeName)) return [line];
   if (winner === nodeName) return [line];
   return [line, mismatch];
 }
 
-function verdictLines(account: Account): string[] {
+/** False if the pod has another node, or if a gate or its group keeps it from the best one. */
+function getsWinner({ account: { winner }, name, nodeName, context }: Explanation): boolean {
+  if (nodeName !== "") return nodeName === winner;
+  if (context.heldBy.length > 0 || context.podState.isTerminating) return false;
+  return context.group?.members.some((it) => it.name === name && it.nodeName === winner) ?? true;
+}
+
+function verdictLines(account: Account, isWon: boolean): string[] {
   const { winner, feasibleCount, nodes, rejection } = account;
   if (rejection !== "") return [`No node is considered: ${rejection}.`];
   if (winner === "") return [`0 of ${nodes.length} nodes are feasible.`];
   const won = nodes.find(({ nodeName }) => nodeName === winner)!;
   return [
-    `${winner} wins: ${reasonToWin(account, won)}.`,
+    ...isWon ? [`${winner} wins: ${reasonToWin(account, won)}.`] : [],
     `${feasibleCount} of ${nodes.length} nodes are feasible.`,
   ];
 }
 
-function reasonToWin({ nodes, feasibleCount, tied }: Account, winner: NodeAccount): string {
+function reasonToWin(
+  { nodes, feasibleCount, tied, isByNomination }: Account,
+  winner: NodeAccount,
+): string {
+  if (isByNomination) return "it is nominated for the pod, so the scores don't count";
   if (feasibleCount === 1) return "it is the only feasible node";
   if (tied > 1) return `total ${winner.total}, chosen at random among ${tied} equal nodes`;
   const second = nodes.find((node) => node.feasible && node !== winner)!;
@@ -112,8 +132,17 @@ function reasonToWin({ nodes, feasibleCount, tied }: Account, winner: NodeAccoun
   })`;
 }
 
-function evictionLines({ winner, nodes }: Account, { eviction }: PodContext): string[] {
-  if (winner !== "" || nodes.length === 0 || eviction === null) return [];
+function evictionLines({ winner, nodes }: Account, { eviction, group }: PodContext): string[] {
+  if (eviction === null || nodes.length === 0) return [];
+  if (group !== null) {
+    return [`Preempting ${eviction.victims.join(", ")} would let its group start.`];
+  }
+  if (winner !== "") return [];
+  if (eviction.terminating?.length) {
+    return [
+      `It waits for ${eviction.terminating.join(", ")} to terminate on ${eviction.nodeName}.`,
+    ];
+  }
   if (eviction.victims.length === 0) return ["Preempting pods of lower priority would not help."];
   return [
     `Preempting ${eviction.victims.join(", ")} would free resources on ${eviction.nodeName}.`,
@@ -124,7 +153,7 @@ function evictionLines({ winner, nodes }: Account, { eviction }: PodContext): st
  * @returns the nodes, without the hint that preemption may help if the simulation found no victims.
  */
 export function nodesOf({ account, context }: Explanation): readonly NodeAccount[] {
-  if (context.eviction === null || context.eviction.victims.length > 0) return account.nodes;
+  if (context.eviction === null || context.eviction.nodeName !== "") return account.nodes;
   return account.nodes.map((node) => ({
     ...node,
     filters: node.filters.map((filter) => ({ ...filter, resolvable: false })),

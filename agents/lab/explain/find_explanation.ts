@@ -6,6 +6,7 @@ import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { parseSchedulerConfig } from "../../kube_scheduler/config.ts";
 import { publishedConfiguration } from "../../kube_scheduler/config/published.ts";
 import type { Omission } from "../fork/reports.ts";
+import { type Binding, findBinding } from "./binding_revision.ts";
 import { type ExplainTarget, type ListingClient, readCluster } from "./cluster.ts";
 import { type Explanation, inFavourOf } from "./explanation.ts";
 import { podContext } from "./pod_context.ts";
@@ -14,13 +15,29 @@ export type FoundExplanation =
   | { readonly kind: "explanation"; readonly explanation: Explanation }
   | { readonly kind: "problem"; readonly message: string };
 
+/** @param prefersBinding explains a bound pod at its binding, if the history has that revision */
 export async function findExplanation(
   client: ListingClient,
   target: ExplainTarget,
-  { config = {}, omissions = [] }: Partial<RunningConfig> = {},
+  config: Partial<RunningConfig> = {},
+  prefersBinding: boolean = target.at === "",
+): Promise<FoundExplanation> {
+  // Not every source has a history. Other errors occur again below.
+  const binding = prefersBinding ? await findBinding(client, target).catch(() => null) : null;
+  const earlier = binding &&
+    await explainState(client, { ...target, at: binding.revision }, config, binding);
+  // The store can have discarded that revision meanwhile.
+  return earlier?.kind === "explanation" ? earlier : await explainState(client, target, config);
+}
+
+async function explainState(
+  client: ListingClient,
+  target: ExplainTarget,
+  { config = {}, omissions = [] }: Partial<RunningConfig>,
+  binding?: Binding,
 ): Promise<FoundExplanation> {
   try {
-    const cluster = await readCluster(client, target, config);
+    const cluster = await readCluster(client, target, config, binding?.nominatedNode);
     if (cluster === null) {
       const { namespace, name, at } = target;
       const then = at === "" ? "" : ` at revision ${at}`;
@@ -37,11 +54,12 @@ export async function findExplanation(
     }
     const { table, nominations } = scheduler;
     const { namespace, name } = target;
-    const explanation = {
+    const explanation: Explanation = {
       namespace,
       name,
       schedulerName,
       revision,
+      moment: binding ? "binding" : target.at === "" ? "present" : "requested",
       nodeName,
       account: inFavourOf(account({ table, profile, pod, nominations, seed: 1 }), nodeName),
       context: podContext(cluster),

@@ -2,7 +2,7 @@
  * Reasons other than nodes why a pod waits: gates, its group, its claims, preemption. Uses a
  * scheduler of its own for trials, and never changes the cluster.
  */
-import type { GroupPolicy, PodRow, Scheduler } from "../../../scheduler/mod.ts";
+import type { Action, GroupPolicy, PodRow, Scheduler } from "../../../scheduler/mod.ts";
 import type { VolumeClaimAccount } from "./pod_volumes.ts";
 
 /** The result for one pod of the group, if the group were scheduled now. */
@@ -53,6 +53,8 @@ export interface EvictionAccount {
   readonly nodeName: string;
   /** "namespace/name" of each victim. */
   readonly victims: readonly string[];
+  /** The pods whose end it awaits on its nominated node; absent = none. */
+  readonly terminating?: readonly string[];
 }
 
 export interface PodContext {
@@ -107,13 +109,25 @@ function gatesOf(scheduler: Scheduler, pod: PodRow, schedulerName: string): stri
 }
 
 /** Schedules the group in a temporary scheduler. */
-function tryGroup(scheduler: Scheduler, name: string, parts: GroupParts): GroupAccount {
-  const { bound, waiting } = parts;
-  const { minCount, topologyKey = "" } = parts.policy ?? { minCount: 0 };
-  if (parts.policy !== null) scheduler.setGroup(name, parts.policy, 0);
+function tryGroup(
+  { scheduler, pod, nodeName }: ContextParts,
+  { bound, waiting }: GroupParts,
+): Action[] {
+  if (nodeName !== "" && bound.some(({ row }) => row.uid === pod.uid)) {
+    scheduler.setAssigned(pod, nodeName, 0);
+  }
   for (const { row, schedulerName } of waiting) scheduler.setPending(row, schedulerName, 0);
+  return scheduler.plan(0, ALL);
+}
+
+function groupAccount(
+  { scheduler, pod: { group: name } }: ContextParts,
+  { policy, bound, waiting }: GroupParts,
+  actions: readonly Action[],
+): GroupAccount {
+  const { minCount, topologyKey = "" } = policy ?? { minCount: 0 };
   const outcomes = new Map<string, { readonly nodeName: string; readonly message: string }>();
-  for (const action of scheduler.plan(0, ALL)) {
+  for (const action of actions) {
     const { uid } = action.entry.pod;
     if (action.kind === "bind") outcomes.set(uid, { nodeName: action.nodeName, message: "" });
     else outcomes.set(uid, { nodeName: "", message: action.message });
@@ -136,8 +150,21 @@ function tryEviction(scheduler: Scheduler, pod: PodRow, schedulerName: string): 
   scheduler.setPending(pod, schedulerName, 0);
   const [action] = scheduler.plan(0, 1);
   if (action?.kind !== "reject") return { nodeName: "", victims: [] };
-  const victims = action.victims.map(({ name, template }) => `${template.spec.namespace}/${name}`);
-  return { nodeName: action.nominatedNode ?? "", victims };
+  const { table } = scheduler;
+  const row = table.rowOf(action.nominatedNode ?? pod.nominatedNode);
+  if (action.victims.length > 0 || row < 0) return evictionOf([action]);
+  const terminating = table.podsAt(row).filter((it) => it.terminating).map(nameOf);
+  return { nodeName: table.nodeName(row), victims: [], terminating };
+}
+
+function evictionOf(actions: readonly Action[]): EvictionAccount {
+  const rejected = actions.filter((it) => it.kind === "reject").filter((it) => it.victims.length);
+  const victims = new Set(rejected.flatMap(({ victims }) => victims.map(nameOf)));
+  return { nodeName: rejected[0]?.nominatedNode ?? "", victims: [...victims] };
+}
+
+function nameOf({ name, template }: PodRow): string {
+  return `${template.spec.namespace}/${name}`;
 }
 
 /** Input for the explanation of a pod. */
@@ -165,7 +192,11 @@ export function podContext(parts: ContextParts): PodContext {
     const eviction = isTried ? tryEviction(scheduler, pod, schedulerName) : null;
     return { ...context, group: null, eviction };
   }
-  const group = tryGroup(scheduler, pod.group, parts.group);
+  const actions = tryGroup(parts, parts.group);
+  const group = groupAccount(parts, parts.group, actions);
+  const eviction = evictionOf(actions);
+  // The trial's own evictions hold the pod back, too.
+  if (eviction.victims.length > 0) return { ...context, group, eviction };
   const own = scheduler.queue.find(pod.uid)?.entry.gate ?? "";
   const isNew = own !== "" && !heldBy.some((line) => line.endsWith(own));
   const all = isNew ? [...heldBy, `GangScheduling: ${own}`] : heldBy;

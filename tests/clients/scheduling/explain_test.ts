@@ -42,7 +42,7 @@ schedulingTest(
     assert.deepEqual(await world.placements(), ["other@n1", "waiting@n1"]);
     assert.match(
       await tell(world, "waiting"),
-      /The pod is on n1\.\nn1 wins: it is the only feasible node/,
+      /The pod is on n1\. This is the state at its binding\.\nn1 wins: it is the only feasible node/,
     );
   },
 );
@@ -54,13 +54,14 @@ schedulingTest("a decision is explained at a revision, until that is compacted",
   const before = world.api.store.revision;
   await world.node("n2", "8");
   await world.pass(1000);
-  assert.match(await tell(world, "first"), /of 2 nodes are feasible/);
+  assert.match(await tell(world, "first"), /at its binding\.\nn1 wins: .*\n1 of 1 nodes/);
   const then = await tell(world, "first", `${before}`);
   assert.match(
     then,
     new RegExp(`revision ${before}\\nThe pod is on n1\\.\\n.*the only feasible node`),
   );
   await world.api.store.compact(world.api.store.revision);
+  assert.match(await tell(world, "first"), /This is the present state.*\n.*\n2 of 2 nodes/);
   assert.equal(
     await tell(world, "first", `${before}`),
     `problem: revision ${before} is compacted; choose a later one, or omit --at`,

@@ -3,6 +3,7 @@
  * ResourceClaim or a device plugin.
  */
 import assert from "node:assert/strict";
+import { explainPod } from "../../../agents/lab/explain/command.ts";
 import type { KubeObject } from "../../../agents/api/meta.ts";
 import { controllerRows, runControllerManager } from "../../../agents/controller_manager/run.ts";
 import { CLAIMS, consumers, given, makeClass, makeSlice } from "../../fakes/device_objects.ts";
@@ -54,6 +55,13 @@ schedulingTest("a ResourceClaim is created for a pod's extended resources", asyn
   const labels = 'admin_access="false",owner_api_group="",owner_api_kind="Pod",status="success"';
   const renamed = `dynamic_resource_allocation_resourceclaim_creates_total{${labels}} 2`;
   assert.ok(world.scheduler.metrics().includes(renamed));
+
+  const explained = await explainPod(
+    world.client,
+    { namespace: "default", name: "a", at: "" },
+    "text",
+  );
+  assert.match(JSON.stringify(explained), /n1 wins: it is the only feasible node/);
 
   await makePod(world, "late", GPU);
   await world.pass(1000);

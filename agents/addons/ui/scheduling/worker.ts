@@ -11,7 +11,6 @@ import type { Node, Pod } from "../../../api/types.ts";
 import { filterMessage, isOutdated, workloadNameOf } from "../../../api/workload_problems.ts";
 import { parseSchedulerConfig } from "../../../kube_scheduler/config.ts";
 import { publishedConfiguration } from "../../../kube_scheduler/config/published.ts";
-import { bindingRevision } from "../../../lab/explain/binding_revision.ts";
 import {
   type Explanation,
   formatScore,
@@ -35,24 +34,12 @@ type Handlers = {
   ) => Promise<Questions[Name]["answer"]>;
 };
 
-const NOW = "If it were scheduled in this state, it would not get that node.";
-const THEN =
-  "Another node has a higher score in this state. The scheduler also counts pods whose " +
-  "bindings are in progress, and can score only a part of a large cluster.";
-
 const CORDON_TAINT = "node.kubernetes.io/unschedulable:NoSchedule";
 
 const HANDLERS: Handlers = {
   async explain(client, { prefersBinding, ...target }) {
     const config = await runningConfig(client);
-    const binding = prefersBinding ? await bindingRevision(client, target).catch(() => null) : null;
-    const earlier = binding === null
-      ? null
-      : await findExplanation(client, { ...target, at: binding }, config);
-    // The store can have discarded that revision meanwhile.
-    const found = earlier?.kind === "explanation"
-      ? earlier
-      : await findExplanation(client, target, config);
+    const found = await findExplanation(client, target, config, Boolean(prefersBinding));
     if (found.kind === "problem") throw new Error(found.message);
     const name = await publishedPolicy(client);
     const policy = name === undefined ? undefined : { name, isIncluded: false };
@@ -60,8 +47,8 @@ const HANDLERS: Handlers = {
       ? await client.get(pods, target).catch(() => null)
       : null;
     return {
-      ...explainedPod({ ...found.explanation, policy }, found === earlier ? THEN : NOW),
-      binding: found === earlier ? binding : null,
+      ...explainedPod({ ...found.explanation, policy }),
+      binding: found.explanation.moment === "binding" ? found.explanation.revision : null,
       pendingOf: pod && workloadNameOf(pod.metadata),
       staleNote: pod ? await staleNoteOf(client, pod) : "",
     };
@@ -127,9 +114,9 @@ function configOf(text: string): SchedulerConfig {
   return parsed.config;
 }
 
-function explainedPod(explanation: Explanation, mismatch: string) {
+function explainedPod(explanation: Explanation) {
   return {
-    sentences: summaryOf(explanation, mismatch).map((text) => filterMessage(text)),
+    sentences: summaryOf(explanation).map((text) => filterMessage(text)),
     relaxations: explanation.account.relaxations,
     nodes: nodesOf(explanation).map(({ filters, nodeName, scores, total }) => ({
       name: nodeName,
