@@ -85,7 +85,7 @@ function provisionTerms(storageClass: StorageClass): NodeTerm[] | null {
 /**
  * @returns terms of nodes that match one of each list; null = none match. An empty `base` = all.
  */
-function bothTerms(
+export function bothTerms(
   base: readonly NodeTerm[],
   others: readonly NodeTerm[],
 ): readonly NodeTerm[] | null {

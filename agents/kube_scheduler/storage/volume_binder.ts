@@ -4,13 +4,7 @@
  */
 import { couldServe, isReservedFor } from "../../api/kinds/storage/volume_matching.ts";
 import type { Resource } from "../../api/resource.ts";
-import {
-  csiDrivers,
-  csiStorageCapacities,
-  persistentVolumeClaims,
-  persistentVolumes,
-  storageClasses,
-} from "../../api/resources.ts";
+import { persistentVolumeClaims, persistentVolumes } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
 import type { InformerSet } from "../../client/informer_set.ts";
 import { matchesNodeTerm } from "../../../scheduler/mod.ts";
@@ -20,15 +14,8 @@ import type { Target, VisibleWrites } from "../binding/visible_writes.ts";
 import { WriteOrder } from "../write_order.ts";
 import { isBound, resolveVolumes, SELECTED_NODE } from "./encode_volumes.ts";
 import type { ResolvedVolumes } from "./encode_volumes.ts";
-import type {
-  CSIDriver,
-  CSIStorageCapacity,
-  PersistentVolume,
-  PersistentVolumeClaim,
-  Pod,
-  StorageClass,
-} from "../../api/types.ts";
-import type { VolumeLookup } from "./volume_lookup.ts";
+import type { PersistentVolume, PersistentVolumeClaim, Pod } from "../../api/types.ts";
+import { type VolumeLookup, volumeLookupOf } from "./volume_lookup.ts";
 
 const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
 const MERGE = "application/merge-patch+json";
@@ -45,20 +32,8 @@ export class VolumeBinder {
 
   constructor(client: Client, informers: InformerSet, visible: VisibleWrites) {
     this.#visible = visible;
-    const claims = informers.of<PersistentVolumeClaim>(persistentVolumeClaims).lister;
-    const volumes = informers.of<PersistentVolume>(persistentVolumes).lister;
-    const classes = informers.of<StorageClass>(storageClasses).lister;
-    const drivers = informers.of<CSIDriver>(csiDrivers).lister;
-    const capacities = informers.of<CSIStorageCapacity>(csiStorageCapacities).lister;
     this.#client = client;
-    this.#lookup = {
-      claim: (namespace, name) => claims.get({ namespace, name }),
-      volume: (name) => volumes.get({ name }),
-      volumes: () => volumes.list(),
-      storageClass: (name) => classes.get({ name }),
-      driver: (name) => drivers.get({ name }),
-      capacities: () => capacities.list(),
-    };
+    this.#lookup = volumeLookupOf(informers);
   }
 
   resolve(pod: Pod): ResolvedVolumes {

@@ -139,6 +139,12 @@ async function loadTrace(
     throw new StartupError("the trace has no node at its start, which the scheduler's start needs");
   }
   const assumptions = [...trace.assumptions ?? [], ...assumptionsOf(trace)];
+  if (trace.pods.some((it) => it.firstNode !== undefined || it.lifeMillis !== undefined)) {
+    assumptions.push(
+      "first nodes and recorded deletions apply only in balsa simulate; here the scheduler places " +
+        "every pod, which then runs as long as it did in the cluster",
+    );
+  }
   printOmissions({ ...trace, assumptions }, skipped);
   const exact = exactEstimatesNote(trace).replace(/^note: /, "");
   const factors = estimates && { estimatesFrom: estimates.low, estimatesTo: estimates.high };

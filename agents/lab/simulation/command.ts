@@ -13,6 +13,7 @@ import { findMoves, formatMoves } from "./analysis/moved.ts";
 import { emptyClusterWarning } from "./workloads/offered_load.ts";
 import { findPolicySources } from "./policies/load_policy.ts";
 import { joinSweeps, type Sweep } from "./policies/parameters.ts";
+import { formatReplay } from "./recording/compare_replay.ts";
 import { Progress } from "./progress.ts";
 import {
   describePolicy,
@@ -102,6 +103,8 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
   );
   progress.end();
   for (const problem of problemsOf(runs)) console.error(problem);
+  const replay = runs.find((run) => run.replay)?.replay;
+  if (replay) console.error(formatReplay(replay, workload.pods.length).join("\n"));
   const empty = emptyClusterWarning(workload, options.scale, runs, "--load 0.9");
   if (empty !== "") console.error(`warning: ${empty}`);
   if (options.podsCsv) await writePods(options.podsCsv, runs, experiment);

@@ -8,8 +8,11 @@ import type { Task, WorkloadExperiment } from "./experiment.ts";
 import type { RunResult } from "./run.ts";
 import { describeTrace } from "./trace_command/describe.ts";
 
-/** In each line. Runs without it chose their victims regardless of start times. */
-const METHOD = 2;
+/**
+ * In each line. Runs without it chose their victims regardless of start times. Those with 2 replayed
+ * recordings without their first nodes and deletions.
+ */
+const METHOD = 3;
 
 type KeptRun = RunResult & { readonly method?: number };
 
@@ -19,9 +22,9 @@ export class KeptResults {
   readonly #path: string;
   readonly #results: ReadonlyMap<string, RunResult>;
 
-  private constructor(path: string, results: readonly KeptRun[], hasJobs: boolean) {
+  private constructor(path: string, results: readonly KeptRun[], experiment: WorkloadExperiment) {
     this.#path = path;
-    const current = results.filter((result) => isCurrent(result, hasJobs));
+    const current = results.filter((result) => isCurrent(result, experiment));
     this.#results = new Map(current.map(({ method: _, ...result }) => [keyOf(result), result]));
     this.outdated = new Set(results.map(keyOf)).size - this.#results.size;
   }
@@ -41,8 +44,7 @@ export class KeptResults {
         throw new StartupError(`--resume ${path} belongs to another experiment; name a new file`);
       }
       await Deno.writeTextFile(path, whole || `${head}\n`);
-      const hasJobs = experiment.demandPercent === null && experiment.cluster === undefined;
-      return new KeptResults(path, lines.map((line) => JSON.parse(line)), hasJobs);
+      return new KeptResults(path, lines.map((line) => JSON.parse(line)), experiment);
     } catch (error) {
       if (error instanceof StartupError) throw error;
       throw new StartupError(`--resume ${path}: ${fileProblem(error as Error)}`);
@@ -60,7 +62,12 @@ export class KeptResults {
 }
 
 /** False for a run of an earlier release that preempted, or that lacks newer metrics. */
-function isCurrent({ means, jobs, method, preemptions }: KeptRun, hasJobs: boolean): boolean {
+function isCurrent(
+  { means, jobs, method, preemptions }: KeptRun,
+  experiment: WorkloadExperiment,
+): boolean {
+  const hasJobs = experiment.demandPercent === null && experiment.cluster === undefined;
+  if (method !== METHOD && experiment.trace.isRecorded) return false;
   if (method === undefined && preemptions > 0) return false;
   return means.gpuFragmented !== undefined && (jobs !== undefined || !hasJobs);
 }

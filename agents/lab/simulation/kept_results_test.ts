@@ -33,7 +33,7 @@ Deno.test("results are saved, and the task of an incomplete line runs again", as
     const preempted = text.replace('"preemptions":0', '"preemptions":1');
     for (
       const [saved, outdated] of [[preempted, 0], [
-        preempted.replaceAll(',"method":2', ""),
+        preempted.replaceAll(',"method":3', ""),
         1,
       ]] as const
     ) {

@@ -31,6 +31,7 @@ import { PlacementDispatcher } from "./engine/placement_dispatcher.ts";
 import { PodTimes, type TimesResult } from "./engine/pod_times.ts";
 import type { Policy } from "./policies/policies.ts";
 import { QueueDispatcher } from "./engine/queue_dispatcher.ts";
+import { RecordedPods, type RecordedResult } from "./engine/recorded_pods.ts";
 import { type Sampling, workloadOf } from "./workloads/resample.ts";
 import { findOverlooked } from "./engine/run_checks.ts";
 import { hasGpus } from "./workloads/whole_gpus.ts";
@@ -60,7 +61,7 @@ export interface DecisionWatch {
   readonly onAccount: (at: number, account: Account) => void;
 }
 
-export interface RunResult extends TimesResult {
+export interface RunResult extends TimesResult, RecordedResult {
   readonly policy: string;
   readonly seed: number;
   readonly pods: number;
@@ -154,6 +155,8 @@ class Run implements RunState {
   readonly #arrivals = new Map<number, number>();
   /** null = each job has the speed of its trace. */
   readonly #speeds: Speeds | null;
+  /** null = the workload is not a recording. */
+  readonly #recorded: RecordedPods | null;
   readonly #switches: NodeSwitch[] = [];
   readonly #limitGarbage = garbageLimit(GARBAGE_BYTES);
   /** Indexes of the next pod and of the next change of a node. */
@@ -180,6 +183,9 @@ class Run implements RunState {
     this.#departures = new Departures(workload.pods.length);
     this.#admission = new Admission(workload);
     this.#times = new PodTimes(workload, input.hasHistory || hasMetrics(model));
+    this.#recorded = workload.isRecorded
+      ? new RecordedPods(this, this.#departures, this.#times, this.#placements)
+      : null;
     this.#speeds = model?.hasSpeed ? new Speeds(this, model) : null;
     const onProblem = (message: string) => void (this.#problem ||= message);
     const profile = policy.profile({ typicalPods, onProblem, isPreemptive: workload.isPreemptive });
@@ -241,7 +247,8 @@ class Run implements RunState {
     while (this.#nextArrivalMillis() === now) {
       const at = this.#next++;
       if (this.#dependencies?.reach(at) ?? true) arrived.push(at);
-      if (!isBatch) break;
+      // Pods with a given node start before the policy sees others.
+      if (!isBatch || (this.#recorded && pods[at].firstNode && !pods[at + 1]?.firstNode)) break;
     }
     for (const at of arrived) this.#arrive(at, now);
     this.#schedule(now);
@@ -337,12 +344,13 @@ class Run implements RunState {
     }
     this.#arrived++;
     this.#times.arrive(at, now);
+    this.#recorded?.arrive(at);
     for (const job of this.#admission.arrive(at)) this.#dispatcher.submit(job, now);
   }
 
   #depart(at: number, now: number): void {
     if (++this.#ended % COLLECTION_PODS === 0) this.#limitGarbage();
-    this.#times.end(at, now);
+    (this.#recorded ?? this.#times).end(at, now);
     this.#speeds?.podChanged(at, this.#placements[at]);
     this.#dispatcher.end(at, now);
     for (const job of this.#admission.end(at)) this.#dispatcher.submit(job, now);
@@ -357,14 +365,21 @@ class Run implements RunState {
 
   stop(at: number, now: number, isEviction: boolean, lostMillis?: number): void {
     if (isEviction) this.#preemptions++;
+    if (isEviction) this.#recorded?.evict(at);
     this.#times.stop(at, now, lostMillis);
     this.#speeds?.podChanged(at, this.#placements[at]);
+  }
+
+  terminate(at: number, now: number): void {
+    this.#preemptions++;
+    this.#recorded!.terminate(at, now);
   }
 
   reject(job: readonly number[], now: number): void {
     for (const at of job) {
       this.#rejected++;
       this.#times.reject(at, now);
+      this.#departures.set(at, Infinity);
       for (const admitted of this.#admission.end(at)) this.#dispatcher.submit(admitted, now);
     }
   }
@@ -376,7 +391,7 @@ class Run implements RunState {
   }
 
   setEnd(at: number, atMillis: number): void {
-    this.#departures.set(at, atMillis);
+    if (!this.#recorded?.hasFixedEnd(at)) this.#departures.set(at, atMillis);
   }
 
   jobOf(at: number): readonly number[] {
@@ -388,7 +403,8 @@ class Run implements RunState {
   }
 
   rowOf(at: number): PodRow {
-    const { name, spec, gang = "" } = this.workload.pods[at];
+    const { name, spec: own, gang = "" } = this.workload.pods[at];
+    const spec = this.#recorded?.specOf(at) ?? own;
     let template = this.#templates.get(spec);
     if (template === undefined) {
       template = this.scheduler.templates.intern(spec);
@@ -453,6 +469,7 @@ class Run implements RunState {
       ...this.#rejected > 0 && { rejected: this.#rejected },
       ...metrics && { metrics },
       ...times,
+      ...this.#recorded?.result(policy.name, times),
       ...(workload.isUntimed ? null : this.#idle) ?? this.#measure(),
       mostNodesUsed: this.#meter.mostNodesUsed,
       problem: this.#problem || lost || (policy.queue ? "" : overlooked),
@@ -463,7 +480,7 @@ class Run implements RunState {
       isUntimed: workload.isUntimed ?? false,
     };
     // The bounds assume the durations of the trace.
-    if (this.#speeds !== null) return result;
+    if (this.#speeds !== null || this.#recorded !== null) return result;
     const unschedulable = workload.pods.length - this.#ended - this.scheduler.table.placedCount;
     return { ...result, bounds: boundsOf(workload, { ...result, unschedulable }) };
   }

@@ -25,6 +25,20 @@ export interface SimulatedPod {
   readonly tenant?: string;
   /** True if the pod uses spare capacity: it has a low priority and counts against no quota. */
   readonly isSpot?: boolean;
+  /** The only node for its first start; absent = the policy chooses. */
+  readonly firstNode?: string;
+  /** Time from its arrival to its deletion, whether it runs or waits. It replaces the duration. */
+  readonly lifeMillis?: number;
+  /** Time that it keeps its node after a preemption, which then ends it; absent = it starts over. */
+  readonly graceMillis?: number;
+}
+
+/** The result of a pod in a recorded cluster. */
+export interface RecordedOutcome {
+  /** "" = it never started. */
+  readonly node: string;
+  readonly waitedMillis: number;
+  readonly isPreempted: boolean;
 }
 
 /** The most that a tenant's admitted pods can request together; Infinity = no limit. */
@@ -55,6 +69,10 @@ export interface Workload {
   readonly costs?: Partial<Costs>;
   /** Values that the trace does not publish, and their replacements. */
   readonly assumptions?: readonly string[];
+  /** True if it comes from a cluster; pods then wait in the scheduler's own queue. */
+  readonly isRecorded?: boolean;
+  /** By pod; absent unless the pods and their times are those of a recording. */
+  readonly outcomes?: readonly RecordedOutcome[];
   /** True if the seed sampled these pods from a trace; otherwise all seeds share one workload. */
   readonly isSampled?: boolean;
   /** True if arrival times are meaningless, so that only the final state can be measured. */

@@ -10,29 +10,19 @@ import { StartupError } from "../../../machine/startup_error.ts";
 import type { NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
 import { nodeObject } from "../../cluster/node_objects.ts";
 import type { RecordedEvent } from "../../simulation/recording/format.ts";
+import { type Life, livesOf } from "../../simulation/recording/lives.ts";
 import type { ReadCluster } from "./import_objects.ts";
 import { gpuRequestAnnotations, podSpecOf } from "./recorded_spec.ts";
-
-interface RecordedPod {
-  readonly uid: string;
-  readonly name: string;
-  readonly spec: number;
-  readonly createdMillis: number;
-  /** True if it had a node when the recording began, so that its times are unknown. */
-  isOlder?: boolean;
-  bound?: { readonly node: string; readonly atMillis: number };
-  endedMillis?: number;
-}
 
 const SET_LABEL = "balsa.dev/recorded-spec";
 
 /** Errors: throws StartupError. */
 export function fromRecording(events: readonly RecordedEvent[], source: string): ReadCluster {
-  const { rows, specs, recorded, startMillis, nowMillis } = replay(events);
+  const { rows, startMillis, nowMillis } = replay(events);
   if (rows.size === 0) throw new StartupError(`${source}: the recording ends without nodes`);
   const [present, sets, pastPods]: [Pod[], KubeObject[], Pod[]] = [[], [], []];
-  for (const [id, members] of Map.groupBy(recorded.values(), ({ spec }) => spec)) {
-    const row = specs.get(id)!;
+  for (const [id, members] of kindsOf(livesOf(events)).entries()) {
+    const [{ spec: row }] = members;
     const ends = members.some(({ endedMillis }) => endedMillis !== undefined);
     const metadata = {
       namespace: row.namespace,
@@ -45,7 +35,7 @@ export function fromRecording(events: readonly RecordedEvent[], source: string):
     for (const member of members) {
       const pod = podOf(member, template, set);
       if (member.endedMillis === undefined) present.push(pod);
-      else if (member.bound !== undefined && !member.isOlder) pastPods.push(pod);
+      else if (member.bound?.node && !member.isOlder) pastPods.push(pod);
     }
   }
   const objects = new Map<typeof pods, readonly KubeObject[]>([
@@ -56,32 +46,25 @@ export function fromRecording(events: readonly RecordedEvent[], source: string):
   return { source, nowMillis, objects, pastPods };
 }
 
+/** Groups the pods that differ at most in the names of their volumes. */
+function kindsOf(lives: readonly Life[]): Life[][] {
+  const keyOf = (row: PodSpecRow) =>
+    JSON.stringify({ ...row, volumes: [row.volumes.boundTerms, row.volumes.zones] });
+  const kinds = Map.groupBy(Map.groupBy(lives, ({ spec }) => spec), ([row]) => keyOf(row));
+  return [...kinds.values()].map((kind) => kind.flatMap(([, members]) => members));
+}
+
 function replay(events: readonly RecordedEvent[]) {
   const rows = new Map<string, NodeRow>();
-  const specs = new Map<number, PodSpecRow>();
-  const recorded = new Map<string, RecordedPod>();
-  let [startMillis, nowMillis, isSynced] = [0, 0, false];
+  let [startMillis, nowMillis] = [0, 0];
   for (const event of events) {
-    if (event.kind === "spec") {
-      specs.set(event.id, event.spec);
-      continue;
-    }
-    const { atMillis } = event;
-    nowMillis = Math.max(nowMillis, atMillis);
-    if (event.kind === "start") startMillis = atMillis;
-    else if (event.kind === "synced") isSynced = true;
+    if (event.kind === "spec") continue;
+    nowMillis = Math.max(nowMillis, event.atMillis);
+    if (event.kind === "start") startMillis = event.atMillis;
     else if (event.kind === "node") rows.set(event.node.name, event.node);
     else if (event.kind === "nodeGone") rows.delete(event.name);
-    else if (event.kind === "pod") recorded.set(event.uid, { ...event, createdMillis: atMillis });
-    else if (recorded.has(event.uid)) {
-      const pod = recorded.get(event.uid)!;
-      if (event.kind === "end") pod.endedMillis = atMillis;
-      else if (event.node !== "") {
-        Object.assign(pod, { bound: { node: event.node, atMillis }, isOlder: !isSynced });
-      }
-    }
   }
-  return { rows, specs, recorded, startMillis, nowMillis };
+  return { rows, startMillis, nowMillis };
 }
 
 function replicaSetOf(id: number, template: KubeObject, replicas: number, atMillis: number) {
@@ -101,7 +84,7 @@ function replicaSetOf(id: number, template: KubeObject, replicas: number, atMill
   };
 }
 
-function podOf(recorded: RecordedPod, template: KubeObject, set: KubeObject | null): Pod {
+function podOf(recorded: Life, template: KubeObject, set: KubeObject | null): Pod {
   const { uid, createdMillis, bound, endedMillis } = recorded;
   const owner = { apiVersion: "apps/v1", kind: "ReplicaSet", controller: true };
   const metadata = {
@@ -111,7 +94,7 @@ function podOf(recorded: RecordedPod, template: KubeObject, set: KubeObject | nu
     creationTimestamp: formatTime(createdMillis),
     ...set && { ownerReferences: [{ ...owner, name: set.metadata.name!, uid: set.metadata.uid! }] },
   };
-  if (bound === undefined) return { metadata, spec: template.spec, status: { phase: "Pending" } };
+  if (!bound?.node) return { metadata, spec: template.spec, status: { phase: "Pending" } };
   const startedAt = formatTime(bound.atMillis);
   const isRunning = endedMillis === undefined;
   const state = isRunning

@@ -1,4 +1,5 @@
 /** PURE. The spec of a pod for a row of the scheduler, without volumes and devices. */
+import { bothTerms } from "../../../kube_scheduler/storage/encode_volumes.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { NodeTerm, PodSpecRow, PodTerm, Requirement } from "../../../../scheduler/mod.ts";
 
@@ -59,7 +60,7 @@ function affinityOf(row: PodSpecRow) {
       podAffinityTerm: podTermOf(term),
     })),
   });
-  const { requiredNodeTerms, preferredNodeTerms } = row;
+  const [requiredNodeTerms, { preferredNodeTerms }] = [requiredTermsOf(row), row];
   return {
     nodeAffinity: {
       ...requiredNodeTerms && { [REQUIRED]: { nodeSelectorTerms: requiredNodeTerms.map(termOf) } },
@@ -70,6 +71,18 @@ function affinityOf(row: PodSpecRow) {
     podAffinity: podTerms(row.requiredAffinity, row.preferredAffinity),
     podAntiAffinity: podTerms(row.requiredAntiAffinity, row.preferredAntiAffinity),
   };
+}
+
+/** The pod gets no claims, so its affinity includes that of its volumes. @returns null = any node */
+function requiredTermsOf({ requiredNodeTerms, volumes }: PodSpecRow): readonly NodeTerm[] | null {
+  const zones = volumes.zones.map((zone): NodeTerm[] => [
+    { expressions: [{ ...zone, operator: "In" }], fields: [] },
+  ]);
+  let required = requiredNodeTerms;
+  for (const terms of [...volumes.boundTerms, ...zones]) {
+    required = bothTerms(required ?? [], terms) ?? required;
+  }
+  return required;
 }
 
 function termOf({ expressions, fields }: NodeTerm) {

@@ -312,12 +312,24 @@ const REJECTED: Figure = {
   of: ({ rejected = 0 }) => rejected,
 };
 
+const CANCELLED: Figure = {
+  name: "cancelled_pods",
+  countsAllPods: true,
+  title: "cancelled pods",
+  definition: "Pods of a recording that were deleted before they started. They count in no " +
+    "waiting or completion time.",
+  unit: "",
+  better: "lower",
+  of: ({ cancelled = 0 }) => cancelled,
+};
+
 /** `FIGURES`, and the metrics that only some experiments have. */
 export function figuresOf(runs: readonly RunResult[]): Figure[] {
   const own = new Map(runs.flatMap(({ metrics = {} }) => Object.entries(metrics)));
   return [
     ...FIGURES,
     ...runs.some(({ rejected }) => rejected !== undefined) ? [REJECTED] : [],
+    ...runs.some(({ cancelled }) => cancelled !== undefined) ? [CANCELLED] : [],
     ...[...own].map(([name, { better }]): Figure => ({
       name,
       title: name,
@@ -357,7 +369,11 @@ export function problemOf(run: RunResult): string {
  */
 export function ignoredPods({ countsAllPods }: Figure, runs: readonly RunResult[]): number {
   if (countsAllPods || runs.every((run) => run.isUntimed && run.isSampled)) return 0;
-  return runs.reduce((sum, { unschedulable, rejected = 0 }) => sum + unschedulable + rejected, 0);
+  return runs.reduce(
+    (sum, { unschedulable, rejected = 0, cancelled = 0 }) =>
+      sum + unschedulable + rejected + cancelled,
+    0,
+  );
 }
 
 /** False if a better value can be the result of wasted work. */

@@ -23,6 +23,8 @@ export interface RunState {
   start(at: number, nowMillis: number, nodeName: string): void;
   /** @param lostMillis default: all work since the start */
   stop(at: number, nowMillis: number, isEviction: boolean, lostMillis?: number): void;
+  /** A victim with `graceMillis` begins to terminate. */
+  terminate(at: number, nowMillis: number): void;
   /** Replaces the time at which a pod ends; Infinity = none. */
   setEnd(at: number, atMillis: number): void;
   /** A pending job leaves. `schedule` is called again at the same time. */
@@ -35,6 +37,7 @@ export interface Dispatcher {
   readonly wakeMillis: number;
   /** @param job a pod, or all pods of a gang */
   submit(job: readonly number[], nowMillis: number): void;
+  /** A pod with `lifeMillis` can end while it is pending. */
   end(at: number, nowMillis: number): void;
   /** @param lost the pods that ran on the node, if it was removed */
   nodeChanged(name: string, lost: readonly PodRow[], nowMillis: number): void;

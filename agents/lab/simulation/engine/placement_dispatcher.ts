@@ -1,6 +1,7 @@
 /**
  * Schedules for a policy that only filters and scores: the scheduler places gangs and preempts as in
  * a cluster. Rejected jobs wait in a `Backlog` instead of the scheduler's queue, without backoff.
+ * The pods of a recording stay in the queue, which keeps nominations while victims terminate.
  */
 import { type Action, Backlog, type Costs, DEFAULT_COSTS } from "../../../../scheduler/mod.ts";
 import {
@@ -34,8 +35,11 @@ export class PlacementDispatcher implements Dispatcher {
       : { ...DEFAULT_COSTS, savesOnEviction: false, ...costs };
   }
 
-  submit(job: readonly number[]): void {
-    this.#backlog.add(job.map((at) => this.#run.rowOf(at)));
+  submit(job: readonly number[], nowMillis: number): void {
+    const { scheduler, profile, workload } = this.#run;
+    const pods = job.map((at) => this.#run.rowOf(at));
+    if (!workload.isRecorded) return this.#backlog.add(pods);
+    for (const pod of pods) scheduler.setPending(pod, profile.schedulerName, nowMillis);
   }
 
   end(at: number, nowMillis: number): void {
@@ -49,6 +53,7 @@ export class PlacementDispatcher implements Dispatcher {
   }
 
   schedule(nowMillis: number): string {
+    if (this.#run.workload.isRecorded) this.#plan(nowMillis);
     this.#backlog.schedule((waiting) => {
       const pods = this.#startingAt(waiting, nowMillis);
       return this.#needsQueue(pods) ? this.#attempt(pods, nowMillis) : this.#place(pods, nowMillis);
@@ -114,25 +119,41 @@ export class PlacementDispatcher implements Dispatcher {
     this.#hasUsedQueue = true;
     if (group !== "") scheduler.setGroup(group, { minCount: pods.length }, now);
     for (const pod of pods) scheduler.setPending(pod, profile.schedulerName, now);
-    for (let hasEvicted = true; hasEvicted;) {
-      hasEvicted = false;
-      for (const action of scheduler.plan(now, Infinity)) {
-        this.#perform(action, now);
-        hasEvicted ||= action.kind === "reject" && action.victims.length > 0;
-      }
-    }
+    this.#plan(now);
     if (scheduler.table.pod(uid) !== undefined) return null;
     const { rejectedBy } = scheduler.queue.find(uid)!.entry;
     for (const pod of pods) scheduler.removePod(pod.uid, now);
     return rejectedBy;
   }
 
+  /** Decides until the queue has no pod to try. */
+  #plan(now: number): void {
+    const { scheduler, workload: { isRecorded } } = this.#run;
+    for (let hasChanged = true; hasChanged;) {
+      hasChanged = false;
+      for (const action of scheduler.plan(now, isRecorded ? 1 : Infinity)) {
+        this.#perform(action, now);
+        hasChanged ||= isRecorded || (action.kind === "reject" && action.victims.length > 0);
+      }
+    }
+  }
+
+  #evict(victim: PodRow, now: number): void {
+    const { scheduler, workload } = this.#run;
+    const at = indexOf(victim.uid);
+    if (workload.pods[at].graceMillis === undefined) return this.#startOver(victim, now, "evict");
+    const { pod, nodeName } = scheduler.table.pod(victim.uid)!;
+    scheduler.setAssigned({ ...pod, terminating: true, evicted: true }, nodeName, now);
+    if (!pod.terminating) this.#run.terminate(at, now);
+  }
+
   #perform(action: Action, now: number): void {
     if (action.kind === "reject") {
-      for (const victim of action.victims) this.#startOver(victim, now, "evict");
+      for (const victim of action.victims) this.#evict(victim, now);
       return;
     }
-    const { entry: { pod }, nodeName } = action;
+    const { entry, nodeName } = action;
+    const [pod] = this.#startingAt([entry.pod], now);
     this.#run.scheduler.setAssigned(pod, nodeName, now);
     this.#start(pod, nodeName, now);
   }
@@ -156,7 +177,7 @@ export class PlacementDispatcher implements Dispatcher {
       this.#run.setEnd(at, Infinity);
       this.#run.stop(at, now, reason === "evict", this.#lose(at, now, reason));
     }
-    this.submit(job);
+    this.submit(job, now);
   }
 
   /** @returns the work that a stopped pod loses; undefined = all */
@@ -170,6 +191,7 @@ export class PlacementDispatcher implements Dispatcher {
 
   #remove(at: number, now: number): void {
     const uid = uidOf(at);
+    if (this.#run.workload.isRecorded) return this.#run.scheduler.removePod(uid, now);
     this.#backlog.release(this.#run.scheduler.table.pod(uid)!.nodeName);
     if (this.#hasUsedQueue) this.#run.scheduler.removePod(uid, now);
     else this.#run.scheduler.placer.unreserve(uid);

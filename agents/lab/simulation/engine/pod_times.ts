@@ -134,6 +134,11 @@ export class PodTimes {
     this.#columns.history?.rejected.add(at);
   }
 
+  /** A pending pod is deleted. */
+  cancel(at: number, nowMillis: number): void {
+    this.#change(at, this.#states[at] === PENDING, ENDED, nowMillis, "was deleted");
+  }
+
   #change(at: number, isValid: boolean, state: number, nowMillis: number, verb: string): void {
     if (!isValid) {
       this.#problem ||= `pod ${this.#workload.pods[at].name} ${verb} at ${nowMillis / 1000} s, ` +

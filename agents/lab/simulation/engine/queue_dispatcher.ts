@@ -55,7 +55,8 @@ export class QueueDispatcher implements Dispatcher {
   }
 
   end(at: number, nowMillis: number): void {
-    this.#driver.removePod(uidOf(at), nowMillis, this.#jobs[at]!);
+    const job = this.#jobs[at];
+    if (job !== null) this.#driver.removePod(uidOf(at), nowMillis, job);
     this.#jobs[at] = null;
   }
 

@@ -28,12 +28,16 @@ export async function startRecording(
   const encoder = new EventEncoder();
   const failed = Promise.withResolvers<Error>();
   let events = 0;
+  const started = Promise.withResolvers<void>();
   const recorder = new Recorder({
     client,
     clock: systemClock,
     onFailure: print,
     onDenied: (message) => failed.resolve(new StartupError(`${message}; ${NEEDS}`)),
     onEvent(event) {
+      if (event.kind === "omission") {
+        started.promise.then(() => print(`note: the recording lacks ${event.what}`));
+      }
       try {
         writeAll(file, encoder.encode(event));
         events++;
@@ -54,6 +58,7 @@ export async function startRecording(
   print(
     `recording to ${path}; Ctrl-C ends it. Next: balsa simulate --recording ${path} --policy default,best-fit`,
   );
+  started.resolve();
   return {
     failed: failed.promise,
     stop() {

@@ -5,9 +5,12 @@
 import { Decoder, Encoder } from "cbor-x";
 import type { NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
 
-/** Times are milliseconds since 1970. */
+/**
+ * Times are milliseconds since 1970. Version 1, which `balsa trace` writes, has no `changed`,
+ * `preempted` or `omission`, and its recorded specs lack volumes and default spreading.
+ */
 export type RecordedEvent =
-  | { readonly kind: "start"; readonly formatVersion: 1; readonly atMillis: number }
+  | { readonly kind: "start"; readonly formatVersion: 1 | 2; readonly atMillis: number }
   /** All events before it describe the initial state. */
   | { readonly kind: "synced"; readonly atMillis: number }
   | { readonly kind: "node"; readonly atMillis: number; readonly node: NodeRow }
@@ -20,6 +23,8 @@ export type RecordedEvent =
     readonly uid: string;
     readonly name: string;
     readonly spec: number;
+    /** True if it was never seen pending. */
+    readonly hasNode?: true;
   }
   | {
     readonly kind: "bound";
@@ -27,6 +32,17 @@ export type RecordedEvent =
     readonly uid: string;
     readonly node: string;
   }
+  /** A new spec of a pending pod, or of a bound one whose volumes were not known yet. */
+  | {
+    readonly kind: "changed";
+    readonly atMillis: number;
+    readonly uid: string;
+    readonly spec: number;
+  }
+  /** A scheduler has selected the pod as a victim. It keeps its node until `end`. */
+  | { readonly kind: "preempted"; readonly atMillis: number; readonly uid: string }
+  /** Something that affects scheduling in the cluster, and that the recording lacks. */
+  | { readonly kind: "omission"; readonly atMillis: number; readonly what: string }
   | { readonly kind: "end"; readonly atMillis: number; readonly uid: string };
 
 /** Structures for records that are written sequentially; reader and writer fill their own array. */
@@ -74,7 +90,7 @@ export function readEvents(bytes: Uint8Array): ReadEvents {
   }
   const [first] = events;
   if (first?.kind !== "start") throw new SyntaxError(NO_RECORDING);
-  if (first.formatVersion === 1) return { events, isCut };
+  if (first.formatVersion <= 2) return { events, isCut };
   throw new SyntaxError(`format version ${first.formatVersion} is newer than this balsa reads`);
 }
 

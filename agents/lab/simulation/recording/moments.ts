@@ -85,6 +85,14 @@ export class Moments {
         spec,
         status: { phase: "Pending", conditions: [condition] },
       });
+    } else if (change.kind === "changed" && this.#pods.has(change.uid)) {
+      const pod = this.#pods.get(change.uid)!;
+      const { metadata, spec } = this.#templates.get(change.spec) ?? pod;
+      const changed = {
+        metadata: { ...pod.metadata, ...metadata },
+        spec: { ...pod.spec, ...spec },
+      };
+      this.#pods.set(change.uid, { ...pod, ...changed });
     } else if (change.kind === "bound" && this.#pods.has(change.uid)) {
       this.#pods.set(change.uid, running(this.#pods.get(change.uid)!, change.node, time));
     }

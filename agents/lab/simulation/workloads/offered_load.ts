@@ -105,6 +105,7 @@ export function withLoad(workload: Workload, load: number, copies = 1): Workload
   return {
     ...workload,
     nodes,
+    outcomes: undefined,
     pods: pods.map((pod) => ({ ...pod, arrivalMillis: timeOf(pod.arrivalMillis) })),
     ...nodeChanges && {
       nodeChanges: nodeChanges.map((it) => ({ ...it, atMillis: timeOf(it.atMillis) })),

@@ -58,7 +58,7 @@ function demandOf(pods: readonly SimulatedPod[]): number {
   return pods.reduce((sum, pod) => sum + gpuMilliOf(pod), 0);
 }
 
-function copyOf(pod: SimulatedPod, copy: number): SimulatedPod {
+function copyOf({ firstNode: _, ...pod }: SimulatedPod, copy: number): SimulatedPod {
   const { name, gang, controller, after } = pod;
   const rename = (name: string) => `${name}-copy-${copy}`;
   return {
@@ -105,5 +105,5 @@ export function scale(workload: Workload, factor: number, seed: number): Workloa
       (_, copy) => copy === 0 ? job : job.map((pod) => copyOf(pod, copy)),
     ).flat();
   }).sort((a, b) => a.arrivalMillis - b.arrivalMillis);
-  return { ...workload, pods, isSampled: factor % 1 !== 0 };
+  return { ...workload, pods, outcomes: undefined, isSampled: factor % 1 !== 0 };
 }

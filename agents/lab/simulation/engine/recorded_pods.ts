@@ -1,0 +1,94 @@
+/** The pods of a run that a recording has fixed: their first nodes, deletions and grace periods. */
+import { NO_VOLUMES, type PodSpecRow } from "../../../../scheduler/mod.ts";
+import { compareReplay, type ReplayComparison } from "../recording/compare_replay.ts";
+import type { Departures } from "./departures.ts";
+import { type RunState, uidOf } from "./dispatcher.ts";
+import type { PodTimes, TimesResult } from "./pod_times.ts";
+
+export interface RecordedResult {
+  /** Pods that were deleted before their first start; absent = none. */
+  readonly cancelled?: number;
+  /** Only for the policy `default`, on an unchanged recording. */
+  readonly replay?: ReplayComparison;
+}
+
+export class RecordedPods {
+  readonly #run: RunState;
+  readonly #departures: Departures;
+  readonly #times: PodTimes;
+  /** The last node of each pod; "" = none. */
+  readonly #placements: readonly string[];
+  readonly #terminating = new Set<number>();
+  readonly #preempted = new Set<number>();
+  #cancelled = 0;
+
+  constructor(
+    run: RunState,
+    departures: Departures,
+    times: PodTimes,
+    placements: readonly string[],
+  ) {
+    this.#run = run;
+    this.#departures = departures;
+    this.#times = times;
+    this.#placements = placements;
+  }
+
+  /** A pod on its `firstNode` is exempt from the rules that only hold at a binding. */
+  specOf(at: number): PodSpecRow {
+    const { spec, firstNode = "" } = this.#run.workload.pods[at];
+    if (this.#placements[at] !== "" || this.#run.scheduler.table.rowOf(firstNode) < 0) return spec;
+    const { exclusiveClaims, disks, attachments } = spec.volumes;
+    return {
+      ...spec,
+      requiredNode: firstNode,
+      ...{ nodeSelector: null, requiredNodeTerms: null, requiredAffinity: [], spread: [] },
+      tolerations: [{ key: "", operator: "Exists", value: "", effect: "" }],
+      volumes: { ...NO_VOLUMES, exclusiveClaims, disks, attachments },
+      mayPreempt: false,
+    };
+  }
+
+  arrive(at: number): void {
+    this.#departures.set(at, this.#deletionOf(at));
+  }
+
+  /** True if the end of a pod does not depend on its start. */
+  hasFixedEnd(at: number): boolean {
+    return this.#run.workload.pods[at].lifeMillis !== undefined;
+  }
+
+  evict(at: number): void {
+    this.#preempted.add(at);
+  }
+
+  terminate(at: number, nowMillis: number): void {
+    const endMillis = nowMillis + this.#run.workload.pods[at].graceMillis!;
+    this.#preempted.add(at);
+    this.#terminating.add(at);
+    this.#departures.set(at, Math.min(endMillis, this.#deletionOf(at)));
+  }
+
+  /** Records the end of a pod, which completes it only if it runs and is not a victim. */
+  end(at: number, nowMillis: number): void {
+    if (this.#terminating.delete(at)) this.#times.stop(at, nowMillis);
+    else if (this.#run.scheduler.table.pod(uidOf(at))) return this.#times.end(at, nowMillis);
+    if (this.#placements[at] === "") this.#cancelled++;
+    this.#times.cancel(at, nowMillis);
+  }
+
+  result(policy: string, { jobs }: TimesResult): RecordedResult {
+    const { workload } = this.#run;
+    const cancelled = this.#cancelled > 0 ? { cancelled: this.#cancelled } : {};
+    if (policy !== "default" || workload.outcomes === undefined) return cancelled;
+    const replayed = this.#placements.map((node, at) => (
+      { node, waitedMillis: jobs!.pods!.waitedMillis[at], isPreempted: this.#preempted.has(at) }
+    ));
+    return { ...cancelled, replay: compareReplay(workload, replayed) };
+  }
+
+  #deletionOf(at: number): number {
+    const { arrivalMillis, lifeMillis = Infinity } = this.#run.workload.pods[at];
+    return arrivalMillis + lifeMillis;
+  }
+}

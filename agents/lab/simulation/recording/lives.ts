@@ -1,0 +1,80 @@
+/** PURE. The life of each pod of a recording. */
+import type { PodSpecRow } from "../../../../scheduler/mod.ts";
+import type { RecordedEvent } from "./format.ts";
+
+/** Times are those of the events; absent = it did not happen. */
+export interface Life {
+  readonly uid: string;
+  readonly name: string;
+  /** The last recorded one. */
+  spec: PodSpecRow;
+  readonly createdMillis: number;
+  /** The first time at which it was not held; see `isHeld`. */
+  releasedMillis?: number;
+  /** The node is "" in the files of `balsa trace`. */
+  bound?: { readonly node: string; readonly atMillis: number };
+  /** True if it had a node when the recording began, so that its times are unknown. */
+  isOlder?: boolean;
+  /** True if it was never seen pending. */
+  readonly hasNode?: boolean;
+  /** True if a claim waited for the pod's node. */
+  hasNewVolume?: boolean;
+  preemptedMillis?: number;
+  /** When its node was removed under it. */
+  lostMillis?: number;
+  endedMillis?: number;
+}
+
+/** True if no scheduler can place the pod: it has a gate, or a claim without a possible volume. */
+export function isHeld({ schedulingGates, volumes }: PodSpecRow): boolean {
+  return schedulingGates.length > 0 || volumes.rejection !== "" ||
+    volumes.waitingTerms.some(({ length }) => length === 0);
+}
+
+/** @returns in the order of creation */
+export function livesOf(events: readonly RecordedEvent[]): Life[] {
+  const specs = new Map<number, PodSpecRow>();
+  const lives = new Map<string, Life>();
+  const byNode = new Map<string, Set<Life>>();
+  let isSynced = false;
+  for (const event of events) {
+    if (event.kind === "spec") specs.set(event.id, event.spec);
+    else if (event.kind === "synced") isSynced = true;
+    else if (event.kind === "nodeGone") {
+      for (const life of byNode.get(event.name) ?? []) life.lostMillis = event.atMillis;
+    } else if (event.kind === "node") {
+      // Pods survive if their node is registered again in time.
+      for (const life of byNode.get(event.node.name) ?? []) life.lostMillis = undefined;
+    } else if (event.kind === "pod") {
+      const { uid, name, hasNode, atMillis: createdMillis } = event;
+      lives.set(uid, { uid, name, hasNode, createdMillis, spec: specs.get(event.spec)! });
+    }
+    if (!("uid" in event) || !lives.has(event.uid)) continue;
+    const [life, { atMillis }] = [lives.get(event.uid)!, event];
+    switch (event.kind) {
+      case "pod":
+      case "changed":
+        life.spec = specs.get(event.spec)!;
+        life.hasNewVolume ||= life.spec.volumes.waitingTerms.length > 0;
+        if (!isHeld(life.spec)) life.releasedMillis ??= atMillis;
+        break;
+      case "bound":
+        life.bound = { node: event.node, atMillis };
+        life.isOlder = !isSynced;
+        life.releasedMillis ??= atMillis;
+        byNode.set(event.node, (byNode.get(event.node) ?? new Set<Life>()).add(life));
+        // Version 1 lacks the removal of gates.
+        if (event.node !== "" && life.spec.schedulingGates.length > 0) {
+          life.spec = { ...life.spec, schedulingGates: [] };
+        }
+        break;
+      case "preempted":
+        life.preemptedMillis = atMillis;
+        break;
+      case "end":
+        life.endedMillis = atMillis;
+        byNode.get(life.bound?.node ?? "")?.delete(life);
+    }
+  }
+  return [...lives.values()];
+}
