@@ -187,7 +187,8 @@ function splitSkipped({ skipped, ...workload }: LoadedTrace): LoadedWorkload {
 async function workloadOf(client: ListingClient): Promise<Workload> {
   const { scheduler, pods, rowOf, read } = await readSnapshot(client);
   const all = pods.filter((pod) => !isFinished(pod)).map((pod) => {
-    const { template: { spec }, group } = rowOf(pod, true);
+    const unclaimed = { ...pod, spec: { ...pod.spec, resourceClaims: undefined } };
+    const { template: { spec }, group } = rowOf(unclaimed, true);
     const name = `${pod.metadata.namespace}/${pod.metadata.name}`;
     return { pod: { name, spec, arrivalMillis: 0, durationMillis: null }, group, wave: 0 };
   });
@@ -195,8 +196,13 @@ async function workloadOf(client: ListingClient): Promise<Workload> {
   const policies = new Map(
     groups.map((it) => [`${it.metadata.namespace}/${it.metadata.name}`, encodeGroup(it)]),
   );
+  const { pods: ganged, assumptions = [] } = withGangs(all, (group) => policies.get(group));
+  if (pods.some(({ spec }) => spec.resourceClaims?.length)) {
+    assumptions.push("ResourceClaims are ignored; --with-controllers applies them");
+  }
   return {
     nodes: scheduler.table.nodes.filter((node) => node !== undefined),
-    ...withGangs(all, (group) => policies.get(group)),
+    pods: ganged,
+    ...assumptions.length > 0 && { assumptions },
   };
 }

@@ -67,6 +67,7 @@ export function fromObjects(found: readonly ManifestObject[]): LoadedObjects {
   );
   const { skipped: _skipped, ...workload } = toWorkload(
     found.map((it) => ({ ...it, object: asOneJob(it.object) })),
+    true,
   );
   if (!found.some(({ object }) => hasDependencies(object))) return { workload, objects, skipped };
   const assumptions = [...workload.assumptions ?? [], `${AFTER} is ignored with controllers`];

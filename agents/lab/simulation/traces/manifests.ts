@@ -6,15 +6,17 @@ import { pods as podResource, resources } from "../../../api/resources.ts";
 import { checkAs } from "../../../api/schema/strict.ts";
 import type { Deployment, Node, Pod, PodGroup } from "../../../api/types.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
-import { encodeGroup, encodeNode, encodeSpec } from "../../../kube_scheduler/encode.ts";
-import { estimateMillisOf } from "../../../kube_scheduler/policy/job_attributes.ts";
+import { encodeGroup, encodeNode, encodeSpec, isFinished } from "../../../kube_scheduler/encode.ts";
+import { ESTIMATE, estimateMillisOf } from "../../../kube_scheduler/policy/job_attributes.ts";
+import { DURATION } from "../../../kubelet/hollow/annotations.ts";
 import type { GroupPolicy, NodeRow, PodSpecRow } from "../../../../scheduler/mod.ts";
 import { builtInKindOf } from "../../sources/built_in_kind.ts";
 import { AFTER, parseAfter } from "../engine/dependencies.ts";
 import type { NodeChange, SkippedRow, Workload } from "../workload.ts";
+import { ManifestSurroundings, SURROUNDING_KINDS } from "./manifest_surroundings.ts";
 import { type GroupedPod, withGangs } from "./pod_groups.ts";
 import { PriorityClasses } from "./priority_classes.ts";
-import { readTimes } from "./times.ts";
+import { ARRIVAL, readTimes } from "./times.ts";
 
 export interface ManifestFile {
   readonly name: string;
@@ -81,9 +83,13 @@ export function readManifests(
   return { ...read, skipped: [...skipped, ...read.skipped] };
 }
 
-/** @returns as `readManifests` */
+/**
+ * @param hasControllers true if a cluster gets the objects, so that no claim is ignored
+ * @returns as `readManifests`
+ */
 export function toWorkload(
   objects: readonly ManifestObject[],
+  hasControllers = false,
 ): Workload & { readonly skipped: readonly SkippedRow[] } {
   const nodes: NodeRow[] = [];
   const nodeChanges: NodeChange[] = [];
@@ -93,12 +99,14 @@ export function toWorkload(
   const specs = new SpecPool();
   const owners = ownersIn(objects);
   const classes = new PriorityClasses(objects.map(({ object }) => object));
+  const surroundings = new ManifestSurroundings(objects.map(({ object }) => object));
   for (const { object, file, line } of objects) {
+    const specOf = (pod: Pod) => specs.share(encodeSpec(pod, surroundings.of(pod, object)));
     const skip = (reason: string) => skipped.push({ file, line, reason });
     if (object.kind && builtInKindOf(object) === "") {
       skip(`a ${object.kind} of ${object.apiVersion} has no part in scheduling`);
     } else if (object.kind === "Node") addNode(object as Node, { nodes, nodeChanges, skip });
-    else if (object.kind === "Pod") addPods(pods, classes.admit(object as Pod), ONE, specs, skip);
+    else if (object.kind === "Pod") addPods(pods, classes.admit(object as Pod), ONE, specOf, skip);
     else if (object.kind === "PodGroup") {
       const { namespace = "default", name } = object.metadata;
       groups.set(`${namespace}/${name}`, encodeGroup(object as PodGroup));
@@ -108,15 +116,20 @@ export function toWorkload(
         continue;
       }
       const { pod, ...copies } = podsOf(object as Replicated);
-      addPods(pods, classes.admit(pod), copies, specs, skip);
-    } else if (object.kind !== "PriorityClass") {
+      addPods(pods, classes.admit(pod), copies, specOf, skip);
+    } else if (!["PriorityClass", ...SURROUNDING_KINDS].includes(object.kind ?? "")) {
       skip(`a ${object.kind ?? "document without kind"} has no part in scheduling`);
     }
   }
   pods.sort((a, b) => a.pod.arrivalMillis - b.pod.arrivalMillis);
   nodeChanges.sort((a, b) => a.atMillis - b.atMillis);
   const ganged = withGangs(pods, (group) => groups.get(group));
-  const assumptions = [...ganged.assumptions ?? [], ...classes.notes];
+  const assumptions = [
+    ...ganged.assumptions ?? [],
+    ...classes.notes,
+    ...misplacedAnnotations(objects),
+    ...hasControllers ? [] : surroundings.notes,
+  ];
   return {
     nodes,
     ...(nodeChanges.length > 0 && { nodeChanges }),
@@ -124,6 +137,19 @@ export function toWorkload(
     ...(assumptions.length > 0 && { assumptions }),
     skipped,
   };
+}
+
+/** Notes about annotations that only pods can have. */
+function misplacedAnnotations(objects: readonly ManifestObject[]): string[] {
+  const controllers = objects.map(({ object }) => object).filter((it) =>
+    isController(builtInKindOf(it))
+  );
+  return [DURATION, ESTIMATE, AFTER].flatMap((key) =>
+    controllers.filter(({ metadata }) => metadata.annotations?.[key] !== undefined).slice(0, 1)
+      .map(({ kind, metadata }) =>
+        `${key} on ${kind} ${metadata.name} is ignored; set it in the pod template`
+      )
+  );
 }
 
 /** The places of the owners of all pods and controllers. */
@@ -179,9 +205,16 @@ export function podsOf(
   { kind, metadata, spec = {} }: Replicated,
 ): Copies & { readonly pod: Pod } {
   const { replicas, parallelism, completions, template } = spec;
+  const arrival = metadata.annotations?.[ARRIVAL];
+  const annotations = { ...template?.metadata?.annotations, ...arrival && { [ARRIVAL]: arrival } };
   const pod = {
     kind: "Pod",
-    metadata: { ...template?.metadata, name: metadata.name, namespace: metadata.namespace },
+    metadata: {
+      ...template?.metadata,
+      name: metadata.name,
+      namespace: metadata.namespace,
+      annotations,
+    },
     spec: template?.spec ?? { containers: [] },
   };
   return {
@@ -195,18 +228,19 @@ function addPods(
   pods: GroupedPod[],
   pod: Pod,
   { count, atOnce }: Copies,
-  specs: SpecPool,
+  specOf: (pod: Pod) => PodSpecRow,
   skip: (reason: string) => void,
 ): void {
   const { name = "", namespace = "default" } = pod.metadata;
   if (!Array.isArray(pod.spec?.containers)) return skip(`${name} has no containers`);
+  if (isFinished(pod)) return skip(`${name} has finished`);
   const times = readTimes(pod.metadata, name);
   if ("reason" in times) return skip(times.reason);
   const { arrivalMillis, durationMillis } = times;
   // Requests follow from limits, and host ports from the host's network, only in a Pod.
   const created = structuredClone({ ...pod, metadata: { ...pod.metadata, namespace } });
   podResource.rules.setDefaults?.(created);
-  const spec = specs.share(encodeSpec(created));
+  const spec = specOf(created);
   const estimateMillis = estimateMillisOf(pod);
   // A pod that never ends leaves no place for the next.
   const isWaitedFor = durationMillis !== null && atOnce >= 1;

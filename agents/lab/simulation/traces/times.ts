@@ -5,7 +5,7 @@ import { ESTIMATE } from "../../../kube_scheduler/policy/job_attributes.ts";
 import { DURATION } from "../../../kubelet/hollow/annotations.ts";
 
 /** Time since the start, e.g. 90s. Default: at the start. */
-const ARRIVAL = "balsa.dev/arrival";
+export const ARRIVAL = "balsa.dev/arrival";
 
 /** null = not set. The duration of a pod counts from its binding, of a node from its arrival. */
 export interface Times {

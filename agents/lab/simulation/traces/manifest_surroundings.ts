@@ -1,0 +1,73 @@
+/** PURE. The parts of a pod's spec that the scheduler takes from other objects of the manifests. */
+import type { KubeObject } from "../../../api/meta.ts";
+import type { PersistentVolumeClaim, Pod, Selecting } from "../../../api/types.ts";
+import { defaultSelector } from "../../../kube_scheduler/spread_selector.ts";
+import { resolveVolumes } from "../../../kube_scheduler/storage/encode_volumes.ts";
+import type { VolumeLookup } from "../../../kube_scheduler/storage/volume_lookup.ts";
+import { NO_SURROUNDINGS, NO_VOLUMES } from "../../../../scheduler/mod.ts";
+import { builtInKindOf } from "../../sources/built_in_kind.ts";
+
+export const SURROUNDING_KINDS = ["Service", "PersistentVolumeClaim", "PersistentVolume"];
+
+export class ManifestSurroundings {
+  readonly #objects = new Map<string, KubeObject>();
+  readonly #services: ReadonlyMap<string, KubeObject[]>;
+  /** The first pod for each kind of ignored claims. */
+  readonly #ignored = new Map<string, string>();
+  /** Without classes, an unbound claim is a rejection. */
+  readonly #volumes: VolumeLookup = {
+    claim: (namespace, name) => {
+      const claim = this.#find<PersistentVolumeClaim>("PersistentVolumeClaim", name, namespace);
+      return claim && { ...claim, status: { phase: "Bound" } };
+    },
+    volume: (name) => this.#find("PersistentVolume", name),
+    volumes: () => [],
+    storageClass: () => undefined,
+    driver: () => undefined,
+    capacities: () => [],
+  };
+
+  constructor(objects: readonly KubeObject[]) {
+    for (const object of objects) {
+      const { namespace = "default", name } = object.metadata ?? {};
+      this.#objects.set(`${builtInKindOf(object)} ${namespace}/${name}`, object);
+    }
+    const services = objects.filter((it) => builtInKindOf(it) === "Service");
+    this.#services = Map.groupBy(services, ({ metadata }) => metadata.namespace ?? "default");
+  }
+
+  get notes(): string[] {
+    return [...this.#ignored].map(([what, name]) =>
+      `${what} are ignored, such as those of ${name}; --with-controllers applies them`
+    );
+  }
+
+  /** @param source the pod itself, or the controller with its template */
+  of(pod: Pod, source: KubeObject): typeof NO_SURROUNDINGS {
+    const { needs } = resolveVolumes(pod, this.#volumes);
+    const isBound = needs.rejection === "";
+    if (!isBound || source.spec?.volumeClaimTemplates?.length) {
+      this.#ignore("the volumes of pods with an unbound or missing claim", pod);
+    }
+    if (pod.spec.resourceClaims?.length) this.#ignore("ResourceClaims", pod);
+    const isOwn = source.kind === "Pod";
+    // The ReplicaSet of a Deployment selects the same pods.
+    const kind = source.kind === "Deployment" ? "ReplicaSet" : source.kind!;
+    const owner = { apiVersion: source.apiVersion!, kind, name: "", uid: "", controller: true };
+    const owned = isOwn ? pod : { ...pod, metadata: { ...pod.metadata, ownerReferences: [owner] } };
+    const defaultSpreadSelector = defaultSelector(owned, {
+      services: (namespace) => (this.#services.get(namespace) ?? []) as Selecting[],
+      controller: (kind, { namespace, name }) =>
+        (isOwn ? this.#find(kind, name, namespace) : source) as Selecting | undefined,
+    });
+    return { ...NO_SURROUNDINGS, defaultSpreadSelector, volumes: isBound ? needs : NO_VOLUMES };
+  }
+
+  #find<T extends KubeObject>(kind: string, name: string, namespace = "default"): T | undefined {
+    return this.#objects.get(`${kind} ${namespace}/${name}`) as T | undefined;
+  }
+
+  #ignore(what: string, { metadata: { name = "" } }: Pod): void {
+    if (!this.#ignored.has(what)) this.#ignored.set(what, name);
+  }
+}
