@@ -5,11 +5,16 @@
 import { GPU_MILLI, type GpuDemand, type ScalarAmount } from "../../../../scheduler/mod.ts";
 import { jobReader, JOBS } from "./job_table.ts";
 import { ATTRIBUTES, attributesOf, gpuModelsOf, labelReader } from "./own_columns.ts";
+import { doubtsAboutTimes } from "./plausible_times.ts";
 import { type Row, type TableLayout, tableWithHeader } from "./table.ts";
 import { eachRow, type TraceFormat, type TraceInput } from "./trace_format.ts";
 import { type Amounts, MEBIBYTE, nodeOf, type TracedPod } from "./workload_builder.ts";
 
 const MIG_COLUMN = "nvidia_com_mig_";
+
+const PRIORITIES =
+  "with the column priority, policies that only filter and score evict pods with " +
+  "a lower value; rename the column to read it as a label";
 
 export const OPENB_NODES = tableWithHeader("openb_node_list", [
   "sn",
@@ -54,6 +59,10 @@ export const openb: TraceFormat = {
         readers.get(path)!(row);
       });
     }
+    const { pods, notes } = input.builder;
+    for (const doubt of doubtsAboutTimes(pods)) notes.add(doubt);
+    const priorities = new Set(pods.filter((it) => !it.isSpot).map(({ spec }) => spec.priority));
+    if (priorities.size > 1) notes.add(PRIORITIES);
   },
 };
 

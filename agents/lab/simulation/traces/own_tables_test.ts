@@ -142,3 +142,13 @@ Deno.test("a table of jobs becomes pods and gangs that fit the nodes", async () 
   ]);
   await assert.rejects(load("arrival,duration_h,gpus", "0,1,1"), /a table of jobs needs only/);
 });
+
+Deno.test("milliseconds, a spreadsheet's dates and priorities get a note with the remedy", async () => {
+  const notesOf = async (...rows: string[]) =>
+    (await load("arrival,duration,priority,gpus,cpus", ...rows.map((it) => `${it},1,1`))).notes;
+  assert.equal(await notesOf("0,600,1", "864000,900000,1", "900000,60,1"), "");
+  assert.match(await notesOf("0,600000,0", "5,600000,0"), /median duration is 7 days; .* by 1000/);
+  assert.match(await notesOf("0,60,0", "864000000,60,0"), /arrivals span 27 years/);
+  assert.match(await notesOf("45292.5,60,0", "45299.25,60,0"), /spreadsheet's dates, multiply/);
+  assert.match(await notesOf("0,60,0", "1,60,1"), /evict pods with a lower value; rename/);
+});

@@ -93,6 +93,11 @@ export class WorkloadBuilder {
     return this.#nodes;
   }
 
+  /** In the order of the input. */
+  get pods(): readonly SimulatedPod[] {
+    return this.#pods;
+  }
+
   /** True if only a part of the nodes and pods is kept. */
   get isPartial(): boolean {
     return this.#options.part < 1;

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { parseFactors, withEstimates } from "./estimates.ts";
 import { emptyClusterWarning, loadsOf, withLoad } from "./offered_load.ts";
+import { changeWorkload } from "./workload_changes.ts";
 import { POLICIES } from "../policies/policies.ts";
 import { run, type RunResult } from "../run.ts";
 import { gpuDemandOf, nodeOf, WorkloadBuilder } from "../traces/workload_builder.ts";
@@ -116,4 +117,9 @@ Deno.test("a load gets a note if most pods arrive in a burst", () => {
   const burst = Array.from({ length: 40 }, (_, at) => [1, at && 1000 + at, 5] as const);
   const [, note] = withLoad(workloadOf([4], burst.map((it) => [...it])), 0.5).assumptions!;
   assert.match(note, /^arrivals are uneven: the middle 90 % of the pods arrive within 3.4 % of/);
+});
+
+Deno.test("a scale above 1 gets a note about its equal copies", () => {
+  assert.match(changeWorkload(LIGHT, { scale: 4 }).assumptions![0], /its arrival .* set a load/);
+  assert.equal(changeWorkload(LIGHT, { scale: 0.5 }).assumptions, undefined);
 });

@@ -94,7 +94,7 @@ export function workloadOf(sampling: Sampling, seed: number): Workload {
   return estimates ? withEstimates(workload, estimates, seed) : workload;
 }
 
-/** Multiplies the pods: each arrives `factor` times on average, at independent times. */
+/** Multiplies the pods: each arrives `factor` times on average. Copies keep its times. */
 export function scale(workload: Workload, factor: number, seed: number): Workload {
   if (factor === 1) return workload;
   const random = new SeededRandom(seed);

@@ -17,6 +17,11 @@ export interface WorkloadChanges {
   readonly onEviction?: "save" | "lose" | null;
 }
 
+const EQUAL_COPIES =
+  "with a scale above 1, the copies of a job have its arrival and duration, so " +
+  "they wait longer than independent jobs would; for those, set a load instead of a scale, if " +
+  "necessary on a longer trace from balsa trace synthesise";
+
 /** Errors: throws StartupError. */
 export function changeWorkload(trace: Workload, changes: WorkloadChanges): Workload {
   const { load, scale, onEviction } = changes;
@@ -29,6 +34,9 @@ export function changeWorkload(trace: Workload, changes: WorkloadChanges): Workl
       savesOnEviction: onEviction && onEviction === "save",
     }).filter(([, value]) => value !== null && value !== undefined),
   );
-  const workload = load ? withLoad(trace, load, scale) : trace;
+  let workload = load ? withLoad(trace, load, scale) : trace;
+  if ((scale ?? 1) > 1 && trace.pods.some(({ durationMillis }) => durationMillis !== null)) {
+    workload = { ...workload, assumptions: [...workload.assumptions ?? [], EQUAL_COPIES] };
+  }
   return Object.keys(costs).length === 0 ? workload : { ...workload, costs };
 }
