@@ -24,6 +24,7 @@ export class PlacementDispatcher implements Dispatcher {
   readonly #progress = new Map<number, Progress>();
   /** If false, only the table and the plugins know the pods. */
   #hasUsedQueue = false;
+  #starts = 0;
 
   /** @param hasSpeeds true if `setSpeed` is called */
   constructor(run: RunState, hasSpeeds: boolean) {
@@ -153,7 +154,10 @@ export class PlacementDispatcher implements Dispatcher {
       return;
     }
     const { entry, nodeName } = action;
-    const [pod] = this.#startingAt([entry.pod], now);
+    // Only the order of starts matters, and pods from before a recording arrive in theirs.
+    const pod = this.#run.workload.isRecorded
+      ? { ...this.#run.scheduler.table.pod(entry.pod.uid)!.pod, startMs: ++this.#starts }
+      : entry.pod;
     this.#run.scheduler.setAssigned(pod, nodeName, now);
     this.#start(pod, nodeName, now);
   }

@@ -67,3 +67,41 @@ Deno.test("balsa record: a running recording ends at the third denial in a row",
   recorder.stop();
   assert.deepEqual(reports.slice(0, 3), ["retried", "retried", "denied"]);
 });
+
+Deno.test("balsa record: without the permission for claims, pods have no volumes, and that is recorded", async () => {
+  const place = {
+    group: "",
+    resource: "persistentvolumeclaims",
+    subresource: "",
+    namespace: "",
+    name: "",
+  };
+  const spec = {
+    containers: [],
+    volumes: [{ name: "v", persistentVolumeClaim: { claimName: "c" } }],
+  };
+  const items = [{ metadata: { name: "p", namespace: "default", uid: "p" }, spec }];
+  const client = {
+    list: ({ plural }: { plural: string }) =>
+      plural === place.resource
+        ? Promise.reject(accessForbidden({ ...place, verb: "list", user: "ann" }))
+        : Promise.resolve({
+          metadata: { resourceVersion: "1" },
+          items: plural === "pods" ? items : [],
+        }),
+    watch: () => new Promise(() => {}),
+  } as unknown as Client;
+  let text = "";
+  const recorder = new Recorder({
+    ...{
+      client,
+      clock: Object.assign(new HandClock(), { random: () => 0 }),
+      onFailure: assert.fail,
+    },
+    onEvent: (event) => text += JSON.stringify(event),
+  });
+  await recorder.start();
+  recorder.stop();
+  assert.match(text, /"persistentvolumeclaims, which its user could not list.*default\/p/);
+  assert.doesNotMatch(text, /"rejection":"[^"]/);
+});

@@ -1,0 +1,95 @@
+/** Tests of replays of small recordings, with every built-in policy. */
+import assert from "node:assert/strict";
+import { EMPTY_SPEC } from "../../../../scheduler/mod.ts";
+import { POLICIES } from "../policies/policies.ts";
+import { run } from "../run.ts";
+import { nodeOf } from "../traces/workload_builder.ts";
+import type { RecordedEvent } from "./format.ts";
+import { toWorkload } from "./to_workload.ts";
+
+const at = (seconds: number) => ({ atMillis: 1e12 + 1000 * seconds });
+let specs = 0;
+
+function pod(
+  seconds: number,
+  uid: string,
+  cpus: number,
+  more = {},
+  kind: "pod" | "changed" = "pod",
+): RecordedEvent[] {
+  const requests = { ...EMPTY_SPEC.requests, cpuMilli: 1000 * cpus };
+  const spec = { ...EMPTY_SPEC, requests, nonzeroCpuMilli: requests.cpuMilli, ...more };
+  return [{ kind: "spec", id: ++specs, spec }, {
+    kind,
+    ...at(seconds),
+    uid,
+    name: uid,
+    spec: specs,
+  }];
+}
+
+const bound = (seconds: number, uid: string, node = "a") =>
+  ({ kind: "bound", ...at(seconds), uid, node }) as const;
+const end = (seconds: number, uid: string) => ({ kind: "end", ...at(seconds), uid }) as const;
+const node = (name: string) =>
+  ({ kind: "node", ...at(0), node: nodeOf(name, { cpuMilli: 4000, memoryBytes: 1e10 }) }) as const;
+const SYNCED = { kind: "synced", ...at(0) } as const;
+const GATE = { schedulingGates: ["admission"] };
+
+/** No policy may leave a pod pending. @returns the run of the default one */
+function replay(events: readonly (RecordedEvent | RecordedEvent[])[], formatVersion: 1 | 2 = 2) {
+  const workload = toWorkload([
+    { kind: "start", formatVersion, ...at(0) },
+    node("a"),
+    ...events.flat(),
+  ]);
+  const runs = POLICIES.map((policy) => run({ workload, policy, seed: 1, typicalPods: [] }));
+  for (const it of runs) assert.deepEqual([it.problem, it.unschedulable], ["", 0], it.policy);
+  const own = runs.find(({ policy }) => policy === "default")!;
+  return { ...own, ...own.replay!, notes: workload.assumptions!.join("\n") };
+}
+
+Deno.test("a gated pod arrives at its release, in version 1 at its binding", () => {
+  const [before, after] = [[SYNCED, pod(1, "p", 1, GATE)], [bound(9, "p"), end(12, "p")]];
+  const current = replay([...before, pod(8, "p", 1, {}, "changed"), ...after]);
+  const earlier = replay([...before, ...after], 1);
+  assert.deepEqual([current, earlier].map(({ jobs }) => jobs!.pods!.startMillis[0]), [8000, 9000]);
+  assert.match(current.notes, /arrive at their release \(1, such as p\)/);
+  assert.match(earlier.notes, /because an earlier release wrote it/);
+});
+
+Deno.test("cancelled pods leave the queue", () => {
+  const { cancelled, differences } = replay([
+    ...[SYNCED, pod(0, "long", 4), bound(0, "long")],
+    ...[pod(1, "next", 4), pod(1, "typo", 400), pod(1, "gated", 1, GATE)],
+    ...[end(2, "next"), end(2, "typo"), end(2, "gated"), end(12, "long")],
+  ]);
+  assert.deepEqual([cancelled, differences], [3, []]);
+});
+
+Deno.test("a victim terminates for its recorded time and does not return, while its node is nominated", () => {
+  const { preemptions, differences, replayedWaitingSeconds } = replay([
+    ...[SYNCED, pod(0, "web", 2), bound(0, "web"), pod(10, "urgent", 4, { priority: 9 })],
+    { kind: "preempted", ...at(10), uid: "web" },
+    ...[pod(11, "again", 2), end(40, "web"), bound(40, "urgent")],
+    ...[end(44, "urgent"), bound(44, "again"), end(50, "again")],
+  ]);
+  assert.deepEqual([preemptions, differences, replayedWaitingSeconds], [1, [], (30 + 33) / 3]);
+});
+
+Deno.test("running pods begin on their nodes, and those of a removed node do not return", () => {
+  const { differences } = replay([
+    ...[node("b"), pod(0, "waits", 4), pod(0, "api", 2), bound(0, "api")],
+    ...[pod(0, "cache", 2, { nodeSelector: { former: "label" } }), bound(0, "cache")],
+    ...[pod(0, "db", 4), bound(0, "db", "b"), SYNCED, end(3, "waits")],
+    { kind: "nodeGone", ...at(5), name: "b" },
+    end(60, "db"),
+  ]);
+  assert.deepEqual(differences, []);
+});
+
+Deno.test("a pod with another outcome is named", () => {
+  assert.deepEqual(replay([SYNCED, pod(0, "slow", 1), bound(7, "slow")]).differences, [
+    "slow started on a after 0.0 s, but in the cluster it started on a after 7.0 s",
+  ]);
+});
