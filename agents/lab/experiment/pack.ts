@@ -47,9 +47,19 @@ export async function packCommand(experiment: Experiment, options: PackOptions):
   }
   const write = (name: string, text: string) => writeFile("--out", join(out, name), text);
   await copyProgram(out, manifest.program);
-  await write(PACK.experiment, stringify(packed, { aliasDuplicateObjects: false }));
+  await write(
+    PACK.experiment,
+    stringify({ ...packed, metric: manifest.metric }, { aliasDuplicateObjects: false }),
+  );
   await write("README.md", readmeOf(manifest, !inputsOnly));
-  await write("Containerfile", containerfileOf(manifest.program.deno));
+  const needsPython = [...copies.keys()].some((path) => extname(path).toLowerCase() === ".py");
+  await write("Containerfile", containerfileOf(manifest.program.deno, needsPython));
+  if (needsPython) {
+    console.error(
+      "note: the pack needs python3; its Containerfile installs only Python's standard library, " +
+        "so add the packages that your code imports",
+    );
+  }
   // Loading the copies shows that they are complete.
   const loaded = await loadExperiment(await readExperiment(join(out, PACK.experiment), null));
   let code: 0 | 1 = 0;

@@ -69,10 +69,18 @@ exec $deno run --quiet --no-config --import-map="$source/deno.json" \\
 `;
 }
 
-export function containerfileOf(denoVersion: string): string {
-  return `FROM denoland/deno:${denoVersion}
-COPY . ${IMAGE_DIRECTORY}
-# Downloads the packages, so that pods need no network.
-RUN ${IMAGE_DIRECTORY}/balsa experiment run --help && chmod -R a+rX ${IMAGE_DIRECTORY} "$DENO_DIR"
+const INSTALL_PYTHON =
+  `# Add the packages that the policies and models import, such as python3-numpy.
+RUN apt-get update && apt-get install --yes --no-install-recommends python3
+`;
+
+/** The base image is Debian with Deno; it sets DENO_DIR, and builds run as root. */
+export function containerfileOf(denoVersion: string, needsPython: boolean): string {
+  return `FROM docker.io/denoland/deno:${denoVersion}
+${needsPython ? INSTALL_PYTHON : ""}COPY . ${IMAGE_DIRECTORY}
+# Downloads the packages, so that pods need no network. The pods' user can only read them.
+RUN cd ${IMAGE_DIRECTORY}/source \\
+  && deno cache --quiet --no-config --import-map=deno.json --lock=agents/deno.lock --frozen agents/main.ts \\
+  && chmod -R a+rX ${IMAGE_DIRECTORY} "$DENO_DIR"
 `;
 }

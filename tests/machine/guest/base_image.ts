@@ -136,7 +136,8 @@ async function build(directory: string, { packages, script }: Additions): Promis
   await run("sync", [disk, kernel, initrd]);
 }
 
-async function installPackages(root: string, packages: readonly string[]): Promise<void> {
+/** Installs a minimal Debian in a directory. @param flags further ones of mmdebstrap */
+export async function installDebian(root: string, flags: readonly string[] = []): Promise<void> {
   // mmdebstrap does not read this machine's configuration, which the mirror may need.
   const inherited = ["http", "https", "Check-Valid-Until", "Check-Date"];
   const settings = await run("apt-config", [
@@ -150,11 +151,14 @@ async function installPackages(root: string, packages: readonly string[]): Promi
     ...options.map((line) => `--aptopt=${line}`),
     ...["doc", "man", "locale"].map((name) => `--dpkgopt=path-exclude=/usr/share/${name}/*/*`),
     "--dpkgopt=force-unsafe-io",
-    `--include=${packages.join(",")}`,
-    `--setup-hook=${BEFORE}`,
-    `--customize-hook=${KEEP_PACKAGES}`,
+    ...flags,
     ...[SUITE, root, `deb ${debianMirror()} ${SUITE} main`],
   ]);
+}
+
+function installPackages(root: string, packages: readonly string[]): Promise<void> {
+  const hooks = [`--setup-hook=${BEFORE}`, `--customize-hook=${KEEP_PACKAGES}`];
+  return installDebian(root, [`--include=${packages.join(",")}`, ...hooks]);
 }
 
 /** Writes a sparse file with an ext4 file system that contains the files of a directory. */

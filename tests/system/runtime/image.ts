@@ -19,6 +19,7 @@ export interface TestImage {
   readonly config: {
     readonly Cmd?: readonly string[];
     readonly Entrypoint?: readonly string[];
+    readonly Env?: readonly string[];
     readonly User?: string;
   };
 }
