@@ -113,7 +113,7 @@ const EXPERIMENT = z.strictObject({
   policies: z.array(text).min(1).default(["default", "best-fit"]),
   parameters: z.record(text, VALUES).optional(),
   seeds: SEEDS.refine(isUnique, "a seed is listed twice").prefault("42..51"),
-  /** Ranks the policies. */
+  /** Ranks the policies; absent = `defaultMetric`. */
   metric: text.optional(),
   /** Directory with the results of "Beware of Fragmentation". */
   published: text.optional(),
@@ -127,13 +127,7 @@ const EXPERIMENT = z.strictObject({
     path: ["metric"],
     message: `must be one of ${names.join(", ")}`,
   });
-}).transform(({ metric, ...experiment }) => ({
-  ...experiment,
-  metric: metric ??
-    (experiment.workloads.every((it) => it.demand)
-      ? "gpu_allocated_percent"
-      : "waiting_mean_seconds"),
-}));
+});
 
 export type Experiment = z.output<typeof EXPERIMENT>;
 export type ExperimentWorkload = z.output<typeof WORKLOAD>;
@@ -222,7 +216,7 @@ export interface LoadedEntry extends Sampling {
   readonly skippedRows: number;
 }
 
-/** Prints the skipped rows. Errors: rejects with StartupError, TextFileError. */
+/** Prints the skipped rows and the assumptions. Errors: rejects with StartupError, TextFileError. */
 export async function loadEntry(entry: ExperimentWorkload): Promise<LoadedEntry> {
   const { name, demand = null, scale = 1 } = entry;
   const { workload, skipped } = await loadWorkload(sourceOf(entry), entry.quotas);
@@ -241,9 +235,18 @@ export async function loadEntry(entry: ExperimentWorkload): Promise<LoadedEntry>
       `workload ${name}: demand is a percentage of the GPUs, but no node has any`,
     );
   }
+  for (const text of trace.assumptions ?? []) console.error(`note: workload ${name}: ${text}`);
   const estimates = valueOf(parseFactors, entry.estimates);
   const model = entry.model === undefined ? undefined : await findModel(entry.model);
   return { trace, demandPercent: demand, scale, estimates, model, skippedRows: skipped.length };
+}
+
+/** The metrics of jobs count those that end, so a workload without ends is ranked by its pods. */
+export function defaultMetric(workloads: readonly Sampling[]): string {
+  const timed = workloads.filter(({ demandPercent }) => demandPercent === null);
+  if (timed.length === 0) return "gpu_allocated_percent";
+  const hasJobs = timed.every(({ trace }) => trace.pods.some((it) => it.durationMillis !== null));
+  return hasJobs ? "job_waiting_mean_seconds" : "waiting_mean_seconds";
 }
 
 /** Errors: throws StartupError if neither Balsa nor a model of the workloads has the metric. */

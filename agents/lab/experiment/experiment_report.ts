@@ -1,6 +1,6 @@
 /** PURE. All files of an experiment's results. They depend on nothing but its manifest and runs. */
 import { compareAll, type Comparison } from "../simulation/analysis/compare.ts";
-import { type Figure, figuresOf } from "../simulation/analysis/figures.ts";
+import { appliesTo, type Figure, figuresOf } from "../simulation/analysis/figures.ts";
 import { nameOf } from "../simulation/report/format_table.ts";
 import { barChart } from "../simulation/report/bar_chart.ts";
 import { drawCharts } from "../simulation/report/charts.ts";
@@ -56,21 +56,21 @@ export function reportOf({ manifest, runs }: ExperimentResults): ExperimentRepor
   const metric = metrics.find(({ name }) => name === manifest.metric)!;
   const compared = compareWorkloads(workloads, metric, metrics);
   const files = new Map([[RUNS_FILE, formatLines([manifest, ...runs])]]);
-  const named = runLines(results).map((
-    line,
-    at,
-  ) => [runs[at - 1]?.workload ?? "workload", ...line]);
+  const workloadAt = (line: number) => runs[line - 1]?.workload ?? "workload";
+  const named = runLines(results).map((line, at) => [workloadAt(at), ...line]);
   files.set("tables/runs.csv", toCsv(named));
   const lines = [...compared].flatMap(([name, it]) =>
     comparisonLines(it).map((it) => [name, ...it])
   );
   files.set("tables/comparison.csv", toCsv([["workload", ...COMPARISON_COLUMNS], ...lines]));
-  const tables = new Map([["comparison", metricTable(compared, metric)]]);
+  const remarks = remarksOn(metric, workloads);
+  const remarked = (table: Table) => ({ ...table, caption: [table.caption, ...remarks].join(" ") });
+  const tables = new Map([["comparison", remarked(metricTable(compared, metric))]]);
   const rankings = rankingsOf(workloads, metric);
   const policies = headsOf([...compared.values()]);
   const measured = [...compared.values()].map(({ figures }) => figures[0])
     .filter(({ figure }) => figure === metric);
-  if (measured.length > 1) tables.set("overall", overallTable(measured, policies));
+  if (measured.length > 1) tables.set("overall", remarked(overallTable(measured, policies)));
   if (rankings.length > 1 && policies.length > 1) {
     tables.set("ranking", rankingTable(rankings, policies, manifest.seeds.length));
     const lines = rankings.map((
@@ -110,6 +110,25 @@ export function reportOf({ manifest, runs }: ExperimentResults): ExperimentRepor
   ];
   files.set("report.html", formatReport(manifest, compared, metrics, sections));
   return { files, summary: [...tables.values()].map(tableAsText).join("\n\n"), problems };
+}
+
+/** @returns sentences about the workloads that a metric omits, or whose jobs it counts by pod */
+function remarksOn(metric: Figure, workloads: ReadonlyMap<string, RunResult[]>): string[] {
+  const omitted = [...workloads].filter(([, runs]) => !appliesTo(metric, runs)).map(([name]) =>
+    name
+  );
+  const runs = [...workloads.values()].flat();
+  const hasGangs = runs.some(({ jobs, pods }) => jobs !== undefined && jobs.count < pods);
+  const ofJobs = figuresOf(runs).find(({ name }) => name === `job_${metric.name}`);
+  return [
+    ...hasGangs && ofJobs
+      ? [`Each pod of a gang counts; the metric ${ofJobs.name} counts jobs.`]
+      : [],
+    ...omitted.length === 0 ? [] : [
+      `Warning: means, ranks and figures omit ${omitted.join(", ")}, where a run lacks this ` +
+      "metric; set a metric that all workloads have.",
+    ],
+  ];
 }
 
 /** The ranking metric is one family of tests, all other metrics together are another. */

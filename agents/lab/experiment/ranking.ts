@@ -1,6 +1,12 @@
 /** PURE. Checks whether the ranking of policies on the first workload holds on the others. */
 import { differ } from "../simulation/analysis/compare.ts";
-import { type Figure, ignoredPods, isRated, validRuns } from "../simulation/analysis/figures.ts";
+import {
+  appliesTo,
+  type Figure,
+  ignoredPods,
+  isRated,
+  validRuns,
+} from "../simulation/analysis/figures.ts";
 import type { Table } from "../simulation/report/tables.ts";
 import type { RunResult } from "../simulation/run.ts";
 import { ALPHA, holm } from "../simulation/analysis/significance.ts";
@@ -25,7 +31,7 @@ export function rankingsOf(
   figure: Figure,
 ): Ranking[] {
   const { of, better } = figure;
-  const all = [...workloads].filter(([, runs]) => runs.every((run) => of(run) !== undefined))
+  const all = [...workloads].filter(([, runs]) => appliesTo(figure, runs))
     .map(([workload, runs]) => {
       const byPolicy = Map.groupBy(runs, ({ policy }) => policy);
       const sign = better === "higher" ? 1 : -1;

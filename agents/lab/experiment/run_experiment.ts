@@ -12,7 +12,13 @@ import {
 } from "../simulation/report/provenance.ts";
 import type { Manifest, StoredRun } from "./parts.ts";
 import { readPublished } from "./fragmentation/published.ts";
-import { directionOf, type Experiment, loadEntry, sourceOf } from "./experiment_file.ts";
+import {
+  defaultMetric,
+  directionOf,
+  type Experiment,
+  loadEntry,
+  sourceOf,
+} from "./experiment_file.ts";
 
 export interface LoadedExperiment {
   readonly manifest: Manifest;
@@ -28,7 +34,7 @@ export async function loadExperiment(
   experiment: Experiment,
   isQuiet = false,
 ): Promise<LoadedExperiment> {
-  const { title, metric, seeds } = experiment;
+  const { title, seeds } = experiment;
   const policies = await findPolicySources(experiment.policies, experiment.parameters);
   const experiments: WorkloadExperiment[] = [];
   const workloads: WorkloadFacts[] = [];
@@ -40,6 +46,7 @@ export async function loadExperiment(
     const settings = heldOut ? { "held out": true } : undefined;
     workloads.push(await describeWorkload({ ...sampling, ...facts, settings }));
   }
+  const metric = experiment.metric ?? defaultMetric(experiments);
   directionOf(metric, experiments);
   const program = await describeProgram();
   const content = {

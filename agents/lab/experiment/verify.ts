@@ -13,8 +13,6 @@ import { reportOf } from "./experiment_report.ts";
 import { filesBelow } from "../sources/files_below.ts";
 
 const MAX_LISTED = 10;
-/** They have the values of the runs, without an analysis. */
-const RAW_FILES = [RUNS_FILE, "tables/runs.csv"];
 
 /**
  * @param part null = repeat all runs
@@ -67,9 +65,7 @@ export async function verifyCommand(
     `${runs.length} of ${total} runs were repeated, with identical results`,
     changed.map((run) => `${describeRun(run)}: the result differs`),
   );
-  const files = [...reportOf(stored).files].filter(([path]) =>
-    isPacked || RAW_FILES.includes(path)
-  );
+  const files = [...reportOf(stored).files].filter(([path]) => isPacked || path === RUNS_FILE);
   const stale: string[] = [];
   for (const [path, text] of files) {
     const packed = await Deno.readTextFile(join(results, path)).catch(() => null);

@@ -66,7 +66,7 @@ function isCurrent(
   { means, jobs, method, preemptions }: KeptRun,
   experiment: WorkloadExperiment,
 ): boolean {
-  const hasJobs = experiment.demandPercent === null && experiment.cluster === undefined;
+  const hasJobs = experiment.demandPercent === null;
   if (method !== METHOD && experiment.trace.isRecorded) return false;
   if (method === undefined && preemptions > 0) return false;
   return means.gpuFragmented !== undefined && (jobs !== undefined || !hasJobs);

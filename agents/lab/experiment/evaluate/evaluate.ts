@@ -8,7 +8,7 @@ import type { Sampling } from "../../simulation/workloads/resample.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
 import { runSeed } from "../../simulation/run.ts";
 import { type Estimate, estimate, meanOf } from "../../simulation/statistics.ts";
-import { directionOf, type Experiment, loadEntry } from "../experiment_file.ts";
+import { defaultMetric, directionOf, type Experiment, loadEntry } from "../experiment_file.ts";
 import {
   type Limits,
   type Metrics,
@@ -62,8 +62,9 @@ interface Baseline {
 
 /** Errors: rejects with StartupError, TextFileError if something other than the policy is wrong. */
 export async function evaluate(policy: string, options: EvaluateOptions): Promise<Evaluation> {
-  const { experiment: { seeds, metric }, heldOut, baseline } = options;
+  const { experiment: { seeds }, heldOut, baseline } = options;
   const workloads = await loadWorkloads(options);
+  const metric = options.experiment.metric ?? defaultMetric(workloads);
   const head = { schemaVersion: 1, policy, metric, heldOut, seeds } as const;
   const isHigherBetter = directionOf(metric, workloads) === "higher";
   const ours = await measure(policy, workloads, options);
@@ -103,7 +104,7 @@ type NamedSampling = Sampling & { readonly name: string };
 async function loadWorkloads({ experiment, heldOut }: EvaluateOptions): Promise<NamedSampling[]> {
   const workloads: NamedSampling[] = [];
   for (const entry of experiment.workloads.filter((it) => (it.heldOut ?? false) === heldOut)) {
-    if (entry.demand && experiment.metric.includes("waiting")) {
+    if (entry.demand && experiment.metric?.includes("waiting")) {
       throw new StartupError(
         `workload ${entry.name} has a demand, so its times have no meaning; set --metric to another one`,
       );
@@ -129,7 +130,7 @@ async function measure(
   workloads: readonly NamedSampling[],
   options: EvaluateOptions,
 ): Promise<Metrics[][] | Failure> {
-  const { seeds, metric } = options.experiment;
+  const { seeds, metric = defaultMetric(workloads) } = options.experiment;
   const { runs, problem } = await locatePolicy(policy).then(
     (policy) =>
       runLimited(

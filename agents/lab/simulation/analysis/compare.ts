@@ -2,7 +2,7 @@
  * Compares policies with the first one. Runs of one seed have the same workload, so they are
  * compared in pairs, which cancels the variation between seeds.
  */
-import { type Figure, figuresOf, ignoredPods, isRated, problemOf } from "./figures.ts";
+import { appliesTo, type Figure, figuresOf, ignoredPods, isRated, problemOf } from "./figures.ts";
 import type { RunResult } from "../run.ts";
 import { ALPHA, holm, pValueOf } from "./significance.ts";
 import { deviationOf, type Estimate, estimate, meanOf } from "../statistics.ts";
@@ -82,7 +82,7 @@ export function compareAll(
 /** Without verdicts. */
 function compareOne(runs: readonly RunResult[], all: readonly Figure[]): Comparison {
   const byPolicy = [...Map.groupBy(runs, ({ policy }) => policy)];
-  const figures = all.filter(({ of }) => runs.every((run) => of(run) !== undefined));
+  const figures = all.filter((figure) => appliesTo(figure, runs));
   const problems = byPolicy.map(([, runs]) => runs.map(problemOf).find((it) => it !== "") ?? "");
   const isSampled = runs.every(({ isSampled }) => isSampled);
   return {

@@ -13,7 +13,7 @@ export interface Figure {
   readonly definition: string;
   readonly unit: string;
   readonly better: "higher" | "lower";
-  /** True if only workloads with spot pods or gangs have it, so that tables can omit its row. */
+  /** True if only workloads with spot pods have it, so that tables can omit its row. */
   readonly isOptional?: true;
   /** True if a policy can't improve it by leaving pods without a node. */
   readonly countsAllPods?: true;
@@ -37,9 +37,16 @@ function ofJobs(of: (jobs: JobResult) => number): Figure["of"] {
   return ({ jobs }) => jobs !== undefined && jobs.ended > 0 ? of(jobs) : undefined;
 }
 
-/** Without gangs, it would repeat the metric of pods. */
-function ofGangs(of: (jobs: JobResult) => number): Figure["of"] {
-  return (run) => run.jobs?.count === run.pods ? undefined : ofJobs(of)(run);
+function jobPercentiles(time: "waiting" | "completion"): Figure[] {
+  return [50, 90, 99].map((percent) => ({
+    name: `job_${time}_p${percent}_seconds`,
+    title: `${time} of jobs, p${percent}`,
+    definition: `The smallest ${time} time that ${percent} % of the ended jobs don't exceed.`,
+    unit: "s",
+    better: "lower",
+    bound: time === "waiting" ? 0 : null,
+    of: ofJobs((jobs) => jobs[`${time}Seconds`].percentiles[percent]),
+  }));
 }
 
 export const FIGURES: readonly Figure[] = [
@@ -163,19 +170,19 @@ export const FIGURES: readonly Figure[] = [
       "Mean waiting time of the jobs that ended. A job is a gang, or a pod that is in none.",
     unit: "s",
     better: "lower",
-    isOptional: true,
-    of: ofGangs(({ waitingSeconds }) => waitingSeconds.mean),
+    of: ofJobs(({ waitingSeconds }) => waitingSeconds.mean),
   },
+  ...jobPercentiles("waiting"),
   {
     name: "job_completion_mean_seconds",
     title: "completion of jobs, mean",
     definition: "Mean time from the arrival of a job to the end of its last pod (JCT).",
     unit: "s",
     better: "lower",
-    isOptional: true,
     bound: null,
-    of: ofGangs(({ completionSeconds }) => completionSeconds.mean),
+    of: ofJobs(({ completionSeconds }) => completionSeconds.mean),
   },
+  ...jobPercentiles("completion"),
   {
     name: "slowdown_mean",
     title: "slowdown, mean",
@@ -390,6 +397,13 @@ export const WASTE_IMPROVES_MEANS = "if pods end, restarts and longer runs can i
 export function validRuns(runs: readonly RunResult[]): RunResult[] {
   const failed = new Set(runs.filter((run) => problemOf(run) !== "").map(({ policy }) => policy));
   return runs.filter(({ policy }) => !failed.has(policy));
+}
+
+/** True if all runs have a metric. A failed policy does not take it from the others. */
+export function appliesTo({ of }: Figure, runs: readonly RunResult[]): boolean {
+  if (runs.every((run) => of(run) !== undefined)) return true;
+  const valid = validRuns(runs);
+  return valid.length > 0 && valid.every((run) => of(run) !== undefined);
 }
 
 /** @returns the metrics that apply to a run, by name */

@@ -74,6 +74,7 @@ const OVER_TIME = {
   waiting_p99_seconds: 2 * HOUR,
   waiting_max_seconds: 2 * HOUR,
   completion_mean_seconds: (4 + 5 + 2 + 2) * HOUR / 4,
+  job_waiting_mean_seconds: 2 * HOUR / 4,
   // spot needs 5 hours for its 2.
   slowdown_mean: (1 + 2.5 + 1 + 1) / 4,
   slowdown_p99: 2.5,
@@ -101,6 +102,9 @@ late,1000,1,0,0,4,8,,bob
 const OF_GANGS = {
   job_waiting_mean_seconds: 96 / 3,
   job_completion_mean_seconds: (100 + 200 + 100) / 3,
+  ...{ job_waiting_p50_seconds: 0, job_waiting_p90_seconds: 96, job_waiting_p99_seconds: 96 },
+  ...{ job_completion_p50_seconds: 100, job_completion_p90_seconds: 200 },
+  job_completion_p99_seconds: 200,
 };
 
 function firstFit(workload: Workload): RunResult {

@@ -55,8 +55,10 @@ export interface JobResult {
 /** Shorter jobs count as this long, so that they don't dominate the mean slowdown. */
 export const SHORT_JOB_SECONDS = 10;
 
+type JobMember = Pick<SimulatedPod, "gang" | "tenant" | "durationMillis">;
+
 export function jobResultOf(
-  pods: readonly SimulatedPod[],
+  pods: readonly JobMember[],
   columns: PodColumns,
   others: Pick<JobResult, "lostGpuHours" | "lostCpuHours" | "timeline">,
 ): JobResult {
@@ -105,7 +107,7 @@ interface JobColumns {
   readonly duration: Float64Array;
 }
 
-function byJob(pods: readonly SimulatedPod[], columns: PodColumns): JobColumns {
+function byJob(pods: readonly JobMember[], columns: PodColumns): JobColumns {
   const column = (value: number) => new Float64Array(pods.length).fill(value);
   const [arrival, end, start] = [-Infinity, -Infinity, Infinity].map(column);
   const [waited, duration] = [0, 0].map(column);

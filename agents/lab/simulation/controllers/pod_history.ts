@@ -3,37 +3,81 @@
  * controllers, a preempted pod and its replacement count as one pod that starts over.
  */
 import type { Pod } from "../../../api/types.ts";
-import { isEvicted, isFinished } from "../../../kube_scheduler/encode.ts";
+import { encodeSpec, isEvicted, isFinished } from "../../../kube_scheduler/encode.ts";
+import { gpuDemandIn } from "../../../../scheduler/mod.ts";
+import { type JobResult, jobResultOf } from "../analysis/job_results.ts";
 
-/** The part of a history that a replacement continues. */
+/** The part of a history that a replacement continues. NaN = it has not happened. */
 interface Times {
+  readonly gang?: string;
+  readonly tenant?: string;
   readonly arrivalMillis: number;
   /** The arrival, or the last preemption. */
-  readonly pendingMillis: number;
-  /** Its index in `waitedMillis`; absent = it has never started. */
-  waitedAt?: number;
+  pendingMillis: number;
+  /** Of the first binding. */
+  startMillis: number;
+  endMillis: number;
+  /** From the arrival to the binding, and from each preemption to the next binding. */
+  waitedMillis: number;
+  /** Of the run that completed. */
+  durationMillis: number | null;
 }
 
-interface Past extends Times {
-  isPlaced: boolean;
+interface Past {
+  readonly times: Times;
+  /** null = it is pending. */
+  boundMillis: number | null;
   isOver: boolean;
   isEvicted: boolean;
 }
 
+/** Thousandths times milliseconds. */
+const PER_HOUR = 1000 * 3_600_000;
+
 export class PodHistory {
-  /** From each pod's arrival to its binding, and from each preemption to the next binding. */
-  readonly waitedMillis: number[] = [];
-  /** From the arrival of a pod to its end, for those that completed. */
-  readonly completedMillis: number[] = [];
   /** Pods evicted for ones with a higher priority. */
   preemptions = 0;
-  /** Number of pods so far. */
-  count = 0;
   /** Number of pending pods. */
   unplaced = 0;
+  readonly #times: Times[] = [];
   readonly #pods = new Map<string, Past>();
   /** Preempted pods without a replacement, by the uid of their controller. */
   readonly #preempted = new Map<string, Times[]>();
+  /** By PodGroup. Pods that are created after a member has finished form the next job. */
+  readonly #waves: Map<string, number>;
+  readonly #lost = { lostGpuHours: 0, lostCpuHours: 0 };
+
+  /** @param gangs "namespace/name" of the PodGroups whose pods start together */
+  constructor(gangs: readonly string[]) {
+    this.#waves = new Map(gangs.map((name) => [name, 0]));
+  }
+
+  /** Number of pods so far. */
+  get count(): number {
+    return this.#times.length;
+  }
+
+  /** Of the pods that started. */
+  get waitedMillis(): number[] {
+    return this.#times.map((it) => it.waitedMillis).filter(Number.isFinite);
+  }
+
+  /** From the arrival of a pod to its end, for those that completed. */
+  get completedMillis(): number[] {
+    return this.#times.map((it) => it.endMillis - it.arrivalMillis).filter(Number.isFinite);
+  }
+
+  get jobs(): JobResult {
+    const column = (of: (times: Times) => number) => Float64Array.from(this.#times, of);
+    const { pods: _, ...jobs } = jobResultOf(this.#times, {
+      arrivalMillis: column((it) => it.arrivalMillis),
+      startMillis: column((it) => it.startMillis),
+      endMillis: column((it) => it.endMillis),
+      waitedMillis: column((it) => it.waitedMillis),
+      stops: new Uint32Array(this.count),
+    }, this.#lost);
+    return jobs;
+  }
 
   /** @returns whether anything changed */
   observe(pod: Pod, nowMillis: number): boolean {
@@ -42,34 +86,37 @@ export class PodHistory {
     let past = this.#pods.get(uid);
     const isNew = past === undefined;
     if (past === undefined) {
-      const replaced = this.#preempted.get(owner)?.shift();
-      const times = replaced ?? { arrivalMillis: nowMillis, pendingMillis: nowMillis };
-      past = { ...times, isPlaced: false, isOver: false, isEvicted: false };
+      const times = this.#preempted.get(owner)?.shift() ?? this.#arrive(pod, nowMillis);
+      past = { times, boundMillis: null, isOver: false, isEvicted: false };
       this.#pods.set(uid, past);
-      if (replaced === undefined) this.count++;
       this.unplaced++;
     }
-    const before = { ...past };
-    if (!past.isPlaced && pod.spec.nodeName) {
-      past.isPlaced = true;
+    const { times, ...before } = past;
+    if (past.boundMillis === null && pod.spec.nodeName) {
+      past.boundMillis = nowMillis;
       this.unplaced--;
-      past.waitedAt ??= this.waitedMillis.push(0) - 1;
-      this.waitedMillis[past.waitedAt] += nowMillis - past.pendingMillis;
+      if (Number.isNaN(times.startMillis)) times.startMillis = nowMillis;
+      times.waitedMillis = (times.waitedMillis || 0) + nowMillis - times.pendingMillis;
     }
+    const ranMillis = nowMillis - (past.boundMillis ?? nowMillis);
     if (!past.isEvicted && isEvicted(pod)) {
       past.isEvicted = true;
-      this.preemptions++;
+      times.pendingMillis = nowMillis;
+      this.#countPreemption(pod, ranMillis);
       if (owner !== "" && !this.#preempted.has(owner)) this.#preempted.set(owner, []);
-      this.#preempted.get(owner)?.push({ ...past, pendingMillis: nowMillis });
+      this.#preempted.get(owner)?.push(times);
     }
     if (!past.isOver && isFinished(pod)) {
       past.isOver = true;
       // A deleted pod did not complete.
       if (pod.metadata.deletionTimestamp === undefined) {
-        this.completedMillis.push(nowMillis - past.arrivalMillis);
+        [times.endMillis, times.durationMillis] = [nowMillis, ranMillis];
+        if (times.gang !== undefined && times.gang === this.#gangOf(pod)) {
+          this.#waves.set(groupOf(pod), this.#waves.get(groupOf(pod))! + 1);
+        }
       }
     }
-    return isNew || past.isPlaced !== before.isPlaced || past.isOver !== before.isOver;
+    return isNew || past.boundMillis !== before.boundMillis || past.isOver !== before.isOver;
   }
 
   /**
@@ -78,8 +125,34 @@ export class PodHistory {
    */
   forget(uid: string): boolean {
     const past = this.#pods.get(uid);
-    if (past?.isPlaced === false) this.unplaced--;
+    if (past?.boundMillis === null) this.unplaced--;
     this.#pods.delete(uid);
     return past?.isOver === false;
   }
+
+  #arrive(pod: Pod, nowMillis: number): Times {
+    this.#times.push({
+      ...{ gang: this.#gangOf(pod), tenant: pod.metadata.namespace },
+      ...{ arrivalMillis: nowMillis, pendingMillis: nowMillis },
+      ...{ startMillis: NaN, endMillis: NaN, waitedMillis: NaN, durationMillis: null },
+    });
+    return this.#times.at(-1)!;
+  }
+
+  #gangOf(pod: Pod): string | undefined {
+    const wave = this.#waves.get(groupOf(pod));
+    return wave === undefined ? undefined : `${groupOf(pod)}#${wave}`;
+  }
+
+  #countPreemption(pod: Pod, ranMillis: number): void {
+    const spec = encodeSpec(pod);
+    const { count = 0, milli = 0 } = gpuDemandIn(spec) ?? {};
+    this.preemptions++;
+    this.#lost.lostGpuHours += count * milli * ranMillis / PER_HOUR;
+    this.#lost.lostCpuHours += spec.requests.cpuMilli * ranMillis / PER_HOUR;
+  }
+}
+
+function groupOf({ metadata, spec }: Pod): string {
+  return `${metadata.namespace}/${spec.schedulingGroup?.podGroupName ?? ""}`;
 }

@@ -80,7 +80,7 @@ class ClusterRun {
   readonly #cluster: SimulatedCluster;
   readonly #clock: ManualClock;
   readonly #input: ClusterRunInput;
-  readonly #history = new PodHistory();
+  readonly #history: PodHistory;
   readonly #meter: ClusterMeter;
   readonly #sampler: GpuSampler | null;
   /** GPU requests of pods that arrived since the last sample. */
@@ -97,6 +97,9 @@ class ClusterRun {
     this.#clock = clock;
     this.#input = input;
     const { workload: { nodeChanges = [] }, objects, typicalPods } = input;
+    const gangs = objects.map(({ object }) => object)
+      .filter(({ kind, spec }) => kind === "PodGroup" && spec?.schedulingPolicy?.gang);
+    this.#history = new PodHistory(gangs.map(({ metadata: it }) => `${it.namespace}/${it.name}`));
     const { scheduler } = cluster;
     this.#sampler = hasGpus(input.workload) ? new GpuSampler(scheduler, typicalPods) : null;
     this.#meter = new ClusterMeter(scheduler, 0, this.#sampler);
@@ -197,6 +200,7 @@ class ClusterRun {
       preemptions,
       waitingSeconds: spreadOf(waitedMillis.map((millis) => millis / 1000)),
       completionSeconds: spreadOf(completedMillis.map((millis) => millis / 1000)),
+      jobs: this.#history.jobs,
       ...this.#measured,
       mostNodesUsed: this.#meter.mostNodesUsed,
       placements: [],

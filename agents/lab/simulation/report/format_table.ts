@@ -17,7 +17,9 @@ export function formatTable(comparison: Comparison, isFull = false): string {
   const { policies, problems, seeds, figures } = comparison;
   const hasRanges = seeds > 1 && policies.length > 1;
   const hasEffects = isFull && hasRanges;
-  const rows = figures.filter((it) => isFull || isTelling(it)).map((it): readonly string[] => [
+  const rows = figures.filter((it) => isFull || isTelling(it) && !repeatsPods(it, figures)).map((
+    it,
+  ): readonly string[] => [
     nameOf(it.figure),
     ...it.estimates.flatMap((value, at) => {
       const text = formatEstimate(value);
@@ -51,6 +53,15 @@ export function formatTable(comparison: Comparison, isFull = false): string {
   const note = comparison.isSampled ? "" : `\n${SAME_WORKLOAD}`;
   const untested = withoutVerdicts([comparison]).map((text) => `\n${text}`).join("");
   return `${table}\n\n${marks}${hasEffects ? EFFECT : ""}${note}${untested}`;
+}
+
+/** True for a metric of jobs with the values of that of pods, as in a workload without gangs. */
+function repeatsPods(
+  { figure, estimates }: ComparedFigure,
+  all: readonly ComparedFigure[],
+): boolean {
+  const ofPods = all.find((it) => `job_${it.figure.name}` === figure.name);
+  return ofPods?.estimates.map(formatEstimate).join() === estimates.map(formatEstimate).join();
 }
 
 export function nameOf({ title, unit }: Figure): string {
