@@ -242,6 +242,11 @@ export function isFinished(pod: Pod): boolean {
   return pod.status?.phase === "Succeeded" || pod.status?.phase === "Failed";
 }
 
+/** True if a pod has done its work. One that is stopped can exit with 0, too. */
+export function isDone({ metadata, status }: Pod): boolean {
+  return status?.phase === "Succeeded" && !metadata.deletionTimestamp;
+}
+
 export type NodeStorageRow = Pick<NodeRow, "attachLimits" | "attached" | "csiDrivers">;
 
 /** @param storage limits and attachments from other objects than the Node. */

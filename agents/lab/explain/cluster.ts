@@ -46,6 +46,8 @@ import {
   encodeNode,
   encodePod,
   encodeSpec,
+  groupOf,
+  isDone,
   isFinished,
 } from "../../kube_scheduler/encode.ts";
 import { resolveVolumes } from "../../kube_scheduler/storage/encode_volumes.ts";
@@ -224,6 +226,7 @@ export async function readSnapshot(
   };
   for (const pod of first.items) {
     const { nodeName = "" } = pod.spec;
+    if (isDone(pod)) scheduler.setSucceeded(pod.metadata.uid!, groupOf(pod));
     if (isLeftOut(pod) || nodeName === "" || isFinished(pod)) continue;
     scheduler.setAssigned(rowOf(pod, false), nodeName, 0);
   }
@@ -298,10 +301,6 @@ function schedulerOf({ spec }: Pod): string {
   return spec.schedulerName ?? "default-scheduler";
 }
 
-function groupOf({ metadata, spec }: Pod): string {
-  return `${metadata.namespace}/${spec.schedulingGroup?.podGroupName ?? ""}`;
-}
-
 /**
  * Fills the ledger of devices.
  * @param leftOut a pod whose extended resources don't count if it is bound
@@ -335,7 +334,7 @@ function membersOf(
   members: readonly Pod[],
   rowOf: ClusterSnapshot["rowOf"],
 ): Omit<GroupParts, "policy"> {
-  const alive = members.filter((pod) => !isFinished(pod));
+  const alive = members.filter((pod) => !isFinished(pod) && !pod.metadata.deletionTimestamp);
   return {
     bound: alive.flatMap((pod) => {
       const { nodeName = "" } = pod.spec;

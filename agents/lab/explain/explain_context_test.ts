@@ -280,3 +280,9 @@ Deno.test("no node wins for a pod that a gate or its gang holds back", async () 
     assert.doesNotMatch(text, / wins/);
   }
 });
+
+Deno.test("the last pod of a gang would start if the others have succeeded", async () => {
+  const done = { ...pod("a", { ...team, nodeName: "n1" }), status: { phase: "Succeeded" } };
+  const objects = { nodes: [node("n1", "1")], pods: [done, pod("b", team)], podgroups: [gang(2)] };
+  assert.match(await tell(objects, "b"), /n1 wins[^]*so the group would start/);
+});

@@ -108,23 +108,25 @@ function gatesOf(scheduler: Scheduler, pod: PodRow, schedulerName: string): stri
   });
 }
 
+/** Skips the time in which the scheduler expects further pods of incomplete groups. */
+export function settleGroups(scheduler: Scheduler, nowMillis: number): void {
+  for (const { name, gate } of scheduler.placer.groups.settle(Infinity)) {
+    if (gate === "") scheduler.notify({ resource: "podGroup", group: name }, nowMillis);
+  }
+}
+
 /** Schedules the group in a temporary scheduler. */
 function tryGroup(
   { scheduler, pod, nodeName }: ContextParts,
-  { bound, waiting }: GroupParts,
-): Action[] {
+  { policy, bound, waiting }: GroupParts,
+): { readonly group: GroupAccount; readonly eviction: EvictionAccount } {
   if (nodeName !== "" && bound.some(({ row }) => row.uid === pod.uid)) {
     scheduler.setAssigned(pod, nodeName, 0);
   }
   for (const { row, schedulerName } of waiting) scheduler.setPending(row, schedulerName, 0);
-  return scheduler.plan(0, ALL);
-}
-
-function groupAccount(
-  { scheduler, pod: { group: name } }: ContextParts,
-  { policy, bound, waiting }: GroupParts,
-  actions: readonly Action[],
-): GroupAccount {
+  settleGroups(scheduler, 0);
+  const missing = scheduler.placer.groups.missing(pod.group);
+  const actions = scheduler.plan(0, ALL);
   const { minCount, topologyKey = "" } = policy ?? { minCount: 0 };
   const outcomes = new Map<string, { readonly nodeName: string; readonly message: string }>();
   for (const action of actions) {
@@ -140,9 +142,9 @@ function groupAccount(
       return { name: row.name, nodeName, isBound: false, message };
     }),
   ];
-  const missing = Math.max(0, minCount - bound.length);
   const counts = { bound: bound.length, waiting: waiting.length, missing };
-  return { name, minCount, topologyKey, ...counts, members };
+  const group = { name: pod.group, minCount, topologyKey, ...counts, members };
+  return { group, eviction: evictionOf(actions) };
 }
 
 /** Simulates preemption for this pod alone. */
@@ -192,9 +194,7 @@ export function podContext(parts: ContextParts): PodContext {
     const eviction = isTried ? tryEviction(scheduler, pod, schedulerName) : null;
     return { ...context, group: null, eviction };
   }
-  const actions = tryGroup(parts, parts.group);
-  const group = groupAccount(parts, parts.group, actions);
-  const eviction = evictionOf(actions);
+  const { group, eviction } = tryGroup(parts, parts.group);
   // The trial's own evictions hold the pod back, too.
   if (eviction.victims.length > 0) return { ...context, group, eviction };
   const own = scheduler.queue.find(pod.uid)?.entry.gate ?? "";

@@ -6,6 +6,7 @@ import { parseMillis } from "../../../api/time.ts";
 import type { Pod } from "../../../api/types.ts";
 import { isFinished } from "../../../kube_scheduler/encode.ts";
 import type { ClusterSnapshot } from "../../explain/cluster.ts";
+import { settleGroups } from "../../explain/pod_context.ts";
 import type { PodRow, Scheduler } from "../../../../scheduler/mod.ts";
 import { filterMessage } from "../../fork/format_report.ts";
 import { boundMillisOf, canEnd, declaredMillis, type History } from "../../fork/history.ts";
@@ -145,6 +146,7 @@ export class Futures {
 
   /** @returns whether a wanted pod got a node */
   #schedule(onBound: (pod: Waiting) => void): boolean {
+    settleGroups(this.#scheduler, this.#clockMillis);
     const scheduler = this.#scheduler;
     for (;;) {
       // One pod per millisecond: the queue orders pods by the time of their last attempt.
