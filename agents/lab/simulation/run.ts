@@ -96,6 +96,8 @@ const FEW_NODES = 32;
 /** Ends of pods between two checks of the garbage that they leave, and the amount that can stay. */
 const COLLECTION_PODS = 2 ** 14;
 const GARBAGE_BYTES = 2 ** 28;
+/** Retries without a cause would cost the whole queue at each event. */
+const RECORDED_QUEUE = { patienceMs: Infinity, refreshesPerSecond: 0, isByArrival: true } as const;
 const PROGRESS_STEPS = 4096;
 /** Limits of steps by a policy's timer: between two other events, and after the last of them. */
 const MAX_TIMER_STEPS = 10_000_000;
@@ -191,7 +193,8 @@ class Run implements RunState {
     const profile = policy.profile({ typicalPods, onProblem, isPreemptive: workload.isPreemptive });
     const isSmall = workload.nodes.length + (workload.nodeChanges?.length ?? 0) <= FEW_NODES;
     const shareColumns = !isSmall || profile.plugins !== undefined;
-    this.scheduler = new Scheduler({ profiles: [profile], seed, shareColumns });
+    const queue = workload.isRecorded ? RECORDED_QUEUE : undefined;
+    this.scheduler = new Scheduler({ profiles: [profile], seed, shareColumns, queue });
     this.profile = this.scheduler.profiles.get(PROFILE)!;
     // Queue policies break ties by name, which is faster if the rows have that order.
     const nodes = policy.queue ? sortByName(workload.nodes, ({ name }) => name) : workload.nodes;
