@@ -15,7 +15,7 @@ import {
   type StoredRun,
 } from "./parts.ts";
 import { type LoadedExperiment, loadExperiment, runExperiment } from "./run_experiment.ts";
-import type { Experiment } from "./experiment_file.ts";
+import { type Experiment, printNotes } from "./experiment_file.ts";
 import { reportOf } from "./experiment_report.ts";
 import { standardLines } from "../../machine/standard_lines.ts";
 
@@ -35,6 +35,8 @@ export async function runCommand(
   // Messages of policies would fill the log that has the results.
   const loaded = await loadExperiment(experiment, out === "-");
   const { manifest } = loaded;
+  // The report has the notes too, and the log of a Job needs none.
+  if (out !== "-") manifest.workloads.forEach(printNotes);
   const indexes = indexesOf(manifest, part ?? undefined);
   if (out === "-") {
     const { send } = standardLines(0);

@@ -216,7 +216,7 @@ export interface LoadedEntry extends Sampling {
   readonly skippedRows: number;
 }
 
-/** Prints the skipped rows and the assumptions. Errors: rejects with StartupError, TextFileError. */
+/** Prints the skipped rows. Errors: rejects with StartupError, TextFileError. */
 export async function loadEntry(entry: ExperimentWorkload): Promise<LoadedEntry> {
   const { name, demand = null, scale = 1 } = entry;
   const { workload, skipped } = await loadWorkload(sourceOf(entry), entry.quotas);
@@ -235,10 +235,14 @@ export async function loadEntry(entry: ExperimentWorkload): Promise<LoadedEntry>
       `workload ${name}: demand is a percentage of the GPUs, but no node has any`,
     );
   }
-  for (const text of trace.assumptions ?? []) console.error(`note: workload ${name}: ${text}`);
   const estimates = valueOf(parseFactors, entry.estimates);
   const model = entry.model === undefined ? undefined : await findModel(entry.model);
   return { trace, demandPercent: demand, scale, estimates, model, skippedRows: skipped.length };
+}
+
+export function printNotes(workload: { name: string; assumptions?: readonly string[] }): void {
+  const { name, assumptions = [] } = workload;
+  for (const text of assumptions) console.error(`note: workload ${name}: ${text}`);
 }
 
 /** The metrics of jobs count those that end, so a workload without ends is ranked by its pods. */

@@ -11,7 +11,13 @@ import { containerfileOf, readmeOf } from "./pack_texts.ts";
 import { indexesOf, mergeParts } from "./parts.ts";
 import { PUBLISHED_METRICS } from "./fragmentation/published.ts";
 import { loadExperiment, runExperiment } from "./run_experiment.ts";
-import { type Experiment, mapPaths, readExperiment, sourceOf } from "./experiment_file.ts";
+import {
+  type Experiment,
+  mapPaths,
+  printNotes,
+  readExperiment,
+  sourceOf,
+} from "./experiment_file.ts";
 import { filesBelow } from "../sources/files_below.ts";
 
 export interface PackOptions {
@@ -33,6 +39,7 @@ export async function packCommand(experiment: Experiment, options: PackOptions):
     throw new StartupError(`--out ${out} is not empty; name a new directory`);
   }
   const { manifest } = await loadExperiment(experiment);
+  manifest.workloads.forEach(printNotes);
   const given = options.results === null ? null : await mergeParts(options.results);
   if (given !== null && given.manifest.experiment !== manifest.experiment) {
     throw new StartupError(

@@ -134,7 +134,10 @@ async function explains({ kubeconfig }: TestCluster, policy: string): Promise<vo
     (await balsa("explain", "pod", ...args, "--kubeconfig", kubeconfig)).stdout;
   assert.match(await explain("a"), /policy mine\.(ts|py)[^]*Last scheduling message: policy mine/);
   const placed = await explain("b", "--policy", policy);
-  assert.match(placed, /is on hollow-0\.\nThe policy mine\.\w+ decides when and where[^]*BestFit/);
+  assert.match(
+    placed,
+    /is on hollow-0\. .*\nThe policy mine\.\w+ decides when and where[^]*BestFit/,
+  );
   assert.doesNotMatch(placed, /would not get|wins/);
 }
 

@@ -8,7 +8,13 @@ import type { Sampling } from "../../simulation/workloads/resample.ts";
 import { POLICIES } from "../../simulation/policies/policies.ts";
 import { runSeed } from "../../simulation/run.ts";
 import { type Estimate, estimate, meanOf } from "../../simulation/statistics.ts";
-import { defaultMetric, directionOf, type Experiment, loadEntry } from "../experiment_file.ts";
+import {
+  defaultMetric,
+  directionOf,
+  type Experiment,
+  loadEntry,
+  printNotes,
+} from "../experiment_file.ts";
 import {
   type Limits,
   type Metrics,
@@ -110,6 +116,7 @@ async function loadWorkloads({ experiment, heldOut }: EvaluateOptions): Promise<
       );
     }
     const sampling = await loadEntry(entry);
+    printNotes({ ...sampling.trace, name: entry.name });
     const hasEnds = !entry.demand && sampling.trace.pods.some((it) => it.durationMillis !== null);
     if (hasEnds && FIGURES.some((it) => it.name === experiment.metric && it.improvesWithWaste)) {
       console.error(`warning: workload ${entry.name}: ${WASTE_IMPROVES_MEANS}`);
