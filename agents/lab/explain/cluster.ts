@@ -30,6 +30,7 @@ import type { Resource } from "../../api/resource.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { resourceName } from "../../client/informer_set.ts";
+import { BIND_COMPLETED } from "../../controller_manager/storage/names.ts";
 import { Scheduler } from "../../../scheduler/mod.ts";
 import type { PodRow, SchedulerConfig } from "../../../scheduler/mod.ts";
 import { DeviceSelector } from "../../kube_scheduler/devices/device_selector.ts";
@@ -125,10 +126,17 @@ async function readSelectors(read: Read): Promise<Selectors> {
   };
 }
 
+/** kube-scheduler binds a pod when its claim has this annotation, before the phase is written. */
+function withPhase(claim: PersistentVolumeClaim): PersistentVolumeClaim {
+  const { metadata: { annotations = {} }, status } = claim;
+  const isBound = status?.phase === "Pending" && BIND_COMPLETED in annotations;
+  return isBound ? { ...claim, status: { ...status, phase: "Bound" } } : claim;
+}
+
 async function readVolumes(read: Read): Promise<VolumeLookup> {
   const byKey = <T extends KubeObject>(items: readonly T[]) =>
     new Map(items.map((item) => [keyOf(item), item]));
-  const claims = byKey(await read<PersistentVolumeClaim>(persistentVolumeClaims));
+  const claims = byKey((await read<PersistentVolumeClaim>(persistentVolumeClaims)).map(withPhase));
   const volumes = byKey(await read<PersistentVolume>(persistentVolumes));
   const classes = byKey(await read<StorageClass>(storageClasses));
   const drivers = byKey(await read<CSIDriver>(csiDrivers));

@@ -286,3 +286,15 @@ Deno.test("the last pod of a gang would start if the others have succeeded", asy
   const objects = { nodes: [node("n1", "1")], pods: [done, pod("b", team)], podgroups: [gang(2)] };
   assert.match(await tell(objects, "b"), /n1 wins[^]*so the group would start/);
 });
+
+Deno.test("a claim counts as bound before its phase is written, as for kube-scheduler", async () => {
+  const annotations = { "pv.kubernetes.io/bind-completed": "yes" };
+  const metadata = { namespace: "default", name: "c", annotations };
+  const text = await tell({
+    nodes: [node("n1", "1")],
+    pods: [pod("a", { volumes: [{ name: "v", persistentVolumeClaim: { claimName: "c" } }] })],
+    persistentvolumeclaims: [{ metadata, spec: { volumeName: "v" }, status: { phase: "Pending" } }],
+    persistentvolumes: [{ metadata: { name: "v" }, spec: {} }],
+  }, "a");
+  assert.match(text, /n1 wins/);
+});
