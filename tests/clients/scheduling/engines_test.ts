@@ -17,7 +17,6 @@ type Job = readonly [arrival: number, duration: number, priority: number, pods: 
 const METRICS = [
   ...["preemptions", "unschedulable_pods", "waiting_mean_seconds", "waiting_p99_seconds"],
   ...["completion_mean_seconds", "cpu_allocated_percent", "gpu_allocated_percent"],
-  ...["job_waiting_mean_seconds", "job_completion_mean_seconds"],
 ];
 
 function manifestsOf(jobs: readonly Job[]): string {
