@@ -78,9 +78,10 @@ RUN apt-get update && apt-get install --yes --no-install-recommends python3
 export function containerfileOf(denoVersion: string, needsPython: boolean): string {
   return `FROM docker.io/denoland/deno:${denoVersion}
 ${needsPython ? INSTALL_PYTHON : ""}COPY . ${IMAGE_DIRECTORY}
-# Downloads the packages, so that pods need no network. The pods' user can only read them.
+# One import downloads all packages of the lock file, so that pods need no network.
 RUN cd ${IMAGE_DIRECTORY}/source \\
-  && deno cache --quiet --no-config --import-map=deno.json --lock=agents/deno.lock --frozen agents/main.ts \\
+  && deno eval --quiet --no-config --import-map=deno.json --lock=agents/deno.lock --frozen \\
+    'import "yaml"' \\
   && chmod -R a+rX ${IMAGE_DIRECTORY} "$DENO_DIR"
 `;
 }
