@@ -38,9 +38,9 @@ export class SchedulingWorld {
     return createInProcessClient({ port: this.api.server.port, user: ADMIN });
   }
 
-  async startScheduler(): Promise<void> {
+  async startScheduler(policy?: string): Promise<void> {
     const client = createInProcessClient({ port: this.api.server.port, user: SCHEDULER });
-    const starting = runKubeScheduler({ client, clock: this.clock });
+    const starting = runKubeScheduler({ client, clock: this.clock, policy });
     await this.pass(0);
     this.scheduler = await starting;
   }

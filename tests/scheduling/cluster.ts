@@ -1,6 +1,7 @@
 /** The API's objects without any delay, and writes that never fail. */
 import type { KubeObject } from "../../agents/api/meta.ts";
 import type { Resource } from "../../agents/api/resource.ts";
+import { pods } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import { InformerSet } from "../../agents/client/informer_set.ts";
 import type { Clock } from "../../agents/machine/clock.ts";
@@ -16,6 +17,14 @@ export function nameOf({ metadata }: KubeObject): string {
   return metadata.name!;
 }
 
+export function groupOf({ spec }: KubeObject): string | undefined {
+  return spec.schedulingGroup?.podGroupName;
+}
+
+export function isFinished({ status }: KubeObject): boolean {
+  return status.phase === "Succeeded" || status.phase === "Failed";
+}
+
 export class Cluster {
   readonly client: Client;
   readonly informers: InformerSet;
@@ -27,6 +36,15 @@ export class Cluster {
 
   list(resource: Resource): readonly KubeObject[] {
     return this.informers.of(resource).lister.list();
+  }
+
+  /** @returns the pods that use a node */
+  bound(): KubeObject[] {
+    return this.list(pods).filter((pod) => pod.spec.nodeName && !isFinished(pod));
+  }
+
+  pending(): KubeObject[] {
+    return this.list(pods).filter(({ spec }) => !spec.nodeName);
   }
 
   get(resource: Resource, name = ""): KubeObject | undefined {

@@ -9,9 +9,9 @@ import {
   persistentVolumeClaims,
   persistentVolumes,
   podGroups,
-  resourceClaims,
 } from "../../agents/api/resources.ts";
 import { BETA_ZONE, type Cluster, nameOf, NAMESPACE, SELECTED_NODE, ZONE } from "./cluster.ts";
+import { deviceClaimOf } from "./devices.ts";
 
 type Labels = Readonly<Record<string, string>>;
 type Pods = readonly KubeObject[];
@@ -33,7 +33,7 @@ function termOf({ spec }: KubeObject, kind: "podAffinity" | "podAntiAffinity"): 
   return spec.affinity?.[kind]?.requiredDuringSchedulingIgnoredDuringExecution[0];
 }
 
-function claimsOf({ spec }: KubeObject): string[] {
+export function claimsOf({ spec }: KubeObject): string[] {
   return (spec.volumes ?? []).map(({ name }: { name: string }) => name);
 }
 
@@ -56,27 +56,34 @@ export class Constraints {
 
   /** Checks a bound pod against its node and its claims. */
   ofNode(pod: KubeObject): string[] {
+    const devices = deviceClaimOf(this.#cluster, pod);
+    const { reservedFor = [] } = devices?.status ?? {};
+    return this.ofPlace(pod).concat(named({
+      "binding of a volume": claimsOf(pod).some((name) => !this.#volumeOf(name)),
+      "reservedFor": devices && !reservedFor.some(({ uid }: Labels) => uid === pod.metadata.uid),
+      "readiness of a device": devices?.status?.devices?.[0].conditions[0].type === "Broken",
+    }));
+  }
+
+  /** Checks a pod against its node, and the volumes and devices that its claims have already. */
+  ofPlace(pod: KubeObject): string[] {
     const node = this.#nodeOf(pod);
     if (node === undefined) return ["existence of the node"];
-    const volumes = claimsOf(pod).map((name) => this.#volumeOf(name));
-    const isReachable = ({ metadata, spec }: KubeObject) => {
-      const wanted = spec.nodeAffinity?.required.nodeSelectorTerms[0].matchExpressions[0];
-      const zones = metadata.labels?.[BETA_ZONE]?.split("__");
-      return (!wanted || wanted.values.includes(this.#domainOf(pod, wanted.key))) &&
-        (!zones || zones.includes(this.#domainOf(pod, ZONE)!));
-    };
-    const devices = this.#cluster.get(
-      resourceClaims,
-      pod.spec.resourceClaims?.[0].resourceClaimName,
-    );
-    const { allocation, reservedFor = [] } = devices?.status ?? {};
+    const volumes = claimsOf(pod).flatMap((name) => this.#volumeOf(name) ?? []);
+    const allocation = deviceClaimOf(this.#cluster, pod)?.status?.allocation;
     return named({
       "cordon": node.spec?.unschedulable,
       "node selector": !hasLabels(node, pod.spec.nodeSelector),
-      "place of a volume": volumes.some((volume) => !volume || !isReachable(volume)),
-      "place of a device": devices && allocation?.devices.results[0].pool !== nameOf(node),
-      "reservedFor": devices && !reservedFor.some(({ uid }: Labels) => uid === pod.metadata.uid),
+      "place of a volume": volumes.some((volume) => !this.reaches(pod, volume)),
+      "place of a device": allocation && allocation.devices.results[0].pool !== nameOf(node),
     });
+  }
+
+  reaches(pod: KubeObject, { metadata, spec }: KubeObject): boolean {
+    const wanted = spec.nodeAffinity?.required.nodeSelectorTerms[0].matchExpressions[0];
+    const zones = metadata.labels?.[BETA_ZONE]?.split("__");
+    return (!wanted || wanted.values.includes(this.#domainOf(pod, wanted.key))) &&
+      (!zones || zones.includes(this.#domainOf(pod, ZONE)!));
   }
 
   /** Checks a bound pod against other bound pods; the order of their bindings does not matter. */
@@ -85,13 +92,15 @@ export class Constraints {
     const here = [pod, ...others.filter(({ spec }) => spec.nodeName === pod.spec.nodeName)];
     const containers = here.map(({ spec }) => spec.containers[0]);
     const cpus = containers.reduce((sum, { resources }) => sum + Number(resources.requests.cpu), 0);
-    const attached = new Set(here.flatMap(claimsOf).filter((it) => this.#volumeOf(it)?.spec.csi));
+    const isAttached = (name: string) =>
+      this.#cluster.get(persistentVolumeClaims, name)!.spec.storageClassName === "provisioned";
+    const attached = new Set(here.flatMap(claimsOf).filter(isAttached));
     const isExclusive = (one: KubeObject) => claimsOf(one).includes("exclusive");
     const repels = (one: KubeObject, other: KubeObject) =>
       this.#isNear(termOf(one, "podAntiAffinity"), one, other);
     const group = pod.spec.schedulingGroup?.podGroupName;
     const isApart = (other: KubeObject) =>
-      other.spec.schedulingGroup?.podGroupName === group &&
+      other.spec.schedulingGroup?.podGroupName === group && !other.metadata.deletionTimestamp &&
       this.#domainOf(other, ZONE) !== this.#domainOf(pod, ZONE);
     return named({
       "cpu": cpus > Number(this.#nodeOf(pod)?.status.allocatable.cpu),
@@ -120,18 +129,14 @@ export class Constraints {
     });
   }
 
-  /** Checks the volumes and devices that claims were given. */
+  /** Checks the volumes that claims were given. */
   ofClaims(): string[] {
     const cluster = this.#cluster;
-    const devices = cluster.list(resourceClaims)
-      .flatMap(({ status }) => status?.allocation?.devices.results ?? [])
-      .map(({ pool, device }) => `${pool}/${device}`);
     const served = cluster.list(persistentVolumes).flatMap(({ spec }) => spec.claimRef?.name ?? []);
     const stranded = cluster.list(persistentVolumeClaims).filter(({ metadata, spec }) =>
       spec.storageClassName === "local" && metadata.annotations?.[SELECTED_NODE]
     );
     return [
-      ...repeated(devices).map((name) => `device ${name} is allocated twice`),
       ...repeated(served).map((name) => `claim ${name} has two volumes`),
       ...stranded.map((it) => `claim ${nameOf(it)} waits for a provisioner that does not exist`),
     ];

@@ -5,18 +5,12 @@ import { formatFailure, runHistory } from "./run.ts";
 
 /** Seeds beyond the first ones that reach a rare situation. */
 const RARE = [
-  // A policy stops a pod that repels the next one from all nodes of its zone.
-  334,
-  // The replacement of a stopped pod inherits a node, and needs a device there.
-  451,
-  // A policy stops a pod during its binding, and the eviction fails.
-  502,
-  // A pod is tried again before the cache shows that it has left `reservedFor`.
-  724,
-  // The report that clears a nomination fails, and the gang has become too small for an attempt.
-  1112,
-  // The victim of one pod of a gang frees a device for the next one, a moment after it is gone.
-  1939,
+  // A member of a gang is replaced after the others have succeeded.
+  45,
+  // A gang of unequal pods does not fit in the order of their arrival.
+  54,
+  // A gang on several nodes shares a new volume.
+  78,
 ];
 
 Deno.test("the scheduler is right through histories with faults and restarts", async () => {

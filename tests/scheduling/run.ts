@@ -4,9 +4,10 @@ import { pods } from "../../agents/api/resources.ts";
 import type { Client } from "../../agents/client/client.ts";
 import type { Change } from "../../agents/client/informer.ts";
 import { InformerSet } from "../../agents/client/informer_set.ts";
+import { fixedPolicy } from "../../agents/kube_scheduler/policy/cluster_policy.ts";
 import { type KubeSchedulerOptions, runKubeScheduler } from "../../agents/kube_scheduler/run.ts";
 import { ManualClock, settle } from "../../agents/machine/manual_clock.ts";
-import type { Scheduler } from "../../scheduler/mod.ts";
+import type { QueuePolicy, Scheduler } from "../../scheduler/mod.ts";
 import { type ApiInMemory, openApi } from "../control_plane/api_in_memory.ts";
 import { Component, type Work } from "../control_plane/sim/component.ts";
 import { Link, PEACE, type Trouble } from "../control_plane/sim/link.ts";
@@ -14,7 +15,10 @@ import { checkShortcuts } from "../fakes/self_check.ts";
 import { Dice } from "../support/scheduler/generate.ts";
 import { Cluster, nameOf } from "./cluster.ts";
 import { Constraints } from "./constraints.ts";
+import { checkHeldDevices, watchAllocations } from "./devices.ts";
 import { EXTENDER, isAllowed, serveExtender } from "./extender.ts";
+import { checkStarts, checkWaitingGangs } from "./gangs.ts";
+import { PlacementSearch } from "./search.ts";
 import { compareSchedulers } from "./state.ts";
 import { isVictim, reactionsTo } from "./surroundings.ts";
 import { Users } from "./users.ts";
@@ -27,7 +31,15 @@ const MAX_SECONDS = 400;
 /** Pods are never retried without an event, which would hide a missed one. */
 const CONFIG = { queue: { patienceMs: Infinity } };
 /** These don't block on the first job, whose order among equal ones the API does not record. */
-const POLICIES = ["sjf", "srtf", "drf"];
+const POLICIES = ["sjf", "srtf", "drf", "refill"];
+/** Only the net effect of its calls lets a cluster come to rest. */
+const REFILL: QueuePolicy = {
+  order: (job) => job.estimateMillis,
+  schedule(cluster) {
+    for (const job of cluster.running()) cluster.evict(job);
+    cluster.startFitting();
+  },
+};
 const DISABLED = ["ServiceAccount", "TaintNodesByCondition", "Priority"];
 
 export interface Outcome {
@@ -91,12 +103,13 @@ class History {
     try {
       informers.start();
       informers.of(pods).addHandler((changes) => changes.forEach((it) => this.#observe(it)));
+      watchAllocations(this.#cluster, (problems) => this.#report(problems));
       // This starts the informers that the checks read.
       await this.#newScheduler();
       await this.#users.setUp();
       this.#startComponents();
       await this.#rest();
-      for (let round = 0; round < ROUNDS; round++) {
+      for (let round = 0; round < ROUNDS && this.#problems.size === 0; round++) {
         this.#round = { bound: [], victims: [], nominated: new Set() };
         await (this.#dice.chance(45) ? this.#troubledRound() : this.#calmRound());
       }
@@ -126,7 +139,9 @@ class History {
     };
     const informers = new InformerSet({ client, clock: this.#clock, onFailure });
     informers.start();
-    const running = await runKubeScheduler({ ...this.#options, client, informers });
+    const { policy: name, onPolicyError } = this.#options;
+    const policy = name === "refill" ? fixedPolicy(name, REFILL, onPolicyError!) : name;
+    const running = await runKubeScheduler({ ...this.#options, policy, client, informers });
     const leader = this.#leader = { scheduler: running.scheduler, informers };
     this.#counts.starts++;
     this.#say("the scheduler has started");
@@ -147,7 +162,7 @@ class History {
     // Evictions by a policy depend on its own records. This one starts what fits, and evicts nothing.
     const policy = this.#options.policy && "sjf";
     const running = await runKubeScheduler({ ...this.#options, policy, client, informers });
-    await this.#clock.advance(2_000);
+    await this.#clock.advance(4_000);
     void running.stop();
     return running.scheduler;
   }
@@ -164,7 +179,8 @@ class History {
       if (dice.chance(30)) component.holdWatches(5_000);
       if (dice.chance(4)) component.endWatches();
       if (dice.chance(8)) component.crash();
-      if (dice.chance(35)) await this.#users.act();
+      if (dice.chance(35)) await this.#users[dice.pick(["act", "act", "act", "age"] as const)]();
+      else if (dice.chance(15)) await this.#users.desert();
       await this.#passSecond();
     }
     await this.#rest();
@@ -172,9 +188,9 @@ class History {
 
   /** One change, with late writes and watches, but without failures. */
   async #calmRound(): Promise<void> {
-    const before = this.#bound();
+    const before = this.#cluster.bound();
     this.#setTrouble({ ...PEACE, delayMillis: this.#dice.pick([0, 500]) });
-    const change = this.#dice.pick(["preempt", "act", "reconfigure"] as const);
+    const change = this.#dice.pick(["preempt", "act", "age", "reconfigure"] as const);
     const preemptors = await this.#users[change]();
     await settle();
     for (let second = 0; second < 4; second++) {
@@ -184,6 +200,7 @@ class History {
     await this.#rest();
     if (preemptors && this.#options.policy === undefined) this.#checkVictims(preemptors);
     if (change !== "reconfigure") this.#checkOrder(before);
+    this.#report(checkStarts(this.#cluster, this.#round));
   }
 
   #setTrouble(trouble: Trouble): void {
@@ -196,7 +213,7 @@ class History {
   async #passSecond(): Promise<boolean> {
     const from = this.#api.writes.length;
     await this.#clock.advance(1_000);
-    const reactions = reactionsTo(this.#cluster, this.#clock.nowMillis());
+    const reactions = reactionsTo(this.#cluster, this.#clock.nowMillis(), this.#dice);
     for (const react of reactions) if (this.#dice.chance(50)) await react();
     if (reactions.length > 0) await settle();
     const hasWritten = this.#api.writes.slice(from).some((key) => !/^(leases|events)/.test(key));
@@ -211,6 +228,11 @@ class History {
       const isBusy = await this.#passSecond() || (quiet === 0 && !this.#isInformed());
       quiet = isBusy || this.#leader === undefined ? 0 : quiet + 1;
     }
+    const search = new PlacementSearch(
+      this.#cluster,
+      this.#options.extenders ? isAllowed : () => true,
+    );
+    this.#report([...checkWaitingGangs(this.#cluster, search), ...checkHeldDevices(this.#cluster)]);
     const { scheduler } = this.#leader!;
     this.#report(compareSchedulers(scheduler, await this.#newScheduler(), this.#cluster));
   }
@@ -224,10 +246,6 @@ class History {
   }
 
   // ---- checks
-
-  #bound(): KubeObject[] {
-    return this.#cluster.list(pods).filter(({ spec }) => spec.nodeName);
-  }
 
   #observe({ type, object: pod, old }: Change): void {
     const {
@@ -249,7 +267,10 @@ class History {
     this.#counts.bindings++;
     this.#reportBinding(pod, [
       ...this.#constraints.ofNode(pod),
-      ...this.#constraints.between(pod, this.#bound().filter((other) => nameOf(other) !== name)),
+      ...this.#constraints.between(
+        pod,
+        this.#cluster.bound().filter((other) => nameOf(other) !== name),
+      ),
       ...this.#options.extenders && !isAllowed(pod, spec.nodeName) ? ["extender"] : [],
     ]);
   }
@@ -259,7 +280,7 @@ class History {
     const { bound, nominated, victims } = this.#round;
     if (!nominated.isSubsetOf(new Set(preemptors))) return;
     const later = bound.map(nameOf).filter((name) => !preemptors.includes(name));
-    const others = this.#bound().filter((pod) => !later.includes(nameOf(pod)));
+    const others = this.#cluster.bound().filter((pod) => !later.includes(nameOf(pod)));
     this.#counts.checkedVictims += victims.length;
     const needless = victims.filter((pod) => this.#constraints.between(pod, others).length === 0);
     this.#report(needless.map((pod) => `${nameOf(pod)} was evicted without need`));
@@ -268,7 +289,7 @@ class History {
   /** If no pod left, the new bindings satisfy affinity and spreading in some order. */
   #checkOrder(before: readonly KubeObject[]): void {
     const { bound } = this.#round;
-    if (this.#bound().length !== before.length + bound.length) return;
+    if (this.#cluster.bound().length !== before.length + bound.length) return;
     const isPossible = (placed: readonly KubeObject[], left: readonly KubeObject[]): boolean =>
       left.length === 0 ||
       left.some((pod, at) =>

@@ -1,6 +1,7 @@
 /**
  * The components that react to a scheduler, reduced to the writes that it reads: kubelets, the volume
- * controller, a provisioner, the ResourceClaim controller, and the owners of pods.
+ * controller, a provisioner, the ResourceClaim controller, a driver of devices, and
+ * the owners of pods.
  */
 import type { KubeObject } from "../../agents/api/meta.ts";
 import {
@@ -11,11 +12,12 @@ import {
   resourceClaims,
 } from "../../agents/api/resources.ts";
 import { formatTime } from "../../agents/api/time.ts";
-import { type Cluster, DRIVER, HOST, nameOf, SELECTED_NODE } from "./cluster.ts";
+import type { Dice } from "../support/scheduler/generate.ts";
+import { type Cluster, DRIVER, HOST, isFinished, nameOf, SELECTED_NODE } from "./cluster.ts";
 
 type Reaction = () => Promise<unknown>;
 
-export function affinityTo(key: string, value: string): object {
+export function affinityTo(key: string, value: string): { required: object } {
   const matchExpressions = [{ key, operator: "In", values: [value] }];
   return { required: { nodeSelectorTerms: [{ matchExpressions }] } };
 }
@@ -36,7 +38,7 @@ function forPod(cluster: Cluster, pod: KubeObject, nowMillis: number): Reaction 
       await cluster.create(pods, `${nameOf(pod)}r`, body, { labels, ownerReferences });
     };
   }
-  if (status.startTime) return;
+  if (status.startTime || isFinished(pod)) return;
   const running = { phase: "Running", startTime: formatTime(nowMillis) };
   return () => cluster.patch(pods, nameOf(pod), { status: running });
 }
@@ -58,24 +60,46 @@ function forClaim(cluster: Cluster, claim: KubeObject): Reaction | undefined {
         capacity: spec.resources.requests,
         csi: { driver: DRIVER, volumeHandle: name },
         claimRef: { namespace, name, uid },
-        nodeAffinity: affinityTo(HOST, nodeName),
+        ...spec.accessModes[0] !== "ReadWriteMany" && { nodeAffinity: affinityTo(HOST, nodeName) },
       },
     });
 }
 
+function prepareDevice(cluster: Cluster, claim: KubeObject, dice: Dice): Reaction | undefined {
+  const { driver, pool, device, bindingConditions } =
+    claim.status?.allocation?.devices.results[0] ?? {};
+  if (!bindingConditions || claim.status.devices) return;
+  const type = dice.chance(20) ? "Broken" : "Attached";
+  const condition = {
+    type,
+    status: "True",
+    reason: type,
+    message: "",
+    lastTransitionTime: claim.metadata.creationTimestamp,
+  };
+  const status = { devices: [{ driver, pool, device, conditions: [condition] }] };
+  return () => cluster.patch(resourceClaims, nameOf(claim), { status });
+}
+
 function forDevices(cluster: Cluster, claim: KubeObject): Reaction | undefined {
   const users: readonly { name: string }[] = claim.status?.reservedFor ?? [];
-  const reservedFor = users.filter(({ name }) => cluster.get(pods, name));
+  const isActive = (pod?: KubeObject) => pod !== undefined && !isFinished(pod);
+  const reservedFor = users.filter(({ name }) => isActive(cluster.get(pods, name)));
   if (reservedFor.length === users.length) return;
-  const status = { reservedFor, ...(reservedFor.length === 0 && { allocation: null }) };
+  const status = {
+    reservedFor,
+    ...(reservedFor.length === 0 && { allocation: null, devices: null }),
+  };
   return () => cluster.patch(resourceClaims, nameOf(claim), { status });
 }
 
 /** @returns the writes that are due */
-export function reactionsTo(cluster: Cluster, nowMillis: number): Reaction[] {
+export function reactionsTo(cluster: Cluster, nowMillis: number, dice: Dice): Reaction[] {
   return [
     ...cluster.list(pods).map((pod) => forPod(cluster, pod, nowMillis)),
     ...cluster.list(persistentVolumeClaims).map((claim) => forClaim(cluster, claim)),
-    ...cluster.list(resourceClaims).map((claim) => forDevices(cluster, claim)),
+    ...cluster.list(resourceClaims).map((claim) =>
+      forDevices(cluster, claim) ?? prepareDevice(cluster, claim, dice)
+    ),
   ].filter((reaction) => reaction !== undefined);
 }

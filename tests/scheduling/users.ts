@@ -1,4 +1,5 @@
 /** Random workloads and changes, on a cluster so small that they compete for everything. */
+import type { KubeObject } from "../../agents/api/meta.ts";
 import {
   csiNodes,
   deviceClasses,
@@ -13,8 +14,18 @@ import {
   storageClasses,
 } from "../../agents/api/resources.ts";
 import type { Dice } from "../support/scheduler/generate.ts";
-import { BETA_ZONE, type Cluster, DRIVER, HOST, nameOf, NAMESPACE, ZONE } from "./cluster.ts";
+import {
+  BETA_ZONE,
+  type Cluster,
+  DRIVER,
+  groupOf,
+  HOST,
+  nameOf,
+  NAMESPACE,
+  ZONE,
+} from "./cluster.ts";
 import { ATTACH_LIMIT } from "./constraints.ts";
+import { HARDWARE, type Hardware, requestFor, slicesOf } from "./devices.ts";
 import { affinityTo } from "./surroundings.ts";
 
 const ZONES = ["a", "b", "c"];
@@ -24,6 +35,7 @@ const CLAIMS = [
   "local",
   "two local",
   "shared",
+  "shared files",
   "provisioned",
   "exclusive",
   "device",
@@ -47,17 +59,19 @@ export class Users {
   readonly #demands: readonly Demand[];
   /** True if evicted pods are replaced; queue policies evict no others. */
   readonly #hasOwners: boolean;
+  readonly #hardware: Hardware;
   #serial = 0;
 
   constructor(cluster: Cluster, dice: Dice, hasOwners: boolean) {
     this.#cluster = cluster;
     this.#dice = dice;
     this.#hasOwners = hasOwners;
+    this.#hardware = dice.pick(HARDWARE);
     this.#demands = [
       "nothing",
       dice.pick(CLAIMS),
       dice.pick(RULES),
-      dice.pick([...CLAIMS, ...RULES]),
+      dice.chance(20) ? "device" : dice.pick([...CLAIMS, ...RULES]),
     ];
   }
 
@@ -91,8 +105,53 @@ export class Users {
       count,
       priority,
       demand: dice.pick(this.#demands),
-      isGang: dice.chance(30),
+      isGang: dice.chance(45),
     });
+  }
+
+  /** Lets members of a running gang succeed, fail or terminate; most get a replacement. */
+  async age(): Promise<void> {
+    const [cluster, dice] = [this.#cluster, this.#dice];
+    const running = cluster.bound().filter((it) => groupOf(it) && !it.metadata.deletionTimestamp);
+    if (running.length === 0) return await this.act();
+    const group = dice.pick(running.map(groupOf));
+    const fates = dice.pick([["deleted"], ["Succeeded", "Failed"], [
+      "Succeeded",
+      "Failed",
+      "deleted",
+      "",
+    ]]);
+    const lost: KubeObject[] = [];
+    for (const pod of running.filter((it) => groupOf(it) === group)) {
+      const phase = dice.pick(fates);
+      if (phase === "deleted") await cluster.delete(pods, nameOf(pod), 30);
+      else if (phase !== "") await cluster.patch(pods, nameOf(pod), { status: { phase } });
+      if (phase === "deleted" || phase === "Failed") lost.push(pod);
+    }
+    for (
+      const { metadata: { labels, ownerReferences }, spec } of lost.slice(Number(dice.chance(15)))
+    ) {
+      const containers = [{ ...spec.containers[0], resources: this.#resources() }];
+      const body = { spec: { ...spec, containers, nodeName: "" } };
+      await cluster.create(pods, `${group}-new${this.#serial++}`, body, {
+        labels,
+        ownerReferences,
+      });
+    }
+  }
+
+  /** Deletes a pod of a gang that waits for victims, volumes or devices. */
+  async desert(): Promise<void> {
+    const nominated = this.#cluster.pending().filter((it) =>
+      groupOf(it) && it.status.nominatedNodeName
+    );
+    if (nominated.length > 0) {
+      await this.#cluster.delete(pods, nameOf(this.#dice.pick(nominated)), 30);
+    }
+  }
+
+  #resources(): object {
+    return { requests: { cpu: this.#dice.pick(["1", "1", "2"]) } };
   }
 
   /** Submits a pod or a gang with a higher priority than all others. @returns their names */
@@ -127,11 +186,9 @@ export class Users {
     const [cluster, dice, name] = [this.#cluster, this.#dice, `n${this.#serial++}`];
     const drivers = [{ name: DRIVER, nodeID: name, allocatable: { count: ATTACH_LIMIT } }];
     await cluster.create(csiNodes, name, { spec: { drivers } });
-    const pool = { name, generation: 1, resourceSliceCount: 1 };
-    const devices = [{ name: "d0" }, { name: "d1" }].slice(dice.roll(2));
-    await cluster.create(resourceSlices, name, {
-      spec: { driver: DRIVER, nodeName: name, pool, devices },
-    });
+    for (const [at, spec] of slicesOf(this.#hardware, name, 1 + dice.roll(2)).entries()) {
+      await cluster.create(resourceSlices, `${name}-${at}`, { spec });
+    }
     for (let left = dice.roll(4); left > 0; left--) {
       await this.#addVolume({ nodeAffinity: affinityTo(HOST, name) });
     }
@@ -158,25 +215,22 @@ export class Users {
     return nameOf(await this.#cluster.create(persistentVolumeClaims, name, { spec }));
   }
 
-  async #submit({ count, priority, isGang, ...wanted }: Workload): Promise<string[]> {
+  async #submit({ count, priority, isGang, demand }: Workload): Promise<string[]> {
     const [cluster, dice, name] = [this.#cluster, this.#dice, `w${this.#serial++}`];
-    // A gang is placed greedily. If one pod's node limits the others, a tie decides whether it fits.
-    const isCoupled = /shared|attracted|spread|two local/.test(wanted.demand);
-    const demand = isGang && isCoupled ? "nothing" : wanted.demand;
+    const isUnequal = isGang && dice.chance(50);
     if (isGang) {
       const topology = dice.chance(40) && { schedulingConstraints: { topology: [{ key: ZONE }] } };
       const spec = { schedulingPolicy: { gang: { minCount: count } }, ...topology };
-      await cluster.create(podGroups, name, { spec });
+      await cluster.create(podGroups, name, { spec }, { annotations: { demand } });
     }
     const labels = { app: dice.pick(APPS) };
     const owner = { apiVersion: "apps/v1", kind: "ReplicaSet", name, uid: name, controller: true };
     const metadata = { labels, ...(this.#hasOwners && { ownerReferences: [owner] }) };
     const ports = demand === "port" ? [{ containerPort: 80, hostPort: 80 }] : [];
-    const resources = { requests: { cpu: dice.pick(["1", "1", "2"]) } };
+    const resources = this.#resources();
     const common = {
       priority,
       activeDeadlineSeconds: 10_000 * (1 + dice.roll(9)),
-      containers: [{ name: "c", image: "i", ports, resources }],
       ...(isGang && { schedulingGroup: { podGroupName: name } }),
       ...this.#ruleOf(demand, labels),
     };
@@ -184,7 +238,13 @@ export class Users {
     let claims: object | undefined;
     for (const pod of names) {
       if (!claims || !demand.startsWith("shared")) claims = await this.#addClaimsOf(demand, pod);
-      await cluster.create(pods, pod, { spec: { ...common, ...claims } }, metadata);
+      const containers = [{
+        name: "c",
+        image: "i",
+        ports,
+        resources: isUnequal ? this.#resources() : resources,
+      }];
+      await cluster.create(pods, pod, { spec: { ...common, containers, ...claims } }, metadata);
     }
     return names;
   }
@@ -216,24 +276,28 @@ export class Users {
         persistentVolumeClaim: { claimName },
       })),
     });
+    const large = { resources: { requests: { storage: "2G" } } };
     switch (demand) {
       case "local":
+        return mounting(await this.#addClaim(name, demand, this.#dice.pick([{}, large])));
+      case "shared files":
+        return mounting(
+          await this.#addClaim(name, "provisioned", { accessModes: ["ReadWriteMany"] }),
+        );
       case "provisioned":
         return mounting(await this.#addClaim(name, demand));
       case "shared":
         return mounting(await this.#addClaim(name, this.#dice.pick(["local", "provisioned"])));
-      case "two local": {
-        const large = { resources: { requests: { storage: "2G" } } };
+      case "two local":
         return mounting(
           await this.#addClaim(name, "local", large),
           await this.#addClaim(`${name}-log`, "local"),
         );
-      }
       case "exclusive":
         return mounting("exclusive");
       case "device":
       case "shared device": {
-        const requests = [{ name: "r", exactly: { deviceClassName: "gpu" } }];
+        const requests = [requestFor(this.#hardware)];
         await this.#cluster.create(resourceClaims, name, { spec: { devices: { requests } } });
         return { resourceClaims: [{ name: "gpu", resourceClaimName: name }] };
       }
