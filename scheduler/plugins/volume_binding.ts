@@ -112,7 +112,8 @@ export function createVolumeBinding(shape: readonly ShapePoint[] = MAX_FREE_STOR
     reserve(pod, nodeName, table) {
       const { volumes } = pod.template.spec;
       if (volumes.waitingClaims === undefined) return pod;
-      const matches = new VolumeMatcher(table, volumes).match(table.rowOf(nodeName));
+      const matches = new VolumeMatcher(table, volumes)
+        .match(table.rowOf(nodeName), new Map(), pod.group !== "");
       for (const [key, choice] of matches) table.volumes.choices.reserve(key, choice, pod.uid);
       return pod;
     },

@@ -74,6 +74,18 @@ class Offers {
     return best === NONE ? undefined : { volume: volumes[best], terms: this.#choices[best] };
   }
 
+  /**
+   * The reach of a new volume is unknown, so other pods of the claim take the same node or wait for
+   * it. A gang can't wait: it assumes the widest reach, which is verified before it is bound.
+   */
+  provision(row: number, isForGang: boolean): VolumeChoice {
+    const selectedNode = this.#table.nodeName(row);
+    const widest = this.#choices[this.claim.volumes.length] ?? [];
+    if (isForGang && this.claim.isForManyNodes) return { volume: "", selectedNode, terms: widest };
+    const fields = [{ key: "metadata.name", operator: "In", values: [selectedNode] }] as const;
+    return { volume: "", terms: [{ expressions: [], fields }] };
+  }
+
   canProvision(row: number): boolean {
     if (this.#provisioning === undefined) {
       const places = new TermValues(this.#table);
@@ -98,10 +110,10 @@ export class VolumeMatcher {
    * Adds a choice for each claim, whether or not that is possible on the row.
    * @param matches of pods that choose before this one
    */
-  match(row: number, matches: Matches = new Map()): Matches {
+  match(row: number, matches: Matches = new Map(), isForGang = false): Matches {
     for (const offers of this.#offers) {
       const choice = this.#earlier(offers, matches) ?? offers.smallest(row, matches);
-      matches.set(offers.claim.key, choice ?? newVolumeOn(this.#table.nodeName(row)));
+      matches.set(offers.claim.key, choice ?? offers.provision(row, isForGang));
     }
     return matches;
   }
@@ -121,9 +133,4 @@ export class VolumeMatcher {
   #earlier({ claim: { key } }: Offers, matches: Matches): VolumeChoice | undefined {
     return this.#table.volumes.choices.get(key) ?? matches.get(key);
   }
-}
-
-function newVolumeOn(nodeName: string): VolumeChoice {
-  const fields = [{ key: "metadata.name", operator: "In", values: [nodeName] }] as const;
-  return { volume: "", terms: [{ expressions: [], fields }] };
 }

@@ -130,6 +130,8 @@ export interface WaitingClaim extends Pick<ClaimSupply, "requestBytes" | "volume
   readonly key: string;
   /** Names of the existing volumes, which are the first of the claim's `waitingTerms`. */
   readonly volumes: readonly string[];
+  /** Set if its access modes allow pods on several nodes. */
+  readonly isForManyNodes?: true;
 }
 
 /** The storage that a waiting claim can get. */

@@ -7,8 +7,10 @@ import type { NodeTerm } from "./pod_row.ts";
 import { Reservations } from "./reservations.ts";
 
 export interface VolumeChoice {
-  /** Name of an existing volume; "" = a new one is provisioned for the pod's node. */
+  /** Name of an existing volume; "" = a new one is provisioned. */
   readonly volume: string;
+  /** The node for which it is provisioned; absent = that of the pod. */
+  readonly selectedNode?: string;
   /** The nodes on which other pods can use the claim: any of the terms; none = all nodes. */
   readonly terms: readonly NodeTerm[];
 }

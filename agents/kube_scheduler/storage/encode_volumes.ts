@@ -201,7 +201,9 @@ function addWaiting(resolving: Resolving, claim: PersistentVolumeClaim): string 
   draft.waitingTerms = [...draft.waitingTerms, made === null ? free.terms : [...free.terms, made]];
   const key = claimKey(claim.metadata.namespace ?? "", claim.metadata.name ?? "");
   const sizes = { requestBytes: bytesOf(sizeOf(claim)), volumeBytes: free.bytes };
-  draft.waitingClaims = [...draft.waitingClaims ?? [], { key, volumes: free.items, ...sizes }];
+  const isForManyNodes = claim.spec?.accessModes?.some((mode) => mode.endsWith("Many"));
+  const waiting = { key, volumes: free.items, ...sizes, ...isForManyNodes && { isForManyNodes } };
+  draft.waitingClaims = [...draft.waitingClaims ?? [], waiting];
   // The volume has no handle yet, but counts towards the driver's attach limit on a node.
   if (provisioner !== NO_PROVISIONER) attach(resolving, provisioner, `claim ${key}`);
   resolving.waiting = [...resolving.waiting, claim];

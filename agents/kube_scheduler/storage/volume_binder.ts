@@ -45,11 +45,11 @@ export class VolumeBinder {
    * Errors: rejects with ApiError, or with BindingFault if a claim or volume has changed.
    */
   async write(choices: Choices, nodeName: string): Promise<void> {
-    for (const [key, { volume }] of choices) {
+    for (const [key, { volume, selectedNode = nodeName }] of choices) {
       await this.#order.run([key], async () => {
         const claim = this.#claim(key);
         if (claim.spec?.volumeName) return;
-        await this.#selectNode(claim, volume === "" ? nodeName : null);
+        await this.#selectNode(claim, volume === "" ? selectedNode : null);
         if (volume !== "") await this.#reserveVolume(volume, claim);
       });
     }
@@ -63,12 +63,12 @@ export class VolumeBinder {
    */
   isComplete(pod: Pod, choices: Choices, node: NodeRow): boolean {
     let areBound = true;
-    for (const [key, { volume }] of choices) {
+    for (const [key, { volume, selectedNode = node.name }] of choices) {
       const claim = this.#claim(key);
       const { metadata: { name, annotations }, spec } = claim;
       areBound &&= isBound(claim) && this.#lookup.volume(spec!.volumeName!) !== undefined;
       if (spec?.volumeName) continue;
-      if (volume === "" && annotations?.[SELECTED_NODE] !== node.name) {
+      if (volume === "" && annotations?.[SELECTED_NODE] !== selectedNode) {
         throw new BindingFault(`provisioning failed for PVC "${name}"`);
       }
       if (volume !== "" && !isReservedFor(this.#volumeFor(claim, volume), claim)) {
