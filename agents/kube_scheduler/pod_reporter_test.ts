@@ -1,4 +1,4 @@
-/** Tests of repeated failures that are reported together. */
+/** Tests of failures that are reported together, or wait for a slot. */
 import assert from "node:assert/strict";
 import type { PodRow } from "../../scheduler/mod.ts";
 import { MemoryApi } from "../../tests/fakes/memory_api.ts";
@@ -9,6 +9,7 @@ import { Informer } from "../client/informer.ts";
 import { ObjectStore } from "../client/lister.ts";
 import { ManualClock, settle } from "../machine/manual_clock.ts";
 import { PodReporter } from "./pod_reporter.ts";
+import { REPORT_SLOTS } from "./report_slots.ts";
 
 /** A pod whose first failure is reported, and that has failed three more times. */
 async function repeating() {
@@ -75,4 +76,37 @@ Deno.test("the caller gets the error of a delayed report, and a stop ends its wa
   };
   await Promise.all([assert.rejects(reported, /away/), clock.advance(1_000)]);
   await Promise.all([fail("c"), reporter.stop()]);
+});
+
+Deno.test("a backlog is reported in parts, with each pod's newest result", async () => {
+  const { api, reporter, row } = await repeating();
+  reporter.endRepeats(row.uid);
+  const create = async (name: string, namespace = "full") => {
+    const { metadata } = await api.client().create(pods, {
+      metadata: { namespace, name },
+      spec: {},
+    });
+    return { ...row, ...metadata, template: { spec: metadata } } as unknown as PodRow;
+  };
+  const first = await Promise.all(
+    Array.from({ length: REPORT_SLOTS }, (_, at) => create(`p${at}`)),
+  );
+  const last = await Promise.all([create("placed"), create("changed"), create("other", "empty")]);
+  await settle();
+  const fail = (pod: PodRow, message: string) =>
+    reporter.explain(pod, "s", { reason: "Unschedulable", message, nominatedNode: null }, {
+      canWait: true,
+    });
+  const reports = [...first, ...last].map((pod) => fail(pod, "old"));
+  assert.deepEqual(last.map(({ uid }) => reporter.pending([uid]).length), [0, 0, 1]);
+  reporter.endRepeats(last[0].uid);
+  await Promise.all([...reports, fail(last[1], "new")]);
+  await settle();
+  const messagesOf = (pod: PodRow) =>
+    [
+      ...reporter.lookUp(pod)!.status?.conditions ?? [],
+      ...api.all("events").filter(({ involvedObject }) => involvedObject.uid === pod.uid),
+    ].map(({ message }) => message).join();
+  assert.deepEqual(last.map(messagesOf), ["", "new,new", "old,old"]);
+  assert.deepEqual(new Set(first.map(messagesOf)), new Set(["old,old"]));
 });
