@@ -18,10 +18,8 @@ import { type GroupAttempt, tryGroup } from "./choose_domain.ts";
 import { GROUP_UNSCHEDULABLE } from "./place_group.ts";
 import type { PodGroups } from "./pod_groups.ts";
 
-/** A group that was interrupted this often is tried in one step, so that its cycle ends. */
+/** A group that was interrupted this often pauses only for time, so that its cycle ends. */
 const MAX_INTERRUPTIONS = 3;
-/** Even that step ends after this many slices of searches for devices. */
-const MAX_PAUSES = 16;
 
 const RESULTS = {
   starts: "scheduled",
@@ -65,6 +63,12 @@ export class GroupCycles {
 
   get isRunning(): boolean {
     return this.#current !== null;
+  }
+
+  /** True if the current cycle has been started again too often. */
+  get isOverdue(): boolean {
+    return this.#current !== null &&
+      (this.#interruptions.get(this.#current.group) ?? 0) >= MAX_INTERRUPTIONS;
   }
 
   isTried(uid: string): boolean {
@@ -130,15 +134,13 @@ export class GroupCycles {
     isSpent: () => boolean,
   ): { readonly count: number; readonly ended?: EndedCycle } {
     const current = this.#current!;
-    const isOneStep = (this.#interruptions.get(current.group) ?? 0) >= MAX_INTERRUPTIONS;
+    const most = this.isOverdue ? Infinity : limit;
     const { extenders, searches } = this.#placer;
-    let pausesLeft = isOneStep ? MAX_PAUSES : 1;
     return this.#sharingClaims(current.group, () => {
       for (let count = 1;; count++) {
         const { done, value } = current.steps.next();
         if (done) return { count, ...this.#end(current, value, nowMs) };
-        if (extenders?.request || (searches.isPaused && --pausesLeft === 0)) return { count };
-        if (!isOneStep && (count >= limit || isSpent())) return { count };
+        if (count >= most || extenders?.request || searches.isPaused || isSpent()) return { count };
       }
     });
   }

@@ -157,3 +157,31 @@ slowTest("the clock is read after every decision", async (world, slow) => {
   // One decision, and the sample of the plugins' durations for the metrics.
   assert.equal(slow.longestMillis, 200);
 });
+
+slowTest(
+  "a gang is decided in slices, although the cluster changes after each",
+  async (world, slow) => {
+    const plugin = { name: "Slow", prepareFilter: () => (slow.workMillis += 10, null) };
+    await world.post("/apis/scheduling.k8s.io/v1beta1/namespaces/default/podgroups", {
+      metadata: { name: "g" },
+      spec: { schedulingPolicy: { gang: { minCount: 8 } } },
+    });
+    for (let i = 0; i < 8; i++) {
+      await world.pod(`p${i}`, {
+        schedulingGroup: { podGroupName: "g" },
+      });
+    }
+    await slow.start(0, undefined, {
+      shareColumns: false,
+      profiles: [{ plugins: [plugin], filters: ["Slow"] }],
+    });
+    for (let i = 0; i < 20; i++) {
+      await world.node(`new-${i}`);
+      await slow.pass(0);
+      await slow.pass(1);
+    }
+    assert.equal((await world.placements()).length, 8);
+    assert.equal(world.scheduler.scheduler.table.nodeCount, NODES + 20);
+    assert(slow.longestMillis <= 20, `${slow.longestMillis} ms`);
+  },
+);
