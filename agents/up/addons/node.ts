@@ -1,11 +1,16 @@
 /** The add-ons of a machine that runs pods, one row each, in the order they start. */
-import { newNode } from "../../kubelet/node/node.ts";
+import { join } from "node:path";
+import { HeldAddresses } from "../../addons/network/held_addresses.ts";
+import { CONFIG_FILE } from "../../addons/network/host.ts";
+import { NETWORK_NAME } from "../../addons/network/plan_pod_network.ts";
+import { ADDRESSES } from "../../addons/network/stale_sandboxes.ts";
+import { MAX_PODS, newNode } from "../../kubelet/node/node.ts";
 import { contextOf, type NodeComponent } from "../node/starting_node.ts";
 import { startAgentIngress, withdraw } from "./agent_ingress.ts";
 import { isOwnDns, startClusterDns } from "./cluster_dns.ts";
 import { startIngress } from "./ingress.ts";
 import { guardByKubeconfig, startNetworkPolicy } from "./network_policy.ts";
-import { startPodNetwork } from "./pod_network.ts";
+import { CNI_DIRECTORY, startPodNetwork } from "./pod_network.ts";
 import { removeTraffic } from "./traffic/earlier_releases.ts";
 import { startTraffic } from "./traffic/start.ts";
 import { serviceUnit } from "../../machine/service_manager.ts";
@@ -54,6 +59,21 @@ export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
       const { runtime, stop } = await startPodNetwork(network, node.root, context);
       node.runtime = runtime;
       return stop;
+    },
+  },
+  {
+    name: "held addresses",
+    isWanted: ({ network }) => network.podNetwork !== "none",
+    async start({ network }, { clock, identity, log }) {
+      const held = new HeldAddresses({
+        clock,
+        log,
+        configFile: join(network.cniConfDir ?? CNI_DIRECTORY, CONFIG_FILE),
+        directory: join(ADDRESSES, NETWORK_NAME),
+        mostPods: identity.mostPods ?? MAX_PODS,
+      });
+      await held.whenSynced();
+      return () => held.stop();
     },
   },
 ];
