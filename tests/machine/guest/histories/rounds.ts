@@ -40,7 +40,8 @@ function roundsOf(histories: Histories, size: number): Histories[] {
 /** The histories of a round are played at the same time. */
 export const ROUNDS: readonly Histories[] = [
   ...roundsOf({ ...STOPS, ...LONG_STOPS, ...ENDED_PODS, ...STORAGE_LIMITS }, 2),
-  CGROUPS,
+  // With runc 1.1, the reload of systemd resets `memory.oom.group` of all running containers.
+  ...roundsOf(CGROUPS, 1),
   ...roundsOf({ ...NFS, ...UNIT_RESTARTS, ...MEMORY_PRESSURE, ...DISK_PRESSURE, ...RESTARTS }, 1),
 ];
 
