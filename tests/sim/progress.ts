@@ -37,6 +37,7 @@ const LIMIT_MILLIS = {
 } as const;
 /** A returning member gets this long, and half as long again as the link needs for its lag. */
 const RETURN_MILLIS = 3_000;
+const TRANSFER_MILLIS = 2_000;
 const TROUBLE_MILLIS = 12_000;
 const BYTES_PER_MILLI_OF_MBIT = 125;
 const VALUE_BYTES = 1_000;
@@ -90,6 +91,9 @@ export class Episode {
     }
     if (!this.#hasLease(renewed)) this.#fail("a lease that is renewed on time has ended");
     if (!losesLeader && this.#term !== term) this.#fail("a healthy leader was replaced");
+    // A disk can fill up at the very end. That transfer must not count as caused by the repair.
+    const hasSpace = () => world.leader?.opened?.member.diskProblem === null;
+    if (this.#trouble === "full" && !hasSpace()) await world.runUntil(hasSpace, TRANSFER_MILLIS);
     await this.#repair();
     if (!this.#hasLease(renewed)) this.#fail("a lease that is renewed on time has ended");
     this.#isOver = true;
