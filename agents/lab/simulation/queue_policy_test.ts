@@ -432,3 +432,15 @@ Deno.test("start chooses the first node of scores, also beside a reservation", (
     record({ schedule, placement }, CROWDED, crowdOf(seed));
   }
 });
+
+Deno.test("a gang of unequal pods that fits starts under every built-in policy", () => {
+  const nodes = [nodeOf("a", 16), nodeOf("b", 16), nodeOf("small", 2)];
+  const pods = [1, 16, 16].flatMap((cpus, at) =>
+    podsOf({ name: `p${at}`, at: 0, seconds: 9, cpus })
+  )
+    .map((pod) => ({ ...pod, gang: "train" }));
+  for (const policy of POLICIES) {
+    const result = run({ workload: { nodes, pods }, policy, seed: 1, typicalPods: [] });
+    assert.deepEqual([result.unschedulable, result.completionSeconds.most], [0, 9], policy.name);
+  }
+});

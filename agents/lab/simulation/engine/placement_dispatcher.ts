@@ -101,6 +101,10 @@ export class PlacementDispatcher implements Dispatcher {
       const { decision } = placer.decide({ pod, profile });
       if (decision.kind !== "placed") {
         nodeNames.forEach((_, index) => placer.unreserve(pods[index].uid));
+        // The scheduler searches other placements if the earlier pods might be in the way.
+        const { template } = pod;
+        const isCoupled = template.spec.requiredAffinity.length > 0 && pods.length > 1;
+        if (isCoupled || template !== pods[0].template) return this.#attempt(pods, now);
         return decision.kind === "noNodes" ? new Set() : decision.diagnosis.plugins;
       }
       placer.reserve({ pod, profile }, decision.nodeName);
