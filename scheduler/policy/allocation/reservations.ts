@@ -93,17 +93,18 @@ export class Reservations {
     }
     // Each kind of pod is searched with the earlier kinds in place, until all agree on a time.
     const { horizonMillis } = this.#timelines;
+    const slotsOf = ({ capacity }: Part) => capacity.refresh().emptyTotal;
+    const scarcestFirst = parts.toSorted((a, b) => slotsOf(a) - slotsOf(b));
     for (let startMillis = nowMillis;;) {
-      const steps: Step[] = [];
+      const byPart = new Map<Part, Step[]>();
       let found: EarliestStart | null = null;
-      for (const part of parts) {
+      for (const part of scarcestFirst) {
         found = this.#starts.find(searchOf(part, startMillis, null));
         if (found?.startMillis !== startMillis) break;
-        for (const step of this.#stepsOf(job, part, found)) {
-          this.#timelines.add(step);
-          steps.push(step);
-        }
+        byPart.set(part, this.#stepsOf(job, part, found));
+        for (const step of byPart.get(part)!) this.#timelines.add(step);
       }
+      const steps = parts.flatMap((part) => byPart.get(part) ?? []);
       for (const step of steps) this.#timelines.remove(step);
       if (found?.startMillis === startMillis) return recordFrom(startMillis, steps);
       if (found === null || startMillis >= horizonMillis) return null;
