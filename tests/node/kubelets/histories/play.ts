@@ -70,7 +70,8 @@ export class Play implements AsyncDisposable {
     const pod = new HistoryPod(client, name, join(place.directory, "shared", name));
     pods.set(name, pod);
     this.#timelines.push(...pod.timelines);
-    this.defer(() => client.delete(resources.pods, { namespace, name }).catch(() => {}));
+    // The reboot of a guest replaces the client.
+    this.defer(() => this.node.client.delete(resources.pods, { namespace, name }).catch(() => {}));
     return pod;
   }
 
