@@ -255,7 +255,7 @@ class Announcer implements RunningAnnouncer {
     if (this.#pending.has(name)) return;
     this.#pending.add(name);
     const sent = send().catch((error) => {
-      const isLate = error instanceof ApiError && ["Conflict", "NotFound"].includes(error.reason);
+      const isLate = error instanceof ApiError && ["Conflict", "NotFound"].includes(error.reason!);
       if (!isLate) this.#warn(messageOf(error));
     });
     void within(this.#config.clock, sent, LEASE_SECONDS * 1000)
