@@ -2,6 +2,7 @@
 import type { DeleteOptions } from "../../agents/api/call.ts";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import type { Resource } from "../../agents/api/resource.ts";
+import { groupResourceOf } from "../../agents/api/resource_names.ts";
 import { alreadyExists, conflict, notFound, serviceUnavailable } from "../../agents/api/status.ts";
 import type { Client } from "../../agents/client/client.ts";
 import type { Change } from "../../agents/client/informer.ts";
@@ -72,7 +73,7 @@ export class ObjectWorld {
       (memory) => controller.plan(key, { view: this.view, nowMillis: this.nowMillis, ...memory }),
     );
     await perform(actions, {
-      client: this.#client as Client,
+      client: this.#client as unknown as Client,
       recorder: { record: ({ reason, message }) => void this.events.push(`${reason} ${message}`) },
       onWritten() {},
       onDeleted() {},
@@ -86,7 +87,9 @@ export class ObjectWorld {
     create: (resource: Resource, object: KubeObject) =>
       this.#write({ kind: "create", resource, object }, () => {
         const { namespace, name = "" } = object.metadata;
-        if (this.view.get(resource, { namespace, name })) throw alreadyExists(resource, name);
+        if (this.view.get(resource, { namespace, name })) {
+          throw alreadyExists(groupResourceOf(resource), name);
+        }
         return this.create(resource, object);
       }),
     update: (resource: Resource, object: KubeObject, options?: { subresource?: string }) =>
@@ -121,10 +124,12 @@ export class ObjectWorld {
     expected: DeleteOptions["preconditions"] = {},
   ): KubeObject {
     const found = this.view.get(resource, { namespace, name });
-    if (found === undefined) throw notFound(resource, name);
+    if (found === undefined) throw notFound(groupResourceOf(resource), name);
     for (const field of ["uid", "resourceVersion"] as const) {
       const value = expected[field];
-      if (value !== undefined && value !== found.metadata[field]) throw conflict(resource, name);
+      if (value !== undefined && value !== found.metadata[field]) {
+        throw conflict(groupResourceOf(resource), name);
+      }
     }
     return found;
   }
