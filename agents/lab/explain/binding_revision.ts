@@ -2,13 +2,7 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { pods } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
-import type { ExplainTarget, ListingClient } from "./cluster.ts";
-
-export interface Binding {
-  readonly revision: string;
-  /** The pod's nominated node until then; "" = none. */
-  readonly nominatedNode: string;
-}
+import type { Binding, ExplainTarget, ListingClient } from "./cluster.ts";
 
 /**
  * @returns null if the pod has no node, was created with one, or got it before the oldest revision
@@ -39,6 +33,15 @@ export async function findBinding(
     if (pod?.spec.nodeName) bound = middle;
     else [before, pending] = [middle, pod];
   }
+  const findCreation = async () => {
+    let [absent, present] = [0, before];
+    while (present - absent > 1) {
+      const middle = Math.floor((absent + present) / 2);
+      if (await podAt(middle)) present = middle;
+      else absent = middle;
+    }
+    return `${present}`;
+  };
   return pending &&
-    { revision: `${bound}`, nominatedNode: pending.status?.nominatedNodeName ?? "" };
+    { revision: `${bound}`, nominatedNode: pending.status?.nominatedNodeName ?? "", findCreation };
 }

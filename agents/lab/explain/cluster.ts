@@ -30,7 +30,7 @@ import type { Resource } from "../../api/resource.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { resourceName } from "../../client/informer_set.ts";
-import { BIND_COMPLETED } from "../../controller_manager/storage/names.ts";
+import { BIND_COMPLETED, SELECTED_NODE } from "../../controller_manager/storage/names.ts";
 import { Scheduler } from "../../../scheduler/mod.ts";
 import type { PodRow, SchedulerConfig } from "../../../scheduler/mod.ts";
 import { DeviceSelector } from "../../kube_scheduler/devices/device_selector.ts";
@@ -51,8 +51,9 @@ import {
   isDone,
   isFinished,
 } from "../../kube_scheduler/encode.ts";
-import { resolveVolumes } from "../../kube_scheduler/storage/encode_volumes.ts";
+import { claimKeys, resolveVolumes } from "../../kube_scheduler/storage/encode_volumes.ts";
 import { listAt } from "../sources/list_all.ts";
+import { openDeviceClaims, withOpenVolumes } from "./own_claims.ts";
 import type { ContextParts, GroupParts, PodState } from "./pod_context.ts";
 import { volumeClaimsOf } from "./pod_volumes.ts";
 import type {
@@ -80,6 +81,14 @@ export interface ExplainTarget {
   readonly name: string;
   /** Revision to read, "" = now. */
   readonly at: string;
+}
+
+export interface Binding {
+  readonly revision: string;
+  /** The pod's nominated node until then; "" = none. */
+  readonly nominatedNode: string;
+  /** Searches the oldest revision that has the pod. */
+  readonly findCreation: () => Promise<string>;
 }
 
 export interface ExplainedCluster extends ContextParts {
@@ -174,7 +183,7 @@ export interface ClusterSnapshot {
   readonly volumes: VolumeLookup;
   readonly read: Read;
   /** @param waits whether the pod is pending */
-  readonly rowOf: (pod: Pod, waits: boolean) => PodRow;
+  readonly rowOf: (pod: Pod, waits: boolean, volumes?: VolumeLookup) => PodRow;
   /** The template of a pending pod with the same spec. */
   readonly replacementOf: (pod: Pod) => PodRow["template"];
 }
@@ -218,10 +227,10 @@ export async function readSnapshot(
     scheduler.setBudget(keyOf(budget), encodeBudget(budget));
   }
   const selectors = await readSelectors(read);
-  const rowOf = (pod: Pod, waits: boolean) => {
+  const rowOf = (pod: Pod, waits: boolean, lookup: VolumeLookup = volumes) => {
     const spec = encodeSpec(pod, {
       defaultSpreadSelector: waits ? defaultSelector(pod, selectors) : [],
-      volumes: resolveVolumes(pod, volumes).needs,
+      volumes: resolveVolumes(pod, lookup).needs,
       devices: resolveClaims(pod, claims),
     });
     return encodePod(pod, scheduler.templates.intern(spec));
@@ -243,7 +252,7 @@ export async function readSnapshot(
 
 /**
  * Reads the cluster for explaining one pod.
- * @param nominatedNode of a bound pod, before its binding
+ * @param binding of the pod, if `at` is its revision
  * Errors: as `readSnapshot`.
  * @returns null if the pod does not exist at that revision.
  */
@@ -251,7 +260,7 @@ export async function readCluster(
   client: ListingClient,
   { namespace, name, at }: ExplainTarget,
   config: SchedulerConfig = {},
-  nominatedNode = "",
+  binding?: Binding,
 ): Promise<ExplainedCluster | null> {
   const isLeftOut = ({ metadata }: Pod) =>
     metadata.namespace === namespace && metadata.name === name;
@@ -260,7 +269,10 @@ export async function readCluster(
   const { scheduler, read, rowOf, revision, volumes } = snapshot;
   const wanted = snapshot.pods.find(isLeftOut);
   if (wanted === undefined) return null;
-  const pod = { ...rowOf(wanted, true), ...wanted.spec.nodeName && { nominatedNode } };
+  const own = wanted.spec.nodeName
+    ? await asPending(client, snapshot, wanted, binding)
+    : { pod: rowOf(wanted, true) };
+  const { pod } = own;
   const groups = snapshot.pods.some(({ spec }) => spec.schedulingGroup)
     ? await read<PodGroup>(podGroups)
     : [];
@@ -277,7 +289,7 @@ export async function readCluster(
     : { policy: policies.get(pod.group) ?? null, ...membersOf(members, rowOf) };
   return {
     scheduler,
-    pod,
+    ...own,
     schedulerName: schedulerOf(wanted),
     nodeName: wanted.spec.nodeName ?? "",
     podState: podStateOf(wanted),
@@ -285,6 +297,35 @@ export async function readCluster(
     group,
     unread: [...unread],
     revision,
+  };
+}
+
+/** Opens the claims of a bound pod. Only the history shows whether a volume is new. */
+async function asPending(
+  client: ListingClient,
+  { scheduler, pods, volumes, rowOf }: ClusterSnapshot,
+  pod: Pod,
+  binding?: Binding,
+): Promise<Pick<ContextParts, "pod" | "openedClaims">> {
+  const ofDevices = new Set(rowOf(pod, true).template.spec.devices.claims);
+  const ofVolumes = new Set(binding ? claimKeys(pod) : []);
+  if (binding && ofDevices.size + ofVolumes.size > 0) {
+    const read = reader(client, await binding.findCreation(), new Set());
+    for (const it of await read<ResourceClaim>(resourceClaims)) {
+      // A claim with consumers is deallocated when they end.
+      if (it.status?.allocation && !it.status.reservedFor?.length) ofDevices.delete(keyOf(it));
+    }
+    for (const it of await read<PersistentVolumeClaim>(persistentVolumeClaims)) {
+      const isSettled = it.spec?.volumeName || it.metadata.annotations?.[SELECTED_NODE];
+      if (isSettled) ofVolumes.delete(keyOf(it));
+    }
+  }
+  const others = pods.filter((it) => it !== pod && it.spec.nodeName);
+  const names = [...ofVolumes].map((key) => key.split("/")[1]);
+  const row = rowOf(pod, true, withOpenVolumes(volumes, names, pod, others));
+  return {
+    pod: { ...row, nominatedNode: binding?.nominatedNode ?? "" },
+    openedClaims: openDeviceClaims(scheduler, [...ofDevices], pod, others),
   };
 }
 

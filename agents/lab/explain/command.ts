@@ -17,7 +17,7 @@ import {
 import { systemClock } from "../../machine/clock.ts";
 import { findCluster } from "../sources/source.ts";
 import type { ExplainTarget } from "./cluster.ts";
-import type { ExplainedPolicy, Explanation } from "./explanation.ts";
+import { type ExplainedPolicy, type Explanation, withPolicy } from "./explanation.ts";
 import { findExplanation, type RunningConfig, runningConfig } from "./find_explanation.ts";
 import { formatHtml } from "./format_html.ts";
 import { formatTable } from "./format_table.ts";
@@ -44,7 +44,7 @@ export async function explainPod(
 ): Promise<ExplainResult> {
   const found = await findExplanation(client, target, config);
   if (found.kind === "problem") return found;
-  return { kind: "text", text: FORMATS[format]({ ...found.explanation, policy }) };
+  return { kind: "text", text: FORMATS[format](withPolicy(found.explanation, policy)) };
 }
 
 export interface ExplainFlags {

@@ -298,3 +298,17 @@ Deno.test("a claim counts as bound before its phase is written, as for kube-sche
   }, "a");
   assert.match(text, /n1 wins/);
 });
+
+Deno.test("the start of a gang is not predicted if a policy decides it", async () => {
+  const pods = ["a", "b", "c"].map((name) => pod(name, team));
+  const client = clientOf({ nodes: [node("n1", "2")], pods, podgroups: [gang(2)] });
+  const target = { namespace: "default", name: "a", at: "" };
+  for (
+    const facts of [{ isIncluded: true, hasQueue: true, isBuiltIn: true }, { isIncluded: false }]
+  ) {
+    const result = await explainPod(client, target, "text", {}, { name: "fifo", ...facts });
+    assert(result.kind === "text");
+    assert.doesNotMatch(result.text, /would start|would be bound/);
+    assert.equal(result.text.includes("only if all its pods fit"), facts.isIncluded);
+  }
+});

@@ -61,7 +61,7 @@ const MOMENTS = {
 /** @returns sentences with the result and its main reasons. */
 export function summaryOf(explanation: Explanation): string[] {
   const { account, nodeName, context, policy, omissions = [] } = explanation;
-  const isPartial = policy?.isIncluded === false || policy?.hasQueue === true;
+  const isPartial = hasLastWord(policy);
   return [
     ...omissions.map(({ what, effect }) => `Left out: ${what}; ${effect}.`),
     ...placeLines(explanation).slice(0, isPartial ? 1 : undefined),
@@ -70,9 +70,37 @@ export function summaryOf(explanation: Explanation): string[] {
     ...isPartial && account.winner !== ""
       ? [`${account.feasibleCount} of ${account.nodes.length} nodes pass the other filters.`]
       : verdictLines(account, getsWinner(explanation)),
-    ...policy?.hasQueue ? [] : evictionLines(account, context),
-    ...(context.group === null ? [] : groupLines(context.group)),
+    ...policy?.hasQueue || (isPartial && context.group !== null)
+      ? []
+      : evictionLines(account, context),
+    ...(context.group === null ? [] : groupLines(context.group))
+      .slice(0, isPartial ? 1 : undefined),
+    ...elasticLines(explanation),
     ...contextLines(context, nodeName !== ""),
+  ];
+}
+
+/** True if the policy can decide otherwise than the account and the trial of the group. */
+function hasLastWord(policy?: ExplainedPolicy): boolean {
+  return policy?.isIncluded === false || policy?.hasQueue === true;
+}
+
+/** Adds the policy, and removes the predictions for a group that it can overrule. */
+export function withPolicy(explanation: Explanation, policy?: ExplainedPolicy): Explanation {
+  const { context, context: { group } } = explanation;
+  if (group === null || !hasLastWord(policy)) return { ...explanation, policy };
+  const members = group.members.map((it) =>
+    it.isBound || it.message !== "" ? it : { ...it, nodeName: "", message: "the policy decides" }
+  );
+  return { ...explanation, policy, context: { ...context, group: { ...group, members } } };
+}
+
+function elasticLines({ policy, context: { group } }: Explanation): string[] {
+  if (!policy?.hasQueue || !policy.isBuiltIn || group === null) return [];
+  const { topologyKey, missing, waiting } = group;
+  if (topologyKey !== "" || missing === 0 || waiting <= missing) return [];
+  return [
+    `The policy ${policy.name} starts a gang only if all its pods fit, also beyond minCount.`,
   ];
 }
 

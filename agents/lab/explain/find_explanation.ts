@@ -6,8 +6,8 @@ import type { SchedulerConfig } from "../../../scheduler/mod.ts";
 import { parseSchedulerConfig } from "../../kube_scheduler/config.ts";
 import { publishedConfiguration } from "../../kube_scheduler/config/published.ts";
 import type { Omission } from "../fork/reports.ts";
-import { type Binding, findBinding } from "./binding_revision.ts";
-import { type ExplainTarget, type ListingClient, readCluster } from "./cluster.ts";
+import { findBinding } from "./binding_revision.ts";
+import { type Binding, type ExplainTarget, type ListingClient, readCluster } from "./cluster.ts";
 import { type Explanation, inFavourOf } from "./explanation.ts";
 import { podContext } from "./pod_context.ts";
 
@@ -37,7 +37,7 @@ async function explainState(
   binding?: Binding,
 ): Promise<FoundExplanation> {
   try {
-    const cluster = await readCluster(client, target, config, binding?.nominatedNode);
+    const cluster = await readCluster(client, target, config, binding);
     if (cluster === null) {
       const { namespace, name, at } = target;
       const then = at === "" ? "" : ` at revision ${at}`;

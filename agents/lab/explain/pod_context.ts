@@ -2,7 +2,7 @@
  * Reasons other than nodes why a pod waits: gates, its group, its claims, preemption. Uses a
  * scheduler of its own for trials, and never changes the cluster.
  */
-import type { Action, GroupPolicy, PodRow, Scheduler } from "../../../scheduler/mod.ts";
+import type { Action, ClaimRow, GroupPolicy, PodRow, Scheduler } from "../../../scheduler/mod.ts";
 import type { VolumeClaimAccount } from "./pod_volumes.ts";
 
 /** The result for one pod of the group, if the group were scheduled now. */
@@ -120,9 +120,8 @@ function tryGroup(
   { scheduler, pod, nodeName }: ContextParts,
   { policy, bound, waiting }: GroupParts,
 ): { readonly group: GroupAccount; readonly eviction: EvictionAccount } {
-  if (nodeName !== "" && bound.some(({ row }) => row.uid === pod.uid)) {
-    scheduler.setAssigned(pod, nodeName, 0);
-  }
+  const own = bound.find(({ row }) => row.uid === pod.uid);
+  if (own !== undefined) scheduler.setAssigned(own.row, nodeName, 0);
   for (const { row, schedulerName } of waiting) scheduler.setPending(row, schedulerName, 0);
   settleGroups(scheduler, 0);
   const missing = scheduler.placer.groups.missing(pod.group);
@@ -180,12 +179,15 @@ export interface ContextParts {
   readonly volumes: readonly VolumeClaimAccount[];
   /** The pods of its group; null if it has none. */
   readonly group: GroupParts | null;
+  /** The real state of the claims that the scheduler has without their allocations. */
+  readonly openedClaims?: readonly ClaimRow[];
   readonly unread?: readonly string[];
 }
 
 /** @returns other influences on the pod than nodes; the scheduler can't be used afterwards. */
 export function podContext(parts: ContextParts): PodContext {
   const { scheduler, pod, schedulerName, podState, volumes, unread = [] } = parts;
+  for (const row of parts.openedClaims ?? []) scheduler.devices.setClaim(row.key, row);
   const heldBy = gatesOf(scheduler, pod, schedulerName);
   const claims = claimsOf(scheduler, pod);
   const context = { heldBy, podState, claims, volumes, ...unread.length > 0 && { unread } };

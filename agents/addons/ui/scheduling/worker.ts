@@ -17,6 +17,7 @@ import {
   nodesOf,
   objectionOf,
   summaryOf,
+  withPolicy,
 } from "../../../lab/explain/explanation.ts";
 import { publishedPolicy } from "../../../kube_scheduler/config/published.ts";
 import { findExplanation, runningConfig } from "../../../lab/explain/find_explanation.ts";
@@ -47,7 +48,7 @@ const HANDLERS: Handlers = {
       ? await client.get(pods, target).catch(() => null)
       : null;
     return {
-      ...explainedPod({ ...found.explanation, policy }),
+      ...explainedPod(withPolicy(found.explanation, policy)),
       binding: found.explanation.moment === "binding" ? found.explanation.revision : null,
       pendingOf: pod && workloadNameOf(pod.metadata),
       staleNote: pod ? await staleNoteOf(client, pod) : "",
