@@ -41,7 +41,7 @@ export interface JobResult {
   readonly waitingSeconds: Distribution;
   readonly completionSeconds: Distribution;
   readonly slowdown: Distribution;
-  /** From the first arrival to the last end. */
+  /** From the arrival of the first pod to the last end. */
   readonly makespanSeconds: number;
   /** Jain's index, 0..1. */
   readonly fairness: number;
@@ -66,8 +66,8 @@ export function jobResultOf(
   const [waiting, completion, slowdown] = [0, 1, 2].map(() => new Float64Array(count));
   const tenants = new Map<string, { sum: number; count: number }>();
   let [ended, firstMillis, lastMillis] = [0, Infinity, -Infinity];
+  for (const millis of columns.arrivalMillis) if (millis < firstMillis) firstMillis = millis;
   for (let job = 0; job < count; job++) {
-    if (arrival[job] < firstMillis) firstMillis = arrival[job];
     if (Number.isNaN(end[job])) continue;
     lastMillis = Math.max(lastMillis, end[job]);
     waiting[ended] = waited[job] / 1000;
@@ -101,7 +101,7 @@ interface JobColumns {
   readonly arrival: Float64Array;
   /** Of its last pod; NaN = a pod did not end. */
   readonly end: Float64Array;
-  /** Of the pod that started first. */
+  /** Of the pod that started first, since the arrival of the job. */
   readonly waited: Float64Array;
   /** Of its longest pod. */
   readonly duration: Float64Array;
@@ -110,7 +110,7 @@ interface JobColumns {
 function byJob(pods: readonly JobMember[], columns: PodColumns): JobColumns {
   const column = (value: number) => new Float64Array(pods.length).fill(value);
   const [arrival, end, start] = [-Infinity, -Infinity, Infinity].map(column);
-  const [waited, duration] = [0, 0].map(column);
+  const [waited, waitedFrom, duration] = [0, 0, 0].map(column);
   const firstPod = new Uint32Array(pods.length);
   const gangs = new Map<string, number>();
   let count = 0;
@@ -126,7 +126,12 @@ function byJob(pods: readonly JobMember[], columns: PodColumns): JobColumns {
     if (!(columns.startMillis[at] < start[job])) return;
     start[job] = columns.startMillis[at];
     waited[job] = columns.waitedMillis[at];
+    waitedFrom[job] = columns.arrivalMillis[at];
   });
+  for (const job of gangs.values()) {
+    const earlyMillis = Math.min(arrival[job], start[job]) - waitedFrom[job];
+    waited[job] = Math.max(0, waited[job] - earlyMillis);
+  }
   return { count, firstPod, arrival, end, waited, duration };
 }
 
