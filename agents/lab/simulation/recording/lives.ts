@@ -1,4 +1,5 @@
 /** PURE. The life of each pod of a recording. */
+import { equalJson } from "../../../api/json_values.ts";
 import type { PodSpecRow } from "../../../../scheduler/mod.ts";
 import type { RecordedEvent } from "./format.ts";
 
@@ -19,6 +20,8 @@ export interface Life {
   readonly hasNode?: boolean;
   /** True if a claim waited for the pod's node. */
   hasNewVolume?: boolean;
+  /** True if its spec changed after its release, other than in its volumes. */
+  isEdited?: boolean;
   preemptedMillis?: number;
   /** When its node was removed under it. */
   lostMillis?: number;
@@ -54,6 +57,8 @@ export function livesOf(events: readonly RecordedEvent[]): Life[] {
     switch (event.kind) {
       case "pod":
       case "changed":
+        life.isEdited ||= life.releasedMillis !== undefined &&
+          !equalJson(life.spec, { ...specs.get(event.spec)!, volumes: life.spec.volumes });
         life.spec = specs.get(event.spec)!;
         life.hasNewVolume ||= life.spec.volumes.waitingTerms.length > 0;
         if (!isHeld(life.spec)) life.releasedMillis ??= atMillis;

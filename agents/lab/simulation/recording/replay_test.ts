@@ -93,3 +93,12 @@ Deno.test("a pod with another outcome is named", () => {
     "slow started on a after 0.0 s, but in the cluster it started on a after 7.0 s",
   ]);
 });
+
+Deno.test("a note names pods that changed after their release", () => {
+  const tolerations = [{ key: "x", operator: "Exists", value: "", effect: "" }];
+  const { notes } = replay([
+    ...[SYNCED, pod(0, "gated", 1, GATE), pod(1, "gated", 1, {}, "changed"), bound(1, "gated")],
+    ...[pod(2, "p", 1), pod(5, "p", 1, { tolerations }, "changed"), bound(5, "p")],
+  ]);
+  assert.match(notes, /last spec from their arrival \(1, such as p\)/);
+});

@@ -22,6 +22,11 @@ const TREATMENTS: readonly (readonly [string, (life: Life) => unknown])[] = [
     (it) => it.hasNewVolume && it.bound,
   ],
   [
+    "pods that changed while pending, as by a new toleration, have their last spec from " +
+    "their arrival",
+    (it) => it.isEdited,
+  ],
+  [
     "pods that were cancelled, preempted or lost with their node leave at the recorded time, " +
     "under every policy",
     (it) => deletedMillisOf(it) !== undefined,
