@@ -76,7 +76,10 @@ export class StalledLeader {
     if (raft.term !== race.term || durable >= race.index) return void (this.#race = null);
     const millis = now - race.startMillis;
     if (raft.commit >= race.index) race.othersMillis = Math.min(race.othersMillis, millis);
-    if (millis < Math.max(this.#patienceMillis, SLOWER_FACTOR * race.othersMillis)) return;
+    if (race.othersMillis === Infinity) return;
+    // A race that has waited for a quorum decides nothing, and must not delay the next one.
+    const leadMillis = SLOWER_FACTOR * Math.min(race.othersMillis, this.#patienceMillis);
+    if (millis < Math.max(this.#patienceMillis, leadMillis)) return;
     // Another race follows, unless a transfer succeeds.
     this.#race = null;
     const to = successorOf(raft, isResponsive);
