@@ -46,6 +46,14 @@ export const PUBLISHED: readonly Published[] = [
     minutes: 11,
   },
   {
+    id: "store_distant",
+    subject: "store, 30 ms apart",
+    flags: "",
+    full: "--samples 3",
+    quick: "--quick --samples 1",
+    minutes: 2.5,
+  },
+  {
     id: "store",
     subject: "store, tiny values",
     flags: "--only put1",
