@@ -87,7 +87,7 @@ Deno.test("the benches cores and threads accept their flags", async () => {
   const cores = await benchCommand("cores", "--requests", "10", "--quick", ...end);
   const threads = await benchCommand("threads", "--cores", "8", ...end);
   for (const { stderr } of [cores, threads]) {
-    assert.match(stderr, /^bench writes: (.*no-such-commit|--against needs git)/);
+    assert.match(stderr, /^bench writes: (.*no-such-commit|--against needs (a )?git)/);
   }
   assert.match(threads.stdout, /--cores has no effect/);
 });
