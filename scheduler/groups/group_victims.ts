@@ -1,6 +1,7 @@
 /**
  * The victims of a group. Its pods preempt one after another, with the others in their places. A
- * later victim can leave room for earlier pods, too, so each victim is then spared if possible.
+ * later victim can leave room for earlier pods, too, so each victim is then spared if possible,
+ * also with later alternatives of requests for devices: the group would start with those.
  */
 
 import type { Placer } from "../placer.ts";
@@ -8,6 +9,7 @@ import { type Budgets, budgetsAfter } from "../preemption/budgets.ts";
 import { leavingFor, NO_PREEMPTION } from "../preemption/preempt.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import { type Draft, hold, release } from "./draft.ts";
+import { mostAlternatives, skipping } from "./rearrange.ts";
 
 /** If filters depend on other nodes, all pods are placed again for each victim: a quadratic cost. */
 const MAX_COUPLED_PODS = 32;
@@ -17,6 +19,8 @@ export class GroupVictims {
   readonly #placer: Placer;
   /** The pods that were taken out of the table, by uid. */
   readonly #removed = new Map<string, { readonly pod: PodRow; readonly nodeName: string }>();
+  /** As of `skipping`, for the pods that were placed again to spare a victim. */
+  readonly #skipped = new Map<Draft, number>();
 
   constructor(drafts: readonly Draft[], placer: Placer) {
     this.#drafts = drafts;
@@ -93,14 +97,22 @@ export class GroupVictims {
     const isLocal = placed.every(({ outcome }) =>
       outcome.filtering.filters.every(({ run }) => run.local)
     );
-    if (preemptors.length < 2 || (!isLocal && placed.length > MAX_COUPLED_PODS)) return;
+    const pods = placed.map(({ entry }) => entry.pod);
+    const alternatives = mostAlternatives(pods, this.#placer.devices);
+    // The victims of an earlier cycle may leave enough room only for later alternatives.
+    const fewest = alternatives > 1 && pods.some((pod) => pod.nominatedNode !== "") ? 1 : 2;
+    if (preemptors.length < fewest || (!isLocal && placed.length > MAX_COUPLED_PODS)) return;
     // The cheapest victims were chosen first.
     for (const draft of preemptors.reverse()) {
       for (const victim of draft.victims) {
         if (victim.terminating || this.#placer.groups.isEvictedTogether(victim.group)) continue;
         const { nodeName } = this.#removed.get(victim.uid)!;
         const affected = isLocal ? placed.filter((it) => it.nodeName === nodeName) : placed;
-        if (!(yield* this.#spare(victim, affected))) continue;
+        let isSpared = false;
+        for (let skipped = 0; skipped < alternatives && !isSpared; skipped++) {
+          isSpared = yield* this.#spare(victim, affected, skipped);
+        }
+        if (!isSpared) continue;
         draft.victims = draft.victims.filter((other) => other !== victim);
         draft.message = "";
       }
@@ -108,27 +120,33 @@ export class GroupVictims {
   }
 
   /** Puts a victim back, if these pods then find nodes again. @returns whether they did */
-  *#spare(victim: PodRow, affected: readonly Draft[]): Generator<void, boolean> {
+  *#spare(victim: PodRow, affected: readonly Draft[], skipped: number): Generator<void, boolean> {
     const placer = this.#placer;
     for (const { entry } of affected) placer.unreserve(entry.pod.uid);
     this.#putBack(victim.uid);
     const nodeNames: string[] = [];
     for (const { entry, narrowed } of affected) {
-      do yield; while (placer.needsCall(narrowed, false));
-      const { decision } = placer.decide(narrowed);
+      const reduced = <T>(run: () => T) => skipping(skipped, entry.pod, placer.devices, run);
+      do yield; while (reduced(() => placer.needsCall(narrowed, false)));
+      const { decision } = reduced(() => placer.decide(narrowed));
       if (decision.kind !== "placed") break;
-      hold(placer, entry, decision.nodeName);
+      reduced(() => hold(placer, entry, decision.nodeName));
       nodeNames.push(decision.nodeName);
     }
     if (nodeNames.length === affected.length) {
       affected.forEach((draft, at) =>
         Object.assign(draft, { nodeName: nodeNames[at], message: "" })
       );
+      for (const draft of affected) this.#skipped.set(draft, skipped);
       return true;
     }
     for (const { entry } of affected) release(placer, entry);
     this.#takeOff([victim]);
-    for (const { entry, nodeName } of affected) hold(placer, entry, nodeName);
+    for (const draft of affected) {
+      const { entry, nodeName } = draft;
+      const before = this.#skipped.get(draft) ?? 0;
+      skipping(before, entry.pod, placer.devices, () => hold(placer, entry, nodeName));
+    }
     return false;
   }
 

@@ -60,6 +60,13 @@ export function skipping<T>(count: number, pod: PodRow, devices: DeviceLedger, r
   }
 }
 
+/** @returns the most alternatives that a request of these pods for devices has; at least 1 */
+export function mostAlternatives(pods: readonly PodRow[], devices: DeviceLedger): number {
+  return pods.flatMap(({ template }) => template.spec.devices.claims)
+    .flatMap((key) => devices.claim(key)?.requests ?? [])
+    .reduce((most, { alternatives }) => Math.max(most, alternatives.length), 1);
+}
+
 export class Rearrangement {
   /** Plugins that ruled out nodes in the search. */
   readonly rejectedBy = new Set<string>();
@@ -88,9 +95,7 @@ export class Rearrangement {
     this.#placer = placer;
     const roles = rolesOf(gang.pods, gang.failures, placer.devices);
     this.#roles = toFront(roles, roles.find(({ pods }) => pods.includes(gang.failed))!);
-    this.#alternatives = roles.flatMap(({ pods }) => pods[0].template.spec.devices.claims)
-      .flatMap((key) => placer.devices.claim(key)?.requests ?? [])
-      .reduce((most, { alternatives }) => Math.max(most, alternatives.length), 1);
+    this.#alternatives = mostAlternatives(roles.map(({ pods }) => pods[0]), placer.devices);
   }
 
   /** The pods, those of the role that did not fit first. */

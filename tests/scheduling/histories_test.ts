@@ -11,6 +11,8 @@ const RARE = [
   54,
   // A gang on several nodes shares a new volume.
   78,
+  // A gang needs fewer victims with halves of a device than with whole ones.
+  349,
 ];
 
 Deno.test("the scheduler is right through histories with faults and restarts", async () => {
