@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import * as rows from "../../agents/api/resources.ts";
-import { schedulingTest, type SchedulingWorld } from "../fakes/scheduling_world.ts";
+import { PODS, schedulingTest, type SchedulingWorld } from "../fakes/scheduling_world.ts";
 import { Cluster, DRIVER, HOST, NAMESPACE, SELECTED_NODE, ZONE } from "./cluster.ts";
 import { type Hardware, requestFor, slicesOf } from "./devices.ts";
 import { affinityTo } from "./surroundings.ts";
@@ -106,4 +106,28 @@ gangTest("a member gives up its device on a cordoned node", "b,c", async (world,
   const allocation = { devices: { results }, nodeSelector: affinityTo(HOST, "a").required };
   await cluster.patch(rows.resourceClaims, "q", { status: { allocation } });
   for (const [at, name] of MEMBERS.entries()) await world.pod(name, specs[at]);
+});
+
+schedulingTest("a gang that fits with halves evicts once, also after a restart", async (world) => {
+  const cluster = new Cluster(world.client, world.clock);
+  await cluster.create(rows.deviceClasses, "gpu", { spec: {} });
+  await cluster.create(rows.priorityClasses, "low", { value: -1 });
+  await cluster.create(rows.podGroups, "gang", {
+    spec: { schedulingPolicy: { gang: { minCount: 2 } } },
+  });
+  for (const nodeName of ["a", "b"]) {
+    await world.node(nodeName, "2");
+    await addDevices(cluster, "partitioned", nodeName);
+    await world.pod(nodeName, { nodeName, priorityClassName: "low" }, "2");
+  }
+  for (const name of MEMBERS) await world.pod(name, await addClaim(cluster, name, "partitioned"));
+  const countVictims = async () => {
+    await world.pass(3_000);
+    const low = await Promise.all(["a", "b"].map((name) => world.get(`${PODS}/${name}`)));
+    return low.filter(({ metadata }) => metadata.deletionTimestamp).length;
+  };
+  assert.equal(await countVictims(), 1);
+  await world.scheduler.stop();
+  await world.startScheduler();
+  assert.equal(await countVictims(), 1);
 });
