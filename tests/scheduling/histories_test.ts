@@ -13,6 +13,8 @@ const RARE = [
   78,
   // A gang needs fewer victims with halves of a device than with whole ones.
   349,
+  // An incomplete gang is due while another one waits for an extender.
+  456,
 ];
 
 Deno.test("the scheduler is right through histories with faults and restarts", async () => {
