@@ -71,7 +71,8 @@ systemTest(
           assert.equal(new Set(nodes).size, 1, String(nodes));
         });
         await test.step("explain names the policy, or includes its score", async () => {
-          const explain = ["explain", "pod", "p0", "--kubeconfig", cluster.kubeconfig];
+          // At the binding of the first pod, all nodes were equal.
+          const explain = ["explain", "pod", "p5", "--kubeconfig", cluster.kubeconfig];
           const without = await balsaOk(...explain);
           assert.match(
             without,
