@@ -77,13 +77,22 @@ export function* placeGroup(
   if (found !== null) return found;
   const reordered = search.order.map(({ uid }) => byUid.get(uid)!);
   const mayEvict = !isProbe && placer.table.lowestPriority < reordered[0].priority;
-  if (placement.result === "fails" && mayEvict && reordered[0] !== entries[0]) {
+  const [hasFailed, victims] = [placement.result === "fails", victimsOf(placement)];
+  if ((hasFailed || victims.size > 1) && mayEvict && reordered[0] !== entries[0]) {
     const second = yield* placeInOrder({ ...attempt, entries: reordered }, []);
-    if (second.result !== "fails") placement = second;
+    const needed = victimsOf(second);
+    const sparesSome = needed.size < victims.size && needed.isSubsetOf(victims);
+    if (second.result === "starts" || (second.result === "waits" && (hasFailed || sparesSome))) {
+      placement = second;
+    }
   }
   const [first, ...others] = placement.tried;
   const rejectedBy = search.rejectedBy.union(first.rejectedBy);
   return { ...placement, tried: [{ ...first, rejectedBy }, ...others] };
+}
+
+function victimsOf({ tried }: GroupPlacement): Set<string> {
+  return new Set(tried.flatMap(({ victims }) => victims.map(({ uid }) => uid)));
 }
 
 /** @returns null if the failure of these drafts is final */

@@ -15,6 +15,8 @@ const RARE = [
   349,
   // An incomplete gang is due while another one waits for an extender.
   456,
+  // An unequal gang needs fewer victims if its large pods are placed first.
+  477,
 ];
 
 Deno.test("the scheduler is right through histories with faults and restarts", async () => {
