@@ -26,18 +26,16 @@ export function buildOpenApiV2(rows: readonly Resource[]): Record<string, unknow
   };
 }
 
-const text = new TextEncoder();
-
 type Fill = (writer: ProtobufWriter) => void;
 
 function message(writer: ProtobufWriter, number: number, fill: Fill): void {
-  const inner = new ProtobufWriter();
-  fill(inner);
-  writer.bytesField(number, inner.finish());
+  const start = writer.open(number);
+  fill(writer);
+  writer.close(start);
 }
 
 function string(writer: ProtobufWriter, number: number, value: string | undefined): void {
-  if (value !== undefined && value !== "") writer.bytesField(number, text.encode(value));
+  if (value !== undefined && value !== "") writer.stringField(number, value);
 }
 
 function flag(writer: ProtobufWriter, number: number, value: boolean | undefined): void {

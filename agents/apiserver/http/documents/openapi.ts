@@ -11,6 +11,7 @@ import {
   type VersionDocument,
 } from "../../../api/schema/openapi_v3.ts";
 import { notAcceptable } from "../../../api/status.ts";
+import { BALSA_VERSION } from "../../../machine/version.ts";
 import { mergeOpenApiV2, type OpenApiV2 } from "../../aggregation/plan_openapi.ts";
 import type { Aggregation } from "../../aggregation/services.ts";
 import type { Dependencies } from "../../dependencies.ts";
@@ -82,7 +83,7 @@ class Documents {
     const urls: Record<string, string> = {};
     const slice = new TimeSlice(this.parts.deps.clock);
     for (const local of this.#local().values()) {
-      urls[local.path] = openApiV3Url(local.path, (await this.#encode(local)).hash);
+      urls[local.path] = openApiV3Url(local.path, await this.#hashOf(local));
       if (slice.isOver) await slice.next();
     }
     for (const { service, v3, converted } of this.parts.aggregation.documents.openApi) {
@@ -93,6 +94,15 @@ class Documents {
     }
     const paths = Object.entries(urls).map(([path, url]) => [path, { serverRelativeURL: url }]);
     return { paths: Object.fromEntries(paths) };
+  }
+
+  /**
+   * The first `kubectl apply` reads the index, and must not wait for every built-in document. Two
+   * builds of one version have the same hashes, so responses must not be marked as immutable.
+   */
+  async #hashOf(local: Local): Promise<string> {
+    if (local.rows[0].custom !== undefined) return (await this.#encode(local)).hash;
+    return [BALSA_VERSION, local.path, ...local.rows.map(({ plural }) => plural)].join();
   }
 
   #encode(local: Local): Promise<Encoded> {
