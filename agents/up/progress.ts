@@ -78,10 +78,9 @@ function column(name: string): string {
   return `${name.padEnd(NAME_WIDTH)}  `;
 }
 
-/** Prints each step when it is done, with the time since the start. */
+/** Prints each step when it is done, with the time since the start of the process. */
 export class Progress {
   readonly #say: (line: string) => void;
-  readonly #started = performance.now();
 
   constructor(say: (line: string) => void) {
     this.#say = say;
@@ -89,14 +88,14 @@ export class Progress {
 
   async step<T>(name: string, run: () => Promise<Step<T>>): Promise<Step<T>> {
     const step = await run();
-    const millis = Math.round(performance.now() - this.#started);
+    const millis = Math.round(performance.now());
     this.#say(`${String(millis).padStart(6)} ms  ${column(name)}${step.detail}`);
     return step;
   }
 
   /** The next steps for the user: one line with name and text each. */
   ready(lines: readonly (readonly [name: string, text: string])[]): void {
-    const seconds = ((performance.now() - this.#started) / 1000).toFixed(1);
+    const seconds = (performance.now() / 1000).toFixed(1);
     this.#say(`ready in ${seconds} s`);
     for (const [name, text] of lines) this.#say(`  ${column(name)}${text}`);
   }

@@ -12,3 +12,11 @@ Deno.test("names of any length are separated from their texts", async () => {
     assert.match(next, new RegExp(`^  ${name} {2,}running$`));
   }
 });
+
+Deno.test("times include the loading of modules, before the first step", async () => {
+  const lines: string[] = [];
+  const loadedMillis = Math.floor(performance.now());
+  const progress = new Progress((line) => void lines.push(line));
+  await progress.step("store", () => Promise.resolve({ value: null, detail: "" }));
+  assert(parseInt(lines[0]) >= loadedMillis, lines[0]);
+});
