@@ -20,10 +20,9 @@ const HEAD =
 export async function writeAssets(path: string, controllers: readonly string[]): Promise<string> {
   const directory = resolve(path);
   const flags = controllers.length === 0 ? [] : [`--controllers=${controllers.join(",")}`];
-  const programs = {
-    "etcd": startCommand([], "store"),
-    "kube-apiserver": startCommand(["apiserver", ...flags]),
-  };
+  const server = startCommand(["apiserver", ...flags]);
+  const store = withV8FlagsOf(server, startCommand([], "store"));
+  const programs = { "etcd": store, "kube-apiserver": server };
   try {
     await Deno.mkdir(directory, { recursive: true });
     for (const name of Object.keys(programs)) await refuseForeign(join(directory, name));
@@ -40,6 +39,13 @@ export async function writeAssets(path: string, controllers: readonly string[]):
     throw new StartupError(`${directory}: ${fileProblem(error as Error)}`);
   }
   return directory;
+}
+
+/** With different flags, each start would discard the other program's entries in Deno's code cache. */
+function withV8FlagsOf(other: StartCommand, own: StartCommand): StartCommand {
+  const isFlags = (word: string) => word.startsWith("--v8-flags=");
+  const flags = other.command.find(isFlags)!;
+  return { ...own, command: own.command.map((word) => isFlags(word) ? flags : word) };
 }
 
 function formatScript({ command, environment }: StartCommand): string {
