@@ -1,4 +1,5 @@
 /** The `balsa` command: loads only the file of the requested command. */
+import { seedEarly } from "../store/base/deno/early_seed.ts";
 import { closest } from "../store/base/flags/flag_table.ts";
 import { escapeConsole } from "../store/base/process_output.ts";
 import { type ExitCode, formatHelp } from "./commands/command.ts";
@@ -9,6 +10,12 @@ import { denoProblem, requireLinux } from "./machine/platform.ts";
 
 const HELP: readonly (string | undefined)[] = ["help", "--help", "-h"];
 const ACCEPTED = { ...COMMANDS, ...ALIASES, ...INTERNAL };
+/** First words of the commands that usually need neither a key nor a TLS connection. */
+const RARELY_TLS = [
+  ...["simulate", "compare", "replay", "trace", "experiment", "evaluate"],
+  ...["completion", "config", "envtest", "version"],
+  ...["cleanup", "connect-paths", "install", "release-traffic", "uninstall"],
+];
 
 /** @returns the exit code */
 export async function main(words: readonly string[]): Promise<ExitCode> {
@@ -27,9 +34,10 @@ export async function main(words: readonly string[]): Promise<ExitCode> {
   const { name, args } = splitName(words);
   if (membersOf(name).length > 0 && HELP.includes(args[0])) return await printHelp([name]);
   if (!Object.hasOwn(ACCEPTED, name)) return refuseCommand(name, args[0]);
+  const wantsHelp = args.includes("--help") || args.includes("-h");
+  const seeding = wantsHelp || RARELY_TLS.includes(word) ? null : seedEarly();
   const { command } = await ACCEPTED[name].load();
   try {
-    const wantsHelp = args.includes("--help") || args.includes("-h");
     if (ACCEPTED[name].needsLinux && !wantsHelp) requireLinux("this command");
     return await command.run(name, args);
   } catch (error) {
@@ -37,6 +45,8 @@ export async function main(words: readonly string[]): Promise<ExitCode> {
     if (failure === null) throw error;
     console.error(`balsa ${name}: ${failure}`);
     return 1;
+  } finally {
+    await seeding;
   }
 }
 
