@@ -1,7 +1,8 @@
 /**
  * Claim: a cluster is ready in under 3 s, runs 1,000 replicas in under 5 s and idles at next to
  * nothing. Measures `balsa up` from outside, from the sources and from the release archive. The peer
- * for the start and the memory is only kube-apiserver with etcd.
+ * for the start and the memory is only kube-apiserver with etcd. Both sides count as ready when
+ * `/readyz` first succeeds; another row has the time until Balsa's controllers and nodes run too.
  */
 import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -18,7 +19,7 @@ import {
   type StartWay,
   withCluster,
 } from "../../tests/system/cluster.ts";
-import { startTestApi } from "../../tests/system/envtest.ts";
+import { isHealthy, startTestApi } from "../../tests/system/envtest.ts";
 import { testKubernetes, withKubernetes } from "../../tests/system/peer_kubernetes.ts";
 import { JSON_FLAG, readFlags } from "../harness/flags.ts";
 import { hollowNodes } from "../harness/hollow_nodes.ts";
@@ -27,8 +28,11 @@ import { cpuShare, residentBytes } from "../harness/process_usage.ts";
 import { type DataItem, reportResult, type Sample } from "../harness/result.ts";
 import { alternate, combineValues } from "../harness/samples.ts";
 import { untilReady, workloadOf } from "./rollout.ts";
+import { freePort } from "../../tests/free_port.ts";
+import { until } from "../../tests/until.ts";
 
 const SETTLE_MILLIS = 5_000;
+const POLL_MILLIS = 50;
 
 const options = readFlags("up", {
   "idle-seconds": [integer(1), "10", "seconds over which CPU and memory of an idle cluster count"],
@@ -39,8 +43,8 @@ const options = readFlags("up", {
   "json": JSON_FLAG,
 });
 
-/** Starts a side on an empty directory, calls `use` when it is ready, and stops it. */
-type Starter = (use: (pids: readonly number[]) => Promise<void>) => Promise<void>;
+/** Starts a side on an empty directory, calls `use` when it has started, and stops it. */
+type Starter = (port: number, use: (pids: readonly number[]) => Promise<void>) => Promise<void>;
 
 /** One run of a side. */
 type Run = (isWarmUp: boolean) => Promise<Sample>;
@@ -48,9 +52,13 @@ type Run = (isWarmUp: boolean) => Promise<Sample>;
 /** Measures the start, and then the idle side. */
 function startOf(start: Starter): Run {
   return async (isWarmUp) => {
-    const [sample, started] = [{ millis: 0, cpuPercent: 0, mib: 0 }, performance.now()];
-    await start(async (pids) => {
-      sample.millis = performance.now() - started;
+    const sample = { millis: 0, allMillis: 0, cpuPercent: 0, mib: 0 };
+    const [port, started] = [freePort(), performance.now()];
+    const ready = until(() => isHealthy(`https://127.0.0.1:${port}/readyz`), POLL_MILLIS)
+      .then(() => performance.now() - started);
+    await start(port, async (pids) => {
+      sample.allMillis = performance.now() - started;
+      sample.millis = await ready;
       if (isWarmUp) return;
       await sleep(SETTLE_MILLIS);
       sample.cpuPercent = 100 * await cpuShare(pids[0], options.idleSeconds);
@@ -61,7 +69,9 @@ function startOf(start: Starter): Run {
 }
 
 function clusterOf(way: StartWay, nodes: number): Run {
-  return startOf((use) => withCluster(hollowNodes(nodes), ({ pid }) => use([pid]), way));
+  return startOf((port, use) =>
+    withCluster(hollowNodes(nodes), ({ pid }) => use([pid]), way, port)
+  );
 }
 
 /** @param assets a directory for KUBEBUILDER_ASSETS */
@@ -77,7 +87,7 @@ async function peerRuns(assets: string): Promise<Record<string, Run>> {
   await Deno.symlink(programs.etcd, `${assets}/etcd`);
   await Deno.symlink(programs.apiserver, `${assets}/kube-apiserver`);
   return {
-    peer: startOf((use) => withKubernetes(programs, ({ pids }) => use(pids))),
+    peer: startOf((port, use) => withKubernetes(programs, ({ pids }) => use(pids), [], port)),
     peerTestApi: testApiOf(assets),
   };
 }
@@ -130,7 +140,7 @@ async function measureSides(): Promise<Map<string, Sample[]>> {
   return new Map(sides.map(([name], at) => [name, found[at]]));
 }
 
-const UNITS = { millis: "ms", mib: "MiB", cpuPercent: "% of a core" };
+const UNITS = { millis: "ms", allMillis: "ms", mib: "MiB", cpuPercent: "% of a core" };
 const APPLY = `kubectl apply of ${options.replicas} replicas on 100 hollow nodes, all Running`;
 
 type Row = readonly [name: string, value: keyof typeof UNITS, side: string, peer?: string];
@@ -140,6 +150,7 @@ const ROWS: readonly Row[] = [
   ["resident memory from the release archive, 3 hollow nodes", "mib", "archive", "peer"],
   ["time to a test API, started and polled as by envtest", "millis", "testApi", "peerTestApi"],
   ["time to ready, 3 hollow nodes", "millis", "small", "peer"],
+  ["time until controllers, scheduler and 3 hollow nodes run too", "allMillis", "small"],
   ["resident memory, 3 hollow nodes", "mib", "small", "peer"],
   ["idle CPU, 3 hollow nodes", "cpuPercent", "small"],
   ["idle CPU, 1000 hollow nodes", "cpuPercent", "large"],

@@ -103,9 +103,10 @@ export async function withCluster(
   flags: readonly string[],
   run: (cluster: TestCluster) => Promise<void>,
   way?: StartWay,
+  port = freePort(),
 ): Promise<void> {
   const dataDir = await makeDataDir();
-  const cluster = await startCluster({ dataDir, port: freePort(), flags, way });
+  const cluster = await startCluster({ dataDir, port, flags, way });
   try {
     await run(cluster);
   } catch (error) {

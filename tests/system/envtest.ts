@@ -49,7 +49,7 @@ async function writeKeys(directory: string) {
   return { access, tokenSigner: signer.certificate };
 }
 
-function isHealthy(url: string): Promise<boolean> {
+export function isHealthy(url: string): Promise<boolean> {
   const get = url.startsWith("https:") ? httpsGet : httpGet;
   return new Promise((resolve) =>
     get(url, { rejectUnauthorized: false, agent: false }, (response) => {

@@ -68,6 +68,7 @@ export async function withKubernetes<T>(
   programs: Kubernetes,
   use: (running: RunningKubernetes) => Promise<T>,
   moreFlags: readonly string[] = [],
+  port = freePort(),
 ): Promise<T> {
   const directory = await Deno.makeTempDir({ prefix: "balsa-bench-kubernetes-" });
   const children: Deno.ChildProcess[] = [];
@@ -81,7 +82,6 @@ export async function withKubernetes<T>(
       ...[`--listen-client-urls=${etcd}`, `--advertise-client-urls=${etcd}`],
       ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
     ]);
-    const port = freePort();
     const { flags, admin, ...credentials } = await writeCredentials(directory);
     run(programs.apiserver, [
       ...[`--etcd-servers=${etcd}`, "--bind-address=127.0.0.1", `--secure-port=${port}`],
