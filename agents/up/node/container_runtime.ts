@@ -6,7 +6,7 @@ import type { Client } from "../../client/client.ts";
 import type { RuntimeChoice } from "../../flags/up_flags.ts";
 import type { ContainerRuntime, FoundRuntime } from "../../kubelet/runtime_port.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { readRecord } from "./node_directories.ts";
+import { ownRoot, readRecord } from "./node_directories.ts";
 
 /** The program of each runtime, which is also the name of its service, and its default socket. */
 const RUNTIMES = [
@@ -37,6 +37,16 @@ export async function recordedSocket(root: string): Promise<string | null> {
   const record = await readRecord(root);
   const hasRun = record !== null && existsSync(record.dataDir) && existsSync(join(root, "pods"));
   return hasRun ? record.runtime : null;
+}
+
+/** If not, a cluster has no reason to read the machine's kubelet directory. */
+export function mightHaveRuntime(
+  cri: RuntimeChoice,
+  dataDir: string,
+  sockets: readonly string[] = USUAL_SOCKETS,
+): boolean {
+  if (cri.kind !== "auto") return cri.kind === "socket";
+  return [ownRoot(dataDir), ...sockets].some((path) => existsSync(path));
 }
 
 /** @returns the program of a runtime that this machine has, even if it is stopped */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Client } from "../../client/client.ts";
 import { temporaryDirectory } from "../../package/files.ts";
-import { findRuntime, recordedSocket } from "./container_runtime.ts";
+import { findRuntime, mightHaveRuntime, recordedSocket } from "./container_runtime.ts";
 import { claimRoot } from "./node_directories.ts";
 
 Deno.test("once a node has run pods, auto selects no other runtime", async () => {
@@ -16,4 +16,17 @@ Deno.test("once a node has run pods, auto selects no other runtime", async () =>
     kind: "none",
     reasons: [`this node's runtime does not respond at unix://${runtime} (--cri selects another)`],
   });
+});
+
+Deno.test("only a socket or an earlier node is a reason to read the kubelet's directory", () => {
+  const dataDir = Deno.makeTempDirSync();
+  try {
+    assert(!mightHaveRuntime({ kind: "auto" }, dataDir, [`${dataDir}/missing.sock`]));
+    assert(mightHaveRuntime({ kind: "auto" }, dataDir, [dataDir]));
+    Deno.mkdirSync(`${dataDir}/kubelet`);
+    assert(mightHaveRuntime({ kind: "auto" }, dataDir, []));
+    assert(!mightHaveRuntime({ kind: "none" }, dataDir, [dataDir]));
+  } finally {
+    Deno.removeSync(dataDir, { recursive: true });
+  }
 });

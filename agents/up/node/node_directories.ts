@@ -132,6 +132,11 @@ export async function readRecord(root: string): Promise<NodeRecord | null> {
   return typeof record?.dataDir === "string" ? record as NodeRecord : null;
 }
 
+/** @returns the node of a data directory, else the machine's usual one; null = none has run */
+export async function findNodeRecord(dataDir: string): Promise<NodeRecord | null> {
+  return await readRecord(join(dataDir, "kubelet")) ?? await readRecord(USUAL_ROOT);
+}
+
 /** True if a running kubelet uses it. */
 export async function isKubeletRunning(root: string): Promise<boolean> {
   const path = join(root, DEVICE_SOCKET);
@@ -149,7 +154,8 @@ async function isFree(root: string, dataDir: string): Promise<boolean> {
   return pods.length === 0 && !await isKubeletRunning(root);
 }
 
-function ownRoot(dataDir: string): string {
+/** A kubelet's directory in the data directory, or the link to it. */
+export function ownRoot(dataDir: string): string {
   return join(resolve(dataDir), "kubelet");
 }
 

@@ -1,4 +1,5 @@
 /** The nodes of `balsa up`: this machine if it has a container runtime, otherwise hollow nodes. */
+import { resolve } from "node:path";
 import type { Duplex } from "node:stream";
 import { nodeUser } from "../../api/component_users.ts";
 import { isSimulated } from "../../api/diagnose.ts";
@@ -30,9 +31,9 @@ import { serveInProcess } from "../../kubelet/serve/in_process.ts";
 import type { KubeletServer } from "../../kubelet/serve/server.ts";
 import type { Link } from "../../spdy/session.ts";
 import type { Log } from "../../machine/log.ts";
-import { findRuntime, recordedSocket } from "./container_runtime.ts";
+import { findRuntime, mightHaveRuntime, recordedSocket } from "./container_runtime.ts";
 import type { MachineConfig, MachineContext } from "./machine_node.ts";
-import { chooseRoot } from "./node_directories.ts";
+import { chooseRoot, ownRoot } from "./node_directories.ts";
 import { isAdmissionFailure, waitAtStart } from "../../client/write_at_start.ts";
 
 const HOLLOW_WITHOUT_RUNTIME = 3;
@@ -64,7 +65,9 @@ export async function startNodes(
   context: NodesContext,
 ): Promise<RunningNodes> {
   const name = Deno.hostname().toLowerCase();
-  const root = await chooseRoot(config.dataDir, config.rootDir ?? null);
+  const root = mightHaveRuntime(config.cri, config.dataDir)
+    ? await chooseRoot(config.dataDir, config.rootDir ?? null)
+    : resolve(config.rootDir ?? ownRoot(config.dataDir));
   const clientOf = (component: string) =>
     component === "kubelet" ? context.clientAs(nodeUser(name)) : context.clientOf(component);
   const search = await findRuntime(config.cri, { root, name, client: clientOf("kubelet") });
