@@ -1,19 +1,18 @@
 /** One member as a command, under etcd's flag names. */
 import { closest } from "./base/flags/flag_table.ts";
 import { guardConsole } from "./base/process_output.ts";
-import { ETCD_VERSION } from "./member/etcd/etcd_api.ts";
-import { runRestore } from "./restore_command.ts";
 import { findStrayVariables, formatHelp, parseServerFlags } from "./server_flags.ts";
-import { startServer } from "./start_server.ts";
 import { startVerbosity } from "./base/verbosity.ts";
-import { createDenoLog } from "./deno_runtime.ts";
 
 /** Shutdown is aborted after this time, because a failing disk can hang forever. */
 const STOP_MILLIS = 5_000;
 
 async function main(args: readonly string[]): Promise<number> {
   const environment = Deno.env.toObject();
-  if (args[0] === "restore") return await runRestore(args.slice(1), environment);
+  if (args[0] === "restore") {
+    const { runRestore } = await import("./restore_command.ts");
+    return await runRestore(args.slice(1), environment);
+  }
   if (/^\w/.test(args[0] ?? "") && closest(args[0], ["restore"]) !== null) {
     return refuse([`unknown command ${args[0]} (did you mean restore?)`]);
   }
@@ -23,13 +22,16 @@ async function main(args: readonly string[]): Promise<number> {
       console.log(formatHelp());
       return 0;
     case "version":
-      console.log(`etcd API ${ETCD_VERSION}`);
+      console.log(`etcd API ${(await import("./member/etcd/etcd_api.ts")).ETCD_VERSION}`);
       return 0;
     case "problems":
       return refuse(parsed.problems);
     case "settings":
       break;
   }
+  // envtest reads the help before each start.
+  const { createDenoLog } = await import("./deno_runtime.ts");
+  const { startServer } = await import("./start_server.ts");
   guardConsole();
   const log = createDenoLog("warn");
   startVerbosity(parsed.settings.verbosity, (message, fields) => log("warn", message, fields));

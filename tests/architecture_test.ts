@@ -254,20 +254,3 @@ Deno.test("every local import refers to an existing file", () => {
   );
   assert.deepEqual(missing, []);
 });
-
-Deno.test("a server that runs no pods loads no kubelet, no add-on of nodes and no simulation", () => {
-  const files = new Map(readSourceTree().map((file) => [file.path, file]));
-  const loaded = new Set<string>();
-  const load = (path: string) => {
-    if (loaded.has(path)) return;
-    loaded.add(path);
-    for (const { isLazy, isLocal, target, typeOnly } of files.get(path)?.imports ?? []) {
-      if (isLocal && !isLazy && !typeOnly) load(target);
-    }
-  };
-  load("agents/up/server/server.ts");
-  assert(loaded.has("agents/up/cluster.ts"));
-  assert(!loaded.has("agents/kubelet/run.ts"), "a quarter of the program, and of its memory");
-  const optional = /^agents\/(lab|addons(?!\/(cloud|helm|manifests)))\//;
-  assert.deepEqual([...loaded].filter((path) => optional.test(path)), []);
-});

@@ -4,6 +4,7 @@ import { defineCommand } from "./command.ts";
 import { unpaired } from "../flags/unpaired.ts";
 import {
   API_SERVER_SECTIONS,
+  runtimeConfigProblems,
   securityOf,
   securityProblems,
   settingsOf,
@@ -37,7 +38,7 @@ export const command = defineCommand({
     "Tests": TEST_FLAGS,
     "Logging": LOG_FLAGS,
   },
-  check: (flags) => [
+  check: async (flags) => [
     ...unpaired({
       "--datastore-certfile": flags.datastoreCertfile,
       "--datastore-keyfile": flags.datastoreKeyfile,
@@ -52,6 +53,7 @@ export const command = defineCommand({
     }),
     ...flags.allowPrivileged ? [] : [PRIVILEGED],
     ...securityProblems(flags),
+    ...await runtimeConfigProblems(flags),
   ],
   async run(flags) {
     const { bringUpApiServer } = await import("../up/processes/api_server_process.ts");

@@ -19,7 +19,8 @@ export const command = defineCommand({
     const { recordedSocket } = await import("../up/node/container_runtime.ts");
     const { USUAL_ROOT } = await import("../up/node/node_directories.ts");
     const { IMAGES } = await import("../operations/install/setup/plan_setup.ts");
-    const { checkPaths, findNodeRecord } = await import("../up/addons/paths/check_paths.ts");
+    const { findNodeRecord } = await import("../up/node/node_directories.ts");
+    const { checkPaths } = await import("../up/addons/paths/check_paths.ts");
     const directory = dataDir ?? await findDataDirectory(null).catch(() => "/var/lib/balsa");
     const [, agentData] = AGENT_SECTIONS.Node["data-dir"];
     const roots = [directory, agentData].map((one) => join(one, "kubelet"));

@@ -27,7 +27,7 @@ interface Definition<Sections extends FlagSections> {
    */
   readonly configuration?: (args: readonly string[]) => Promise<Configuration>;
   /** @returns problems of flags in combination */
-  readonly check?: (flags: FlagValues<Sections>) => readonly string[];
+  readonly check?: (flags: FlagValues<Sections>) => readonly string[] | Promise<readonly string[]>;
   /** Errors: rejects with StartupError if the user can solve the problem. */
   readonly run: (
     flags: FlagValues<Sections>,
@@ -71,7 +71,7 @@ export function defineCommand<const Sections extends FlagSections>(
     const environment = (name: string) => values.get(name)?.texts;
     const parsed = parseFlags(sections, args, { operands, environment });
     if (parsed.kind === "help") return parsed;
-    const others = parsed.kind === "problems" ? parsed.problems : check(parsed.values);
+    const others = parsed.kind === "problems" ? parsed.problems : await check(parsed.values);
     const all = [...problems, ...others];
     return all.length === 0 ? parsed : { kind: "problems", problems: all };
   };

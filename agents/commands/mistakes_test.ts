@@ -24,6 +24,10 @@ const MISTAKES: readonly (readonly [args: string, line: RegExp])[] = [
   ["up --port 99999", /^balsa up: --port 99999 must be from 0 to 65535$/],
   ["up --port", /^balsa up: --port needs a value: --port N$/],
   ["fork advance -1h", /^balsa fork advance: "-1h" must be a time such as 90s, .* from 0s to 31d$/],
+  [
+    "up --runtime-config batch/v2=true",
+    /--runtime-config batch\/v2=true is not an API of this server, which has batch\/v1$/,
+  ],
   ["up now", /^balsa up: unexpected argument "now"$/],
   [
     "simulate --with-controllers --nodes @nodes.csv --pods @pods.csv",

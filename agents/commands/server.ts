@@ -4,7 +4,12 @@ import { rangeProblems } from "../controller_manager/nodes/node_ranges.ts";
 import { scheduledSnapshots, upgradeOrders } from "../operations/background.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
-import { securityOf, securityProblems, settingsOf } from "../flags/api_server_flags.ts";
+import {
+  runtimeConfigProblems,
+  securityOf,
+  securityProblems,
+  settingsOf,
+} from "../flags/api_server_flags.ts";
 import { CLOUD_FLAGS, cloudProblems } from "../flags/cloud_flags.ts";
 import { SERVER_SECTIONS } from "../flags/server_flags.ts";
 import { namedFilesOf } from "../flags/named_files.ts";
@@ -31,7 +36,7 @@ export const command = defineCommand({
     "that `balsa token create --role server` prints. Pods run on machines with `balsa agent`, which\n" +
     "can be the same machines.",
   sections: SECTIONS,
-  check: (flags) => [
+  check: async (flags) => [
     ...unpaired({
       "--datastore-certfile": flags.datastoreCertfile,
       "--datastore-keyfile": flags.datastoreKeyfile,
@@ -43,6 +48,7 @@ export const command = defineCommand({
       .map((one) => `--cluster-cidr: ${one}`),
     ...cloudProblems(flags),
     ...securityProblems(flags),
+    ...await runtimeConfigProblems(flags),
   ],
   async run(flags) {
     const { bringUpServer } = await import("../up/server/server.ts");

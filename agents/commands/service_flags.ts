@@ -7,13 +7,16 @@ import type { ServiceFlags } from "../operations/install/setup/service_flags.ts"
 import { AGENT_SECTIONS } from "../flags/server_flags.ts";
 import { readConfiguration } from "./configuration.ts";
 import { SECTIONS as SERVER_SECTIONS } from "./server.ts";
+import { runtimeConfigProblems } from "../flags/api_server_flags.ts";
 
 /** Errors: rejects with StartupError. */
 export async function readServiceFlags(): Promise<ServiceFlags> {
-  return {
-    server: await read("server", SERVER_SECTIONS),
-    agent: await read("agent", AGENT_SECTIONS),
-  };
+  const server = await read("server", SERVER_SECTIONS);
+  const problems = await runtimeConfigProblems(server);
+  if (problems.length > 0) {
+    throw new StartupError(`${configPath("server")}: ${problems.join("; ")}`);
+  }
+  return { server, agent: await read("agent", AGENT_SECTIONS) };
 }
 
 async function read<const Sections extends FlagSections>(role: Role, sections: Sections) {

@@ -8,6 +8,7 @@ import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
 import {
   API_SERVER_SECTIONS,
+  runtimeConfigProblems,
   securityOf,
   securityProblems,
   settingsOf,
@@ -38,7 +39,7 @@ export const command = defineCommand({
     ...API_SERVER_SECTIONS,
     "Logging": LOG_FLAGS,
   },
-  check: (flags) => [
+  check: async (flags) => [
     ...(flags.etcdPort !== null && flags.datastoreEndpoint.length > 0
       ? [
         "--etcd-port serves the built-in store, which --datastore-endpoint replaces: leave out one of them",
@@ -57,6 +58,7 @@ export const command = defineCommand({
     ...hollowProblems(flags),
     ...localProgramProblems(flags.localPrograms),
     ...securityProblems(flags),
+    ...await runtimeConfigProblems(flags),
   ],
   async run(flags) {
     if (flags.cri.kind === "socket") requireLinux("--cri");

@@ -19,7 +19,7 @@ import {
 } from "../../store/base/flags/flag_types.ts";
 import type { LocalProgram } from "../api/kinds/pod/local_programs.ts";
 import type { ApiServerConfig } from "../apiserver/config.ts";
-import { type ApiSwitch, switchProblem } from "../apiserver/runtime_config.ts";
+import type { ApiSwitch } from "../apiserver/runtime_config.ts";
 import {
   AUDIT_FLAGS,
   type AuditFlags,
@@ -49,13 +49,12 @@ import { address, portRange, seconds, serverNames, serviceRange } from "./types.
 
 const STORAGE_MEDIA_TYPES = ["application/vnd.kubernetes.protobuf", "application/json"] as const;
 
-/** `GROUP/VERSION=true`. Not in types.ts: it loads all kinds, which would delay other commands. */
+/** `GROUP/VERSION=true`. `runtimeConfigProblems` checks the name. */
 const apiSwitch = single<ApiSwitch>("API=true|false", (given) => {
   const [name, value = ""] = given.split("=", 2);
   const isOn = boolean.parse([value === "" ? "true" : value]);
   if ("problem" in isOn) return { problem: `${isOn.problem} after the equals sign` };
-  const problem = switchProblem([name, isOn.value]);
-  return problem === null ? { value: [name, isOn.value] } : { problem };
+  return { value: [name, isOn.value] };
 });
 
 // deno-fmt-ignore
@@ -155,6 +154,18 @@ export function securityProblems(flags: ApiServerFlags): readonly string[] {
     ...authorizationProblems(flags),
     ...auditProblems(flags),
   ];
+}
+
+/** Not a part of the flag's type, because it loads all kinds, which the help doesn't need. */
+export async function runtimeConfigProblems(
+  { runtimeConfig }: Pick<ApiServerFlags, "runtimeConfig">,
+): Promise<readonly string[]> {
+  if (runtimeConfig.length === 0) return [];
+  const { switchProblem } = await import("../apiserver/runtime_config.ts");
+  return runtimeConfig.flatMap((one) => {
+    const problem = switchProblem(one);
+    return problem === null ? [] : [`--runtime-config ${one.join("=")} ${problem}`];
+  });
 }
 
 export function securityOf(flags: ApiServerFlags): SecurityConfig {

@@ -178,7 +178,6 @@ Deno.test("an invalid value is rejected with the flag's name and the value", () 
     ["--authorization-mode", "ABAC", /is not supported; choose from Node, RBAC/],
     ["--anonymous-auth", "maybe", /must be true, false or health/],
     ["--event-ttl", "0s", /must be a time above 0/],
-    ["--runtime-config", "batch/v2=true", /is not an API of this server, which has batch\/v1/],
     ["--service-cluster-ip-range", "10.0.0.0", /must be an IPv4 range/],
     ["--oidc-issuer-url", "http://x", /must be https:/],
     ["--service-account-jwks-uri", "http://x/keys", /must be an https URL/],

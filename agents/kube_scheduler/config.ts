@@ -7,38 +7,26 @@
 import * as z from "zod";
 import { parseConfigText } from "../api/text/config_text.ts";
 import { buildProfile } from "../../scheduler/mod.ts";
-import type { PluginArgs, ProfileConfig, SchedulerConfig } from "../../scheduler/mod.ts";
+import type { PluginArgs, ProfileConfig } from "../../scheduler/mod.ts";
 import { ARGS } from "./config/plugin_args.ts";
 import {
   atPoint,
   type Enabled,
   isKnown,
   multiPoint,
-  plugins,
   problemsOfSets,
   weightOf,
 } from "./config/plugin_sets.ts";
-import { effectiveDocument, type GivenConfig, type SchedulerDocument } from "./config/effective.ts";
-import {
-  clientConnection,
-  leaderElection,
-  type ProcessPart,
-  processPart,
-} from "./config/process_part.ts";
+import { plugins } from "./config/plugin_schemas.ts";
+import { defaultConfig, type ValidConfig } from "./config/default_config.ts";
+import { effectiveDocument } from "./config/effective.ts";
+import { clientConnection, leaderElection, processPart } from "./config/process_part.ts";
 import { type ExtenderConfig, EXTENDERS, ignoredResourcesOf } from "./extenders/extender_config.ts";
 
 export type { SchedulerConfig } from "../../scheduler/mod.ts";
 
 export type ConfigResult =
-  | {
-    readonly kind: "ok";
-    readonly config: SchedulerConfig;
-    readonly extenders: readonly ExtenderConfig[];
-    /** Settings of a scheduler that runs as its own process. */
-    readonly process: ProcessPart;
-    /** The same settings as a KubeSchedulerConfiguration, with its defaults. */
-    readonly document: SchedulerDocument;
-  }
+  | ValidConfig
   | { readonly kind: "error"; readonly problems: readonly string[] };
 
 export interface ParseOptions {
@@ -75,13 +63,6 @@ const document = z.strictObject({
   ({ podInitialBackoffSeconds: first, podMaxBackoffSeconds: longest }) => longest >= first,
   { path: ["podMaxBackoffSeconds"], message: "must not be less than podInitialBackoffSeconds" },
 );
-
-/** The settings without a file. */
-const NOTHING_GIVEN: GivenConfig = {
-  podInitialBackoffSeconds: 1,
-  podMaxBackoffSeconds: 10,
-  profiles: [{ pluginConfig: [] }],
-};
 
 /** Problems found so far, and the current path. */
 interface Finding {
@@ -218,10 +199,7 @@ export function parseSchedulerConfig(
   text: string | undefined,
   options: ParseOptions = {},
 ): ConfigResult {
-  if (text === undefined) {
-    const document = effectiveDocument(NOTHING_GIVEN);
-    return { kind: "ok", config: {}, extenders: [], process: processPart(), document };
-  }
+  if (text === undefined) return defaultConfig();
   let raw: unknown;
   try {
     raw = parseConfigText(text);

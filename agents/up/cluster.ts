@@ -15,12 +15,7 @@ import { prepareApiServer, type ServingConfig, type StartedServer } from "./api_
 import { COMPONENTS, type ControlPlane } from "./components.ts";
 import { connectRuntime } from "./node/container_runtime.ts";
 import { labelControlPlane } from "./control_plane_label.ts";
-import {
-  type Datastore,
-  type DatastoreConfig,
-  makeDataDirectory,
-  openDatastore,
-} from "./datastore/datastore.ts";
+import { type Datastore, type DatastoreConfig, openDatastore } from "./datastore/datastore.ts";
 import { noteDatastore } from "./datastore/datastore_access.ts";
 import type { DatastoreTlsFlags } from "./datastore/datastore_tls.ts";
 import { howToStop } from "../machine/service_manager.ts";
@@ -62,6 +57,7 @@ import { refuseLostStore } from "./datastore/store_presence.ts";
 import { markRunning } from "../machine/turns/watchdog.ts";
 import { writeAtStart } from "../client/write_at_start.ts";
 import { browserLines } from "./browser_lines.ts";
+import { makeDataDirectory } from "./files/data_directory.ts";
 
 const RUN_ONCE = "run on the leading server";
 const PAUSED = "paused while another process holds its Lease";

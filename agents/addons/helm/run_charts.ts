@@ -4,7 +4,7 @@
  */
 import { join, resolve } from "node:path";
 import { writeSecret } from "../../apiserver/auth/ca.ts";
-import { formatKubeconfig } from "../../apiserver/mod.ts";
+import { formatKubeconfig } from "../../apiserver/auth/kubeconfig.ts";
 import { customResourceDefinitions, secrets } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";

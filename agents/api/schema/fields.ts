@@ -166,31 +166,41 @@ function parseTable(key: string, text: string): Map<string, TypeInfo> {
   for (const paragraph of text.trim().split(/\n(?! )/)) {
     const end = paragraph.indexOf(":");
     const head = paragraph.slice(0, end).split(" ");
-    const fields = paragraph.slice(end + 2).split(/; |\n /).filter(Boolean);
-    types.set(head[0], new LazyType(key, head, fields.map((field) => parseField(key, field))));
+    types.set(head[0], new LazyType(key, head, paragraph.slice(end + 2)));
   }
   return types;
 }
 
+const NONE: readonly string[] = [];
 const HEADER_FIELDS: readonly Field[] = ["apiVersion", "kind"].map((name) =>
   parseField("meta.v1", `${name} 0 string ?`)
 );
 
-/** Resolves inline fields at first use, since they can be in a group that is not parsed yet. */
+/** Parses its fields at first use; inline ones can be in a group that is not parsed yet. */
 class LazyType implements TypeInfo {
   readonly fullName: string;
   readonly name: string;
   readonly isKind: boolean;
   readonly atomic: boolean;
   readonly wrapped: boolean;
+  readonly #key: string;
+  readonly #text: string;
+  #fields: readonly Field[] | undefined;
   #byName: Map<string, Field> | undefined;
 
-  constructor(key: string, head: readonly string[], readonly fields: readonly Field[]) {
+  constructor(key: string, head: readonly string[], text: string) {
+    this.#key = key;
+    this.#text = text;
     this.name = head[0];
     this.fullName = fullTypeName(key, head[0]);
     this.isKind = head.includes("kind");
     this.atomic = head.includes("atomic");
     this.wrapped = head.includes("wrapped");
+  }
+
+  get fields(): readonly Field[] {
+    return this.#fields ??= this.#text.split(/; |\n /).filter(Boolean)
+      .map((field) => parseField(this.#key, field));
   }
 
   get byName(): ReadonlyMap<string, Field> {
@@ -217,9 +227,11 @@ function parseField(key: string, line: string): Field {
   const refName = item.includes(".")
     ? fullTypeName(item.slice(0, item.lastIndexOf(".")), item.slice(item.lastIndexOf(".") + 1))
     : fullTypeName(key, item);
+  const options = line.includes("=") ? flags : NONE;
   const option = (label: string) =>
-    flags.find((flag) => flag.startsWith(`${label}=`))?.slice(label.length + 1) ?? "";
-  const list = (label: string, separator: string) => option(label).split(separator).filter(Boolean);
+    options.find((flag) => flag.startsWith(`${label}=`))?.slice(label.length + 1) ?? "";
+  const list = (label: string, separator: string) =>
+    options === NONE ? NONE : option(label).split(separator).filter(Boolean);
   const fallback = option("default");
   return {
     name,

@@ -13,7 +13,6 @@ import {
   readCertificate,
   type Subject,
 } from "./certificates.ts";
-import { readTokenKey } from "./token_keys.ts";
 
 const PUT_BACK =
   "put it back from another server or a snapshot (balsa snapshot extract FILE FOLDER)";
@@ -305,6 +304,7 @@ async function keepKey(directory: string): Promise<string> {
   const path = `${directory}/sa.key`;
   const found = await readText(path);
   if (found !== null) {
+    const { readTokenKey } = await import("./token_keys.ts");
     await readTokenKey(found).catch(() => {
       const reason = "holds no RSA or EC private key that can sign tokens";
       throw new TextFileError(path, `${reason}; ${PUT_BACK}`);

@@ -26,10 +26,15 @@ export function portableKey(pem: string): string {
 
 /** The kubeconfig as YAML. */
 export function formatKubeconfig(options: KubeconfigOptions): string {
+  return yaml.formatYaml(kubeconfigOf(options));
+}
+
+/** The document with one cluster, user and context. */
+export function kubeconfigOf(options: KubeconfigOptions): unknown {
   const cluster = options.clusterName ?? "balsa";
   const user = options.userName ?? "kubernetes-admin";
   const context = `${user}@${cluster}`;
-  return yaml.formatYaml({
+  return {
     apiVersion: "v1",
     kind: "Config",
     clusters: [{
@@ -45,7 +50,7 @@ export function formatKubeconfig(options: KubeconfigOptions): string {
     }],
     contexts: [{ name: context, context: { cluster, user } }],
     "current-context": context,
-  });
+  };
 }
 
 /** Writes the kubeconfig, readable by its owner alone. */

@@ -43,6 +43,7 @@ export function reconcile(found: KubeObject, wanted: KubeObject): Reconciliation
 function completeRole(role: ClusterRole, wanted: ClusterRole): void {
   if (wanted.aggregationRule === undefined) {
     delete role.aggregationRule;
+    if (equalJson(role.rules, wanted.rules)) return;
     const missing = [...missingRights(role.rules ?? [], wanted.rules ?? [])];
     if (missing.length > 0) role.rules = [...role.rules ?? [], ...copyJson(missing)];
     return;

@@ -1,5 +1,5 @@
 /**
- * The responses of webhooks for tokens, access and images. Import it with `import defer`: a server
+ * The responses of webhooks for tokens, access and images. Import it with `import()`: a server
  * without such webhooks then starts without the schema library.
  */
 import { z } from "zod";

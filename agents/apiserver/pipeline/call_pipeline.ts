@@ -15,7 +15,6 @@ import { ApiError, internalError } from "../../api/status.ts";
 import { turnsOf } from "../../machine/clock.ts";
 import { KUBERNETES_VERSION } from "../../machine/version.ts";
 import type { Audit, RequestHead } from "../audit/audit.ts";
-import { openAudit } from "../audit/open_audit.ts";
 import type { AccessAttributes, Authorizer } from "../auth/authorize.ts";
 import { authorize } from "../auth/authorize_request.ts";
 import { isMaster } from "../auth/rbac/policy_authorizer.ts";
@@ -43,8 +42,10 @@ export async function openRecords(
   { audit }: Pick<ApiServerConfig, "audit">,
   deps: { readonly clock: Clock; readonly log: Log; readonly random: Random },
 ): Promise<Records> {
-  const opened = audit === null ? null : await openAudit(audit, deps);
-  return { audit: opened, requests: new RequestMetrics() };
+  const requests = new RequestMetrics();
+  if (audit === null) return { audit, requests };
+  const { openAudit } = await import("../audit/open_audit.ts");
+  return { audit: await openAudit(audit, deps), requests };
 }
 
 export class CallPipeline implements Calls {

@@ -3,7 +3,6 @@ import { join } from "node:path";
 import type { Store } from "../../../store/mod.ts";
 import { writeSecret } from "../auth/ca.ts";
 import type { EncryptionRule } from "../encryption/config.ts";
-import defer * as encryptionConfig from "../encryption/config.ts";
 import type { Reloadable } from "../reloadable.ts";
 import { messageOf } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -59,7 +58,8 @@ async function take(
   { pkiDirectory }: Deps,
 ): Promise<readonly EncryptionRule[]> {
   const text = await readRing(stored, pkiDirectory);
-  const read = encryptionConfig.parseEncryption(text);
+  const { parseEncryption } = await import("../encryption/config.ts");
+  const read = parseEncryption(text);
   if (read.kind === "malformed") throw new Error(read.problems.join("; "));
   const file = ringFile(pkiDirectory);
   // A start on a full disk must not write.

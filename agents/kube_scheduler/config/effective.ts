@@ -4,8 +4,10 @@
  * connection.
  * Source: apis/config/v1/defaults.go and default_plugins.go of Kubernetes v1.36.
  */
-import { describeExtender, type ExtenderConfig } from "../extenders/extender_config.ts";
-import { multiPoint, type Plugins } from "./plugin_sets.ts";
+import { describeExtender } from "../extenders/describe_extender.ts";
+import type { ExtenderConfig } from "../extenders/extender_config.ts";
+import type { Plugins } from "./plugin_schemas.ts";
+import { multiPoint } from "./plugin_sets.ts";
 
 /** A profile in a configuration file. */
 export interface GivenProfile {

@@ -2,46 +2,9 @@
  * Merges a profile's plugin lists with the defaults, for each extension point.
  * Source: runtime.expandMultiPointPlugins of Kubernetes v1.37.
  */
-import * as z from "zod";
 import { buildProfile, DEFAULT_PLUGINS, PLUGINS } from "../../../scheduler/mod.ts";
-
-const pluginRef = z.strictObject({
-  name: z.string().min(1),
-  weight: z.int().min(0).optional(),
-});
-const pluginSet = z.strictObject({
-  enabled: z.array(pluginRef).default([]),
-  disabled: z.array(pluginRef).default([]),
-});
-type PluginSet = z.infer<typeof pluginSet>;
-
-const POINTS = [
-  "preEnqueue",
-  "queueSort",
-  "preFilter",
-  "filter",
-  "postFilter",
-  "podGroupPostFilter",
-  "preScore",
-  "score",
-  "reserve",
-  "permit",
-  "preBind",
-  "bind",
-  "postBind",
-  "placementGenerate",
-  "placementScore",
-  "multiPoint",
-] as const;
-export type Point = typeof POINTS[number];
-
-export const plugins = z.strictObject(
-  Object.fromEntries(POINTS.map((point) => [point, pluginSet.optional()])) as Record<
-    Point,
-    z.ZodOptional<typeof pluginSet>
-  >,
-);
-export type Plugins = z.infer<typeof plugins>;
+import type { Plugins, PluginSet } from "./plugin_schemas.ts";
+import { type Point, POINTS } from "./points.ts";
 
 export interface Enabled {
   readonly name: string;

@@ -79,14 +79,3 @@ export function ignoredResourcesOf(list: readonly ExtenderConfig[]): readonly st
   return list.flatMap(({ managedResources }) => managedResources)
     .filter(({ ignoredByScheduler }) => ignoredByScheduler).map(({ name }) => name);
 }
-
-/** An extender as the published configuration shows it: without credentials. */
-export function describeExtender({ tlsConfig: _secret, ...config }: ExtenderConfig): object {
-  const urlPrefix = withoutCredentials(config.urlPrefix);
-  return { ...config, urlPrefix, httpTimeout: `${config.httpTimeout}ms` };
-}
-
-/** @returns the URL without a user name and password */
-export function withoutCredentials(url: string): string {
-  return url.replace(/^(\w+:\/\/)[^/]*@/, "$1");
-}

@@ -7,7 +7,8 @@ import type * as z from "zod";
 import { proxyFromEnvironment } from "../../client/kubeconfig/environment_proxy.ts";
 import { abandonRequest, openAgent, openRequest } from "../../client/transport/http1.ts";
 import type { Clock } from "../../machine/clock.ts";
-import { type ExtenderConfig, withoutCredentials } from "./extender_config.ts";
+import { withoutCredentials } from "./describe_extender.ts";
+import type { ExtenderConfig } from "./extender_config.ts";
 
 /** A response can repeat the Node objects of a large cluster. */
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { z } from "zod";
+import { toDotPath } from "zod/v4/core";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile } from "../../machine/text_file.ts";
 import { resolveAlias } from "./report/metrics.ts";
@@ -38,7 +39,7 @@ export function parseSaved(text: string): SavedResults {
   const parsed = SAVED.safeParse(JSON.parse(text));
   if (parsed.success) return parsed.data;
   const [{ path, message }] = parsed.error.issues;
-  throw new SyntaxError(`${z.core.toDotPath(path) || "the file"}: ${message}`);
+  throw new SyntaxError(`${toDotPath(path) || "the file"}: ${message}`);
 }
 
 /**

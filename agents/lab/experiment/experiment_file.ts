@@ -1,6 +1,7 @@
 /** Experiment files: several workloads, with the policies and seeds to run on each. */
 import { dirname, extname, resolve } from "node:path";
 import { z } from "zod";
+import { toDotPath } from "zod/v4/core";
 import type { Parsed } from "../../../store/base/flags/flag_table.ts";
 import { parseConfigText } from "../../api/text/config_text.ts";
 import { parseDuration } from "../../api/time.ts";
@@ -161,7 +162,7 @@ export function checkExperiment(name: string, value: unknown): Experiment {
   const parsed = EXPERIMENT.safeParse(value);
   if (parsed.success) return parsed.data;
   const problems = parsed.error.issues.map(({ path, message }) =>
-    path.length === 0 ? message : `${z.core.toDotPath(path)}: ${message}`
+    path.length === 0 ? message : `${toDotPath(path)}: ${message}`
   );
   throw new StartupError(`${name}: ${problems.join("; ")}`);
 }

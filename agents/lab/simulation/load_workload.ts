@@ -1,7 +1,6 @@
 /** Finds the workload of an experiment: a trace, manifests, a recording, or a cluster as it is. */
 import { gpuDemandIn } from "../../../scheduler/mod.ts";
-import { type ListingClient, readSnapshot } from "../explain/cluster.ts";
-import { podGroups } from "../../api/resources.ts";
+import type { ListingClient } from "../explain/cluster.ts";
 import type { PodGroup } from "../../api/types.ts";
 import { encodeGroup, isFinished } from "../../kube_scheduler/encode.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -9,10 +8,8 @@ import { checkDependencies } from "./engine/dependencies.ts";
 import { describeSkipped } from "./describe_skipped.ts";
 import { withSlices } from "./workloads/mig.ts";
 import { isRecording, named, readManifestFiles, readRecording } from "../sources/files.ts";
-import { readCluster } from "../sources/read_cluster.ts";
 import type { ClusterSource } from "../sources/source.ts";
 import { toWorkload } from "./recording/to_workload.ts";
-import { readManifests } from "./traces/manifests.ts";
 import { openb, OPENB_NODES, OPENB_PODS } from "./traces/openb.ts";
 import { readQuotas } from "./traces/quotas.ts";
 import { withGangs } from "./traces/pod_groups.ts";
@@ -124,6 +121,7 @@ async function load(source: WorkloadSource): Promise<LoadedWorkload> {
       return splitSkipped(own ? joinNodes({ ...trace, nodes: [], nodeChanges: [] }, own) : trace);
     }
     case "manifests": {
+      const { readManifests } = await import("./traces/manifests.ts");
       const files = await readManifestFiles(source.files);
       const read = await named("--manifests", () => readManifests(files));
       return splitSkipped(await withNodes(read, source.nodes ?? null));
@@ -135,11 +133,13 @@ async function load(source: WorkloadSource): Promise<LoadedWorkload> {
       return { workload: toWorkload(events, source.speed), skipped };
     }
     case "cluster":
-    case "snapshot":
+    case "snapshot": {
+      const { readCluster } = await import("../sources/read_cluster.ts");
       return await readCluster(source, async ({ client, skipped }) => ({
         workload: await workloadOf(client),
         skipped,
       }));
+    }
   }
 }
 
@@ -185,6 +185,8 @@ function splitSkipped({ skipped, ...workload }: LoadedTrace): LoadedWorkload {
 
 /** The nodes of a cluster, and its pods with the same arrival time. */
 async function workloadOf(client: ListingClient): Promise<Workload> {
+  const { readSnapshot } = await import("../explain/cluster.ts");
+  const { podGroups } = await import("../../api/resources.ts");
   const { scheduler, pods, rowOf, read } = await readSnapshot(client);
   const all = pods.filter((pod) => !isFinished(pod)).map((pod) => {
     const unclaimed = { ...pod, spec: { ...pod.spec, resourceClaims: undefined } };

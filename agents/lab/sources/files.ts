@@ -1,7 +1,7 @@
 /** Reads manifests and recordings. */
 import { StartupError } from "../../machine/startup_error.ts";
 import { fileProblem, readTextFile } from "../../machine/text_file.ts";
-import { type ReadEvents, readEvents } from "../simulation/recording/format.ts";
+import type { ReadEvents } from "../simulation/recording/format.ts";
 import type { ManifestFile } from "../simulation/traces/manifests.ts";
 import { filesBelow } from "./files_below.ts";
 
@@ -44,6 +44,7 @@ export async function readRecording(file: string): Promise<ReadEvents> {
   const bytes = await Deno.readFile(file).catch((error: Error) => {
     throw new StartupError(`${file}: ${fileProblem(error)}`);
   });
+  const { readEvents } = await import("../simulation/recording/format.ts");
   return await named(file, () => readEvents(bytes));
 }
 

@@ -10,7 +10,6 @@ import { createHttpsClient } from "../../client/https.ts";
 import type { SkippedRow } from "../simulation/workload.ts";
 import { inCurrentVersion } from "./earlier_versions.ts";
 import { named, readManifestFiles } from "./files.ts";
-import { readSnapshotObjects } from "./snapshot.ts";
 import { type ClusterSource, connectionOf, type ConnectionSource } from "./source.ts";
 
 export interface OpenCluster {
@@ -31,6 +30,7 @@ export async function readCluster<T>(
   read: (cluster: OpenCluster) => T | Promise<T>,
 ): Promise<T> {
   if (source.kind === "snapshot") {
+    const { readSnapshotObjects } = await import("./snapshot.ts");
     const { revision, objects, skipped } = readSnapshotObjects(source.file);
     return await read({
       name: source.file,

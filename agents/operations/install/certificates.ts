@@ -1,6 +1,6 @@
 /** Lists and reissues the certificates in a server's data directory. */
 import { join } from "node:path";
-import { renewLeaves } from "../../apiserver/mod.ts";
+import { renewLeaves } from "../../apiserver/auth/ca.ts";
 import { readCertificate } from "../../apiserver/auth/certificates.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { loadKubeconfig } from "../../client/kubeconfig.ts";

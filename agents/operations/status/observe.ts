@@ -22,7 +22,6 @@ import { type Clock, sleep, systemClock } from "../../machine/clock.ts";
 import { compareClocks, namesClocks } from "../../client/clock_difference.ts";
 import { Informer } from "../../client/informer.ts";
 import { StartupError } from "../../machine/startup_error.ts";
-import { checkPaths, findNodeRecord } from "../../up/addons/paths/check_paths.ts";
 import { readKubeconfig } from "../../up/processes/component.ts";
 import { planCheck } from "../install/plan_check.ts";
 import type { CheckResult } from "../../machine/check_result.ts";
@@ -42,6 +41,7 @@ import {
   planStatus,
   quorumProblem,
 } from "./plan_status.ts";
+import { findNodeRecord } from "../../up/node/node_directories.ts";
 
 const CONNECT_MILLIS = 2_000;
 const OLD_LEASE_MILLIS = 60_000;
@@ -133,7 +133,9 @@ async function observePaths(dataDir: string): Promise<readonly CheckResult[]> {
     ),
   );
   const isMember = pemBlocks(ofNode ?? "", "certificate").some((one) => own?.includes(one));
-  return isMember ? await checkPaths(record) : [];
+  if (!isMember) return [];
+  const { checkPaths } = await import("../../up/addons/paths/check_paths.ts");
+  return await checkPaths(record);
 }
 
 /** A store that does not respond is reported as a problem of its servers. */

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { denoDeps, type RemoteStoreConfig } from "../../../store/client.ts";
 import { MemberError } from "../../../store/member/member_error.ts";
 import type { ServedStore, Store, StoreOptions, StorePorts } from "../../../store/mod.ts";
-import { openEtcdPki } from "../../apiserver/mod.ts";
+import { openEtcdPki } from "../../apiserver/auth/ca.ts";
 import { sleep, systemClock } from "../../machine/clock.ts";
 import type { Log } from "../../machine/log.ts";
 import { readMemoryLimit } from "../../machine/memory_limit.ts";
@@ -288,44 +288,4 @@ function storeProblem(error: unknown, { dataDir }: DatastoreConfig): unknown {
     message,
     "nothing was changed; keep the directory, correct the cause, and start again",
   );
-}
-
-/**
- * Creates the data directory.
- * Errors: rejects with StartupError.
- */
-export async function makeDataDirectory(path: string): Promise<void> {
-  let exists = false;
-  try {
-    await Deno.mkdir(path, { recursive: true, mode: 0o700 });
-    exists = true;
-    // Deno denies access to some system directories, which root could write to.
-    await Deno.remove(await Deno.makeTempFile({ dir: path }));
-  } catch (error) {
-    // A cluster starts on a full disk, so that objects can be deleted.
-    if (exists && (isSystemError(error, "ENOSPC") || isSystemError(error, "EDQUOT"))) return;
-    if (exists && await hasCluster(path)) {
-      throw new StartupError(
-        `can't write to ${path}: ${reasonOf(error)}`,
-        "its data is unchanged; run as its owner, and check that its file system is writable",
-      );
-    }
-    throw new StartupError(
-      `can't create ${path}: ${reasonOf(error)}`,
-      "choose another directory with --data-dir",
-    );
-  }
-}
-
-/** The directory of another user can't be read, and might have one. */
-function hasCluster(dataDir: string): Promise<boolean> {
-  return Deno.stat(join(dataDir, "kubeconfig"))
-    .then(() => true, (error) => error instanceof Deno.errors.PermissionDenied);
-}
-
-function reasonOf(error: unknown): string {
-  const { AlreadyExists, NotADirectory, NotCapable, PermissionDenied } = Deno.errors;
-  if (error instanceof NotCapable || error instanceof PermissionDenied) return "permission denied";
-  if (error instanceof AlreadyExists || error instanceof NotADirectory) return "not a directory";
-  return error instanceof Error ? error.message : String(error);
 }

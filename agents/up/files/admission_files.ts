@@ -4,7 +4,6 @@
  */
 import { dirname, isAbsolute, join } from "node:path";
 import defer * as configText from "../../api/text/config_text.ts";
-import defer * as admissionConfig from "../../apiserver/admission/config_file.ts";
 import { type ApiServerConfig, DEFAULT_CONFIG } from "../../apiserver/mod.ts";
 import type { SecurityConfig } from "../../flags/api_server_flags.ts";
 import { readNamed, refused } from "../../machine/named_file.ts";
@@ -22,7 +21,8 @@ export async function readAdmission({ admissionFile }: SecurityConfig): Promise<
   const { admission, podSecurity, webhookCredentials } = DEFAULT_CONFIG;
   if (admissionFile === null) return { admission, podSecurity, webhookCredentials };
   const directory = dirname(admissionFile);
-  const read = admissionConfig.parseAdmissionConfig(await withPlugins(admissionFile));
+  const { parseAdmissionConfig } = await import("../../apiserver/admission/config_file.ts");
+  const read = parseAdmissionConfig(await withPlugins(admissionFile));
   if (read.kind === "malformed") throw refused(FLAG, admissionFile, read.problems);
   const { settings: { imagePolicy, ...settings }, webhookFiles } = read;
   const shown = new Map(

@@ -2,7 +2,6 @@
 import { equalJson } from "../../api/json_values.ts";
 import type { AnonymousAccess } from "../../apiserver/auth/authenticate.ts";
 import type { AuthenticationConfig } from "../../apiserver/auth/jwt/config_file.ts";
-import defer * as authenticationConfig from "../../apiserver/auth/jwt/config_file.ts";
 import { keyBlocks, readVerificationKey } from "../../apiserver/auth/token_keys.ts";
 import { type ApiServerConfig, DEFAULT_CONFIG } from "../../apiserver/mod.ts";
 import type { SecurityConfig } from "../../flags/api_server_flags.ts";
@@ -56,9 +55,10 @@ async function readIssuers(
   if (oidc !== null) {
     throw exclusive("--oidc-* flags");
   }
+  const { parseAuthentication } = await import("../../apiserver/auth/jwt/config_file.ts");
   let initial: AuthenticationConfig | null = null;
   const parse = (text: string) => {
-    const read = authenticationConfig.parseAuthentication(text, tokenIssuers);
+    const read = parseAuthentication(text, tokenIssuers);
     if (read.kind === "malformed") throw refused(flag, path, read.problems);
     initial ??= read.config;
     // As in kube-apiserver.

@@ -3,7 +3,7 @@
  */
 import { dirname } from "node:path";
 import defer * as yaml from "../../api/text/yaml.ts";
-import { formatKubeconfig } from "../../apiserver/mod.ts";
+import { kubeconfigOf } from "../../apiserver/auth/kubeconfig.ts";
 import { writeSecret } from "../../apiserver/auth/ca.ts";
 import { readFollowed } from "../../machine/followed_file.ts";
 import { readTextFile, TextFileError } from "../../machine/text_file.ts";
@@ -16,7 +16,7 @@ import {
 } from "./merge_kubeconfig.ts";
 
 /** Connection data of the administrator. */
-export type KubeconfigOptions = Parameters<typeof formatKubeconfig>[0];
+export type KubeconfigOptions = Parameters<typeof kubeconfigOf>[0];
 
 /** Maximum time for writing a kubeconfig; an older lock is from a program that crashed. */
 const LOCK_MILLIS = 3_000;
@@ -31,7 +31,7 @@ export async function addToKubeconfig(
   path: string,
   access: KubeconfigOptions,
 ): Promise<{ readonly context: string; readonly isCurrent: boolean }> {
-  const own = yaml.parseYaml(formatKubeconfig(access)).value as OwnKubeconfig;
+  const own = kubeconfigOf(access) as OwnKubeconfig;
   try {
     await Deno.mkdir(dirname(path), { recursive: true, mode: 0o700 });
     // If the path is a link, its target is written.
@@ -78,6 +78,7 @@ export async function readKubeconfigFile(
     if (error.isMissing) return "";
     throw refuse(error.reason);
   });
+  if (text === "") return {};
   let value: unknown;
   try {
     value = yaml.parseYaml(text).value ?? {};

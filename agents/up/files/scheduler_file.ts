@@ -1,6 +1,7 @@
 /** Opens the scheduler's configuration file, before anything starts. */
 import { isKeyOf, parseCertificate } from "../../../store/base/tls/pem.ts";
-import { type ConfigResult, parseSchedulerConfig } from "../../kube_scheduler/config.ts";
+import type { ConfigResult } from "../../kube_scheduler/config.ts";
+import { defaultConfig } from "../../kube_scheduler/config/default_config.ts";
 import type { ExtenderConfig } from "../../kube_scheduler/extenders/extender_config.ts";
 import { checkPolicy } from "../../kube_scheduler/policy/follow_policy.ts";
 import { requireLinux } from "../../machine/platform.ts";
@@ -25,9 +26,11 @@ export async function checkPolicyFile(path: string | null): Promise<void> {
 
 /** Errors: rejects with StartupError if the file is unreadable or invalid. */
 export async function readSchedulerConfig(path: string | null): Promise<LoadedSchedulerConfig> {
-  const text = path === null ? undefined : await readNamed("--scheduler-config", path);
+  if (path === null) return defaultConfig();
+  const { parseSchedulerConfig } = await import("../../kube_scheduler/config.ts");
+  const text = await readNamed("--scheduler-config", path);
   const parsed = parseSchedulerConfig(text, { allowsExtenders: true });
-  if (parsed.kind === "error") throw refused("--scheduler-config", path!, parsed.problems);
+  if (parsed.kind === "error") throw refused("--scheduler-config", path, parsed.problems);
   return { ...parsed, extenders: await Promise.all(parsed.extenders.map(readTlsFiles)) };
 }
 

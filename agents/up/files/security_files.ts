@@ -3,8 +3,6 @@
  * with an unreadable or unsupported one, and no message repeats its contents.
  */
 import { dirname } from "node:path";
-import defer * as auditPolicy from "../../apiserver/audit/policy.ts";
-import defer * as encryptionConfig from "../../apiserver/encryption/config.ts";
 import type { ApiServerConfig } from "../../apiserver/mod.ts";
 import type { SecurityConfig } from "../../flags/api_server_flags.ts";
 import { fileProblem } from "../../machine/text_file.ts";
@@ -51,7 +49,8 @@ async function readAudit(
 ): Promise<ApiServerConfig["audit"]> {
   if (audit === null) return null;
   const text = await readNamed("--audit-policy-file", audit.policyFile);
-  const read = auditPolicy.parseAuditPolicy(text);
+  const { parseAuditPolicy } = await import("../../apiserver/audit/policy.ts");
+  const read = parseAuditPolicy(text);
   if (read.kind === "malformed") {
     throw refused("--audit-policy-file", audit.policyFile, read.problems);
   }
@@ -76,8 +75,9 @@ async function readEncryption(
 ): Promise<ApiServerConfig["encryption"]> {
   if (encryptionFile === null) return null;
   const flag = "--encryption-provider-config";
+  const { parseEncryption } = await import("../../apiserver/encryption/config.ts");
   const parse = (text: string) => {
-    const read = encryptionConfig.parseEncryption(text);
+    const read = parseEncryption(text);
     if (read.kind === "malformed") throw refused(flag, encryptionFile, read.problems);
     return read.rules;
   };

@@ -7,10 +7,8 @@ import { encodeUtf8 } from "../../api/text/utf8.ts";
 import defer * as yaml from "../../api/text/yaml.ts";
 import type { ApiServerConfig } from "../../apiserver/mod.ts";
 import type { AuthorizerFileRow } from "../../apiserver/auth/webhooks/authorization_file.ts";
-import defer * as authorizationConfig from "../../apiserver/auth/webhooks/authorization_file.ts";
 import type { WebhookEndpoint } from "../../apiserver/outgoing/remote_webhook.ts";
 import type { Credentials } from "../../apiserver/outgoing/post.ts";
-import defer * as clientConfig from "../../client/kubeconfig.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { WebhookFlags } from "../../flags/api_server_flags.ts";
 import type { AuditWebhookFlags } from "../../flags/audit_flags.ts";
@@ -76,7 +74,8 @@ function list(value: unknown): readonly Entry[] {
  * Errors: rejects with StartupError.
  */
 export async function readEndpoint(flag: string, path: string): Promise<WebhookEndpoint> {
-  const connection = clientConfig.parseKubeconfig(JSON.stringify(await readWhole(flag, path)));
+  const { parseKubeconfig } = await import("../../client/kubeconfig.ts");
+  const connection = parseKubeconfig(JSON.stringify(await readWhole(flag, path)));
   if (connection.kind === "problem") throw refused(flag, path, [connection.message]);
   const { server, ca, proxy, serverName, certificate, privateKey: key, token } = connection.options;
   if (!/^https?:\/\//.test(server)) throw refused(flag, path, ["its server is not an http(s) URL"]);
@@ -162,8 +161,11 @@ export async function readAuthorizers(
   }
   const flag = "--authorization-config";
   const { file: path } = authorization;
+  const { parseAuthorization } = await import(
+    "../../apiserver/auth/webhooks/authorization_file.ts"
+  );
   return await readReloadable({ flag, path, name: "authorization" }, async (text) => {
-    const read = authorizationConfig.parseAuthorization(text);
+    const read = parseAuthorization(text);
     if (read.kind === "malformed") throw refused(flag, path, read.problems);
     return await Promise.all(read.authorizers.map((row) => openRow(flag, row)));
   }, deps);

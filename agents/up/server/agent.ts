@@ -15,7 +15,6 @@ import type { NodeSettings } from "../../flags/node_settings.ts";
 import { TextFileError } from "../../machine/text_file.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { connectRuntime, recordedSocket, usualSocket } from "../node/container_runtime.ts";
-import { makeDataDirectory } from "../datastore/datastore.ts";
 import { readKubeconfig } from "../processes/component.ts";
 import { hasCertificate, joinCluster } from "../node/join_cluster.ts";
 import type { ServerAdvice } from "../processes/reach_server.ts";
@@ -25,13 +24,13 @@ import { chooseRoot, takeRoot } from "../node/node_directories.ts";
 import { CONTAINERS_REMAIN, type Operation, type RunningCluster } from "../progress.ts";
 import { findAgentServices } from "./agent_services.ts";
 import { fetchAuthority, hashCertificate } from "./authority.ts";
-import { readJoinToken } from "./join_group.ts";
 import { digestOf, JOINED_FILE, type JoinFlags, NOT_JOINED, readJoining } from "./joining.ts";
-import type { JoinToken } from "./join_token.ts";
+import { type JoinToken, readJoinToken } from "./join_token.ts";
 import { KnownServers, SERVERS_FILE } from "./known_servers.ts";
 import { findMovedServer } from "./moved_server.ts";
 import { type Invitation, type Membership, planJoin } from "./plan_join.ts";
 import { describeExpiry, REJOIN_ADVICE } from "../node/certificates/keep_certificate.ts";
+import { makeDataDirectory } from "../files/data_directory.ts";
 
 const ADVICE: ServerAdvice = {
   unreachable: "start a server of the cluster; if it has another address now, change --server here",

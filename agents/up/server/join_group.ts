@@ -7,13 +7,13 @@ import { type ClusterMember, denoDeps, type MembersResponse } from "../../../sto
 import { askGroup } from "./ask_group.ts";
 import { secrets } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
-import { openEtcdPki } from "../../apiserver/mod.ts";
+import { openEtcdPki } from "../../apiserver/auth/ca.ts";
 import { createHttpsClient } from "../../client/https.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { recordStore } from "../datastore/store_presence.ts";
 import { fetchAuthority } from "./authority.ts";
 import { peerUrlOf } from "./group_store.ts";
-import { type JoinToken, parseJoinToken } from "./join_token.ts";
+import { type JoinToken, readJoinToken } from "./join_token.ts";
 import { openKeys, type ServerKeys, writeServerKeys } from "./server_keys.ts";
 import { keysName } from "./tokens.ts";
 
@@ -27,16 +27,6 @@ export interface JoinRequest {
   readonly dataDir: string;
   readonly host: string;
   readonly peerPort: number;
-}
-
-/** Errors: throws StartupError. */
-export function readJoinToken(text: string): JoinToken {
-  const token = parseJoinToken(text);
-  if (token !== null) return token;
-  throw new StartupError(
-    "this is not a token of balsa token create",
-    "copy all of it, from K10 to its end",
-  );
 }
 
 /**

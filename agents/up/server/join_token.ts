@@ -5,6 +5,7 @@
  * never leaves the machines.
  * Source: k3s's token format.
  */
+import { StartupError } from "../../machine/startup_error.ts";
 
 export interface JoinToken {
   /** SHA-256 of the CA certificate (DER), hexadecimal. */
@@ -28,4 +29,14 @@ export function parseJoinToken(text: string): JoinToken | null {
   if (match === null) return null;
   const [, caHash, id, secret, key = null] = match;
   return { caHash, id, secret, key };
+}
+
+/** Errors: throws StartupError. */
+export function readJoinToken(text: string): JoinToken {
+  const token = parseJoinToken(text);
+  if (token !== null) return token;
+  throw new StartupError(
+    "this is not a token of balsa token create",
+    "copy all of it, from K10 to its end",
+  );
 }

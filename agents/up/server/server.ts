@@ -7,7 +7,6 @@ import { systemClock } from "../../machine/clock.ts";
 import { stderrLog } from "../../machine/log.ts";
 import { bringUp, type UpConfig } from "../cluster.ts";
 import { readKubeconfig } from "../processes/component.ts";
-import { makeDataDirectory } from "../datastore/datastore.ts";
 import { type DatastoreTlsFlags, readDatastoreTls } from "../datastore/datastore_tls.ts";
 import { checkAddress } from "../listen_address.ts";
 import { keptAddress, watchAddress } from "../machine_address.ts";
@@ -17,6 +16,7 @@ import { refuseLostStore } from "../datastore/store_presence.ts";
 import { joinGroup } from "./join_group.ts";
 import { type JoinFlags, readJoining } from "./joining.ts";
 import { joinSharedDatastore } from "./shared_datastore.ts";
+import { makeDataDirectory } from "../files/data_directory.ts";
 
 export interface ServerConfig
   extends

@@ -7,7 +7,7 @@ import type { z } from "zod";
 import type { KubeObject } from "../../../api/meta.ts";
 import { pods } from "../../../api/resources.ts";
 import { forbidden } from "../../../api/status.ts";
-import defer * as responses from "../../outgoing/review_responses.ts";
+import type * as responses from "../../outgoing/review_responses.ts";
 import { ExpiringCache } from "../../outgoing/expiring_cache.ts";
 import { RemoteWebhook } from "../../outgoing/remote_webhook.ts";
 import type { Dependencies } from "../../dependencies.ts";
@@ -47,6 +47,7 @@ class ImagePolicy {
   readonly #config: ImagePolicyConfig;
   readonly #deps: Pick<Dependencies, "log">;
   readonly #webhook: RemoteWebhook;
+  readonly #responses = import("../../outgoing/review_responses.ts");
   readonly #known: ExpiringCache<Verdict>;
 
   constructor(config: ImagePolicyConfig, deps: Pick<Dependencies, "clock" | "log" | "nowMillis">) {
@@ -101,7 +102,7 @@ class ImagePolicy {
     const retries = { attempts: ATTEMPTS, firstDelayMillis, factor: FACTOR };
     const response = await this.#webhook.ask(body, TIMEOUT_MILLIS, retries);
     if (response.kind === "failed") throw new Error(response.message);
-    const review = responses.IMAGE_REVIEW.safeParse(response.value);
+    const review = (await this.#responses).IMAGE_REVIEW.safeParse(response.value);
     if (!review.success) throw new Error("the response is not an ImageReview");
     return review.data.status;
   }

@@ -10,7 +10,6 @@ import {
   compileProblem,
   type NamedExpression,
 } from "../../expressions/expression.ts";
-import defer * as responses from "../../outgoing/review_responses.ts";
 import { ExpiringCache } from "../../outgoing/expiring_cache.ts";
 import {
   QUICK_RETRIES,
@@ -81,6 +80,7 @@ export function conditionProblem(source: string): string | null {
 export class AccessWebhook {
   readonly #config: AccessWebhookConfig;
   readonly #webhook: RemoteWebhook;
+  readonly #responses = import("../../outgoing/review_responses.ts");
   readonly #log: Log;
   readonly #known: ExpiringCache<Decision>;
   readonly #conditions: readonly NamedExpression[];
@@ -133,7 +133,7 @@ export class AccessWebhook {
     });
     const response = await this.#webhook.ask(body, timeoutMillis, QUICK_RETRIES);
     if (response.kind === "failed") return this.#failed(response.message);
-    const review = responses.ACCESS_REVIEW.safeParse(response.value);
+    const review = (await this.#responses).ACCESS_REVIEW.safeParse(response.value);
     if (!review.success) return this.#failed("the response is not a SubjectAccessReview");
     const { allowed = false, denied = false, reason } = review.data.status;
     if (allowed && denied) {

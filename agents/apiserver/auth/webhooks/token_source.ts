@@ -7,7 +7,7 @@
 import { createHash, createHmac, randomBytes } from "node:crypto";
 import type { z } from "zod";
 import type { UserInfo } from "../../../api/meta.ts";
-import defer * as responses from "../../outgoing/review_responses.ts";
+import type * as responses from "../../outgoing/review_responses.ts";
 import { ExpiringCache } from "../../outgoing/expiring_cache.ts";
 import {
   QUICK_RETRIES,
@@ -37,6 +37,7 @@ export class WebhookTokenSource implements TokenSource {
   readonly knowsAudiences = true;
   readonly #config: TokenWebhookConfig;
   readonly #webhook: RemoteWebhook;
+  readonly #responses = import("../../outgoing/review_responses.ts");
   readonly #log: Log;
   readonly #known: ExpiringCache<Known>;
   readonly #apiAudiences: readonly string[];
@@ -91,7 +92,7 @@ export class WebhookTokenSource implements TokenSource {
     });
     const response = await this.#webhook.ask(body, TIMEOUT_MILLIS, QUICK_RETRIES);
     if (response.kind === "failed") throw new Error(response.message);
-    const review = responses.TOKEN_REVIEW.safeParse(response.value);
+    const review = (await this.#responses).TOKEN_REVIEW.safeParse(response.value);
     if (!review.success) throw new Error("the response is not a TokenReview");
     const { authenticated, audiences: named, user = {} } = review.data.status;
     if (authenticated !== true) return "unknown";

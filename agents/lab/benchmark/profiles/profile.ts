@@ -1,5 +1,6 @@
 /** PURE. A profile: how a scheduler is started, and how pods, Jobs and gangs are addressed to it. */
 import { z } from "zod";
+import { toDotPath } from "zod/v4/core";
 import { expand, type Variables } from "./variables.ts";
 
 const NAME = /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/;
@@ -118,7 +119,7 @@ export function parseProfile(draft: unknown): Profile {
   });
   if (!parsed.success) {
     const problems = parsed.error.issues.map(({ path, message }) =>
-      path.length === 0 ? message : `${z.core.toDotPath(path)}: ${message}`
+      path.length === 0 ? message : `${toDotPath(path)}: ${message}`
     );
     throw new SyntaxError(problems.join("; "));
   }

@@ -20,7 +20,6 @@ import { chooseRoot, isKubeletRunning } from "../../../up/node/node_directories.
 import { administer, type Administration } from "../../administration.ts";
 import { grantAgents, grantIngress } from "../../../up/server/agent_rights.ts";
 import { hashCertificate } from "../../../up/server/authority.ts";
-import { readJoinToken } from "../../../up/server/join_group.ts";
 import {
   digestOf,
   JOINED_FILE,
@@ -46,6 +45,7 @@ import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
 import { requireSystemd, startService } from "./systemctl.ts";
 import { testPaths } from "./test_paths.ts";
 import { runTestPod } from "./test_pod.ts";
+import { readJoinToken } from "../../../up/server/join_token.ts";
 
 /** For a runtime whose configuration can't be read. */
 const USUAL_SANDBOX_IMAGE = "registry.k8s.io/pause:3.10";

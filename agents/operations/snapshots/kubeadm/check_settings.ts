@@ -4,6 +4,7 @@ import { DEFAULT_CONFIG } from "../../../apiserver/mod.ts";
 import { rangeProblems } from "../../../controller_manager/nodes/node_ranges.ts";
 import {
   type ApiServerSettings,
+  runtimeConfigProblems,
   securityOf,
   securityProblems,
   settingsOf,
@@ -43,6 +44,7 @@ async function check(settings: Settings): Promise<ApiServerSettings> {
   const ranges = { clusterCidrs: flags.clusterCidr, serviceCidrs: flags.serviceCidr.split(",") };
   const problems = [
     ...securityProblems(flags),
+    ...await runtimeConfigProblems(flags),
     ...rangeProblems(ranges).map((one) => `--cluster-cidr: ${one}`),
   ];
   if (problems.length > 0) throw new StartupError(problems.join("; "));

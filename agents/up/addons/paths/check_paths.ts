@@ -18,7 +18,7 @@ import { nftRunner } from "../../../machine/nft.ts";
 import { readKubeconfig } from "../../processes/component.ts";
 import { connectRuntime } from "../../node/container_runtime.ts";
 import type { CheckResult } from "../../../machine/check_result.ts";
-import { type NodeRecord, readRecord, USUAL_ROOT } from "../../node/node_directories.ts";
+import type { NodeRecord } from "../../node/node_directories.ts";
 import { KnownServers, SERVER_SLICES, SERVERS_FILE } from "../../server/known_servers.ts";
 import { ingressProblems } from "../plan_ingress.ts";
 import { checkHostPorts } from "./host_ports.ts";
@@ -28,11 +28,6 @@ import { connectAsPod } from "./temporary_pod.ts";
 import { DNS_TABLE } from "../dns_address.ts";
 
 const SUBJECT = "pod network";
-
-/** @returns the node of a data directory, else the machine's usual one; null = none has run */
-export async function findNodeRecord(dataDir: string): Promise<NodeRecord | null> {
-  return await readRecord(join(dataDir, "kubelet")) ?? await readRecord(USUAL_ROOT);
-}
 
 /** Changes nothing that outlasts it. Without root, `record` can't be read, and is null. */
 export async function checkPaths(record: NodeRecord | null): Promise<readonly CheckResult[]> {
