@@ -31,11 +31,10 @@ import { EarlyReplay } from "./early_replay.ts";
 import { computeClusterId, computeMemberId, formatId } from "./identity.ts";
 import { MemberError, recoveryAdvice } from "./member_error.ts";
 import { confOf, type MemberRecord, Membership } from "./membership.ts";
+import { TURN_MILLIS } from "./turn.ts";
 
 const LOG_DIRECTORY = "log";
 const SNAPSHOT_DIRECTORY = "snapshots";
-/** As a turn of `member.ts`: the thread's sockets and timers wait until a slice ends. */
-const SLICE_MILLIS = 8;
 const FIRST: SnapshotMarker = { index: 1, term: 1 };
 
 export interface BootstrapParts {
@@ -382,7 +381,7 @@ async function restore(
 ): Promise<string | null> {
   const writer = parts.machine.openRestore();
   const place = parts.files?.addSnapshot(reader.path) ?? 0;
-  let sliceEnd = parts.timer.now() + SLICE_MILLIS;
+  let sliceEnd = parts.timer.now() + TURN_MILLIS;
   while (true) {
     const read = reader.next();
     if (read.kind === "damaged") return `${reader.path} at offset ${read.offset}: ${read.detail}`;
@@ -395,6 +394,6 @@ async function restore(
     if (read.kind === "end") return null;
     if (parts.timer.now() < sliceEnd) continue;
     await new Promise<void>((resolve) => parts.timer.soon(resolve));
-    sliceEnd = parts.timer.now() + SLICE_MILLIS;
+    sliceEnd = parts.timer.now() + TURN_MILLIS;
   }
 }

@@ -10,9 +10,8 @@ import { applyToConf, decodeConfChange } from "../raft/conf_change.ts";
 import type { Entry, SnapshotMeta } from "../raft/types.ts";
 import type { Membership } from "./membership.ts";
 import { ENTRY_HEADER_BYTES } from "./proposals.ts";
+import { TURN_MILLIS } from "./turn.ts";
 
-/** As a turn of `member.ts`: the thread's sockets and timers wait until a slice ends. */
-const SLICE_MILLIS = 8;
 /** More than an entry can have made obsolete, so compactions keep pace. */
 const COMPACT_KEYS = 20_000;
 
@@ -39,13 +38,13 @@ export class EarlyReplay {
 
   /** Ignores entries after a gap; the start then fails when it checks the log. */
   async apply(entries: readonly Entry[]): Promise<void> {
-    let sliceEnd = this.#timer.now() + SLICE_MILLIS;
+    let sliceEnd = this.#timer.now() + TURN_MILLIS;
     for (const entry of entries) {
       if (entry.index !== this.applied.index + 1) return;
       this.#apply(entry);
       if (this.#timer.now() < sliceEnd) continue;
       await new Promise<void>((resolve) => this.#timer.soon(resolve));
-      sliceEnd = this.#timer.now() + SLICE_MILLIS;
+      sliceEnd = this.#timer.now() + TURN_MILLIS;
     }
   }
 
