@@ -4,3 +4,19 @@
 export function append<Item>(list: Item[], items: Iterable<Item>): void {
   for (const item of items) list.push(item);
 }
+
+/** Binary search. @returns the first position below `end` that has passed, or else `end` */
+export function firstPassed(end: number, hasPassed: (at: number) => boolean): number {
+  let [low, high] = [0, end];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (hasPassed(middle)) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+/** @returns the position of the first of the sorted keys that is not below `key` */
+export function lowerBound(keys: readonly string[], key: string): number {
+  return firstPassed(keys.length, (at) => keys[at] >= key);
+}

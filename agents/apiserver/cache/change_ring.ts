@@ -3,6 +3,7 @@
  * limited in changes, bytes and age; beyond a limit, it drops the oldest changes and raises its floor.
  */
 import type { Change } from "./stored_object.ts";
+import { firstPassed } from "../../api/lists.ts";
 
 /** With a trim per minute, changes are retained as long as etcd retains them for Kubernetes. */
 const RETAINED_TRIMS = 5;
@@ -108,14 +109,7 @@ export class ChangeRing {
   }
 
   #firstAfter(revision: number): number {
-    let low = 0;
-    let high = this.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#at(middle).revision > revision) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return firstPassed(this.length, (at) => this.#at(at).revision > revision);
   }
 }
 

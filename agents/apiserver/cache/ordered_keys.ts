@@ -2,6 +2,7 @@
  * A set of keys that is read in order now and then and changed all the time. Only keys added since
  * the last read are sorted, and their number is limited so that the next read stays fast.
  */
+import { lowerBound } from "../../api/lists.ts";
 
 /** Maximum number of additions and removals that are sorted together. */
 const MAX_CHANGES = 4096;
@@ -91,15 +92,4 @@ export class OrderedKeys {
     while (next < added.length) merged.push(added[next++]);
     return merged;
   }
-}
-
-function lowerBound(keys: readonly string[], key: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (keys[middle] < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

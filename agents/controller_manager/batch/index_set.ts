@@ -2,7 +2,7 @@
  * PURE. Sets of completion indexes, as a job's status lists them: `1,3-5,7`.
  * Source: pkg/controller/job/indexed_job_utils.go (v1.36).
  */
-import { firstPassed } from "../pod_census.ts";
+import { firstPassed } from "../../api/lists.ts";
 
 /** First and last index, both in it. */
 export type IndexRange = readonly [first: number, last: number];

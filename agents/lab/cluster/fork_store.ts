@@ -26,6 +26,7 @@ import { LARGE_BYTES } from "../../apiserver/cache/stored_object.ts";
 import { shareReading } from "../../apiserver/cache/stored_reading.ts";
 import { decodeKey, encodeKey } from "../../apiserver/registry.ts";
 import type { Entry, Image } from "../fork/image.ts";
+import { lowerBound } from "../../api/lists.ts";
 
 /** A write; `before` or `after` is absent for a creation or a deletion. */
 export interface StoredChange {
@@ -232,7 +233,7 @@ export class ForkStore implements Store {
     if (revision < this.#compactRevision) return this.#compacted();
     if (revision > this.#revision) return { kind: "futureRevision", revision: this.#revision };
     const { keys, entries } = this.#stateAt(revision);
-    const [first, end] = boundsOf(request).map((key) => placeOf(keys, key));
+    const [first, end] = boundsOf(request).map((key) => lowerBound(keys, key));
     const last = request.countOnly ? first : Math.min(end, first + (request.limit || Infinity));
     const kvs = keys.slice(first, last).map((key) => keyValueOf(key, entries.get(key)!));
     // The forks of an image have the same values, and decoding is a third of their start.
@@ -261,17 +262,6 @@ function isWrite(operation: TxnRequest["success"][number]): operation is Write {
 function boundsOf({ key, rangeEnd }: Pick<RangeRequest, "key" | "rangeEnd">): [string, string] {
   const from = decodeKey(key);
   return [from, rangeEnd === undefined ? `${from}\0` : decodeKey(rangeEnd)];
-}
-
-/** Index of the first key that is not below `key`. */
-function placeOf(keys: readonly string[], key: string): number {
-  let [low, high] = [0, keys.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (keys[middle] < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 function keyValueOf(key: string, { value, createRevision, modRevision, version }: Entry): KeyValue {

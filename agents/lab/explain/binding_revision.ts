@@ -3,6 +3,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { pods } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Binding, ExplainTarget, ListingClient } from "./cluster.ts";
+import { firstRevision } from "../../client/first_revision.ts";
 
 /**
  * @returns null if the pod has no node, was created with one, or got it before the oldest revision
@@ -25,23 +26,15 @@ export async function findBinding(
       throw error;
     }
   };
-  let [before, bound] = [0, Number(metadata.resourceVersion)];
-  let pending: KubeObject | null = null;
-  while (bound - before > 1) {
-    const middle = Math.floor((before + bound) / 2);
-    const pod = await podAt(middle);
-    if (pod?.spec.nodeName) bound = middle;
-    else [before, pending] = [middle, pod];
-  }
-  const findCreation = async () => {
-    let [absent, present] = [0, before];
-    while (present - absent > 1) {
-      const middle = Math.floor((absent + present) / 2);
-      if (await podAt(middle)) present = middle;
-      else absent = middle;
-    }
-    return `${present}`;
-  };
+  let pending = null as KubeObject | null;
+  const bound = await firstRevision(0, Number(metadata.resourceVersion), async (revision) => {
+    const pod = await podAt(revision);
+    if (pod?.spec.nodeName) return true;
+    pending = pod;
+    return false;
+  });
+  const exists = async (revision: number) => await podAt(revision) !== null;
+  const findCreation = async () => `${await firstRevision(0, bound - 1, exists)}`;
   return pending &&
     { revision: `${bound}`, nominatedNode: pending.status?.nominatedNodeName ?? "", findCreation };
 }

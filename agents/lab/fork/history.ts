@@ -11,6 +11,7 @@ import { isFinished } from "../../kube_scheduler/encode.ts";
 import { gpuDemandOf } from "../../kube_scheduler/gpu_shares.ts";
 import { annotatedRunMillis } from "../../kubelet/hollow/annotations.ts";
 import { SeededRandom } from "../simulation/random.ts";
+import { firstPassed } from "../../api/lists.ts";
 
 interface Observation {
   readonly millis: number;
@@ -94,7 +95,9 @@ class Observations {
   of(pod: Pod, ageMillis: number): Distribution | null {
     for (const [level, key] of keysOf(pod).entries()) {
       const list = this.#byKey.get(key) ?? [];
-      const first = ageMillis === 0 ? 0 : firstAbove(list, ageMillis);
+      const first = ageMillis === 0
+        ? 0
+        : firstPassed(list.length, (at) => list[at].millis > ageMillis);
       let count = 0;
       for (let at = first; at < list.length; at++) if (list[at].isComplete) count++;
       const { title, least } = LEVELS[level];
@@ -104,16 +107,6 @@ class Observations {
     }
     return null;
   }
-}
-
-function firstAbove(list: readonly Observation[], millis: number): number {
-  let [low, high] = [0, list.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (list[middle].millis <= millis) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Each gap between the observations from `first` on is equally likely. */

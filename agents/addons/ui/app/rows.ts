@@ -3,6 +3,7 @@
  * the whole list again, so that 100,000 objects stay responsive.
  */
 import type { NodeTraits } from "../../../api/placement.ts";
+import { firstPassed } from "../../../api/lists.ts";
 
 /** Cores and bytes. */
 export interface Amounts {
@@ -179,13 +180,7 @@ export class RowView {
 
 /** Index of the first row that does not sort before this one. */
 function place(rows: readonly Row[], row: Row, compare: Compare): number {
-  let [low, high] = [0, rows.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (compare(rows[middle], row) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstPassed(rows.length, (at) => compare(rows[at], row) >= 0);
 }
 
 function remove(rows: Row[], row: Row, compare: Compare): void {

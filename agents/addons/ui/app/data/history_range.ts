@@ -1,6 +1,7 @@
 /** The revisions that a server retains, and their times. */
 import { exactly } from "./live_list.ts";
 import { RequestProblem, type Session } from "./session.ts";
+import { firstRevision } from "../../../../client/first_revision.ts";
 
 export const LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases";
 
@@ -31,7 +32,7 @@ export async function retained(
   const problem = await expiryOf(session, probe, 1);
   const named = problem?.causes.find(({ reason }) => reason === "OldestResourceVersion")?.message;
   if (problem === null || named) return { oldest: Number(named ?? 1), newest, probe };
-  const oldest = await firstWhere(1, newest, (revision) => isRetained(session, probe, revision));
+  const oldest = await firstRevision(1, newest, (revision) => isRetained(session, probe, revision));
   return { oldest, newest, probe };
 }
 
@@ -49,20 +50,6 @@ async function expiryOf(session: Reader, probe: string, at: number) {
   }
 }
 
-/** The first revision above `before` that passes a test, which `last` is taken to pass. */
-async function firstWhere(
-  before: number,
-  last: number,
-  passes: (revision: number) => Promise<boolean>,
-): Promise<number> {
-  while (last - before > 1) {
-    const middle = Math.floor((before + last) / 2);
-    if (await passes(middle)) last = middle;
-    else before = middle;
-  }
-  return last;
-}
-
 /** The leader of the controllers renews its lease every few seconds, so the lease holds the time. */
 export async function timeOf(session: Reader, at: string): Promise<number | null> {
   const { items } = await session.json(`${LEASES}?${new URLSearchParams(exactly(at))}`);
@@ -74,7 +61,7 @@ export async function timeOf(session: Reader, at: string): Promise<number | null
 
 /** The first revision at or after a time, within the range. */
 export function revisionAt(session: Reader, range: Range, millis: number): Promise<number> {
-  return firstWhere(range.oldest - 1, range.newest, async (revision) => {
+  return firstRevision(range.oldest - 1, range.newest, async (revision) => {
     const time = await timeOf(session, `${revision}`).catch((error) =>
       error instanceof RequestProblem && error.code === 410 ? null : Promise.reject(error)
     );
