@@ -3,6 +3,7 @@
  * download nothing. Code is split at dynamic imports: a command loads only what it uses.
  */
 import { join } from "node:path";
+import { BUNDLED_SCHEDULER, bundleScheduler } from "../machine/browser_bundle.ts";
 import { BUNDLE, bundledName } from "../machine/start_command.ts";
 import { filesIn, isShippedSource, run, temporaryDirectory, write } from "./files.ts";
 import { relocate } from "./relocate.ts";
@@ -15,7 +16,7 @@ const PACKAGE_OF_MODULE =
 /** In the bundle: the licences of the packages that it contains. */
 export const LICENCES = "LICENCES.txt";
 
-/** Replaces the directory `BUNDLE` of a checkout, or of a copy of its sources. */
+/** Replaces the directory `BUNDLE` of this checkout, or of a copy of its sources. */
 export async function bundleCommand(root: string): Promise<void> {
   using stage = temporaryDirectory();
   const entries = stageSources(root, stage.path);
@@ -33,6 +34,7 @@ export async function bundleCommand(root: string): Promise<void> {
   }
   const licences = [...packages].sort().map((path) => licenceOf(join(stage.path, path)));
   write(join(output, LICENCES), licences.join("\n"));
+  write(join(root, BUNDLED_SCHEDULER), (await bundleScheduler()).script);
 }
 
 /** @returns the entry points; all are in one directory, so that all output files are too */

@@ -73,6 +73,7 @@ async function checkCluster(way: StartWay, directory: string): Promise<void> {
       assert.match(created, /^kind: ConfigMap$/m);
     }
     assert.match(await curl("/ui/"), /<script/);
+    assert.ok((await curl("/ui/scheduler.js")).includes("NodeResourcesFit"));
     assert.doesNotMatch(cluster.printed(), /\berror\b/i);
   } finally {
     await cluster.stop();

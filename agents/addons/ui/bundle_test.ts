@@ -1,15 +1,17 @@
 /** Tests of the web UI's files: small, complete, and built from the current sources. */
 import assert from "node:assert/strict";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
 import { ASSETS, BUNDLES, bundleUi } from "./build.ts";
 import { uiFile } from "../../apiserver/http/ui_files.ts";
+import { SOURCES } from "../../machine/start_command.ts";
 
 const [MAX_FIRST_BYTES, MAX_BYTES] = [70_000, 300_000];
+const NODE_IMPORT = /(from|import)"node:/;
 /** The parts that are loaded on demand; no page needs two of them. */
 const PARTS = [["scheduler.js"], ["editor.js"], ["terminal.js", "terminal.css"]];
 
-Deno.test("compressing a bundle does not block the thread", async () => {
+Deno.test("bundling and compressing the scheduler do not block the thread", async () => {
   const start = performance.now();
   let [last, longest] = [start, 0];
   const tick = () => {
@@ -21,6 +23,8 @@ Deno.test("compressing a bundle does not block the thread", async () => {
   clearInterval(timer);
   tick();
   assert.ok(longest < (last - start) / 2, `${longest} of ${last - start} ms`);
+  const script = new TextDecoder().decode((await uiFile("scheduler.js", null)!).bytes);
+  assert.ok(script.includes("NodeResourcesFit") && !NODE_IMPORT.test(script));
 });
 
 Deno.test("the first page needs less than 70 kB, and with any part on demand less than 300 kB", async () => {
@@ -42,12 +46,15 @@ Deno.test("the first page needs less than 70 kB, and with any part on demand les
 
 Deno.test("the bundles are built from the current sources: deno run -A agents/addons/ui/build.ts", async () => {
   const directory = await Deno.makeTempDir();
-  await bundleUi(directory);
+  const sources = (await bundleUi(directory)).map((path) => relative(SOURCES, path));
+  assert.ok(sources.includes(BUNDLES["app.js"]));
+  // Otherwise a change to the scheduler would need a new bundle in its commit.
+  assert.deepEqual(sources.filter((path) => /^(agents\/kube_)?scheduler\//.test(path)), []);
   for (const name of [...Object.keys(BUNDLES), "terminal.css"]) {
     const [built, committed] = await Promise.all(
       [directory, ASSETS].map((place) => Deno.readTextFile(join(place, name))),
     );
-    assert.ok(!/(from|import)"node:/.test(built), `${name} imports a module that browsers lack`);
+    assert.ok(!NODE_IMPORT.test(built), `${name} imports a module that browsers lack`);
     assert.ok(built === committed, `${name}: run deno run -A agents/addons/ui/build.ts`);
   }
   await Deno.remove(directory, { recursive: true });

@@ -2,7 +2,7 @@
  * The web UI's files and its sign-in. They contain nothing of the cluster, and are served before
  * authentication; everything that the UI shows passes the whole pipeline, with the user's token.
  */
-import { unknownPath } from "../../api/status.ts";
+import { ApiError, unknownPath } from "../../api/status.ts";
 import { chooseEncoding } from "./formats/accept_encoding.ts";
 import { uiFile } from "./ui_files.ts";
 import type { SignIn, SignInIssuers } from "../auth/sign_in.ts";
@@ -41,7 +41,11 @@ export async function servePage(
   const isRead = method === "GET" || method === "HEAD";
   const found = isRead ? uiFile(path.slice(ROOT.length), encoding) : null;
   if (found === null) return errorResponse(unknownPath());
-  const { bytes, contentType, etag, headers: own } = await found;
+  const file = await found.catch((error) =>
+    error instanceof ApiError ? error : Promise.reject(error)
+  );
+  if (file instanceof ApiError) return errorResponse(file);
+  const { bytes, contentType, etag, headers: own } = file;
   const headers = [...own, "etag", etag, "cache-control", "no-cache", "vary", "Accept-Encoding"];
   if (header("if-none-match") === etag) {
     return { ...bytesResponse(304, new Uint8Array(0), ""), headers };

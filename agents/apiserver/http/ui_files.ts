@@ -62,7 +62,9 @@ export function uiFile(name: string, encoding: Encoding = "br"): Promise<UiFile>
 }
 
 async function load(file: string, contentType: string, encoding: Encoding): Promise<UiFile> {
-  const text = await Deno.readTextFile(new URL(`../../addons/ui/assets/${file}`, import.meta.url));
+  const text = file === "scheduler.js"
+    ? await (await import("./ui_scheduler.ts")).schedulerScript()
+    : await Deno.readTextFile(new URL(`../../addons/ui/assets/${file}`, import.meta.url));
   const digest = createHash("sha256").update(text).digest("base64url");
   const policy = file === TERMINAL
     ? POLICY.replace("style-src 'self'", "style-src 'self' 'unsafe-inline'")

@@ -6,13 +6,20 @@ let worker: Worker | null = null;
 let lastId = 0;
 const waiting = new Map<number, (answer: WorkerResponse) => void>();
 
+/** A worker's error lacks the server's response. */
+function loadingProblem(): Promise<string> {
+  return fetch("scheduler.js").then((response) => response.json())
+    .then(({ message }) => message, () => "its code can't be loaded");
+}
+
 function start(): Worker {
   const started = new Worker("scheduler.js");
   started.onmessage = ({ data }: MessageEvent<WorkerResponse>) => {
     waiting.get(data.id)?.(data);
     waiting.delete(data.id);
   };
-  started.onerror = ({ message = "its code can't be loaded" }) => {
+  started.onerror = async (event) => {
+    const message = event.message ?? await loadingProblem();
     for (const [id, answer] of waiting) answer({ id, problem: `The worker failed: ${message}` });
     waiting.clear();
     worker = null;
