@@ -2,19 +2,17 @@
  * `deno task test`: runs tiers of tests, or single files. Prints each job with its time, each failure
  * when it occurs, and a last line `N passed, M failed`; the exit code is 1 on any failure.
  */
-import { availableParallelism } from "node:os";
 import { relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import config from "../deno.json" with { type: "json" };
-import { endRunsOnSignals, LOCKED } from "./runner/deno_process.ts";
+import { endRunsOnSignals } from "./runner/deno_process.ts";
 import { formatFailures } from "./runner/failures.ts";
-import { type Job, planJobs } from "./runner/jobs.ts";
+import { planJobs } from "./runner/jobs.ts";
 import { findObstacles, readJobOptions } from "./runner/options.ts";
 import { Report } from "./runner/report.ts";
-import { inLanes } from "./runner/run_job.ts";
+import { downloadPackages, runJobs, sourceChecks } from "./runner/steps.ts";
 import { isSoak } from "./scale.ts";
 import { listFiles, projectRoot } from "./source_tree.ts";
-import { isTier, needsOnlyDeno, type Tier, TIER_CONTENTS, tierOf, TIERS } from "./tiers.ts";
+import { isTier, SOAKED, type Tier, TIER_CONTENTS, tierOf, TIERS } from "./tiers.ts";
 
 const formatTiers = (tiers: readonly Tier[]): string =>
   tiers.map((tier) => `  ${tier.padEnd(10)} ${TIER_CONTENTS[tier]}`).join("\n");
@@ -27,48 +25,7 @@ ${formatTiers(TIERS)}
 
 No tier installs a program: "deno task tools" does.`;
 
-/** A soak repeats the tiers whose tests have a full size, or more runtimes. */
-const SOAKED: readonly Tier[] = ["unit", "suites", "clients", "node", "soak"];
-
-const hasExample = (path: string): boolean =>
-  /^ *\* @example$/m.test(Deno.readTextFileSync(resolve(projectRoot(), path)));
-
-const SOURCE_CHECKS: Readonly<Record<string, readonly string[]>> = {
-  "types": ["check", "--quiet", ...LOCKED],
-  "format": ["fmt", "--check"],
-  "lint": ["lint"],
-  "examples in comments": [
-    ...["test", "-A", ...LOCKED, "--no-check"],
-    ...["--doc", ...listFiles(/\.ts$/).filter(hasExample)],
-  ],
-};
-
 const report = new Report();
-
-/** Tests with real programs often wait, so two run per processor. More would slow their timeouts. */
-async function runJobs(jobs: readonly Job[], checksSources: boolean): Promise<void> {
-  const cores = Math.min(availableParallelism(), 8);
-  const toRun = (some: readonly Job[]) => some.map((job) => () => report.run(job));
-  const checks = Object.entries(checksSources ? SOURCE_CHECKS : {})
-    .map(([name, args]) => async () => void await report.step(name, args));
-  report.planned = jobs.length;
-  await inLanes([...checks, ...toRun(jobs.filter(({ tier }) => needsOnlyDeno(tier)))], cores + 1);
-  const system = jobs.filter(({ tier }) => !needsOnlyDeno(tier));
-  if (system.length === 0) return;
-  const { buildBundle } = await import("./system/build_bundle.ts");
-  using bundle = await buildBundle();
-  const bundled = system.map((job) => ({ ...job, env: { ...job.env, ...bundle.env } }));
-  await inLanes(toRun(bundled.filter(({ isAlone }) => !isAlone)), 2 * cores);
-  await inLanes(toRun(bundled.filter(({ isAlone }) => isAlone)), 1);
-}
-
-/** @returns false if the packages could not be downloaded */
-async function downloadPackages(): Promise<boolean> {
-  // Programs that tests start in a network namespace can't download them. Tasks without a lock file,
-  // such as `bench`, also need the registry's lists of versions.
-  return await report.step("packages", ["install", ...LOCKED]) &&
-    await report.step("package versions", ["cache", ...Object.values(config.scopes["./"])]);
-}
 
 /** @returns the exit code */
 async function runTiers(named: readonly Tier[]): Promise<number> {
@@ -81,7 +38,8 @@ async function runTiers(named: readonly Tier[]): Promise<number> {
   const tiers = options.isSoak ? [...named, ...SOAKED] : named;
   const files = listFiles(/_test\.ts$/).filter((path) => tiers.includes(tierOf(path)));
   report.say(`running ${files.length} files of the tiers: ${[...new Set(tiers)].join(", ")}`);
-  if (await downloadPackages()) await runJobs(planJobs(files, options), named.includes("suites"));
+  const checks = named.includes("suites") ? sourceChecks() : [];
+  if (await downloadPackages(report)) await runJobs(report, checks, planJobs(files, options));
   const others = TIERS.filter((tier) => !tiers.includes(tier));
   const lacksCrio = tiers.includes("node") && !options.runtimes.includes("crio");
   return report.end([
@@ -104,7 +62,7 @@ async function runPaths(paths: readonly string[]): Promise<number> {
     for (const file of found) files.add(file);
   }
   const options = readJobOptions(isSoak || paths.some((path) => tierOf(path) === "soak"));
-  if (await downloadPackages()) {
+  if (await downloadPackages(report)) {
     for (const job of planJobs([...files], options)) await report.run(job, true);
   }
   return report.end();

@@ -1,16 +1,18 @@
 /**
  * Checks the current change: format, lint and types of the changed files, and the tests that they
- * affect, the nearest first. Prints how many did not run.
+ * affect, their neighbours first. Prints how many did not run.
  */
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { type Affected, affectedTests } from "./runner/affected.ts";
 import { endRunsOnSignals, LOCKED } from "./runner/deno_process.ts";
+import { git } from "./runner/git.ts";
 import { type Job, planJobs } from "./runner/jobs.ts";
 import { findObstacles, readJobOptions } from "./runner/options.ts";
 import { Report } from "./runner/report.ts";
 import { inLanes } from "./runner/run_job.ts";
+import { downloadPackages } from "./runner/steps.ts";
 import { projectRoot, readSourceTree } from "./source_tree.ts";
 import { includesTier, tierOf, TIERS } from "./tiers.ts";
 
@@ -20,17 +22,21 @@ const USAGE = `deno task affected [--all] [--list] [COMMIT]: check the changes s
   --all    run every affected test, however long it takes
   --list   print the affected test files and their distance in imports, and run nothing`;
 
-/** No further file starts after this time. */
+/** This long after the first test, only files with the distance 0 still start. */
 const LAST_START_SECONDS = 75;
 /** Small groups end soon after that. */
 const GROUP_FILES = 8;
 
-/** Errors: throws with git's message. */
-function git(...args: string[]): string[] {
-  const { success, stdout, stderr } = new Deno.Command("git", { args }).outputSync();
-  const decoder = new TextDecoder();
-  if (!success) throw new Error(`git ${args.join(" ")}: ${decoder.decode(stderr).trim()}`);
-  return decoder.decode(stdout).split("\n").filter((line) => line !== "");
+/** @returns where this branch left main; a clone of another branch has only the remote's */
+function findBase(): string {
+  const [main] = git(
+    "for-each-ref",
+    "--format=%(refname)",
+    "refs/heads/main",
+    "refs/remotes/*/main",
+  );
+  if (main === undefined) throw new Error("this clone has no branch main; name a commit");
+  return git("merge-base", "HEAD", main)[0];
 }
 
 async function checkSources(changed: readonly string[], report: Report): Promise<void> {
@@ -55,12 +61,13 @@ async function runAffected(
     (isAll || distance === 0 || !includesTier(tierOf(path), "machine"))
   );
   const left = new Set(affected.map(({ path }) => path));
-  const toRun = (job: Job) => async () => {
-    if (!isAll && report.seconds > LAST_START_SECONDS) return;
-    for (const path of job.files) left.delete(path);
-    await report.run(job);
-  };
-  for (const level of Map.groupBy(chosen, ({ distance }) => distance).values()) {
+  const lastStart = report.seconds + LAST_START_SECONDS;
+  for (const level of Map.groupBy(chosen, (one) => `${one.isNeighbour} ${one.distance}`).values()) {
+    const toRun = (job: Job) => async () => {
+      if (!isAll && level[0].distance > 0 && report.seconds > lastStart) return;
+      for (const path of job.files) left.delete(path);
+      await report.run(job);
+    };
     const jobs = planJobs(level.map(({ path }) => path), readJobOptions(false)).toReversed()
       .flatMap(splitJob);
     await inLanes(jobs.filter(({ isAlone }) => !isAlone).map(toRun), availableParallelism());
@@ -84,7 +91,7 @@ async function main(): Promise<number> {
     return values.help ? 0 : 2;
   }
   Deno.chdir(projectRoot());
-  const base = positionals[0] ?? git("merge-base", "HEAD", "main")[0];
+  const base = positionals[0] ?? findBase();
   const changed = [
     ...git("diff", "--name-only", "--no-renames", base, "--"),
     ...git("ls-files", "--others", "--exclude-standard"),
@@ -100,6 +107,7 @@ async function main(): Promise<number> {
   }
   const report = new Report();
   endRunsOnSignals();
+  if (!await downloadPackages(report)) return report.end();
   await checkSources(changed, report);
   const left = await runAffected(affected, values.all, report);
   if (left.size > 0) {

@@ -7,14 +7,15 @@ export type Tier = typeof TIERS[number];
 
 export const TIER_CONTENTS: Readonly<Record<Tier, string>> = {
   unit: "unit tests and one cluster; needs only Deno",
-  suites:
-    "format, lint, types, simulations under faults, advisories, released APIs; needs only Deno",
+  suites: "format, lint, types, fault simulations, advisories, released APIs; needs only Deno",
   clients: "kubectl, etcd, Helm, Chromium and Kubernetes' own servers; needs no root",
   node: "container runtimes and networks; needs root",
   machine: "archives, installation, upgrades and QEMU; needs root and a git clone",
-  soak:
-    "all seeds, long scenarios, planted bugs, all benches; needs root, and is not part of `all`",
+  soak: "all seeds, long scenarios, planted bugs, all benches; needs root; not part of `all`",
 };
+
+/** A soak repeats the tiers whose tests have a full size, or more runtimes. */
+export const SOAKED: readonly Tier[] = ["unit", "suites", "clients", "node", "soak"];
 
 /** The directories of the tier `suites`. Each later tier has one with its name. */
 const SUITES: readonly string[] = [

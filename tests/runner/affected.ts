@@ -2,7 +2,7 @@
 import { basename, dirname, join, normalize } from "node:path";
 import type { SourceFile } from "../source_tree.ts";
 
-type Source = Pick<SourceFile, "path" | "text" | "imports">;
+export type Source = Pick<SourceFile, "path" | "text" | "imports">;
 
 /** They read all sources or pages. */
 const ALWAYS = /^tests\/(architecture|links|paths|tidy)_test\.ts$/;
@@ -20,9 +20,11 @@ export interface Affected {
   readonly path: string;
   /** Number of imports between the test and a changed file; 0 = it has changed itself. */
   readonly distance: number;
+  /** True if it is in the directory of a changed file, or the next one above that has tests. */
+  readonly isNeighbour: boolean;
 }
 
-/** PURE. @returns the affected test files, the nearest first */
+/** PURE. @returns the affected test files: neighbours first, and then by their distance */
 export function affectedTests(changed: readonly string[], tree: readonly Source[]): Affected[] {
   const users = usersOf(tree);
   const distances = new Map(changed.map((path) => [path, 0]));
@@ -39,7 +41,7 @@ export function affectedTests(changed: readonly string[], tree: readonly Source[
   const directories = new Set(
     changed.map((path) => /^agents\/(?:addons\/|lab\/)?(\w+)\//.exec(path)?.[1]),
   );
-  return tree.filter(({ path }) => path.endsWith("_test.ts")).flatMap(({ path }) => {
+  const tests = tree.filter(({ path }) => path.endsWith("_test.ts")).flatMap(({ path }) => {
     if (ALWAYS.test(path)) return { path, distance: 0 };
     const distance = distances.get(path) ?? (isAll ? tree.length : undefined);
     if (distance === undefined) return [];
@@ -47,18 +49,23 @@ export function affectedTests(changed: readonly string[], tree: readonly Source[
       /^tests\/(?:clients|node)\/(?:\w+\/)*(\w+)_test/.exec(path)?.[1] ?? "",
     );
     return { path, distance: isNamesake ? Math.min(distance, NAMESAKE_DISTANCE) : distance };
-  }).sort((a, b) => a.distance - b.distance);
+  });
+  const tested = new Set(tests.map(({ path }) => dirname(path)));
+  const nearest = (path: string): string =>
+    tested.has(path) || path === "." ? path : nearest(dirname(path));
+  const near = new Set(changed.map(nearest));
+  return tests.map((test) => ({ ...test, isNeighbour: near.has(dirname(test.path)) }))
+    .sort((a, b) => Number(b.isNeighbour) - Number(a.isNeighbour) || a.distance - b.distance);
 }
 
-/** @returns by path, the files that import it, or start it as a worker or program */
-function usersOf(tree: readonly Source[]): ReadonlyMap<string, readonly string[]> {
+/** @returns by path, the files that import it, or name it as a worker, program or bundle */
+export function usersOf(tree: readonly Source[]): ReadonlyMap<string, readonly string[]> {
   const users = new Map(Object.entries(PROGRAMS).map(([path, user]) => [path, [user]]));
   for (const { imports, path, text } of tree) {
     const imported = imports.filter(({ isLocal, typeOnly }) => isLocal && !typeOnly);
-    const named = Array.from(
-      text.matchAll(/(?:new URL\(|dirname!, |resolve\()"([\w./]+\.tsx?)"/g),
-      ([, target]) => normalize(join(dirname(path), target)),
-    );
+    // A path can be relative to the file or to the project.
+    const named = [...text.matchAll(/(?<!from )"([\w./]+\.tsx?)"/g)]
+      .flatMap(([, target]) => [target, normalize(join(dirname(path), target))]);
     for (const target of [...imported.map(({ target }) => target), ...named]) {
       if (!users.has(target)) users.set(target, []);
       users.get(target)!.push(path);
@@ -68,7 +75,7 @@ function usersOf(tree: readonly Source[]): ReadonlyMap<string, readonly string[]
 }
 
 /** @returns the sources that name a data file or one of its directories */
-function readersOf(path: string, tree: readonly Source[]): readonly string[] {
+export function readersOf(path: string, tree: readonly Source[]): readonly string[] {
   const names = [path];
   // A directory of a component contains its README, but is not named for its sake.
   const isReadme = basename(path) === "README.md";

@@ -17,6 +17,8 @@ export class Report {
   readonly #causes: string[] = [];
   /** The number of jobs that will run; 0 = unknown. */
   planned = 0;
+  /** Called with each job, or the name of each step, when it has ended. */
+  onResult: (subject: Job | string, hasPassed: boolean) => void = () => {};
 
   get seconds(): number {
     return (performance.now() - this.#started) / 1000;
@@ -32,6 +34,7 @@ export class Report {
     this.#steps[run.success ? "passed" : "failed"]++;
     if (run.success) this.say(`ok   ${name} (${formatCost(run)})`);
     else this.#fail(name, run);
+    this.onResult(name, run.success);
     return run.success;
   }
 
@@ -40,7 +43,9 @@ export class Report {
     const run = await runJob(job, isShown);
     const count = this.#runs.push(run);
     const progress = this.planned === 0 ? "" : `${count}/${this.planned} `;
-    if (run.success && run.ignored === 0) {
+    const hasPassed = run.success && run.ignored === 0;
+    this.onResult(job, hasPassed);
+    if (hasPassed) {
       this.say(`ok   ${progress}${job.name}: ${run.passed} passed (${formatCost(run)})`);
     } else {
       const skips = run.ignored === 0

@@ -194,6 +194,23 @@ Deno.test("a change affects the tests that import, start or read its files", () 
   assert.notEqual(distanceOf("deno.lock", own), undefined);
 });
 
+Deno.test("the tests next to a changed file are first, and a bundle's test is affected", () => {
+  const paths = affectedTests(["scheduler/groups/group_victims.ts"], readSourceTree())
+    .map(({ path }) => path);
+  const first = paths.slice(0, paths.findIndex((path) => !path.startsWith("scheduler/groups/")));
+  assert(first.includes("scheduler/groups/group_preemption_test.ts"), first.join());
+  assert(paths.includes("agents/addons/ui/bundle_test.ts"));
+});
+
+Deno.test("the hosted workflow calls the scripts of .ci/run, and the soak", () => {
+  const callsIn = (path: string) =>
+    Deno.readTextFileSync(`${projectRoot()}/${path}`).match(/bash \.ci\/[\w ]+/g)!;
+  assert.deepEqual(callsIn(".github/workflows/test.yml"), [
+    ...callsIn(".ci/run"),
+    "bash .ci/test_with_tools soak",
+  ]);
+});
+
 Deno.test("a run reports its processor time, and keeps its output and exit code", async () => {
   const output = "ok\n0m0.25s 0m0.25s\n1m2.000000s 0m3.000000s\n";
   assert.deepEqual(splitTimes(output), { text: "ok\n", cpuSeconds: 65.5 });
