@@ -17,13 +17,13 @@ Ask about any Kubernetes cluster:
   explain     Explain why a pod is on its node, or has none
   advise      Predict the effect of a change
   fork        Copy a cluster into a simulation that kubectl can change
-Study scheduling policies:
+Study schedulers and policies:
+  benchmark   Measure any schedulers on the same workloads
   simulate    Compare policies on a workload, in virtual time
   experiment  Run comparisons that others can reproduce
 Other commands, which balsa help all describes:
-  server, agent, check, install, uninstall, cleanup, config
-  token, member, certificate, secrets-encrypt, storage-version
-  envtest, benchmark, trace, record
+  server, agent, check, install, uninstall, cleanup, config, envtest
+  token, member, certificate, secrets-encrypt, storage-version, trace, record
   apiserver, controller-manager, scheduler, kubelet, kube-proxy, dns, ingress
 
 More: balsa help COMMAND, balsa help all, balsa completion, balsa version`;

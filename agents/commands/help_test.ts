@@ -25,13 +25,13 @@ Deno.test("balsa help describes one command per line, in one column", () => {
   assert.equal(new Set(starts.map(({ length }) => length)).size, 1);
 });
 
-Deno.test("no line of any help exceeds 100 columns, unless it has only one value", async () => {
+Deno.test("no line of any help exceeds 100 columns", async () => {
   const texts = [formatCommands(""), formatStoreHelp()];
   for (const [name, { load }] of Object.entries(COMMANDS)) {
     texts.push(formatHelp(name, (await load()).command));
   }
   const long = texts.flatMap((text) => text.split("\n")).filter(({ length }) => length > 100);
-  assert.deepEqual(long.filter((line) => !/^ +(--\S+ )?\S+$/.test(line)), []);
+  assert.deepEqual(long, []);
 });
 
 /** Flags with one meaning, for which some commands accept more values than others. */

@@ -71,7 +71,7 @@ function formatGolden(): string {
 
 /** Removes the line breaks and the padding that the formatter adds. */
 function squeeze(text: string): string {
-  return text.replace(/\s+/g, " ").replace(/-{3,}/g, "---");
+  return text.replace(/\s+/g, " ").replaceAll(", ", ",").replace(/-{3,}/g, "---");
 }
 
 const isUpdate = Deno.env.get("UPDATE") === "1";

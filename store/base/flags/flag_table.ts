@@ -263,13 +263,14 @@ export function formatEntry(name: string, text: string, width: number): string {
 }
 
 /**
- * Breaks a line of a help text at spaces. A word that is too long, such as an example to copy, stays
- * whole.
+ * Breaks a line of a help text at spaces. A list that is too long for a line breaks after a comma;
+ * other words stay whole.
  * @param indent of the further lines
  */
 export function wrapLine(line: string, indent = 0): string {
   if (line.length <= MAX_COLUMNS) return line;
-  const last = line.lastIndexOf(" ", MAX_COLUMNS);
+  const space = line.lastIndexOf(" ", MAX_COLUMNS);
+  const last = space > indent ? space : line.lastIndexOf(",", MAX_COLUMNS - 1) + 1;
   const end = last > indent ? last : line.indexOf(" ", MAX_COLUMNS);
   if (end < 0) return line;
   const rest = " ".repeat(indent) + line.slice(end).trimStart();
