@@ -155,7 +155,7 @@ function canAssign(
 }
 
 /**
- * Compares the least consumption with what is left: for the counters of one name, such as the memory
+ * Compares the least consumption with the supply: for the counters of one name, such as the memory
  * of all GPUs, and for all counters together, each as a fraction of its total.
  */
 function hasEnoughCounters(all: readonly Need[], selection: Selection): boolean {

@@ -111,7 +111,7 @@ export class Selection {
     return this.#drawOf(unit).holders[unit.index] ?? NO_HOLDERS;
   }
 
-  /** @returns what is left of the counters of a device's pool */
+  /** @returns the unused amount of each counter of a device's pool */
   countersOf(unit: Unit): readonly bigint[] {
     return this.#drawOf(unit).counters;
   }
@@ -122,7 +122,7 @@ export class Selection {
       (this.holdersOf(unit).length > 0 || this.#drawOf(unit).stock.roomOf(unit) !== undefined);
   }
 
-  /** @returns what is left of a device's capacities */
+  /** @returns a device's free capacities */
   roomOf(unit: Unit): readonly bigint[] {
     const room = this.#drawOf(unit).stock.roomOf(unit);
     const holders = this.holdersOf(unit);

@@ -48,11 +48,11 @@ export class Stock {
   readonly version: number;
   /** Equal for two stocks only if they have the same content. */
   readonly key: string;
-  /** What is left of the pool's counters. */
+  /** The unused amount of each of the pool's counters. */
   readonly counters: readonly bigint[];
   /** By `Unit.index`. */
   readonly #isTaken: readonly boolean[];
-  /** What is left of the capacities of devices that claims hold parts of. */
+  /** The free capacities of partly allocated devices. */
   readonly #rooms = new Map<Unit, readonly bigint[]>();
   readonly #selected: Selected;
   readonly #offers = new Map<string, Offer>();
@@ -79,7 +79,7 @@ export class Stock {
     this.key = parts.join(" ");
   }
 
-  /** @returns what is left of a device's capacities; undefined if no claim holds a part of it */
+  /** @returns a device's free capacities; undefined if no claim holds a part of it */
   roomOf(unit: Unit): readonly bigint[] | undefined {
     return this.#rooms.get(unit);
   }

@@ -15,7 +15,7 @@ const STALL_MILLIS = 50;
 const MAX_SLOW_MILLIS = 30_000;
 
 export class ReadPace {
-  /** When the blocked time so far has become its share of all time. */
+  /** From this time on, past reads have blocked the thread for at most `BLOCKED_SHARE` of the time. */
   #evenAt = 0;
   #stalledUntil = 0;
 
