@@ -19,6 +19,7 @@ import {
 } from "../../../agents/apiserver/history/format.ts";
 import { applyCheckedDelta, resultLengthOf } from "../../../store/mod.ts";
 import { freePort } from "../../free_port.ts";
+import { isSoak } from "../../scale.ts";
 import { projectRoot } from "../../source_tree.ts";
 import { balsa, clientOf, HOLLOW, run, startCluster } from "../../system/cluster.ts";
 import { balsaOk } from "../../system/experiments/small_experiment.ts";
@@ -126,7 +127,10 @@ function deltasAreRead(at: At): void {
   ]);
 }
 
-for (const release of ["0.2.0", "0.3.0", "0.4.0", "1.0.0"] as const) {
+/** 1.1.0 has the formats of 1.0.0. */
+const IN_SOAK = isSoak ? ["1.1.0"] as const : [];
+
+for (const release of ["0.2.0", "0.3.0", "0.4.0", "1.0.0", ...IN_SOAK] as const) {
   systemTest(
     `the files of ${release} are still read`,
     [],
