@@ -167,7 +167,7 @@ const BENCHES: readonly Bench[] = [
 ];
 
 const USAGE = `Usage: deno task bench [--quick]    all published rows, beside their peers
-       deno task bench --write [--only NAME] [--openb DIRECTORY --kth FILE]    and replace bench/results
+       deno task bench --write [--only NAME]    and replace bench/results
        deno task bench NAME [flags]
 
 ${formatChoices(BENCHES)}

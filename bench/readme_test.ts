@@ -30,3 +30,14 @@ Deno.test("the page names the commit of each bench", () => {
     assert(line?.includes(`commit ${results.get(id)!.commit},`), `${id}: ${line}`);
   }
 });
+
+Deno.test("the summary has the sizes of the measured run", () => {
+  const results = new Map(readResults(RESULTS));
+  const text = JSON.stringify(results.get("deployments")).replace(
+    /[\d,]+ pods of/g,
+    "7,000 pods of",
+  );
+  results.set("deployments", { ...JSON.parse(text), flags: "--nodes 9" });
+  const summary = fillSections("<!-- bench:summary -->\n<!-- /bench:summary -->", results);
+  assert.match(summary, /7,000 pods on 9 simulated nodes/);
+});

@@ -75,10 +75,21 @@ export function formatRatio(ratio: number): string {
   return `${ratio < 10 ? ratio.toFixed(ratio < 1.1 ? 2 : 1) : formatNumber(ratio)}×`;
 }
 
+/** True if both sides ran several times, and their ranges overlap. */
+export function isTie({ ownRuns = [], peerRuns = [] }: Figure): boolean {
+  return ownRuns.length > 1 && peerRuns.length > 1 &&
+    Math.min(...ownRuns) <= Math.max(...peerRuns) && Math.min(...peerRuns) <= Math.max(...ownRuns);
+}
+
+/** The ratio of the medians, unless it can be noise. */
+export function formatOutcome(figure: Figure): string {
+  return isTie(figure) ? "tie" : formatRatio(ratioOf(figure));
+}
+
 /** @returns the cells of Balsa, the peer and the ratio */
 export function cellsOf(figure: Figure): string[] {
   const [own, peer = ""] = formatSides(figure, figure.unit);
-  return [own, peer, formatRatio(ratioOf(figure))];
+  return [own, peer, formatOutcome(figure)];
 }
 
 /** @returns the table of main values, and that of other values if there are any; with their heads */

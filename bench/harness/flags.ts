@@ -1,7 +1,7 @@
 /** The flags of a bench: one table each, of the same kind as those of the product's commands. */
-import { formatColumns } from "../../store/base/columns.ts";
 import {
   type FlagTable,
+  formatEntry,
   formatFlags,
   parseFlags,
   type TableValues,
@@ -45,5 +45,6 @@ export function readFlags<const Table extends FlagTable>(
 
 /** One line each. */
 export function formatChoices(choices: readonly Choice[]): string {
-  return formatColumns(choices.map(({ id, name }) => ["", id, name])).join("\n");
+  const width = Math.max(...choices.map(({ id }) => id.length));
+  return choices.map(({ id, name }) => formatEntry(id, name, width)).join("\n");
 }

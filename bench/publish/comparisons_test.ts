@@ -1,6 +1,6 @@
 /** Tests of the selection of headlines and losses. */
 import assert from "node:assert/strict";
-import { ratioOf } from "../harness/figures.ts";
+import { figuresOf, formatOutcome, ratioOf } from "../harness/figures.ts";
 import type { BenchResult, DataItem } from "../harness/result.ts";
 import { headlinesOf, lossesOf } from "./comparisons.ts";
 
@@ -29,6 +29,15 @@ Deno.test("every ratio below 1 is a loss, the worst first", () => {
     ["store, tiny values: slower", 0.5],
     ["store, tiny values: count", 0.75],
   ]);
+});
+
+Deno.test("overlapping ranges are a tie, whichever median is better", () => {
+  const rows = [[3, 8, 9], [5, 8, 9], [1, 1, 2]].map((Average, at) => ({
+    ...row(`row ${at}`, "ms", { Average: Average[1], Peer: 2 }),
+    samples: { Average, Peer: [2, 2, 4] },
+  }));
+  assert.deepEqual(lossesIn("clients", ...rows), [["API server: row 1", 0.25]]);
+  assert.deepEqual(rows.flatMap(figuresOf).map(formatOutcome), ["tie", "0.25×", "tie"]);
 });
 
 Deno.test("a measure that several rows lose is listed for each of them", () => {
@@ -69,5 +78,5 @@ Deno.test("a scheduler is a peer only in a workload whose pods it has all bound"
 });
 
 Deno.test("a headline without a result is an error", () => {
-  assert.throws(() => headlinesOf(new Map()), /up\.json has no row "time to ready/);
+  assert.throws(() => headlinesOf(new Map()), /deployments\.json has no row "Deployments: rollout/);
 });

@@ -50,10 +50,11 @@ async function measure(bench: Published, directory: string): Promise<string | nu
   }).spawn().status;
   console.log(`${bench.id} took ${Math.round((performance.now() - started) / 1000)} s`);
   if (!success) return `${bench.id} has failed; repeat it with --only ${bench.id}`;
-  if (!options.write) return null;
   const result = { ...readResult(json), flags: flagsOf(bench) };
   const problem = findSamplingProblem(bench.id, result);
   const text = `${JSON.stringify(result, null, 2)}\n`;
+  await Deno.writeTextFile(json, text);
+  if (!options.write) return null;
   if (problem === null) await Deno.writeTextFile(join(RESULTS, `${bench.id}.json`), text);
   return problem;
 }
@@ -80,8 +81,10 @@ async function main(): Promise<string[]> {
   if (write) await writeFiles();
   if (problems.length > 0) return problems;
   const results = readResults(directory);
+  const headlines = () =>
+    headlinesOf(results).map((it) => ({ ...it, what: `${it.id}: ${it.what}` }));
   console.log("\nA ratio above 1 is in Balsa's favour.");
-  if (only.length === 0) printTable(comparisonTable(headlinesOf(results)));
+  if (only.length === 0) printTable(comparisonTable(headlines()));
   console.log("\nBalsa loses:");
   printTable(comparisonTable(lossesOf(results)));
   return [];

@@ -111,91 +111,77 @@ export const PUBLISHED: readonly Published[] = [
   { id: "reproductions", flags: "", quick: "", minutes: 1, data: ["kth", "--kth"] },
 ];
 
+/** A row of a result that the README shows. */
 export interface Headline {
   readonly id: string;
   /** The end of the row's name. */
   readonly row: string;
-  /** Absent for the row's main value. */
-  readonly measure?: string;
-  readonly what: string;
-  /** Its words at the beginning of the README. */
-  readonly summary?: string;
+  /** `{pods}` is the number in the row's name, and `{--nodes}` the value of that flag in its run. */
+  readonly workload: string;
+  /** The label of each figure, and its measure unless it is the row's main value. */
+  readonly figures: readonly (readonly [label: string, measure?: string])[];
 }
 
-const CHARTS = "mixed nodes, scheduler process";
-
-const ROLLOUT = "Deployments: rollout, nodes over HTTPS";
-
+/** The README's summary has the first figure of the first one. */
 export const HEADLINES: readonly Headline[] = [
-  { id: "up", row: "time to ready, 3 hollow nodes", what: "`up`: time until ready" },
-  { id: "up", row: "resident memory, 3 hollow nodes", what: "`up`: memory when idle" },
   {
     id: "deployments",
-    row: ROLLOUT,
-    what: "rollout: time",
+    row: "Deployments: rollout, nodes over HTTPS",
+    workload: "Control plane: a rolling update of {pods} pods on {--nodes} simulated nodes",
+    figures: [["CPU time", "CPU time"], ["duration"], ["peak memory", "memory"]],
   },
   {
-    id: "deployments",
-    row: ROLLOUT,
-    measure: "CPU time",
-    what: "rollout: CPU time",
-    summary: "Kubernetes needs RATIO its CPU time to roll out Deployments on simulated nodes",
-  },
-  { id: "deployments", row: ROLLOUT, measure: "memory", what: "rollout: memory" },
-  {
-    id: "store_kubernetes",
-    row: "create a pod",
-    what: "store: pods created",
-    summary: "the store writes pods RATIO as fast as etcd",
-  },
-  {
-    id: "store_kubernetes",
-    row: "update a pod, watched with prev_kv",
-    what: "store: pods updated",
+    id: "charts",
+    row: "200 charts on 1,000 mixed nodes, scheduler process",
+    workload: "Scheduler: pods of 200 applications, with affinities, on 1,000 nodes",
+    figures: [["CPU time per pod", "CPU time"], ["rate"]],
   },
   {
     id: "clients",
     row: "create a pod",
-    what: "API server: pods created",
+    workload: "API server and store: client-go creates pods, 32 at a time",
+    figures: [["CPU time per pod", "CPU time"], ["rate"]],
   },
   {
-    id: "clients",
+    id: "store_kubernetes",
     row: "create a pod",
-    measure: "CPU time",
-    what: "API server: CPU per create",
-    summary: "kube-apiserver needs RATIO the CPU time to create a pod",
+    workload: "Store: one member writes pods of 2 to 10 kB to disk, 64 at a time",
+    figures: [["CPU time per write", "CPU time"], ["rate"]],
   },
   {
-    id: "charts",
-    row: CHARTS,
-    what: "scheduler: pods bound",
+    id: "ingress",
+    row: "HTTP/2, 8 × 16",
+    workload: "Ingress proxy: tiny responses over HTTP/2 and TLS, on one thread",
+    figures: [["CPU time per request", "CPU time"], ["rate"]],
   },
-  {
-    id: "charts",
-    row: CHARTS,
-    measure: "CPU time",
-    what: "scheduler: CPU per pod",
-    summary: "kube-scheduler RATIO to bind one of 200 charts on 1,000 nodes",
-  },
-  { id: "ingress", row: "HTTP/2, 8 × 16", what: "ingress: requests over TLS" },
+  ...[["time to ready", "time until the API is ready"], ["resident memory", "memory when idle"]]
+    .map((
+      [row, label],
+    ): Headline => ({
+      id: "up",
+      row: `${row}, 3 hollow nodes`,
+      workload: "Start: a new cluster with 3 simulated nodes, from a clone",
+      figures: [[label]],
+    })),
 ];
 
-interface MainLoss extends Pick<Headline, "id" | "measure"> {
-  readonly text: string;
-}
-
-/** The README has each sentence while Balsa loses that measure; FACTOR is that of the worst row. */
-export const MAIN_LOSSES: readonly MainLoss[] = [
-  {
-    id: "store_kubernetes",
-    measure: "busiest thread",
-    text: "For pods, the store's one thread needs up to FACTOR the time of etcd's busiest, so " +
-      "etcd might win on many cores.",
-  },
-  {
-    id: "schedulers",
-    measure: "memory",
-    text: "With simple pods, the scheduler needs up to FACTOR the memory of its peers.",
-  },
-  { id: "ingress", text: "nginx is up to FACTOR as fast as the ingress proxy." },
+/**
+ * The README has each sentence while Balsa loses a figure whose name in the table of losses matches;
+ * FACTOR is that of the worst one.
+ */
+export const MAIN_LOSSES: readonly (readonly [name: RegExp, text: string])[] = [
+  [/^ingress\b/, "nginx beats the ingress proxy by up to FACTOR."],
+  [
+    /^store\b.*busiest thread/,
+    "The store's one thread needs up to FACTOR the CPU time of etcd's busiest thread, so etcd might " +
+    "win on many cores.",
+  ],
+  [
+    /^schedulers, \*\*memory.* kube-scheduler$/,
+    "With simple pods, the scheduler needs up to FACTOR the memory of kube-scheduler.",
+  ],
+  [
+    /^schedulers, \*\*rate.*Backlog, beside kube-scheduler$/,
+    "With a backlog of Jobs, kube-scheduler binds pods FACTOR as fast.",
+  ],
 ];

@@ -1,8 +1,22 @@
 /** PURE. The generated text of a page: everything between `<!-- bench:NAME -->` and its end. */
-import { cellsOf, formatRatio, ratioOf, resultTables } from "../harness/figures.ts";
+import {
+  cellsOf,
+  formatOutcome,
+  formatRatio,
+  isTie,
+  ratioOf,
+  resultTables,
+} from "../harness/figures.ts";
+import { formatNumber } from "../harness/format_number.ts";
 import type { BenchResult, DataItem } from "../harness/result.ts";
 import { formatSchedulers } from "../scheduler/schedulers_table.ts";
-import { type Comparison, headlinesOf, lossesOf, type Results } from "./comparisons.ts";
+import {
+  type Comparison,
+  headlinesOf,
+  lossesOf,
+  type Results,
+  schedulerFigures,
+} from "./comparisons.ts";
 import { MAIN_LOSSES, PUBLISHED } from "./published.ts";
 import { describeSampling, isTimed } from "./sampling.ts";
 
@@ -36,10 +50,7 @@ function formatSection(name: string, results: Results): string {
   if (name === "losses") {
     return formatTable(comparisonTable(lossesOf(results)).map((cells) => cells.slice(0, -1)));
   }
-  if (name === "headlines") {
-    const table = formatTable(comparisonTable(headlinesOf(results)));
-    return `${table}\n${describeSampling(headlineRows(results))}`;
-  }
+  if (name === "headlines") return formatHeadlines(results);
   const items = results.get(name)?.dataItems;
   if (items === undefined) throw new Error(`there is no result ${name}.json`);
   if (name === "simulation") return formatTable(fragmentationTable(items));
@@ -57,31 +68,45 @@ function headlineRows(results: Results): DataItem[] {
   );
 }
 
-function formatSummary(results: Results): string {
-  const headlines = headlinesOf(results);
-  const [whole, ...parts] = headlines.filter(({ summary }) => summary !== undefined)
-    .map(({ figure, summary }) => summary!.replace("RATIO", `**${formatRatio(ratioOf(figure))}**`));
-  const seconds = (headlines[0].figure.own / 1000).toFixed(1);
-  return `On ${results.get("up")!.machine.cores} cores, a cluster is ready in ${seconds} s, and ` +
-    `${whole}. Of its parts, ${
-      new Intl.ListFormat("en").format(parts)
-    } ([medians](#performance)). ` +
-    "Balsa has one main thread, so its lead in rates shrinks with more cores.";
+function formatHeadlines(results: Results): string {
+  const rows = headlinesOf(results).map(({ figure, what, workload }, at, all) => {
+    const title = `${workload.replace(/^.+?:/, "**$&**")}. Peer: ${figure.peerName}`;
+    return [workload === all[at - 1]?.workload ? "" : title, what, ...cellsOf(figure)];
+  });
+  const table = formatTable([["workload and peer", "measure", "Balsa", "peer", "ratio"], ...rows]);
+  const rates = schedulerFigures(results.get("schedulers")?.dataItems ?? [])
+    .filter(({ measure, peerName }) => measure === "rate" && peerName === "kube-scheduler")
+    .map((it) => `${isTie(it) ? "a " : ""}${formatOutcome(it)} in \`${it.row.split(",")[0]}\``);
+  return `<!-- deno-fmt-ignore -->\n${table}\n${describeSampling(headlineRows(results))} ` +
+    "A ratio above 1 is in Balsa's favour; overlapping ranges are a tie. The scheduler's lead in rate " +
+    "depends on [the workload](bench/README.md#schedulers-side-by-side): it is " +
+    `${new Intl.ListFormat("en").format(rates)}.`;
 }
 
-/** Always names the worst loss, also if no sentence is about it. */
+function formatSummary(results: Results): string {
+  const [{ figure: { own, peer, peerName, unit }, id, what, workload }] = headlinesOf(results);
+  return `For ${workload.split(": ")[1]}, Balsa's control plane needs **${
+    formatNumber(own)
+  } ${unit} of ${what}**, ` +
+    `and that of ${peerName} needs **${formatNumber(peer!)} ${unit}** ` +
+    `(on ${results.get(id)!.machine.cores} cores; [more figures, and the losses](#performance)).`;
+}
+
+/** Losses without a sentence of their own are counted, with their worst factor. */
 function formatMainLosses(results: Results): string {
   const losses = lossesOf(results);
   if (losses.length === 0) return "Balsa loses no published figure.";
-  const sentences = MAIN_LOSSES.flatMap(({ id, measure, text }) => {
-    const worst = losses.find((it) => it.id === id && it.figure.measure === measure);
-    return worst ? [text.replace("FACTOR", formatRatio(1 / ratioOf(worst.figure)))] : [];
+  const factorOf = ({ figure }: Comparison) => formatRatio(1 / ratioOf(figure)) || "any factor";
+  const sentences = MAIN_LOSSES.flatMap(([name, text]) => {
+    const worst = losses.find(({ what }) => name.test(what));
+    return worst ? [text.replace("FACTOR", factorOf(worst))] : [];
   });
-  const [{ figure, what }] = losses;
-  const [own, peer] = cellsOf(figure);
-  return `**Where Balsa loses:** ${sentences.join(" ")} The worst of ` +
-    `[all ${losses.length} losses](bench/README.md#where-balsa-loses) is ` +
-    `"${what.replaceAll("*", "")}", with ${own} against ${peer}.`;
+  const others = losses.filter(({ what }) => !MAIN_LOSSES.some(([name]) => name.test(what)));
+  const rest = others.length === 0
+    ? "the figures"
+    : `these and ${others.length} more, of at most ${factorOf(others[0])}`;
+  return `**Where Balsa loses.** ${sentences.join(" ")} ` +
+    `[The list of losses](bench/README.md#where-balsa-loses) has ${rest}.`;
 }
 
 /** Names the benches of each run, if the published results are from several runs. */

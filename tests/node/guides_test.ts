@@ -1,5 +1,5 @@
 /**
- * Runs the guides of the manual: the `sh` blocks of a page in one Bash, with the `text` blocks as
+ * Runs the guides and the README: the `sh` blocks of a page in one Bash, with the `text` blocks as
  * their expected output. The guides use the default ports, so each has a network namespace; a PID
  * namespace ends its background processes after a failure.
  */
@@ -9,7 +9,7 @@ import { projectRoot } from "../source_tree.ts";
 import { run } from "../system/cluster.ts";
 import { withDirectory } from "../system/store/member_process.ts";
 import { requireTool, systemTest, type Tool } from "../system/tools.ts";
-import { assertOutput, install, stepsOf } from "./guide_steps.ts";
+import { assertOutput, install, type Step, stepsOf } from "./guide_steps.ts";
 
 const TIMEOUT_SECONDS = 600;
 const END_OF_BLOCK = "--- end of block ---";
@@ -22,10 +22,15 @@ const GUIDES: Record<string, Record<string, Tool>> = {
   "research/do_research": {},
 };
 
-async function runGuide(name: string, directory: string): Promise<void> {
-  const steps = stepsOf(await Deno.readTextFile(join(projectRoot(), `agents/docs/${name}.md`)));
+const readSteps = (path: string) => stepsOf(Deno.readTextFileSync(join(projectRoot(), path)));
+
+async function runSteps(
+  steps: readonly Step[],
+  tools: Record<string, Tool>,
+  directory: string,
+): Promise<void> {
   const bin = join(directory, "bin");
-  await install(bin, GUIDES[name]);
+  await install(bin, tools);
   const script = [
     `exec 2>&1; set -e; cd "${projectRoot()}"; ${requireTool("ip")} link set lo up`,
     `trap '[ $? = 0 ] || tail -n 30 ./*.log' EXIT`,
@@ -54,6 +59,28 @@ for (const [name, tools] of Object.entries(GUIDES)) {
   systemTest(
     `the commands of the guide ${name}.md succeed and print what it shows`,
     ["root", "bash", "ip", ...Object.values(tools)],
-    () => withDirectory((directory) => runGuide(name, directory)),
+    () =>
+      withDirectory((directory) => runSteps(readSteps(`agents/docs/${name}.md`), tools, directory)),
   );
 }
+
+systemTest(
+  "the README's three examples print what it shows, apart from measurements and the chosen node",
+  ["root", "bash", "ip", "kubectl-1.36", "kube-scheduler"],
+  () => {
+    const examples = readSteps("README.md").map(({ commands, expected }) => ({
+      commands,
+      expected: expected.map((line) =>
+        /pods\/s|µs|MiB|^hollow-/.test(line)
+          ? line.replace(/(?<=[ -])[\d.]+(?= |$)/g, "…")
+          : line.replace(/(?<=hollow-)\d/, "…")
+      ),
+    }));
+    assert.equal(examples.length, 3);
+    const up = `cd "$(mktemp -d)"; balsa up --cri none > up.log 2>&1 &
+      until grep -qs Ctrl-C up.log; do kill -0 $!; sleep 1; done\n`;
+    const steps = [{ commands: up, expected: [] }, ...examples];
+    const tools = GUIDES["testing/compare_schedulers"];
+    return withDirectory((directory) => runSteps(steps, tools, directory));
+  },
+);
