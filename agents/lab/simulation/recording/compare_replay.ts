@@ -10,7 +10,7 @@ export interface ReplayComparison {
   readonly differences: readonly string[];
 }
 
-/** A replay binds without a delay; kube-scheduler needs a second for a new volume. */
+/** A replay binds without a delay; a cluster has latencies, and backoffs of a second or more. */
 const TOLERANCE_MILLIS = 1500;
 const MAX_NAMED = 5;
 

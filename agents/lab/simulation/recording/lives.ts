@@ -1,6 +1,6 @@
 /** PURE. The life of each pod of a recording. */
 import { equalJson } from "../../../api/json_values.ts";
-import type { PodSpecRow } from "../../../../scheduler/mod.ts";
+import type { PodSpecRow, VolumeNeeds } from "../../../../scheduler/mod.ts";
 import type { RecordedEvent } from "./format.ts";
 
 /** Times are those of the events; absent = it did not happen. */
@@ -20,6 +20,12 @@ export interface Life {
   readonly hasNode?: boolean;
   /** True if a claim waited for the pod's node. */
   hasNewVolume?: boolean;
+  /** The volumes that it could choose from at its release, if a claim waited then. */
+  openVolumes?: VolumeNeeds;
+  /** The first time after that at which no claim waited. */
+  volumesBoundMillis?: number;
+  /** Set by `withOpenVolumes`: true if `spec` allows the nodes of all those volumes. */
+  readonly choosesVolumes?: boolean;
   /** True if its spec changed after its release, other than in its volumes. */
   isEdited?: boolean;
   preemptedMillis?: number;
@@ -32,6 +38,13 @@ export interface Life {
 export function isHeld({ schedulingGates, volumes }: PodSpecRow): boolean {
   return schedulingGates.length > 0 || volumes.rejection !== "" ||
     volumes.waitingTerms.some(({ length }) => length === 0);
+}
+
+function noteVolumes(life: Life, atMillis: number): void {
+  if (life.spec.volumes.waitingTerms.length > 0) {
+    life.hasNewVolume = true;
+    if (!isHeld(life.spec)) life.openVolumes ??= life.spec.volumes;
+  } else if (life.openVolumes !== undefined) life.volumesBoundMillis ??= atMillis;
 }
 
 /** @returns in the order of creation */
@@ -60,7 +73,7 @@ export function livesOf(events: readonly RecordedEvent[]): Life[] {
         life.isEdited ||= life.releasedMillis !== undefined &&
           !equalJson(life.spec, { ...specs.get(event.spec)!, volumes: life.spec.volumes });
         life.spec = specs.get(event.spec)!;
-        life.hasNewVolume ||= life.spec.volumes.waitingTerms.length > 0;
+        noteVolumes(life, atMillis);
         if (!isHeld(life.spec)) life.releasedMillis ??= atMillis;
         break;
       case "bound":

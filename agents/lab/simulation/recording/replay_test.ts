@@ -1,6 +1,6 @@
 /** Tests of replays of small recordings, with every built-in policy. */
 import assert from "node:assert/strict";
-import { EMPTY_SPEC } from "../../../../scheduler/mod.ts";
+import { EMPTY_SPEC, NO_VOLUMES } from "../../../../scheduler/mod.ts";
 import { POLICIES } from "../policies/policies.ts";
 import { run } from "../run.ts";
 import { nodeOf } from "../traces/workload_builder.ts";
@@ -101,4 +101,42 @@ Deno.test("a note names pods that changed after their release", () => {
     ...[pod(2, "p", 1), pod(5, "p", 1, { tolerations }, "changed"), bound(5, "p")],
   ]);
   assert.match(notes, /last spec from their arrival \(1, such as p\)/);
+});
+
+const on = (name: string) => [
+  { expressions: [], fields: [{ key: "metadata.name", operator: "In", values: [name] }] },
+];
+const volumeOn = (name: string) => ({ volumes: { ...NO_VOLUMES, boundTerms: [on(name)] } });
+
+/** A waiting claim that can take a volume on each of some nodes. */
+function claimOf(key: string, volumes: readonly string[]) {
+  const waitingClaims = [{ key, volumes, requestBytes: 1, volumeBytes: volumes.map(() => 1) }];
+  const waitingTerms = [volumes.map(on)];
+  return { volumes: { ...NO_VOLUMES, waitingTerms, roomTerms: [null], waitingClaims } };
+}
+
+Deno.test("a pod with a new volume can preempt on one node and start on another", () => {
+  const priority = 9;
+  const { differences, recordedWaitingSeconds, replayedWaitingSeconds, notes } = replay([
+    ...[node("b"), pod(0, "low", 4), bound(0, "low"), pod(0, "mid", 4, { priority: 1 })],
+    ...[bound(0, "mid", "b"), SYNCED, pod(1, "p", 4, { priority, ...claimOf("n/p", ["a", "b"]) })],
+    { kind: "preempted", ...at(1), uid: "low" },
+    ...[end(11, "mid"), pod(11, "p", 4, { priority, ...volumeOn("b") }, "changed")],
+    ...[bound(12, "p", "b"), pod(13, "next", 4), end(15, "p"), bound(15, "next", "b")],
+    ...[end(16, "next"), end(31, "low")],
+  ]);
+  assert.deepEqual([differences, recordedWaitingSeconds, replayedWaitingSeconds], [[], 6, 6]);
+  assert.match(notes, /choose them again .* \(1, such as p\)/);
+});
+
+Deno.test("claims that compete for volumes keep the recorded ones", () => {
+  const { differences, notes } = replay([
+    ...[node("b"), pod(0, "old", 3), bound(0, "old"), SYNCED],
+    ...["b", "a"].flatMap((name, second) => [
+      pod(second, name, 1, claimOf(`n/${name}`, second === 0 ? ["a", "b"] : ["a"])),
+      ...[pod(second, name, 1, volumeOn(name), "changed"), bound(second, name, name)],
+    ]),
+  ]);
+  assert.deepEqual(differences, []);
+  assert.match(notes, /where the cluster bound them \(2, such as b\)/);
 });

@@ -3,6 +3,7 @@ import type { NodeRow } from "../../../../scheduler/mod.ts";
 import type { NodeChange, RecordedOutcome, SimulatedPod, Workload } from "../workload.ts";
 import type { RecordedEvent } from "./format.ts";
 import { type Life, livesOf } from "./lives.ts";
+import { withOpenVolumes } from "./new_volumes.ts";
 
 /** Converts the time of an event to that of the workload. */
 type Since = (millis: number) => number;
@@ -18,8 +19,12 @@ const TREATMENTS: readonly (readonly [string, (life: Life) => unknown])[] = [
     (it) => it.releasedMillis! > it.createdMillis,
   ],
   [
-    "pods with new volumes find them where the cluster bound them, without a delay",
-    (it) => it.hasNewVolume && it.bound,
+    "pods with new volumes choose them again at each start, without time for provisioning",
+    (it) => it.choosesVolumes,
+  ],
+  [
+    "pods whose new volumes depend on other pods find them where the cluster bound them",
+    (it) => it.hasNewVolume && it.bound && !it.choosesVolumes,
   ],
   [
     "pods that changed while pending, as by a new toleration, have their last spec from " +
@@ -38,7 +43,7 @@ export function toWorkload(events: readonly RecordedEvent[], speed = 1): Workloa
   const startMillis = events.find((event) => event.kind === "synced")?.atMillis ?? Infinity;
   const since: Since = (millis) => millis > startMillis ? (millis - startMillis) / speed : 0;
   const start = events.find((event) => event.kind === "start");
-  const lives = livesOf(events);
+  const lives = withOpenVolumes(livesOf(events));
   const nodes = nodesOf(events, since);
   // The files of `balsa trace` start at 0, and describe no cluster.
   if (start?.formatVersion === 1 && start.atMillis === 0) {
