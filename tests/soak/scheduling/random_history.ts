@@ -41,7 +41,7 @@ export class RandomHistory {
   async prepare(): Promise<void> {
     const client = this.#client;
     for (const [name, cpus] of Object.entries(NODES)) {
-      const allocatable = { cpu: `${cpus}`, memory: `${4 * cpus}Gi`, pods: "110" };
+      const allocatable = { cpu: `${cpus}`, memory: `${4 * cpus}G`, pods: "110" };
       const metadata = { name, labels: { [HOST]: name } };
       await client.create(rows.nodes, { metadata, status: { allocatable, capacity: allocatable } });
       await client.patch(rows.nodes, { name }, merge({ spec: { taints: null } }));
@@ -135,7 +135,7 @@ export class RandomHistory {
 
   #createPod(name: string, cpuMilli: number, spec: object): Promise<KubeObject> {
     // Kubernetes 1.34 and 1.37 score an imbalance of CPU and memory differently, so there is none.
-    const requests = { cpu: `${cpuMilli}m`, memory: `${Math.round(4.096 * cpuMilli)}Mi` };
+    const requests = { cpu: `${cpuMilli}m`, memory: `${4 * cpuMilli}M` };
     const containers = [{ name: "main", image: "pause", resources: { requests } }];
     return this.#client.create(rows.pods, {
       metadata: { namespace, name },
