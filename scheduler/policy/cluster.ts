@@ -8,7 +8,7 @@ import type { NodePower } from "./node_power.ts";
 import { show } from "./policy_error.ts";
 import type { Amounts, Change, Cluster, GpuIndexes, Job, Node } from "./queue_policy.ts";
 import type { NodeNames, NodeScore, Rank, Reservation } from "./queue_policy.ts";
-import { findVictims } from "./victims.ts";
+import { findVictims, mightFitWithout } from "./victims.ts";
 
 /** The state of the driver that calls read and change. */
 export interface Session {
@@ -35,6 +35,8 @@ export class PolicyCluster implements Cluster {
   readonly #session: Session;
   #capacity: Amounts = emptySum();
   #structure = -1;
+  /** The last call of `victims` without a result, since the last job of `preemptors`. */
+  #failed: { readonly job: JobRecord; readonly candidates: readonly JobRecord[] } | null = null;
 
   constructor(jobs: Jobs, session: Session) {
     this.#jobs = jobs;
@@ -75,6 +77,20 @@ export class PolicyCluster implements Cluster {
 
   contenders(queue?: string): Iterable<Job> {
     return viewsOf(this.#jobs.queues.inOrder(this.#queue("contenders", queue), true));
+  }
+
+  *preemptors(queue?: string): Iterable<Job> {
+    const { queues, allocator } = this.#jobs;
+    const hiddenBytes = (job: JobRecord, smallest: JobRecord) => {
+      if (this.#failed?.job !== job) return Infinity;
+      const { candidates } = this.#failed;
+      const tooLarge = [smallest, job].find((it) => !mightFitWithout(allocator, it, candidates));
+      return tooLarge?.whole[0].template.spec.requests.memoryBytes ?? Infinity;
+    };
+    for (const { view } of queues.inOrder(this.#queue("preemptors", queue), true, hiddenBytes)) {
+      this.#failed = null;
+      yield view;
+    }
   }
 
   queues(): string[] {
@@ -133,7 +149,8 @@ export class PolicyCluster implements Cluster {
     const running = new Set<JobRecord>();
     for (const candidate of candidates) running.add(this.#job("victims", candidate, RUNNING));
     const { allocator, budgets } = this.#jobs;
-    let allowed = [...running].filter(({ view }) => view.isEvictable);
+    const movable = [...running].filter(({ view }) => view.isEvictable);
+    let allowed = movable;
     while (!job.isAbsent) {
       const victims = findVictims(allocator, job, allowed, this.#jobs.untilOf(job));
       if (victims === null || allocator.lacksTime(job.whole)) break;
@@ -143,6 +160,7 @@ export class PolicyCluster implements Cluster {
         !allocations.some((allocation) => allocation === excess)
       );
     }
+    this.#failed = { job, candidates: movable };
     return null;
   }
 

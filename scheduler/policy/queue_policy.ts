@@ -123,6 +123,11 @@ export interface Cluster {
   fitting(queue?: string): Iterable<Job>;
   /** Like `pending`, but a job that is left pending hides later jobs with the same demands. */
   contenders(queue?: string): Iterable<Job>;
+  /**
+   * Like `contenders`, for a policy in which no job may evict more than an earlier one. If `victims`
+   * fails for a job, it can also hide later jobs that would lack room with the same candidates.
+   */
+  preemptors(queue?: string): Iterable<Job>;
   /** Names of the queues with pending jobs, sorted. */
   queues(): string[];
   /** In the order in which they started. */

@@ -1,5 +1,5 @@
 /** Selects the running jobs that have to leave for a pending job to fit. */
-import type { JobRecord } from "./jobs/job.ts";
+import type { JobRecord, PodAllocation } from "./jobs/job.ts";
 import type { Allocator } from "./allocation/allocator.ts";
 
 /**
@@ -35,23 +35,29 @@ export function findVictims(
 }
 
 /** Counts slots without changing the table: in a long queue, most searches end here. */
-function mightFitWithout(
+export function mightFitWithout(
   allocator: Allocator,
   job: JobRecord,
   candidates: readonly JobRecord[],
 ): boolean {
-  const byNode = Map.groupBy(
-    candidates.flatMap(({ allocations }) => allocations),
-    (it) => it.nodeName,
-  );
+  const byNode = new Map<string, PodAllocation[]>();
+  for (const { allocations } of candidates) {
+    for (const allocation of allocations) {
+      const others = byNode.get(allocation.nodeName);
+      if (others === undefined) byNode.set(allocation.nodeName, [allocation]);
+      else others.push(allocation);
+    }
+  }
   return allocator.partsOf(job).every(({ capacity, pods }) => {
     let { total } = capacity.refresh();
     for (const [nodeName, allocations] of byNode) {
       const row = allocator.table.rowOf(nodeName);
       if (capacity.admits[row] !== 1) continue;
-      total -= capacity.demand.load(row).slots();
+      total -= capacity.slotsNow(row);
+      capacity.demand.load(row);
       for (const { step } of allocations) capacity.demand.add(step.spec, 1, step.gpus);
       total += capacity.demand.slots();
+      if (total >= pods.length) break;
     }
     return total >= pods.length;
   });

@@ -46,6 +46,29 @@ Deno.test("a search for jobs that fit equals trying every job", () => {
   }
 });
 
+/** Shortest remaining time first. */
+function evicting(iteration: "pending" | "preemptors"): QueuePolicy {
+  return {
+    order: (job) => job.remainingMillis,
+    schedule(cluster) {
+      for (const job of cluster[iteration]()) {
+        const longer = cluster.running().filter((it) => it.remainingMillis > job.remainingMillis);
+        for (const victim of cluster.victims(job, longer) ?? []) cluster.evict(victim);
+        cluster.start(job);
+      }
+    },
+  };
+}
+
+Deno.test("preemptors hides no job that could evict", () => {
+  for (let seed = 1; seed <= scaled(30); seed++) {
+    const jobs = jobsOf(seed, 60, 700);
+    const { history, result } = record(evicting("pending"), NODES, jobs);
+    assert.ok(result.preemptions > 0);
+    assert.deepEqual(record(evicting("preemptors"), NODES, jobs).history, history);
+  }
+});
+
 Deno.test("the checks per job don't grow with the length of the queue", () => {
   const { hasCapacity } = Allocator.prototype;
   let checks = 0;
@@ -54,12 +77,14 @@ Deno.test("the checks per job don't grow with the length of the queue", () => {
     return hasCapacity.apply(this, args);
   };
   try {
-    const [short, long] = [75, 600].map((count) => {
-      checks = 0;
-      record(baseline("easy-backfill"), NODES, jobsOf(1, count, 80));
-      return checks / count;
-    });
-    assert.ok(long < 2 * short, `${short} and ${long}`);
+    for (const name of ["easy-backfill", "srtf", "tiresias"]) {
+      const [short, long] = [75, 600].map((count) => {
+        checks = 0;
+        record(baseline(name), NODES, jobsOf(1, count, 80));
+        return checks / count;
+      });
+      assert.ok(long < 2 * short, `${name}: ${short} and ${long}`);
+    }
   } finally {
     Allocator.prototype.hasCapacity = hasCapacity;
   }

@@ -48,6 +48,8 @@ export class FreeCapacity {
   #seen = 0;
   #seenTimelines = 0;
   #emptyTotal = 0;
+  /** True if `#emptyTotal` lacks some rows. */
+  #isEmptyPartial = false;
   /** Number of pods without a job for which `#emptyTotal` holds. */
   #foreignPods = -1;
 
@@ -138,24 +140,37 @@ export class FreeCapacity {
 
   /** Slots of all rows after all jobs have ended and all nodes are on. It needs no `refresh`. */
   get emptyTotal(): number {
+    return this.#emptyUpTo(Infinity);
+  }
+
+  /** True if `emptyTotal` is at least a count, which the first rows usually show. */
+  hasWhenEmpty(count: number): boolean {
+    return this.#emptyUpTo(count) >= count;
+  }
+
+  #emptyUpTo(enough: number): number {
     const table = this.#table;
     if (!this.isBuilt) this.refresh();
     const foreignPods = table.placedCount - this.#timelines.pods;
-    if (foreignPods !== this.#foreignPods) this.#countEmpty();
+    const isShort = this.#isEmptyPartial && this.#emptyTotal < enough;
+    if (isShort || foreignPods !== this.#foreignPods) this.#countEmpty(enough);
     this.#foreignPods = foreignPods;
     return this.#emptyTotal;
   }
 
-  #countEmpty(): void {
+  #countEmpty(enough: number): void {
     const table = this.#table;
     this.#emptyTotal = 0;
+    this.#isEmptyPartial = true;
     let last = 0;
     const note = (_atMillis: number, slots: number) => (last = slots) >= 0;
     for (let row = 0; row < table.rows; row++) {
       if (this.admits[row] === 0) continue;
       this.#timelines.sweep(this.demand, row, ALL_JOBS, note);
       this.#emptyTotal += last;
+      if (this.#emptyTotal >= enough) return;
     }
+    this.#isEmptyPartial = false;
     for (const [name, pods] of this.#timelines.switchedOff) {
       const row = table.rowOf(name);
       if (this.admits[row] === 1) this.#emptyTotal += this.demand.slotsIfAllowed(row, pods);

@@ -5,7 +5,7 @@
  * Source: Gu et al., "Tiresias: A GPU Cluster Manager for Distributed Deep Learning", NSDI 2019
  * (Tiresias-L, without promotion of starving jobs).
  */
-import type { Job, QueuePolicy } from "../queue_policy.ts";
+import type { Cluster, Job, QueuePolicy } from "../queue_policy.ts";
 
 const THRESHOLD_GPU_SECONDS = 3200;
 
@@ -18,21 +18,37 @@ function creditMillis({ requests, ranMillis }: Job): number {
 const levelOf = (job: Job) => creditMillis(job) > 0 ? 0 : 1;
 const compare = (a: Job, b: Job) => levelOf(a) - levelOf(b) || a.id - b.id;
 
+/** The running jobs that a job can evict, the last first. */
+function runningBehind(cluster: Cluster, job: Job): Job[] {
+  const own = levelOf(job);
+  const levels: Job[][] = [[], []];
+  for (const other of cluster.running()) {
+    const level = levelOf(other);
+    if ((level - own || other.id - job.id) > 0) levels[level].push(other);
+  }
+  const [upper, lower] = levels.map((jobs) => jobs.sort((a, b) => b.id - a.id));
+  return lower.concat(upper);
+}
+
 export default function tiresias(): QueuePolicy {
   return {
     order: levelOf,
     schedule(cluster) {
-      for (const job of cluster.contenders()) {
+      let behind: Job[] | undefined;
+      for (const job of cluster.preemptors()) {
         if (cluster.start(job)) continue;
-        const behind = cluster.running().filter((other) => compare(job, other) < 0);
+        behind ??= runningBehind(cluster, job);
+        // For later jobs, the list only shrinks.
+        behind.length = behind.findLastIndex((other) => compare(job, other) < 0) + 1;
         if (behind.length === 0) {
           cluster.startFitting();
           break;
         }
-        const victims = cluster.victims(job, behind.sort((a, b) => compare(b, a)));
+        const victims = cluster.victims(job, behind);
         if (victims === null) continue;
         for (const victim of victims) cluster.evict(victim);
         cluster.start(job);
+        behind = behind.filter(({ state }) => state === "running");
       }
       const credits = cluster.first() ? cluster.running().map(creditMillis) : [];
       const next = credits.reduce((least, it) => it > 0 && it < least ? it : least, Infinity);

@@ -53,7 +53,7 @@ class PendingClass extends ShelvedClass<JobRecord> {
   get isViable(): boolean {
     const { parts } = this;
     for (let i = 0; i < parts.length; i++) {
-      if (parts[i].capacity.emptyTotal < parts[i].pods.length) return false;
+      if (!parts[i].capacity.hasWhenEmpty(parts[i].pods.length)) return false;
     }
     return true;
   }
@@ -73,8 +73,15 @@ class Iteration {
   }
 }
 
+/** The jobs that an iteration skips. */
+class Hidden {
+  readonly classes = new Set<PendingClass>();
+  /** Those of a shelf with at least this memory. */
+  readonly fromBytes = new Map<PendingShelf, number>();
+}
+
 const MAX_EMPTY_CLASSES = 256;
-const NO_CLASSES: ReadonlySet<PendingClass> = new Set();
+const NONE_HIDDEN = new Hidden();
 const NO_SHELVES: ReadonlySet<PendingShelf> = new Set();
 
 export class Queues {
@@ -174,21 +181,37 @@ export class Queues {
     return Array.from(this.#all, ({ head }) => head!);
   }
 
-  first(queue?: string, after: Position | null = null, hidden = NO_CLASSES): JobRecord | null {
+  first(queue?: string, after: Position | null = null, hidden = NONE_HIDDEN): JobRecord | null {
     let best: JobRecord | null = null;
-    for (const { root } of this.#shelvesOf(queue)) best = firstIn(root, after, hidden, best);
+    for (const shelf of this.#shelvesOf(queue)) {
+      const belowBytes = hidden.fromBytes.get(shelf) ?? Infinity;
+      best = firstIn(shelf.root, after, hidden.classes, belowBytes, best);
+    }
     return best;
   }
 
-  /** @param skipsEqual true if a job that stays pending hides the rest of its class */
-  *inOrder(queue: string | undefined, skipsEqual: boolean): Generator<JobRecord> {
+  /**
+   * @param skipsEqual true if a job that stays pending hides the rest of its class
+   * @param hiddenBytes returns the memory from which such a job also hides the others of its shelf;
+   *   `smallest` has the least there
+   */
+  *inOrder(
+    queue: string | undefined,
+    skipsEqual: boolean,
+    hiddenBytes?: (job: JobRecord, smallest: JobRecord) => number,
+  ): Generator<JobRecord> {
     const iteration = new Iteration();
-    const hidden = new Set<PendingClass>();
+    const hidden = new Hidden();
     for (let job; (job = this.first(queue, iteration.after, hidden)) !== null;) {
       const jobClass = job.jobClass as PendingClass;
       if (!iteration.pass(job)) continue;
       yield job;
-      if (skipsEqual && job.jobClass === jobClass) hidden.add(jobClass);
+      if (!skipsEqual || job.jobClass !== jobClass) continue;
+      hidden.classes.add(jobClass);
+      const { shelf } = jobClass;
+      if (hiddenBytes === undefined || !(shelf.root!.left ?? shelf.root!.right)) continue;
+      const bytes = hiddenBytes(job, shelf.root!.smallest.jobs.head!);
+      if (bytes < Infinity) hidden.fromBytes.set(shelf, bytes);
     }
   }
 
@@ -294,14 +317,17 @@ function firstIn(
   root: Place | null,
   after: Position | null,
   hidden: ReadonlySet<PendingClass>,
+  belowBytes: number,
   rival: JobRecord | null,
 ): JobRecord | null {
   let best = rival;
   for (let place = root; place !== null; place = place.right) {
-    if (hasJobsLeft(place, after)) best = firstIn(place.left, after, hidden, best);
+    if (place.smallest.memoryBytes >= belowBytes) break;
+    if (hasJobsLeft(place, after)) best = firstIn(place.left, after, hidden, belowBytes, best);
     if (best !== null && isBefore(best, place)) break;
     const { jobs } = place;
-    const job = hidden.size > 0 && hidden.has(jobs) ? null : jobs.first(after);
+    if (jobs.memoryBytes >= belowBytes || (hidden.size > 0 && hidden.has(jobs))) continue;
+    const job = jobs.first(after);
     if (job !== null && (best === null || isBefore(job, best)) && jobs.isViable) best = job;
   }
   return best;

@@ -206,8 +206,8 @@ class Cluster:
         number, progress = self._iterations, [name, queue, 0]
         self._ahead[number] = progress
         try:
-            if name == "fitting":
-                if queue is None and self._fitting is not None:
+            if count == 0:
+                if name == "fitting" and queue is None and self._fitting is not None:
                     if not self._fitting:
                         return
                     progress[2] = 1
@@ -237,6 +237,9 @@ class Cluster:
 
     def contenders(self, queue=None):
         return self._iterate("contenders", queue, 8)
+
+    def preemptors(self, queue=None):
+        return self._iterate("preemptors", queue, 0)
 
     def fitting(self, queue=None):
         return self._iterate("fitting", queue, 0)

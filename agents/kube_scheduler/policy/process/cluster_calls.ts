@@ -11,7 +11,7 @@ const ACTIONS = ["start", "bind", "evict", "migrate", "resize", "hold", "release
 const STOPS = ["evict", "migrate", "resize"];
 /** Methods without jobs in their arguments and results. */
 const PLAIN = ["queues", "usage", "wake", "switchOff", "switchOn"];
-const ITERATIONS = ["pending", "fitting", "contenders"];
+const ITERATIONS = ["pending", "fitting", "contenders", "preemptors"];
 const OTHERS = ["first", "running", "job", "nodes", "node", "victims", "startFitting"];
 const NAMES = [...QUESTIONS, ...ACTIONS, ...PLAIN, ...ITERATIONS, ...OTHERS, "open", "next"].sort();
 

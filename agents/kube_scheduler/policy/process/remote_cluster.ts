@@ -148,6 +148,7 @@ export class RemoteCluster implements Cluster {
   pending = (queue?: string) => this.#iterate("pending", queue);
   fitting = (queue?: string) => this.#iterate("fitting", queue);
   contenders = (queue?: string) => this.#iterate("contenders", queue);
+  preemptors = (queue?: string) => this.#iterate("preemptors", queue);
   first = (queue?: string) => this.#jobs.get(this.#call("first", queue));
   job = (id: number) => this.#jobs.get(this.#call("job", id));
   queues = () => this.#call<string[]>("queues");

@@ -72,7 +72,7 @@ def schedule(cluster):
         see(job)
         if job.state == "held":
             cluster.release(job)
-    for job in [cluster.pending, cluster.contenders, cluster.fitting][draw(3)]():
+    for job in [cluster.pending, cluster.contenders, cluster.preemptors, cluster.fitting][draw(4)]():
         if draw(4) == 0:
             treat(cluster, job)
     for name in cluster.queues():

@@ -59,7 +59,8 @@ function schedule(cluster: Cluster): void {
     see(job);
     if (job.state === "held") cluster.release(job);
   }
-  for (const job of cluster[(["pending", "contenders", "fitting"] as const)[draw(3)]]()) {
+  const iteration = (["pending", "contenders", "preemptors", "fitting"] as const)[draw(4)];
+  for (const job of cluster[iteration]()) {
     if (draw(4) === 0) treat(cluster, job);
   }
   for (const name of cluster.queues()) mix(name, cluster.first(name)?.id);
