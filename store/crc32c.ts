@@ -47,9 +47,10 @@ export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length, seed = 0)
 export function scalarCrc32c(bytes: Uint8Array, from: number, to: number, seed: number): number {
   let crc = ~seed;
   let at = from;
-  const first = bytes.byteOffset + from;
-  if (to - from >= WORDS_FROM_BYTES && (first & 3) === 0 && IS_LITTLE_ENDIAN) {
-    const words = new Int32Array(bytes.buffer, first, (to - from) >>> 2);
+  if (to - from >= WORDS_FROM_BYTES && IS_LITTLE_ENDIAN) {
+    const { byteOffset } = bytes;
+    for (; (byteOffset + at & 3) !== 0; at++) crc = (crc >>> 8) ^ TABLES[(crc ^ bytes[at]) & 255];
+    const words = new Int32Array(bytes.buffer, byteOffset + at, (to - at) >>> 2);
     const count = words.length & ~3;
     crc = crcOfWords(words, count, crc);
     at += count * 4;

@@ -158,14 +158,18 @@ function putLongVarint(into: Uint8Array, at: number, value: number): number {
   return putVarint(into, at + 1, Math.floor(value / 128));
 }
 
+/** Splits a bigint without arithmetic, each step of which would allocate. */
+const HALVES = new DataView(new ArrayBuffer(8));
+
 /** As `putVarint`, for the whole 64-bit range. */
 export function putVarintBig(into: Uint8Array, at: number, value: bigint): number {
-  let rest = BigInt.asUintN(64, value);
-  while (rest >= 0x80000000n) {
-    into[at++] = Number(rest & 127n) | 128;
-    rest >>= 7n;
+  HALVES.setBigUint64(0, value);
+  let low = HALVES.getUint32(4);
+  for (let high = HALVES.getUint32(0); high > 0; high >>>= 7) {
+    into[at++] = (low & 127) | 128;
+    low = (low >>> 7 | high << 25) >>> 0;
   }
-  return putVarint(into, at, Number(rest));
+  return putVarint(into, at, low);
 }
 
 /** @returns bytes of a non-negative varint. */

@@ -74,10 +74,11 @@ export class ConditionalWriteReader implements RevisionCheck {
    *   create with compares of other keys' revisions
    */
   read(bytes: Uint8Array, start: number, end: number): "put" | "delete" | undefined {
+    return this.#readCompares(bytes, start, end) ? this.#readBranches(end) : undefined;
+  }
+
+  #readBranches(end: number): "put" | "delete" | undefined {
     const reader = this.#reader;
-    reader.open(bytes, start, end);
-    this.#bytes = bytes;
-    if (!this.#readCompares()) return undefined;
     const action = this.#readOp(reader.span());
     this.readsOnFailure = reader.position < end;
     if (this.readsOnFailure && !(this.#enters(3) && this.#isPointRead(reader.span()))) {
@@ -86,6 +87,12 @@ export class ConditionalWriteReader implements RevisionCheck {
     const isCreate = action === "put" && this.requiredRevision === 0 && !this.readsOnFailure;
     if (this.compareCount > 1 && !isCreate) return undefined;
     return !reader.failed && reader.position === end && this.#isSameKey() ? action : undefined;
+  }
+
+  /** As `read`, but true only for a put that requires one revision of an existing key. */
+  readsUpdate(bytes: Uint8Array): boolean {
+    return this.#readCompares(bytes, 0, bytes.length) && this.requiredRevision > 0 &&
+      this.#readBranches(bytes.length) === "put";
   }
 
   /** The only revision for which the comparison holds; -1 if there are several. */
@@ -114,8 +121,10 @@ export class ConditionalWriteReader implements RevisionCheck {
   }
 
   /** @returns true if `#reader` has entered the success branch after them */
-  #readCompares(): boolean {
+  #readCompares(bytes: Uint8Array, start: number, end: number): boolean {
     const reader = this.#reader;
+    reader.open(bytes, start, end);
+    this.#bytes = bytes;
     for (this.compareCount = 0; reader.next();) {
       if (reader.field !== 1) return reader.field === 2 && this.compareCount > 0;
       if (this.compareCount === MAX_COMPARES) return false;
@@ -161,8 +170,9 @@ export class ConditionalWriteReader implements RevisionCheck {
     const compared = this.#compares[0];
     const length = keyEnd - keyStart;
     if (length === 0 || length !== compared.keyEnd - compared.keyStart) return false;
-    for (let i = 0; i < length; i++) {
-      if (this.#bytes[compared.keyStart + i] !== this.#bytes[keyStart + i]) return false;
+    const bytes = this.#bytes;
+    for (let at = keyStart, other = compared.keyStart; at < keyEnd; at++, other++) {
+      if (bytes[at] !== bytes[other]) return false;
     }
     return true;
   }

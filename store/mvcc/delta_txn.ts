@@ -44,7 +44,7 @@ export class DeltaTxns {
    * @returns the body, valid until the next call; null if the request has to stay whole
    */
   shorten(request: Uint8Array, kv: Kv): Uint8Array | null {
-    if (request.length < MIN_DELTA_VALUE_BYTES || !this.#readsUpdate(request)) return null;
+    if (request.length < MIN_DELTA_VALUE_BYTES || !this.#request.readsUpdate(request)) return null;
     const source = this.#sourceIn(kv);
     if (source === null) return null;
     const { valueStart, valueEnd } = this.#request.put;
@@ -93,15 +93,9 @@ export class DeltaTxns {
     writer.raw(body.subarray(restStart + valueStart));
     const request = writer.view();
     const { put } = this.#request;
-    const isValid = this.#readsUpdate(request) && put.valueStart === valueStart &&
+    const isValid = this.#request.readsUpdate(request) && put.valueStart === valueStart &&
       put.valueEnd === valueEnd;
     return isValid ? request : null;
-  }
-
-  /** True for a put that succeeds only if its key exists, at one revision. */
-  #readsUpdate(request: Uint8Array): boolean {
-    return this.#request.read(request, 0, request.length) === "put" &&
-      this.#request.requiredRevision > 0;
   }
 
   /** @returns the value that the request replaces; null if its comparison fails */

@@ -31,7 +31,9 @@ export class DeltaEncoder {
     let done = 0;
     for (let at = 0, misses = 0; at + BLOCK_BYTES <= target.length;) {
       const from = index[hashBlock(wanted, at) >>> shift];
-      const ahead = from > lastStart ? 0 : commonLength(wanted, at, given, from);
+      const mayMatch = from <= lastStart &&
+        wanted.getInt32(at, true) === given.getInt32(from, true);
+      const ahead = mayMatch ? commonLength(wanted, at, given, from) : 0;
       if (ahead < BLOCK_BYTES) {
         // Odd steps reach every position in a block; they grow, so unrelated bytes cost little.
         at += 1 + 2 * (misses++ >>> 6);
