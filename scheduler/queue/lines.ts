@@ -8,7 +8,10 @@
  */
 
 import type { Plugin } from "../plugins/plugin.ts";
+import { type ClusterEvent, isDeletion } from "../rows/cluster_event.ts";
 import { KeyedHeap } from "../rows/heap.ts";
+import { ChangedRows } from "./changed_rows.ts";
+import { OF_ONE_NODE } from "./line_ticket.ts";
 import { type Order, type QueuedPod, rejectingPlugins, uidOf } from "./queued_pod.ts";
 import { type Room, RoomHint } from "./room_hint.ts";
 
@@ -55,6 +58,10 @@ export class Lines {
   readonly #before: Order;
   readonly #onSkip: ((pods: Iterable<QueuedPod>) => void) | undefined;
   readonly #byKey = new Map<string, Line>();
+  /** The lines that another pod can help by its arrival or its labels. */
+  readonly #readingPods = new Set<Line>();
+  /** The table's generation at the last deletion. */
+  #deletedAt = 0;
   /** Uids of the pods in lines, by the keys of their ResourceClaims. */
   readonly #byClaim = new Map<string, Set<string>>();
   readonly #ready: KeyedHeap<Ranked>;
@@ -79,6 +86,21 @@ export class Lines {
     return this.#byKey.values();
   }
 
+  /** Omits lines that the event of a pod on a node can't help, without calling their hints. */
+  concernedBy(event: ClusterEvent): Iterable<Line> {
+    if (event.resource !== "pod" || !event.assigned || this.#byKey.size === 0) return this.all();
+    if (event.change === "add" || event.change === "labels") return this.#readingPods;
+    if (!isDeletion(event) || event.nodeName === undefined) return this.all();
+    const changed = new ChangedRows(this.#room.table, this.#deletedAt);
+    this.#deletedAt = this.#room.table.generation;
+    const concerned: Line[] = [];
+    for (const line of this.#byKey.values()) {
+      if (line.wake !== null || !line.room?.rulesOut(changed)) concerned.push(line);
+      else this.#onSkip?.(line.pods.items());
+    }
+    return concerned;
+  }
+
   /** @param entry a parked pod */
   of({ line }: QueuedPod): Line | undefined {
     return line ? this.#byKey.get(line.key) : undefined;
@@ -97,6 +119,8 @@ export class Lines {
     if (line.sample?.rejectedBy !== entry.rejectedBy) line.rejectors = rejectingPlugins(entry);
     line.sample = entry;
     line.room = needsRoom ? new RoomHint(this.#room, entry) : null;
+    if (needsRoom && entry.rejectedBy.isSubsetOf(OF_ONE_NODE)) this.#readingPods.delete(line);
+    else this.#readingPods.add(line);
     if (line.message !== message) {
       if (line.wake === null) line.message = null;
       else this.#findOutdated(line);
@@ -119,6 +143,7 @@ export class Lines {
     if (line.pods.size > 0) return;
     line.wake = null;
     this.#byKey.delete(line.key);
+    this.#readingPods.delete(line);
     this.#ready.remove(line.key);
     this.#outdated.delete(line);
   }

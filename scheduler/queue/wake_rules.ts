@@ -1,7 +1,7 @@
 /** Which waiting pods an event can help. */
 
 import { leavingFor } from "../preemption/preempt.ts";
-import type { ClusterEvent } from "../rows/cluster_event.ts";
+import { type ClusterEvent, isDeletion } from "../rows/cluster_event.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { Line } from "./lines.ts";
 import type { ParkedPods, Sample } from "./parked_pods.ts";
@@ -25,12 +25,6 @@ export function isWorthRetrying(
   }
   if (sample.rejectedBy.size === 0) return true;
   return rejectors.some((plugin) => plugin.hint?.(pod, event, table));
-}
-
-/** True if a pod has left its node. Only then is the table known to show the event already. */
-export function isDeletion(event: ClusterEvent): boolean {
-  return event.resource === "pod" && event.change === "delete" && event.assigned &&
-    event.upToPriority === undefined;
 }
 
 /** @returns the node whose room an event changes; "" = it is unknown, or there are several */

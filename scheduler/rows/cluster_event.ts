@@ -214,3 +214,9 @@ export function podGone(before: PodRow, upToPriority?: number, nodeName?: string
   const event = { resource: "pod", change: "delete", before, after: null } as const;
   return { ...event, assigned: true, upToPriority, nodeName };
 }
+
+/** True if a pod has left its node. Only then is the table known to show the event already. */
+export function isDeletion(event: ClusterEvent): boolean {
+  return event.resource === "pod" && event.change === "delete" && event.assigned &&
+    event.upToPriority === undefined;
+}
