@@ -72,7 +72,7 @@ class InProcessClient implements Client {
     return await this.#port.watch(this.#at(resource, { namespace }), rest) as WatchStream<T>;
   }
 
-  async create<T extends KubeObject>(
+  create<T extends KubeObject>(
     resource: Resource,
     object: T,
     options: CreateOptions = {},
@@ -90,7 +90,7 @@ class InProcessClient implements Client {
       object,
       options: forWrite(options),
     } as const;
-    return objectOf<T>(await this.#port.call(call));
+    return this.#port.call(call).then(objectOf<T>);
   }
 
   async update<T extends KubeObject>(

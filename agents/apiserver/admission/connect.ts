@@ -7,6 +7,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { queryFlag } from "../../api/text/query_flag.ts";
 import type { WriteDependencies } from "../dependencies.ts";
 import { admitWhole } from "./admission.ts";
+import { admissionRequest } from "../requests/admission_request.ts";
 
 const FLAGS = ["stdin", "stdout", "stderr", "tty"] as const;
 
@@ -19,14 +20,14 @@ export async function admitConnect(
   target: CallTarget,
   connection: { readonly query: URLSearchParams; readonly proxyPath?: string },
 ): Promise<void> {
-  await admitWhole(deps, {
-    ...target,
+  const request = admissionRequest(target, {
     operation: "CONNECT",
     object: optionsOf(target, connection),
     old: null,
     options: {},
     dryRun: false,
   });
+  await admitWhole(deps, request);
 }
 
 /** Converts the query to the subresource's options object. */

@@ -43,3 +43,25 @@ export interface AdmissionRound {
   /** JSON of the draft after the last call of each plugin. */
   readonly outcomes: Map<string, string>;
 }
+
+type Write = Pick<AdmissionRequest, "operation" | "object" | "old" | "options" | "dryRun">;
+
+/** All requests get the same members, because V8 reads those of a spread much more slowly. */
+export function admissionRequest(target: CallTarget, write: Write): AdmissionRequest {
+  return {
+    resource: target.resource,
+    subresource: target.subresource,
+    namespace: target.namespace,
+    name: target.name,
+    user: target.user,
+    auditAnnotations: target.auditAnnotations,
+    warnings: target.warnings,
+    caller: target.caller,
+    operation: write.operation,
+    object: write.object,
+    old: write.old,
+    options: write.options,
+    dryRun: write.dryRun,
+    namespaceUid: undefined,
+  };
+}

@@ -15,7 +15,7 @@ import {
 } from "../../api/status.ts";
 import { admit, release, releasing, warn } from "../admission/admission.ts";
 import { validateDraft } from "../admission/validate_draft.ts";
-import type { AdmissionRequest } from "../requests/admission_request.ts";
+import { type AdmissionRequest, admissionRequest } from "../requests/admission_request.ts";
 import type { Random } from "../interfaces.ts";
 import { remember } from "../../api/parts.ts";
 import { copyAroundParts, shareSpec } from "../../api/request_parts.ts";
@@ -88,23 +88,25 @@ async function createNamed(
   prepareDraft(deps, resource, draft);
   await nextStage(deps, target);
   trackDraft(deps, { target, options, draft, old: null });
-  if (!resource.rules.isUntracked) await nextStage(deps, target);
-  const request: AdmissionRequest = {
-    ...target,
+  // An Event has so little code in each stage that a pause costs more than it gains.
+  const pauses = !resource.rules.isUntracked;
+  if (pauses) await nextStage(deps, target);
+  const request = admissionRequest(target, {
     operation: "CREATE",
-    name: draft.metadata.name || draft.metadata.generateName || "",
     object: draft,
     old: null,
     options,
     dryRun: options.dryRun === true,
-  };
+  });
+  request.name = draft.metadata.name || draft.metadata.generateName || "";
   await releasing(request, async () => {
     const admitting = admit(deps, request);
     if (admitting !== undefined) await admitting;
-    await nextStage(deps, target);
+    if (pauses || admitting !== undefined) await nextStage(deps, target);
     const errors = evaluateDraft(deps, request, draft);
     await nextStage(deps, target);
-    await validateDraft(deps, request, errors);
+    const validating = validateDraft(deps, request, errors);
+    if (validating !== undefined) await validating;
     if (resource.custom !== undefined) refuseDeletedKind(deps, request);
     // Upstream checks this in its storage, which a dry run does not reach.
     if (hasVersion && !options.dryRun) {

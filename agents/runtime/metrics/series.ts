@@ -73,8 +73,10 @@ export class Histogram {
       series = { counts, native: new NativeBuckets(), sum: 0, count: 0 };
       this.#series.set(labels, series);
     }
-    const bucket = this.bounds.findIndex((bound) => value <= bound);
-    if (bucket >= 0) series.counts[bucket] += times;
+    const { bounds } = this;
+    let bucket = 0;
+    while (bucket < bounds.length && !(value <= bounds[bucket])) bucket++;
+    if (bucket < bounds.length) series.counts[bucket] += times;
     series.native.observe(value, times);
     series.sum += value * times;
     series.count += times;

@@ -15,7 +15,7 @@ import { validateAnnotations, validateLabels } from "../../../api/object_meta.ts
 import { pods } from "../../../api/resources.ts";
 import { badRequest, conflict, done, invalid, uidConflict } from "../../../api/status.ts";
 import { admitWhole } from "../../admission/admission.ts";
-import type { AdmissionRequest } from "../../requests/admission_request.ts";
+import { admissionRequest } from "../../requests/admission_request.ts";
 import { commitPut } from "../../storage/commit.ts";
 import type { VerbResponse } from "../../storage/responses.ts";
 import type { WriteDependencies } from "../../dependencies.ts";
@@ -174,14 +174,13 @@ function admitBinding(
   body: KubeObject,
   options: WriteOptions,
 ): void | Promise<void> {
-  const request: AdmissionRequest = {
-    ...target,
+  const request = admissionRequest(target, {
     operation: "CREATE",
     object: body,
     old: null,
     options,
     dryRun: options.dryRun === true,
-  };
+  });
   return admitWhole(deps, request);
 }
 

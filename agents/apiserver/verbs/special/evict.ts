@@ -11,6 +11,7 @@ import type { Pod } from "../../../api/schema/generated/core_v1.ts";
 import type { PodDisruptionBudget } from "../../../api/schema/generated/policy_v1.ts";
 import { ApiError, badRequest, done, timeout } from "../../../api/status.ts";
 import { admitWhole } from "../../admission/admission.ts";
+import { admissionRequest } from "../../requests/admission_request.ts";
 import { APISERVER } from "../../auth/authorize.ts";
 import { budgetsSelecting } from "../../cache/budget_index.ts";
 import type { StoredObject } from "../../cache/stored_object.ts";
@@ -44,8 +45,7 @@ export async function createEviction(
   }
   const wanted: DeleteOptions = eviction.deleteOptions ?? {};
   const isDryRun = options.dryRun === true || (wanted.dryRun ?? []).includes("All");
-  await admitWhole(deps, {
-    ...target,
+  const request = admissionRequest(target, {
     operation: "CREATE",
     object: {
       kind: "Eviction",
@@ -57,6 +57,7 @@ export async function createEviction(
     options,
     dryRun: isDryRun,
   });
+  await admitWhole(deps, request);
   const deletion: DeleteOptions = { ...wanted, ...(isDryRun ? { dryRun: ["All"] } : {}) };
   await evict(deps, { ...target, subresource: "" }, deletion, isDryRun);
   return { kind: "plain", object: done() as never, created: true };

@@ -7,6 +7,7 @@ import type { CallTarget } from "../../../api/call.ts";
 import type { KubeObject, UserInfo } from "../../../api/meta.ts";
 import { badRequest, invalid } from "../../../api/status.ts";
 import { admitWhole } from "../../admission/admission.ts";
+import { admissionRequest } from "../../requests/admission_request.ts";
 import type { AccessAttributes, Authorizer } from "../../auth/authorize.ts";
 import { STALE_TOKEN, staleTokenNote } from "../../auth/tokens.ts";
 import { madeObject, type VerbResponse } from "../../storage/responses.ts";
@@ -26,14 +27,14 @@ export async function createReview(
   review: KubeObject,
 ): Promise<VerbResponse> {
   adoptIdentity(target, review);
-  await admitWhole(deps, {
-    ...target,
+  const request = admissionRequest(target, {
     operation: "CREATE",
     object: review,
     old: null,
     options: {},
     dryRun: false,
   });
+  await admitWhole(deps, request);
   const status = await statusOf(deps, target, review);
   return { kind: "plain", object: madeObject({ ...review, status }), created: true };
 }

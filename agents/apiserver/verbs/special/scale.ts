@@ -9,7 +9,7 @@ import { defineResource } from "../../../api/row.ts";
 import { formatLabelSelector, formatLabelSet, fromLabelSelector } from "../../../api/selector.ts";
 import { badRequest, invalid } from "../../../api/status.ts";
 import { admit, validate } from "../../admission/admission.ts";
-import type { AdmissionRequest } from "../../requests/admission_request.ts";
+import { admissionRequest } from "../../requests/admission_request.ts";
 import { copyJson } from "../../../api/json_values.ts";
 import { serve, type VerbResponse } from "../../storage/responses.ts";
 import { appliedDraft, type ApplyCall, checkConfig } from "../apply/apply.ts";
@@ -98,14 +98,13 @@ async function changeScale(
     const before = ownedScaleOf(old, target.resource, parent);
     const scale = copyJson(next(before));
     trackDraft(deps, { target: ofScale(target), options, draft: scale, old: before });
-    const request: AdmissionRequest = {
-      ...target,
+    const request = admissionRequest(target, {
       operation: "UPDATE",
       object: scale,
       old: before,
       options,
       dryRun: options.dryRun === true,
-    };
+    });
     await admit(deps, request);
     const replicas = scale.spec?.replicas ?? 0;
     if (!Number.isInteger(replicas)) {

@@ -10,7 +10,7 @@ import { typeNameOf } from "../../../api/row.ts";
 import { badRequest, conflict, invalid, notFound } from "../../../api/status.ts";
 import { fillZeroValues } from "../../../api/schema/zero_values.ts";
 import { admit, validate } from "../../admission/admission.ts";
-import type { AdmissionRequest } from "../../requests/admission_request.ts";
+import { admissionRequest } from "../../requests/admission_request.ts";
 import type { WatchCache } from "../../cache/watch_cache.ts";
 import { madeObject, serve, type VerbResponse } from "../../storage/responses.ts";
 import type { Dependencies, WriteDependencies } from "../../dependencies.ts";
@@ -110,14 +110,13 @@ async function admitRequest(
     spec: { ...sent.spec, expirationSeconds: sent.spec?.expirationSeconds ?? DEFAULT_SECONDS },
   };
   fillZeroValues(TYPE, object);
-  const review: AdmissionRequest = {
-    ...target,
+  const review = admissionRequest(target, {
     operation: "CREATE",
     object,
     old: null,
     options: {},
     dryRun: false,
-  };
+  });
   await admit(deps, review);
   object.metadata.name ||= name;
   object.metadata.uid ||= account.metadata.uid;
