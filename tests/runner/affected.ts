@@ -5,7 +5,7 @@ import type { SourceFile } from "../source_tree.ts";
 export type Source = Pick<SourceFile, "path" | "text" | "imports">;
 
 /** They read all sources or pages. */
-const ALWAYS = /^tests\/(architecture|links|paths|tidy)_test\.ts$/;
+const ALWAYS = /^tests\/(architecture|links|loading|paths|tidy)_test\.ts$/;
 /** Every test depends on them. */
 const CONFIGURATION = ["deno.json", "deno.lock"];
 /** System tests start the product as a program, instead of importing it. */
