@@ -1,8 +1,8 @@
 /** The flows of the drill, and the records that `flows.py` writes of them. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { requireTool } from "../../../system/tools.ts";
-import { untilPasses } from "../../../until.ts";
+import { requireTool } from "../../system/tools.ts";
+import { untilPasses } from "../../until.ts";
 
 export interface Flow {
   readonly name: string;

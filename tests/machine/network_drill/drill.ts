@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { MAX_AGE_MILLIS } from "../../../../agents/addons/traffic/copy_age.ts";
-import { projectRoot } from "../../../source_tree.ts";
-import { untilPasses } from "../../../until.ts";
-import { InstalledCluster, NEEDS } from "../../../machine/upgrade/installed_cluster.ts";
+import { MAX_AGE_MILLIS } from "../../../agents/addons/traffic/copy_age.ts";
+import { projectRoot } from "../../source_tree.ts";
+import { untilPasses } from "../../until.ts";
+import { InstalledCluster, NEEDS } from "../upgrade/installed_cluster.ts";
 import type { Attempt } from "./flows.ts";
 import { MACHINES, Site, type Variant } from "./site.ts";
 
@@ -22,7 +22,6 @@ interface Event {
   readonly name: string;
   /** The flows that can fail; absent = none. */
   readonly affects?: RegExp;
-  readonly isLong?: boolean;
   /** Resolves when the event is over. */
   readonly cause: (site: Site, isLong: boolean) => Promise<unknown>;
 }
@@ -45,16 +44,14 @@ const EVENTS: readonly Event[] = [{
   },
 }, {
   name: "an agent restarts or crashes",
-  async cause(site, isLong) {
+  async cause(site) {
     await site.onNodes("systemctl restart balsa-agent");
-    if (!isLong) return;
     await site.onNodes(`systemctl kill --signal=KILL --kill-who=main balsa-agent
       sleep 1; systemctl start balsa-agent`);
   },
 }, {
   name: "the traffic service restarts",
   affects: /^(DNS|kube-dns), new/,
-  isLong: true,
   async cause({ cluster }) {
     const pids = () => cluster.on("a").ok(`systemctl show --value -p MainPID ${TRAFFIC}`);
     const before = await pids();
@@ -64,7 +61,6 @@ const EVENTS: readonly Event[] = [{
 }, {
   name: "the traffic service crashes",
   affects: /^(DNS|kube-dns|Ingress)/,
-  isLong: true,
   cause: ({ cluster }) =>
     cluster.on("a").ok(`systemctl kill --signal=KILL --kill-who=main ${TRAFFIC}`),
 }, {
@@ -128,6 +124,7 @@ function describe(attempts: readonly Attempt[], endMillis: number): string[] {
   });
 }
 
+/** @param isLong true if the servers and an agent stay away for minutes */
 export function runDrill(t: Deno.TestContext, variant: Variant, isLong: boolean): Promise<void> {
   return InstalledCluster.with(MACHINES, async (cluster) => {
     const site = new Site(cluster, variant);
@@ -136,7 +133,7 @@ export function runDrill(t: Deno.TestContext, variant: Variant, isLong: boolean)
     assert.deepEqual(problems().filter(({ outcome }) => outcome !== "failed"), []);
     let checked = problems().length;
     const results: boolean[] = [];
-    for (const event of EVENTS.filter((one) => isLong || !one.isLong)) {
+    for (const event of EVENTS) {
       let hasRecovered = false;
       results.push(
         await t.step(event.name, async () => {

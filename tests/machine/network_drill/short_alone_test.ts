@@ -1,5 +1,5 @@
 /** The short form of the network drill; it takes about two minutes. */
-import { systemTest } from "../../../system/tools.ts";
+import { systemTest } from "../../system/tools.ts";
 import { DRILL_NEEDS, runDrill } from "./drill.ts";
 
 systemTest(

@@ -7,13 +7,13 @@
  */
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
-import { POD_DNS_ADDRESS } from "../../../../agents/api/dns_server.ts";
-import { formatAddress, parseAddress } from "../../../../agents/api/ip.ts";
-import { TEST_IMAGE } from "../../../system/runtime/start.ts";
-import { NETWORK } from "../../../system/servers/machines.ts";
-import { TIMEOUT } from "../../../until.ts";
-import { releaseArchive } from "../../../machine/release_archive.ts";
-import type { InstalledCluster } from "../../../machine/upgrade/installed_cluster.ts";
+import { POD_DNS_ADDRESS } from "../../../agents/api/dns_server.ts";
+import { formatAddress, parseAddress } from "../../../agents/api/ip.ts";
+import { TEST_IMAGE } from "../../system/runtime/start.ts";
+import { NETWORK } from "../../system/servers/machines.ts";
+import { TIMEOUT } from "../../until.ts";
+import { releaseArchive } from "../release_archive.ts";
+import type { InstalledCluster } from "../upgrade/installed_cluster.ts";
 import { type Flow, Flows, flowsTo } from "./flows.ts";
 
 export const NODES = ["a", "b", "c"];
