@@ -120,7 +120,7 @@ systemTest(
         clock: systemClock,
         nodeName: NODE_NAME,
         nft: nftRunner(onNode, onNode.at(-1)),
-        guard: openGuard(onNode.at(-1)),
+        guard: await openGuard(onNode.at(-1)),
         log: (level, message, fields) =>
           assert.fail(`${level} ${message} ${JSON.stringify(fields)}`),
       });

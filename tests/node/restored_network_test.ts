@@ -14,6 +14,7 @@ import { openNftables } from "../../agents/kube_proxy/nftables/nft.ts";
 import { runKubeProxy } from "../../agents/kube_proxy/run.ts";
 import { runNetworkPolicy } from "../../agents/addons/network_policy/run.ts";
 import { openGuard } from "../../agents/addons/network_policy/guard.ts";
+import { openGuardTable } from "../../agents/addons/network_policy/guard_table.ts";
 import { mustRun } from "../../agents/machine/program.ts";
 import { namespaceFile } from "../../agents/machine/netlink/namespace.ts";
 import { readTables } from "../../agents/machine/netlink/nftables.ts";
@@ -80,77 +81,93 @@ async function newWorld() {
   return api;
 }
 
-systemTest(
-  "isolated pods stay closed, and all rules return, after `nft flush ruleset`",
-  ["root", "ip", "nft", "conntrack"],
-  () =>
-    withServiceNetwork(async ({ ask, onNode }) => {
-      const client = await newWorld();
-      const logged: string[] = [];
-      const [proxyClock, policyClock] = [new ManualClock(), new ManualClock()];
-      const options = {
-        client,
-        nodeName: NODE_NAME,
-        log: (_: string, message: string) => void logged.push(message),
-      };
-      const proxy = await runKubeProxy({
-        ...options,
-        clock: proxyClock,
-        dataPlane: openNftables(onNode.at(-1)),
-        flows: conntrackTable(onNode),
-        nodePortAddresses: [],
-        clusterCidr: [],
-      });
-      const policies = await runNetworkPolicy({
-        ...options,
-        clock: policyClock,
-        nft: nftRunner(onNode, onNode.at(-1)),
-        guard: openGuard(onNode.at(-1)),
-      });
-      const toService = () => ask("client", { kind: "tcp", host: "10.96.0.1", port: 80 });
-      const toDenied = () => ask("a", { kind: "tcp", host: PODS.b.address, port: TCP_PORT });
-      try {
-        // Users' nodes read the tables without `nft`.
-        const tables = await readTables(namespaceFile(onNode.at(-1)!));
-        assert.deepEqual([...tables.keys()].sort(), [
-          "inet balsa-guard ",
-          "inet balsa-policy",
-          "ip balsa-proxy",
-          "ip6 balsa-proxy",
-        ]);
-        const overSix = () => ask("a", { kind: "tcp", host: PODS.b.address6, port: TCP_PORT });
-        await eventually(overSix, ["refused"]);
-        for (const round of [1, 2]) {
+/** An old `nft` prints other memory as the flags of a table, or fails. */
+async function assertListsAsJson(onNode: readonly string[]): Promise<void> {
+  for (const part of ["ruleset", "tables"]) {
+    const { nftables } = JSON.parse(await mustRun([...onNode, "nft", "--json", "list", part]));
+    for (const { table } of nftables) assert.match(String(table?.flags ?? ""), /^(owner)?$/);
+  }
+}
+
+// The first selects legacy iptables if this machine's `nft` is old.
+for (const open of [openGuard, openGuardTable]) {
+  systemTest(
+    `isolated pods stay closed, and all rules return, after a flush of the ruleset: ${open.name}`,
+    ["root", "ip", "nft", "iptables", "conntrack"],
+    () =>
+      withServiceNetwork(async ({ ask, onNode }) => {
+        const client = await newWorld();
+        const logged: string[] = [];
+        const [proxyClock, policyClock] = [new ManualClock(), new ManualClock()];
+        const options = {
+          client,
+          nodeName: NODE_NAME,
+          log: (_: string, message: string) => void logged.push(message),
+        };
+        const proxy = await runKubeProxy({
+          ...options,
+          clock: proxyClock,
+          dataPlane: openNftables(onNode.at(-1)),
+          flows: conntrackTable(onNode),
+          nodePortAddresses: [],
+          clusterCidr: [],
+        });
+        const policies = await runNetworkPolicy({
+          ...options,
+          clock: policyClock,
+          nft: nftRunner(onNode, onNode.at(-1)),
+          guard: await open(onNode.at(-1)),
+        });
+        const toService = () => ask("client", { kind: "tcp", host: "10.96.0.1", port: 80 });
+        const toDenied = () => ask("a", { kind: "tcp", host: PODS.b.address, port: TCP_PORT });
+        try {
+          // Users' nodes read the tables without `nft`.
+          const tables = await readTables(namespaceFile(onNode.at(-1)!));
+          assert.deepEqual([...tables.keys()].filter((name) => !name.includes("guard")).sort(), [
+            "inet balsa-policy",
+            "ip balsa-proxy",
+            "ip6 balsa-proxy",
+          ]);
+          if (open === openGuard) await assertListsAsJson(onNode);
+          const overSix = () => ask("a", { kind: "tcp", host: PODS.b.address6, port: TCP_PORT });
+          await eventually(overSix, ["refused"]);
+          for (const round of [1, 2]) {
+            await eventually(toService, [`a ${NODE_FOR_PODS}`]);
+            await eventually(toDenied, ["refused"]);
+            // Also if the old tables are loaded from a file, with outdated rules.
+            const saved = await mustRun([...onNode, "nft", "list", "ruleset"]);
+            const rules = round === 1 ? "" : saved.replaceAll(PODS.a.address, "10.244.1.99");
+            await mustRun([...onNode, "nft", "-f", "-"], `flush ruleset\n${rules}`);
+            assert.notDeepEqual(await toService(), [`a ${NODE_FOR_PODS}`]);
+            assert.deepEqual(await toDenied(), [round === 1 ? "silent" : "refused"]);
+            if (round === 1) {
+              assert.deepEqual(await overSix(), ["silent"]);
+              const probe = { kind: "tcp", host: PODS.b.address, port: TCP_PORT } as const;
+              assert.deepEqual(await ask("node", probe), [`b ${NODE_FOR_PODS}`]);
+            }
+            const toOpen = { kind: "tcp", host: PODS.a.address, port: TCP_PORT } as const;
+            assert.deepEqual(await ask("b", toOpen), [round === 1 ? "silent" : "refused"]);
+            await runChecks(proxyClock, policyClock);
+          }
           await eventually(toService, [`a ${NODE_FOR_PODS}`]);
           await eventually(toDenied, ["refused"]);
-          // Also if the old tables are loaded from a file, with outdated rules.
-          const saved = await mustRun([...onNode, "nft", "list", "ruleset"]);
-          const rules = round === 1 ? "" : saved.replaceAll(PODS.a.address, "10.244.1.99");
-          await mustRun([...onNode, "nft", "-f", "-"], `flush ruleset\n${rules}`);
-          assert.notDeepEqual(await toService(), [`a ${NODE_FOR_PODS}`]);
-          assert.deepEqual(await toDenied(), [round === 1 ? "silent" : "refused"]);
-          if (round === 1) {
-            assert.deepEqual(await overSix(), ["silent"]);
-          }
-          const toOpen = { kind: "tcp", host: PODS.a.address, port: TCP_PORT } as const;
-          assert.deepEqual(await ask("b", toOpen), [round === 1 ? "silent" : "refused"]);
-          await runChecks(proxyClock, policyClock);
+        } finally {
+          await policies.stop();
+          await proxy.stop();
         }
-        await eventually(toService, [`a ${NODE_FOR_PODS}`]);
-        await eventually(toDenied, ["refused"]);
-      } finally {
-        await policies.stop();
-        await proxy.stop();
-      }
-      const left = await readTables(namespaceFile(onNode.at(-1)!));
-      assert.equal(left.size, 3, "the guard ends with its process");
-      assert.deepEqual(left, await nftRunner(onNode).tables!());
-      for (const part of ["services may have been", "network policies may not have been"]) {
-        const { length } = logged.filter((message) => message.startsWith(part));
-        assert(length === 1 || length === 2, logged.join("\n"));
-      }
-    }),
-);
+        const left = await readTables(namespaceFile(onNode.at(-1)!));
+        assert.equal(left.size, 3, "the guard ends with its process");
+        for (const ip of ["ip", "ip6"]) {
+          assert.doesNotMatch(await mustRun([...onNode, `${ip}tables-legacy-save`]), /BALSA/);
+        }
+        assert.deepEqual(left, await nftRunner(onNode).tables!());
+        for (const part of ["services may have been", "network policies may not have been"]) {
+          const { length } = logged.filter((message) => message.startsWith(part));
+          assert(length === 1 || length === 2, logged.join("\n"));
+        }
+      }),
+  );
+}
 
 const OUTSIDE = "192.0.2.9";
 const [ONE, TWO]: readonly TestNode[] = [

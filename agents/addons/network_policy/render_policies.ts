@@ -26,7 +26,18 @@ import type { NftSet, NftTable } from "./table.ts";
 export const TABLE = "inet balsa-policy";
 /** Of forwarded packets that this table has checked, only while they pass the guard's chain. */
 export const CHECKED_MARK = 0x8000;
-export const GUARD_PRIORITY = 6;
+/** That of the table `security` of iptables. */
+export const GUARD_PRIORITY = 50;
+
+/** Addresses of pods. */
+export type Isolated = Readonly<Record<Direction, readonly string[]>>;
+
+/** See `guard.ts`. */
+export interface Guard {
+  /** Errors: rejects if the kernel is too old, or Deno may not call the C library. */
+  set(isolated: Isolated): Promise<void>;
+  close(): Promise<void>;
+}
 
 export interface Surroundings {
   /** Of other nodes. */
@@ -139,8 +150,12 @@ export function renderPolicies(
     chains.set(policy, lines);
   }
   if (plan.policies.size > 0) {
-    chains.set("before-guard", [`meta mark set meta mark or ${CHECKED_MARK}`]);
-    chains.set("after-guard", [`meta mark set meta mark and ${~CHECKED_MARK >>> 0}`]);
+    const changes = { before: `or ${CHECKED_MARK}`, after: `and ${~CHECKED_MARK >>> 0}` };
+    for (const [place, change] of Object.entries(changes)) {
+      const rule = `meta mark set meta mark ${change}`;
+      chains.set(`${place}-guard`, [rule]);
+      chains.set(`${place}-output-guard`, [`fib saddr type != local ${rule}`]);
+    }
   }
   return { sets, chains, hooks: HOOKS };
 }
@@ -150,6 +165,8 @@ const HOOKS = {
   output: "type filter hook output priority filter; policy accept;",
   "before-guard": `type filter hook forward priority ${GUARD_PRIORITY - 1};`,
   "after-guard": `type filter hook forward priority ${GUARD_PRIORITY + 1};`,
+  "before-output-guard": `type filter hook output priority ${GUARD_PRIORITY - 1};`,
+  "after-output-guard": `type filter hook output priority ${GUARD_PRIORITY + 1};`,
 };
 
 /** A pod of another node runs before its address is known here. After a drop, TCP tries again. */

@@ -16,11 +16,10 @@ import { type RunNft, TableWatch } from "../../machine/nft.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
 import { PeriodicTasks } from "../../runtime/periodic_tasks.ts";
 import { isSameToOthers } from "../network/node_facts.ts";
-import type { Guard } from "./guard.ts";
 import { LocalPods, type Sandboxes, type SavedPods } from "./local_pods.ts";
 import { type AbsentNode, absentSince, type OtherNodes, planNodes } from "./plan_nodes.ts";
 import { planPolicies } from "./plan_policies.ts";
-import { KeyNames, renderPolicies, TABLE } from "./render_policies.ts";
+import { type Guard, KeyNames, renderPolicies, TABLE } from "./render_policies.ts";
 import { formatChanges, formatTable, type NftTable } from "./table.ts";
 
 export interface NetworkPolicyOptions {

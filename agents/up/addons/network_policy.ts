@@ -47,7 +47,7 @@ export async function startNetworkPolicy(
   const policies = await runNetworkPolicy({
     ...context,
     nft: nftRunner(),
-    guard: openGuard(),
+    guard: await openGuard(),
     async sandboxes() {
       // One whose status is unreadable has no addresses here, and keeps those that are known.
       const running = (await runtime.listSandboxes(undefined, () => {})).filter((one) => one.ready);

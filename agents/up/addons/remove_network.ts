@@ -4,6 +4,7 @@ import { removeFirewallRules } from "../../addons/network/firewall/host.ts";
 import { CONFIG_FILE, networkHost } from "../../addons/network/host.ts";
 import { BRIDGE, NO_RULES } from "../../addons/network/plan_pod_network.ts";
 import { WIREGUARD } from "../../addons/network/plan_wireguard.ts";
+import { removeGuardChain } from "../../addons/network_policy/guard_chain.ts";
 import { TABLE as POLICIES } from "../../addons/network_policy/render_policies.ts";
 import { removeIfEmpty, removeTree } from "../../kubelet/volumes/remove_tree.ts";
 import { runProgram } from "../../machine/program.ts";
@@ -18,6 +19,7 @@ export async function removeNetwork(cniConfDir: string): Promise<void> {
   const host = networkHost(cniConfDir);
   // `add` comes first, because nft can't delete a missing table.
   await host.setRules(`${NO_RULES}add table ${POLICIES}\ndelete table ${POLICIES}\n`);
+  await removeGuardChain();
   await removeFirewallRules();
   await removeDnsAddress();
   const [problem] = await host.changeRoutes({ remove: await host.listRoutes(), add: [] });

@@ -22,8 +22,8 @@ const POD_PORT = 8080;
 const NODE_PORT = 30_080;
 const NETWORK_6 = "fd00:8::";
 const ADDRESSES = {
-  4: { service: "10.96.0.80", balancer: `${NETWORK}.80` },
-  6: { service: "fd00:96::80", balancer: `${NETWORK_6}80` },
+  4: { service: "10.96.0.80", db: "10.96.0.81", balancer: `${NETWORK}.80` },
+  6: { service: "fd00:96::80", db: "fd00:96::81", balancer: `${NETWORK_6}80` },
 };
 const DUAL_STACK = {
   "cluster-cidr": "10.42.0.0/16,fd00:42::/48",
@@ -118,7 +118,9 @@ export class Site {
         "udp",
       ])
     );
-    return this.run(name, node, flows);
+    // IPVS sends these packets through other hooks.
+    const service = { host: ADDRESSES[this.variant.family].db, port: POD_PORT, expected: null };
+    return this.run(name, node, [...flows, ...flowsTo(`denied ${name} to db`, service, ["new"])]);
   }
 
   /** Waits until the pod is ready. */
@@ -213,6 +215,7 @@ function objectsOf(family: 4 | 6): object[] {
     spec: {
       selector: { name: "db-b" },
       ipFamilies: [`IPv${family}`],
+      clusterIP: ADDRESSES[family].db,
       ports: [{ name: "tcp", port: POD_PORT }],
     },
   }, {
