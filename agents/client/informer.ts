@@ -38,7 +38,7 @@ export type Watched<T extends KubeObject = KubeObject> =
     Informer<T>,
     "addHandler" | "addIndex" | "lister"
   >
-  & { readonly isRejected?: boolean };
+  & { readonly isRejected?: boolean; readonly rejectedMillis?: number };
 
 export interface InformerOptions<T extends KubeObject = KubeObject> {
   readonly client: Client;
@@ -89,7 +89,8 @@ export class Informer<T extends KubeObject = KubeObject> {
   #failures = 0;
   /** The server does not serve the resource. The informer retries from time to time. */
   #isAbsent = false;
-  #isRejected = false;
+  #firstRejectionMillis: number | null = null;
+  #rejectedMillis = 0;
   #whenSynced = Promise.withResolvers<void>();
 
   constructor(options: InformerOptions<T>) {
@@ -112,9 +113,14 @@ export class Informer<T extends KubeObject = KubeObject> {
     return this.#synced;
   }
 
-  /** True if the server rejected the credentials or the permissions of the last attempt. */
+  /** True if the server has rejected the credentials or the permissions since the last watch. */
   get isRejected(): boolean {
-    return this.#isRejected;
+    return this.#firstRejectionMillis !== null;
+  }
+
+  /** The time from the first to the last of these rejections. */
+  get rejectedMillis(): number {
+    return this.isRejected ? this.#rejectedMillis : 0;
   }
 
   /** The resourceVersion of the local copy; "" before the first list. */
@@ -174,7 +180,10 @@ export class Informer<T extends KubeObject = KubeObject> {
         this.#stopTimer?.();
         if (!(error instanceof ApiError)) throw error;
         if (this.#stopped) return;
-        this.#isRejected = error.code === 401 || error.code === 403;
+        if (error.code === 401 || error.code === 403) {
+          const nowMillis = this.#options.clock.nowMillis();
+          this.#rejectedMillis = nowMillis - (this.#firstRejectionMillis ??= nowMillis);
+        }
         if (!this.#complete && this.#watchList && !this.#mustList) {
           this.#mustList = true;
           continue;
@@ -235,7 +244,7 @@ export class Informer<T extends KubeObject = KubeObject> {
         : { sendInitialEvents: true, resourceVersionMatch: "NotOlderThan" }),
     });
     this.#stream = stream;
-    this.#isRejected = false;
+    this.#firstRejectionMillis = null;
     if (this.#stopped) return stream.close();
     const initial: T[] | undefined = resume ? undefined : [];
     if (initial !== undefined) this.#closeIfStalled(stream, initial);

@@ -8,6 +8,7 @@ import type { Watched } from "../../client/informer.ts";
 import { type Clock, sleep } from "../../machine/clock.ts";
 import { type Log, messageOf } from "../../machine/log.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
+import { isWatchOutdated } from "../traffic/copy_age.ts";
 import { followCluster, followMembers, type NameSources } from "./cluster_names.ts";
 import { NO_CUSTOM, planCustom } from "./custom/plan_custom.ts";
 import { exchange } from "./forward/exchange.ts";
@@ -38,7 +39,7 @@ export interface DnsServerOptions {
   readonly readResolvConf: () => Promise<string>;
   /** True if the sources have the whole cluster. Default: always. */
   readonly isSynced?: () => boolean;
-  /** True if other pods can have the addresses of the endpoints. Default: never. */
+  /** True if other pods can have the addresses of the endpoints. Default: `isWatchOutdated`. */
   readonly isOutdated?: () => boolean;
 }
 
@@ -81,7 +82,7 @@ export class LocalDns implements DnsServer {
       names: followCluster(sources),
       isMember: followMembers(sources),
       isSynced,
-      isOutdated: options.isOutdated,
+      isOutdated: options.isOutdated ?? (() => isWatchOutdated(sources.slices)),
       custom: () => custom,
       machineServers: () => this.#upstream,
       forwarder,

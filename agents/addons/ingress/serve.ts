@@ -7,6 +7,7 @@ import type { Secret } from "../../api/types.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { type Log, stderrLog } from "../../machine/log.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
+import { isWatchOutdated } from "../traffic/copy_age.ts";
 import { Certificates, type PemPair } from "./certificates.ts";
 import { type EndpointSources, followEndpoints } from "./follow_endpoints.ts";
 import { Backends } from "./http/backends.ts";
@@ -21,7 +22,7 @@ import {
 import { IngressMetrics } from "./metrics.ts";
 import type { CertificateRef } from "./plan/planned.ts";
 import { Proxy } from "./proxy.ts";
-import { NO_ROUTES, type RoutingTable } from "./routes.ts";
+import { NO_ROUTES, type RoutingTable, type ServicePortRef } from "./routes.ts";
 import { StreamPorts } from "./streams/stream_ports.ts";
 import type { StreamPort } from "./streams/stream_routes.ts";
 import { type Cluster, resolveExternal } from "./http/external_name.ts";
@@ -88,6 +89,8 @@ const GRACE_MILLIS = 3_000;
 const RETRY_MILLIS = 5_000;
 /** One backend that is down would fill the log. */
 const LOG_AGAIN_MILLIS = 10_000;
+const OUTDATED =
+  "the API server rejects the watch of EndpointSlices; check the proxy's credentials and role";
 
 export class LocalProxy implements ProxyServer {
   readonly #certificates = new Certificates();
@@ -103,7 +106,7 @@ export class LocalProxy implements ProxyServer {
 
   constructor(private readonly settings: ProxySettings, private readonly context: ProxyContext) {
     const { clock, isShared, onPorts, sources } = context;
-    const { random } = clock;
+    const random = () => clock.random();
     const resolve = (name: string) => resolveExternal(name, cluster);
     const backends = this.#backends = new Backends(clock, resolve);
     const endpoints = followEndpoints(sources, { gone: (gone) => backends.forget(gone), random });
@@ -111,7 +114,13 @@ export class LocalProxy implements ProxyServer {
       domain: settings.clusterDomain ?? "cluster.local",
       service: endpoints.recordsOf,
     };
-    const shared = { endpointsOf: endpoints.of, log: seldom(context) };
+    const warn = seldom(context);
+    const isOutdated = () => isWatchOutdated(sources.slices);
+    const shared = {
+      endpointsOf: (port: ServicePortRef) => isOutdated() ? null : endpoints.of(port),
+      log: (message: string, fields: Readonly<Record<string, string>>) =>
+        warn(message, isOutdated() ? { ...fields, reason: OUTDATED } : fields),
+    };
     this.#proxy = new Proxy({
       ...shared,
       backends,

@@ -3,12 +3,18 @@
  * agent last confirmed it. Without a ready server no pod is replaced, so that time does not count.
  */
 import { ApiError } from "../../api/status.ts";
+import type { Watched } from "../../client/informer.ts";
 import type { Cancel, Clock } from "../../machine/clock.ts";
 
 /** Far longer than the restart or the upgrade of an agent, and than an upgrade's undo. */
 export const MAX_AGE_MILLIS = 120_000;
 /** Longer than the interval of an agent's updates. */
 const CHECK_MILLIS = 5_000;
+
+/** For a server in the process that watches: its copy ages while the API server rejects the watch. */
+export function isWatchOutdated({ rejectedMillis = 0 }: Pick<Watched, "rejectedMillis">): boolean {
+  return rejectedMillis >= MAX_AGE_MILLIS;
+}
 
 export interface AgeOptions {
   readonly clock: Clock;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Agent, request } from "node:http";
 import { join } from "node:path";
 import * as world from "../../../tests/fakes/ingress_world.ts";
-import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
+import { failure, MemoryApi } from "../../../tests/fakes/memory_api.ts";
 import { freePort } from "../../../tests/free_port.ts";
 import { until, untilPasses } from "../../../tests/until.ts";
 import {
@@ -15,7 +15,7 @@ import {
   services,
 } from "../../api/resources.ts";
 import { systemClock as clock, within } from "../../machine/clock.ts";
-import { watchNames } from "../dns/run.ts";
+import { runDns, watchNames } from "../dns/run.ts";
 import { runIngress } from "../ingress/run.ts";
 import { TrafficFeed } from "./feed.ts";
 import { readMessage, sendUpdate, SOCKET_FILE, type Update, writeMessage } from "./messages.ts";
@@ -406,6 +406,52 @@ Deno.test("an agent whose watch is rejected does not confirm the service's state
   await time.advance(5_000);
   void feed.serve({});
   assert.equal(await isConfirmed(), true);
+});
+
+Deno.test("servers in the watching process use no endpoints after two minutes of rejections", async () => {
+  await using stack = new AsyncDisposableStack();
+  const time = new ManualClock(Date.now());
+  const backend = stack.adopt(await world.startBackend("web"), (one) => one.close());
+  await world.withIngress(
+    async ({ api, client, ingress, logged }) => {
+      const dns = await runDns({
+        ...{ client, clock: time, log, clusterDomain: "cluster.local" },
+        listen: { address: HOST, port: 0 },
+        readResolvConf: () => Promise.resolve(""),
+      });
+      stack.defer(dns.stop);
+      await dns.ready;
+      const nameServer = { ipAddr: HOST, port: dns.port };
+      const served = ["200 web/", [HOST]];
+      const periods = [
+        [401, 0.9, served],
+        [503, 3, served],
+        [200, 1, served],
+        [403, 2, ["503 ", null]],
+        [503, 1, ["503 ", null]],
+        [200, 1, served],
+      ] as const;
+      const { watch } = api;
+      for (const [code, ages, expected] of periods) {
+        api.watch = code === 200 ? watch : () => Promise.reject(failure(code, "Forbidden", "no"));
+        api.endWatches();
+        await time.advance(ages * MAX_AGE_MILLIS);
+        const found = await Deno.resolveDns("web.shop.svc.cluster.local.", "A", { nameServer })
+          .catch(() => null);
+        assert.deepEqual([await send(ingress.state().httpPort!, {}), found], expected);
+      }
+      assert.match(logged.join("\n"), /no endpoint .*rejects the watch/);
+    },
+    { clock: time },
+    async (client) => {
+      await client.create(namespaces, { metadata: { name: "shop" } });
+      await world.serve(client, "web", [backend.port]);
+      await client.create(ingresses, {
+        metadata: { namespace: "shop", name: "web" },
+        spec: { ingressClassName: "balsa", ...ruleOf("web") },
+      });
+    },
+  );
 });
 
 Deno.test("a server is ready if /readyz succeeds, or needs credentials", async () => {
