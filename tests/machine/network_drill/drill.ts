@@ -64,6 +64,19 @@ const EVENTS: readonly Event[] = [{
   cause: ({ cluster }) =>
     cluster.on("a").ok(`systemctl kill --signal=KILL --kill-who=main ${TRAFFIC}`),
 }, {
+  name: "a policy denies a client",
+  affects: /^pod, (new|udp)/,
+  async cause({ cluster, flows }) {
+    const admit = (app: string) => {
+      const path = "/spec/ingress/0/from/0/podSelector/matchLabels/app";
+      const patch = JSON.stringify([{ op: "replace", path, value: app }]);
+      return cluster.kubectl(`patch networkpolicy db --type json -p '${patch}'`);
+    };
+    const denials = [/^pod, new: timed out/, /^pod, udp: timed out/].map((one) => flows.shows(one));
+    await Promise.all([admit("other"), ...denials]);
+    await admit("client");
+  },
+}, {
   name: "a pod is replaced",
   affects: /^(Service|node port|load balancer), (tcp|udp)/,
   // A range of IPv6 has room to hold addresses.

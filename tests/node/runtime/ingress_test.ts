@@ -24,6 +24,18 @@ spec:
   rules:
   - host: shop.example
     http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}
+  - host: alias.example
+    http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: alias, port: {number: 8080}}}}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: alias}
+spec: {type: ExternalName, externalName: pods.default.svc.k8s.test, ports: [{port: 8080}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: pods}
+spec: {clusterIP: None, selector: {app: web}, ports: [{port: 8080}]}
 ---
 apiVersion: v1
 kind: Pod
@@ -61,11 +73,11 @@ systemTest(
       return await run(program, rest, { stdin, env: { HOME: join(dataDir, "home") } });
     };
     const kubectl = [requireTool("kubectl-1.36"), "--kubeconfig", cluster.kubeconfig];
-    const ask = async (scheme: string, port: number) => {
-      const resolve = ["--resolve", `shop.example:${port}:${ADDRESS}`];
+    const ask = async (scheme: string, port: number, host = "shop.example") => {
+      const resolve = ["--resolve", `${host}:${port}:${ADDRESS}`];
       const timeouts = ["--retry", "120", "--retry-delay", "1", "--retry-all-errors", "--fail"];
       const options = ["-sk", "--max-time", "60", ...timeouts, ...resolve];
-      const url = `${scheme}://shop.example:${port}/`;
+      const url = `${scheme}://${host}:${port}/`;
       return (await at([requireTool("curl"), ...options, url])).stdout;
     };
     try {
@@ -75,13 +87,14 @@ systemTest(
       assert.equal(await ask("http", 80), "hello\n");
       assert.equal(await ask("https", 443), "hello\n");
       const shown = await at([...kubectl, "get", "ingress", "web"]);
-      assert.match(shown.stdout, /web +balsa +shop.example +192.0.2.1 +80, 443/);
+      assert.match(shown.stdout, /web +balsa +shop.example,alias.example +192.0.2.1 +80, 443/);
       const events = await at([...kubectl, "events", "--for", "ingress/web"]);
       assert.match(events.stdout, /NoCertificate .*Secret none does not exist/);
       const ports = ["--http-port", "8080", "--https-port", "8443"];
       const own = ["ingress", "--kubeconfig", cluster.kubeconfig, ...ports];
-      const ingress = await startBalsa(own, inside);
+      const ingress = await startBalsa([...own, "--cluster-domain", "k8s.test"], inside);
       assert.equal(await ask("https", 8443), "hello\n");
+      assert.equal(await ask("http", 8080, "alias.example"), "hello\n");
       assert.equal(await ingress.stop(), 0);
     } finally {
       await checkStop(cluster);

@@ -59,18 +59,8 @@ systemTest(
       for (const [name, rule] of [["web", ""], ["login", "/:ann:right"]]) {
         const script =
           `cd /tmp; echo ${name} > index.html; echo ${rule} > rules; httpd -f -c rules`;
-        await kubectl(
-          "run",
-          name,
-          "--image",
-          TEST_IMAGE,
-          "--port=80",
-          "--expose",
-          "--",
-          "sh",
-          "-c",
-          script,
-        );
+        const run = ["run", name, "--image", TEST_IMAGE, "--port=80", "--expose"];
+        await kubectl(...run, "--", "sh", "-c", script);
       }
       const request = (scheme: string, user: string) =>
         machines.run("desk", requireTool("curl"), ...[

@@ -177,7 +177,7 @@ Deno.test("a body without a length is complete only if the backend closes its co
   backends.close();
 });
 
-Deno.test("a backend whose streams are all in use gets another connection", async () => {
+Deno.test("a backend whose streams are all in use gets another connection, up to 64", async () => {
   const listener = Deno.listen({ hostname: HOST, port: 0 });
   let connections = 0;
   const serving = (async () => {
@@ -193,15 +193,18 @@ Deno.test("a backend whose streams are all in use gets another connection", asyn
   })();
   const backends = new Backends(new ManualClock());
   const events: string[] = [];
-  for (let i = 1; i <= 5; i++) {
-    void backends.send({ address: `${HOST}:${listener.addr.port}`, protocol: "h2c" }, {
+  const send = () =>
+    backends.send({ address: `${HOST}:${listener.addr.port}`, protocol: "h2c" }, {
       head: HEAD,
       sink: recordingSink(events),
       timeouts: { connectMillis: 5_000, readMillis: 60_000 },
     });
+  for (let i = 1; i <= 128; i++) {
+    await send();
     await until(() => events.length === i);
+    assert.deepEqual([events.at(-1), connections], ["200", Math.ceil(i / 2)]);
   }
-  assert.deepEqual([events.join(), connections], ["200,200,200,200,200", 3]);
+  await assert.rejects(async () => await send(), /takes no more requests/);
   backends.close();
   listener.close();
   await serving;
