@@ -4,7 +4,8 @@
  * Results are cached by a hash that is private to this process.
  */
 import { Buffer } from "node:buffer";
-import { createHmac, randomBytes } from "node:crypto";
+import { hash as digest, randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { ThreadClient } from "../../../store/base/threads/requests.ts";
 import type { Comparison } from "./password_worker.ts";
 import type { BasicAuth } from "./routes.ts";
@@ -14,33 +15,44 @@ const MAX_KNOWN = 10_000;
 const MAX_PASSWORD_LENGTH = 255;
 /** Different passwords of one route that wait for the thread; about 3 s of bcrypt. */
 export const MAX_WAITING = 32;
-/** Starting the thread for each attempt would take time from the serving one. */
-const IDLE_MILLIS = 10_000;
+/** Requests with one password that continue before other connections get a turn; about 1 ms. */
+const SLICE_REQUESTS = 8;
 
 /** "unchecked": too many passwords are waiting, or the thread has failed. */
 export type Verdict = "right" | "wrong" | "unchecked";
 
 interface Waiting extends Comparison {
   readonly key: string;
-  readonly resolve: (verdict: Verdict) => void;
 }
 
+type Resolve = (verdict: Verdict) => void;
+
 export class Passwords {
-  readonly #secret = randomBytes(32);
+  readonly #secret = randomBytes(32).toString("base64");
   /** Separate, so that wrong passwords don't displace right ones. */
   readonly #known = { right: new Set<string>(), wrong: new Set<string>() };
-  readonly #pending = new Map<string, Promise<Verdict>>();
+  readonly #pending = new Map<string, Resolve[]>();
   /** By the owner of the route, in the order of their turns. */
   readonly #queues = new Map<string, Waiting[]>();
   readonly #thread = new ThreadClient<Comparison, boolean>(
     () => new Worker(new URL("./password_worker.ts", import.meta.url), { type: "module" }),
     { keepsIdle: true },
   );
-  #idleTimer: ReturnType<typeof setTimeout> | undefined;
+  #isKept = false;
   #isClosed = false;
 
   /** @param onFailure called if the thread fails */
   constructor(private readonly onFailure: (reason: string) => void) {}
+
+  /** Starting the thread blocks this one for about 20 ms, so it runs while any route has a password. */
+  keepThread(isKept: boolean): void {
+    if (isKept && !this.#isKept && !this.#isClosed) {
+      // A failure occurs again with the first password, which reports it.
+      this.#thread.request({ hash: "{SHA}", password: "" }).catch(() => {});
+    }
+    this.#isKept = isKept;
+    if (!isKept && this.#pending.size === 0) this.#thread[Symbol.dispose]();
+  }
 
   /** @param authorization the field; undefined = none was sent */
   check(
@@ -56,15 +68,17 @@ export class Passwords {
     if (colon < 0 || hash === undefined) return "wrong";
     const password = pair.slice(colon + 1);
     if (password.length > MAX_PASSWORD_LENGTH) return "wrong";
-    const key = createHmac("sha256", this.#secret).update(`${hash}\0${password}`).digest("base64");
+    // No client sees a key, so it needs no HMAC, which takes five times as long.
+    const key = digest("sha256", `${this.#secret}${hash}\0${password}`, "base64");
     if (this.#known.right.has(key)) return "right";
     if (this.#known.wrong.has(key)) return "wrong";
-    return this.#pending.get(key) ?? this.#add(owner, key, { hash, password });
+    const requests = this.#pending.get(key);
+    if (requests === undefined) return this.#add(owner, key, { hash, password });
+    return new Promise((resolve) => requests.push(resolve));
   }
 
   close(): void {
     this.#isClosed = true;
-    clearTimeout(this.#idleTimer);
     this.#thread[Symbol.dispose]();
   }
 
@@ -72,18 +86,17 @@ export class Passwords {
     const queue = this.#queues.get(owner) ?? [];
     if (queue.length >= MAX_WAITING) return "unchecked";
     const { promise, resolve } = Promise.withResolvers<Verdict>();
-    queue.push({ ...comparison, key, resolve });
+    queue.push({ ...comparison, key });
     this.#queues.set(owner, queue);
-    this.#pending.set(key, promise);
+    this.#pending.set(key, [resolve]);
     if (this.#pending.size === 1) void this.#work();
     return promise;
   }
 
   async #work(): Promise<void> {
-    clearTimeout(this.#idleTimer);
     // The iteration includes entries that are added during it.
     for (const [owner, queue] of this.#queues) {
-      const { key, resolve, ...comparison } = queue[0];
+      const { key, ...comparison } = queue[0];
       const verdict = await this.#compare(comparison);
       if (verdict !== "unchecked") {
         if (this.#known[verdict].size >= MAX_KNOWN) this.#known[verdict].clear();
@@ -92,11 +105,10 @@ export class Passwords {
       queue.shift();
       this.#queues.delete(owner);
       if (queue.length > 0) this.#queues.set(owner, queue);
+      void resolveInSlices(this.#pending.get(key)!, verdict);
       this.#pending.delete(key);
-      resolve(verdict);
     }
-    if (this.#isClosed) return;
-    this.#idleTimer = setTimeout(() => this.#thread[Symbol.dispose](), IDLE_MILLIS);
+    if (!this.#isKept) this.#thread[Symbol.dispose]();
   }
 
   async #compare(comparison: Comparison): Promise<Verdict> {
@@ -107,5 +119,12 @@ export class Passwords {
       if (!this.#isClosed) this.onFailure((error as Error).message);
       return "unchecked";
     }
+  }
+}
+
+async function resolveInSlices(requests: readonly Resolve[], verdict: Verdict): Promise<void> {
+  for (const [i, resolve] of requests.entries()) {
+    if (i > 0 && i % SLICE_REQUESTS === 0) await sleep(1);
+    resolve(verdict);
   }
 }

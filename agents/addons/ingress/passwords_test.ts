@@ -10,16 +10,31 @@ Deno.test("passwords wait in a bounded queue per route, and equal ones are check
     passwords.check(auth, `Basic ${btoa(`ann:${password}`)}`, owner);
   try {
     const flood = Array.from({ length: MAX_WAITING }, (_, i) => check(`wrong ${i}`));
-    assert.equal(check("wrong 0"), flood[0]);
+    flood.push(...Array.from({ length: 20 }, () => check("wrong 0")));
     assert.equal(check("one more"), "unchecked");
     assert.equal(await check("right", "other"), "right");
-    assert.equal(check(`wrong ${MAX_WAITING - 1}`), flood.at(-1), "the other route had its turn");
+    assert(check(`wrong ${MAX_WAITING - 1}`) instanceof Promise, "the other route had its turn");
     assert.deepEqual(new Set(await Promise.all(flood)), new Set(["wrong"]));
     assert.deepEqual([check("right"), check("wrong 0")], ["right", "wrong"]);
     assert.equal(await check("one more"), "wrong");
   } finally {
     passwords.close();
   }
+});
+
+Deno.test("other work runs between the requests that have waited for one password", async () => {
+  const passwords = new Passwords(assert.fail);
+  passwords.keepThread(true);
+  const auth = { realm: "", users: new Map([["ann", hashSync("right", 4)]]) };
+  let count = 0;
+  const requests = Array.from({ length: 200 }, async () => {
+    assert.equal(await passwords.check(auth, `Basic ${btoa("ann:old")}`, "shop"), "wrong");
+    count++;
+  });
+  await requests[0];
+  const early = await new Promise<number>((resolve) => setTimeout(() => resolve(count)));
+  await Promise.all(requests).finally(() => passwords.close());
+  assert(early < 50, `${early} requests`);
 });
 
 Deno.test("a bcrypt cost that htpasswd can't write is rejected", () => {
