@@ -23,7 +23,7 @@ import { connect, inside, nameOf, startNodes } from "./pod_network.ts";
 const [ONE, TWO] = [
   { name: "n1", address: "192.0.2.1", range: "10.42.1.0/24", pod: "10.42.1.2" },
   { name: "n2", address: "192.0.2.2", range: "10.42.2.0/24", pod: "10.42.2.2" },
-];
+].map((node, i) => ({ ...node, range6: `fd00:42:${i + 1}::/64`, pod6: `fd00:42:${i + 1}::2` }));
 const namespace = "shop";
 const PROXY = "n2pod 10.42.1.1";
 
@@ -48,6 +48,14 @@ const SOCKETS = `
   print(...await once(connect({ host, port }), "data"));
   print(...await once(connect({ host, port, localAddress: "10.42.1.1" }), "data"));
   Deno.exit();`;
+
+/** Prints the response to a datagram from a fixed port, if there is one within that time. */
+const sendFromPort = (millis: number) => `
+  const udp = (await import("node:dgram")).createSocket("udp4");
+  udp.on("message", (bytes) => (console.log(String(bytes)), Deno.exit()));
+  udp.bind(5000, () => udp.send("x", ${UDP_PORT}, "${TWO.pod}"));
+  setTimeout(Deno.exit, ${millis});`;
+const AS_PROXY = ["setpriv", "--keep-groups", `--regid=${PROXY_GROUP}`];
 
 async function startWorld(stack: AsyncDisposableStack) {
   const directory = await Deno.makeTempDir({ prefix: "balsa-net-" });
@@ -109,7 +117,7 @@ systemTest("policies between two nodes", ["root", "ip", "nft", "cni-plugins"], a
   const { addPod, allow, clientIn, setReady } = await startWorld(stack);
   const [fromPod, fromProxy, toPod] = await Promise.all([
     clientIn("n1pod", TWO.pod),
-    clientIn("n1", TWO.pod, "setpriv", "--keep-groups", `--regid=${PROXY_GROUP}`),
+    clientIn("n1", TWO.pod, ...AS_PROXY),
     clientIn("n2pod", ONE.pod),
   ]);
   await addPod("db", TWO);
@@ -119,6 +127,30 @@ systemTest("policies between two nodes", ["root", "ip", "nft", "cni-plugins"], a
     const other = "n2pod 10.42.1.0";
     assert.deepEqual(text.trim().split("\n"), [PROXY, PROXY, PROXY, other, other]);
   });
+  await t.step(
+    "another process does not inherit the address with a port of the proxy",
+    async () => {
+      const send = (millis: number, ...prefix: string[]) =>
+        mustRun([
+          ...inside("n1"),
+          ...prefix,
+          Deno.execPath(),
+          "eval",
+          "--no-config",
+          sendFromPort(millis),
+        ]);
+      assert.deepEqual([await send(60_000, ...AS_PROXY), await send(500)], [PROXY, ""]);
+    },
+  );
+  await t.step(
+    "the proxy gets its IPv6 address if the tunnel is newer than the bridge",
+    async () => {
+      const address = "fd00:42:1::/128 dev balsa-vxlan nodad";
+      const commands = `address del ${address}\naddress add ${address}\n`;
+      await mustRun([...inside("n1"), "ip", "-batch", "-"], commands);
+      await eventually(await clientIn("n1", TWO.pod6, ...AS_PROXY), ["n2pod fd00:42:1::1"]);
+    },
+  );
   await t.step("a policy admits the proxy as a pod of kube-system, or with its node", async () => {
     await allow({ namespaceSelector: { matchLabels: { name: "kube-system" } } });
     assert.deepEqual(await fromProxy(), [PROXY]);

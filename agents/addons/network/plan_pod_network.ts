@@ -286,7 +286,9 @@ function formatRules(
 
 /**
  * Gives the bridge's address to the ingress proxy, and to no other process. The chain precedes that
- * of the service proxy, and so clears its mark.
+ * of the service proxy, and so clears its mark. The tunnel's IPv6 address is also the anycast address
+ * of the bridge's subnet; the older of the two decides its type. A socket with an earlier port of the
+ * proxy would get the address from that port's conntrack entry, so its packets are dropped.
  */
 function formatProxyRules(
   own: readonly string[],
@@ -298,13 +300,18 @@ function formatProxyRules(
     const pods = [...new Set(others)].filter((one) => parseBlock(one)!.family === family);
     if (group === undefined || pods.length === 0) return "";
     const [ip, address] = [FAMILY_NAMES[family], bridgeAddressOf(range)];
+    const toPods = `ct direction original ${ip} daddr { ${pods.join(", ")} }`;
     const unmark = `meta mark set meta mark and ${~Number(MARK) >>> 0}`;
     return `table ${ip} ${TABLE} {
   chain proxy {
     type nat hook postrouting priority 99;
     ${ip} daddr != { ${pods.join(", ")} } return
-    meta skgid ${group} fib saddr type local ${unmark} snat to ${address}
+    meta skgid ${group} fib saddr type { local, anycast } ${unmark} snat to ${address}
     ${ip} saddr ${address} ${unmark} ${MASQUERADE}
+  }
+  chain proxy-ports {
+    type filter hook output priority 0;
+    ct status snat ct reply ${ip} daddr ${address} ${toPods} meta skgid != ${group} drop
   }
 }
 `;

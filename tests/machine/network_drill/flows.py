@@ -84,6 +84,9 @@ def run_flow(flow):
             if client is None or client.fileno() < 0:
                 client = socket.socket(family, socket.SOCK_DGRAM if kind == "udp" else socket.SOCK_STREAM)
                 client.settimeout(PAUSE_SECONDS if flow["expected"] is None else TIMEOUT_SECONDS)
+                if flow["expected"] is None:
+                    # Linux gives odd ports to `bind`, and even ones to the ingress proxy's `connect`.
+                    client.bind(("", 0))
                 client.connect((host, flow["port"]))
             found = (look_up if "lookup" in flow else request_page)(client, flow)
             if flow["expected"] is None:

@@ -1,4 +1,4 @@
-/** The short form of the network drill; it takes about two minutes. */
+/** The short form of the network drill; it takes about three minutes. */
 import { systemTest } from "../../system/tools.ts";
 import { DRILL_NEEDS, runDrill } from "./drill.ts";
 

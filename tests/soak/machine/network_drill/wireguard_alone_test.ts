@@ -5,5 +5,5 @@ import { systemTest } from "../../../system/tools.ts";
 systemTest(
   "the network drill with WireGuard",
   [...DRILL_NEEDS, "wg", "wireguard-go"],
-  (t) => runDrill(t, { family: 4, settings: { "pod-network": "wireguard" } }, true),
+  (t) => runDrill(t, { family: 4, settings: { "pod-network": "wireguard" } }, false),
 );
