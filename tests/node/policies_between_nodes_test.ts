@@ -93,7 +93,7 @@ async function startWorld(stack: AsyncDisposableStack) {
   const clientIn = async (place: string, host: string, ...prefix: string[]) => {
     const agent = await startAgent([...inside(place), ...prefix], place);
     stops.push(() => agent.stop());
-    return () => agent.ask({ kind: "tcp", host, port: TCP_PORT });
+    return (to = host) => agent.ask({ kind: "tcp", host: to, port: TCP_PORT });
   };
   const allow = async (peer: object) => {
     const metadata = { name: "db", namespace };
@@ -148,7 +148,7 @@ systemTest("policies between two nodes", ["root", "ip", "nft", "cni-plugins"], a
       const address = "fd00:42:1::/128 dev balsa-vxlan nodad";
       const commands = `address del ${address}\naddress add ${address}\n`;
       await mustRun([...inside("n1"), "ip", "-batch", "-"], commands);
-      await eventually(await clientIn("n1", TWO.pod6, ...AS_PROXY), ["n2pod fd00:42:1::1"]);
+      await eventually(() => fromProxy(TWO.pod6), ["n2pod fd00:42:1::1"]);
     },
   );
   await t.step("a policy admits the proxy as a pod of kube-system, or with its node", async () => {
