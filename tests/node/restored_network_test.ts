@@ -81,6 +81,14 @@ async function newWorld() {
   return api;
 }
 
+/** Sends a datagram with a client's address through the output hook, as IPVS does. */
+const RESEND = `import sys
+from socket import *
+udp = socket(AF_INET, SOCK_DGRAM)
+udp.setsockopt(SOL_IP, IP_TRANSPARENT, 1)
+udp.bind(("10.244.1.99", 0))
+udp.sendto(b"x", (sys.argv[1], ${UDP_PORT}))`;
+
 /** An old `nft` prints other memory as the flags of a table, or fails. */
 async function assertListsAsJson(onNode: readonly string[]): Promise<void> {
   for (const part of ["ruleset", "tables"]) {
@@ -93,7 +101,7 @@ async function assertListsAsJson(onNode: readonly string[]): Promise<void> {
 for (const open of [openGuard, openGuardTable]) {
   systemTest(
     `isolated pods stay closed, and all rules return, after a flush of the ruleset: ${open.name}`,
-    ["root", "ip", "nft", "iptables", "conntrack"],
+    ["root", "ip", "nft", "iptables", "python", "conntrack"],
     () =>
       withServiceNetwork(async ({ ask, onNode }) => {
         const client = await newWorld();
@@ -142,6 +150,10 @@ for (const open of [openGuard, openGuardTable]) {
             assert.deepEqual(await toDenied(), [round === 1 ? "silent" : "refused"]);
             if (round === 1) {
               assert.deepEqual(await overSix(), ["silent"]);
+              const resend = (to: string) =>
+                mustRun([...onNode, requireTool("python"), "-c", RESEND, to]);
+              await resend(PODS.a.address);
+              await assert.rejects(resend(PODS.b.address), /Operation not permitted/);
               const probe = { kind: "tcp", host: PODS.b.address, port: TCP_PORT } as const;
               assert.deepEqual(await ask("node", probe), [`b ${NODE_FOR_PODS}`]);
             }

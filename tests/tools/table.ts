@@ -94,7 +94,6 @@ const FIREWALLD = debian(
   "bookworm",
   ...["firewalld", "python3-firewall", "python3-nftables"],
 );
-const LINUX_SOURCE = { ...debian("linux-source", "sid", "linux-source"), isMeta: true };
 const DOCKER = debian("docker", "trixie", "docker.io", "docker-cli");
 /** The last suite in which podman has a CNI network, as in Ubuntu 24.04. */
 const PODMAN = debian(
@@ -190,11 +189,6 @@ export const TOOLS = {
   "node-18": unpacked("machine", conda("node-18", "nodejs=18.3.0"), "bin/node"),
   "npm": system("machine", "npm", onPath("npm") ?? "/usr/bin/npm"),
 
-  "linux-source": unpacked("soak", LINUX_SOURCE, "usr/src"),
-  "make": system("soak", "build-essential", "/usr/bin/make"),
-  "bc": system("soak", "bc", "/usr/bin/bc"),
-  "bison": system("soak", "bison", "/usr/bin/bison"),
-  "flex": system("soak", "flex", "/usr/bin/flex"),
   "dnsperf": system("soak", "dnsperf", "/usr/bin/dnsperf"),
   "docker-registry": unpacked("soak", REGISTRY, "usr/bin/docker-registry"),
   "nginx": unpacked("soak", debian("nginx", "bookworm", "nginx"), "usr/sbin/nginx"),

@@ -1,10 +1,13 @@
-/** The network drill with IPVS. If this kernel lacks it, the file runs itself in another one. */
+/**
+ * The network drill with IPVS, on a machine whose kernel has it. Debian's User-Mode Linux can't run
+ * it, because that lacks the families `ip` and `inet` of nftables.
+ */
+import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { DRILL_NEEDS, runDrill } from "../../../machine/network_drill/drill.ts";
 import { systemTest } from "../../../system/tools.ts";
-import { KERNEL_NEEDS, testInUserMode } from "./user_mode.ts";
 
-systemTest("the network drill with IPVS", [...DRILL_NEEDS, ...KERNEL_NEEDS], (t) => {
-  if (!existsSync("/proc/net/ip_vs")) return testInUserMode(import.meta.filename!);
+systemTest("the network drill with IPVS", DRILL_NEEDS, (t) => {
+  assert(existsSync("/proc/net/ip_vs"), "this kernel has no IPVS: run `modprobe ip_vs`");
   return runDrill(t, { family: 4, settings: { "service-proxy": "ipvs" } }, false);
 });
