@@ -35,6 +35,8 @@ export class Line {
   /** Null if changes other than room on a node can help. */
   room: RoomHint | null = null;
   wake: Wake | null = null;
+  /** The time of the last attempt before the first one that was skipped; null = none was. */
+  messageMs: number | null = null;
   /** The message that all pods have, except for the outdated ones; null = unknown. */
   message: string | null;
   /** Uids of pods with another message, the first last. */
@@ -67,6 +69,7 @@ export class Lines {
   readonly #ready: KeyedHeap<Ranked>;
   /** Woken lines that wait for the backoff of their first pod, by its uid. */
   readonly #paused = new Map<string, Line>();
+  readonly #skipped = new Set<Line>();
   readonly #outdated = new Set<Line>();
   /** Outdated pods whose message names no plugin that still rejects them, the first last. */
   #misleading: QueuedPod[] = [];
@@ -96,7 +99,7 @@ export class Lines {
     const concerned: Line[] = [];
     for (const line of this.#byKey.values()) {
       if (line.wake !== null || !line.room?.rulesOut(changed)) concerned.push(line);
-      else this.#onSkip?.(line.pods.items());
+      else this.#skip(line);
     }
     return concerned;
   }
@@ -125,7 +128,10 @@ export class Lines {
       if (line.wake === null) line.message = null;
       else this.#findOutdated(line);
     }
-    if (line.wake !== null) this.close(line);
+    if (line.wake !== null) {
+      this.close(line);
+      this.endSkip(line);
+    }
     line.pods.add(entry);
     for (const claim of entry.pod.template.spec.devices.claims) {
       this.#byClaim.set(claim, (this.#byClaim.get(claim) ?? new Set<string>()).add(entry.pod.uid));
@@ -146,6 +152,7 @@ export class Lines {
     this.#readingPods.delete(line);
     this.#ready.remove(line.key);
     this.#outdated.delete(line);
+    this.#skipped.delete(line);
   }
 
   /** @param pausedFor uid of a former pod of the line that goes first, "" = none */
@@ -167,7 +174,24 @@ export class Lines {
     if (line.wake !== null) this.wokenCount -= line.pods.size;
     line.wake = null;
     this.#ready.remove(line.key);
+    this.#skip(line);
+  }
+
+  #skip(line: Line): void {
+    if (line.messageMs === null) this.#skipped.add(line);
+    line.messageMs ??= line.sample.sinceMs;
     this.#onSkip?.(line.pods.items());
+  }
+
+  /** The line that has skipped attempts for the longest time; its message might be outdated. */
+  get firstSkipped(): Line | undefined {
+    return this.#skipped.size === 0 ? undefined : this.#skipped.values().next().value;
+  }
+
+  /** The line has had an attempt, or gets one now. */
+  endSkip(line: Line): void {
+    line.messageMs = null;
+    this.#skipped.delete(line);
   }
 
   /** @returns the woken line whose first pod precedes those of the others */

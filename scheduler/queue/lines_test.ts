@@ -209,3 +209,14 @@ Deno.test("no pod of a backlog waits although it fits, and no shortcut differs",
     }
   }
 });
+
+Deno.test("lines: freed room that is too small ends a reason in the messages within 30 s", () => {
+  const world = new World().node("a");
+  world.submit({ requests: cpus(4) });
+  for (let i = 0; i < 5; i++) world.submit({ requests: { ...cpus(1), memoryBytes: 2 ** 50 } });
+  assert.equal(world.settle().end(0).settle().showing("Insufficient cpu"), 5);
+  assert.equal(world.nowMs = world.scheduler.queue.nextTickMs(), 30_000);
+  assert.equal(world.settle().showing("Insufficient cpu"), 0);
+  assert.equal(world.showing("Insufficient memory"), 5);
+  assert.ok(world.scheduler.queue.nextTickMs() > 300_000);
+});

@@ -94,8 +94,9 @@ export function continueOrigin(
 }
 
 function schedulerOf(config: SchedulerConfig, isTrial: boolean): SchedulerConfig {
+  const messages = { refreshesPerSecond: Infinity, messageAgeMs: Infinity };
   // In a real cluster the backoffs decide which pod gets freed room; a change must not rely on them.
-  const queue = { ...config.queue, isByArrival: true, refreshesPerSecond: Infinity };
+  const queue = { ...config.queue, isByArrival: true, ...messages };
   if (!isTrial) return { ...config, queue };
   const patient = { ...queue, patienceMs: PATIENCE_MILLIS };
   // Each cordon would invalidate the shared columns.

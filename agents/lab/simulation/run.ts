@@ -193,7 +193,7 @@ class Run implements RunState {
     const profile = policy.profile({ typicalPods, onProblem, isPreemptive: workload.isPreemptive });
     const isSmall = workload.nodes.length + (workload.nodeChanges?.length ?? 0) <= FEW_NODES;
     const shareColumns = !isSmall || profile.plugins !== undefined;
-    const queue = workload.isRecorded ? RECORDED_QUEUE : undefined;
+    const queue = workload.isRecorded ? RECORDED_QUEUE : { messageAgeMs: Infinity };
     this.scheduler = new Scheduler({ profiles: [profile], seed, shareColumns, queue });
     this.profile = this.scheduler.profiles.get(PROFILE)!;
     // Queue policies break ties by name, which is faster if the rows have that order.
