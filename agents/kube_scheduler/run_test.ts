@@ -465,3 +465,25 @@ Deno.test("a gated pod is pending until its gates are removed", async () => {
     assert.equal(cluster.pod("web").spec.nodeName, "n1");
   });
 });
+
+Deno.test("a scheduler starts with the oldest pod, and writes its Event before it stops", async () => {
+  const [cluster, clock] = [new FakeCluster(), new ManualClock(Date.UTC(2030, 0, 1))];
+  cluster.put("nodes", node("only", "1"));
+  for (const [name, second] of [["a", 3], ["b", 1], ["c", 2]] as const) {
+    const made = pod(name, "1");
+    made.metadata.creationTimestamp = `2029-01-01T00:00:0${second}Z`;
+    cluster.put("pods", made);
+  }
+  const { client } = cluster;
+  const response = Promise.withResolvers<void>();
+  const bindMany: Client["bindMany"] = (all) => response.promise.then(() => client.bindMany(all));
+  const starting = runKubeScheduler({ client: { ...client, bindMany }, clock });
+  await clock.advance(0);
+  const runner = await starting;
+  await clock.advance(10);
+  const stopped = runner.stop();
+  response.resolve();
+  await stopped;
+  const scheduled = cluster.events.filter(({ reason }) => reason === "Scheduled");
+  assert.deepEqual(scheduled.map(({ involvedObject }) => involvedObject.name), ["b"]);
+});

@@ -290,3 +290,27 @@ Deno.test("events: a milestone is written although other events have filled the 
   assert.ok(api.all("events").some(({ reason }) => reason === "Scheduled"));
   recorder.stop();
 });
+
+Deno.test("events: finishing waits for no retry, and only briefly for a silent server", async () => {
+  const outcomes = [[() => Promise.reject(new Error("refused")), 0], [
+    () => new Promise<never>(() => {}),
+    2_000,
+  ]] as const;
+  for (const [create, millis] of outcomes) {
+    const { api, clock, note } = world();
+    const client = { ...api.client(), create };
+    const recorder = new EventRecorder({
+      client,
+      clock,
+      resource: events,
+      component: "c",
+      warn() {},
+    });
+    recorder.record(note("Pulled", "image is there"));
+    let isFinished = false;
+    recorder.finish().then(() => isFinished = true);
+    await settle();
+    await clock.advance(millis);
+    assert.ok(isFinished);
+  }
+});
