@@ -24,7 +24,7 @@ import { MemoryApi } from "./memory_api.ts";
 import { until } from "../until.ts";
 
 export const HOST = "127.0.0.1";
-const NAMESPACE = "shop";
+export const NAMESPACE = "shop";
 const DAY_MILLIS = 86_400_000;
 
 export interface World {

@@ -47,7 +47,9 @@ Deno.test("annotations rewrite paths, require logins and set session affinity", 
   await withIngress(async (world) => {
     const { client } = world;
     await serve(client, "web", backends.map(({ port }) => port));
-    await keepSecret(client, "users", { auth: "ann:$apr1$abcdefgh$aQ26yFH6V5G5PJBY/utXg/" });
+    const hash = "$apr1$abcdefgh$aQ26yFH6V5G5PJBY/utXg/";
+    const auth = `# users: two\r\n#old:${hash}\r\nann:${hash}:a comment\r\nann:{SHA}other`;
+    await keepSecret(client, "users", { auth });
     const make = (name: string, annotations: Record<string, string>, path = "/") => {
       const paths = [pathTo("web", path, "ImplementationSpecific")];
       return route(client, name, {
@@ -76,6 +78,7 @@ Deno.test("annotations rewrite paths, require logins and set session affinity", 
     const upload = { method: "POST", body: "a", headers: { connection: "keep-alive" } };
     assert.equal((await ask(world, "auth", "/", upload)).headers.connection, "close");
     assert.equal((await ask(world, "auth", "/", login("ann:secret124"))).status, 401);
+    assert.equal((await ask(world, "auth", "/", login("#old:secret123"))).status, 401);
 
     await make("ranges", { "whitelist-source-range": "10.0.0.0/8" });
     assert.equal((await ask(world, "ranges", "/")).status, 403);

@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import {
   eventsOf,
   HOST,
+  NAMESPACE,
   pathTo,
   route,
   serve,
@@ -14,6 +15,7 @@ import {
   type World,
 } from "../../../tests/fakes/ingress_world.ts";
 import { freePort } from "../../../tests/free_port.ts";
+import { services } from "../../api/resources.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 
 const ruleOf = (path: string) => ({
@@ -106,4 +108,15 @@ Deno.test("a protected path with a rejected pattern is not served by another rul
     await until(async () => /path \/admins.* are denied/.test((await eventsOf(client)).join("\n")));
     await route(client, "either", { annotations, spec: ruleOf(`/a(?!${"b".repeat(300)})|/shop`) });
     assert.deepEqual(await statuses(), [503, 503, 503]);
+  }));
+
+Deno.test("a protection of a Service closes its routes until it is removed", () =>
+  withSite(undefined, async ({ client, http }, port) => {
+    const service = await client.get(services, { namespace: NAMESPACE, name: "web" });
+    const annotations = { "konghq.com/plugins": "key-auth" };
+    await client.update(services, { ...service, metadata: { ...service.metadata, annotations } });
+    await until(async () => /Refused: Service web: konghq/.test((await eventsOf(client)).join()));
+    assert.equal(await statusOf(http), 503);
+    await serve(client, "web", [port]);
+    await until(async () => await statusOf(http) === 200);
   }));

@@ -32,6 +32,7 @@ import {
 import type { Planned } from "./plan/plan_ingress.ts";
 import type { SecretOf } from "./plan/planned.ts";
 import { CONTROLLER, type PlannedTable, planTable } from "./plan/plan_table.ts";
+import { protectionsOf, type ServiceOf } from "./plan/protections.ts";
 import type { Resource } from "../../api/resource.ts";
 import type { ServedRoutes } from "./serve.ts";
 
@@ -67,6 +68,8 @@ export function followRoutes(
 ): { start(): void; planSoon(): void; stop(): void } {
   const ingressInformer = informers.of<Ingress>(ingresses);
   const classInformer = informers.of<IngressClass>(ingressClasses);
+  const serviceInformer = informers.of<Service>(services);
+  const serviceOf: ServiceOf = (namespace, name) => serviceInformer.lister.get({ namespace, name });
   const { client, clock } = options;
   const named = <T extends KubeObject>(resource: Resource) => {
     const onFailure = (error: Error) => options.onFailure(resource, error);
@@ -85,6 +88,7 @@ export function followRoutes(
       ingresses: ingressInformer.lister.list(),
       classes: classInformer.lister.list(),
       secretOf,
+      serviceOf,
       known,
       addresses: options.addresses,
     };
@@ -110,6 +114,14 @@ export function followRoutes(
   const planFollowed = followGateways(informers, options, { planAfter, planSoon });
   ingressInformer.addHandler(planAfter);
   classInformer.addHandler(planSoon);
+  serviceInformer.addHandler((changes) => {
+    const hasChanged = ({ object, old }: Change<Service>): boolean =>
+      !equalJson(protectionsOf(object), protectionsOf(old));
+    if (phase !== "started" || !changes.some(hasChanged)) return;
+    // Without a delay, because the endpoints of a new Service are used without a plan.
+    cancel?.();
+    plan();
+  });
   const start = () => {
     if (phase !== "new") return;
     phase = "started";

@@ -12,8 +12,8 @@ import { compileGroups, compileRegex, type GroupMatcher } from "../../api/regex.
 import { cookieOf } from "./http/fields.ts";
 
 export interface PathMatch {
-  /** `regex`: a pattern that the path must begin with. */
-  readonly kind: "exact" | "prefix" | "regex";
+  /** The path must begin with the pattern of `regex`, or in lower case with the text of `start`. */
+  readonly kind: "exact" | "prefix" | "start" | "regex";
   readonly value: string;
 }
 
@@ -241,6 +241,8 @@ function matchesPath(match: PathMatch, path: string): boolean {
       return path === match.value;
     case "prefix":
       return hasPrefix(path, match.value);
+    case "start":
+      return path.slice(0, match.value.length).toLowerCase() === match.value;
     case "regex":
       return matcherOf(match)(path) !== null;
   }
@@ -286,7 +288,7 @@ function hasQuery(query: string, wanted: readonly FieldMatch[]): boolean {
   });
 }
 
-const RANKS = { exact: 0, prefix: 1, regex: 1 } as const;
+const RANKS = { exact: 0, prefix: 1, start: 1, regex: 1 } as const;
 
 /** Exact paths first, then by the length of the path, then by the number of other conditions. */
 function comparePrecedence(a: Route, b: Route): number {
@@ -299,5 +301,6 @@ function comparePrecedence(a: Route, b: Route): number {
 }
 
 function lengthOf({ kind, value }: PathMatch): number {
-  return kind === "prefix" && value.endsWith("/") ? value.length - 1 : value.length;
+  const isPrefix = kind === "prefix" || kind === "start";
+  return isPrefix && value.endsWith("/") ? value.length - 1 : value.length;
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { MemoryApi } from "../../../tests/fakes/memory_api.ts";
-import { ingressClasses, ingresses } from "../../api/resources.ts";
+import { ingressClasses, ingresses, services } from "../../api/resources.ts";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import { describeClosedIngresses } from "./closed_ingresses.ts";
 
@@ -26,4 +26,13 @@ Deno.test("an upgrade names the served Ingresses that another controller's annot
     spec: { ingressClassName: "balsa", rules: [{ http: { paths: [{ path: "/a(?!b)" }] } }] },
   });
   assert.match((await describeClosedIngresses(client))[0], /shop\/pattern: the pattern/);
+  const metadata = { namespace: "shop", name: "api" };
+  await client.create(services, {
+    metadata: { ...metadata, annotations: { "haproxy.org/allow-list": "10.0.0.1" } },
+  });
+  await client.create(ingresses, {
+    metadata,
+    spec: { ingressClassName: "balsa", defaultBackend: { service: { name: "api" } } },
+  });
+  assert.match((await describeClosedIngresses(client)).join(), /shop\/api: Service api: haproxy/);
 });

@@ -11,7 +11,7 @@ import { byteText } from "../paths.ts";
 import { unknownVariable } from "../redirects.ts";
 import type { RoutePolicy } from "../routes.ts";
 import { planBasicAuth } from "./basic_auth.ts";
-import { meaningOf } from "./other_controllers.ts";
+import { meaningOf, type Reach, reachOf } from "./other_controllers.ts";
 import { type Canary, readCanary } from "./plan_canary.ts";
 import type { Problem } from "./planned.ts";
 
@@ -48,6 +48,7 @@ export interface PlannedAnnotations {
   readonly joinsWww: boolean;
   /** The ingress would take requests that it is not meant for. */
   readonly isLeftOut: boolean;
+  readonly reach: Reach;
   readonly problems: readonly Problem[];
 }
 
@@ -167,6 +168,18 @@ const SILENT: ReadonlySet<string> = new Set([
   "use-regex",
 ]);
 
+const BOOLEANS: readonly string[] = [
+  "canary",
+  "cors-allow-credentials",
+  "enable-cors",
+  "force-ssl-redirect",
+  "from-to-www-redirect",
+  "session-cookie-secure",
+  "ssl-passthrough",
+  "ssl-redirect",
+  "use-regex",
+];
+
 const PROTOCOLS: ReadonlyMap<string, BackendProtocol> = new Map([
   ["HTTP", "http"],
   ["HTTPS", "https"],
@@ -186,6 +199,8 @@ export function planAnnotations(
   );
   const draft: Draft = { policy: {}, given, namespace, secretOf };
   const { isTlsOnly, problems, refused } = planOthers(annotations);
+  const others = refused.length > 0 ? Object.entries(annotations) : [];
+  problems.push(...normalizeBooleans(given));
   for (const [name, value] of given) {
     // Charts leave unset values empty.
     if (value === "" || name.startsWith("canary")) continue;
@@ -224,15 +239,33 @@ export function planAnnotations(
     policy: { ...draft.policy, ...refusal },
     isRegex: given.get("use-regex") === "true" || Boolean(given.get("rewrite-target")),
     redirectsToHttps: {
-      always: isTlsOnly || given.get("force-ssl-redirect") === "true",
+      always: isTlsOnly || given.get("force-ssl-redirect") === "true" ||
+        given.get("ssl-passthrough") === "true",
       whereTls: given.get("ssl-redirect") !== "false",
     },
     canary: isLeftOut ? null : canary,
     appRoot,
     joinsWww: given.get("from-to-www-redirect") === "true",
     isLeftOut,
+    reach: reachOf(refused, others.filter(([key]) => !key.startsWith(PREFIX))),
     problems,
   };
+}
+
+/** Accepts the spellings of Go's `ParseBool`. Other values are reported. */
+function normalizeBooleans(given: Map<string, string>): Problem[] {
+  const problems: Problem[] = [];
+  for (const name of BOOLEANS) {
+    const value = given.get(name);
+    if (!value) continue;
+    if (/^(true|t|1)$/i.test(value)) given.set(name, "true");
+    else if (/^(false|f|0)$/i.test(value)) given.set(name, "false");
+    else {
+      const message = `${PREFIX}${name}: must be "true" or "false"; not applied`;
+      problems.push({ reason: "NotApplied", message });
+    }
+  }
+  return problems;
 }
 
 /** Annotations of other controllers. `refused` has the keys of those that close the Ingress. */
@@ -246,8 +279,8 @@ export function planOthers(
     const isRead = PROTECTING.has(name) || SERVING.has(name) || SILENT.has(name);
     if (key.startsWith(PREFIX) || (isRead && annotations[PREFIX + name] === value)) continue;
     const meaning = meaningOf(key, value.trim());
-    if (meaning === "tlsOnly") planned.isTlsOnly = true;
-    else if (meaning === "other") {
+    if (meaning === "tlsOnly" || meaning === "withTls") planned.isTlsOnly = true;
+    if (meaning === "other" || meaning === "withTls") {
       planned.problems.push({ reason: "NotApplied", message: `${key}: is not known; not applied` });
     } else if (meaning === "protection") {
       const problem = unsupportedProtection(key, annotations);
@@ -280,7 +313,7 @@ function readAppRoot(given: Annotations, problems: Problem[]): string {
 
 /** No effect. */
 function isOff(value: string): boolean {
-  return ["", "false", "off", "0"].includes(value);
+  return ["", "false", "off", "0"].includes(value.toLowerCase());
 }
 
 function ranges(value: string, set: (blocks: readonly Block[]) => void): string | undefined {

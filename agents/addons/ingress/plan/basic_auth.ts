@@ -21,8 +21,10 @@ export function planBasicAuth(
   else {
     if (data.auth === undefined) return { problem: "the Secret has no key auth" };
     for (const line of text(data.auth).split(/\r?\n/)) {
-      const colon = line.indexOf(":");
-      if (colon > 0) users.set(line.slice(0, colon), line.slice(colon + 1).trim());
+      // As in nginx, a third field is a comment, and the first line of a user applies.
+      const [name, hash] = line.split(":", 2);
+      if (hash === undefined || /^(\s*#|$)/.test(name) || users.has(name)) continue;
+      users.set(name, hash.trim());
     }
   }
   for (const [name, hash] of users) {

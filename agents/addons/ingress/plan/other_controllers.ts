@@ -9,9 +9,21 @@ export type Meaning =
   /** It restricts access, or can do so. */
   | "protection"
   | "tlsOnly"
+  /** It implies TLS, and does something else too. */
+  | "withTls"
   /** This proxy behaves in this way without it. */
   | "default"
   | "other";
+
+/** The requests to which a protection that closes an Ingress would apply in its own controller. */
+export type Reach =
+  /** Only those of its rules, or the Ingress is open. */
+  | "rule"
+  /** Those that begin with the text of a path, unless a longer rule matches. */
+  | "start"
+  /** Also if a longer rule matches. */
+  | "below"
+  | "host";
 
 const PREFIXES = anyOf([
   // Traefik, ALB, Azure, and others; without a subdomain, HAProxy Ingress, Contour and Traefik 1.
@@ -24,9 +36,10 @@ const PREFIXES = anyOf([
   // Skipper
   /^zalando\.org\/skipper-/,
   /^(plugins\.konghq\.com|kubernetes\.io\/ingress\.allow-http)$/,
+  /^(beta\.)?cloud\.google\.com\/backend-config$/,
 ]);
 
-/** Names without their prefix. */
+/** Names in lower case, without their prefix. */
 const PROTECTIONS = anyOf([
   /auth|jwt|oidc|csrf|mtls|client-(ca|crl)|verify|server-ca|ssl-profile|tls\.options/,
   /(allow|deny|white|black|block)-?list|source-range|cidrs|prefix-lists|security-groups|private-ip/,
@@ -34,20 +47,25 @@ const PROTECTIONS = anyOf([
   /waf|modsecurity|app-protect|shield|rate-?limit|limit-(r|conn)/,
   // These refer to configuration that can contain any protection.
   /middleware|plugin|polic(y|ies)$|snippet|^config-|^skipper-(filter|predicate|routes)/,
-  /^(cr-(backend|frontend)|route-acl|override|v1beta1\.FrontendConfig)$/,
+  /^(cr-(backend|frontend)|route-acl|override|v1beta1\.frontendconfig|backend-config)$/,
 ]);
 
 /** They match `PROTECTIONS`, but have no effect by themselves, or only select cipher suites. */
 const HARMLESS = /^cors-|realm$|^(ssl|upstream)-policy$/;
 const TLS_ONLY = /^(router\.tls|force-ssl-redirect|redirect-to-https|http-to-https|force-https)$/;
+const WITH_TLS = /^router\.tls\.|passthrough$/;
+/** Settings of the TLS handshake, or of nginx's `server` block. */
+const OF_HOST = /^(auth-tls-|server-snippet|client-ca|router\.tls\.options|mutual-auth)/;
+const SELECTS_PATTERNS =
+  /^((use|path)-regex|regex-prefix)|^(router\.pathmatcher|path-type)=.*regex/;
 /** With these prefixes, `ssl-redirect` applies only to hosts with TLS. */
 const REDIRECTS_WHERE_TLS = /^(ingress\.kubernetes\.io|nginx\.org|haproxy-ingress\.github\.io)\//;
 
 /** @returns null if the annotation is not one of a known controller */
 export function meaningOf(key: string, value: string): Meaning | null {
   if (!PREFIXES.test(key)) return null;
-  const name = key.slice(key.indexOf("/") + 1);
-  if (name === "ingress.allow-http") return value === "false" ? "tlsOnly" : "default";
+  const name = nameOf(key);
+  if (name === "ingress.allow-http") return /^(false|f|0)$/i.test(value) ? "tlsOnly" : "default";
   if (/^(|false|off|0|none|disabled)$/i.test(value)) return "default";
   const list = value.toLowerCase().split(",").map((one) => one.trim());
   switch (name) {
@@ -63,7 +81,7 @@ export function meaningOf(key: string, value: string): Meaning | null {
     case "ssl-redirect":
       return REDIRECTS_WHERE_TLS.test(key) ? "default" : "tlsOnly";
     case "scheme":
-      return value === "internal" ? "protection" : "default";
+      return list.includes("internal") ? "protection" : "default";
     case "tls-minimum-protocol-version":
       return value === "1.3" ? "protection" : "default";
     case "inbound-cidrs":
@@ -72,12 +90,36 @@ export function meaningOf(key: string, value: string): Meaning | null {
     case "rewrite-target":
     case "rewrites":
     case "rewrite":
+    case "path":
     case "path-rewrite":
     case "backend-path-prefix":
       return value === "/" ? "other" : "protection";
   }
   if (TLS_ONLY.test(name)) return "tlsOnly";
-  return PROTECTIONS.test(name) && !HARMLESS.test(name) ? "protection" : "other";
+  if (PROTECTIONS.test(name) && !HARMLESS.test(name)) return "protection";
+  return WITH_TLS.test(name) ? "withTls" : "other";
+}
+
+/**
+ * @param refused the keys or names of all annotations that close the Ingress
+ * @param others its annotations of other controllers, if any of them closes it
+ */
+export function reachOf(
+  refused: readonly string[],
+  others: readonly (readonly [key: string, value: string])[],
+): Reach {
+  const texts = others.filter(([key, value]) => meaningOf(key, value) === "other")
+    .map(([key, value]) => `${nameOf(key)}=${value.toLowerCase()}`);
+  if (refused.some((key) => OF_HOST.test(nameOf(key)))) return "host";
+  // Some controllers search a pattern anywhere in the path.
+  if (texts.some((text) => SELECTS_PATTERNS.test(text))) return "host";
+  if (texts.some((text) => /^[\w.-]*(priority|order)=/.test(text))) return "below";
+  return others.length > 0 ? "start" : "rule";
+}
+
+/** Traefik ignores the case of names. */
+function nameOf(key: string): string {
+  return key.slice(key.indexOf("/") + 1).toLowerCase();
 }
 
 function anyOf(patterns: readonly RegExp[]): RegExp {

@@ -10,6 +10,7 @@ import { type Route, type RoutingTable, tableOf } from "../routes.ts";
 import { Canaries } from "./plan_canary.ts";
 import { planIngress, type Planned, routesOf } from "./plan_ingress.ts";
 import type { CertificateRef, Problem, SecretOf, StatusChange } from "./planned.ts";
+import { extendProtections, type ServiceOf } from "./protections.ts";
 
 /** Controller name of IngressClasses that are served here. */
 export const CONTROLLER = "balsa.dev/ingress";
@@ -21,6 +22,8 @@ export interface TableInput {
   readonly ingresses: readonly Ingress[];
   readonly classes: readonly IngressClass[];
   readonly secretOf: SecretOf;
+  /** Absent = no Service has annotations. */
+  readonly serviceOf?: ServiceOf;
   /** Plans that still hold, as few of many ingresses change at a time; absent = none do. */
   readonly known?: WeakMap<Ingress, Planned>;
   /** Addresses or names of the proxy in statuses. */
@@ -45,11 +48,14 @@ export interface OtherRoutes {
 const NO_OTHERS: OtherRoutes = { routes: [], certificates: [], statuses: [] };
 
 export function planTable(
-  { addresses, classes, ingresses, known, secretOf }: TableInput,
+  { addresses, classes, ingresses, known, secretOf, serviceOf = () => undefined }: TableInput,
   others: OtherRoutes = NO_OTHERS,
 ): PlannedTable {
   const ours = ingresses.filter((one) => isOurs(one, classes)).sort(byAge);
-  const planned = ours.map((one) => [one, planOnce(one, secretOf, known)] as const);
+  const planned = extendProtections(
+    ours.map((one) => [one, planOnce(one, secretOf, known)]),
+    serviceOf,
+  );
   const canaries = new Canaries();
   const served = new Map(
     planned.map((

@@ -1,0 +1,119 @@
+/**
+ * PURE. Protections that reach beyond the rules of one Ingress. Other controllers match paths more
+ * widely, apply some settings to a whole host, and read the annotations of Services. Here another
+ * rule would serve these requests without the protection.
+ * Source: ingress-nginx 1.14, "Ingress Path Matching"; Traefik 3, "Rules and Priority".
+ */
+import type { Ingress, Service } from "../../../api/types.ts";
+import { hasPrefix, type Route } from "../routes.ts";
+import { planOthers, SERVE_WITHOUT } from "./annotations.ts";
+import { literalStart, MAX_START, widerMatch } from "./pattern.ts";
+import { ACME_PATH, isProtected, type Planned, widened } from "./plan_ingress.ts";
+import type { Problem } from "./planned.ts";
+
+export type ServiceOf = (namespace: string, name: string) => Service | undefined;
+
+type Entry = readonly [Ingress, Planned];
+
+/** The closed routes of a host that other controllers would prefer, by a path in lower case. */
+interface Closed {
+  /** To rules with this path. */
+  readonly at: Map<string, Route>;
+  /** To all rules with this start. */
+  readonly below: Map<string, Route>;
+}
+
+/** @returns the plans with further routes and problems, and without open routes that bypass them */
+export function extendProtections(all: readonly Entry[], serviceOf: ServiceOf): Entry[] {
+  const regexHosts = new Set(
+    all.flatMap(([, { isRegex, routes }]) => isRegex ? routes.map(({ host }) => host) : []),
+  );
+  const closed = findClosed(all);
+  return all.map(([ingress, planned]) => {
+    const problems = new Map<string, Problem>();
+    const report = (problem: Problem): void => void problems.set(problem.message, problem);
+    const routes = planned.routes.flatMap((route) => {
+      if (planned.reach !== "rule") return withWider(route);
+      const refusal = refusalOfService(ingress, route, serviceOf, report);
+      if (refusal !== undefined) return withWider(close(route, refusal));
+      const other = closedBy(closed.get(route.host), route);
+      if (other !== undefined) {
+        const message = `${route.host}${route.path.value}: all requests are denied, because a ` +
+          `protection of ${other.owner} can apply to them; see the Events of that Ingress`;
+        report({ reason: "Refused", message });
+        return close(route, other.policy.refusal!);
+      }
+      const isPattern = regexHosts.has(route.host) && isProtected(route.policy);
+      return isPattern ? [route, ...widened(route, true)] : route;
+    });
+    return [ingress, { ...planned, routes, problems: [...planned.problems, ...problems.values()] }];
+  });
+}
+
+/** @returns the keys of its annotations that restrict access in another controller */
+export function protectionsOf(service: Service | undefined): readonly string[] {
+  const annotations = service?.metadata.annotations;
+  return annotations === undefined ? [] : planOthers(annotations).refused;
+}
+
+/** A canary's route contributes only its backends, so they are removed too. */
+function close(route: Route, refusal: string): Route {
+  return { ...route, backends: [{ weight: 1, backend: null }], policy: { refusal } };
+}
+
+function withWider(route: Route): Route[] {
+  const { kind, value } = route.path;
+  return kind === "prefix" && value !== "/"
+    ? [route, { ...route, path: widerMatch(value) }]
+    : [route];
+}
+
+function refusalOfService(
+  { metadata }: Ingress,
+  { backends }: Route,
+  serviceOf: ServiceOf,
+  report: (problem: Problem) => void,
+): string | undefined {
+  const backend = backends[0]?.backend;
+  if (!backend) return undefined;
+  const service = serviceOf(backend.namespace, backend.service);
+  const keys = protectionsOf(service);
+  if (keys.length === 0) return undefined;
+  const { problems, refused } = planOthers({
+    ...Object.fromEntries(keys.map((key) => [key, service!.metadata.annotations![key]])),
+    [SERVE_WITHOUT]: metadata.annotations?.[SERVE_WITHOUT] ?? "",
+  });
+  for (const one of problems) {
+    report({ ...one, message: `Service ${backend.service}: ${one.message}` });
+  }
+  return refused.length > 0 ? refused.join(", ") : undefined;
+}
+
+function findClosed(all: readonly Entry[]): ReadonlyMap<string, Closed> {
+  const hosts = new Map<string, Closed>();
+  for (const [, { canary, reach, routes }] of all) {
+    if (reach === "rule" || canary !== null) continue;
+    for (const route of routes) {
+      if (route.policy.refusal === undefined || (route.isFallback && reach !== "host")) continue;
+      if (!hosts.has(route.host)) hosts.set(route.host, { at: new Map(), below: new Map() });
+      const { at, below } = hosts.get(route.host)!;
+      const path = route.path.value.toLowerCase();
+      if (reach === "host") below.set("", route);
+      else if (route.path.kind === "exact") at.set(`=${path}`, route);
+      else if (reach === "below" || widerMatch(path).kind === "regex") {
+        below.set(literalStart(path), route);
+      } else at.set(path, route);
+    }
+  }
+  return hosts;
+}
+
+function closedBy(closed: Closed | undefined, { path }: Route): Route | undefined {
+  if (closed === undefined || hasPrefix(path.value, ACME_PATH)) return undefined;
+  const text = path.value.toLowerCase();
+  let found = closed.at.get(path.kind === "exact" ? `=${text}` : text);
+  for (let end = Math.min(text.length, MAX_START); end >= 0 && closed.below.size > 0; end--) {
+    found ??= closed.below.get(text.slice(0, end));
+  }
+  return found;
+}
