@@ -1,7 +1,7 @@
 /** Runs `nft`: one process and one atomic transaction per change. */
 import { messageOf } from "./log.ts";
 import { namespaceFile } from "./netlink/namespace.ts";
-import { readTables } from "./netlink/nftables.ts";
+import { hasRules, readTables } from "./netlink/nftables.ts";
 import { runProgram } from "./program.ts";
 
 /** Maximum characters of nft's error output in a log line. */
@@ -18,6 +18,8 @@ export interface RunNft {
    * another handle. Absent = the tables can't be listed.
    */
   readonly tables?: () => Promise<ReadonlyMap<string, number>>;
+  /** True if the table is known to have no rule. */
+  readonly isEmpty?: (table: string) => Promise<boolean>;
 }
 
 /**
@@ -31,16 +33,18 @@ export function nftRunner(prefix: readonly string[] = [], namespace: string | nu
     const complaint = stderr.slice(0, LONGEST_COMPLAINT);
     throw new Error(`nft rejected the rules (exit code ${code}): ${complaint}`);
   };
+  const isKnown = prefix.length === 0 || namespace !== null;
+  const isEmpty = async (table: string): Promise<boolean> =>
+    isKnown && !await hasRules(table, namespaceFile(namespace)).catch(() => true);
   const tables = async () => {
     // Periodic checks start no process if Deno may call the C library.
-    const isKnown = prefix.length === 0 || namespace !== null;
     const read = isKnown ? await readTables(namespaceFile(namespace)).catch(() => null) : null;
     if (read !== null) return read;
     const { code, stderr, stdout } = await runProgram([...prefix, "nft", "-j", "list", "tables"]);
     if (code === 0) return parseTables(stdout);
     throw new Error(`nft can't list tables (exit code ${code}): ${stderr.split("\n")[0]}`);
   };
-  return Object.assign(run, { tables });
+  return Object.assign(run, { isEmpty, tables });
 }
 
 interface ShownTable {
@@ -58,8 +62,8 @@ function parseTables(text: string): ReadonlyMap<string, number> {
 }
 
 /**
- * Detects that another program removed tables of this one, as `nft flush ruleset` does, or replaced
- * them with an earlier copy.
+ * Detects that another program removed tables of this one, as `nft flush ruleset` does, emptied
+ * them, or replaced them with an earlier copy.
  */
 export class TableWatch {
   readonly #nft: RunNft;
@@ -72,7 +76,7 @@ export class TableWatch {
 
   /**
    * Call this after each command that creates the tables.
-   * @param names such as `ip filter`
+   * @param names such as `ip filter`; each table must have a rule
    */
   async expect(names: readonly string[]): Promise<void> {
     const expected = new Map<string, number | undefined>(names.map((name) => [name, undefined]));
@@ -83,11 +87,12 @@ export class TableWatch {
     for (const name of names) expected.set(name, found?.get(name));
   }
 
-  /** @returns names of expected tables that were removed or replaced since `expect` */
+  /** @returns names of expected tables that were removed, emptied or replaced since `expect` */
   async lost(): Promise<readonly string[]> {
     const expected = this.#expected;
     if (expected.size === 0 || this.#nft.tables === undefined) return [];
-    const found = await this.#nft.tables();
+    const found = new Map(await this.#nft.tables());
+    for (const name of expected.keys()) if (await this.#nft.isEmpty?.(name)) found.delete(name);
     // The tables were recreated in the meantime.
     if (expected !== this.#expected) return [];
     const isLost = ([name, handle]: readonly [string, number | undefined]) =>

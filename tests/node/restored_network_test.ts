@@ -161,6 +161,12 @@ for (const open of [openGuard, openGuardTable]) {
             assert.deepEqual(await ask("b", toOpen), [round === 1 ? "silent" : "refused"]);
             await runChecks(proxyClock, policyClock);
           }
+          await mustRun([
+            ...onNode,
+            "nft",
+            "flush table inet balsa-policy; flush table ip balsa-proxy",
+          ]);
+          await runChecks(proxyClock, policyClock);
           await eventually(toService, [`a ${NODE_FOR_PODS}`]);
           await eventually(toDenied, ["refused"]);
         } finally {
@@ -175,7 +181,7 @@ for (const open of [openGuard, openGuardTable]) {
         assert.deepEqual(left, await nftRunner(onNode).tables!());
         for (const part of ["services may have been", "network policies may not have been"]) {
           const { length } = logged.filter((message) => message.startsWith(part));
-          assert(length === 1 || length === 2, logged.join("\n"));
+          assert(length >= 1 && length <= 3, logged.join("\n"));
         }
       }),
   );

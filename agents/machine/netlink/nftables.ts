@@ -13,6 +13,8 @@ import {
 import { NETFILTER, openNetlink } from "./socket.ts";
 
 const GET_TABLE = (10 << 8) | 1;
+const GET_RULE = (10 << 8) | 7;
+const RULE_TABLE = 1;
 /** Size of struct nfgenmsg: family, version, resource. */
 const HEADER_BYTES = 4;
 const TABLE = { name: 1, handle: 4 } as const;
@@ -46,6 +48,26 @@ export async function readTables(
       const view = new DataView(handle.buffer, handle.byteOffset);
       return [`${FAMILIES[payload[0]]} ${name}`, Number(view.getBigUint64(0))] as const;
     }));
+  } finally {
+    await socket.close();
+  }
+}
+
+/**
+ * Its cost does not depend on the number of rules.
+ * @param table such as `ip filter`
+ * Errors: rejects like `readTables`.
+ */
+export async function hasRules(table: string, namespace: string | null): Promise<boolean> {
+  const [family, name] = table.split(" ");
+  const code = Object.keys(FAMILIES).map(Number).find((one) => FAMILIES[one] === family)!;
+  const socket = openNetlink(NETFILTER, namespace);
+  try {
+    const writer = new MessageWriter();
+    writer.start(GET_RULE, REQUEST | ACKNOWLEDGE | DUMP, 1, [code, 0, 0, 0]);
+    writer.text(RULE_TABLE, name);
+    writer.end();
+    return (await socket.request(writer.finish(), "start")).length > 0;
   } finally {
     await socket.close();
   }

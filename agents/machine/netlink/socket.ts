@@ -59,9 +59,10 @@ const ERRORS: Readonly<Record<number, string>> = {
 export interface NetlinkSocket {
   /**
    * Sends messages and reads all responses.
+   * @param extent "start" reads only the first part of a dump; close the socket after that
    * Errors: rejects with `NetlinkError` if the kernel rejects one of them.
    */
-  request(messages: Uint8Array<ArrayBuffer>): Promise<readonly Message[]>;
+  request(messages: Uint8Array<ArrayBuffer>, extent?: "start"): Promise<readonly Message[]>;
   /** Closes the socket after the responses to pending requests. */
   close(): Promise<void>;
 }
@@ -106,8 +107,8 @@ class Socket implements NetlinkSocket {
     this.#socket = socket;
   }
 
-  request(messages: Uint8Array<ArrayBuffer>): Promise<readonly Message[]> {
-    const responses = this.#last.then(() => this.#request(messages));
+  request(messages: Uint8Array<ArrayBuffer>, extent?: "start"): Promise<readonly Message[]> {
+    const responses = this.#last.then(() => this.#request(messages, extent));
     this.#last = responses.catch(() => {});
     return responses;
   }
@@ -118,7 +119,7 @@ class Socket implements NetlinkSocket {
     this.#library.close();
   }
 
-  async #request(messages: Uint8Array<ArrayBuffer>): Promise<readonly Message[]> {
+  async #request(messages: Uint8Array<ArrayBuffer>, extent?: "start"): Promise<readonly Message[]> {
     const { symbols } = this.#library;
     const sent = await symbols.send(this.#socket, messages, BigInt(messages.length), 0);
     if (Number(sent) !== messages.length) {
@@ -134,7 +135,7 @@ class Socket implements NetlinkSocket {
       );
       if (length <= 0) break;
       responses.push(...decodeMessages(buffer.subarray(0, length)));
-      if (isDump && responses.at(-1)?.type === DONE) break;
+      if (isDump && (extent === "start" || responses.at(-1)?.type === DONE)) break;
     }
     // If a dump was aborted, its last message has the error.
     const refusal = responses.find((one) =>
