@@ -3,6 +3,7 @@
  * outlive its Pod, also across a restart of this program.
  */
 import type { Pod } from "../../api/types.ts";
+import type { Isolated } from "./render_policies.ts";
 
 /** Four times the usual range; addresses of a larger one are rarely reused. */
 const MAX_RELEASED = 1024;
@@ -14,9 +15,12 @@ export interface SavedPods {
   readonly pods: readonly Pod[];
   readonly addresses: readonly (readonly [uid: string, addresses: readonly string[]])[];
   readonly released: readonly (readonly [address: string, millis: number])[];
+  readonly isolated?: Isolated;
 }
 
 export class LocalPods {
+  /** For the guard of a run that starts without a server; undefined = no pod is isolated. */
+  isolated: Isolated | undefined;
   readonly addresses: Map<string, readonly string[]>;
   /** When each address was last released, the oldest first. */
   readonly #released: Map<string, number>;
@@ -24,6 +28,7 @@ export class LocalPods {
   readonly #pods: Map<string, Pod>;
 
   constructor(saved: SavedPods | null) {
+    this.isolated = saved?.isolated;
     this.addresses = new Map(saved?.addresses);
     this.#released = new Map(saved?.released);
     this.#pods = new Map(saved?.pods.map((pod) => [pod.metadata.uid!, pod]));
@@ -74,6 +79,7 @@ export class LocalPods {
 
   toJSON(): SavedPods {
     const pods = [...this.#pods.values()];
-    return { pods, addresses: [...this.addresses], released: [...this.#released] };
+    const { isolated } = this;
+    return { pods, isolated, addresses: [...this.addresses], released: [...this.#released] };
   }
 }

@@ -276,6 +276,9 @@ class Enforcer implements RunningNetworkPolicy {
       admitted: this.#local.addresses,
       proxies: others.proxies,
     });
+    const { egress, ingress } = plan.isolated;
+    const isolated = { egress: [...egress.keys()], ingress: [...ingress.keys()] };
+    this.#local.isolated = egress.size + ingress.size === 0 ? undefined : isolated;
     this.#saving.changed();
     const absent = [...new Set([others.absent, ...this.#wereAbsent].flat())]
       .map((node) => ({ ...node, reused: this.#local.reusedSince(node.sinceMillis) }));
@@ -288,9 +291,7 @@ class Enforcer implements RunningNetworkPolicy {
     if (commands !== "") await this.#options.nft(commands);
     if (current === null) await this.#watch.expect([TABLE]);
     this.#table = next;
-    const { egress, ingress } = plan.isolated;
-    await this.#options.guard?.set({ egress: [...egress.keys()], ingress: [...ingress.keys()] })
-      .catch((error) => this.#reportGuard(messageOf(error)));
+    await this.#options.guard?.set(isolated).catch((error) => this.#reportGuard(messageOf(error)));
   }
 }
 

@@ -59,7 +59,8 @@ async function deleteIsolatedPod() {
   assert.ok(state.isIsolated);
   await client.delete(pods, { name: "old", namespace: "default" }, { gracePeriodSeconds: 0 });
   await clock.advance(30_000);
-  return { clock, restart, start, state, [Symbol.asyncDispose]: () => enforcer.stop() };
+  const guarded = () => saved?.isolated;
+  return { clock, guarded, restart, start, state, [Symbol.asyncDispose]: () => enforcer.stop() };
 }
 
 Deno.test("a force-deleted pod stays isolated until its sandbox is removed", async () => {
@@ -67,8 +68,10 @@ Deno.test("a force-deleted pod stays isolated until its sandbox is removed", asy
   assert.ok(node.state.isIsolated);
   await node.restart();
   assert.ok(node.state.isIsolated, "also after a restart");
+  assert.deepEqual(node.guarded(), { egress: [ADDRESS], ingress: [] });
   node.state.sandboxes.clear();
   await node.clock.advance(5_000);
+  assert.equal(node.guarded(), undefined);
   assert.ok(!node.state.isIsolated);
 });
 

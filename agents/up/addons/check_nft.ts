@@ -31,7 +31,7 @@ export async function checkRules(version: string): Promise<CheckResult> {
 }
 
 /** The pod network, a Service with session affinity, and an isolated pod. */
-async function sampleRules(): Promise<string> {
+export async function sampleRules(): Promise<string> {
   const podBlocks = ["10.42.0.0/24"];
   const node = { metadata: { name: "n" }, spec: { podCIDRs: podBlocks } } as unknown as Node;
   let rules = planPodNetwork([node], "n", []).rules;

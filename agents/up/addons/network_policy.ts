@@ -4,6 +4,10 @@
 import { join } from "node:path";
 import { openGuard } from "../../addons/network_policy/guard.ts";
 import type { SavedPods } from "../../addons/network_policy/local_pods.ts";
+import { type Guard, TABLE } from "../../addons/network_policy/render_policies.ts";
+import { removeStateFile } from "../../kubelet/volumes/remove_tree.ts";
+import type { Log } from "../../machine/log.ts";
+import { runProgram } from "../../machine/program.ts";
 import { readOrSetAside, writeDurably } from "../../kubelet/durable_file.ts";
 import { networkPolicies } from "../../api/rows/networking.ts";
 import { createHttpsClient } from "../../client/https.ts";
@@ -19,9 +23,15 @@ import type { Part } from "../progress.ts";
 import { reachServer } from "../processes/reach_server.ts";
 import { wrapRuntime } from "./wrap_runtime.ts";
 
+export type { Guard };
+
+const PODS_FILE = "pod-addresses.json";
+
 interface PolicyContext extends NodeContext {
   /** Directory of the node's files. */
   readonly root: string;
+  /** From `resumeGuard`. */
+  readonly guard?: Guard;
 }
 
 export interface GuardedRuntime {
@@ -43,22 +53,17 @@ export async function startNetworkPolicy(
   }
   const host = networkHost(CNI_DIRECTORY);
   const settings = await filterBridges(host, context);
-  const file = join(context.root, "pod-addresses.json");
   const policies = await runNetworkPolicy({
     ...context,
     nft: nftRunner(),
-    guard: await openGuard(),
+    guard: context.guard ?? await openGuard(),
     async sandboxes() {
       // One whose status is unreadable has no addresses here, and keeps those that are known.
       const running = (await runtime.listSandboxes(undefined, () => {})).filter((one) => one.ready);
       return new Map(running.map(({ ips, podUid }) => [podUid, ips]));
     },
-    saved: await readOrSetAside<SavedPods>(
-      file,
-      (one) => [one?.pods, one?.addresses, one?.released].every(Array.isArray),
-      ({ message }) => context.log("warn", `network policies: ${message}`),
-    ),
-    save: (text) => writeDurably(file, text),
+    saved: await readPods(context.root, context.log),
+    save: (text) => writeDurably(join(context.root, PODS_FILE), text),
   });
   const admit: RunningNetworkPolicy["admit"] = async (pod) => {
     await host.forgetNeighbours(pod.addresses).catch(({ message }: Error) => {
@@ -75,6 +80,38 @@ export async function startNetworkPolicy(
     await policies.stop();
   };
   return { runtime: guard(runtime, { admit }), problems: [], stop };
+}
+
+/**
+ * Guards the pods that were isolated in the last run; this needs no server.
+ * @param tables those of the kernel
+ */
+export async function resumeGuard(
+  root: string,
+  tables: readonly string[],
+  log: Log,
+): Promise<Guard | undefined> {
+  const isolated = (await readPods(root, log))?.isolated;
+  if (isolated === undefined) return;
+  // The table of 1.1.0 marks no packets, so the guard would also drop the allowed ones.
+  const listMarks = ["nft", `list chain ${TABLE} before-guard`];
+  if (tables.includes(TABLE) && !(await runProgram(listMarks)).success) return;
+  const resumed = await openGuard();
+  await resumed.set(isolated);
+  return resumed;
+}
+
+/** For a node that no longer enforces policies: its next start must not guard old addresses. */
+export async function forgetPods(root: string): Promise<void> {
+  await removeStateFile(join(root, PODS_FILE));
+}
+
+function readPods(root: string, log: Log): Promise<SavedPods | null> {
+  return readOrSetAside<SavedPods>(
+    join(root, PODS_FILE),
+    (one) => [one?.pods, one?.addresses, one?.released].every(Array.isArray),
+    ({ message }) => log("warn", `network policies: ${message}`),
+  );
 }
 
 /** Sets the kernel parameters with which packets between pods on one bridge pass nftables. */

@@ -37,7 +37,7 @@ export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
     name: "network policies",
     isWanted: ({ networkPolicy }) => networkPolicy !== "none",
     async start({ networkPolicy }, node) {
-      const context = { ...contextOf(node, "network-policy"), root: node.root };
+      const context = { ...contextOf(node, "network-policy"), root: node.root, guard: node.guard };
       const guarded = typeof networkPolicy === "string"
         ? await startNetworkPolicy(node.runtime, context)
         : await guardByKubeconfig(node.runtime, networkPolicy.kubeconfig, { ...node, ...context });

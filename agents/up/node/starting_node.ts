@@ -6,6 +6,7 @@ import type { RunningKubelet } from "../../kubelet/run.ts";
 import type { NodeContext } from "../processes/component.ts";
 import type { CgroupChoice } from "./pod_cgroups.ts";
 import type { Part } from "../progress.ts";
+import type { Guard } from "../addons/network_policy.ts";
 import type { Traffic } from "../addons/traffic/start.ts";
 
 /** A machine while its components start; some change the settings of later ones. */
@@ -19,6 +20,8 @@ export interface StartingNode extends
   dnsServers: readonly string[];
   /** The service that serves DNS queries and Ingresses; absent = this process does. */
   traffic?: Traffic;
+  /** The guard of isolated pods, if it was opened before a server responded. */
+  readonly guard?: Guard;
   /** URLs of the API servers; absent = this process is one. */
   readonly servers?: () => readonly string[];
   readonly clusterDomain: string;

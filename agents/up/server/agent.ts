@@ -8,7 +8,7 @@ import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import { certificateSigningRequests } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import { writeSecret } from "../../apiserver/auth/ca.ts";
-import { systemClock } from "../../machine/clock.ts";
+import { sleep, systemClock } from "../../machine/clock.ts";
 import { createHttpsClient, type HttpsClientOptions } from "../../client/https.ts";
 import type { KubeletFlags } from "../../flags/kubelet_flags.ts";
 import type { NodeSettings } from "../../flags/node_settings.ts";
@@ -20,7 +20,7 @@ import { hasCertificate, joinCluster } from "../node/join_cluster.ts";
 import type { ServerAdvice } from "../processes/reach_server.ts";
 import { bringUpKubelet } from "../processes/kubelet_process.ts";
 import { forgetServingPair } from "../node/certificates/serving_certificate.ts";
-import { chooseRoot, takeRoot } from "../node/node_directories.ts";
+import { chooseRoot, isKubeletRunning, takeRoot } from "../node/node_directories.ts";
 import { CONTAINERS_REMAIN, type Operation, type RunningCluster } from "../progress.ts";
 import { findAgentServices } from "./agent_services.ts";
 import { fetchAuthority, hashCertificate } from "./authority.ts";
@@ -31,6 +31,9 @@ import { findMovedServer } from "./moved_server.ts";
 import { type Invitation, type Membership, planJoin } from "./plan_join.ts";
 import { describeExpiry, REJOIN_ADVICE } from "../node/certificates/keep_certificate.ts";
 import { makeDataDirectory } from "../files/data_directory.ts";
+import { stderrLog } from "../../machine/log.ts";
+import { serviceUnit } from "../../machine/service_manager.ts";
+import { type Standby, standBy } from "../addons/standby.ts";
 
 const ADVICE: ServerAdvice = {
   unreachable: "start a server of the cluster; if it has another address now, change --server here",
@@ -39,6 +42,7 @@ const ADVICE: ServerAdvice = {
 };
 /** An unresponsive server is replaced by another one after two to four seconds. */
 const PING_MILLIS = 2_000;
+const RETRY_MILLIS = 500;
 
 export interface AgentConfig extends
   JoinFlags,
@@ -71,17 +75,41 @@ export async function bringUpAgent(
   const { dataDir } = config;
   const runtime = await chooseSocket(config, print);
   await makeDataDirectory(dataDir);
+  const standby = await standByIfInstalled(config);
   const kubeconfig = join(dataDir, "kubeconfig");
   const hasJoined = await joinWhereNeeded(kubeconfig, config, print).catch((error) =>
     explainExpiry(error, kubeconfig)
   );
-  const start = () => startAgent(config, { hasJoined, kubeconfig, runtime }, print);
-  return await start().catch(async (error) => {
-    const isUnreachable = error instanceof StartupError && error.advice === ADVICE.unreachable;
-    const moved = isUnreachable ? await findMovedServer(kubeconfig, config.server) : null;
-    if (moved === null) throw error;
-    print(`the server has moved to ${moved}`);
-    return await start();
+  for (let hasMoved = false;;) {
+    try {
+      return await startAgent(config, { hasJoined, kubeconfig, runtime, standby }, print);
+    } catch (error) {
+      if (!(error instanceof StartupError) || error.advice !== ADVICE.unreachable) throw error;
+      const moved: string | null = hasMoved
+        ? null
+        : await findMovedServer(kubeconfig, config.server);
+      hasMoved = moved !== null;
+      if (hasMoved) print(`the server has moved to ${moved}`);
+      else if (standby?.isActive) {
+        // An exit would end the guard of isolated pods.
+        print(`${error.message}; this node keeps its network and waits: ${error.advice}`);
+        await sleep(systemClock, RETRY_MILLIS);
+      } else throw error;
+    }
+  }
+}
+
+/** A second agent would remove the guard of the first; systemd starts only one. */
+async function standByIfInstalled(
+  { dataDir, node, nodeName, rootDir }: AgentConfig,
+): Promise<Standby | null> {
+  if (serviceUnit() !== "balsa-agent") return null;
+  const root = await chooseRoot(dataDir, rootDir);
+  if (await isKubeletRunning(root)) return null;
+  return await standBy(node, root, {
+    clock: systemClock,
+    log: stderrLog("warn"),
+    nodeName: nodeName ?? Deno.hostname().toLowerCase(),
   });
 }
 
@@ -91,11 +119,12 @@ interface Joined {
   readonly kubeconfig: string;
   /** Path of the runtime's socket. */
   readonly runtime: string;
+  readonly standby: Standby | null;
 }
 
 async function startAgent(
   config: AgentConfig,
-  { hasJoined, kubeconfig, runtime }: Joined,
+  { hasJoined, kubeconfig, runtime, standby }: Joined,
   print: (line: string) => void,
 ): Promise<RunningCluster> {
   const { cniConfDir, dataDir, podLogsDir } = config;
@@ -124,10 +153,11 @@ async function startAgent(
         if (hasJoined) await forgetServingPair(root);
         return root;
       },
-      findServices: (context) => {
+      findServices: async (context) => {
         const stop = servers.follow(context.client, context);
         context.parts.push({ name: "servers", stop });
-        return findAgentServices(config.node, context);
+        const services = await findAgentServices(config.node, context);
+        return { ...services, guard: await standby?.end(services.settings) };
       },
       operations: config.operations,
     },

@@ -16,7 +16,7 @@ import { openPackets, type PacketSocket } from "./packet_socket.ts";
 
 /** Distinguishes the announcer's addresses from those of other programs. */
 const METRIC = 9898;
-const TABLE = "inet balsa-pool";
+export const POOL_TABLE = "inet balsa-pool";
 
 export interface AddressHost {
   /** @returns the interfaces, and the addresses of `hold`, also those of an earlier run */
@@ -26,9 +26,14 @@ export interface AddressHost {
   /**
    * Adds addresses, or extends their lifetime, and closes the machine's own ports at them.
    * @param placements all that the machine holds
+   * @param candidates addresses that it could hold, which the table records for the next run
    * Errors: rejects with the error of `ip` or `nft`.
    */
-  hold(placements: readonly Placement[], seconds: number): Promise<void>;
+  hold(
+    placements: readonly Placement[],
+    seconds: number,
+    candidates?: readonly string[],
+  ): Promise<void>;
   /** Removes addresses; missing ones are no error. */
   drop(placements: readonly Placement[]): Promise<void>;
   /** @returns false without permission to call the C library or to send frames */
@@ -48,11 +53,11 @@ export function addressHost(namespace: string | null = null): AddressHost {
   let applied = "";
   return {
     read: async () => parseHeld(await runIp(["-json", "address", "show"])),
-    async hold(placements, seconds) {
-      const rules = formatRules(placements);
+    async hold(placements, seconds, candidates = []) {
+      const rules = formatRules(placements, candidates);
       if (rules !== applied || (await watch.lost()).length > 0) {
         await nft(rules);
-        await watch.expect(placements.length === 0 ? [] : [TABLE]);
+        await watch.expect(placements.length + candidates.length === 0 ? [] : [POOL_TABLE]);
         applied = rules;
       }
       // Deprecated (lifetime 0), so that the machine's own connections keep their source address.
@@ -123,16 +128,24 @@ function parseHeld(text: string): Awaited<ReturnType<AddressHost["read"]>> {
   return { interfaces, held };
 }
 
+/** @param listed the output of `nft list table` for `POOL_TABLE` */
+export function candidatesIn(listed: string): readonly string[] {
+  return Array.from(listed.matchAll(/daddr (\S+) return/g), ([, address]) => address);
+}
+
 /** Connections to Services don't get this far: they are translated, or IPVS takes them at 98. */
-function formatRules(placements: readonly Placement[]): string {
-  const start = `add table ${TABLE}\ndelete table ${TABLE}\n`;
-  if (placements.length === 0) return start;
+function formatRules(placements: readonly Placement[], candidates: readonly string[]): string {
+  const start = `add table ${POOL_TABLE}\ndelete table ${POOL_TABLE}\n`;
+  if (placements.length + candidates.length === 0) return start;
+  const to = (address: string): string =>
+    `${address.includes(":") ? "ip6" : "ip"} daddr ${address}`;
   const rules = placements.map(({ address }) =>
-    `${
-      address.includes(":") ? "ip6" : "ip"
-    } daddr ${address} meta l4proto { tcp, udp, sctp } reject`
+    `${to(address)} meta l4proto { tcp, udp, sctp } reject`
   );
-  return `${start}table ${TABLE} {
+  return `${start}table ${POOL_TABLE} {
+  chain candidates {
+    ${candidates.map((address) => `${to(address)} return`).join("\n    ")}
+  }
   chain input {
     type filter hook input priority 200;
     ct direction reply accept

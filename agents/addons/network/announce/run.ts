@@ -2,7 +2,7 @@
  * Holds and announces the load balancer addresses for which this node is elected. They remain when
  * the program stops, until its next run adopts them or the kernel ends their lifetime.
  */
-import { ADDRESS_LEASES, readAddressLease } from "../../../api/address_lease.ts";
+import { ADDRESS_LEASES, newAddressLease, readAddressLease } from "../../../api/address_lease.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import { leases } from "../../../api/resources.ts";
 import { ApiError } from "../../../api/status.ts";
@@ -45,7 +45,10 @@ const AGE_ROUNDS = 5;
 const INTERFACE_ROUNDS = 15;
 
 export interface AnnouncerConfig {
-  readonly client: Client;
+  /** Null = no server has responded yet, and only the link decides. */
+  readonly client: Client | null;
+  /** Without a client, these replace the addresses of the Leases. */
+  readonly addresses?: readonly string[];
   readonly clock: Clock;
   readonly host: AddressHost;
   readonly nodeName: string;
@@ -77,7 +80,7 @@ export function runAnnouncer(config: AnnouncerConfig): RunningAnnouncer {
 
 class Announcer implements RunningAnnouncer {
   readonly #config: AnnouncerConfig;
-  readonly #leases: Informer;
+  readonly #leases: Informer | null;
   /** By address. */
   #entries = new Map<string, Entry>();
   /** Leases with a pending request: an API server that hangs must not block anything else. */
@@ -93,7 +96,8 @@ class Announcer implements RunningAnnouncer {
   constructor(config: AnnouncerConfig) {
     const { client, clock, log } = config;
     this.#config = config;
-    this.#leases = new Informer({ client, clock, resource: leases, namespace: ADDRESS_LEASES });
+    this.#leases = client &&
+      new Informer({ client, clock, resource: leases, namespace: ADDRESS_LEASES });
     this.#warn = logOnce((reason) => log("warn", `addresses of load balancers: ${reason}`));
     this.#loop = new SyncLoop({
       clock,
@@ -106,47 +110,53 @@ class Announcer implements RunningAnnouncer {
 
   async stop(): Promise<void> {
     await this.#loop.stop();
-    this.#leases.stop();
+    this.#leases?.stop();
     this.#config.host.close();
   }
 
   async #sync(): Promise<void> {
-    const { hasBalancers, host } = this.#config;
+    const { addresses = [], hasBalancers, host } = this.#config;
     // Without the program `ip`, no earlier run has left an address.
     this.#held ??= await host.read().then(({ held }) => held, () => []);
     if (!this.#isWatching) {
-      if (!hasBalancers() && this.#held.length === 0) return;
+      if (!hasBalancers() && this.#held.length === 0) return await host.hold([], 0);
       this.#isWatching = true;
-      this.#leases.start();
+      this.#leases?.start();
     }
-    if (!this.#leases.hasSynced) return;
-    const all = this.#leases.lister.list();
-    if (all.length === 0 && this.#held.length === 0) return;
+    if (this.#leases?.hasSynced === false) return;
+    const list = (): readonly KubeObject[] =>
+      this.#leases?.lister.list() ??
+        addresses.map((address) => newAddressLease({ address, service: "" }));
+    const all = list();
+    if (all.length === 0 && this.#held.length === 0) return await host.hold([], 0);
     const unplugged = this.#interfaces.filter(({ hasCarrier }) => hasCarrier === false);
     const isActive = this.#held.length > 0 || this.#toProbe().length > 0 ||
       all.some((lease) => interfaceFor(readAddressLease(lease)?.address ?? "", unplugged));
     if (this.#rounds++ % INTERFACE_ROUNDS === 0 || isActive) {
       ({ held: this.#held, interfaces: this.#interfaces } = await host.read());
     }
-    this.#observe(this.#held);
+    const candidates = this.#observe(list(), this.#held);
     const heard = await this.#probe();
     for (const [address, entry] of this.#entries) {
       entry.role = heard === null
         ? planRoleByLease(entry.election, entry.writtenMillis)
         : planRole(entry.role, entry.election, heard.get(address) ?? []);
     }
-    await this.#perform(this.#held, heard !== null);
+    await this.#perform(this.#held, candidates, heard !== null);
   }
 
-  #observe(held: readonly Placement[]): void {
+  /** @returns the addresses that this node serves, also those of links that are down */
+  #observe(all: readonly KubeObject[], held: readonly Placement[]): readonly string[] {
     const { clock, nodeName: identity, serves } = this.#config;
     const nowMillis = clock.nowMillis();
     const before = this.#entries;
     this.#entries = new Map();
     const links = this.#interfaces.filter(({ hasCarrier }) => hasCarrier !== false);
-    for (const lease of this.#leases.lister.list()) {
+    const candidates: string[] = [];
+    for (const lease of all) {
       const { address = "", service = "" } = readAddressLease(lease) ?? {};
       const record = recordOf(lease);
+      if (address !== "" && serves(service)) candidates.push(address);
       const on = serves(service) ? interfaceFor(address, links) : null;
       if (on === null) {
         if (record.holder !== identity) continue;
@@ -166,6 +176,7 @@ class Announcer implements RunningAnnouncer {
       }
       this.#entries.set(address, Object.assign(entry, { lease, election }));
     }
+    return candidates;
   }
 
   #toProbe(): readonly Placement[] {
@@ -187,7 +198,11 @@ class Announcer implements RunningAnnouncer {
     return Map.groupBy(heard, ({ address }) => address);
   }
 
-  async #perform(before: readonly Placement[], canProbe: boolean): Promise<void> {
+  async #perform(
+    before: readonly Placement[],
+    candidates: readonly string[],
+    canProbe: boolean,
+  ): Promise<void> {
     const { host } = this.#config;
     const entries = [...this.#entries.values()];
     const held = entries.filter(({ role }) => role.kind === "holder")
@@ -195,9 +210,8 @@ class Announcer implements RunningAnnouncer {
     const lost = before.filter((old) => !held.some((one) => isSame(one, old)));
     if (lost.length > 0) await host.drop(lost);
     this.#held = held;
-    if (held.length + lost.length > 0) {
-      await host.hold(held, canProbe ? MAX_AGE_SECONDS : LEASE_SECONDS - 2);
-    }
+    if (canProbe) await host.hold(held, MAX_AGE_SECONDS, candidates);
+    else await host.hold(held, LEASE_SECONDS - 2);
     for (const entry of entries) {
       const { election, role } = entry;
       if (role.kind === "holder" || !canProbe) this.#renew(entry);
@@ -227,7 +241,7 @@ class Announcer implements RunningAnnouncer {
    * can, and makes it yield by claiming the address.
    */
   #ageHolder(entry: Entry): void {
-    const { client, host } = this.#config;
+    const { host } = this.#config;
     const { election, lease } = entry;
     const { namespace, name = "" } = lease.metadata;
     if (renewerOf(election) !== "") entry.age = 0;
@@ -236,7 +250,7 @@ class Announcer implements RunningAnnouncer {
       host.announce(election.placement);
       if (++entry.age >= MAX_AGE_SECONDS + AGE_ROUNDS + ANNOUNCEMENTS) entry.age = 0;
     } else if (this.#rounds % AGE_ROUNDS === 0) {
-      this.#request(lease, async () => {
+      this.#request(lease, async (client) => {
         await client.get(leases, { namespace, name });
         entry.age += AGE_ROUNDS;
       });
@@ -244,17 +258,18 @@ class Announcer implements RunningAnnouncer {
   }
 
   #write(lease: KubeObject, record: Parameters<typeof specOf>[0], onDone?: () => void): void {
-    this.#request(lease, async () => {
-      await this.#config.client.update(leases, { ...lease, spec: specOf(record) });
+    this.#request(lease, async (client) => {
+      await client.update(leases, { ...lease, spec: specOf(record) });
       onDone?.();
       this.#warn(null);
     });
   }
 
-  #request({ metadata: { name = "" } }: KubeObject, send: () => Promise<void>): void {
-    if (this.#pending.has(name)) return;
+  #request({ metadata: { name = "" } }: KubeObject, send: (client: Client) => Promise<void>): void {
+    const { client } = this.#config;
+    if (client === null || this.#pending.has(name)) return;
     this.#pending.add(name);
-    const sent = send().catch((error) => {
+    const sent = send(client).catch((error) => {
       const isLate = error instanceof ApiError && ["Conflict", "NotFound"].includes(error.reason!);
       if (!isLate) this.#warn(messageOf(error));
     });

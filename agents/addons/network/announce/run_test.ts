@@ -22,6 +22,7 @@ class Machine implements AddressHost {
   canProbe = true;
   serves = true;
   announcer!: RunningAnnouncer;
+  candidates: readonly string[] = [];
   #untilMillis = -1;
   readonly #frames: (Heard & { index: number })[] = [];
 
@@ -35,14 +36,14 @@ class Machine implements AddressHost {
     return this.hasCarrier && this.isJoined;
   }
 
-  start(): void {
-    const client = new Proxy(this.link.client, {
+  start(isStandby = false): void {
+    const client = isStandby ? null : new Proxy(this.link.client, {
       get: (target, name: keyof Client) =>
         this.hasServer ? target[name].bind(target) : () => new Promise(() => {}),
     });
     this.announcer = runAnnouncer({
       ...{ client, clock: this.link.clock, host: this, nodeName: this.name, log: () => {} },
-      ...{ serves: () => this.serves, hasBalancers: () => true },
+      ...{ serves: () => this.serves, hasBalancers: () => true, addresses: this.candidates },
     });
   }
 
@@ -57,7 +58,12 @@ class Machine implements AddressHost {
     return Promise.resolve({ interfaces: [on], held: this.holds ? [{ address, on }] : [] });
   }
 
-  hold({ length }: readonly Placement[], seconds: number): Promise<void> {
+  hold(
+    { length }: readonly Placement[],
+    seconds: number,
+    candidates: readonly string[] = [],
+  ): Promise<void> {
+    this.candidates = candidates;
     if (length > 0) this.#untilMillis = this.link.clock.nowMillis() + seconds * 1000;
     return Promise.resolve();
   }
@@ -142,6 +148,25 @@ Deno.test("an unplugged holder is replaced without a server, and does not take t
   link.setServer(true);
   assert.deepEqual(await link.watch(20), [name]);
   assert.equal((await link.client.get(leases, LEASE)).spec.holderIdentity, name);
+});
+
+Deno.test("agents that start without a server keep the address, and replace its holder", async () => {
+  await using link = new Link();
+  const restart = async (isStandby: boolean) => {
+    for (const one of link.machines) await one.stop().then(() => one.start(isStandby));
+  };
+  const first = await link.start();
+  await restart(true);
+  assert.deepEqual(await link.watch(130), [first.name]);
+  first.hasCarrier = false;
+  const { name } = await link.holderAfter(6);
+  assert.deepEqual(first.candidates, [address]);
+  first.hasCarrier = true;
+  await restart(false);
+  assert.deepEqual(await link.watch(10), [name]);
+  await link.client.delete(leases, LEASE);
+  await link.watch(3);
+  assert.deepEqual(link.machines.flatMap(({ candidates }) => candidates), []);
 });
 
 Deno.test("a node that was alone on its part of the link does not displace the holder", async () => {
