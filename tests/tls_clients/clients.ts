@@ -292,6 +292,7 @@ export const OTHERS: Readonly<Record<string, string>> = {
   "agents/kubelet/cri/crio_config.ts": "no TLS: HTTP on the Unix socket of CRI-O",
   "agents/addons/ui/app/pages/forward_page.tsx": "runs in the browser",
   "agents/addons/ui/app/data/session.ts": "runs in the browser",
+  "agents/addons/ui/app/data/scheduler_client.ts": "runs in the browser",
   "agents/addons/ui/scheduling/api_reader.ts": "runs in the browser",
   "agents/addons/ui/terminal/main.ts": "runs in the browser",
 };

@@ -274,8 +274,8 @@ export const CONTROLLER_BUGS: readonly PlantedBug[] = [
   {
     effect: "Only one DaemonSet notices that a node has changed.",
     file: "agents/runtime/plan_memory.ts",
-    old: "watch.partsOf?.(object, view).forEach(",
-    new: "watch.partsOf?.(object, view).slice(0, 1).forEach(",
+    old: "of watch.partsOf(object, view)",
+    new: "of watch.partsOf(object, view).slice(0, 1)",
     testFile: "tests/control_plane/workloads_test.ts",
     test: "all DaemonSets follow the labels of nodes",
   },
