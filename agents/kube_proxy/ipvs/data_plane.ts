@@ -43,17 +43,31 @@ export async function openIpvsDataPlane(options: IpvsOptions): Promise<DataPlane
   const { namespace = null, scheduler } = options;
   const ipvs = await openKernelIpvs(namespace);
   try {
-    const trial = { mark: TRIAL_MARK, family: 4, scheduler } as const;
-    await ipvs.addService(trial);
-    await ipvs.removeService(trial);
+    await checkScheduler(ipvs, scheduler);
   } catch (error) {
     await ipvs.close();
+    throw error;
+  }
+  const host = ipvsHost(namespacePrefix(namespace));
+  return new IpvsDataPlane(options, { ipvs, host, rules: openRuleWriter(namespace) });
+}
+
+/** Errors: rejects with the scheduler's module if the kernel lacks it. */
+export async function checkScheduler(
+  ipvs: Pick<Ipvs, "addService" | "removeService">,
+  scheduler: Scheduler,
+): Promise<void> {
+  const trial = { mark: TRIAL_MARK, family: 4, scheduler } as const;
+  // It exists only if an earlier process was killed during this check.
+  await ipvs.removeService(trial).catch(() => {});
+  try {
+    await ipvs.addService(trial);
+  } catch (error) {
     if (!(error instanceof NetlinkError && error.number === NO_SUCH_SCHEDULER)) throw error;
     const module = `ip_vs_${scheduler}`;
     throw new Error(`this kernel lacks a module of IPVS: load it with \`modprobe ${module}\``);
   }
-  const host = ipvsHost(namespacePrefix(namespace));
-  return new IpvsDataPlane(options, { ipvs, host, rules: openRuleWriter(namespace) });
+  await ipvs.removeService(trial);
 }
 
 /** Removes virtual servers and the interface that a proxy with IPVS left on this machine, if any. */

@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { ManualClock } from "../../machine/manual_clock.ts";
 import type { Frontend, ServiceChanges } from "../data_plane.ts";
 import { RuleWriter } from "../nftables/rule_writer.ts";
-import { IpvsDataPlane } from "./data_plane.ts";
-import type { Ipvs } from "./mod.ts";
+import { checkScheduler, IpvsDataPlane } from "./data_plane.ts";
+import { type Ipvs, NetlinkError } from "./mod.ts";
 import type { DestinationState, ServiceState } from "./types.ts";
 
 const NODE = { nodePortBlocks: [], podBlocks: [], serviceBlocks: [] };
@@ -151,4 +151,18 @@ Deno.test("node ports are served on a new address, even if the kernel rejects th
   assert.deepEqual(await dataPlane.lost(), ["virtual servers of IPVS (1)"]);
   assert.deepEqual(warnings, ["failed to sync IPVS; trying again"]);
   await dataPlane.close();
+});
+
+Deno.test("the check of the scheduler passes after a process was killed during it", async () => {
+  let exists = true;
+  const change = (wanted: boolean, errno: number): Promise<void> => {
+    if (exists === wanted) return Promise.reject(new NetlinkError(errno));
+    exists = wanted;
+    return Promise.resolve();
+  };
+  const ipvs = { addService: () => change(true, 17), removeService: () => change(false, 3) };
+  for (let i = 0; i < 2; i++) {
+    await checkScheduler(ipvs, "rr");
+    assert.equal(exists, false);
+  }
 });
