@@ -115,6 +115,7 @@ export class IpvsDataPlane implements DataPlane {
   #isUncertain = false;
   /** Changes and the search for drained endpoints take turns. */
   #last: Promise<unknown> = Promise.resolve();
+  #maintained: Promise<unknown> = Promise.resolve();
 
   constructor({ clock, log, scheduler }: IpvsOptions, kernel: Kernel) {
     this.#log = log;
@@ -127,14 +128,22 @@ export class IpvsDataPlane implements DataPlane {
     this.#tasks.repeat(
       "failed to sync IPVS; trying again",
       DRAIN_MILLIS,
-      () => this.#inTurn(() => this.#maintain()),
+      async () => {
+        if (this.#nodePortBlocks === null) return;
+        // systemd-networkd removes rules of others whenever it starts again. The repair runs seven
+        // programs, for which changes of endpoints must not wait.
+        const work = [kernel.host.setUp(), this.#inTurn(() => this.#maintain())];
+        await (this.#maintained = Promise.allSettled(work));
+        await Promise.all(work);
+      },
     );
   }
 
   replace(node: NodeNetwork, services: ServiceChanges): Promise<void> {
     return this.#inTurn(async () => {
       const { host, ipvs, rules } = this.#kernel;
-      await host.setUp();
+      // Later, the periodic repair does this, so that lost rules return sooner.
+      if (this.#nodePortBlocks === null) await host.setUp();
       const changes = changesOf(this.#rulesets, (ruleset) => ruleset.replace(services));
       const addresses = await host.addressesIn(node.nodePortBlocks);
       const servers = this.#servers.replace(
@@ -167,7 +176,7 @@ export class IpvsDataPlane implements DataPlane {
 
   async close(): Promise<void> {
     this.#tasks.stop();
-    await this.#last;
+    await Promise.all([this.#last, this.#maintained]);
     await this.#kernel.ipvs.close();
     await this.#kernel.rules.close();
   }
@@ -198,8 +207,6 @@ export class IpvsDataPlane implements DataPlane {
   async #maintain(): Promise<void> {
     const { host, ipvs } = this.#kernel;
     if (this.#nodePortBlocks === null) return;
-    // systemd-networkd removes rules of others whenever it starts again.
-    await host.setUp();
     const mustRead = this.#isUncertain;
     this.#isUncertain = true;
     const addresses = await host.addressesIn(this.#nodePortBlocks);

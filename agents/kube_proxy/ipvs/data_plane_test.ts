@@ -88,8 +88,15 @@ Deno.test("IPVS services are added before the rules, and an endpoint is removed 
   assert.deepEqual(await looked(), ["set up", "deleteDestination 10.0.0.1"]);
   assert.deepEqual(await looked(), ["set up"]);
 
+  // Changes and restored rules do not wait for the repair of the machine's settings.
+  const repair = Promise.withResolvers<undefined>();
+  host.setUp = () => (log.push("slow set up"), repair.promise);
+  await clock.advance(15_000);
   await dataPlane.change(new Map([["default/web", null]]));
-  assert.deepEqual(logged(), ["rules", "deleteService"]);
+  assert.deepEqual(logged(), ["slow set up", "rules", "deleteService"]);
+  await dataPlane.replace(NODE, new Map());
+  assert.deepEqual(logged(), ["rules"]);
+  repair.resolve(undefined);
   await dataPlane.close();
 });
 
