@@ -8,7 +8,7 @@ import type { Flow } from "./plan_stale_flows.ts";
 export interface FlowTable {
   /** Errors: rejects if the table can't be read. */
   list(family: Family): Promise<readonly Flow[]>;
-  /** Forgets a flow of all its clients. @returns how many there were */
+  /** Forgets a flow of its `waitingClient`, or else of all clients. @returns how many there were */
   forget(flow: Flow): Promise<number>;
   /**
    * Keeps TCP connections from breaking: packets that conntrack considers invalid are not NATed
@@ -60,12 +60,13 @@ export function conntrackTable(prefix: readonly string[] = []): FlowTable {
       if (!success) throw new Error(`conntrack can't list flows: ${stderr}`);
       return parseFlows(stdout, family);
     },
-    async forget({ family, original, reply }) {
+    async forget({ family, original, reply, waitingClient: client }) {
       const { stderr } = await run([
         "--delete",
         ...flags(family),
         ...["--orig-dst", original.address, "--orig-port-dst", String(original.port)],
         ...["--reply-src", reply.address, "--reply-port-src", String(reply.port)],
+        ...client === undefined ? [] : ["--orig-src", client, "--reply-dst", client],
       ]);
       // The program fails if the flow has ended, and prints that it deleted 0.
       const deleted = /(\d+) flow entries have been deleted/.exec(stderr);
@@ -91,11 +92,12 @@ export function parseFlows(text: string, family: Family): readonly Flow[] {
   for (const line of text.split("\n")) {
     const tuples = [...line.matchAll(/src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)/g)];
     if (tuples.length !== 2) continue;
-    const [[, , original, , originalPort], [, reply, , replyPort]] = tuples;
+    const [[, client, original, , originalPort], [, reply, replyTo, replyPort]] = tuples;
     flows.push({
       family,
       original: { address: canonical(original), port: Number(originalPort) },
       reply: { address: canonical(reply), port: Number(replyPort) },
+      ...client === replyTo && line.includes("[UNREPLIED]") && { waitingClient: canonical(client) },
     });
   }
   return flows;

@@ -73,7 +73,9 @@ export function planService(
       for (const frontend of offered) frontends.push(frontend);
       if (port.protocol === "UDP") {
         const serving = endpoints.filter((one) => one.isReady || one.isDraining).map(targetOf);
-        for (const { address, port } of offered) datagrams.push({ address, port, family, serving });
+        for (const { address, masquerade, port } of offered) {
+          datagrams.push({ address, port, family, serving, masquerade });
+        }
       }
       for (const one of endpoints) if (one.isHere) own.add(one.address);
       if (clusterAddress === primary) {

@@ -14,6 +14,8 @@ export interface Flow {
   readonly original: Target;
   /** The endpoint that receives them and replies. */
   readonly reply: Target;
+  /** The client's address, if the flow is not masqueraded and has had no reply. */
+  readonly waitingClient?: string;
 }
 
 /** A UDP port of a Service, and its endpoints under any traffic policy. */
@@ -23,11 +25,13 @@ export interface DatagramService {
   readonly port: number;
   readonly family: Family;
   readonly serving: readonly Target[];
+  /** True if all its clients must be masqueraded. */
+  readonly masquerade?: boolean;
 }
 
 /**
  * @param nodePortBlocks addresses of this node that serve node ports
- * @returns each stale flow once, however many clients have one
+ * @returns one flow for all clients of a removed endpoint, and one per client without masquerading
  */
 export function planStaleFlows(
   flows: readonly Flow[],
@@ -39,19 +43,25 @@ export function planStaleFlows(
     const address = parseAddress(text);
     return address !== null && blocks.some((block) => contains(block, address));
   };
-  const serving = new Map<string, ReadonlySet<string>>();
-  for (const { address, family, port, serving: targets } of services) {
-    serving.set(formatPlace(address ?? `node${family}`, port), new Set(targets.map(formatTarget)));
+  const serving = new Map<string, { targets: ReadonlySet<string>; masquerade: boolean }>();
+  for (const { address, family, masquerade = false, port, serving: all } of services) {
+    const targets = new Set(all.map(formatTarget));
+    serving.set(formatPlace(address ?? `node${family}`, port), { targets, masquerade });
   }
   const stale = new Map<string, Flow>();
   for (const flow of flows) {
-    const { original, reply, family } = flow;
+    const { original, reply, family, waitingClient } = flow;
     const known = serving.get(formatTarget(original)) ??
       (isHere(original.address)
         ? serving.get(formatPlace(`node${family}`, original.port))
         : undefined);
-    if (known === undefined || known.has(formatTarget(reply))) continue;
-    stale.set(`${formatTarget(original)} ${formatTarget(reply)}`, flow);
+    if (known === undefined) continue;
+    const key = `${formatTarget(original)} ${formatTarget(reply)}`;
+    if (!known.targets.has(formatTarget(reply))) stale.set(key, { family, original, reply });
+    else if (known.masquerade && waitingClient !== undefined) {
+      // IPVS also forwards while the table that masquerades is missing.
+      stale.set(`${key} ${waitingClient}`, flow);
+    }
   }
   return [...stale.values()];
 }

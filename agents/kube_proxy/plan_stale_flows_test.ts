@@ -32,3 +32,21 @@ Deno.test("conntrack entries of a Service without endpoints are stale", () => {
   const stale = planStaleFlows(parseFlows(TABLE, 4), [service], []);
   assert.deepEqual(stale.map(({ reply }) => reply.address), ["10.0.0.1", "10.0.0.7"]);
 });
+
+Deno.test("a conntrack entry without replies is stale if it lacks its Service's masquerading", () => {
+  const entry = (client: string, state: string, replyTo: string): string =>
+    `udp 17 29 src=${client} dst=192.0.2.1 sport=4000 dport=30053 ${state} ` +
+    `src=10.0.0.1 dst=${replyTo} sport=53 dport=4000\n`;
+  const table = entry("192.0.2.7", "[UNREPLIED]", "192.0.2.7") +
+    entry("192.0.2.8", "[UNREPLIED]", "10.0.1.0") + entry("192.0.2.9", "", "192.0.2.9");
+  const clientsOf = (masquerade: boolean, endpoint: string): (string | undefined)[] => {
+    const serving = [{ address: endpoint, port: 53 }];
+    const service = { address: null, port: 30053, family: 4, serving, masquerade } as const;
+    return planStaleFlows(parseFlows(table, 4), [service], ["192.0.2.1/32"])
+      .map(({ waitingClient }) => waitingClient);
+  };
+  assert.deepEqual(clientsOf(true, "10.0.0.1"), ["192.0.2.7"]);
+  assert.deepEqual(clientsOf(false, "10.0.0.1"), []);
+  // The flows of all clients to a removed endpoint are deleted together.
+  assert.deepEqual(clientsOf(true, "10.0.0.2"), [undefined]);
+});
