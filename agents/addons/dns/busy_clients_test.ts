@@ -1,4 +1,5 @@
-/** Tests that a client with many queries does not hold the DNS server's thread. */
+/** Tests that a client can neither hold the DNS server's thread nor end it. */
+import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { createSocket } from "node:dgram";
 import { assertShares, HOST, writeAll } from "../../../tests/fakes/busy_thread.ts";
@@ -42,4 +43,17 @@ Deno.test("queries over UDP share the thread", async () => {
     // Fewer than the kernel's buffer holds.
     for (let i = 0; i < 100; i++) send();
   });
+});
+
+Deno.test("a connection that is reset before it is accepted does not end the server", async () => {
+  using stack = new DisposableStack();
+  const port = await start(stack, () => {});
+  const reset = `import { connect } from "node:net";
+    const socket = connect(${port}, "${HOST}", () => socket.resetAndDestroy());`;
+  // This blocks the thread, so that the connection stays in the queue.
+  const args = ["eval", "--no-config", reset];
+  assert(new Deno.Command(Deno.execPath(), { args }).outputSync().success);
+  const client = stack.use(await Deno.connect({ hostname: HOST, port }));
+  await writeAll(client, Buffer.from([0, QUERY.length, ...QUERY]));
+  assert.notEqual(await client.read(new Uint8Array(100)), null);
 });

@@ -32,6 +32,8 @@ interface From {
 
 const IDLE_MILLIS = 10_000;
 const MAX_STREAMS = 1_000;
+/** After an error such as a lack of file descriptors. */
+const ACCEPT_RETRY_MILLIS = 50;
 
 /**
  * @param port 0 = any free one
@@ -105,7 +107,9 @@ function listenStreams(
   const listener = Deno.listen(at);
   const open = new Set<Deno.TcpConn>();
   const serve = async () => {
-    for await (const connection of listener) {
+    for (;;) {
+      const connection = await accept(listener);
+      if (connection === null) return;
       if (open.size >= MAX_STREAMS) {
         connection.close();
         continue;
@@ -121,6 +125,20 @@ function listenStreams(
       for (const connection of open) closeQuietly(connection);
     },
   };
+}
+
+/** @returns null if the listener is closed */
+async function accept(listener: Deno.TcpListener): Promise<Deno.TcpConn | null> {
+  for (;;) {
+    try {
+      return await listener.accept();
+    } catch (error) {
+      if (error instanceof Deno.errors.BadResource) return null;
+      // The client has reset the connection while it was in the queue.
+      if (error instanceof Deno.errors.NotConnected) continue;
+      await new Promise((resolve) => setTimeout(resolve, ACCEPT_RETRY_MILLIS));
+    }
+  }
 }
 
 /**
