@@ -6,6 +6,7 @@ import { familyOf } from "../nftables/base_table.ts";
 import { frontendKey } from "../nftables/render_frontend.ts";
 import type { Frontend, Target } from "../data_plane.ts";
 import type { IpvsChange } from "./mod.ts";
+import { isVirtual } from "./render_virtual.ts";
 import type { Destination, Scheduler, Service, ServiceState } from "./types.ts";
 
 /** At an address, as against those of a firewall mark. */
@@ -155,7 +156,7 @@ export class VirtualServers {
 
   #plan(id: string, frontend: Frontend | undefined, place: Place, changes: Changes): void {
     const server = this.#servers.get(id);
-    if (frontend === undefined) {
+    if (frontend === undefined || !isVirtual(frontend)) {
       if (server === undefined) return;
       changes.removed.push({ command: "deleteService", service: keyOf(server.service) });
       this.#servers.delete(id);

@@ -175,11 +175,6 @@ Deno.test("external clients are rejected outside the source ranges, or without a
     [{ outsideTargets: targetsOf(1) }, [undefined]],
     [{ outsideTargets: [] }, ["goto insiders"]],
     [{ sources }, ["goto sources/10.96.0.1/tcp/80", "ip saddr 192.0.2.0/24 return", "drop"]],
-    [{ sources, outsideTargets: [] }, [
-      "goto sources/10.96.0.1/tcp/80",
-      "ip saddr 192.0.2.0/24 goto insiders",
-      "drop",
-    ]],
   ];
   for (const [more, expected] of cases) assert.deepEqual(barrierOf(more), expected);
 });
@@ -214,4 +209,13 @@ Deno.test("after any changes and a restart, IPVS has the same state as after a f
     }),
     { numRuns: 300 },
   );
+});
+
+Deno.test("a Service with source ranges has no virtual server, which would outlast its rules", () => {
+  const servers = new VirtualServers("rr");
+  const kernel = new Kernel().play(servers.replace([], [NODE], mapOf(frontend())));
+  const restricted = frontend({ sources: ["192.0.2.0/24"] });
+  assert.equal(kernel.play(servers.change(mapOf(restricted))).servers.size, 0);
+  assert(renderVirtual(restricted).elements.some(({ container }) => container === "services"));
+  assert.equal(kernel.play(servers.change(mapOf(frontend()))).servers.size, 1);
 });

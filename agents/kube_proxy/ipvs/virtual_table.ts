@@ -68,6 +68,8 @@ function formatSteps(family: Family, node: NodeNetwork): string {
     // Services that keep outside traffic here are all services for others, and IPVS has but one list.
     serve: [`${key} vmap @services`, ...atPorts("vmap @node-ports")],
     "serve-pods": [`${ip} saddr @pods jump serve`],
+    // Services with source ranges have no virtual server.
+    "serve-restricted": [`${key} != @virtual ${key} vmap @services`],
     take: [`${key} @virtual meta mark set meta mark or ${ROUTE_MARK}`],
     rewrite: [HIDE_MARKED, `${ip} saddr . ${ip} daddr @own-endpoints masquerade fully-random`],
   });
@@ -79,7 +81,7 @@ const HOOKS = [
   ["check-own", "filter", "output", -110, "ct state new jump check"],
   ["hide-incoming", "filter", "prerouting", -105, "ct state new jump hide"],
   ["hide-own-client", "filter", "output", -105, "ct state new jump hide-own"],
-  ["serve-incoming", "nat", "prerouting", -100, "jump serve-pods"],
+  ["serve-incoming", "nat", "prerouting", -100, "jump serve-pods", "jump serve-restricted"],
   ["serve-own", "nat", "output", -100, "jump serve"],
   // After the line above, which translates packets that are not for IPVS to a pod's address.
   ["take-incoming", "filter", "prerouting", -95, "jump take"],
