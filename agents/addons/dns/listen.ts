@@ -2,6 +2,7 @@
  * The sockets of the DNS server: UDP and TCP on one port. Limits the connections per client, and
  * closes idle ones.
  */
+import { accept } from "../../../store/base/deno/accept.ts";
 import { MESSAGE_BYTES, Pace } from "../../../store/base/deno/polling_turns.ts";
 import { type DatagramOptions, openDatagrams } from "./datagrams.ts";
 import { readMessages, writeMessage } from "./forward/stream.ts";
@@ -32,8 +33,6 @@ interface From {
 
 const IDLE_MILLIS = 10_000;
 const MAX_STREAMS = 1_000;
-/** After an error such as a lack of file descriptors. */
-const ACCEPT_RETRY_MILLIS = 50;
 
 /**
  * @param port 0 = any free one
@@ -125,20 +124,6 @@ function listenStreams(
       for (const connection of open) closeQuietly(connection);
     },
   };
-}
-
-/** @returns null if the listener is closed */
-async function accept(listener: Deno.TcpListener): Promise<Deno.TcpConn | null> {
-  for (;;) {
-    try {
-      return await listener.accept();
-    } catch (error) {
-      if (error instanceof Deno.errors.BadResource) return null;
-      // The client has reset the connection while it was in the queue.
-      if (error instanceof Deno.errors.NotConnected) continue;
-      await new Promise((resolve) => setTimeout(resolve, ACCEPT_RETRY_MILLIS));
-    }
-  }
 }
 
 /**

@@ -5,6 +5,7 @@
  */
 import type { Socket } from "node:net";
 import { createServer, type SecureContext, type Server, type TLSSocket } from "node:tls";
+import { accept } from "../../../store/base/deno/accept.ts";
 import {
   clientCertificateOf,
   isClientOf,
@@ -90,21 +91,17 @@ export function listenPlain(address: Address, options: ListenOptions): OpenPort 
   const listener = Deno.listen({ ...address, transport: "tcp" });
   const { port } = listener.addr;
   const connections = new Connections(options);
-  const accept = async () => {
-    for (;;) {
+  const serve = async (): Promise<void> => {
+    for (let accepted; (accepted = await accept(listener));) {
       try {
-        const socket = socketOfConn(await listener.accept());
-        const { address } = socket.peer;
-        const client = bareAddress(address.slice(0, address.lastIndexOf(":")));
-        connections.sniff(socket, { address: client, isTls: false, port });
-      } catch (error) {
-        if (error instanceof Deno.errors.BadResource) return;
-        // Out of descriptors, most likely: leave time for some to be given back.
-        await new Promise((resolve) => setTimeout(resolve, CLOSE_CHECK_MILLIS));
+        const client = bareAddress(accepted.remoteAddr.hostname);
+        connections.sniff(socketOfConn(accepted), { address: client, isTls: false, port });
+      } catch {
+        accepted[Symbol.dispose]();
       }
     }
   };
-  void accept();
+  void serve();
   return {
     port,
     connections: () => connections.count,

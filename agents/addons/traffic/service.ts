@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { deserialize, serialize } from "node:v8";
+import { accept } from "../../../store/base/deno/accept.ts";
 import type { ConfigMap, EndpointSlice, Node, Pod, Service } from "../../api/types.ts";
 import { systemClock as clock, within } from "../../machine/clock.ts";
 import { isVerbose, type Log, messageOf, setVerbosity, VERBOSITY } from "../../machine/log.ts";
@@ -106,7 +107,7 @@ export class TrafficService {
 
   /** Serves one connection at a time, so that updates keep their order. */
   async #accept(listener: Deno.Listener): Promise<void> {
-    for await (const accepted of listener) {
+    for (let accepted; (accepted = await accept(listener));) {
       using agent = this.#agent = accepted;
       for (let update; (update = await readMessage<Update>(agent).catch(() => null));) {
         const status = await this.#apply(update);

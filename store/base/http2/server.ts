@@ -6,6 +6,7 @@
  */
 import type { AddressInfo, Server } from "node:net";
 import type { Server as TlsServer, TLSSocket } from "node:tls";
+import { accept } from "../deno/accept.ts";
 import type { ConnectionBudget } from "../connection_budget.ts";
 import { HANDSHAKE_MILLIS, keepAccepting } from "../node_server.ts";
 import type { UnaryHandler } from "./unary.ts";
@@ -192,16 +193,8 @@ export class Http2Server {
 
   async #acceptLoop(listener: Deno.Listener, tlsServer?: TlsServer): Promise<void> {
     while (!this.#closing) {
-      let conn: Deno.Conn;
-      try {
-        conn = await listener.accept();
-      } catch (error) {
-        if (error instanceof Deno.errors.BadResource || this.#closing) return;
-        this.#options.onSocketError?.(String(error));
-        // Out of descriptors, most likely: leave time for some to be given back.
-        await new Promise((resolve) => setTimeout(resolve, 50));
-        continue;
-      }
+      const conn = await accept(listener, this.#options.onSocketError);
+      if (conn === null) return;
       try {
         this.#sniff(socketOfConn(conn), tlsServer);
       } catch (error) {
