@@ -141,18 +141,33 @@ function responseTo(request: ExtenderRequest, vetoed: ReadonlySet<string>): Exte
   return { kind: "filtered", rejected: new Map(names.map((name) => [name, rejection])) };
 }
 
-/** True if an attempt would bind the pod or find victims, unless an extender objects. */
-function wouldSucceed({ table, nominations, placer }: Scheduler, entry: QueuedPod): boolean {
+/** True if an attempt would bind the pod or find new victims, unless an extender objects. */
+function wouldSucceed(
+  scheduler: Scheduler,
+  entry: QueuedPod,
+  count = entry.line?.size ?? 1,
+): boolean {
+  const { table, nominations, placer } = scheduler;
   const input = { table, nominations, pod: entry.pod, seed: 1 };
   const { decision, filtering, verdicts } = decide(
     { ...input, profile: entry.profile },
     new Scratch(),
   );
+  if (decision.kind === "placed" && count > 1) {
+    // The pods of a gang in a line are equal, and all must fit.
+    const uid = `member-${count}`;
+    table.addPod({ ...entry.pod, uid }, decision.nodeName);
+    const allFit = wouldSucceed(scheduler, entry, count - 1);
+    table.removePod(uid);
+    return allFit;
+  }
   if (decision.kind !== "unschedulable") return decision.kind === "placed";
   if (!entry.profile.preemption) return false;
   const groups = placer.groups.hasWholeGroups ? placer.groups : undefined;
-  return preempt({ ...input, filtering, verdicts: verdicts(), budgets: [], groups }).nodeName !==
-    "";
+  const found = preempt({ ...input, filtering, verdicts: verdicts(), budgets: [], groups });
+  const isRepeated = found.nodeName === entry.pod.nominatedNode &&
+    found.victims.every(({ terminating }) => terminating);
+  return found.nodeName !== "" && !isRepeated;
 }
 
 Deno.test("a deletion skips only pods whose attempt would fail", () => {
