@@ -29,6 +29,17 @@ for (const prototype of [Array.prototype, Object.getPrototypeOf(Uint8Array.proto
   });
 }
 
+add(Array.prototype, {
+  toSpliced(
+    this: unknown[],
+    ...args: [start: number, count: number, ...items: unknown[]]
+  ): unknown[] {
+    const copy = this.slice();
+    copy.splice(...args);
+    return copy;
+  },
+});
+
 add(Map, {
   groupBy(items: Iterable<unknown>, keyOf: Callback) {
     const groups = new Map<unknown, unknown[]>();
@@ -44,6 +55,12 @@ add(Map, {
 add(Set.prototype, {
   intersection(this: Set<unknown>, other: ReadonlySet<unknown>) {
     return new Set([...this].filter((item) => other.has(item)));
+  },
+  union(this: Set<unknown>, other: ReadonlySet<unknown>): Set<unknown> {
+    return new Set([...this, ...other.keys()]);
+  },
+  isSubsetOf(this: Set<unknown>, other: ReadonlySet<unknown>): boolean {
+    return [...this].every((item) => other.has(item));
   },
 });
 
