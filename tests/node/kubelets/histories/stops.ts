@@ -69,8 +69,9 @@ export const STOPS: Histories = {
     await setFinalizers(["example.com/stored"]);
     const deletion = await pod.delete(0);
     await setFinalizers([]);
+    // The signal waits only 1 s for the hook, whose start can take longer on a busy machine.
     await pod.noted("preStop");
-    await pod.noted("TERM");
+    await waitFor("SIGTERM", () => pod.notes.texts.includes("TERM"));
     const lastNote = () => pod.notes.entries.at(-1)!.at;
     await waitFor("the container's end", () => now() - lastNote() > 5);
     play.asLong("until the end", lastNote() - deletion);
