@@ -57,7 +57,9 @@ export const LONG_PROBES: Histories = {
     await play.afterFirstPeriod(30);
     const startupProbe = { ...HTTP, periodSeconds: 30, failureThreshold: 2 };
     const containers = [box(`sleep 35; ${SERVE}; ${IDLE}`, { startupProbe })];
-    const pod = await play.readyPod({ containers });
+    const pod = await play.pod({ containers });
+    await pod.states.reaches(/c=running/);
+    await pod.ready();
     assert.equal(pod.state, "Running Ready c=running#0+ready");
   },
 
