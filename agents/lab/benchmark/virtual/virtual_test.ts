@@ -23,6 +23,7 @@ function podOf(uid: string, cpu: string, spec: object = {}): KubeObject {
 
 Deno.test("a held clock fires periodic timers once per skip, and keeps timers when released", async () => {
   const clock = new SkippingClock();
+  const startMillis = clock.nowMillis();
   const fired: string[] = [];
   const cancel = clock.every(60_000, () => fired.push("periodic"));
   clock.after(DAY_MILLIS, () => fired.push("day"));
@@ -33,7 +34,7 @@ Deno.test("a held clock fires periodic timers once per skip, and keeps timers wh
   assert.deepEqual(fired, ["periodic", "day"]);
   clock.release();
   await later;
-  assert.ok(clock.nowMillis() > Date.now() + DAY_MILLIS - 60_000);
+  assert.ok(clock.nowMillis() > startMillis + DAY_MILLIS);
   cancel();
 });
 
