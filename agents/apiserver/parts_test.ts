@@ -10,6 +10,7 @@ import type { Resource } from "../api/resource.ts";
 import { deployments, jobs, pods } from "../api/resources.ts";
 import { decodeObject, hasMagic } from "../api/schema/protobuf.ts";
 import { ADMIN, apiTest, podNamed, type RealApi, withApi } from "../../tests/fakes/api_server.ts";
+import { scaled } from "../../tests/scale.ts";
 import { seededNumbers } from "../../tests/fakes/random_objects.ts";
 import { bodiesOf } from "../../tests/support/warm_parts.ts";
 
@@ -169,7 +170,7 @@ async function perform(api: RealApi, { row, namespace, object, way, patch }: Wri
 }
 
 Deno.test("parts: the answers are the same whether nothing, little or everything is remembered", async () => {
-  const writes = makeWrites(1000);
+  const writes = makeWrites(scaled(3000));
   const answers: Awaited<ReturnType<typeof perform>>[][] = [];
   for (const limitBytes of [0, 20_000, undefined]) {
     forgetParts(limitBytes);

@@ -119,6 +119,19 @@ const NO_KUBELETS: KubeletPort = {
   portForward: noKubelet,
 };
 
+const pkiDirectories = new Map<string, string>();
+
+/** Servers with the same settings share their keys, which take a quarter of a start to create. */
+function pkiDirectoryFor(settings: object): string {
+  const key = Deno.inspect(settings);
+  if (!pkiDirectories.has(key)) {
+    const path = Deno.makeTempDirSync({ prefix: "balsa-pki-" });
+    addEventListener("unload", () => Deno.removeSync(path, { recursive: true }));
+    pkiDirectories.set(key, path);
+  }
+  return pkiDirectories.get(key)!;
+}
+
 export async function startRealApi(
   overrides: Partial<ApiServerConfig> & {
     readonly kubelets?: KubeletPort;
@@ -144,9 +157,9 @@ export async function startRealApi(
     warmsParts = PARTS_MODE !== "cold",
     ...config
   } = overrides;
-  const directory = await Deno.makeTempDir();
   const clock = new HandClock(startMillis);
-  const server = await createApiServer({ ...DEFAULT_CONFIG, pkiDirectory: directory, ...config }, {
+  const pkiDirectory = pkiDirectoryFor({ startMillis, ...config });
+  const server = await createApiServer({ ...DEFAULT_CONFIG, pkiDirectory, ...config }, {
     store,
     clock,
     random: randomFrom(seededFill(7)),
@@ -154,9 +167,6 @@ export async function startRealApi(
     kubelets,
     changeStoreVersion,
     ...(components === undefined ? {} : { components }),
-  }).catch(async (error) => {
-    await Deno.remove(directory, { recursive: true });
-    throw error;
   });
   const api: RealApi = {
     server,
@@ -170,10 +180,7 @@ export async function startRealApi(
         options,
         ...warmsParts && method === "POST" ? warmed(url, body, options) : {},
       }),
-    async close() {
-      await server.close();
-      await Deno.remove(directory, { recursive: true });
-    },
+    close: () => server.close(),
   };
   const account = { metadata: { name: "default", namespace: "default" } };
   await api.ask("POST", "/api/v1/namespaces/default/serviceaccounts", account);
