@@ -86,6 +86,8 @@ Deno.test("settings that CRI-O would ignore, or that replace the user's, are rej
   const own = join(directory.path, "registries.conf");
   write(own, '[[registry]]\nlocation = "docker.io"\nblocked = true\n');
   await assert.rejects(apply(), /registries\.conf also configures docker\.io/);
+  write(own, `[[ Registry ]]\r\nprefix = ""\r\n"location" = 'docker.io'\r\n`);
+  await assert.rejects(apply(), /registries\.conf also configures docker\.io/);
   assert.equal(crio.reloads, 0);
   write(
     own,
