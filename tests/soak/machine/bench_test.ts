@@ -5,5 +5,5 @@ import { systemTest } from "../../system/tools.ts";
 const NEEDS = ["git", "kubectl-1.36", "kube-apiserver", "kube-scheduler", "etcd-3.5"] as const;
 
 systemTest("bench up", NEEDS, async () => {
-  checkResults((await runBench("up --idle-seconds 1 --replicas 20 --samples 1")).items, 9);
+  checkResults((await runBench("up --idle-seconds 1 --replicas 20 --samples 1")).items, 10);
 });
