@@ -8,10 +8,10 @@ systemTest(
   ["kube-apiserver", "kube-scheduler", "etcd-3.5"],
   async () => {
     const { items, printed } = await runBench(
-      "schedulers --only JobBurst --scheduler kube-scheduler",
+      "schedulers --only JobBacklog --scheduler kube-scheduler",
     );
     assert.deepEqual(items.map(({ labels }) => labels.Server), ["Balsa", "kube-apiserver"]);
     for (const { data } of items) assert(data.Average > 0 && data.control_plane_cpu_micros > 0);
-    assert.match(printed, /\| JobBurst\/\w+ \| [\d,.]+ \| [\d,.]+ \| [\d.]+× \|/);
+    assert.match(printed, /\| JobBacklog\/\w+ \| [\d,.]+ \| [\d,.]+ \| [\d.]+× \|/);
   },
 );
