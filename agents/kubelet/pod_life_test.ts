@@ -90,11 +90,12 @@ Deno.test("sidecars stop last, in reverse order, within one grace period", async
   const { stopContainer } = machine.runtime;
   machine.runtime.stopContainer = async (id, graceSeconds) => {
     stops.push(`${machine.runtime.configs.get(id)!.metadata.name} in ${graceSeconds}`);
-    machine.nowMillis += 20_000;
     await stopContainer(id, graceSeconds);
+    machine.nowMillis += 20_000;
+    stops.push("exit");
   };
   await machine.settle({ ...subject, ...deleted });
-  assert.deepEqual(stops, ["c in 30", "s2 in 10", "s1 in 2"]);
+  assert.deepEqual(stops, ["c in 30", "exit", "s2 in 10", "exit", "s1 in 2", "exit"]);
 });
 
 Deno.test("the termination message is read from its file, or after a failure from the log", async () => {
