@@ -221,6 +221,8 @@ Deno.test("a warning names the bottleneck", () => {
     "plane",
   ]);
   assert.deepEqual(kindsOf(measured(2, { otherCpuSeconds: 2 })), ["others"]);
+  const starved = measured(2, { otherCpuSeconds: 3 }, 50);
+  assert.deepEqual(kindsOf(starved), ["others"], "it waits for a core, not for a timer");
   assert.deepEqual(kindsOf(measured(0.1)), ["short"]);
 });
 

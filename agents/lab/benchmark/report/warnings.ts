@@ -51,7 +51,8 @@ function bottlenecksOf(run: Measurements, qps: number): Warning[] {
   const own = (scheduler + coresOf(usage.controlPlaneCpuSeconds)) / usage.cores;
   const share = (controlPlaneShareOf(run) ?? 0) / 100;
   const rate = run.requests?.steadyPerSecond ?? null;
-  const isIdle = scheduler < BUSY_SHARE && server < BUSY_SHARE;
+  // On busy cores, a scheduler with little CPU time can be waiting for a core.
+  const isIdle = Math.max(scheduler, server, own + others) < BUSY_SHARE;
   const isSteady = rate !== null && latencyOf(run).p50 > BACKLOG_MICROS;
   const warnings: Warning[] = [];
   const warn = (kind: string, text: string) => warnings.push({ kind, text });
