@@ -39,7 +39,9 @@ async function runTiers(named: readonly Tier[]): Promise<number> {
   const files = listFiles(/_test\.ts$/).filter((path) => tiers.includes(tierOf(path)));
   report.say(`running ${files.length} files of the tiers: ${[...new Set(tiers)].join(", ")}`);
   const checks = named.includes("suites") ? sourceChecks() : [];
-  if (await downloadPackages(report)) await runJobs(report, checks, planJobs(files, options));
+  if (await downloadPackages(report, tiers)) {
+    await runJobs(report, checks, planJobs(files, options));
+  }
   const others = TIERS.filter((tier) => !tiers.includes(tier));
   const lacksCrio = tiers.includes("node") && !options.runtimes.includes("crio");
   return report.end([

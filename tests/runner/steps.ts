@@ -2,7 +2,7 @@
 import { availableParallelism } from "node:os";
 import config from "../../deno.json" with { type: "json" };
 import { readSourceTree } from "../source_tree.ts";
-import { needsOnlyDeno } from "../tiers.ts";
+import { needsOnlyDeno, type Tier, TIERS } from "../tiers.ts";
 import { LOCKED } from "./deno_process.ts";
 import type { Job } from "./jobs.ts";
 import type { Report } from "./report.ts";
@@ -23,11 +23,15 @@ export function sourceChecks(): Step[] {
 }
 
 /** @returns false if the packages could not be downloaded */
-export async function downloadPackages(report: Report): Promise<boolean> {
+export async function downloadPackages(
+  report: Report,
+  tiers: readonly Tier[] = TIERS,
+): Promise<boolean> {
   // Programs that tests start in a network namespace can't download them, nor Deno's bundler. Tasks
-  // without a lock file, such as `bench`, also need the registry's lists of versions.
+  // without a lock file, such as `bench`, also need the registry's lists of versions there.
+  const versions = ["cache", ...Object.values(config.scopes["./"])];
   return await report.step("packages", ["install", ...LOCKED]) &&
-    await report.step("package versions", ["cache", ...Object.values(config.scopes["./"])]) &&
+    (tiers.every(needsOnlyDeno) || await report.step("package versions", versions)) &&
     await report.step("bundler", ["bundle", "--no-config", "tests/tiers.ts"]);
 }
 
