@@ -37,7 +37,10 @@ export interface OidcProvider {
   readonly asked: string[];
 }
 
-export async function withProvider(run: (provider: OidcProvider) => Promise<void>): Promise<void> {
+export async function withProvider(
+  run: (provider: OidcProvider) => Promise<void>,
+  signingKey: SigningKey = makeKey("one"),
+): Promise<void> {
   const nowMillis = Date.now();
   const lifetimeMillis = 3_600_000;
   const ca = await makeAuthority({ commonName: "id", nowMillis, lifetimeMillis });
@@ -73,9 +76,8 @@ export async function withProvider(run: (provider: OidcProvider) => Promise<void
   });
   await new Promise<void>((resolve) => server.listen(0, "localhost", resolve));
   const url = `https://localhost:${(server.address() as AddressInfo).port}`;
-  const keys = [makeKey("one")];
   const provider: OidcProvider = {
-    ...{ url, ca, keys, isAway: false, asked: [] },
+    ...{ url, ca, keys: [signingKey], isAway: false, asked: [] },
     document: null,
     claims: null,
     serve: () => false,
@@ -105,10 +107,14 @@ export async function tokenOf(
   return await new SignJWT(all).setProtectedHeader(header).sign(key.privateKey);
 }
 
+/** An RSA key takes longer to create than most tests take to run. */
+let sharedKey: SigningKey | undefined;
+
 export function providerTest(
   name: string,
   run: (provider: OidcProvider) => Promise<void>,
 ): void {
+  const fn = () => withProvider(run, sharedKey ??= makeKey("one"));
   // Connections that are kept close a little after their client.
-  Deno.test({ name, sanitizeOps: false, sanitizeResources: false, fn: () => withProvider(run) });
+  Deno.test({ name, sanitizeOps: false, sanitizeResources: false, fn });
 }
