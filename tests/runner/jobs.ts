@@ -30,6 +30,8 @@ const POD_TEST = "tests/node/runtime/pods/pod_test.ts";
 
 /** Long jobs that would otherwise start near the end of their tier, and leave a processor idle. */
 const EARLY_JOBS = /^tests\/(sim|control_plane|clients\/web_ui\/pages_test)\b/;
+/** A larger job would still run when all others have ended. */
+const MAX_FILES = 100;
 
 function runtimesOf(path: string, { isSoak, runtimes }: JobOptions): readonly RuntimeKind[] {
   if (isSoak || path === POD_TEST) return runtimes;
@@ -61,7 +63,17 @@ function unitJobs(tier: Tier, files: readonly string[], { checksLeaks }: JobOpti
   };
   return Array.from(Map.groupBy(files, nameOf), ([name, files]): Job => (
     { name, tier, files, isAlone: false, checksLeaks: checksLeaks(files[0]), env: {} }
-  )).sort((a, b) => b.files.length - a.files.length);
+  )).sort((a, b) => b.files.length - a.files.length).flatMap(splitJob);
+}
+
+function splitJob(job: Job): Job[] {
+  const length = Math.ceil(job.files.length / MAX_FILES);
+  if (length === 1) return [job];
+  return Array.from({ length }, (_, part) => ({
+    ...job,
+    name: `${job.name}, part ${part + 1}`,
+    files: job.files.filter((_, index) => index % length === part),
+  }));
 }
 
 /** @returns the jobs of later tiers first: they take longest, and none should be left at the end */

@@ -48,6 +48,16 @@ Deno.test("directories decide the tiers, the order and the runtimes of jobs", ()
   assert(soak.every(({ env }) => env.BALSA_TEST_SOAK === "1"));
 });
 
+Deno.test("a large directory is divided into jobs of equal size", () => {
+  const files = Array.from({ length: 130 }, (_, i) => `store/${i}_test.ts`);
+  const jobs = planJobs(files, OPTIONS);
+  assert.deepEqual(jobs.map(({ files, name }) => `${files.length} ${name}`), [
+    "65 store, part 1",
+    "65 store, part 2",
+  ]);
+  assert.deepEqual(jobs.flatMap((job) => job.files).sort(), files.toSorted());
+});
+
 Deno.test("every file of tests is in a job, and no unit test runs alone", () => {
   const files = listFiles(/_test\.ts$/);
   assert.deepEqual(new Set(planJobs(files, OPTIONS).flatMap((job) => job.files)), new Set(files));

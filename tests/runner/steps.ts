@@ -45,7 +45,9 @@ export async function runJobs(
   const toRun = (some: readonly Job[]) => some.map((job) => () => report.run(job));
   const checks = steps.map(([name, args]) => async () => void await report.step(name, args));
   report.planned = jobs.length;
-  await inLanes([...checks, ...toRun(jobs.filter(({ tier }) => needsOnlyDeno(tier)))], cores + 1);
+  // Unit tests wait for a quarter of their time; checks and simulations never wait.
+  const lanes = cores + (jobs.every(({ tier }) => tier === "unit") ? 2 : 1);
+  await inLanes([...checks, ...toRun(jobs.filter(({ tier }) => needsOnlyDeno(tier)))], lanes);
   const system = jobs.filter(({ tier }) => !needsOnlyDeno(tier));
   if (system.length === 0) return;
   const { buildBundle } = await import("../system/build_bundle.ts");
