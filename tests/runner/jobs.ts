@@ -29,7 +29,7 @@ const RUNTIME_TESTS = /^tests\/(node|soak)\/runtime\//;
 const POD_TEST = "tests/node/runtime/pods/pod_test.ts";
 
 /** Long jobs that would otherwise start near the end of their tier, and leave a processor idle. */
-const EARLY_JOBS = /^tests\/(sim|control_plane|clients\/web_ui\/pages_test)\b/;
+const EARLY_JOBS = /^(store|tests\/(sim|control_plane|clients\/web_ui\/pages_test))\b/;
 /** A larger job would still run when all others have ended. */
 const MAX_FILES = 100;
 
