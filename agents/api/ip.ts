@@ -33,7 +33,8 @@ function parseFour(text: string, allowZeros: boolean): bigint | null {
       continue;
     }
     if (digits === 0 || (at < text.length && digit !== DOT)) return null;
-    [bits, part, digits] = [bits * 256 + part, 0, 0];
+    bits = bits * 256 + part;
+    part = digits = 0;
     if (++parts > 4) return null;
   }
   return parts === 4 ? BigInt(bits) : null;
@@ -118,14 +119,16 @@ export function parseBlock(text: string): Block | null {
   const match = /^([^/]+)\/(0|[1-9]\d{0,2})$/.exec(text);
   const address = match === null ? null : parseAddress(match[1]);
   if (match === null || address === null) return null;
+  const { family, bits } = address;
   const prefixLength = Number(match[2]);
-  return prefixLength > WIDTH[address.family] ? null : { ...address, prefixLength };
+  return prefixLength > WIDTH[family] ? null : { family, bits, prefixLength };
 }
 
 /** The canonical text: no leading zeros, the longest run of zero groups as `::`. */
 export function formatAddress({ family, bits }: Address): string {
   if (family === 4) {
-    return [24n, 16n, 8n, 0n].map((shift) => String((bits >> shift) & 0xffn)).join(".");
+    const all = Number(bits);
+    return `${all >>> 24}.${(all >>> 16) & 0xff}.${(all >>> 8) & 0xff}.${all & 0xff}`;
   }
   const groups = Array.from(
     { length: 8 },
