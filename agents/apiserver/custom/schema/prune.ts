@@ -58,14 +58,12 @@ export function pruneObject(
 function prune(schema: Schema, value: unknown, at: string, report: (path: string) => void): void {
   if (Array.isArray(value)) {
     const declared = itemsOf(schema);
-    if (declared !== undefined) {
-      // A list that preserves unknown fields also does so for its items.
-      const items = isOpen(schema) ? { ...declared, [PRESERVE]: true } : declared;
-      value.forEach((item, index) => prune(items, item, `${at}[${index}]`, report));
-    } else if (!isOpen(schema)) {
-      value.forEach((item, index) => prune({}, item, `${at}[${index}]`, report));
-    }
-    return;
+    if (declared === undefined && isOpen(schema)) return;
+    // A list that preserves unknown fields also does so for its items.
+    const items = isOpen(schema) ? { ...declared, [PRESERVE]: true } : declared ?? {};
+    return value.forEach((item, index) => {
+      if (typeof item === "object") prune(items, item, `${at}[${index}]`, report);
+    });
   }
   if (!isObject(value)) return;
   const { properties = {} } = schema;

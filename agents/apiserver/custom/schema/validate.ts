@@ -15,19 +15,13 @@ import { isKnownFormat, isOfFormat } from "../../../api/schema/formats.ts";
 import { compileRegex } from "../../../api/regex.ts";
 import { itemsOf, type Schema, valuesOf } from "./prune.ts";
 
-/** The new and old value at the same path. */
-interface Pair {
-  readonly value: unknown;
-  readonly old?: unknown;
-}
-
 /** Each value is checked once, and again for each branch of `anyOf`, `oneOf` and `allOf`. */
 const MAX_CHECKS = 500_000;
 
 /** @param old the value before; undefined on create. */
 export function validateValue(schema: Schema, value: unknown, old?: unknown): FieldError[] {
   const validation = new Validation();
-  const errors = validation.check(schema, { value, old }, "");
+  const errors = validation.check(schema, value, old, "");
   if (validation.checks <= MAX_CHECKS) return errors;
   const detail = `its values times the choices of their schemas exceed ${MAX_CHECKS}`;
   return [invalid("", "", detail)];
@@ -36,34 +30,34 @@ export function validateValue(schema: Schema, value: unknown, old?: unknown): Fi
 class Validation {
   checks = 0;
 
-  check(schema: Schema, pair: Pair, at: string): FieldError[] {
+  /** @param old the value at the same path before an update; undefined if there is none */
+  check(schema: Schema, value: unknown, old: unknown, at: string): FieldError[] {
     if (++this.checks > MAX_CHECKS) return [];
-    const { value, old } = pair;
     if (old !== undefined && equalJson(value, old)) return [];
-    const typeError = checkType(schema, value, at);
-    if (value === null) return [...typeError, ...checkEnum(schema, value, at)];
-    return [
-      ...typeError,
-      ...this.#choices(schema, pair, at),
-      ...checkText(schema, value, at),
-      ...checkNumber(schema, value, at),
-      ...this.#list(schema, pair, at),
-      ...checkEnum(schema, value, at),
-      ...this.#object(schema, pair, at),
-    ];
+    const errors = checkType(schema, value, at);
+    if (value !== null && (schema.anyOf || schema.oneOf || schema.allOf || schema.not)) {
+      append(errors, this.#choices(schema, value, at));
+    }
+    if (typeof value === "string") append(errors, checkText(schema, value, at));
+    else if (typeof value === "number" || typeof value === "bigint") {
+      append(errors, checkNumber(schema, value, at));
+    } else if (Array.isArray(value)) append(errors, this.#list(schema, value, old, at));
+    append(errors, checkEnum(schema, value, at));
+    if (isObject(value)) append(errors, this.#object(schema, value, old, at));
+    return errors;
   }
 
-  #choices(schema: Schema, pair: Pair, at: string): FieldError[] {
+  #choices(schema: Schema, value: unknown, at: string): FieldError[] {
     const errors: FieldError[] = [];
-    if (!(schema.anyOf || schema.oneOf || schema.allOf || schema.not)) return errors;
-    const name = JSON.stringify(at);
+    const fail = (detail: string) =>
+      errors.push(invalid("", "", `${JSON.stringify(at)} ${detail}`));
     const results = (parts: readonly Schema[]) =>
-      parts.map((part) => this.check(part, { value: pair.value }, at));
+      parts.map((part) => this.check(part, value, undefined, at));
     const { anyOf = [], oneOf = [], allOf = [], not } = schema;
     if (anyOf.length > 0) {
       const found = results(anyOf);
       if (!found.some((result) => result.length === 0)) {
-        errors.push(invalid("", "", `${name} must validate at least one schema (anyOf)`));
+        fail("must validate at least one schema (anyOf)");
         append(errors, fewest(found));
       }
     }
@@ -72,8 +66,7 @@ class Validation {
       const valid = found.filter((result) => result.length === 0).length;
       if (valid !== 1) {
         const reason = valid === 0 ? "Found none valid" : `Found ${valid} valid alternatives`;
-        const detail = `${name} must validate one and only one schema (oneOf). ${reason}`;
-        errors.push(invalid("", "", detail));
+        fail(`must validate one and only one schema (oneOf). ${reason}`);
         if (valid === 0) append(errors, fewest(found));
       }
     }
@@ -83,24 +76,23 @@ class Validation {
       append(errors, found.flat());
       if (valid !== allOf.length) {
         const reason = valid === 0 ? ". None validated" : "";
-        errors.push(invalid("", "", `${name} must validate all the schemas (allOf)${reason}`));
+        fail(`must validate all the schemas (allOf)${reason}`);
       }
     }
-    if (not !== undefined && this.check(not, { value: pair.value }, at).length === 0) {
-      errors.push(invalid("", "", `${name} must not validate the schema (not)`));
+    if (not !== undefined && this.check(not, value, undefined, at).length === 0) {
+      fail("must not validate the schema (not)");
     }
     return errors;
   }
 
-  #list(schema: Schema, { value, old }: Pair, at: string): FieldError[] {
-    if (!Array.isArray(value)) return [];
+  #list(schema: Schema, value: readonly unknown[], old: unknown, at: string): FieldError[] {
     const errors: FieldError[] = [];
     const items = itemsOf(schema);
     const before = Array.isArray(old) ? twins(schema, value, old) : undefined;
     if (items !== undefined) {
       value.forEach((item, index) => {
         if (errors.length > MAX_CAUSES || this.checks > MAX_CHECKS) return;
-        append(errors, this.check(items, { value: item, old: before?.(item) }, `${at}[${index}]`));
+        append(errors, this.check(items, item, before?.(item), `${at}[${index}]`));
       });
     }
     const { minItems, maxItems } = schema;
@@ -114,8 +106,7 @@ class Validation {
     return errors;
   }
 
-  #object(schema: Schema, { value, old }: Pair, at: string): FieldError[] {
-    if (!isObject(value)) return [];
+  #object(schema: Schema, value: Record<string, unknown>, old: unknown, at: string): FieldError[] {
     const errors: FieldError[] = [];
     const count = Object.keys(value).length;
     const { minProperties, maxProperties, properties = {}, required = [] } = schema;
@@ -133,7 +124,7 @@ class Validation {
       if (part === undefined || errors.length > MAX_CAUSES || this.checks > MAX_CHECKS) continue;
       const path = at === "" ? name : `${at}.${name}`;
       const twin = Object.hasOwn(before, name) ? before[name] : undefined;
-      append(errors, this.check(part, { value: value[name], old: twin }, path));
+      append(errors, this.check(part, value[name], twin, path));
     }
     for (const name of required) {
       if (Object.hasOwn(value, name)) continue;
@@ -228,8 +219,7 @@ function checkLetters(schema: Schema, value: string, at: string): FieldError | u
     : invalid(at, value, `${at} in body should match '${pattern}'`);
 }
 
-function checkText(schema: Schema, value: unknown, at: string): FieldError[] {
-  if (typeof value !== "string") return [];
+function checkText(schema: Schema, value: string, at: string): FieldError[] {
   const wrong = checkLetters(schema, value, at);
   const errors = wrong === undefined ? [] : [wrong];
   const { format } = schema;
@@ -245,8 +235,7 @@ const RANGES: Readonly<Record<string, readonly [number, number]>> = {
   uint32: [0, 2 ** 32 - 1],
 };
 
-function checkNumber(schema: Schema, value: unknown, at: string): FieldError[] {
-  if (typeof value !== "number" && typeof value !== "bigint") return [];
+function checkNumber(schema: Schema, value: Integer, at: string): FieldError[] {
   const errors: FieldError[] = [];
   const { maximum, minimum, multipleOf, exclusiveMaximum, exclusiveMinimum, format } = schema;
   const [least, most] = RANGES[format ?? ""] ?? [-Infinity, Infinity];
@@ -311,26 +300,32 @@ function checkEnum(schema: Schema, value: unknown, at: string): FieldError[] {
 }
 
 /** Items of sets, and keys of map lists, must be unique. */
-export function validateLists(schema: Schema, value: unknown, at = ""): FieldError[] {
+export function validateLists(schema: Schema, value: unknown): FieldError[] {
+  const errors: FieldError[] = [];
+  addDuplicates(errors, schema, value, "");
+  return errors;
+}
+
+function addDuplicates(errors: FieldError[], schema: Schema, value: unknown, at: string): void {
   if (Array.isArray(value)) {
+    append(errors, duplicates(schema, value, at));
     const items = itemsOf(schema);
-    return [
-      ...duplicates(schema, value, at),
-      ...(items === undefined
-        ? []
-        : value.flatMap((item, index) => validateLists(items, item, `${at}[${index}]`))),
-    ];
+    if (items === undefined) return;
+    value.forEach((item, index) => {
+      if (typeof item === "object") addDuplicates(errors, items, item, `${at}[${index}]`);
+    });
   }
-  if (!isObject(value)) return [];
+  if (!isObject(value)) return;
   const { properties = {} } = schema;
   const values = valuesOf(schema);
-  return Object.keys(value).flatMap((name) => {
+  for (const name of Object.keys(value)) {
+    if (typeof value[name] !== "object") continue;
     const isNamed = Object.hasOwn(properties, name);
     const part = isNamed ? properties[name] : values;
-    if (part === undefined) return [];
+    if (part === undefined) continue;
     const path = !isNamed ? `${at}[${name}]` : at === "" ? name : `${at}.${name}`;
-    return validateLists(part, value[name], path);
-  });
+    addDuplicates(errors, part, value[name], path);
+  }
 }
 
 function duplicates(schema: Schema, list: readonly unknown[], at: string): FieldError[] {
