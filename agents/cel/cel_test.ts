@@ -18,6 +18,7 @@ import {
   STRING,
   toJson,
 } from "./mod.ts";
+import { TIMESTAMP } from "./types.ts";
 
 const SPEC = objectOf("Spec", { replicas: INT, name: STRING, tags: listOf(STRING) });
 const names = environment({
@@ -231,6 +232,40 @@ Deno.test("costs are the same as upstream's", () => {
     ["self.labels['app'] == 'web'", 4],
   ];
   for (const [source, wanted] of table) assert.equal(cost(source), wanted, source);
+});
+
+Deno.test("items of sets, and keys of map lists, are compared by their values", () => {
+  const setOf = (element) => ({ ...listOf(element), listKind: "set" });
+  const shift = objectOf("Shift", { start: TIMESTAMP, name: STRING });
+  const lists = environment({
+    numbers: setOf(DYN),
+    times: setOf(TIMESTAMP),
+    rows: setOf(listOf(STRING)),
+    labels: setOf(mapOf(STRING, STRING)),
+    shifts: { ...listOf(shift), listKind: "map", mapKeys: ["start"] },
+  });
+  const times = ["2026-01-01T00:00:00Z", "2026-01-02T00:00:00Z"];
+  const data = {
+    numbers: [1, 2.5, "1"],
+    times,
+    rows: [["a", "b"], ["b", "a"], ["a,b"]],
+    labels: [{ a: "1", b: "2" }, { a: "2" }],
+    shifts: times.map((start) => ({ start, name: "a" })),
+  };
+  const sources = [
+    "numbers == [dyn('1'), dyn(2.5), dyn(1.0)] && numbers != [dyn('1'), dyn(2.5), dyn(2)]",
+    "size(numbers + [dyn(1u), dyn('2.5')]) == 4",
+    "times == [times[1], timestamp('2026-01-01T01:00:00+01:00')] && times != [times[0], times[0]]",
+    "rows == [['a,b'], ['b', 'a'], ['a', 'b']] && size(rows + rows) == 3",
+    "labels == [{'a': '2'}, {'b': '2', 'a': '1'}] && labels != [{'a': '2'}, {'a': '1', 'b': '3'}]",
+    "shifts == [shifts[1], shifts[0]] && size(shifts + shifts) == 2",
+  ];
+  for (const source of sources) {
+    const compiled = compile(source, lists);
+    assert.ok(compiled.kind === "compiled", source);
+    const result = evaluate(compiled.program, data, { costLimit: 1000 });
+    assert.equal(result.kind === "value" && result.value, true, source);
+  }
 });
 
 Deno.test("lists that are sets or maps stay so after +, and duplicates make a list differ", () => {

@@ -6,6 +6,7 @@
 import {
   CelError,
   Duration,
+  keyText,
   ListValue,
   MapValue,
   Opaque,
@@ -99,8 +100,8 @@ function equalLists(a: ListValue, b: ListValue): boolean {
   if (a.listKind === undefined && b.listKind !== undefined) return equalLists(b, a);
   const kind = a.listKind;
   if (kind === "set") {
-    const others = Array.from(b);
-    return Array.from(a).every((item) => others.some((other) => equal(item, other)));
+    const others = new ValueSet(b);
+    return Array.from(a).every((item) => others.has(item));
   }
   if (kind === "map") {
     const keys = a.mapKeys;
@@ -129,8 +130,50 @@ function equalMaps(a: MapValue, b: MapValue): boolean {
 /** The identity of a list's element: the values of its keys. */
 export function identity(item: Value, keys: readonly string[]): string {
   if (!(item instanceof MapValue)) return "";
-  return JSON.stringify(keys.map((key) => {
-    const value = item.get(key);
-    return typeof value === "bigint" ? `${value}` : typeof value === "object" ? null : value;
-  }));
+  return keys.map((key) => digest(item.get(key) ?? null)).join();
+}
+
+/**
+ * Equal values have the same digest, and different values of a schema have different ones. A plain
+ * list and a set have the same one only in one order of the list.
+ */
+function digest(value: Value): string {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (typeof value !== "object" || value === null || value instanceof Uint) {
+    return keyText(value) ?? String(value);
+  }
+  if (value instanceof Timestamp || value instanceof Duration) return `t${value.nanos}`;
+  if (value instanceof Uint8Array) return `x${value.toHex()}`;
+  if (value instanceof ListValue) {
+    const items = Array.from(value, digest);
+    return `[${value.listKind === undefined ? items : items.sort()}]`;
+  }
+  if (!(value instanceof MapValue)) return "?";
+  const entryOf = (key: Value) => `${digest(key)}:${digest(value.get(key) ?? null)}`;
+  return `{${Array.from(value.keys(), entryOf).sort()}}`;
+}
+
+/** Finds an equal value in constant time, because the cost of `==` and `+` assumes that. */
+export class ValueSet {
+  readonly #texts = new Set<string>();
+  readonly #byDigest = new Map<string, Value[]>();
+
+  constructor(values: Iterable<Value>) {
+    for (const value of values) this.add(value);
+  }
+
+  has(value: Value): boolean {
+    if (typeof value === "string") return this.#texts.has(value);
+    return this.#byDigest.get(digest(value))?.some((other) => equal(value, other)) ?? false;
+  }
+
+  /** @returns false if it has an equal value already */
+  add(value: Value): boolean {
+    if (typeof value === "string") return this.#texts.size < this.#texts.add(value).size;
+    const key = digest(value);
+    const similar = this.#byDigest.get(key) ?? [];
+    if (similar.some((other) => equal(value, other))) return false;
+    this.#byDigest.set(key, [...similar, value]);
+    return true;
+  }
 }

@@ -4,7 +4,7 @@
  * Source: the CEL language definition, section Standard Definitions; cel-go's error messages.
  */
 import { joinBytes } from "../../store/base/join_bytes.ts";
-import { compare, equal, identity } from "./equality.ts";
+import { compare, equal, identity, ValueSet } from "./equality.ts";
 import { compares, type Cost, type Declaration, global, nominal } from "./functions.ts";
 import { isTimestamp } from "./library/clock_text.ts";
 import {
@@ -90,9 +90,8 @@ class JoinedList extends ArrayList {
 function joined(a: ListValue, b: ListValue): ListValue {
   if (a.listKind === undefined) return new ChainedList(a, b);
   if (a.listKind === "set") {
-    const items = Array.from(a);
-    for (const item of b) if (!items.some((other) => equal(item, other))) items.push(item);
-    return new JoinedList(items, a);
+    const known = new ValueSet(a);
+    return new JoinedList([...a, ...Array.from(b).filter((item) => known.add(item))], a);
   }
   const merged = new Map<string, Value>();
   for (const item of [...a, ...b]) merged.set(identity(item, a.mapKeys), item);

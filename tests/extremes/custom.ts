@@ -13,6 +13,11 @@ const list = (items: object, more = {}) => ({ type: "array", items, ...more });
 const keyed = (items: object, more = {}) =>
   list(items, { "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["name"], ...more });
 const rule = (rule: string) => ({ "x-kubernetes-validations": [{ rule }] });
+const IMMUTABLE_SET = {
+  "x-kubernetes-list-type": "set",
+  maxItems: 50_000,
+  ...rule("self == oldSelf"),
+};
 const OPEN = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
 
 /** Items of the kind `Raw` are in `samples.yaml`. */
@@ -21,6 +26,7 @@ const FIELDS: Readonly<Record<string, readonly [Field["container"], Field["kind"
   ratio: ["one", "double", { type: "number", multipleOf: 0.5 }],
   text: ["one", "string", { ...TEXT, pattern: "^(a+)+[0-9]*$", ...rule("self.matches('a')") }],
   set: ["list", "string", list(TEXT, { "x-kubernetes-list-type": "set" })],
+  immutableSet: ["list", "string", list({ ...TEXT, maxLength: 20 }, IMMUTABLE_SET)],
   keyed: ["list", "Raw", keyed(PORT)],
   atomic: ["list", "Raw", list(PORT)],
   checked: ["list", "Raw", keyed(PORT, rule("self.all(x, x.port > 0)"))],

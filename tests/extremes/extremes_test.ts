@@ -34,6 +34,7 @@ const INDEXED = [
   "ValidatingAdmissionPolicyBinding spec.validationActions",
   "Widget set",
   "Widget immutable",
+  "Widget immutableSet",
   "StorageClass allowedTopologies",
   "StorageClass allowedTopologies.matchLabelExpressions.values",
 ];
