@@ -244,8 +244,8 @@ export class Manifests {
   }
 
   /**
-   * Objects that are now in another file because their file was renamed. The objects that it had
-   * dropped are moved too, so that they are deleted in time.
+   * Removes objects from the records of deleted files, which would prevent their deletion. If such
+   * a file was renamed, the objects that it had dropped are moved too, to be deleted in time.
    */
   async #takeFromDeleted(
     file: string,
@@ -255,11 +255,13 @@ export class Manifests {
     const old = new Set(before.objects.map(identityOf));
     const moved = new Set(applied.map(identityOf).filter((identity) => !old.has(identity)));
     if (moved.size === 0) return;
+    const isMoved = (one: ObjectReference) => moved.has(identityOf(one));
     for (const [other, { dropped, objects }] of [...this.#records.own]) {
-      const isMoved = objects.some((one) => moved.has(identityOf(one)));
-      if (!isMoved || this.#files.has(other)) continue;
-      await this.#records.save(file, withDropped(this.#records.of(file), dropped));
-      await this.#letGo(other, new Set([...moved, ...dropped.map(identityOf)]));
+      if (this.#files.has(other)) continue;
+      if (objects.some(isMoved)) {
+        await this.#records.save(file, withDropped(this.#records.of(file), dropped));
+        await this.#letGo(other, new Set([...moved, ...dropped.map(identityOf)]));
+      } else if (dropped.some(isMoved)) await this.#letGo(other, moved);
     }
   }
 

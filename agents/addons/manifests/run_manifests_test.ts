@@ -455,6 +455,22 @@ apiTest("a namespace and a definition stay for objects that are in no file", asy
   );
 });
 
+apiTest("an object of a deleted file can be deleted through its next file", async (api) => {
+  const server = new Server(api);
+  server.files.set("a.yaml", configMap("one") + configMap("two"));
+  await server.pass(3);
+  server.files.set("a.yaml", "# moved\n");
+  await server.pass(3);
+  server.files.delete("a.yaml");
+  await server.pass(60);
+  assert.deepEqual(await server.names(), ["one", "two"]);
+  server.files.set("b.yaml", configMap("one"));
+  await server.pass(3);
+  server.files.set("b.yaml", "# removed\n");
+  await server.pass(60);
+  assert.deepEqual(await server.names(), ["two"]);
+});
+
 apiTest("an object whose deletion is denied delays no other", async (api) => {
   const server = new Server(api);
   await server.write([objectOf("v1 Namespace", "kube-public"), SHOP]);
