@@ -18,7 +18,7 @@ import {
   STRING,
   toJson,
 } from "./mod.ts";
-import { TIMESTAMP } from "./types.ts";
+import { type CelType, TIMESTAMP } from "./types.ts";
 
 const SPEC = objectOf("Spec", { replicas: INT, name: STRING, tags: listOf(STRING) });
 const names = environment({
@@ -235,7 +235,7 @@ Deno.test("costs are the same as upstream's", () => {
 });
 
 Deno.test("items of sets, and keys of map lists, are compared by their values", () => {
-  const setOf = (element) => ({ ...listOf(element), listKind: "set" });
+  const setOf = (element: CelType): CelType => ({ ...listOf(element), listKind: "set" });
   const shift = objectOf("Shift", { start: TIMESTAMP, name: STRING });
   const lists = environment({
     numbers: setOf(DYN),
