@@ -90,16 +90,16 @@ export class Http2Transport implements Transport {
    * Errors: rejects with NotHttp2Error, or with the cause of a failed connection.
    */
   async connect(): Promise<void> {
-    const shown = await this.#credentials.current();
-    if (this.#free(shown) === null) await this.#dial(shown);
+    await this.#readCredentials();
+    if (this.#free() === null) await this.#dial();
   }
 
   async send<T>(request: TransportRequest): Promise<T> {
     const body = encodeBody(request);
     for (let offer = 1;; offer++) {
-      const current = this.#credentials.current();
+      const current = this.#readCredentials();
       const shown = current instanceof Promise ? await current : current;
-      const client = this.#free(shown) ?? await this.#waitFree(shown);
+      const client = this.#free() ?? await this.#waitFree();
       const outcome = await this.#exchange(client, request, shown, body);
       if (outcome.kind === "answer") return outcome.value as T;
       if (offer === OFFERS) throw unreachable("the server accepts no requests");
@@ -111,8 +111,8 @@ export class Http2Transport implements Transport {
     reader: EventReader<T> = new EventLines(),
   ): Promise<WatchStream<T>> {
     for (let offer = 1;; offer++) {
-      const shown = await this.#credentials.current();
-      const client = this.#free(shown) ?? await this.#waitFree(shown);
+      const shown = await this.#readCredentials();
+      const client = this.#free() ?? await this.#waitFree();
       const stream = await this.#openWatch(client, path, shown, reader);
       if (stream !== null) return stream;
       if (offer === OFFERS) throw unreachable("the server accepts no requests");
@@ -125,42 +125,54 @@ export class Http2Transport implements Transport {
     this.#connections.clear();
   }
 
-  #free(shown: Credentials): Http2Client | null {
-    if (!isSameIdentity(shown, this.#opened)) this.#retire(shown);
+  /**
+   * The credentials that were read last apply to the connections of all waiting requests. If each
+   * required its own, two requests would discard each other's connections forever.
+   */
+  #readCredentials(): Credentials | Promise<Credentials> {
+    const current = this.#credentials.current();
+    return current instanceof Promise
+      ? current.then((read) => this.#use(read))
+      : this.#use(current);
+  }
+
+  #free(): Http2Client | null {
     for (const client of this.#connections) if (client.canOpen) return client;
     return null;
   }
 
   /**
-   * Pending requests end within their timeout; watches are ended, and their readers open them
-   * again.
+   * Retires the connections of other credentials. Pending requests end within their timeout;
+   * watches are ended, and their readers open them again.
    */
-  #retire(shown: Credentials): void {
+  #use(shown: Credentials): Credentials {
+    if (isSameIdentity(shown, this.#opened)) return shown;
     this.#opened = shown;
     for (const client of this.#connections) {
       this.#retired.set(client, this.#time.after(this.#timeoutMillis, () => client.close()));
     }
     this.#connections.clear();
+    return shown;
   }
 
   /** Errors: rejects with ApiError. */
-  async #waitFree(shown: Credentials): Promise<Http2Client> {
+  async #waitFree(): Promise<Http2Client> {
     for (;;) {
-      const free = this.#free(shown);
+      const free = this.#free();
       if (free !== null) return free;
       if (this.#isClosed) throw unreachable("the client was closed");
       const usable = [...this.#connections].filter((client) => client.usable);
       if (usable.length >= MAX_CONNECTIONS) await usable[0].slot();
       else {
-        await this.#dial(shown).catch((error) => {
+        await this.#dial().catch((error) => {
           throw unreachable(error, this.#options.server);
         });
       }
     }
   }
 
-  #dial(shown: Credentials): Promise<void> {
-    this.#dialling ??= this.#connectOne(shown).finally(() => this.#dialling = null);
+  #dial(): Promise<void> {
+    this.#dialling ??= this.#connectOne(this.#opened).finally(() => this.#dialling = null);
     return this.#dialling;
   }
 
@@ -315,7 +327,9 @@ export class Http2Transport implements Transport {
 
 /** True if a connection opened with one of the credentials can be used with the other. */
 function isSameIdentity(left: Credentials, right: Credentials): boolean {
-  return left === right || (left.certificate === right.certificate && left.ca === right.ca);
+  return left === right ||
+    (left.certificate === right.certificate && left.privateKey === right.privateKey &&
+      left.ca === right.ca);
 }
 
 function lost(code: ErrorCode): ApiError {

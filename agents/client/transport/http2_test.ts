@@ -264,6 +264,36 @@ Deno.test("http2 transport: a new certificate is used on new connections; pendin
   }, { clock, timeoutMillis: 1000, credentials });
 });
 
+for (const changed of ["certificate", "CA"]) {
+  for (const first of ["request", "watch"]) {
+    Deno.test(`http2 transport: the ${changed} changes while a ${first} waits for a connection`, async () => {
+      const { ca, client } = await identities;
+      let shown: Credentials = {};
+      await withServer(async ({ transport, server, streams }) => {
+        const before = first === "watch" ? transport.watch("/") : transport.send(get("/"));
+        shown = changed === "CA" ? { ca } : { certificate: client.cert, privateKey: client.key };
+        const outcomes = Promise.allSettled([before, transport.send(get("/"))]);
+        await until(() => streams.length === 2);
+        // A later request shares their connection only if that has the new credentials.
+        await transport.send(get("/at-once"));
+        await until(() => server.connectionCount === 1);
+        for (const stream of streams) reply(stream, {});
+        assert.deepEqual((await outcomes).map(({ status }) => status), ["fulfilled", "fulfilled"]);
+      }, { credentials: { current: () => shown } });
+    });
+  }
+}
+
+Deno.test("http2 transport: a key that is renewed after its certificate is used", async () => {
+  const { client, server: other } = await identities;
+  let shown = { certificate: client.cert, privateKey: other.key };
+  await withServer(async ({ transport }) => {
+    await assert.rejects(transport.send(get("/at-once")), isUnavailable);
+    shown = { ...shown, privateKey: client.key };
+    assert.equal(await transport.send(get("/at-once")), "first server");
+  }, { credentials: { current: () => shown } });
+});
+
 Deno.test("http2 transport: an accept header of the options replaces the default", () =>
   withServer(async ({ transport, streams }) => {
     const response = transport.send(get("/pods"));
