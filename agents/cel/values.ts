@@ -4,6 +4,7 @@
  * Source: the CEL language definition; upstream's pkg/cel/common.
  */
 import { exactInteger, int64Of } from "../api/large_integers.ts";
+import { parseWordyDuration } from "../api/schema/formats.ts";
 import {
   formatSeconds,
   formatTimestamp,
@@ -283,7 +284,9 @@ function fromText(raw: string, type: CelType): Value {
           fail(`Invalid date-time format ${raw}`),
       );
     case "duration":
-      return new Duration(parseGoDuration(raw) ?? fail(`Invalid duration format ${raw}`));
+      return new Duration(
+        parseGoDuration(raw) ?? parseWordyDuration(raw) ?? fail(`Invalid duration format ${raw}`),
+      );
     case "bytes":
       return decodeBase64(raw) ?? fail(`Invalid byte format ${raw}`);
     default:

@@ -16,12 +16,18 @@ const MAC = new RegExp(
   `^(?:${HEX_PAIR}([:-])(?:${HEX_PAIR}\\1){4}${HEX_PAIR}(?:\\1${HEX_PAIR}\\1${HEX_PAIR}` +
     `(?:\\1${HEX_PAIR}){0,12})?|[0-9a-fA-F]{4}(?:\\.[0-9a-fA-F]{4}){2,9})$`,
 );
-const UNIT = "(?:ns|nanos?|nanoseconds?|us|micros?|microseconds?|ms|millis?|milliseconds?|" +
-  "s|seconds?|secs?|m|min|minutes?|mins?|h|hours?|hrs?|hr|d|days?|w|weeks?|wks?)";
-const WORDY_DURATION = new RegExp(
-  `^\\s*\\d+(?:\\.\\d+)?\\s*${UNIT}(?:\\s*\\d+\\s*${UNIT})*\\s*$`,
-  "i",
-);
+/** The names of each unit, and its nanoseconds. Long names can have any ending. */
+const UNITS: readonly (readonly [RegExp, bigint])[] = [
+  [/^(ns$|nano)/i, 1n],
+  [/^(us$|µs$|micro)/i, 1_000n],
+  [/^(ms$|milli)/i, 1_000_000n],
+  [/^(s$|sec)/i, 1_000_000_000n],
+  [/^(m$|min)/i, 60_000_000_000n],
+  [/^(h$|hr$|hour)/i, 3_600_000_000_000n],
+  [/^(d$|day)/i, 86_400_000_000_000n],
+  [/^(w$|wk$|week)/i, 604_800_000_000_000n],
+];
+const MAX_WORDY_DURATION = 256;
 const GO_DURATION = /^[+-]?(?:0|(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+)$/;
 const DATE_TIME =
   /^(\d{4}-\d{2}-\d{2})[tT ](\d{2}):(\d{2}):(\d{2})(?:.\d+)?(?:[zZ]|[+-]\d{2}:\d{2})$/;
@@ -52,6 +58,24 @@ function isDateTime(text: string): boolean {
   if (match === null) return false;
   const [hour, minute, second] = match.slice(2, 5).map(Number);
   return isDate(match[1]) && hour <= 23 && minute <= 59 && second <= 59;
+}
+
+/**
+ * The format `duration` beyond Go's syntax: `1d`, `2 weeks`. As upstream, it adds all integers that
+ * have a known unit, and skips other text.
+ * @returns nanoseconds; undefined without such an integer, or if one or the text is too long.
+ */
+export function parseWordyDuration(text: string): bigint | undefined {
+  if (text.length > MAX_WORDY_DURATION) return undefined;
+  let total: bigint | undefined;
+  // The word is optional, so that a number without one is read only once.
+  for (const [, digits, word] of text.matchAll(/(\d+)[\t\n\f\r ]*([A-Za-zµ]*)/g)) {
+    if (word === "") continue;
+    if (Number(digits) >= 2 ** 63) return undefined;
+    const nanos = UNITS.find(([names]) => names.test(word))?.[1];
+    if (nanos !== undefined) total = (total ?? 0n) + BigInt(digits) * nanos;
+  }
+  return total;
 }
 
 /** The parts of a URL reference as parsed by Go's net/url; null if it is invalid. */
@@ -168,7 +192,7 @@ const FORMATS: ReadonlyMap<string, (text: string) => boolean> = new Map([
   ["byte", matching(BASE64)],
   ["password", () => true],
   ["date", isDate],
-  ["duration", (text) => GO_DURATION.test(text) || WORDY_DURATION.test(text)],
+  ["duration", (text) => GO_DURATION.test(text) || parseWordyDuration(text) !== undefined],
   ["datetime", isDateTime],
   ["k8s-short-name", (text) => checkDns1123Label(text).length === 0],
   ["k8s-long-name", (text) => checkDns1123Subdomain(text).length === 0],

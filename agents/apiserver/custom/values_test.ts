@@ -4,7 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
-import { define, definition, type Json, widget, WIDGETS } from "../../../tests/fakes/widgets.ts";
+import {
+  CRDS,
+  define,
+  definition,
+  type Json,
+  settled,
+  widget,
+  WIDGETS,
+} from "../../../tests/fakes/widgets.ts";
 
 const MERGE = { headers: { "content-type": "application/merge-patch+json" } };
 
@@ -147,3 +155,44 @@ apiTest("custom resources: a fraction in a status is also reported for `status`"
   // The last cause says that the widget's rules were not checked.
   assert.deepEqual(fields, ["status.count", "status", "<nil>"]);
 });
+
+const ruled = (format: string, ...rules: Json[]) => ({
+  type: "string",
+  format,
+  "x-kubernetes-validations": rules,
+});
+
+apiTest("custom resources: rules read durations with days and words", async (api) => {
+  await defineWith(api, { every: ruled("duration", { rule: "self == duration('36h')" }) });
+  const create = (every: string) =>
+    api.ask("POST", `${WIDGETS}?dryRun=All`, widget({ size: "small", every }));
+  for (const every of ["36h", "1d12h", "1 Day, 720 minutes", "PT36H"]) {
+    assert.equal((await create(every)).status, 201, every);
+  }
+  assert.match((await create("1d")).text, /failed rule/);
+  for (const every of ["36", "soon", `${"9".repeat(19)}d`, "1d".repeat(129)]) {
+    assert.match((await create(every)).text, /must be of type duration/);
+  }
+});
+
+for (const optionalOldSelf of [false, true]) {
+  const name = `a value from before its format can be replaced, optionalOldSelf ${optionalOldSelf}`;
+  apiTest(`custom resources: ${name}`, async (api) => {
+    await defineWith(api, { every: { type: "string" }, limit: { type: "string" } });
+    await api.ask("POST", WIDGETS, widget({ size: "small", every: "soon", limit: "soon" }));
+    const { json: crd } = await api.ask("GET", `${CRDS}/widgets.example.com`);
+    const rule = optionalOldSelf ? "self >= oldSelf.orValue(self)" : "self >= oldSelf";
+    const { properties } = crd.spec.versions[0].schema.openAPIV3Schema.properties.spec;
+    properties.every = ruled("duration", { rule: "self > duration('1s')" });
+    properties.limit = ruled("duration", { rule, optionalOldSelf: optionalOldSelf || undefined });
+    assert.equal((await api.ask("PUT", `${CRDS}/widgets.example.com`, crd)).status, 200);
+    await settled();
+
+    const patch = (spec: Json) => api.ask("PATCH", `${WIDGETS}/w`, { spec }, MERGE);
+    const compared = await patch({ limit: "1h" });
+    assert.equal(compared.status, 422);
+    assert.match(compared.text, /spec.limit.*Invalid duration format soon evaluating rule/);
+    const replaced = await patch({ every: "1h", limit: null });
+    assert.equal(replaced.status, 200, replaced.text);
+  });
+}

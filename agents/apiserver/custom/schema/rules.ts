@@ -7,17 +7,19 @@ import { equalJson } from "../../../api/json_values.ts";
 import { isObject } from "../../../api/patch/merge_patch.ts";
 import type { FieldError } from "../../../api/resource.ts";
 import {
+  CelError,
   compile,
   COST_LIMIT_OF_CALL,
   COST_LIMIT_OF_REQUEST,
   environment,
   evaluate,
+  fromJson,
   Optional,
   optionalOf,
   type Program,
   uses,
+  type Value,
 } from "../../../cel/mod.ts";
-import { fromJson } from "../../../cel/mod.ts";
 import { typeOfSchema } from "./cel_types.ts";
 import { itemsOf, type Schema, valuesOf } from "./prune.ts";
 import { twins } from "./validate.ts";
@@ -210,15 +212,14 @@ class Run {
     if (program === undefined) return;
     const isOptional = source.optionalOldSelf === true;
     if (rule.isTransition && old === undefined && !isOptional) return;
-    const self = typeOfSelf(program);
-    const variables = {
-      self: fromJson(value, self),
-      ...(isOptional
-        ? { oldSelf: new Optional(old === undefined ? undefined : fromJson(old, self)) }
-        : old === undefined
-        ? {}
-        : { oldSelf: fromJson(old, self) }),
-    };
+    const self = read(value, program);
+    const before = old === undefined ? undefined : read(old, program);
+    const unreadable = rule.isTransition && before instanceof CelError ? before : self;
+    if (unreadable instanceof CelError) {
+      return void fail(`${unreadable.message} evaluating rule: ${shown}`);
+    }
+    const oldSelf = before instanceof CelError ? undefined : before;
+    const variables = { self, oldSelf: isOptional ? new Optional(oldSelf) : oldSelf };
     const result = evaluate(program, variables, { costLimit: COST_LIMIT_OF_CALL });
     this.#budget -= result.cost;
     if (this.#budget < 0 && result.kind !== "overBudget") {
@@ -270,8 +271,14 @@ class Run {
   }
 }
 
-function typeOfSelf(program: Program) {
-  return program.environment.variables.get("self")!;
+/** @returns an error for text that lacks its format, such as one stored before the schema had it. */
+function read(value: unknown, program: Program): Value | CelError {
+  try {
+    return fromJson(value, program.environment.variables.get("self")!);
+  } catch (error) {
+    if (error instanceof CelError) return error;
+    throw error;
+  }
 }
 
 function withReason(
