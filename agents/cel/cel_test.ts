@@ -278,6 +278,7 @@ Deno.test("lists that are sets or maps stay so after +, and duplicates make a li
   const sources = [
     "tags + ['c', 'c'] == ['c', 'b', 'a'] && size(tags + ['c'] + ['a', 'c']) == 3",
     "tags != ['a', 'a'] && ['a', 'a'] != tags",
+    "tags == ['b', 'a'] && ['a', 'b'] == tags && ['b', 'a'] != tags",
     "ports + [ports[0]] == [ports[1], ports[0]] && size(ports + ports + ports) == 2",
     "ports != [ports[0], ports[0]] && [ports[0], ports[0]] != ports",
     "[quantity('1')].all(q, q.add(q) == quantity('2') && q.add(2) == quantity('3'))",

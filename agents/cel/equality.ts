@@ -94,10 +94,9 @@ function order(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
+/** As upstream, the kind of the left list decides whether the order matters. */
 function equalLists(a: ListValue, b: ListValue): boolean {
   if (a.size !== b.size) return false;
-  // The left list must be the one without duplicates.
-  if (a.listKind === undefined && b.listKind !== undefined) return equalLists(b, a);
   const kind = a.listKind;
   if (kind === "set") {
     const others = new ValueSet(b);
