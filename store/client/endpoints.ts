@@ -85,7 +85,8 @@ export class Endpoints {
   #checked: Promise<void> = Promise.resolve();
   #tls: ClientTls;
   #current = 0;
-  #channel: Promise<GrpcChannel> | null = null;
+  /** The last dial, which all calls share; it resolves to null if it failed. */
+  #channel: Promise<GrpcChannel | null> | null = null;
   #token: string | null = null;
   #closed = false;
 
@@ -211,31 +212,26 @@ export class Endpoints {
 
   close(): void {
     this.#closed = true;
-    this.#channel?.then((channel) => channel.close(), () => {});
+    this.#channel?.then((channel) => channel?.close());
     this.#channel = null;
   }
 
   /** The open channel, or a new one; null if the endpoint does not respond. */
   async #connected(): Promise<GrpcChannel | null> {
-    const known = await this.#channel?.catch(() => null) ?? null;
-    if (known !== null && known.usable) return known;
+    const seen = this.#channel;
+    const known = await seen;
+    if (known?.usable) return known;
     if (this.#closed) return null;
     // A call that waited together with this one may have dialled already.
-    if (known === null || this.#channel === null || (await this.#channel) === known) {
-      this.#channel = this.#dial();
-      this.#channel.catch(() => {});
-    }
-    try {
-      return await this.#channel;
-    } catch (error) {
+    if (this.#channel === seen) this.#channel = null;
+    return await (this.#channel ??= this.#dial().catch((error) => {
       this.#deps.log("warn", "store endpoint unreachable", {
         endpoint: this.#endpoints[this.#current].address,
         error: error instanceof Error ? error.message : String(error),
       });
-      this.#channel = null;
       this.#rotate();
       return null;
-    }
+    }));
   }
 
   async #dial(): Promise<GrpcChannel> {
@@ -256,13 +252,14 @@ export class Endpoints {
 
   /** Leaves an endpoint that failed; later calls go to the next. */
   #moveOn(failed: GrpcChannel): void {
-    this.#channel?.then((channel) => {
-      if (channel !== failed || this.#closed) return;
+    const seen = this.#channel;
+    seen?.then((channel) => {
+      if (channel !== failed || this.#channel !== seen) return;
       this.#channel = null;
       this.#rotate();
       // Its other calls may still get responses.
       failed.retire();
-    }, () => {});
+    });
   }
 
   #rotate(): void {
