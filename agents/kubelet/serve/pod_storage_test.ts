@@ -77,10 +77,11 @@ Deno.test("storage is measured at most once a minute, and a slow measurement del
   using root = temporaryDirectory();
   const clock = new ManualClock();
   let calls = 0;
+  const late = Promise.withResolvers<RuntimeUsage[]>();
   const storage = storageIn(
     root.path,
     clock,
-    () => ++calls === 1 ? Promise.resolve([]) : new Promise(() => {}),
+    () => ++calls === 1 ? Promise.resolve([]) : late.promise,
   );
   const first = await storage.read();
   await clock.advance(59_000);
@@ -90,4 +91,6 @@ Deno.test("storage is measured at most once a minute, and a slow measurement del
   const slow = storage.read();
   await clock.advance(3_000);
   assert.deepEqual([await slow, calls], [first, 2]);
+  late.resolve([]);
+  assert.deepEqual([(await storage.read()).get("u1")?.atMillis, calls], [clock.nowMillis(), 2]);
 });
