@@ -54,6 +54,8 @@ async function observe(start: StartKubelet, { client, runtimeSocket, ...machine 
   try {
     await scenario.start(place.directory);
     await scenario.change();
+    // It passes its pod CIDR only after its next status, every ten seconds.
+    if (start === startUpstream) await scenario.untilRequested("UpdateRuntimeConfig");
     await kubelet.stop();
     await scenario.lose();
     kubelet = await start(place);
@@ -81,7 +83,7 @@ async function withMachine(work: (machine: Machine) => Promise<void>): Promise<v
   await Deno.chmod(directory, 0o711);
   await run("mount", ["--bind", "--make-shared", directory, directory]);
   cleanup.defer(async () => void await run("umount", ["-l", directory]));
-  const runtime = await startRuntime();
+  const runtime = await startRuntime([], { hasNetwork: true });
   cleanup.defer(() => runtime.stop());
   await withCluster([...HOLLOW, "--hollow-nodes", "0"], async ({ kubeconfig }) => {
     const client = cleanup.adopt(await clientOf({ kubeconfig }), (one) => one.close());

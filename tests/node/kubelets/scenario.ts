@@ -45,7 +45,7 @@ export class Scenario {
       );
       if (name === "full") this.names.set(podIP, "POD_IP");
     }
-    await this.#untilRequested(...Object.keys(requested));
+    await this.untilRequested(...Object.keys(requested));
   }
 
   async change(): Promise<void> {
@@ -54,10 +54,10 @@ export class Scenario {
     const resources = { requests: { cpu: "150m" }, limits: { cpu: "600m" } };
     await patch("full", "resize", { containers: [{ name: "c", resources }] });
     await patch("plain", "ephemeralcontainers", { ephemeralContainers: [DEBUGGER] });
-    await this.#untilRequested("UpdateContainerResources full/c#0", "StartContainer plain/debug#0");
+    await this.untilRequested("UpdateContainerResources full/c#0", "StartContainer plain/debug#0");
     await this.client.delete(pods, { namespace, name: "full" });
     await this.client.delete(pods, { namespace, name: "host" }, { gracePeriodSeconds: 1 });
-    await this.#untilRequested("StopPodSandbox full", "StopPodSandbox host");
+    await this.untilRequested("StopPodSandbox full", "StopPodSandbox host");
   }
 
   /** While the kubelet is stopped. */
@@ -106,7 +106,7 @@ export class Scenario {
     }, 200);
   }
 
-  #untilRequested(...keys: readonly string[]): Promise<void> {
+  untilRequested(...keys: readonly string[]): Promise<void> {
     return untilPasses(() =>
       assert.deepEqual(keys.filter((key) => !this.recorder.requests.has(key)), [])
     );
