@@ -167,6 +167,21 @@ Deno.test("the gate fails a significant loss beyond its tolerance, faults and mi
   assert.match((await gateOf({ ...results, workloads }, { check: true })).join(), /^passed,failed/);
 });
 
+Deno.test("in noisy runs, the gate passes an equal scheduler, and fails one that takes 30 % longer", async () => {
+  const ROUNDS = 200;
+  const noise = fc.sample(fc.noBias(fc.integer({ min: -50, max: 50 })), 6 * ROUNDS);
+  const twoRuns = (seconds: number) =>
+    runsOf(...noise.splice(0, 2).map((permille) => seconds * (1 + permille / 1000)));
+  const failed = { usual: 0, slower: 0 };
+  for (let round = 0; round < ROUNDS; round++) {
+    const results = resultsOf({ base: twoRuns(2), usual: twoRuns(2), slower: twoRuns(2.6) });
+    const [, usual, slower] = await gateOf(results, { baseline: "base" });
+    failed.usual += Number(usual === "failed");
+    failed.slower += Number(slower === "failed");
+  }
+  assert(failed.usual <= 0.1 * ROUNDS && failed.slower >= 0.9 * ROUNDS, JSON.stringify(failed));
+});
+
 Deno.test("saved results are a baseline if they are valid and of the same workload", async () => {
   const out = await Deno.makeTempDir();
   const save = async (results: object) => {
