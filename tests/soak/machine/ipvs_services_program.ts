@@ -247,6 +247,22 @@ async function tryDatagrams(dataPlane: DataPlane): Promise<readonly string[]> {
   return [...responses.sort(), moved];
 }
 
+/** @returns what the data plane misses after a firewall's flush, and the responses after its repair */
+async function tryFlush(dataPlane: DataPlane, network: NodeNetwork): Promise<object> {
+  await nftRunner(ON_NODE)("flush ruleset");
+  const lost = await dataPlane.lost!();
+  await dataPlane.replace(network, allServices());
+  return { lost, responses: await askAll(), stillLost: await dataPlane.lost!() };
+}
+
+async function askAll(): Promise<readonly (readonly string[])[]> {
+  const responses: (readonly string[])[] = [];
+  for (const [place, host, port, expected] of CASES.flatMap(({ connections }) => connections)) {
+    responses.push(await ask(place, host, port, expected.length));
+  }
+  return responses;
+}
+
 async function main(): Promise<void> {
   await makeNetwork();
   for (const place of ["a", "b"] as const) await serve(place);
@@ -271,10 +287,8 @@ async function main(): Promise<void> {
   await dataPlane.replace(network, allServices());
   await old.write(new TextEncoder().encode("still here"));
   const kept = await inTime(read(old));
-  const answers: (readonly string[])[] = [];
-  for (const [place, host, port, expected] of CASES.flatMap(({ connections }) => connections)) {
-    answers.push(await ask(place, host, port, expected.length));
-  }
+  const answers = await askAll();
+  const flushed = await tryFlush(dataPlane, network);
   const six = await ask("a", "fd00:96::1", 80);
   const datagrams = await tryDatagrams(dataPlane);
   const signals = (await ipvs.destinations(SIGNALS)).map(({ address }) => address).sort();
@@ -286,6 +300,7 @@ async function main(): Promise<void> {
   await removeIpvs("node");
   console.log(JSON.stringify({
     answers,
+    flushed,
     kept,
     six,
     datagrams,

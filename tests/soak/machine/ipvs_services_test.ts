@@ -19,8 +19,11 @@ systemTest(
     const output = await runInKernel(["ip_vs", "br_netfilter"], program);
     const [line] = /\{"answers".*\}/.exec(output) ?? [];
     assert(line !== undefined, output.slice(-3_000));
+    const answers = CASES.flatMap(({ connections }) => connections.map((one) => one[3]));
+    const lost = ["ip", "ip6"].map((family) => `table ${family} balsa-proxy`);
     assert.deepEqual(JSON.parse(line), {
-      answers: CASES.flatMap(({ connections }) => connections.map(([, , , expected]) => expected)),
+      answers,
+      flushed: { lost, responses: answers, stillLost: [] },
       six: ["a fd00:244::1", `b ${PODS.a.address6}`],
       kept: "still here",
       datagrams: [OF_A, OF_B, "moved"],
