@@ -3,16 +3,15 @@
  * affect, their neighbours first. Prints how many did not run.
  */
 import { existsSync } from "node:fs";
-import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
+import { runAdmitted } from "./runner/admission.ts";
 import { type Affected, affectedTests } from "./runner/affected.ts";
 import { endRunsOnSignals, LOCKED } from "./runner/deno_process.ts";
 import { git } from "./runner/git.ts";
 import { type Job, planJobs } from "./runner/jobs.ts";
 import { findObstacles, readJobOptions } from "./runner/options.ts";
 import { Report } from "./runner/report.ts";
-import { inLanes } from "./runner/run_job.ts";
-import { downloadPackages } from "./runner/steps.ts";
+import { downloadPackages, withDurations } from "./runner/steps.ts";
 import { projectRoot, readSourceTree } from "./source_tree.ts";
 import { includesTier, tierOf, TIERS } from "./tiers.ts";
 
@@ -63,15 +62,15 @@ async function runAffected(
   const left = new Set(affected.map(({ path }) => path));
   const lastStart = report.seconds + LAST_START_SECONDS;
   for (const level of Map.groupBy(chosen, (one) => `${one.isNeighbour} ${one.distance}`).values()) {
-    const toRun = (job: Job) => async () => {
-      if (!isAll && level[0].distance > 0 && report.seconds > lastStart) return;
+    const run = (job: Job) => {
       for (const path of job.files) left.delete(path);
-      await report.run(job);
+      return report.run(job);
     };
-    const jobs = planJobs(level.map(({ path }) => path), readJobOptions(false)).toReversed()
-      .flatMap(splitJob);
-    await inLanes(jobs.filter(({ isAlone }) => !isAlone).map(toRun), availableParallelism());
-    await inLanes(jobs.filter(({ isAlone }) => isAlone).map(toRun), 1);
+    const jobs = planJobs(level.map(({ path }) => path), readJobOptions(false)).flatMap(splitJob);
+    await runAdmitted(
+      withDurations(jobs).map((load, index) => ({ ...load, run: () => run(jobs[index]) })),
+      () => isAll || level[0].distance === 0 || report.seconds <= lastStart,
+    );
   }
   return left;
 }

@@ -1,18 +1,17 @@
 /** `deno task release`: checks the current commit, and builds its archives and its package. */
-import { existsSync, rmSync } from "node:fs";
-import { basename, join, relative, resolve } from "node:path";
+import { rmSync } from "node:fs";
+import { join, relative } from "node:path";
 import { parseArgs } from "node:util";
 import { BALSA_VERSION } from "../agents/machine/version.ts";
-import { hashFile } from "../agents/operations/upgrade/release.ts";
-import { buildArchives } from "../agents/package/archive.ts";
-import { run, temporaryDirectory } from "../agents/package/files.ts";
 import config from "../deno.json" with { type: "json" };
 import manifest from "../package.json" with { type: "json" };
 import released from "./released/exports.json" with { type: "json" };
+import { estimateMinutes, longestFirst, usableCores } from "./runner/admission.ts";
+import { backgroundStates, formatBackground } from "./runner/background.ts";
 import { endRunsOnSignals } from "./runner/deno_process.ts";
-import { git } from "./runner/git.ts";
-import { type Job, planJobs } from "./runner/jobs.ts";
-import { findObstacles, readJobOptions } from "./runner/options.ts";
+import { describeCheckout, git } from "./runner/git.ts";
+import { type Job, planAllJobs } from "./runner/jobs.ts";
+import { findObstacles, readJobOptions, selectPossible } from "./runner/options.ts";
 import {
   type Check,
   checkOf,
@@ -20,27 +19,36 @@ import {
   formatCounts,
   formatVerdict,
   isDue,
-  type Result,
   type Verdict,
 } from "./runner/release_checks.ts";
+import { buildRelease, unpackForTests } from "./runner/release_files.ts";
 import { Report } from "./runner/report.ts";
-import { downloadPackages, runJobs, sourceChecks } from "./runner/steps.ts";
+import { readResults, recordResults } from "./runner/results.ts";
+import {
+  downloadPackages,
+  type Planned,
+  runPlan,
+  sourceChecks,
+  withDurations,
+} from "./runner/steps.ts";
 import { listFiles, projectRoot, readSourceTree } from "./source_tree.ts";
 import { COMMITS } from "./system/releases.ts";
-import { SOAKED, tierOf, TIERS } from "./tiers.ts";
+import { tierOf, TIERS } from "./tiers.ts";
 
 const USAGE =
-  `deno task release [--list] [--keep-passed] [TIER … | PATH …]: check and build a release
+  `deno task release [--list] [--keep-passed] [TIER … | PATH …]: build and check a release
 
-Runs all tiers, with the soak, and saves each result. A later call runs only the checks that failed,
-did not run, or can be affected by the commits since. When none is left, it builds the release.
+Builds the archives and the package, runs the gates ci and release with them, and saves each result.
+A later call runs only the checks that failed, did not run, or can be affected by the commits since.
 
   TIER, PATH     run only these of the remaining checks
   --keep-passed  don't repeat tests that passed on an earlier commit; CHECKS.txt marks them
-  --list         print the remaining checks, and run nothing`;
+  --list         print the remaining checks and their expected time, and run nothing`;
 
-const RESULTS = `release/results-${BALSA_VERSION}.jsonl`;
 const OUTPUT = `release/${BALSA_VERSION}`;
+/** The files are here until all checks have passed. */
+const UNCHECKED = `${OUTPUT}-unchecked`;
+const NEVER_CHECKED = ["Conformance", "the benches' figures", "the archive for ARM64"];
 
 /** @returns the reasons why this checkout can't be released, each with its remedy */
 function findProblems(): string[] {
@@ -61,88 +69,69 @@ function findProblems(): string[] {
   return problems.filter(([isFound]) => isFound).map(([, text]) => text);
 }
 
-function planAllJobs(): Job[] {
-  const files = listFiles(/_test\.ts$/);
-  return [false, true].flatMap((isSoak) =>
-    planJobs(
-      files.filter((path) => SOAKED.includes(tierOf(path)) === isSoak),
-      readJobOptions(isSoak),
-    )
-  );
-}
-
 const checksOf = (job: Job): Check[] => job.files.map((file) => checkOf(job, file));
 
 function readVerdicts(commit: string, jobs: readonly Job[]): Verdict[] {
-  // A crash of the machine can leave a part of a line.
-  const lines = existsSync(RESULTS) ? Deno.readTextFileSync(RESULTS).match(/^\{.*\}$/gm) : null;
   const changesSince = (earlier: string) =>
     git("rev-list", "--ignore-missing", "-1", earlier).length === 0
       ? null
       : git("diff", "--name-only", "--no-renames", earlier, commit, "--");
   return evaluateChecks(
     [...sourceChecks().map(([name]) => ({ name, file: null })), ...jobs.flatMap(checksOf)],
-    (lines ?? []).map((line): Result => JSON.parse(line)),
+    readResults(),
     { commit, deno: Deno.version.deno, tree: readSourceTree(), changesSince },
   );
 }
 
-/** True if the tracked files are those of the commit. */
-function isCheckedOut(commit: string): boolean {
-  return git("rev-parse", "HEAD")[0] === commit &&
-    git("status", "--porcelain", "-uno").length === 0;
-}
-
-/** Errors: throws if this machine can't run them. */
-async function runChecks(commit: string, all: readonly Job[], due: readonly Check[]) {
+function planChecks(all: readonly Job[], due: readonly Check[]): Planned[] {
   const names = new Set(due.map(({ name }) => name));
   const jobs = all
     .map((job) => ({ ...job, files: job.files.filter((one) => names.has(checkOf(job, one).name)) }))
     .filter(({ files }) => files.length > 0);
-  const highest = TIERS.findLast((tier) => jobs.some((job) => job.tier === tier));
-  const obstacles = findObstacles(highest ?? "unit");
+  const steps = sourceChecks().filter(([name]) => names.has(name));
+  return longestFirst(withDurations([...steps, ...jobs]));
+}
+
+function formatPlan(plan: readonly Planned[]): string {
+  const minutes = Math.ceil(estimateMinutes(plan, usableCores()));
+  const { length } = plan.filter(({ isMeasured }) => !isMeasured);
+  return `${plan.length} jobs remain, for about ${minutes} minutes on ${usableCores()} cores` +
+    (length === 0 ? "" : `; ${length} of them have no stored duration`);
+}
+
+/** Errors: rejects if this machine can't run the checks, or with the message of a program. */
+async function buildAndCheck(commit: string, plan: readonly Planned[]): Promise<void> {
+  const tiers = plan.map(({ subject }) => "tier" in subject ? subject.tier : "unit");
+  const obstacles = findObstacles(TIERS.findLast((tier) => tiers.includes(tier)) ?? "unit");
   if (obstacles.length > 0) throw new Error(obstacles.join("\n"));
   const report = new Report();
   endRunsOnSignals();
   if (!await downloadPackages(report)) throw new Error("can't download the packages");
-  Deno.mkdirSync("release", { recursive: true });
+  await buildRelease(UNCHECKED);
+  report.say(`built the archives and the package in ${UNCHECKED}`);
   report.onResult = (subject, hasPassed) => {
-    if (!isCheckedOut(commit)) {
+    if (describeCheckout() !== commit) {
       console.error("release: the checkout has changed, so further results would not count");
       report.onResult = () => {};
       return Deno.kill(Deno.pid, "SIGTERM");
     }
-    const ended = typeof subject === "string" ? [{ name: subject }] : checksOf(subject);
-    const text = ended.map(({ name }): Result => ({
-      name,
-      commit,
-      deno: Deno.version.deno,
-      hasPassed,
-    }))
-      .map((result) => `\n${JSON.stringify(result)}`).join("");
-    Deno.writeTextFileSync(RESULTS, text, { append: true });
+    const names = typeof subject === "string" ? [subject] : checksOf(subject).map((it) => it.name);
+    recordResults(names, commit, hasPassed);
   };
-  await runJobs(report, sourceChecks().filter(([name]) => names.has(name)), jobs);
+  using files = await unpackForTests(UNCHECKED);
+  await runPlan(report, plan, { env: files.env });
   report.end();
 }
 
-/** Errors: rejects with the message of the program that failed. */
-async function build(commit: string, record: readonly string[]): Promise<void> {
-  rmSync(OUTPUT, { recursive: true, force: true });
-  const archives = await buildArchives(OUTPUT, ["amd64", "arm64"]);
-  // In the checkout, npm would also pack files that git ignores.
-  using stage = temporaryDirectory();
-  git("checkout-index", "--all", `--prefix=${stage.path}/`);
-  const pack = ["npm", "pack", "--loglevel=error", `--pack-destination=${resolve(OUTPUT)}`];
-  const tarball = resolve(OUTPUT, (await run(pack, stage.path)).trim().split("\n").at(-1)!);
-  const sum = `${await hashFile(tarball)}  ${basename(tarball)}\n`;
-  Deno.writeTextFileSync(join(OUTPUT, "SHA256SUMS"), sum, { append: true });
-  if (!isCheckedOut(commit) || findProblems().length > 0) {
-    rmSync(OUTPUT, { recursive: true });
-    throw new Error("the checkout has changed during the checks or the build; see git status");
+/** Errors: throws if the files might not be those of the commit. */
+function finish(commit: string, record: readonly string[]): void {
+  if (describeCheckout() !== commit || findProblems().length > 0) {
+    throw new Error("the checkout has changed during the build or the checks; see git status");
   }
-  Deno.writeTextFileSync(join(OUTPUT, "CHECKS.txt"), `${record.join("\n")}\n`);
-  for (const path of [...archives, tarball]) console.log(`built ${relative(".", path)}`);
+  Deno.writeTextFileSync(join(UNCHECKED, "CHECKS.txt"), `${record.join("\n")}\n`);
+  rmSync(OUTPUT, { recursive: true, force: true });
+  Deno.renameSync(UNCHECKED, OUTPUT);
+  for (const { name } of Deno.readDirSync(OUTPUT)) console.log(`built ${join(OUTPUT, name)}`);
   console.log(`To tag it: git tag -a v${BALSA_VERSION} ${commit}`);
 }
 
@@ -163,8 +152,11 @@ async function main(): Promise<number> {
   }
   Deno.chdir(projectRoot());
   const problems = findProblems();
-  if (problems.length > 0) throw new Error(problems.join("\n"));
-  const [[commit], jobs] = [git("rev-parse", "HEAD"), planAllJobs()];
+  if (problems.length > 0 && !values.list) throw new Error(problems.join("\n"));
+  const [commit] = git("rev-parse", "HEAD");
+  const all = planAllJobs(listFiles(/_test\.ts$/), readJobOptions(false));
+  const { jobs, notChecked } = selectPossible(all.filter(({ gate }) => gate !== "background"));
+  const omissions = `Not checked: ${[...notChecked, ...NEVER_CHECKED].join(", ")}`;
   const isLeft = (verdict: Verdict) => isDue(verdict, values["keep-passed"]);
   const before = readVerdicts(commit, jobs);
   const unknown = positionals.find((word) => !before.some((check) => selects(word, check)));
@@ -173,22 +165,33 @@ async function main(): Promise<number> {
     .filter((check) =>
       positionals.length === 0 || positionals.some((word) => selects(word, check))
     );
-  if (values.list) {
-    for (const verdict of due) console.log(formatVerdict(verdict));
-    return 0;
-  }
-  if (due.length > 0) await runChecks(commit, jobs, due);
+  const plan = planChecks(jobs, due);
+  if (values.list) { for (const verdict of due) console.log(formatVerdict(verdict)); }
+  console.log([...problems, omissions, formatPlan(plan)].join("\n"));
+  if (values.list) return 0;
+  await buildAndCheck(commit, plan);
   const verdicts = readVerdicts(commit, jobs);
-  const crio = jobs.some(({ runtime }) => runtime === "crio") ? "" : "CRI-O (not on PATH), ";
+  const background = backgroundStates(
+    all.filter(({ gate }) => gate === "background"),
+    readResults(),
+  );
+  const count = background.filter(({ lastPass }) => lastPass !== undefined).length;
   const summary = [
     `Checks of Balsa ${BALSA_VERSION}, commit ${commit}, with Deno ${Deno.version.deno}`,
     ...formatCounts(verdicts),
-    `Not checked: ${crio}Conformance, the benches' figures, the archive for ARM64`,
+    ...verdicts.filter(({ isFlaky }) => isFlaky).map(({ name }) => `Flaky: ${name}`),
+    omissions,
+    `Background: ${count} of ${background.length} jobs have passed, on any commit`,
+    ...background.filter(({ failure }) => failure !== undefined).map(formatBackground),
   ];
   console.log(summary.join("\n"));
   const { length } = verdicts.filter(isLeft);
-  if (length > 0) throw new Error(`not built, because ${length} checks remain; --list names them`);
-  await build(commit, [...summary, "", ...verdicts.map(formatVerdict)]);
+  if (length > 0) throw new Error(`${length} checks remain; --list names them`);
+  const details = [verdicts.map(formatVerdict), [
+    "Background:",
+    ...background.map(formatBackground),
+  ]];
+  finish(commit, [...summary, ...details.flatMap((lines) => ["", ...lines])]);
   return 0;
 }
 

@@ -10,8 +10,8 @@ export const TIER_CONTENTS: Readonly<Record<Tier, string>> = {
   suites: "format, lint, types, fault simulations, advisories, released APIs; needs only Deno",
   clients: "kubectl, etcd, Helm, Chromium and Kubernetes' own servers; needs no root",
   node: "container runtimes and networks; needs root",
-  machine: "archives, installation, upgrades and QEMU; needs root and a git clone",
-  soak: "all seeds, long scenarios, planted bugs, all benches; needs root; not part of `all`",
+  machine: "archives, installation and upgrades; needs root",
+  soak: "all seeds, long scenarios, QEMU, planted bugs, all benches; needs root; not part of `all`",
 };
 
 /** A soak repeats the tiers whose tests have a full size, or more runtimes. */

@@ -1,18 +1,45 @@
 /**
- * Limits for the duration of the product's work, in tests that run beside others. There they only
- * find gross delays; `soak/time_limits_alone_test.ts` repeats these tests with the exact limits.
+ * Failures by a time limit. The runner repeats a system test that has only such failures once, alone,
+ * and lists it as flaky. A result that is still wrong at its deadline is not one of them.
  */
 
-/** Four files at a time on two cores can slow a process down by this factor. */
-const BUSY_FACTOR = 5;
-
-let isExact = false;
-
-export function useExactTimeLimits(): void {
-  isExact = true;
+export class TimeLimitError extends Error {
+  override name = "TimeLimitError";
 }
 
-/** Call it within a test, not at the top of a module. @param millis on an idle machine */
-export function timeLimit(millis: number): number {
-  return isExact ? millis : BUSY_FACTOR * millis;
+/** The error of a test that stops because a step has failed; the step has the cause. */
+export class StepError extends Error {
+  override name = "StepError";
+}
+
+/** Errors: throws a TimeLimitError if the product's work has taken too long. */
+export function assertInTime(what: string, millis: number, limitMillis: number): void {
+  if (millis < limitMillis) return;
+  throw new TimeLimitError(`${what} took ${Math.round(millis)} ms; the limit is ${limitMillis} ms`);
+}
+
+/** Runs a step whose state the later ones need. Errors: rejects if it fails. */
+export async function requiredStep(
+  test: Deno.TestContext,
+  name: string,
+  work: () => unknown,
+): Promise<void> {
+  if (!await test.step(name, async () => void await work())) throw new StepError(name);
+}
+
+/** The last two are the messages of `kubectl --timeout`, and of the runner's deadline. */
+const TIME_LIMIT =
+  /^TimeLimitError\b|timed out waiting for the condition|^killed, because no test/m;
+
+/** PURE. @param output of a `deno test` that has failed */
+export function failedOnlyByTime(output: string): boolean {
+  const errors = output.split(/^ ERRORS $/m).slice(1)
+    .flatMap((section) =>
+      section.split(/^ FAILURES $/m)[0].split(/^error: |^(?=killed, )/m).slice(1)
+    )
+    .filter((error) => !error.startsWith("StepError"));
+  // A killed run prints no errors, only the names of the tests that had failed until then.
+  const isKilledAfterFailure = /^killed, because/m.test(output) && / FAILED \(/.test(output);
+  return errors.length > 0 && errors.every((error) => TIME_LIMIT.test(error)) &&
+    !isKilledAfterFailure && !/^Also failed:/m.test(output);
 }

@@ -1,4 +1,5 @@
 /** Waits for a condition that depends on real time: sockets, files, other processes. */
+import { TimeLimitError } from "./time_limit.ts";
 
 /**
  * The deadline of every wait in tests. Only a failing test waits this long; a busy machine can stall
@@ -20,7 +21,7 @@ export async function until(
 ): Promise<void> {
   const deadline = performance.now() + longestMillis;
   while (!await holds()) {
-    if (performance.now() > deadline) throw new Error(`timed out waiting for ${holds}`);
+    if (performance.now() > deadline) throw new TimeLimitError(`timed out waiting for ${holds}`);
     await new Promise((resolve) => setTimeout(resolve, pauseMillis));
   }
 }

@@ -1,4 +1,4 @@
-# The two scripts of .ci/run for each change, and the soak once a week.
+# The two scripts of .ci/run for each change, and five hours of the soak once a week.
 # Unverified: these scripts have never run on GitHub's machines.
 name: test
 on:
@@ -42,6 +42,6 @@ jobs:
       # Tests clone the checkout, which git allows only its owner.
       - run: chown -R root .
       - if: env.IS_SOAK == 'false'
-        run: bash .ci/test_with_tools clients node machine
+        run: bash .ci/test_with_tools --ci clients node machine
       - if: env.IS_SOAK == 'true'
-        run: bash .ci/test_with_tools soak
+        run: bash .ci/test_with_tools --minutes 300 soak

@@ -66,7 +66,7 @@ const item = (Name: string, unit: string, samples: readonly number[]): DataItem 
 });
 
 async function withServer(work: (group: ServerGroup, server: TestServer) => Promise<DataItem[]>) {
-  const group = await ServerGroup.create("--state-metrics", "true");
+  const group = await ServerGroup.create("--bind", "127.0.0.1", "--state-metrics", "true");
   try {
     return await work(group, await group.start("one"));
   } finally {
@@ -262,7 +262,7 @@ async function joinNode(
   flags: readonly string[],
 ): Promise<number> {
   const inside = machines.inside(name);
-  const runtime = await startContainerd(inside, { hasNetwork: false });
+  const runtime = await startContainerd(inside);
   const access = ["--kubeconfig", join(machines.directory, "server", "kubeconfig")];
   const [program, ...args] = machines.inside("server");
   const watch = new Deno.Command(program, {

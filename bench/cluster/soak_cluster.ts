@@ -69,7 +69,7 @@ export class SoakCluster implements AsyncDisposable {
 
   async #startAgent(joinCommand: string): Promise<void> {
     // This process has its own network namespace, so the runtime needs no other.
-    const runtime = await startRuntime(["env"]);
+    const runtime = await startRuntime(["env"], { hasNetwork: true });
     const dataDir = this.#group.dataDir(REAL_NODE);
     this.#stack.defer(() => runtime.stop().then(() => unmountBelow(dataDir)));
     const args = [

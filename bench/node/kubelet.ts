@@ -39,7 +39,7 @@ const FIRST_PODS = 3;
 const SETTLE_SHARE = 1.5;
 
 export async function benchKubelet(options: KubeletBenchOptions): Promise<DataItem[]> {
-  const containerd = await startContainerd();
+  const containerd = await startContainerd([], { hasNetwork: true });
   const directory = await Deno.makeTempDir({ prefix: "balsa-bench-" });
   const runtime = connectCri(containerd.socketPath, directory);
   const items: DataItem[] = [];

@@ -6,7 +6,7 @@ import { request } from "node:https";
 import { join } from "node:path";
 import { freePort } from "../free_port.ts";
 import { projectRoot } from "../source_tree.ts";
-import { makeDataDir, NO_NETWORK } from "../system/cluster.ts";
+import { makeDataDir } from "../system/cluster.ts";
 import { writeCertificates } from "../system/store/certificates.ts";
 import { systemTest } from "../system/tools.ts";
 import { until } from "../until.ts";
@@ -60,7 +60,7 @@ for (const output of ["full", "closed"] as const) {
   systemTest(`balsa up continues with its log ${where}`, [], async () => {
     const dataDir = await makeDataDir();
     const port = freePort();
-    const flags = ["--data-dir", dataDir, "--port", String(port), "--cri", "none", ...NO_NETWORK];
+    const flags = ["--data-dir", dataDir, "--port", String(port), "--cri", "none"];
     const child = startTask("up", flags, output);
     try {
       await untilServed(child, () => getHttps(port, "/readyz"));

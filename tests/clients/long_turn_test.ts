@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { temporaryDirectory } from "../../agents/package/files.ts";
 import { freePort } from "../free_port.ts";
 import { readPages } from "../markdown.ts";
-import { HOLLOW, Kubectl, NO_NETWORK, SOURCES, startCluster } from "../system/cluster.ts";
+import { HOLLOW, Kubectl, SOURCES, startCluster } from "../system/cluster.ts";
 import { systemTest } from "../system/tools.ts";
 import { untilPasses } from "../until.ts";
 
@@ -39,7 +39,7 @@ function readSteps() {
 /** Runs `balsa up`, which might never become ready, until it logs a line. */
 async function runUntil(line: RegExp, dataDir: string): Promise<void> {
   const place = ["--data-dir", dataDir, "--root-dir", join(dataDir, "kubelet")];
-  const [program, ...args] = [...FAULTY.command, "up", ...place, ...NO_NETWORK, ...HOLLOW];
+  const [program, ...args] = [...FAULTY.command, "up", ...place, ...HOLLOW];
   const child = new Deno.Command(program, {
     args: [...args, `--port=${freePort()}`],
     stdout: "null",

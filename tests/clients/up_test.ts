@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { freePort } from "../free_port.ts";
 import { balsa, balsaInside, HOLLOW, makeDataDir, run, startCluster } from "../system/cluster.ts";
 import { checkStop, requireTool, systemTest } from "../system/tools.ts";
-import { timeLimit } from "../time_limit.ts";
+import { assertInTime } from "../time_limit.ts";
 
 const QUIET = ["--cri", "none", "--hollow-nodes", "0"];
 
@@ -47,8 +47,7 @@ systemTest(
       assert.match(locked.stderr, /in use by another process/);
       const started = performance.now();
       assert.equal(await cluster.stop(), 0);
-      const millis = performance.now() - started;
-      assert(millis < timeLimit(5_000), `stopping took ${millis} ms`);
+      assertInTime("stopping", performance.now() - started, 5_000);
       const again = await startCluster({ dataDir, port, flags: QUIET });
       assert.equal(await again.stop(), 0);
     } finally {

@@ -11,7 +11,7 @@ import { projectRoot } from "../source_tree.ts";
 import { checkLibraries } from "./library_checks.ts";
 import { checkUp } from "./node_checks.ts";
 import { checkPacked, isolated } from "./packed_checks.ts";
-import { releaseArchive } from "./release_archive.ts";
+import { releaseArchive, releasePackage } from "./release_archive.ts";
 import { RUNTIME_NEEDS } from "../system/runtime/start.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
 import { withMachines } from "../system/two_machines.ts";
@@ -82,10 +82,11 @@ systemTest(
         assert.equal(success, false);
         assert.match(stderr, /npm install --global "\$\(npm pack --silent URL\)"/);
       });
-      const name = (await run([npm, "pack", "--silent", url], directory)).trim();
-      assert.equal(name, `balsa-balsa-${BALSA_VERSION}.tgz`);
+      const tarball = releasePackage() ??
+        join(directory, (await run([npm, "pack", "--silent", url], directory)).trim());
+      assert.equal(basename(tarball), `balsa-balsa-${BALSA_VERSION}.tgz`);
       const prefix = join(directory, "installed");
-      await run([npm, ...INSTALL, prefix, join(directory, name)], directory);
+      await run([npm, ...INSTALL, prefix, tarball], directory);
       const version = await run([join(prefix, "bin/balsa"), "version"], directory);
       assert(version.startsWith(`balsa ${BALSA_VERSION} (Kubernetes `), version);
 

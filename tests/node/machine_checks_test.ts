@@ -6,7 +6,7 @@ import { checkRules } from "../../agents/up/addons/check_nft.ts";
 import { connectRuntime } from "../../agents/up/node/container_runtime.ts";
 import { readContainerdImages } from "../../agents/kubelet/images/settings/containerd_config.ts";
 import { hostsDirectoryFor } from "../../agents/kubelet/images/settings/hosts_files.ts";
-import { balsaInside, NO_NETWORK } from "../system/cluster.ts";
+import { balsaInside } from "../system/cluster.ts";
 import { endProcess } from "../system/runtime/directory.ts";
 import { requireTool, systemTest } from "../system/tools.ts";
 import { untilPasses } from "../until.ts";
@@ -104,7 +104,7 @@ systemTest(
         (await balsa("check")).stdout,
         RegExp(`^problem +cgroups .*${remedy.source}`, "m"),
       );
-      const up = await balsa("up", "--root-dir", join(directory.path, "kubelet"), ...NO_NETWORK);
+      const up = await balsa("up", "--root-dir", join(directory.path, "kubelet"));
       assert.match(up.stderr, remedy);
       assert.equal(up.code, 1);
       write(file, "cpuset cpu io memory pids\n");

@@ -42,11 +42,15 @@ function killGroup(leader: number): void {
   }
 }
 
+export function killRuns(): void {
+  groups.forEach(killGroup);
+}
+
 /** Makes Ctrl-C and SIGTERM end all runs, whose process groups don't receive the terminal's signals. */
 export function endRunsOnSignals(): void {
   for (const [signal, code] of [["SIGHUP", 129], ["SIGINT", 130], ["SIGTERM", 143]] as const) {
     Deno.addSignalListener(signal, () => {
-      groups.forEach(killGroup);
+      killRuns();
       Deno.exit(code);
     });
   }

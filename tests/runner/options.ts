@@ -1,9 +1,14 @@
 /** The facts of this machine that decide the jobs. */
+import { existsSync } from "node:fs";
+import { COMMITS } from "../system/releases.ts";
 import { RUNTIME_KINDS, RUNTIME_VARIABLE, selectedRuntime } from "../system/runtime/selection.ts";
 import { includesTier, type Tier } from "../tiers.ts";
 import { describeMissing, missingTools, toolPath } from "../tools/table.ts";
-import type { JobOptions } from "./jobs.ts";
+import { git } from "./git.ts";
+import type { Job, JobOptions } from "./jobs.ts";
 import { checksLeaks } from "./leaks.ts";
+
+const IPVS_DRILL = "tests/soak/machine/network_drill/ipvs_alone_test.ts";
 
 export function readJobOptions(isSoak: boolean): JobOptions {
   const runtimes = Deno.env.has(RUNTIME_VARIABLE)
@@ -18,5 +23,37 @@ export function findObstacles(tier: Tier): readonly string[] {
   return [
     ...includesTier(tier, "node") && Deno.uid() !== 0 ? ["it has to run as root"] : [],
     ...missing.length > 0 ? [describeMissing(missing)] : [],
+    ...includesTier(tier, "clients") && !hasEarlierReleases()
+      ? ["it builds earlier releases: use a git clone with the whole history"]
+      : [],
   ].map((reason) => `can't run the tier ${tier}: ${reason}`);
+}
+
+function hasEarlierReleases(): boolean {
+  try {
+    git("rev-list", "--no-walk", ...Object.values(COMMITS), "--");
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+export interface Possible {
+  readonly jobs: readonly Job[];
+  /** The checks that this machine can't run, each with its reason. */
+  readonly notChecked: readonly string[];
+}
+
+/** No package provides CRI-O, or a module for the running kernel, so these are no obstacles. */
+export function selectPossible(jobs: readonly Job[]): Possible {
+  const isImpossible = ({ files }: Job) =>
+    files[0] === IPVS_DRILL && !existsSync("/proc/net/ip_vs");
+  const lacksCrio = jobs.some(({ runtime }) => runtime !== undefined) && toolPath("crio") === null;
+  return {
+    jobs: jobs.filter((job) => !isImpossible(job)),
+    notChecked: [
+      ...lacksCrio ? ["CRI-O (crio is not on PATH)"] : [],
+      ...jobs.some(isImpossible) ? ["the network drill with IPVS (ip_vs is not loaded)"] : [],
+    ],
+  };
 }

@@ -3,19 +3,13 @@ import { basename } from "node:path";
 import { needsOnlyDeno, tierOf } from "../tiers.ts";
 import { affectedTests, readersOf, type Source, usersOf } from "./affected.ts";
 import type { Job } from "./jobs.ts";
+import type { Result } from "./results.ts";
 
 /** A file of tests on one runtime, or a check of all sources. */
 export interface Check {
   readonly name: string;
   /** Null for a check of all sources. */
   readonly file: string | null;
-}
-
-export interface Result {
-  readonly name: string;
-  readonly commit: string;
-  readonly deno: string;
-  readonly hasPassed: boolean;
 }
 
 const STATES = {
@@ -30,6 +24,8 @@ export interface Verdict extends Check {
   readonly state: keyof typeof STATES;
   /** Of its last result. */
   readonly commit?: string;
+  /** True if it had failed on that commit before it passed. */
+  readonly isFlaky: boolean;
 }
 
 export interface Candidate {
@@ -55,7 +51,8 @@ export function checkOf({ runtime }: Job, file: string): Check {
  */
 function reachOf(changed: readonly string[], tree: readonly Source[]): (file: string) => boolean {
   if (changed.length === 0) return () => false;
-  const inputs = changed.filter((path) => !/(\.md|_test\.ts)$/.test(path));
+  // The stored durations only decide the order of jobs.
+  const inputs = changed.filter((path) => !/(\.md|_test\.ts|\/durations\.tsv)$/.test(path));
   const users = usersOf(tree);
   const isUntraced = (path: string) =>
     /\.tsx?$/.test(path)
@@ -90,9 +87,12 @@ export function evaluateChecks(
   results: readonly Result[],
   candidate: Candidate,
 ): Verdict[] {
-  const last = new Map(
-    results.filter(({ deno }) => deno === candidate.deno).map((result) => [result.name, result]),
+  const names = new Set(checks.map(({ name }) => name));
+  const valid = results.filter(({ commit, deno, name }) =>
+    names.has(name) && deno === candidate.deno && !commit.endsWith("-modified")
   );
+  const last = new Map(valid.map((result) => [result.name, result]));
+  const failures = valid.filter(({ hasPassed }) => !hasPassed);
   const commits = new Set(last.values().map(({ commit }) => commit));
   const reaches = new Map(Array.from(commits, (commit) => {
     const changed = candidate.changesSince(commit);
@@ -108,7 +108,9 @@ export function evaluateChecks(
   };
   return checks.map((check) => {
     const result = last.get(check.name);
-    return { ...check, state: stateOf(check, result), commit: result?.commit };
+    const isFlaky = result !== undefined && result.hasPassed &&
+      failures.some(({ commit, name }) => name === check.name && commit === result.commit);
+    return { ...check, state: stateOf(check, result), commit: result?.commit, isFlaky };
   });
 }
 
@@ -125,6 +127,6 @@ export function formatCounts(verdicts: readonly Verdict[]): string[] {
   });
 }
 
-export function formatVerdict({ commit = "", name, state }: Verdict): string {
-  return `${state.padEnd(10)} ${commit.slice(0, 8).padEnd(8)} ${name}`;
+export function formatVerdict({ commit = "", isFlaky, name, state }: Verdict): string {
+  return `${state.padEnd(10)} ${commit.slice(0, 8).padEnd(8)} ${name}${isFlaky ? " (flaky)" : ""}`;
 }

@@ -1,7 +1,8 @@
 /** Tests of the checks that a release repeats, with this project's own sources. */
 import assert from "node:assert/strict";
 import { readSourceTree } from "../source_tree.ts";
-import { evaluateChecks, formatCounts, isDue, type Result } from "./release_checks.ts";
+import { evaluateChecks, formatCounts, formatVerdict, isDue } from "./release_checks.ts";
+import type { Result } from "./results.ts";
 
 const FILES = {
   lint: null,
@@ -17,6 +18,7 @@ const PASSED = CHECKS.map(({ name }): Result => ({
   commit: "a",
   deno: "2",
   hasPassed: true,
+  time: "",
 }));
 const ALL = Object.keys(FILES).join(" ");
 
@@ -25,7 +27,7 @@ function evaluate(results: readonly Result[], commit: string, changed: readonly 
   const verdicts = evaluateChecks(CHECKS, results, candidate);
   const due = (keepsPassed = false) =>
     verdicts.filter((one) => isDue(one, keepsPassed)).map(({ name }) => name).join(" ");
-  return { due, counts: formatCounts(verdicts).join("\n") };
+  return { due, lines: verdicts.map(formatVerdict), counts: formatCounts(verdicts).join("\n") };
 }
 
 Deno.test("a release resumes with the checks that failed last, or did not run with this Deno", () => {
@@ -36,6 +38,9 @@ Deno.test("a release resumes with the checks that failed last, or did not run wi
     deno: "1",
   }];
   assert.equal(evaluate(results, "a", []).due(true), "links upgrade benches");
+  assert.deepEqual(evaluate(results, "a", []).lines.filter((line) => /flaky/.test(line)), [
+    "passed     a        model (flaky)",
+  ]);
   assert.equal(evaluate(PASSED, "a", []).due(), "");
   assert.equal(evaluate(PASSED, "b", null).due(true), ALL);
 });

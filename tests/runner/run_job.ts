@@ -17,14 +17,10 @@ export const DEADLINE_SECONDS: Readonly<Record<Tier, number>> = {
   suites: 300,
   clients: 600,
   node: 600,
+  machine: 900,
   // The first run builds the guest's disk, and an emulated boot starts three services.
-  machine: 1800,
   soak: 3600,
 };
-
-/** Each job is a session, and Linux shares time between sessions before it applies `nice`. */
-const LOWER = '{ echo 5 > /proc/self/autogroup; } 2> /dev/null; exec nice -n 5 "$@"';
-const LOW_PRIORITY = ["sh", "-c", LOWER, "sh"];
 
 export interface Counts {
   readonly passed: number;
@@ -58,11 +54,11 @@ function moduleOf(files: readonly string[]): string {
 /** @returns a command prefix that separates a job from the machine and from other jobs */
 async function isolationOf({ files, tier }: Job): Promise<readonly string[]> {
   if (needsOnlyDeno(tier)) return [];
-  // These download packages, and an emulated machine needs a whole processor.
+  // These download packages.
   if (tier === "machine" || files[0].startsWith("tests/soak/machine/")) {
     return await ownDirectories();
   }
-  return [...LOW_PRIORITY, ...await ownNetwork(), ...await ownDirectories()];
+  return [...await ownNetwork(), ...await ownDirectories()];
 }
 
 /** @param isShown also prints its output */
@@ -76,17 +72,6 @@ export async function runJob(job: Job, isShown = false): Promise<JobRun> {
     isShown,
   });
   return { ...run, ...countTests(run.success, run.text), job };
-}
-
-/** Runs functions in their order, at most `lanes` at a time. */
-export async function inLanes(
-  work: readonly (() => Promise<void>)[],
-  lanes: number,
-): Promise<void> {
-  const waiting = [...work];
-  await Promise.all(Array.from({ length: lanes }, async () => {
-    while (waiting.length > 0) await waiting.shift()!();
-  }));
 }
 
 /** PURE. A run without a closing line counts as a failure. */

@@ -1,73 +1,19 @@
-/** Tests of the test runner: tiers, jobs, deadlines, leaks and reports. */
+/** Tests of the test runner: deadlines, leaks, repetitions and reports. */
 import assert from "node:assert/strict";
-import { relative } from "node:path";
-import { settle } from "../../agents/machine/manual_clock.ts";
+import { join, relative } from "node:path";
+import { temporaryDirectory } from "../../agents/package/files.ts";
 import { listFiles, projectRoot, readSourceTree } from "../source_tree.ts";
-import { LONG_TESTS, needsOnlyDeno, runsAlone, tierOf } from "../tiers.ts";
+import { failedOnlyByTime } from "../time_limit.ts";
 import { describeMissing } from "../tools/table.ts";
 import { until } from "../until.ts";
 import { affectedTests } from "./affected.ts";
-import { hasResult, runDeno, splitTimes } from "./deno_process.ts";
+import { hasResult, LOCKED, runDeno, splitTimes } from "./deno_process.ts";
 import { failedTests, formatFailures, recordFailure } from "./failures.ts";
 import { type JobOptions, planJobs } from "./jobs.ts";
 import { checksLeaks, UNCHECKED } from "./leaks.ts";
-import { countTests, inLanes, runJob } from "./run_job.ts";
+import { countTests, runJob } from "./run_job.ts";
 
-const OPTIONS: JobOptions = {
-  isSoak: false,
-  runtimes: ["containerd-1.7", "containerd-2.1", "crio"],
-  checksLeaks: (path) => !path.includes("socket"),
-};
-
-Deno.test("directories decide the tiers, the order and the runtimes of jobs", () => {
-  const files = [
-    ...["store/a", "store/b/c", "store/socket", "tests/clients/a", "tests/clients/b_alone"],
-    ...["tests/machine/a", "tests/node/a", "tests/node/runtime/a", "tests/node/runtime/pods/pod"],
-    ...["bench/a", "bench/b", "tests/sim/a"],
-  ].map((name) => `${name}_test.ts`);
-  const jobs = planJobs(files, OPTIONS);
-  assert.deepEqual(jobs.map(({ files, name, tier }) => `${tier} ${files.length} ${name}`), [
-    "machine 1 tests/machine/a_test.ts",
-    "node 1 tests/node/a_test.ts",
-    "node 1 tests/node/runtime/a_test.ts on containerd-1.7",
-    "node 1 tests/node/runtime/a_test.ts on crio",
-    "node 1 tests/node/runtime/pods/pod_test.ts on containerd-1.7",
-    "node 1 tests/node/runtime/pods/pod_test.ts on containerd-2.1",
-    "node 1 tests/node/runtime/pods/pod_test.ts on crio",
-    "clients 1 tests/clients/a_test.ts",
-    "clients 1 tests/clients/b_alone_test.ts",
-    "suites 1 tests/sim",
-    "suites 2 bench",
-    "unit 2 store",
-    "unit 1 store (no leak check)",
-  ]);
-  assert.deepEqual(jobs[3].env, { BALSA_TEST_CRI: "crio" });
-  assert.deepEqual(jobs.filter(({ isAlone }) => isAlone), [jobs[8]]);
-  const soak = planJobs(files, { ...OPTIONS, isSoak: true });
-  assert.equal(soak.length, jobs.length + 1);
-  assert(soak.every(({ env }) => env.BALSA_TEST_SOAK === "1"));
-});
-
-Deno.test("a large directory is divided into jobs of equal size", () => {
-  const files = Array.from({ length: 130 }, (_, i) => `store/${i}_test.ts`);
-  const jobs = planJobs(files, OPTIONS);
-  assert.deepEqual(jobs.map(({ files, name }) => `${files.length} ${name}`), [
-    "65 store, part 1",
-    "65 store, part 2",
-  ]);
-  assert.deepEqual(jobs.flatMap((job) => job.files).sort(), files.toSorted());
-});
-
-Deno.test("every file of tests is in a job, and no unit test runs alone", () => {
-  const files = listFiles(/_test\.ts$/);
-  assert.deepEqual(new Set(planJobs(files, OPTIONS).flatMap((job) => job.files)), new Set(files));
-  assert.deepEqual(files.filter((path) => runsAlone(path) && needsOnlyDeno(tierOf(path))), []);
-});
-
-Deno.test("the long tests exist, and are in the tier suites", () => {
-  const files = listFiles(/_test\.ts$/).filter((path) => tierOf(path) === "suites");
-  assert.deepEqual(LONG_TESTS.filter((one) => !files.some((path) => path.startsWith(one))), []);
-});
+const OPTIONS: JobOptions = { isSoak: false, runtimes: [], checksLeaks: () => true };
 
 Deno.test("leaks are checked in tests without real I/O", () => {
   assert.equal(checksLeaks("agents/apiserver/time_slice_test.ts"), false);
@@ -112,6 +58,7 @@ Deno.test("a test that hangs is named, and killed with its processes", () => {
       const pid = /^pid (\d+)$/m.exec(text)?.[1];
       if (pid === undefined) continue;
       assert.match(text, RegExp(`killed, because no test ended for ${deadlineSeconds} s: hangs `));
+      assert(failedOnlyByTime(text), text);
       return await until(() => hasExited(Number(pid)), 20);
     }
   });
@@ -169,18 +116,6 @@ Deno.test("a leak fails a unit test, and failures are recorded and ranked", () =
   });
 });
 
-Deno.test("each lane starts the next job when its own has ended", async () => {
-  const events: string[] = [];
-  const work = ["a", "b", "c"].map((job) => async () => {
-    events.push(`start ${job}`);
-    await settle();
-    events.push(`end ${job}`);
-  });
-  await inLanes(work, 2);
-  assert.deepEqual(events.slice(0, 3), ["start a", "start b", "end a"]);
-  assert.equal(events.length, 6);
-});
-
 Deno.test("a failed stop does not replace the error of a system test", () => {
   const lines = [
     `import { checkStop, systemTest as test } from "${import.meta.resolve("../system/tools.ts")}";`,
@@ -193,6 +128,63 @@ Deno.test("a failed stop does not replace the error of a system test", () => {
     assert.deepEqual(text.match(/(?<=^error: Error: ).*/gm), ["real", "exit code 3 after:"], text);
   });
 });
+
+Deno.test("only a system test without a wrong result is repeated, once, and listed as flaky", async () => {
+  const LATE = `await until(() => false, 1, 1);`;
+  const cases: Record<string, [tier: string, first: string, later: string, outcome: string]> = {
+    "late once": ["clients", LATE, "", "0 flaky 2"],
+    "late in a step": [
+      "clients",
+      `await requiredStep(t, "b", async () => { ${LATE} });`,
+      "",
+      "0 flaky 2",
+    ],
+    "always late": ["clients", LATE, LATE, "1 2"],
+    "wrong": ["clients", `assert.equal(1, 2);`, "", "1 1"],
+    "wrong until the deadline": [
+      "clients",
+      `await untilPasses(() => assert(false), 1, 1);`,
+      "",
+      "1 1",
+    ],
+    "wrong and late": ["clients", `await t.step("b", () => assert(false)); ${LATE}`, "", "1 1"],
+    "a late unit test": ["unit", LATE, "", "1 1"],
+  };
+  const importOf = (names: string, path: string) =>
+    `import { ${names} } from "${import.meta.resolve(path)}";`;
+  for (const [name, [tier, first, later, outcome]] of Object.entries(cases)) {
+    using directory = temporaryDirectory();
+    const [file, runs] = ["a_test.ts", "runs"].map((one) => join(directory.path, one));
+    Deno.writeTextFileSync(
+      file,
+      `import assert from "node:assert/strict";
+      ${importOf("until, untilPasses", "../until.ts")} ${
+        importOf("requiredStep", "../time_limit.ts")
+      }
+      Deno.test("a", async (t) => {
+        Deno.writeTextFileSync("${runs}", "x", { append: true });
+        if (Deno.statSync("${runs}").size === 1) { ${first} } else { ${later} }
+      });`,
+    );
+    const job = { name, tier, files: [file], env: {} };
+    const program = `${importOf("Report", "./report.ts")}
+      ${importOf("runPlan, withDurations", "./steps.ts")}
+      const report = new Report();
+      await runPlan(report, withDurations([${JSON.stringify(job)}]), { env: {} });
+      console.log("exit", report.end());`;
+    const env = { XDG_CACHE_HOME: directory.path, DENO_DIR: await denoDirectory() };
+    const { text } = await runDeno(["eval", ...LOCKED, program], { deadlineSeconds: 120, env });
+    const saved = /^FLAKY .*first output saved as (\S+)/ms.exec(text)?.[1];
+    if (saved !== undefined) assert.match(Deno.readTextFileSync(saved), /timed out waiting/);
+    const found = [/^exit (\d)/m.exec(text)?.[1], saved && "flaky", Deno.statSync(runs).size];
+    assert.equal(found.filter(Boolean).join(" "), outcome, `${name}\n${text}`);
+  }
+});
+
+/** By default it is below `XDG_CACHE_HOME`. */
+async function denoDirectory(): Promise<string> {
+  return JSON.parse((await runDeno(["info", "--json"], { deadlineSeconds: 120 })).text).denoDir;
+}
 
 Deno.test("a change affects the tests that import, start or read its files", () => {
   const distanceOf = (changed: string, test: string) =>
@@ -219,10 +211,10 @@ Deno.test("the tests next to a changed file are first, and a bundle's test is af
 
 Deno.test("the hosted workflow calls the scripts of .ci/run, and the soak", () => {
   const callsIn = (path: string) =>
-    Deno.readTextFileSync(`${projectRoot()}/${path}`).match(/bash \.ci\/[\w ]+/g)!;
+    Deno.readTextFileSync(`${projectRoot()}/${path}`).match(/bash \.ci\/\w+(?: [\w-]+)*/g)!;
   assert.deepEqual(callsIn(".github/workflows/test.yml"), [
     ...callsIn(".ci/run"),
-    "bash .ci/test_with_tools soak",
+    "bash .ci/test_with_tools --minutes 300 soak",
   ]);
 });
 

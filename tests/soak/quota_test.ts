@@ -69,7 +69,7 @@ systemTest(
         await until(async () => {
           const create = () => createIn("default")(next++);
           const { message } = await fill(create, { most: 600, streams: 1 });
-          assert.match(message, new RegExp(`server 127.0.0.1:${three.port} is out of memory`));
+          assert.match(message, new RegExp(`server \\S+:${three.port} is out of memory`));
           return new RegExp(`:${three.port}\\b.* is out of memory`).test(await statusOf(one));
         });
         await client.deleteCollection(configMaps, DEFAULT);

@@ -16,13 +16,7 @@ import { unmountBelow } from "./runtime/directory.ts";
 import { stopInTime } from "./stop.ts";
 import { requireTool, type Tool } from "./tools.ts";
 import { isSoak } from "../scale.ts";
-
-/** Flags for features that would change the machine's own network. */
-export const NO_NETWORK = [
-  ...["service-proxy", "pod-network", "network-policy", "cluster-dns"]
-    .flatMap((flag) => [`--${flag}`, "none"]),
-  ...["--ingress", "off"],
-];
+import { TimeLimitError } from "../time_limit.ts";
 
 export interface CommandResult {
   readonly code: number;
@@ -69,7 +63,8 @@ export function makeDataDir(): Promise<string> {
 }
 
 /**
- * Starts `balsa up` and waits until it is ready.
+ * Starts `balsa up` with its defaults, apart from paths and the port, and waits until it is ready.
+ * With a runtime it changes the network, so the test needs the runner's namespace or its own.
  * Errors: rejects with its output if it exits or does not become ready.
  */
 export async function startCluster(options: {
@@ -82,9 +77,8 @@ export async function startCluster(options: {
   readonly onPrinted?: (text: string) => void;
 }): Promise<TestCluster> {
   const { dataDir, port, flags = [], inside, way, onPrinted } = options;
-  // Rules and routes would be this machine's; a test in its own namespace enables them.
   const place = ["--data-dir", dataDir, "--root-dir", join(dataDir, "kubelet")];
-  const args = ["up", ...place, "--port", String(port), ...NO_NETWORK, ...flags];
+  const args = ["up", ...place, "--port", String(port), ...flags];
   return {
     dataDir,
     kubeconfig: join(dataDir, "kubeconfig"),
@@ -146,7 +140,7 @@ export async function startBalsa(
   const timer = setTimeout(
     () =>
       isReady.reject(
-        new Error(`${args[0]} is not ready after ${DEADLINE_MILLIS} ms:\n${text}`),
+        new TimeLimitError(`${args[0]} is not ready after ${DEADLINE_MILLIS} ms:\n${text}`),
       ),
     DEADLINE_MILLIS,
   );

@@ -55,7 +55,7 @@ export interface TestContainerd extends TestRuntime {
  */
 export async function startContainerd(
   inside: readonly string[] = [],
-  { hasNetwork = true, pluginDirectory = "/usr/lib/cni" }: RuntimeOptions = {},
+  { hasNetwork = false, pluginDirectory = "/usr/lib/cni" }: RuntimeOptions = {},
 ): Promise<TestContainerd> {
   const directory = await Deno.makeTempDir({ prefix: "balsa-cri-" });
   // Accessible for other users, such as those of pods with user namespaces.

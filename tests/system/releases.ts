@@ -20,7 +20,11 @@ export const COMMITS = {
   "1.0.0": "5e06fcd1",
   "1.1.0": "c285d469",
   "1.2.0": "e91179c4",
+  "1.3.0": "46475066",
 } as const;
+
+/** CI tests the upgrade from it. */
+export const PREVIOUS_RELEASE = Object.keys(COMMITS).at(-1) as keyof typeof COMMITS;
 
 export type Release = "0.1.0" | "0.2.0";
 

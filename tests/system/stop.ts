@@ -1,5 +1,6 @@
 /** Stops a process of a test, so that one that ignores SIGTERM fails the test and does not hang it. */
 import { DEADLINE_MILLIS } from "../until.ts";
+import { TimeLimitError } from "../time_limit.ts";
 
 export interface Stoppable<Status> {
   /** Does nothing if the process has exited. */
@@ -16,7 +17,9 @@ export async function stopInTime<Status>(
   const late = Promise.withResolvers<never>();
   const timer = setTimeout(() => {
     const last = output().slice(-4_000);
-    late.reject(new Error(`killed a process that still ran ${millis} ms after SIGTERM:\n${last}`));
+    late.reject(
+      new TimeLimitError(`killed a process that still ran ${millis} ms after SIGTERM:\n${last}`),
+    );
     signal("SIGKILL");
   }, millis);
   signal("SIGTERM");

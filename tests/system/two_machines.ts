@@ -52,7 +52,7 @@ export async function withMachines(
 ): Promise<void> {
   const dataDir = await makeDataDir();
   await connectMachines();
-  const runtime = await startRuntime(inside("node"), { ...options, hasNetwork: false });
+  const runtime = await startRuntime(inside("node"), options);
   const running: Machines["running"] = [];
   const socket = `unix://${runtime.socketPath}`;
   const networkFlags = ["--cni-conf-dir", runtime.networkDirectory];
@@ -87,8 +87,7 @@ export function kubectlOn(place: string, kubeconfig: string): Kubectl {
   return (args, stdin) => runOn(place, [...start, ...args.split(" ")], stdin);
 }
 
-/** Flags with which `balsa up` sets up the node's network, which other tests leave alone. */
+/** The flags that name the runtime's paths. */
 export function upFlags({ socket, networkFlags }: Machines["runtime"]): readonly string[] {
-  const parts = ["service-proxy", "pod-network", "network-policy", "cluster-dns"];
-  return ["--cri", socket, ...networkFlags, ...parts.flatMap((flag) => [`--${flag}`, "auto"])];
+  return ["--cri", socket, ...networkFlags];
 }

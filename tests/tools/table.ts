@@ -176,22 +176,22 @@ export const TOOLS = {
   // Neither Debian nor conda-forge has it. The runtime tests also use it if it is on PATH.
   "crio": { tier: "node", source: null, path: onPath("crio") ?? "" },
 
-  "kernel": unpacked("machine", KERNEL, "boot"),
   "ufw": unpacked("machine", debian("ufw", "trixie", "ufw"), "usr/sbin/ufw"),
   "firewalld": unpacked("machine", FIREWALLD, "usr/sbin/firewalld"),
   "dockerd": unpacked("machine", DOCKER, "usr/sbin/dockerd"),
   "podman": unpacked("machine", PODMAN, "usr/bin/podman"),
-  "qemu": system("machine", "qemu-system-x86", "/usr/bin/qemu-system-x86_64"),
-  "qemu-img": system("machine", "qemu-utils", "/usr/bin/qemu-img"),
-  "mmdebstrap": system("machine", "mmdebstrap", "/usr/bin/mmdebstrap"),
-  "ssh": system("machine", "openssh-client", "/usr/bin/ssh"),
-  "ssh-keygen": system("machine", "openssh-client", "/usr/bin/ssh-keygen"),
   "systemd": system("machine", "systemd", "/lib/systemd/systemd"),
   "git": system("machine", "git", "/usr/bin/git"),
   // The oldest version that package.json names.
   "node-18": unpacked("machine", conda("node-18", "nodejs=18.3.0"), "bin/node"),
   "npm": system("machine", "npm", onPath("npm") ?? "/usr/bin/npm"),
 
+  "kernel": unpacked("soak", KERNEL, "boot"),
+  "qemu": system("soak", "qemu-system-x86", "/usr/bin/qemu-system-x86_64"),
+  "qemu-img": system("soak", "qemu-utils", "/usr/bin/qemu-img"),
+  "mmdebstrap": system("soak", "mmdebstrap", "/usr/bin/mmdebstrap"),
+  "ssh": system("soak", "openssh-client", "/usr/bin/ssh"),
+  "ssh-keygen": system("soak", "openssh-client", "/usr/bin/ssh-keygen"),
   "dnsperf": system("soak", "dnsperf", "/usr/bin/dnsperf"),
   "docker-registry": unpacked("soak", REGISTRY, "usr/bin/docker-registry"),
   "nginx": unpacked("soak", debian("nginx", "bookworm", "nginx"), "usr/sbin/nginx"),

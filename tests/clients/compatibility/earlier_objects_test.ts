@@ -10,15 +10,7 @@ import * as rows from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
 import { freePort } from "../../free_port.ts";
 import { TIMEOUT, until } from "../../until.ts";
-import {
-  BALSA,
-  balsa,
-  clientOf,
-  HOLLOW,
-  NO_NETWORK,
-  startBalsa,
-  type StartWay,
-} from "../../system/cluster.ts";
+import { BALSA, balsa, clientOf, HOLLOW, startBalsa, type StartWay } from "../../system/cluster.ts";
 import { startWayOf } from "../../system/releases.ts";
 import { withDirectory } from "../../system/store/member_process.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
@@ -35,7 +27,7 @@ const scheduled = {
 
 async function withRelease<T>(way: StartWay, dataDir: string, use: (client: Client) => Promise<T>) {
   const place = ["--data-dir", dataDir, "--port", String(freePort())];
-  const cluster = await startBalsa(["up", ...place, ...NO_NETWORK, ...HOLLOW], [], way);
+  const cluster = await startBalsa(["up", ...place, ...HOLLOW], [], way);
   const client = await clientOf({ kubeconfig: join(dataDir, "kubeconfig") });
   try {
     return await use(client);

@@ -2,14 +2,13 @@
  * Tests of a store leader that crashes or becomes unresponsive during writes: the others continue
  * within two seconds.
  */
-import assert from "node:assert/strict";
 import { systemTest } from "../../system/tools.ts";
 import { ServerGroup, type TestServer } from "../../system/servers/group.ts";
 import { assertHolds, Writer } from "../../system/servers/writer.ts";
-import { isSoak } from "../../scale.ts";
+import { assertInTime } from "../../time_limit.ts";
 
-/** A soak checks the documented limit; a shared machine needs a margin. */
-const LONGEST_MILLIS = isSoak ? 2_000 : 4_000;
+/** The documented limit. */
+const LONGEST_MILLIS = 2_000;
 
 systemTest(
   "a crashed or unresponsive store leader loses no acknowledged write",
@@ -29,7 +28,7 @@ systemTest(
       for (const writer of writers) {
         const { longestMillis } = writer;
         written.push(...await writer.stop());
-        assert(longestMillis < LONGEST_MILLIS, `no answer for ${Math.round(longestMillis)} ms`);
+        assertInTime("the slowest write", longestMillis, LONGEST_MILLIS);
       }
       return leader;
     };

@@ -19,14 +19,15 @@ import { checkWatch, checkWrites, readHistory, stateOf } from "./history.ts";
 import { isOutage, type MakeClient, pause, Watching, Writer } from "./load.ts";
 import { untilPasses } from "../../until.ts";
 import { isSoak } from "../../scale.ts";
+import { assertInTime } from "../../time_limit.ts";
 
 const NAMESPACE = "load";
 const WRITERS = 6;
 const WATCHERS = 6;
 /** Duration of the load before and after each fault. */
 const PHASE_MILLIS = isSoak ? 3_000 : 500;
-/** An election, reconnecting, and a margin for a busy machine. */
-const MAX_OUTAGE_MILLIS = 15_000;
+/** An election, the timeout of a call that was in flight, and reconnecting. */
+const MAX_OUTAGE_MILLIS = 10_000;
 
 interface World {
   readonly group: Group;
@@ -77,8 +78,7 @@ async function recovered(writers: readonly Writer[]): Promise<number> {
   const started = performance.now();
   const before = writers.map(({ written }) => written.length);
   while (writers.some(({ written }, i) => written.length < before[i] + 2)) {
-    const waited = performance.now() - started;
-    assert(waited < MAX_OUTAGE_MILLIS, `writers wait for ${Math.round(waited)} ms`);
+    assertInTime("the writers' recovery", performance.now() - started, MAX_OUTAGE_MILLIS);
     await pause(20);
   }
   return performance.now() - started;

@@ -17,6 +17,7 @@ import { COMMITS, unpackCommit } from "../../system/releases.ts";
 import { systemTest } from "../../system/tools.ts";
 import { TIMEOUT, untilPasses } from "../../until.ts";
 import { withStore } from "../../../agents/operations/snapshots/store_access.ts";
+import { requiredStep } from "../../time_limit.ts";
 
 /** Between two writes of a client. Each restart reads all that was written. */
 const REST_MILLIS = isSoak ? 20 : 250;
@@ -137,8 +138,7 @@ systemTest(
     withDirectory(async (directory) => {
       const group = await ServerGroup.create();
       const earlier = group.way = await unpackCommit(COMMITS["0.4.0"], directory);
-      const step = async (name: string, work: () => Promise<void>) =>
-        assert(await test.step(name, work));
+      const step = (name: string, work: () => Promise<void>) => requiredStep(test, name, work);
       let cluster: Cluster | undefined;
       try {
         const one = await group.start("one");

@@ -7,7 +7,8 @@ import type { Store } from "../../../store/mod.ts";
 import { encodeStateless } from "../../../store/base/http2/hpack.ts";
 import { CLIENT_PREFACE, ErrorCode, Flag, FrameType } from "../../../store/base/http2/frames.ts";
 import { pause } from "../../system/store/member_process.ts";
-import { timeLimit } from "../../time_limit.ts";
+import { assertInTime } from "../../time_limit.ts";
+import { until } from "../../until.ts";
 
 /** The maximum duration of a put during an attack. */
 const MAX_PUT_MILLIS = 3_000;
@@ -88,12 +89,9 @@ export class Bystander {
 
   /** Waits for a put since the last check. Errors: fails the test when it suffered. */
   async check(name: string): Promise<void> {
-    const limit = timeLimit(MAX_PUT_MILLIS);
-    const end = performance.now() + limit;
-    while (this.#count === 0 && this.#failure === null && performance.now() < end) await pause(5);
+    await until(() => this.#count > 0 || this.#failure !== null, 5, MAX_PUT_MILLIS);
     assert.equal(this.#failure, null, `${name}: a put beside it failed`);
-    assert(this.#slowest < limit, `${name}: a put took ${Math.round(this.#slowest)} ms`);
-    assert(this.#count > 0, `${name}: no put beside it`);
+    assertInTime(`${name}: a put beside it`, this.#slowest, MAX_PUT_MILLIS);
     [this.#slowest, this.#count] = [0, 0];
   }
 
@@ -184,7 +182,7 @@ export async function exchange(
   const timer = setTimeout(() => {
     isOver = false;
     conn.close();
-  }, timeLimit(RESPONSE_MILLIS));
+  }, RESPONSE_MILLIS);
   // A reset ends a connection as well as a close does.
   const closed = read().catch(() => {});
   await write().catch(() => {});

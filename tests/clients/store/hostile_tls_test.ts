@@ -23,7 +23,6 @@ import {
   refusals,
 } from "./hostile.ts";
 import { Etcdctl, MemberProcess, pause, withDirectory } from "../../system/store/member_process.ts";
-import { timeLimit } from "../../time_limit.ts";
 
 /** Number of repetitions of each attack, unless it takes seconds. */
 const TIMES = 6;
@@ -216,7 +215,7 @@ async function open(member: MemberProcess, { ca, cert, key }: CertificateFiles) 
     key: Deno.readTextFileSync(key),
   };
   const ports = { timer: denoPorts().timer, log: () => {} };
-  const config = { endpoints: [member.url], requestTimeoutMillis: timeLimit(3_000), tls };
+  const config = { endpoints: [member.url], requestTimeoutMillis: 3_000, tls };
   const store = await openRemoteStore(config, ports);
   assert("put" in store, JSON.stringify(store));
   return store;

@@ -51,7 +51,6 @@ export async function withSuiteCluster<T>(
           : mounts.use(await openNodeMounts(join(machines.directory, `${name}-root`))).inside;
         const inside = [...own, ...machines.inside(name)];
         const runtime = await startRuntime([...inside, ...withHostname(name)], {
-          hasNetwork: false,
           insecureRegistry: REGISTRY,
         });
         runtimes.push(runtime);

@@ -14,6 +14,7 @@ import { requireTool, systemTest } from "../../system/tools.ts";
 import { TOOLS } from "../../tools/table.ts";
 import type { SystemdMachine } from "../upgrade/systemd_machine.ts";
 import * as shared from "./machine.ts";
+import { requiredStep } from "../../time_limit.ts";
 
 const NEEDS = [
   ...CONTAINERD_NEEDS,
@@ -270,7 +271,7 @@ systemTest(
       await holdCgroups(cleanup);
       const one = cleanup.adopt(await shared.bootShared(machines, "one"), (it) => it.stop());
       cleanup.defer(() => shared.stopContainers(one));
-      const runtime = await startContainerd(machines.inside("two"), { hasNetwork: false });
+      const runtime = await startContainerd(machines.inside("two"));
       cleanup.defer(() => runtime.stop());
       const site = new Site(machines, one);
       const dataDir = join(machines.directory, "two");
@@ -284,7 +285,7 @@ systemTest(
       try {
         await shared.startPrograms(one, site.address);
         for (const [name, step] of Object.entries(STEPS)) {
-          assert(await t.step(name, () => step(site)));
+          await requiredStep(t, name, () => step(site));
         }
       } catch (error) {
         console.log(`${one.log()}\nThe agent of two:\n${site.agent?.printed()}`);

@@ -108,7 +108,7 @@ export class InstalledCluster {
       Object.assign(settings, { server: words[3], token: words[5] });
     }
     if (role === "agent") {
-      const runtime = await startRuntime(this.on(name).namespaces, { hasNetwork: false });
+      const runtime = await startRuntime(this.on(name).namespaces);
       this.#runtimes.push(runtime);
       Object.assign(settings, {
         "cri": `unix://${runtime.socketPath}`,

@@ -83,10 +83,14 @@ class MountedPod {
 
   /**
    * Attaches its disk, and writes to its volumes.
-   * @param mounts expected below `volumes` of its directory
+   * @param hasOldPaths true if its volumes must be where 1.2.0 finds them
    */
-  async start(mounts = ["memory", "token", "csi/mount"]): Promise<void> {
+  async start(hasOldPaths = false): Promise<void> {
     const { disk, name } = this;
+    const mounts = hasOldPaths
+      ? ["memory", "token", "csi/mount"]
+      : ["empty-dir/memory", `csi/${name}/mount`, `local-volume/${name}-static`]
+        .map((one) => `kubernetes.io~${one}`);
     for (const one of ["host", "static"]) {
       await Deno.mkdir(join(disk.directory, one), { recursive: true });
     }
@@ -174,10 +178,12 @@ class MountedPod {
 /**
  * Each release keeps the pod that the other one has started, and then deletes it. Afterwards the
  * cluster runs the archive's release, and a new pod gets upstream's paths.
+ * @param earlier the installed release
  * @param upgrade runs `balsa upgrade`
  */
 export async function upgradeWithVolumes(
   cluster: InstalledCluster,
+  earlier: string,
   archive: string,
   upgrade: (args: string) => Promise<unknown>,
 ): Promise<void> {
@@ -187,9 +193,9 @@ export async function upgradeWithVolumes(
   const disks = new Map([before, after, last].map(({ disk }) => [disk.name, disk]));
   await create(cluster, [object("CSIDriver", DRIVER, { spec: {} }, "storage.k8s.io/v1")]);
   await using _plugin = await serveDisks(cluster.rootDir(NODE_NAME), disks);
-  await before.start();
+  await before.start(earlier === "1.2.0");
   await upgrade(archive);
-  await Promise.all([before.check(), after.start()]);
+  await Promise.all([before.check(), after.start(earlier === "1.2.0")]);
   await upgrade("--undo");
   await Promise.all([before.check(), after.check()]);
   await after.delete();
@@ -197,8 +203,7 @@ export async function upgradeWithVolumes(
   await upgrade("--confirm");
   await before.check();
   await before.delete();
-  const places = ["empty-dir/memory", "csi/last/mount", "local-volume/last-static"];
-  await last.start(places.map((one) => `kubernetes.io~${one}`));
+  await last.start();
   await last.check();
   await last.delete();
 }

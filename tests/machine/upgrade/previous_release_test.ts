@@ -1,10 +1,11 @@
-/** Tests of the traffic service on nodes that were installed with 1.0.0. */
+/** Tests of nodes that were installed with the previous release. */
+import { PREVIOUS_RELEASE } from "../../system/releases.ts";
 import { systemTest } from "../../system/tools.ts";
 import { NEEDS } from "./installed_cluster.ts";
 import { testTraffic } from "./traffic_steps.ts";
 
 systemTest(
-  "nodes of 1.0.0 get the traffic service, and lose it in an undo, while their pods run",
+  `nodes of ${PREVIOUS_RELEASE} are upgraded and taken back while pods with mounted volumes run`,
   NEEDS,
-  (t) => testTraffic(t, "1.0.0"),
+  (t) => testTraffic(t, PREVIOUS_RELEASE),
 );

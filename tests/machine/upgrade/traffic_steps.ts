@@ -9,14 +9,16 @@ import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { pairFor } from "../../fakes/ingress_world.ts";
 import { OFFLINE_DENO } from "../../system/offline_deno.ts";
+import type { COMMITS } from "../../system/releases.ts";
 import { TEST_IMAGE } from "../../system/runtime/start.ts";
 import { until, untilPasses } from "../../until.ts";
 import { Archives, buildEarlierArchive, commitOf } from "./archives.ts";
 import { InstalledCluster } from "./installed_cluster.ts";
 import { upgradeWithVolumes } from "./mounted_volumes.ts";
+import { requiredStep } from "../../time_limit.ts";
 
 /** The release with which the nodes are installed; null = this one. */
-type EarlierRelease = "1.0.0" | "1.2.0" | null;
+type EarlierRelease = keyof typeof COMMITS | null;
 
 const NODES = ["n1", "n2"];
 const NAME = "web.default.svc.cluster.local";
@@ -101,8 +103,7 @@ async function runSteps(
 ): Promise<void> {
   const { first: server, machines: { directory } } = cluster;
   const node = cluster.on("n1");
-  const step = async (name: string, work: () => Promise<unknown>) =>
-    assert(await t.step(name, async () => void await work()));
+  const step = (name: string, work: () => Promise<unknown>) => requiredStep(t, name, work);
   const onNodes = (script: string) => Promise.all(NODES.map((one) => cluster.on(one).ok(script)));
   const upgrade = (args: string) => server.ok(cluster.command(`--timeout 180s ${args}`));
   const containers = () =>
@@ -114,7 +115,6 @@ async function runSteps(
     ? archives.own.path
     : await buildEarlierArchive(directory, earlier);
   const ca = await installSite(cluster, first);
-  const next = await archives.variant("aaaaaaaa", FAILING_SERVICE);
   await using visitor = startVisitor(cluster, ca);
   const started = await containers();
 
@@ -144,17 +144,18 @@ async function runSteps(
       },
     );
   } else await startLater();
-  if (earlier === "1.2.0") {
+  if (earlier !== null && earlier !== "1.0.0") {
     await step(
-      "1.2.0 is upgraded and taken back, and pods keep their mounted volumes",
+      `${earlier} is upgraded and taken back, and pods keep their mounted volumes`,
       async () => {
-        const work = () => upgradeWithVolumes(cluster, archives.own.path, upgrade);
+        const work = () => upgradeWithVolumes(cluster, earlier, archives.own.path, upgrade);
         await visitor.withoutFailures(work, /page failed/);
         assert.equal(await containers(), started);
       },
     );
     return;
   }
+  const next = await archives.variant("aaaaaaaa", FAILING_SERVICE);
   await step("the service is not root, and can only bind ports", async () => {
     const status = await untilPasses(() => node.ok(`cat "/proc/$(${PIDS})/status"`), 1_000);
     for (const line of [/^Uid:\t[1-9]/m, /^CapBnd:\t0+400$/m, /^NoNewPrivs:\t1/m]) {
@@ -236,7 +237,7 @@ async function runSteps(
   });
 }
 
-/** 1.0.0 doubles the time. With 1.2.0, only the upgrade and its undo are tested. */
+/** 1.0.0 doubles the time. With later releases, only the upgrade and its undo are tested. */
 export function testTraffic(t: Deno.TestContext, earlier: EarlierRelease): Promise<void> {
   return InstalledCluster.with(["s", ...NODES], (cluster) => runSteps(t, cluster, earlier));
 }

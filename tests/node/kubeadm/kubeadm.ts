@@ -93,7 +93,10 @@ export async function startKubeadm(
   const node = join(directory, "node");
   cleanup.defer(() => unmountBelow(node));
   // With a prefix, its pods have a default route to this namespace.
-  const runtime = cleanup.adopt(await startContainerd(["env"]), (one) => one.stop());
+  const runtime = cleanup.adopt(
+    await startContainerd(["env"], { hasNetwork: true }),
+    (one) => one.stop(),
+  );
   const config = join(directory, "kubeadm.yaml");
   await Deno.writeTextFile(config, configurationOf(runtime.socketPath));
   await Deno.mkdir(ENCRYPTION_DIRECTORY, { recursive: true });

@@ -11,6 +11,7 @@ import { DEADLINE_MILLIS, untilPasses } from "../../until.ts";
 import { assertOutput, install, type Step, stepsOf } from "../guide_steps.ts";
 import { type KubeadmCluster, startKubeadm } from "./kubeadm.ts";
 import { DEFINITION, workloadsOf } from "./workloads.ts";
+import { requiredStep } from "../../time_limit.ts";
 
 /** After an outage, each watch of the kubelet and of kube-proxy backs off for up to a minute, twice. */
 const RECONNECT_MILLIS = 3 * DEADLINE_MILLIS;
@@ -156,7 +157,7 @@ class Machine {
 async function assertAgentLeavesAddons(machine: Machine): Promise<void> {
   await using cleanup = new AsyncDisposableStack();
   const runtime = cleanup.adopt(
-    await startContainerd([], { hasNetwork: false }),
+    await startContainerd(),
     (it) => it.stop(),
   );
   const { stdout } = await balsa("token", "create", "--data-dir", "/var/lib/balsa");
@@ -183,8 +184,7 @@ async function moveAndReturn(test: Deno.TestContext, machine: Machine): Promise<
   const page = await Deno.readTextFile(join(projectRoot(), "agents/docs/clusters/migration.md"));
   const [check, move, back, ...others] = stepsOf(page);
   assert.deepEqual(others, []);
-  const step = async (name: string, work: () => Promise<void>) =>
-    assert.ok(await test.step(name, work), `the step failed: ${name}`);
+  const step = (name: string, work: () => Promise<void>) => requiredStep(test, name, work);
   let state: readonly string[] = [];
   await step("kubeadm's cluster runs workloads", async () => {
     await machine.kubectl("create -f -", DEFINITION);

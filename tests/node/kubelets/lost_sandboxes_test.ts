@@ -33,7 +33,10 @@ systemTest(
   ["root", "kubectl-1.36", ...RUNTIME_NEEDS],
   async () => {
     await using cleanup = new AsyncDisposableStack();
-    const runtime = cleanup.adopt(await startRuntime(), (one) => one.stop());
+    const runtime = cleanup.adopt(
+      await startRuntime([], { hasNetwork: true }),
+      (one) => one.stop(),
+    );
     await withCluster([...HOLLOW, "--hollow-nodes", "0"], async (cluster) => {
       const kubectl = new Kubectl("kubectl-1.36", cluster);
       await using nodes = new AsyncDisposableStack();

@@ -4,7 +4,7 @@ import type { KubeObject } from "../../../agents/api/meta.ts";
 import { nodes, pods, secrets } from "../../../agents/api/resources.ts";
 import type { Client } from "../../../agents/client/client.ts";
 import { startBalsa } from "../../system/cluster.ts";
-import { startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
+import { runtimeFlags, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
 import type { ServerGroup, TestServer } from "../../system/servers/group.ts";
 import { requireTool } from "../../system/tools.ts";
 import { untilPasses } from "../../until.ts";
@@ -25,11 +25,10 @@ export async function startClients(
 ): Promise<void> {
   const runtime = cleanup.adopt(await startRuntime(), (one) => one.stop());
   const token = (await group.run(server, "token", "create")).trim().split(" ").at(-1)!;
-  const parts = ["service-proxy", "pod-network", "network-policy", "cluster-dns"];
   const agent = await startBalsa([
     ...["agent", "--server", url, "--token", token, "--node-name", "agent"],
     ...["--data-dir", group.dataDir("agent"), "--root-dir", group.dataDir("kubelet")],
-    ...["--cri", `unix://${runtime.socketPath}`, ...parts.flatMap((one) => [`--${one}`, "none"])],
+    ...runtimeFlags(runtime),
   ]);
   cleanup.defer(() => agent.kill());
   const kubeconfig = group.dataDir("scheduler.conf");

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { balsaInside, startBalsa } from "../../system/cluster.ts";
 import { RUNTIME_NEEDS } from "../../system/runtime/start.ts";
 import { systemTest } from "../../system/tools.ts";
-import { inside, kubectlOn, withMachines } from "../../system/two_machines.ts";
+import { inside, kubectlOn, upFlags, withMachines } from "../../system/two_machines.ts";
 import { until } from "../../until.ts";
 
 const NEEDS = [...["root", "kubectl-1.36"] as const, ...RUNTIME_NEEDS];
@@ -23,16 +23,10 @@ systemTest("an agent applies a new CA and a new token", NEEDS, async (t) => {
     const token = async () =>
       (await command("token", "create")).stdout.trim().split(/\s+/).slice(2);
     const agentData = join(dataDir, "agent");
-    const parts = ["service-proxy", "pod-network", "network-policy", "cluster-dns"];
     const start = async (name: string, joining: readonly string[]) => {
       const args = [
         ...["agent", "--data-dir", agentData, "--node-name", name, ...joining],
-        ...[
-          "--root-dir",
-          join(agentData, "kubelet"),
-          ...parts.flatMap((flag) => [`--${flag}`, "none"]),
-        ],
-        ...["--container-runtime-endpoint", runtime.socket],
+        ...["--root-dir", join(agentData, "kubelet"), ...upFlags(runtime)],
       ];
       const agent = await startBalsa(args, inside("node"));
       running.push(agent);

@@ -1,7 +1,12 @@
 /** Tests of the audit events of a real kubelet. */
 import assert from "node:assert/strict";
 import { describe, matchChanges } from "../../system/audit_revisions.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../system/runtime/start.ts";
 import { systemTest } from "../../system/tools.ts";
 import { assertNodeUsers, nameOf, record } from "../../system/audit_record.ts";
 
@@ -11,7 +16,7 @@ systemTest("the audit log names the node for the kubelet of balsa up", [
 ], async () => {
   const runtime = await startRuntime();
   const { changes, log } = await record(
-    ["--cri", `unix://${runtime.socketPath}`],
+    runtimeFlags(runtime),
     async (kubectl, seen) => {
       await kubectl.ok(`run real --image ${TEST_IMAGE} --command -- sleep 3600`);
       await seen(

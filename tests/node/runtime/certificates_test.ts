@@ -16,6 +16,7 @@ import { makeTestImages, type TestImage } from "../../system/runtime/image.ts";
 import { makeTestAuthority, PATH_ANNOTATION, runSigner } from "../../system/runtime/pod_signer.ts";
 import {
   RUNTIME_NEEDS,
+  runtimeFlags,
   startRuntime,
   TEST_IMAGE,
   type TestRuntime,
@@ -251,7 +252,7 @@ async function withIsolatedRuntime(work: (runtime: TestRuntime) => Promise<void>
   cleanup.defer(async () => void await run(ip, ["netns", "del", name]));
   await run(ip, ["-n", name, "link", "set", "lo", "up"]);
   const inside = ["nsenter", `--net=/var/run/netns/${name}`];
-  const runtime = await startRuntime(inside, { hasNetwork: false });
+  const runtime = await startRuntime(inside);
   cleanup.defer(() => runtime.stop());
   const ranges = [[{ subnet: "10.211.0.0/24" }]];
   const ipam = { type: "host-local", dataDir: join(directory, "ipam"), ranges };
@@ -266,7 +267,7 @@ systemTest(
   ["root", "kubectl-1.36", "openssl", ...RUNTIME_NEEDS],
   (test) =>
     withIsolatedRuntime((runtime) =>
-      withCluster(["--cri", `unix://${runtime.socketPath}`], async (cluster) => {
+      withCluster(runtimeFlags(runtime), async (cluster) => {
         const client = await clientOf(cluster);
         const scene = new Scene(client, new Kubectl("kubectl-1.36", cluster));
         const authority = await makeTestAuthority("pods");

@@ -7,7 +7,12 @@ import { join } from "node:path";
 import { freePort } from "../../free_port.ts";
 import { Kubectl, makeDataDir, startCluster } from "../../system/cluster.ts";
 import { podRemains } from "../../system/runtime/remains.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../system/runtime/start.ts";
 import { systemTest } from "../../system/tools.ts";
 import { TIMEOUT, until } from "../../until.ts";
 
@@ -35,7 +40,7 @@ systemTest(
   async (test) => {
     const dataDir = await makeDataDir();
     const runtime = await startRuntime();
-    const options = { dataDir, port: freePort(), flags: ["--cri", `unix://${runtime.socketPath}`] };
+    const options = { dataDir, port: freePort(), flags: runtimeFlags(runtime) };
     let cluster = await startCluster(options);
     const kubectl = new Kubectl("kubectl-1.36", cluster);
     const crash = async () => {

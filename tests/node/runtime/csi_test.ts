@@ -5,7 +5,12 @@ import { volumeAttachments } from "../../../agents/api/resources.ts";
 import { CSI_DRIVER, FakeCsiDriver } from "../../fakes/csi_driver.ts";
 import { SlowAttacher } from "../../fakes/slow_attacher.ts";
 import { clientOf, Kubectl, type TestCluster, withCluster } from "../../system/cluster.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../system/runtime/start.ts";
 import { run } from "../../system/runtime/directory.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 import { TIMEOUT, until } from "../../until.ts";
@@ -109,7 +114,7 @@ systemTest(
     const runtime = await startRuntime();
     const driver = new FakeCsiDriver({ mounts: true });
     try {
-      await withCluster(["--cri", `unix://${runtime.socketPath}`], async (cluster) => {
+      await withCluster(runtimeFlags(runtime), async (cluster) => {
         await using attacher = await runAttacher(cluster);
         await walk(test, driver, attacher, cluster);
       });

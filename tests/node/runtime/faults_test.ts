@@ -40,7 +40,7 @@ systemTest(
   "a node continues without an image, with a full disk, and after a clock change",
   ["root", "faketime", "kubectl-1.36", ...RUNTIME_NEEDS],
   async (test) => {
-    const runtime = await startRuntime();
+    const runtime = await startRuntime([], { hasNetwork: true });
     const directory = await Deno.makeTempDir({ prefix: "balsa-faults-" });
     await run("mount", ["-t", "tmpfs", "-o", `size=${DISK_BYTES}`, "none", directory]);
     const root = join(directory, "kubelet");

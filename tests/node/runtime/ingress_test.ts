@@ -5,7 +5,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { makeDataDir, run, startBalsa, startCluster } from "../../system/cluster.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../system/runtime/start.ts";
 import { must } from "../../system/service_network.ts";
 import { checkStop, requireTool, systemTest } from "../../system/tools.ts";
 
@@ -66,7 +71,7 @@ systemTest(
     ]);
     const dataDir = await makeDataDir();
     const runtime = await startRuntime(inside);
-    const flags = ["--cri", `unix://${runtime.socketPath}`, "--ingress", "on"];
+    const flags = runtimeFlags(runtime);
     const cluster = await startCluster({ dataDir, port: 6443, flags, inside });
     const at = async (command: readonly string[], stdin = "") => {
       const [program, ...rest] = [...inside, ...command];

@@ -1,6 +1,6 @@
 /** Tests of kubectl's logs, exec, attach, cp, debug and port-forward with real containers. */
 import assert from "node:assert/strict";
-import { RUNTIME_NEEDS, startRuntime } from "../../system/runtime/start.ts";
+import { RUNTIME_NEEDS, runtimeFlags, startRuntime } from "../../system/runtime/start.ts";
 import { systemTest } from "../../system/tools.ts";
 import { featuresMissing, STREAM_FEATURES } from "../../system/kubectl/evaluate_exchange.ts";
 import {
@@ -23,7 +23,7 @@ systemTest(
     const runs: Played[] = [];
     for (const version of versions) {
       const runtime = await startRuntime();
-      const flags = ["--cri", `unix://${runtime.socketPath}`];
+      const flags = runtimeFlags(runtime);
       runs.push(await playTranscript("streams", version, flags).finally(() => runtime.stop()));
     }
     compareTranscript("streams", runs);

@@ -98,7 +98,7 @@ systemTest(
   (test) =>
     withDirectory(async (directory) => {
       const machine = await PrivateLogind.start(60);
-      const runtime = await startRuntime();
+      const runtime = await startRuntime([], { hasNetwork: true });
       const member = await startAlone("balsa", join(directory, "store"));
       const kubeconfig = join(directory, "kubeconfig");
       const running: BalsaProcess[] = [];

@@ -5,7 +5,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { makeDataDir, run, startCluster } from "../../system/cluster.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../system/runtime/start.ts";
 import { must } from "../../system/service_network.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
 import { TIMEOUT, untilPasses } from "../../until.ts";
@@ -64,11 +69,7 @@ systemTest(
     ]);
     const dataDir = await makeDataDir();
     const runtime = await startRuntime(inside);
-    const parts = ["cluster-dns", "network-policy", "service-proxy"];
-    const flags = [
-      ...["--cri", `unix://${runtime.socketPath}`],
-      ...parts.flatMap((part) => [`--${part}`, "auto"]),
-    ];
+    const flags = runtimeFlags(runtime);
     const cluster = await startCluster({ dataDir, port: 6443, flags, inside });
     const kubectl = async (args: readonly string[], stdin = "") => {
       const command = [requireTool("kubectl-1.36"), "--kubeconfig", cluster.kubeconfig, ...args];

@@ -5,6 +5,7 @@ import { temporaryDirectory } from "../../../agents/package/files.ts";
 import { balsaInside, Kubectl, withCluster } from "../../system/cluster.ts";
 import {
   RUNTIME_NEEDS,
+  runtimeFlags,
   startRuntime,
   TEST_IMAGE,
   type TestRuntime,
@@ -55,7 +56,7 @@ systemTest("an installed NVIDIA runtime gets its RuntimeClass, and runs pods", N
     await addHandler(runtime, program);
     await runtime.start();
     assert.match(await check(), /^ok +NVIDIA +RuntimeClass nvidia$/m);
-    await withCluster(cri, async (cluster) => {
+    await withCluster(runtimeFlags(runtime), async (cluster) => {
       const kubectl = new Kubectl("kubectl-1.36", cluster);
       const classes = "get runtimeclasses -o jsonpath={..metadata.name}={..handler}";
       await kubectl.until(classes, (text) => text === "nvidia=nvidia");

@@ -11,7 +11,12 @@ import { projectRoot } from "../../source_tree.ts";
 import { Kubectl, makeDataDir, startCluster } from "../../system/cluster.ts";
 import { type Series, startPrometheus, type TestPrometheus } from "./prometheus.ts";
 import { ABSENT, PRESENT } from "./prometheus_names.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../system/runtime/start.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
 import { TIMEOUT, untilPasses } from "../../until.ts";
 
@@ -187,7 +192,7 @@ systemTest(
   async () => {
     const dataDir = await makeDataDir();
     const runtime = await startRuntime();
-    const flags = ["--cri", `unix://${runtime.socketPath}`, "--state-metrics", "true"];
+    const flags = [...runtimeFlags(runtime), "--state-metrics", "true"];
     const cluster = await startCluster({ dataDir, port: freePort(), flags });
     let prometheus: TestPrometheus | null = null;
     try {

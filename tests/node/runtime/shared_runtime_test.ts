@@ -24,11 +24,12 @@ systemTest(
   "balsa up does not change pods of another kubelet, and uses its runtime only if --cri is set",
   ["root", "kubectl-1.36", ...RUNTIME_NEEDS],
   async () => {
-    const runtime = await startRuntime();
+    const runtime = await startRuntime([], { hasNetwork: true });
     const directories: string[] = [];
-    const start = async (flags: readonly string[], inside?: readonly string[]) => {
+    const start = async (cri: readonly string[], inside?: readonly string[]) => {
       const dataDir = await makeDataDir();
       directories.push(dataDir);
+      const flags = [...cri, "--cni-conf-dir", runtime.networkDirectory];
       const cluster = await startCluster({ dataDir, port: freePort(), flags, inside });
       return { ...cluster, kubectl: new Kubectl("kubectl-1.36", cluster) };
     };

@@ -222,7 +222,7 @@ async function endClients(test: Deno.TestContext, plain: Scene): Promise<void> {
 
 systemTest("streams end with their clients", ["kubectl-1.36", ...RUNTIME_NEEDS], async (test) => {
   await using cleanup = new AsyncDisposableStack();
-  const runtime = cleanup.adopt(await startRuntime(), (one) => one.stop());
+  const runtime = cleanup.adopt(await startRuntime([], { hasNetwork: true }), (one) => one.stop());
   await withCluster([...HOLLOW, "--hollow-nodes", "0"], async (cluster) => {
     const startKubelet = () =>
       startBalsa([

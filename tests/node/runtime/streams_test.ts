@@ -13,7 +13,12 @@ import {
   startCluster,
   type TestCluster,
 } from "../../system/cluster.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../system/runtime/start.ts";
 import { checkStop, requireTool, systemTest } from "../../system/tools.ts";
 import { TIMEOUT } from "../../until.ts";
 
@@ -50,7 +55,7 @@ systemTest(
   async (test) => {
     const dataDir = await makeDataDir();
     const runtime = await startRuntime();
-    const flags = ["--cri", `unix://${runtime.socketPath}`];
+    const flags = runtimeFlags(runtime);
     const cluster = await startCluster({ dataDir, port: freePort(), flags });
     try {
       const kubectl = new Kubectl("kubectl-1.36", cluster);

@@ -67,7 +67,6 @@ systemTest(
       const flags = [
         ...["agent", "--data-dir", agentData, "--root-dir", root, "--cri", runtime.socket],
         ...token.stdout.trim().split(/\s+/).slice(2),
-        ...["service-proxy", "network-policy", "cluster-dns"].map((one) => `--${one}=none`),
         ...runtime.networkFlags,
       ];
       running.push(await startBalsa(flags, inside("node")));

@@ -110,7 +110,7 @@ class Shop {
 
   async start(): Promise<void> {
     const { dataDir, runtime, running } = this.machines;
-    const args = ["--data-dir", dataDir, ...upFlags(runtime), "--ingress", "on"];
+    const args = ["--data-dir", dataDir, ...upFlags(runtime)];
     this.#up = await startBalsa(args, inside("node"), task("up"));
     running.push(this.#up);
   }

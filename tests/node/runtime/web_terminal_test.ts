@@ -2,7 +2,12 @@
 import { freePort } from "../../free_port.ts";
 import { shows, withBrowser } from "../../system/browser.ts";
 import { Kubectl, makeDataDir, startCluster } from "../../system/cluster.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../system/runtime/start.ts";
 import { systemTest } from "../../system/tools.ts";
 
 const POD = `apiVersion: v1
@@ -19,7 +24,7 @@ systemTest(
   async () => {
     const dataDir = await makeDataDir();
     const runtime = await startRuntime();
-    const flags = ["--cri", `unix://${runtime.socketPath}`];
+    const flags = runtimeFlags(runtime);
     const cluster = await startCluster({ dataDir, port: freePort(), flags });
     try {
       const kubectl = new Kubectl("kubectl-1.36", cluster);

@@ -4,7 +4,12 @@ import type { Page } from "puppeteer-core";
 import { freePort } from "../../free_port.ts";
 import { click, press, shows, visit, withBrowser } from "../../system/browser.ts";
 import { Kubectl, makeDataDir, startBalsa, startCluster } from "../../system/cluster.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../system/runtime/start.ts";
 import { checkStop, systemTest } from "../../system/tools.ts";
 import { deploymentOf, linkOf } from "../../system/web_ui_helpers.ts";
 import { TIMEOUT } from "../../until.ts";
@@ -76,7 +81,7 @@ systemTest(
   async (test) => {
     const dataDir = await makeDataDir();
     const runtime = await startRuntime();
-    const flags = ["--cri", `unix://${runtime.socketPath}`];
+    const flags = runtimeFlags(runtime);
     const cluster = await startCluster({ dataDir, port: freePort(), flags });
     const ui = await startBalsa(["ui", "--kubeconfig", cluster.kubeconfig]);
     try {

@@ -9,6 +9,7 @@ import { systemTest } from "../../system/tools.ts";
 import { Archives, buildEarlierArchive, commitOf } from "../../machine/upgrade/archives.ts";
 import { InstalledCluster, NEEDS } from "../../machine/upgrade/installed_cluster.ts";
 import { OFFLINE_DENO } from "../../system/offline_deno.ts";
+import { requiredStep } from "../../time_limit.ts";
 
 const SERVERS = ["s1", "s2", "s3"];
 const NODES = ["n1", "n2"];
@@ -51,8 +52,7 @@ systemTest(
   (t) =>
     InstalledCluster.with([...SERVERS, ...NODES], async (cluster) => {
       const { directory } = cluster.machines;
-      const step = async (name: string, work: () => Promise<void>) =>
-        assert(await t.step(name, work));
+      const step = (name: string, work: () => Promise<void>) => requiredStep(t, name, work);
       const upgrade = (
         args: string,
         name: string,

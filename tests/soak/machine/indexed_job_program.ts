@@ -4,13 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { Kubectl, withCluster } from "../../system/cluster.ts";
-import { startRuntime } from "../../system/runtime/start.ts";
+import { runtimeFlags, startRuntime } from "../../system/runtime/start.ts";
 
 const [image, job, logFile] = Deno.args;
 const runtime = await startRuntime();
 try {
   await runtime.load([JSON.parse(image)]);
-  await withCluster(["--cri", `unix://${runtime.socketPath}`], async (cluster) => {
+  await withCluster(runtimeFlags(runtime), async (cluster) => {
     const kubectl = new Kubectl("kubectl-1.36", cluster);
     await kubectl.ok("label namespace default pod-security.kubernetes.io/enforce=restricted");
     await kubectl.ok("apply -f -", job);

@@ -7,6 +7,7 @@ import { COMMITS, unpackCommit } from "../../system/releases.ts";
 import { systemTest } from "../../system/tools.ts";
 import { Archives } from "../../machine/upgrade/archives.ts";
 import { InstalledCluster, NEEDS } from "../../machine/upgrade/installed_cluster.ts";
+import { requiredStep } from "../../time_limit.ts";
 
 const ROLES = ["server", "agent"] as const;
 
@@ -22,8 +23,7 @@ systemTest(
   (t) =>
     InstalledCluster.with(["one"], async (cluster) => {
       const machine = cluster.first;
-      const step = async (name: string, work: () => Promise<void>) =>
-        assert(await t.step(name, work));
+      const step = (name: string, work: () => Promise<void>) => requiredStep(t, name, work);
       const fails = async (args: string, pattern: RegExp) => {
         const { code, stderr, stdout } = await machine.try(cluster.command(args));
         assert.match(stdout + stderr, pattern);

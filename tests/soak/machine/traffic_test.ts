@@ -1,4 +1,4 @@
-/** Tests of the traffic service on nodes that were installed with this release, or with 1.2.0. */
+/** Tests of the traffic service on nodes that were installed with this release. */
 import { systemTest } from "../../system/tools.ts";
 import { NEEDS } from "../../machine/upgrade/installed_cluster.ts";
 import { testTraffic } from "../../machine/upgrade/traffic_steps.ts";
@@ -7,10 +7,4 @@ systemTest(
   "sites and DNS keep working while agents and the server restart and are upgraded",
   NEEDS,
   (t) => testTraffic(t, null),
-);
-
-systemTest(
-  "nodes of 1.2.0 are upgraded and taken back while pods with mounted volumes run",
-  NEEDS,
-  (t) => testTraffic(t, "1.2.0"),
 );

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { type BalsaProcess, startBalsa } from "../../system/cluster.ts";
 import {
   RUNTIME_NEEDS,
+  runtimeFlags,
   startRuntime,
   TEST_IMAGE,
   type TestRuntime,
@@ -82,9 +83,9 @@ class Cluster {
 
   async #runtimeOf(name: string): Promise<readonly string[]> {
     const runtime = this.#runtimes.get(name) ??
-      await startRuntime(this.#machines.inside(name), { hasNetwork: false });
+      await startRuntime(this.#machines.inside(name));
     this.#runtimes.set(name, runtime);
-    return ["--cri", `unix://${runtime.socketPath}`, "--cni-conf-dir", runtime.networkDirectory];
+    return runtimeFlags(runtime);
   }
 
   /** @returns the flags with which another machine joins */

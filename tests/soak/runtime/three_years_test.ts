@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { makeAuthority } from "../../../agents/apiserver/auth/certificates.ts";
 import { readKubeconfig } from "../../../agents/up/processes/component.ts";
 import { readCertificates } from "../../../agents/operations/install/certificates.ts";
-import { balsaBy, HOLLOW, NO_NETWORK, startBalsa } from "../../system/cluster.ts";
+import { balsaBy, HOLLOW, startBalsa } from "../../system/cluster.ts";
 import { movedClock } from "../../system/moved_clock.ts";
 import { RUNTIME_NEEDS } from "../../system/runtime/start.ts";
 import { requireTool, systemTest } from "../../system/tools.ts";
@@ -18,6 +18,7 @@ import {
   kubectlOn,
   type Machines,
   runOn,
+  upFlags,
   withMachines,
 } from "../../system/two_machines.ts";
 import { until, untilPasses } from "../../until.ts";
@@ -73,8 +74,8 @@ async function movedWorld({ dataDir, running, runtime }: Machines) {
       ),
     agent: (name: string, ...joining: string[]) =>
       start(
-        ...["agent", "--data-dir", at(name), "--node-name", name, ...NO_NETWORK, ...joining],
-        ...["--root-dir", at(name, "kubelet"), "--cri", runtime.socket],
+        ...["agent", "--data-dir", at(name), "--node-name", name, ...joining],
+        ...["--root-dir", at(name, "kubelet"), ...upFlags(runtime)],
       ),
   };
 }
@@ -101,7 +102,6 @@ systemTest(
           "--port=7020",
           "--etcd-port=7022",
           ...HOLLOW,
-          ...NO_NETWORK,
         ],
         ...["--write-kubeconfig", at("merged")],
       );

@@ -30,7 +30,7 @@ export async function startCrio(
   await Deno.chmod(directory, 0o711);
   const socketPath = join(directory, "c.sock");
   await writeConfig(directory, socketPath, options);
-  if (options.hasNetwork ?? true) await writeNetwork(directory, inside.length > 0);
+  if (options.hasNetwork) await writeNetwork(directory, inside.length > 0);
   const storage = `containers-storage:[overlay@${directory}/root+${directory}/state/run]`;
   const load = async (images: readonly TestImage[]) => {
     const layout = await writeImages(directory, images);

@@ -33,7 +33,7 @@ export interface TestRuntime {
 }
 
 export interface RuntimeOptions {
-  /** Configures a network for pods; otherwise the test does so in `networkDirectory`. */
+  /** Configures a network for pods, as another plugin would; by default Balsa does that. */
   readonly hasNetwork?: boolean;
   /** Directory of the CNI plugins; default: Debian's. */
   readonly pluginDirectory?: string;
@@ -43,6 +43,11 @@ export interface RuntimeOptions {
   readonly searchRegistries?: readonly string[];
   /** Leaves out CRI-O's `signature_policy`, with which earlier releases start no container. */
   readonly isForEarlierRelease?: boolean;
+}
+
+/** The flags that name its paths, for `up`, `agent` and `kubelet`. */
+export function runtimeFlags({ networkDirectory, socketPath }: TestRuntime): string[] {
+  return ["--cri", `unix://${socketPath}`, "--cni-conf-dir", networkDirectory];
 }
 
 const isCrio = selectedRuntime() === "crio";

@@ -41,7 +41,7 @@ export class ServerGroup {
       ["--port", "--peer-port", "--etcd-port"].flatMap((flag) => [flag, String(freePort())]);
     this.#ports.set(name, ports);
     const dataDir = this.dataDir(name);
-    const place = ["--data-dir", dataDir, "--node-name", name, "--bind", "127.0.0.1"];
+    const place = ["--data-dir", dataDir, "--node-name", name];
     const server = {
       ...await startBalsa(["server", ...place, ...ports, ...this.#flags, ...flags], [], this.way),
       name,

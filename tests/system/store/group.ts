@@ -12,7 +12,7 @@ import {
   type ServerKind,
 } from "./member_process.ts";
 import { until, untilPasses } from "../../until.ts";
-import { timeLimit } from "../../time_limit.ts";
+import { assertInTime } from "../../time_limit.ts";
 
 export const ELECTION_MILLIS = 1_000;
 /** Two election timeouts, and the time for the clients to repeat their requests. */
@@ -171,8 +171,7 @@ export class Load {
     // By then, each member that misses a leader has begun an election.
     await pause(2 * ELECTION_MILLIS);
     await this.more(130);
-    const outage = Math.round(this.#longestGap(start));
-    assert(outage < timeLimit(MAX_OUTAGE_MILLIS), `${name}: ${outage} ms without a response`);
+    assertInTime(`${name}: the next response`, this.#longestGap(start), MAX_OUTAGE_MILLIS);
   }
 
   /** Ends the load and checks that every member has all acknowledged writes. */

@@ -10,7 +10,6 @@ import { projectRoot } from "../../source_tree.ts";
 import { type CommandResult, run, SHORT_GO_RUN } from "../cluster.ts";
 import { requireTool, type Tool } from "../tools.ts";
 import { DEADLINE_MILLIS, until } from "../../until.ts";
-import { timeLimit } from "../../time_limit.ts";
 import { stopInTime } from "../stop.ts";
 import { commandOf } from "../bundle.ts";
 
@@ -221,7 +220,7 @@ export class Etcdctl {
  */
 export async function connect(...endpoints: string[]): Promise<Store> {
   const ports = { timer: denoPorts().timer, log: () => {} };
-  const store = await openRemoteStore({ endpoints, requestTimeoutMillis: timeLimit(3_000) }, ports);
+  const store = await openRemoteStore({ endpoints }, ports);
   assert("put" in store, JSON.stringify(store));
   return store;
 }

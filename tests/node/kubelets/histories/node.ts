@@ -65,7 +65,7 @@ export class HistoryNode extends ObservedNode {
     const cgroupRoot = await this.#makeCgroups();
     const cleanup = this.cleanup;
     const searchRegistries = [this.registry, this.registry.replace("localhost", "127.0.0.1")];
-    const options = { insecureRegistry: this.registry, searchRegistries };
+    const options = { hasNetwork: true, insecureRegistry: this.registry, searchRegistries };
     this.runtime = cleanup.adopt(await startRuntime([], options), (one) => one.stop());
     const dataDir = await makeDataDir();
     cleanup.defer(() => Deno.remove(dataDir, { recursive: true }));

@@ -27,7 +27,7 @@ export interface Measurement {
   readonly longer: number;
 }
 
-/** The noise of a loaded machine. A history makes its fault cost at least twice as much. */
+/** The noise of histories that run at the same time. A history makes its fault cost at least twice as much. */
 export const TOLERANCE_SECONDS = 5;
 
 const namespace = "default";

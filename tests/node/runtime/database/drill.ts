@@ -8,11 +8,15 @@ import {
   type BalsaProcess,
   Kubectl,
   makeDataDir,
-  NO_NETWORK,
   startBalsa,
 } from "../../../system/cluster.ts";
 import { run } from "../../../system/runtime/directory.ts";
-import { RUNTIME_NEEDS, startRuntime, type TestRuntime } from "../../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  type TestRuntime,
+} from "../../../system/runtime/start.ts";
 import { requireTool } from "../../../system/tools.ts";
 import { TIMEOUT, untilPasses } from "../../../until.ts";
 import { makeChart, makeImage } from "./postgres.ts";
@@ -37,9 +41,8 @@ export class Drill {
 
   async start(...flags: readonly string[]): Promise<void> {
     const args = [
-      ...["up", "--data-dir", this.dataDir, "--port", `${this.#port}`, ...NO_NETWORK],
-      ...["--cri", `unix://${this.runtime.socketPath}`, ...flags],
-      ...["--cni-conf-dir", join(this.directory, "cni")],
+      ...["up", "--data-dir", this.dataDir, "--port", `${this.#port}`],
+      ...[...runtimeFlags(this.runtime), ...flags],
       ...["--write-kubeconfig", join(this.directory, "kubeconfig")],
     ];
     const env = { PATH: `${dirname(requireTool("helm"))}:${Deno.env.get("PATH")}` };

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { freePort } from "../../../free_port.ts";
 import { Http1Config } from "../../../support/http1_config.ts";
 import { makeDataDir, run, startCluster } from "../../../system/cluster.ts";
-import { RUNTIME_NEEDS, startRuntime } from "../../../system/runtime/start.ts";
+import { RUNTIME_NEEDS, runtimeFlags, startRuntime } from "../../../system/runtime/start.ts";
 import { checkStop, systemTest } from "../../../system/tools.ts";
 import { buildGo } from "../../../system/go_build.ts";
 import { startPod, useNodeClient } from "./node_client.ts";
@@ -21,7 +21,7 @@ systemTest(
     const compiled = buildGo("go_client", [beside("go_client.go")], "fast build");
     const dataDir = await makeDataDir();
     const runtime = await startRuntime();
-    const flags = ["--cri", `unix://${runtime.socketPath}`];
+    const flags = runtimeFlags(runtime);
     const cluster = await startCluster({ dataDir, port: freePort(), flags });
     try {
       const config = new Http1Config();

@@ -19,7 +19,13 @@ import { RUNTIME_NEEDS } from "../../../system/runtime/start.ts";
 import { pause, withDirectory } from "../../../system/store/member_process.ts";
 import { systemTest } from "../../../system/tools.ts";
 import { type ClientOptions, Connection, SERVER_NAME, type Target } from "./connection.ts";
-import { OTHER_SOCKETS, type PortName, SECURE_PORTS, type SecurePort } from "./table.ts";
+import {
+  AGENT_PORTS,
+  OTHER_SOCKETS,
+  type PortName,
+  SECURE_PORTS,
+  type SecurePort,
+} from "./table.ts";
 import { DAY_MILLIS, newCa, World } from "./world.ts";
 
 const OPENS_SOCKET =
@@ -284,7 +290,7 @@ systemTest(
       await test.step("the programs listen only on the ports of the table", () => {
         // The fork has a process of its own.
         const { fork: _, ...ports } = world.ports;
-        const expected = [...Object.values(ports), ...world.plainPorts];
+        const expected = [...Object.values(ports), ...world.plainPorts, ...AGENT_PORTS];
         assert.deepEqual(new Set(listeningPorts(world.pids)), new Set(expected));
       });
       for (const row of rows) await test.step(row.name, () => testInvalid(row, world, clients));

@@ -56,6 +56,9 @@ export const SECURE_PORTS = {
 
 export type PortName = keyof typeof SECURE_PORTS;
 
+/** An agent's ports among `OTHER_SOCKETS`: DNS, and the service proxy's metrics and health. */
+export const AGENT_PORTS: readonly number[] = [53, 54, 10_249, 10_256];
+
 /** The files that open other sockets, and why those need no credentials. */
 export const OTHER_SOCKETS: Readonly<Record<string, string>> = {
   "agents/addons/dns/listen.ts": "DNS, for pods",

@@ -10,15 +10,8 @@ import {
 import { freePort } from "../../../free_port.ts";
 import { projectRoot } from "../../../source_tree.ts";
 import { TIMEOUT, until } from "../../../until.ts";
-import {
-  BALSA,
-  balsaBy,
-  Kubectl,
-  NO_NETWORK,
-  startBalsa,
-  type StartWay,
-} from "../../../system/cluster.ts";
-import { startRuntime } from "../../../system/runtime/start.ts";
+import { BALSA, balsaBy, Kubectl, startBalsa, type StartWay } from "../../../system/cluster.ts";
+import { runtimeFlags, startRuntime } from "../../../system/runtime/start.ts";
 
 import { SERVER_NAME } from "./connection.ts";
 import { type PortName, SECURE_PORTS, type SecurePort } from "./table.ts";
@@ -117,9 +110,9 @@ export class World implements AsyncDisposable {
     const joining = await this.#run("token", "create", "--data-dir", this.#path("server"));
     await this.#start(
       ...["agent", ...joining.trim().split(/\s+/).slice(2), "--data-dir", this.#path("agent")],
-      ...["--root-dir", this.#path("kubelet"), "--address", LOOPBACK, ...NO_NETWORK],
+      ...["--root-dir", this.#path("kubelet"), "--address", LOOPBACK],
       ...["--port", this.ports["kubelet"], "--node-name", "node", "--node-ip", LOOPBACK],
-      ...["--container-runtime-endpoint", `unix://${runtime.socketPath}`],
+      ...runtimeFlags(runtime),
     );
   }
 

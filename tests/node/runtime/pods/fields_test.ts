@@ -10,6 +10,7 @@ import { ImageCollector } from "../../../../agents/kubelet/images/collect.ts";
 import { eventually } from "../../../system/eventually.ts";
 import {
   RUNTIME_NEEDS,
+  runtimeFlags,
   startRuntime,
   TEST_IMAGE,
   type TestRuntime,
@@ -106,7 +107,7 @@ systemTest(
   async (test) => {
     const runtime = await startRuntime();
     try {
-      await withCluster(["--cri", `unix://${runtime.socketPath}`], async (cluster) => {
+      await withCluster(runtimeFlags(runtime), async (cluster) => {
         const kubectl = new Kubectl("kubectl-1.36", cluster);
         await test.step("security context", () => security(kubectl));
         await test.step("user namespaces", () => ownUsers(kubectl, runtime));

@@ -5,7 +5,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { Kubectl, withCluster } from "../../../system/cluster.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../../system/runtime/start.ts";
 import { systemTest } from "../../../system/tools.ts";
 import { TIMEOUT, until } from "../../../until.ts";
 
@@ -118,7 +123,7 @@ systemTest(
     const shared = await Deno.makeTempDir({ prefix: "balsa-notes-" });
     const runtime = await startRuntime();
     try {
-      await withCluster(["--cri", `unix://${runtime.socketPath}`], async (cluster) => {
+      await withCluster(runtimeFlags(runtime), async (cluster) => {
         await walk(test, new Kubectl("kubectl-1.36", cluster), shared);
       });
     } finally {

@@ -7,6 +7,7 @@ import { freePort } from "../../../free_port.ts";
 import { Kubectl, makeDataDir, startCluster } from "../../../system/cluster.ts";
 import {
   RUNTIME_NEEDS,
+  runtimeFlags,
   startRuntime,
   TEST_IMAGE,
   type TestRuntime,
@@ -58,7 +59,7 @@ systemTest(
   async (test) => {
     const dataDir = await makeDataDir();
     const runtime = await startRuntime();
-    const flags = ["--cri", `unix://${runtime.socketPath}`];
+    const flags = runtimeFlags(runtime);
     const options = { dataDir, port: freePort(), flags };
     let cluster = await startCluster(options);
     try {

@@ -4,7 +4,12 @@ import { join } from "node:path";
 import { findHierarchy } from "../../../../agents/kubelet/cgroups/hierarchy.ts";
 import { FAKE_DEVICE, startDevicePlugin } from "../../../fakes/device_plugin.ts";
 import { Kubectl, withCluster } from "../../../system/cluster.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../../system/runtime/start.ts";
 import { systemTest } from "../../../system/tools.ts";
 import { TIMEOUT } from "../../../until.ts";
 
@@ -49,7 +54,7 @@ systemTest(
   async (test) => {
     const runtime = await startRuntime();
     try {
-      await withCluster(["--cri", `unix://${runtime.socketPath}`, ...SCORE], async (cluster) => {
+      await withCluster([...runtimeFlags(runtime), ...SCORE], async (cluster) => {
         const kubectl = new Kubectl("kubectl-1.36", cluster);
         await test.step("the node's process has the score of --oom-score-adj", async () => {
           assert.equal(await Deno.readTextFile(`/proc/${cluster.pid}/oom_score_adj`), "17\n");

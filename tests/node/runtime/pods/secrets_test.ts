@@ -10,7 +10,6 @@ import {
   balsaInside,
   Kubectl,
   makeDataDir,
-  NO_NETWORK,
   run,
   startBalsa,
   startCluster,
@@ -18,7 +17,12 @@ import {
 import { startWayOf } from "../../../system/releases.ts";
 import { mountsBelow } from "../../../system/runtime/directory.ts";
 import { cutPower } from "../../../system/runtime/power_cut.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../../system/runtime/start.ts";
 import { systemTest } from "../../../system/tools.ts";
 
 const SECRET = "example-secret-text";
@@ -88,8 +92,8 @@ systemTest(
     cleanup.defer(() => Deno.remove(dataDir, { recursive: true }));
     const runtime = await startRuntime([], { isForEarlierRelease: true });
     cleanup.defer(() => runtime.stop());
-    const options = { dataDir, port: freePort(), flags: ["--cri", `unix://${runtime.socketPath}`] };
-    const up = ["up", "--data-dir", dataDir, "--port", `${options.port}`, ...NO_NETWORK];
+    const options = { dataDir, port: freePort(), flags: runtimeFlags(runtime) };
+    const up = ["up", "--data-dir", dataDir, "--port", `${options.port}`];
     const earlier = await startWayOf("0.2.0", dataDir);
     let cluster = await startBalsa([...up, ...options.flags], [], earlier);
     cleanup.defer(() => cluster.kill());
@@ -102,7 +106,6 @@ systemTest(
     await node.kubectl.until("get pod ended", (text) => text.includes("Completed"));
     assert.equal((await node.onDisk("ended")).length, 3);
     await cluster.stop();
-    options.flags.push("--cni-conf-dir", join(dataDir, "cni"));
     cluster = await startCluster(options);
     await newPod(test, node);
     await upgrade(test, node);

@@ -7,6 +7,7 @@ import { COMMITS, unpackCommit } from "../../../system/releases.ts";
 import { mountsBelow, run } from "../../../system/runtime/directory.ts";
 import {
   RUNTIME_NEEDS,
+  runtimeFlags,
   startRuntime,
   TEST_IMAGE,
   type TestRuntime,
@@ -111,7 +112,7 @@ systemTest(
     );
     const runtime = cleanup.adopt(await startRuntime(), (it) => it.stop());
     const earlier = await unpackCommit(COMMITS["1.2.0"], dataDir);
-    const options = { dataDir, port: freePort(), flags: ["--cri", `unix://${runtime.socketPath}`] };
+    const options = { dataDir, port: freePort(), flags: runtimeFlags(runtime) };
     let cluster = await startCluster({ ...options, way: earlier });
     cleanup.defer(() => cluster.kill());
     const restart = async (way?: StartWay) => {

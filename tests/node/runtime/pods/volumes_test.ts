@@ -2,7 +2,12 @@
 import assert from "node:assert/strict";
 import { freePort } from "../../../free_port.ts";
 import { Kubectl, makeDataDir, startCluster } from "../../../system/cluster.ts";
-import { RUNTIME_NEEDS, startRuntime, TEST_IMAGE } from "../../../system/runtime/start.ts";
+import {
+  RUNTIME_NEEDS,
+  runtimeFlags,
+  startRuntime,
+  TEST_IMAGE,
+} from "../../../system/runtime/start.ts";
 import { checkStop, systemTest } from "../../../system/tools.ts";
 import { TIMEOUT } from "../../../until.ts";
 
@@ -52,7 +57,7 @@ systemTest(
   async (test) => {
     const dataDir = await makeDataDir();
     const runtime = await startRuntime();
-    const flags = ["--cri", `unix://${runtime.socketPath}`];
+    const flags = runtimeFlags(runtime);
     const options = { dataDir, port: freePort(), flags };
     let cluster = await startCluster(options);
     let kubectl = new Kubectl("kubectl-1.36", cluster);

@@ -1,17 +1,20 @@
 /** Tests of IPVS in a real kernel. This machine's kernel may lack IPVS, so Debian's runs in QEMU. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { openIpvs, SCHEDULERS } from "../../agents/kube_proxy/ipvs/mod.ts";
-import { projectRoot } from "../source_tree.ts";
-import { systemTest } from "../system/tools.ts";
-import { runInKernel } from "./kernel.ts";
+import { openIpvs, SCHEDULERS } from "../../../agents/kube_proxy/ipvs/mod.ts";
+import { projectRoot } from "../../source_tree.ts";
+import { systemTest } from "../../system/tools.ts";
+import { runInKernel } from "../../machine/kernel.ts";
 
 systemTest(
   "services, destinations and connections of IPVS in a real kernel",
   ["root", "qemu", "kernel", "busybox", "ip"],
   async () => {
     const modules = ["ip_vs", ...SCHEDULERS.map((name) => `ip_vs_${name}`)];
-    const output = await runInKernel(modules, join(projectRoot(), "tests/machine/ipvs_program.ts"));
+    const output = await runInKernel(
+      modules,
+      join(projectRoot(), "tests/soak/machine/ipvs_program.ts"),
+    );
     const [line] = /\{"schedulers".*\}/.exec(output) ?? [];
     assert(line !== undefined, output.slice(-3_000));
     assert.deepEqual(JSON.parse(line), {

@@ -10,7 +10,7 @@ import {
   SCHEDULERS,
   type ServiceKey,
   type ServiceState,
-} from "../../agents/kube_proxy/ipvs/mod.ts";
+} from "../../../agents/kube_proxy/ipvs/mod.ts";
 
 const VIRTUAL = "10.96.0.1";
 const REAL = ["10.0.0.2", "10.0.0.3"] as const;
