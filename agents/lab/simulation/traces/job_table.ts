@@ -1,4 +1,5 @@
-/** A table with one row per job: its arrival, its duration and its GPUs. */
+/** A table with one row per job: its arrival, its duration, and its GPUs or CPUs. */
+import { StartupError } from "../../../machine/startup_error.ts";
 import { checkedSize, parseDateAndTime, wholeNodeSplitter } from "./batch_jobs.ts";
 import { ATTRIBUTES, attributesOf, gpuModelsOf, labelReader } from "./own_columns.ts";
 import { type Row, type TableLayout, tableWithHeader, Unreadable } from "./table.ts";
@@ -8,8 +9,8 @@ import { gpuDemandOf, MEBIBYTE } from "./workload_builder.ts";
 const inSeconds = (...names: string[]) => names.flatMap((it) => [it, `${it}_s`, `${it}_seconds`]);
 
 export const JOBS: TableLayout = {
-  ...tableWithHeader("jobs", ["arrival", "duration", "gpus"], [
-    ...["name", "pods", "cpus", "cpu_milli", "memory_mib", "gpu_spec"],
+  ...tableWithHeader("jobs", ["arrival", "duration"], [
+    ...["gpus", "name", "pods", "cpus", "cpu_milli", "memory_mib", "gpu_spec"],
     ...ATTRIBUTES,
   ]),
   synonyms: {
@@ -32,9 +33,14 @@ export function jobReader(input: TraceInput, first: Row, path: string): (row: Ro
   const { builder } = input;
   const columns = { own: first.columnsBeyond(JOBS), known: JOBS.columns };
   const labelsOf = labelReader(path, columns, builder.notes);
-  if (!["cpus", "cpu_milli", "memory_mib"].some((it) => first.has(it))) {
+  const hasOthers = ["cpus", "cpu_milli", "memory_mib"].some((it) => first.has(it));
+  if (!hasOthers && !first.has("gpus")) {
+    throw new StartupError(`${path} contains no column gpus or cpus, so its jobs request nothing`);
+  }
+  if (!hasOthers) {
     builder.notes.add("without the columns cpus and memory_mib, jobs request only GPUs");
   }
+  if (!first.has("gpus")) builder.notes.add("without the column gpus, jobs request no GPUs");
   const gpusByPod = jobSplitter(input);
   const names = new Set<string>();
   let rows = 0;
@@ -43,7 +49,7 @@ export function jobReader(input: TraceInput, first: Row, path: string): (row: Ro
     const job = { ...attributesOf(row), ...timesOf(row), jobLabels: labelsOf(row) };
     const cpuMilli = row.optionalWhole("cpu_milli") ?? 1000 * (row.optionalNumber("cpus") ?? 0);
     const memoryBytes = MEBIBYTE * (row.optionalNumber("memory_mib") ?? 0);
-    const [gpus, pods] = [row.number("gpus"), gpusByPod(row)];
+    const [gpus, pods] = [gpusOf(row), gpusByPod(row)];
     const gang = job.gang || (pods.length > 1 ? builder.newGang(name) : undefined);
     pods.forEach((own, at) => {
       const share = gpus === 0 ? 1 / pods.length : own / gpus;
@@ -64,6 +70,10 @@ export function jobReader(input: TraceInput, first: Row, path: string): (row: Ro
   };
 }
 
+function gpusOf(row: Row): number {
+  return row.has("gpus") ? row.number("gpus") : 0;
+}
+
 function timesOf(row: Row): { arrivalMillis: number; durationMillis: number | null } {
   const seconds = row.optionalNumber("duration");
   return {
@@ -77,7 +87,7 @@ function timesOf(row: Row): { arrivalMillis: number; durationMillis: number | nu
 function jobSplitter({ builder, ownNodes = [] }: TraceInput): (row: Row) => number[] {
   const bySpec = new Map<string, (gpus: number) => number[]>();
   return (row) => {
-    const gpus = checkedSize("gpus", row.number("gpus"));
+    const gpus = checkedSize("gpus", gpusOf(row));
     const pods = row.optionalWhole("pods");
     const each = gpus / (pods ?? 1);
     if (pods === 0 || each > 1 && !Number.isInteger(each)) {

@@ -16,13 +16,10 @@ const PRIORITIES =
   "with the column priority, policies that only filter and score evict pods with " +
   "a lower value; rename the column to read it as a label";
 
-export const OPENB_NODES = tableWithHeader("openb_node_list", [
-  "sn",
-  "cpu_milli",
-  "memory_mib",
-  "gpu",
-  "model",
-]);
+export const OPENB_NODES: TableLayout = {
+  ...tableWithHeader("openb_node_list", ["sn", "cpu_milli", "memory_mib"], ["gpu", "model"]),
+  synonyms: { gpu: ["gpus", "num_gpus", "num_gpu"] },
+};
 
 const PUBLISHED_COLUMNS = [
   "gpu_spec",
@@ -45,7 +42,7 @@ export const OPENB_PODS: TableLayout = {
     ],
   ),
   alternative: JOBS,
-  advice: "a table of jobs needs only arrival and duration, in seconds, and gpus",
+  advice: "a table of jobs needs only arrival and duration, in seconds, and gpus or cpus",
 };
 
 export const openb: TraceFormat = {
@@ -73,8 +70,9 @@ function ownColumnsOf(row: Row, table: TableLayout): string[] {
 function nodeReader({ builder }: TraceInput, first: Row, path: string): (row: Row) => void {
   const own = ownColumnsOf(first, OPENB_NODES);
   const labelsOf = labelReader(path, { own, known: OPENB_NODES.columns }, builder.notes);
+  if (!first.has("gpu")) builder.notes.add("without the column gpu, nodes have no GPUs");
   return (row) => {
-    const count = row.whole("gpu");
+    const count = row.has("gpu") ? row.whole("gpu") : 0;
     const gpus = count > 0 && { gpus: { count, model: row.text("model") } };
     builder.addNode(nodeOf(row.name("sn"), amountsOf(row), { labels: labelsOf(row), ...gpus }));
   };

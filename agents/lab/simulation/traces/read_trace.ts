@@ -83,7 +83,7 @@ export async function findTrace(
   const formats = new Map<TraceFormat, string>();
   for (const path of paths) {
     for (const file of await filesBelow(path, (it) => !it.isDirectory || PARTITION.test(it.name))) {
-      const found = await findTable(file);
+      const found = await findTable(file) ?? (file === path ? await findLog(file) : null);
       if (found === null) {
         // Directories also contain tables that are irrelevant to scheduling, such as usage.
         if (file !== path) continue;
@@ -113,6 +113,14 @@ const KNOWN = `files are recognised by their names: ${
 
 /** Subdirectories that are read too: those of partitioned tables. */
 const PARTITION = /^(asi_opensource_\w+_hourly|day=\d+|hour=\d+)$/;
+
+/** A log in the Standard Workload Format can have any name, if it begins with the format's header. */
+async function findLog(file: string): Promise<FoundTable | null> {
+  for await (const [first = ""] of readLines(file)) {
+    return /^;\s*Version\s*:/i.test(first) ? { format: swf, table: swf.tables[0] } : null;
+  }
+  return null;
+}
 
 async function findTable(file: string): Promise<FoundTable | null> {
   const all = FORMATS.flatMap((format) => format.tables.map((table) => ({ format, table })));

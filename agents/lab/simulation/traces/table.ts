@@ -313,16 +313,14 @@ function unquotedSplitter(names: readonly string[], layout: TableLayout): Dialec
 }
 
 function findDialect(file: string, layout: TableLayout, lines: readonly string[]): Dialect {
-  const { required, hasHeader, advice, alternative } = layout;
+  const { hasHeader, advice, alternative } = layout;
   const header = findHeader(lines, layout) ?? (alternative && findHeader(lines, alternative));
   if (header) return header;
   const start = lines.findIndex((line) => line.trim() !== "");
   if (hasHeader) {
-    const best = SEPARATORS.map((separator) => namesIn(lines[start], separator)).reduce((a, b) =>
-      missing(required, b).length < missing(required, a).length ? b : a
-    );
+    const lacking = lackingIn(lines[start], alternative ? [layout, alternative] : [layout]);
     throw new SyntaxError(
-      `${file}: line ${start + 1} contains no column ${missing(required, best).join(", ")}` +
+      `${file}: line ${start + 1} contains no column ${lacking.join(", ")}` +
         (advice === undefined ? "" : `; ${advice}`),
     );
   }
@@ -330,6 +328,19 @@ function findDialect(file: string, layout: TableLayout, lines: readonly string[]
   const separator = SEPARATORS.reduce((a, b) => width(b) > width(a) ? b : a);
   const split = (line: string) => fieldsOf(line, separator);
   return { separator, columns: placesOf(layout), headerLine: 0, split };
+}
+
+/** @returns the missing columns of the layout that has most of a header's names */
+function lackingIn(header: string, layouts: readonly TableLayout[]): string[] {
+  const readings = layouts.flatMap((layout) =>
+    SEPARATORS.map((separator) => {
+      const names = withSynonyms(namesIn(header, separator), layout);
+      const { length: known } = layout.columns.filter((name) => names.has(name));
+      return { known, lacking: missing(layout.required, names) };
+    })
+  );
+  return readings.sort((a, b) => b.known - a.known || a.lacking.length - b.lacking.length)[0]
+    .lacking;
 }
 
 function namesIn(line: string, separator: string): ReadonlyMap<string, number> {
