@@ -1,25 +1,14 @@
 /**
  * Least attained service with two levels, which needs no estimates. A job drops to the lower level
- * when it has used 3,200 GPU seconds. Jobs of the upper level evict those of the lower one, and
+ * when it has used `threshold` GPU seconds. Jobs of the upper level evict those of the lower one, and
  * each level goes by arrival. A job without GPUs is charged for its CPUs.
  * Source: Gu et al., "Tiresias: A GPU Cluster Manager for Distributed Deep Learning", NSDI 2019
  * (Tiresias-L, without promotion of starving jobs).
  */
 import type { Cluster, Job, QueuePolicy } from "../queue_policy.ts";
 
-const THRESHOLD_GPU_SECONDS = 3200;
-
-/** Run time that a job has left in the upper level. */
-function creditMillis({ requests, ranMillis }: Job): number {
-  const units = (requests.gpuMilli || requests.cpuMilli) / 1000;
-  return Math.ceil(1000 * THRESHOLD_GPU_SECONDS / units - ranMillis);
-}
-
-const levelOf = (job: Job) => creditMillis(job) > 0 ? 0 : 1;
-const compare = (a: Job, b: Job) => levelOf(a) - levelOf(b) || a.id - b.id;
-
 /** The running jobs that a job can evict, the last first. */
-function runningBehind(cluster: Cluster, job: Job): Job[] {
+function runningBehind(cluster: Cluster, job: Job, levelOf: (job: Job) => number): Job[] {
   const own = levelOf(job);
   const levels: Job[][] = [[], []];
   for (const other of cluster.running()) {
@@ -31,13 +20,23 @@ function runningBehind(cluster: Cluster, job: Job): Job[] {
 }
 
 export default function tiresias(): QueuePolicy {
+  let threshold = 3200;
+  /** Run time that a job has left in the upper level. */
+  const creditMillis = ({ requests, ranMillis }: Job): number => {
+    const units = (requests.gpuMilli || requests.cpuMilli) / 1000;
+    return Math.ceil(1000 * threshold / units - ranMillis);
+  };
+  const levelOf = (job: Job): number => creditMillis(job) > 0 ? 0 : 1;
+  const compare = (a: Job, b: Job): number => levelOf(a) - levelOf(b) || a.id - b.id;
   return {
+    parameters: { threshold },
+    setup: ({ parameters }) => void (threshold = Number(parameters.threshold)),
     order: levelOf,
     schedule(cluster) {
       let behind: Job[] | undefined;
       for (const job of cluster.preemptors()) {
         if (cluster.start(job)) continue;
-        behind ??= runningBehind(cluster, job);
+        behind ??= runningBehind(cluster, job, levelOf);
         // For later jobs, the list only shrinks.
         behind.length = behind.findLastIndex((other) => compare(job, other) < 0) + 1;
         if (behind.length === 0) {

@@ -27,7 +27,12 @@ import { isPython } from "../../../kube_scheduler/policy/process/messages.ts";
 /** Source of a policy, in a form that can be sent to another thread. */
 export type PolicySource =
   /** @param policy its name in `POLICIES` */
-  | { readonly kind: "builtIn"; readonly name: string; readonly policy: string }
+  | {
+    readonly kind: "builtIn";
+    readonly name: string;
+    readonly policy: string;
+    readonly parameters?: PolicyParameters;
+  }
   | {
     readonly kind: "profile";
     readonly name: string;
@@ -93,7 +98,7 @@ export async function findPolicySources(
 export function withParameters(source: PolicySource, parameters: PolicyParameters): PolicySource {
   const settings = Object.entries(parameters).map(([name, value]) => `${name}=${value}`);
   if (settings.length === 0) return source;
-  if (source.kind !== "module") throw new StartupError(`policy ${source.name} has no parameters`);
+  if (source.kind === "profile") throw new StartupError(`policy ${source.name} has no parameters`);
   return { ...source, name: [source.name, ...settings].join(" "), parameters };
 }
 
@@ -149,7 +154,10 @@ export async function loadPolicy(
   const { name } = source;
   switch (source.kind) {
     case "builtIn":
-      return { ...POLICIES.find((it) => it.name === source.policy)!, name };
+      return {
+        ...builtInPolicy(source.policy, { seed, parameters: source.parameters ?? {} }),
+        name,
+      };
     case "profile": {
       const filters = withGpuShare(source.profile.filters);
       const profile = { ...source.profile, filters, schedulerName: undefined };
@@ -161,6 +169,19 @@ export async function loadPolicy(
       if (isPython(url)) return await loadPython(name, fileURLToPath(url), run, seen);
       return fromModule(name, await importPolicy(url, run), seen);
     }
+  }
+}
+
+/** Errors: throws StartupError if it has other parameters. */
+function builtInPolicy(name: string, run: PolicyRun): Policy {
+  const policy = POLICIES.find((it) => it.name === name)!;
+  if (Object.keys(run.parameters).length === 0) return policy;
+  if (!policy.parameters?.length) throw new StartupError(`policy ${name} has no parameters`);
+  try {
+    const queue = toPolicy(policy.queue, run);
+    return { ...policy, queue: () => queue };
+  } catch (error) {
+    throw new StartupError(`policy ${name} ${(error as Error).message}`);
   }
 }
 

@@ -36,5 +36,6 @@ export const POLICIES: readonly Policy[] = [
     description,
     profile: (input) => profileOf(create(), input),
     queue: create,
+    parameters: Object.keys(create().parameters ?? {}),
   })),
 ];
