@@ -127,6 +127,7 @@ export type {
   Cluster,
   GpuIndexes,
   Job,
+  JobSettings,
   Node as ClusterNode,
   NodeNames,
   NodeScore,

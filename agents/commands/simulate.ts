@@ -8,6 +8,7 @@ import {
   positive,
   QUOTAS_FLAG,
   TIME_FLAGS,
+  WINDOW_FLAG,
 } from "../flags/experiment_flags.ts";
 import type { SimulateOptions } from "../lab/simulation/command.ts";
 import { defineCommand, type ExitCode } from "./command.ts";
@@ -29,6 +30,7 @@ const sections = {
     ...QUOTAS_FLAG,
     ...MODEL_FLAG,
     ...DEMAND_FLAG,
+    ...WINDOW_FLAG,
     ...TIME_FLAGS,
     ...CONTROLLERS_FLAGS,
   },
@@ -37,13 +39,13 @@ const sections = {
 } as const;
 
 function check(flags: FlagValues<typeof sections>): string[] {
-  const timed = flags.load
-    ? "--load"
-    : flags.estimates
-    ? "--estimates"
-    : flags.model
-    ? "--model"
-    : flags.podsCsv && "--pods-csv";
+  const [timed] = Object.entries({
+    "--load": flags.load,
+    "--estimates": flags.estimates,
+    "--model": flags.model,
+    "--window": flags.window,
+    "--pods-csv": flags.podsCsv,
+  }).find(([, value]) => value) ?? [];
   return [
     ...checkWorkloadFlags(flags),
     ...flags.speed !== 1 && flags.recording === null ? ["--speed needs --recording"] : [],

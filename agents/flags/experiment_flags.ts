@@ -11,6 +11,7 @@ import {
   single,
 } from "../../store/base/flags/flag_types.ts";
 import { parseFactors } from "../lab/simulation/workloads/estimates.ts";
+import { parseWindow } from "../lab/simulation/workloads/window.ts";
 import { MAX_LOAD } from "../lab/simulation/workloads/workload_changes.ts";
 import { parseParameter } from "../lab/simulation/policies/parameters.ts";
 import { POLICIES } from "../lab/simulation/policies/policies.ts";
@@ -62,6 +63,15 @@ export const TIME_FLAGS = {
   ],
 } as const;
 
+export const WINDOW_FLAG = {
+  "window": [
+    optional(single("JOBS[@START,…]", parseWindow)),
+    "",
+    "run this many consecutive jobs, from a random place for each seed; with starts, seed 1 skips " +
+    "the first number of jobs, and so on",
+  ],
+} as const;
+
 export const MODEL_FLAG = {
   "model": [
     file,
@@ -81,6 +91,7 @@ export const COST_FLAGS = {
   ],
   "checkpoint-every": [optional(millis), "", "work between two checkpoints (default: none)"],
   "checkpoint-cost": [optional(millis), "", "delay of a job for each checkpoint"],
+  "start-cost": [optional(millis), "", "delay of a job at its first start"],
   "restart-cost": [optional(millis), "", "delay of a job at each start but the first"],
   "migration-cost": [optional(millis), "", "delay of a job for each migration or resize"],
 } as const;

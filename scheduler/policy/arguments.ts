@@ -3,6 +3,7 @@ import type { NodeTable } from "../rows/node_table.ts";
 import type { JobRecord } from "./jobs/job.ts";
 import { NO_REST } from "./jobs/job_class.ts";
 import { PolicyError, show } from "./policy_error.ts";
+import type { JobSettings } from "./queue_policy.ts";
 import type { Target } from "./allocation/allocator.ts";
 
 export function fail(call: string, job: JobRecord | null, reason: string): never {
@@ -75,6 +76,18 @@ export function toRank(
     return { rank: value[0], rest: value.slice(1) };
   }
   return fail(call, job, `a rank is a number or an array of numbers, not ${show(value)}`);
+}
+
+/** @returns a copy */
+export function toSettings(call: string, job: JobRecord, value: unknown): JobSettings {
+  if (Object.prototype.toString.call(value) !== "[object Object]") {
+    fail(call, job, `expected values by name, such as {batch: 64}, not ${show(value)}`);
+  }
+  for (const [name, one] of Object.entries(value as object)) {
+    if (typeof one === "string" || typeof one === "boolean" || Number.isFinite(one)) continue;
+    fail(call, job, `${name} must be a finite number, a string or a boolean, not ${show(one)}`);
+  }
+  return { ...value as JobSettings };
 }
 
 export function toText(call: string, job: JobRecord | null, what: string, value: unknown): string {

@@ -1,13 +1,23 @@
 /** The `Cluster` that a policy gets. It validates each call, and forwards it. */
 import { policyNode } from "../plugins/custom_policy.ts";
 import { addTo, capacityOf, emptySum, requestsOf } from "./amounts.ts";
-import { fail, isNumber, toPodCount, toRank, toRow, toTargets, toText } from "./arguments.ts";
+import {
+  fail,
+  isNumber,
+  toPodCount,
+  toRank,
+  toRow,
+  toSettings,
+  toTargets,
+  toText,
+} from "./arguments.ts";
+import type { SimulationHost } from "./host.ts";
 import { type JobRecord, recordOf } from "./jobs/job.ts";
 import { type Jobs, UNKNOWN_MILLIS } from "./jobs/jobs.ts";
 import type { NodePower } from "./node_power.ts";
 import { show } from "./policy_error.ts";
 import type { Amounts, Change, Cluster, GpuIndexes, Job, Node } from "./queue_policy.ts";
-import type { NodeNames, NodeScore, Rank, Reservation } from "./queue_policy.ts";
+import type { JobSettings, NodeNames, NodeScore, Rank, Reservation } from "./queue_policy.ts";
 import { findVictims, mightFitWithout } from "./victims.ts";
 
 /** The state of the driver that calls read and change. */
@@ -20,7 +30,11 @@ export interface Session {
   /** Calls the policy's `order` for a job that has become pending. */
   readonly reorder: (job: JobRecord) => void;
   /** null = the host is not a simulation. */
-  readonly simulation: { readonly power: NodePower; reject(job: JobRecord): void } | null;
+  readonly simulation: {
+    readonly power: NodePower;
+    readonly host: SimulationHost;
+    reject(job: JobRecord): void;
+  } | null;
 }
 
 type States = readonly Job["state"][];
@@ -260,6 +274,13 @@ export class PolicyCluster implements Cluster {
       );
     }
     this.#session.wakeMillis = atMillis;
+  }
+
+  configure(given: Job, settings: JobSettings): void {
+    const { host } = this.#simulation("configure");
+    const job = this.#job("configure", given, ALIVE);
+    if (host.onConfigure === undefined) fail("configure", job, "this simulation has no settings");
+    host.onConfigure(job.pods, toSettings("configure", job, settings));
   }
 
   reject(job: Job): void {

@@ -44,6 +44,7 @@ export class PolicyDriver implements Driver {
       reorder: (job) => this.#reorder(job, false),
       simulation: simulation === undefined ? null : {
         power: new NodePower(this.#jobs.allocator, simulation),
+        host: simulation,
         reject: (job) => this.#reject(job, simulation),
       },
     };

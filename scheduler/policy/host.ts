@@ -6,7 +6,7 @@
  */
 import type { Profile } from "../plugins/profile.ts";
 import type { Labels, PodRow } from "../rows/pod_row.ts";
-import type { Job, Power, QueuePolicy } from "./queue_policy.ts";
+import type { Job, JobSettings, Power, QueuePolicy } from "./queue_policy.ts";
 
 export interface JobInput {
   readonly name: string;
@@ -38,6 +38,8 @@ export interface Costs {
   readonly checkpointEveryMillis: number;
   /** Delay for each checkpoint. That of an eviction is added to the next start. */
   readonly checkpointMillis: number;
+  /** Delay of the first start; absent = none. */
+  readonly firstStartMillis?: number;
   /** Delay of each start but the first. */
   readonly restartMillis: number;
   /** Delay of a migration or a resize. */
@@ -59,6 +61,8 @@ export interface SimulationHost {
   /** The pods won't run, and need no `removePod`. Another `step` reports the end to the policy. */
   onReject(pods: readonly PodRow[]): void;
   onPower(node: string, power: Power): void;
+  /** Absent = `configure` is an error. @param pods those of the job */
+  onConfigure?(pods: readonly PodRow[], settings: JobSettings): void;
 }
 
 export interface DriverOptions {
@@ -66,7 +70,7 @@ export interface DriverOptions {
   /** Filters and scores of placements; they include the policy's `filter`, `score`, `placement`. */
   readonly profile: Profile;
   readonly costs?: Costs;
-  /** Absent = `reject`, `switchOff` and `switchOn` are errors. */
+  /** Absent = `configure`, `reject`, `switchOff` and `switchOn` are errors. */
   readonly simulation?: SimulationHost;
 }
 

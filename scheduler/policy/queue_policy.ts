@@ -53,6 +53,9 @@ export interface Job {
   readonly remainingMillis: number;
 }
 
+/** Values by name that change how a job runs, such as a batch size or a power cap. */
+export type JobSettings = Readonly<Record<string, number | string | boolean>>;
+
 export type Power = "on" | "off" | "booting";
 
 /** The state of a node at the time of the call. */
@@ -195,6 +198,8 @@ export interface Cluster {
 
   // ---- actions that are errors outside of a simulation
 
+  /** Sets values that the workload's model receives with the job. Its other settings stay. */
+  configure(job: Job, settings: JobSettings): void;
   /** Ends a pending job without running it. The next call of `schedule` reports its end. */
   reject(job: Job): void;
   /** Switches off a node without pods. Jobs that need it stay in their queues. */

@@ -23,6 +23,7 @@ import {
 } from "./report/provenance.ts";
 import { type ResultFiles, writePods, writeResults } from "./report/write_results.ts";
 import type { RunResult } from "./run.ts";
+import { type JobWindow, withWindow } from "./workloads/window.ts";
 import { changeWorkload, type WorkloadChanges } from "./workloads/workload_changes.ts";
 
 export interface SimulateOptions extends ResultFiles, WorkloadChanges {
@@ -35,6 +36,7 @@ export interface SimulateOptions extends ResultFiles, WorkloadChanges {
   readonly scale: number;
   /** See `Sampling`. */
   readonly estimates?: EstimateFactors | null;
+  readonly window?: JobWindow | null;
   /** File for the times of each pod; absent or null = none. */
   readonly podsCsv?: string | null;
   /** Number of pods to explain that the first two policies place differently; null = none. */
@@ -81,6 +83,12 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
       "--demand is a percentage of the GPUs, but no node of the workload has any",
     );
   }
+  // A window that the trace lacks is reported before any run starts.
+  if (options.window) {
+    for (const seed of options.seeds) {
+      withWindow(workload, options.window, seed);
+    }
+  }
   const experiment: WorkloadExperiment = {
     trace: workload,
     policies,
@@ -88,6 +96,7 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
     demandPercent: options.demand,
     scale: options.scale,
     estimates: options.estimates,
+    window: options.window,
     ...options.model && { model: await findModel(options.model) },
     hasPodTimes: Boolean(options.podsCsv),
     ...(cluster && { cluster }),
@@ -169,10 +178,12 @@ async function load(options: SimulateOptions): Promise<Loaded> {
     "--model": options.model,
     "--load": options.load,
     "--estimates": options.estimates,
+    "--window": options.window,
     "--pods-csv": options.podsCsv,
     "--on-eviction": options.onEviction,
     "--checkpoint-every": options.checkpointEvery,
     "--checkpoint-cost": options.checkpointCost,
+    "--start-cost": options.startCost,
     "--restart-cost": options.restartCost,
     "--migration-cost": options.migrationCost,
   }).find(([, value]) => value) ?? [];

@@ -81,7 +81,7 @@ function keyOf({ policy, seed }: Pick<RunResult, "policy" | "seed">): string {
  * later.
  */
 async function fingerprintOf(experiment: WorkloadExperiment): Promise<string> {
-  const { trace, policies, demandPercent, scale, cluster, estimates, model } = experiment;
+  const { trace, policies, demandPercent, scale, cluster, estimates, model, window } = experiment;
   const own = await Promise.all(
     policies.filter(({ kind }) => kind !== "builtIn").map(async (source) =>
       source.kind === "module"
@@ -99,6 +99,7 @@ async function fingerprintOf(experiment: WorkloadExperiment): Promise<string> {
     ...trace.quotas ? [[...trace.quotas]] : [],
     ...trace.costs ? [trace.costs] : [],
     ...estimates ? [estimates] : [],
+    ...window ? [window] : [],
     ...model ? [await Deno.readTextFile(model.path), trace.nodes.map((it) => it.labels)] : [],
     ...ownColumns.length > 0 ? [ownColumns] : [],
   ]);

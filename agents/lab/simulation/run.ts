@@ -6,6 +6,7 @@ import {
   type Account,
   account,
   gpuDemandIn,
+  type JobSettings,
   type PodRow,
   type PodSpecRow,
   type PodTemplate,
@@ -24,9 +25,11 @@ import { Departures } from "./engine/departures.ts";
 import { Dependencies } from "./engine/dependencies.ts";
 import { type Dispatcher, type RunState, uidOf } from "./engine/dispatcher.ts";
 import { type GpuSample, GpuSampler } from "./engine/gpu_samples.ts";
+import { JobSettingsLog } from "./model/job_settings.ts";
 import type { LoadedModel, OwnMetrics } from "./model/loaded_model.ts";
 import { type NodeSwitch, ownMetricsOf } from "./model/own_metrics.ts";
 import { Speeds } from "./model/speeds.ts";
+import { jobKeyOf } from "./model/views.ts";
 import { PlacementDispatcher } from "./engine/placement_dispatcher.ts";
 import { PodTimes, type TimesResult } from "./engine/pod_times.ts";
 import type { Policy } from "./policies/policies.ts";
@@ -160,6 +163,7 @@ class Run implements RunState {
   /** null = the workload is not a recording. */
   readonly #recorded: RecordedPods | null;
   readonly #switches: NodeSwitch[] = [];
+  readonly #settings = new JobSettingsLog();
   readonly #limitGarbage = garbageLimit(GARBAGE_BYTES);
   /** Indexes of the next pod and of the next change of a node. */
   #next = 0;
@@ -188,7 +192,7 @@ class Run implements RunState {
     this.#recorded = workload.isRecorded
       ? new RecordedPods(this, this.#departures, this.#times, this.#placements)
       : null;
-    this.#speeds = model?.hasSpeed ? new Speeds(this, model) : null;
+    this.#speeds = model?.hasSpeed ? new Speeds(this, model, this.#settings) : null;
     const onProblem = (message: string) => void (this.#problem ||= message);
     const profile = policy.profile({ typicalPods, onProblem, isPreemptive: workload.isPreemptive });
     const isSmall = workload.nodes.length + (workload.nodeChanges?.length ?? 0) <= FEW_NODES;
@@ -231,7 +235,7 @@ class Run implements RunState {
     const { pods } = this.workload;
     const changed = this.#nextChangeMillis();
     const event = Math.min(this.#nextArrivalMillis(), changed, this.#departures.nextMillis);
-    const now = Math.min(event, this.#dispatcher.wakeMillis);
+    const now = Math.min(event, this.#dispatcher.wakeMillis, this.#speeds?.nextMillis ?? Infinity);
     if (now === Infinity || !this.#countTimer(now, event)) return false;
     const isBatch = this.#input.policy.queue !== undefined;
     this.#meter.advance(now);
@@ -309,7 +313,8 @@ class Run implements RunState {
       this.#idle = null;
       if (this.#timerSteps <= MAX_TIMER_STEPS) return true;
       this.#abortFor(
-        `the policy's timer fired ${MAX_TIMER_STEPS} times until ${now / 1000} s, and no job ` +
+        `the policy's timer${now === this.#speeds?.nextMillis ? " or a limit of a speed" : ""} ` +
+          `fired ${MAX_TIMER_STEPS} times until ${now / 1000} s, and no job ` +
           "arrived or ended meanwhile; wake it less often, and let jobs make progress",
       );
       return false;
@@ -387,6 +392,14 @@ class Run implements RunState {
     }
   }
 
+  configure(job: readonly number[], settings: JobSettings, now: number): void {
+    if (!this.#settings.set(jobKeyOf(this.workload, job[0]), settings, now)) return;
+    for (const at of job) {
+      const placed = this.scheduler.table.pod(uidOf(at));
+      if (placed !== undefined) this.#speeds?.podChanged(at, placed.nodeName);
+    }
+  }
+
   setPower(name: string, power: Power, now: number): void {
     this.#switches.push({ name, atMillis: now, isOn: power !== "off" });
     if (power === "off") this.#meter.switchedOff.add(name);
@@ -443,7 +456,12 @@ class Run implements RunState {
   #ownMetrics({ jobs }: TimesResult): OwnMetrics | undefined {
     const { model, workload } = this.#input;
     if (!hasMetrics(model)) return undefined;
-    const record = { workload, pods: jobs!.pods!, switches: this.#switches };
+    const record = {
+      workload,
+      pods: jobs!.pods!,
+      switches: this.#switches,
+      settings: this.#settings,
+    };
     const isValid = this.#problem === "";
     return isValid && this.#callModel(() => ownMetricsOf(model, record)) ||
       ownMetricsOf(model, null);
@@ -460,6 +478,9 @@ class Run implements RunState {
     const warning = [
       ...policy.queue && overlooked ? [`at the end, ${overlooked}`] : [],
       ...absent > 0 ? [`${absent} pods never arrived, as their dependencies did not end`] : [],
+      ...this.#settings.isEmpty || this.#input.model
+        ? []
+        : ["configure has no effect without a model"],
     ].join("; ");
     const lost = isComplete &&
       this.#times.problem(this.#pendingCount, this.scheduler.table.placedCount);

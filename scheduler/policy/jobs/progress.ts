@@ -67,12 +67,13 @@ export function started(
   share: number,
   costs: Costs,
 ): Progress {
+  const delayMillis = before.startMillis === null ? costs.firstStartMillis ?? 0 : before.owedMillis;
   return {
     startMillis: nowMillis,
     ranMillis: before.ranMillis,
     doneMillis: before.doneMillis,
     savedMillis: before.savedMillis,
-    worksFromMillis: nowMillis + before.owedMillis,
+    worksFromMillis: nowMillis + delayMillis,
     rate: rateOf(share, costs),
     owedMillis: 0,
   };

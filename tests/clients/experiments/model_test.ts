@@ -92,6 +92,24 @@ systemTest(
   },
 );
 
+systemTest("a Python policy configures a job, and its model has epochs", ["python"], async () => {
+  const tables = ownTables(["sn", "a"], ["name,creation_time,deletion_time", "p,0,300"]);
+  const policy = `def schedule(cluster):
+    for job in cluster.start_fitting():
+        cluster.configure(job, {"maxWatts": 150})`;
+  const model = `def speed(job, nodes):
+    if job.done_millis < 100_000:
+        return {"speed": 1, "until_done_millis": 100_000}
+    return job.settings["maxWatts"] / 300
+metrics = {"joules": lambda run: sum(
+    it.settings["maxWatts"] * (it.to_millis - it.from_millis) / 1000 for it in run.jobs[0].intervals)}`;
+  const table = await balsaOk(
+    ...["simulate", "--nodes", tables.nodes, "--pods", tables.pods, "--start-cost=20s"],
+    ...["--policy", ownFile("p.py", policy), "--model", ownFile("m.py", model)],
+  );
+  assert.match(table, /^makespan s +520$[^]*^joules +78000$/m);
+});
+
 systemTest("a Python policy that calls its own setup keeps it", ["python"], async () => {
   const policy = ownFile(
     "p.py",

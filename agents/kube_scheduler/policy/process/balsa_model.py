@@ -14,10 +14,18 @@ def _node(node, **more):
     return Record({**node, "capacity": Amounts(node["capacity"]), **more})
 
 
+def _speed(result):
+    if not isinstance(result, dict):
+        return result
+    names = {"until_done_millis": "untilDoneMillis"}
+    return {names.get(name, name): value for name, value in result.items()}
+
+
 def speed(function, message):
     jobs = [_job(it) for it in message["jobs"]]
     nodes = [_node(it, jobs=[jobs[at] for at in it["jobs"]]) for it in message["nodes"]]
-    return [function(jobs[job], [nodes[at] for at in own]) for job, own in message["placements"]]
+    placements = message["placements"]
+    return [_speed(function(jobs[job], [nodes[at] for at in own])) for job, own in placements]
 
 
 def metrics(functions, run):

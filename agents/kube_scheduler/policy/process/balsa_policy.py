@@ -321,6 +321,9 @@ class Cluster:
     def wake(self, at_millis):
         self._call("wake", at_millis)
 
+    def configure(self, job, settings):
+        self._call("configure", _id("configure", job), settings)
+
     def reject(self, job):
         self._act("reject", job)
 

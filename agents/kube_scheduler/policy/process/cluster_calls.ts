@@ -6,7 +6,7 @@ import type { Cluster, ClusterNode, Job } from "../../../../scheduler/mod.ts";
 import type { Call } from "./messages.ts";
 
 /** Methods whose first argument is a job, and whose results are plain data. */
-const QUESTIONS = ["fits", "filter", "scores", "reserve", "unreserve", "rank"];
+const QUESTIONS = ["fits", "filter", "scores", "reserve", "unreserve", "rank", "configure"];
 const ACTIONS = ["start", "bind", "evict", "migrate", "resize", "hold", "release", "reject"];
 const STOPS = ["evict", "migrate", "resize"];
 /** Methods without jobs in their arguments and results. */

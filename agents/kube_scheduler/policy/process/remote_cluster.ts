@@ -8,6 +8,7 @@ import type {
   ClusterNode,
   GpuIndexes,
   Job,
+  JobSettings,
   NodeNames,
   NodeScore,
   PolicyChange,
@@ -181,6 +182,7 @@ export class RemoteCluster implements Cluster {
   rank = (job: Job, rank: Rank, queue?: string) =>
     void this.#deferred.push(["rank", this.#idOf("rank", job), rank, queue]);
   wake = (atMillis: number) => void this.#call("wake", atMillis);
+  configure = (job: Job, settings: JobSettings) => void this.#on("configure", job, settings);
   reject = (job: Job) => void this.#on("reject", job);
   switchOff = (node: string) => void this.#call("switchOff", node);
   switchOn = (node: string) => void this.#call("switchOn", node);

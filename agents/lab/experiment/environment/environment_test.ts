@@ -142,6 +142,6 @@ Deno.test("with the queue, rewards add up to the completion times, and waiting i
   assert.equal(truncated, false);
 
   const idle = play('{"calls":[["place",0]]}');
-  assert.match(idle[1].error!, /^there is no call "place"; the calls are bind, contenders/);
+  assert.match(idle[1].error!, /^there is no call "place"; the calls are bind, configure/);
   assert.equal(idle.at(-1)!.truncated, true);
 });

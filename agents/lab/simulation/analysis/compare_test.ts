@@ -109,7 +109,7 @@ Deno.test("names of policies are escaped in tables and pages", () => {
   assert.doesNotMatch(table, /preemptions/);
   const full = formatTable(compare(runs), true);
   assert.match(full, /^GPU allocated % .* ±\d\.\d\d +better \d+\.\d +100$/m);
-  assert.match(full, /^preemptions +0 +0 +n\.s\. +0$/m);
+  assert.match(full, /^preemptions of pods +0 +0 +n\.s\. +0$/m);
 });
 
 Deno.test("rounding errors and differences below the table's precision count as equal", () => {

@@ -114,7 +114,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "waiting_mean_seconds",
-    title: "waiting, mean",
+    title: "waiting of pods, mean",
     definition: "Mean time that a pod was pending before its last start, in total if it " +
       "restarted. Pods that never started are not counted. A pod of an elastic job waits only " +
       "while none of the job's pods runs.",
@@ -124,7 +124,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "waiting_p50_seconds",
-    title: "waiting, p50",
+    title: "waiting of pods, p50",
     definition: "The smallest waiting time that 50 % of the started pods don't exceed.",
     unit: "s",
     better: "lower",
@@ -132,7 +132,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "waiting_p90_seconds",
-    title: "waiting, p90",
+    title: "waiting of pods, p90",
     definition: "The smallest waiting time that 90 % of the started pods don't exceed.",
     unit: "s",
     better: "lower",
@@ -140,7 +140,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "waiting_p99_seconds",
-    title: "waiting, p99",
+    title: "waiting of pods, p99",
     definition: "The smallest waiting time that 99 % of the started pods don't exceed.",
     unit: "s",
     better: "lower",
@@ -148,7 +148,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "waiting_max_seconds",
-    title: "waiting, longest",
+    title: "waiting of pods, longest",
     definition: "The longest waiting time of a pod that started.",
     unit: "s",
     better: "lower",
@@ -156,7 +156,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "completion_mean_seconds",
-    title: "completion (arrival to end), mean",
+    title: "completion of pods, mean",
     definition: "Mean time from a pod's arrival to its end, of the pods that ended.",
     unit: "s",
     better: "lower",
@@ -185,7 +185,7 @@ export const FIGURES: readonly Figure[] = [
   ...jobPercentiles("completion"),
   {
     name: "slowdown_mean",
-    title: "slowdown, mean",
+    title: "slowdown of jobs, mean",
     definition: "Mean bounded slowdown of the jobs that ended: the time from arrival to end, " +
       `divided by the duration or by ${SHORT_JOB_SECONDS} s if that is more; at least 1.`,
     unit: "",
@@ -195,7 +195,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "slowdown_p99",
-    title: "slowdown, p99",
+    title: "slowdown of jobs, p99",
     definition: "The smallest bounded slowdown that 99 % of the ended jobs don't exceed.",
     unit: "",
     better: "lower",
@@ -242,7 +242,7 @@ export const FIGURES: readonly Figure[] = [
   },
   {
     name: "preemptions",
-    title: "preemptions",
+    title: "preemptions of pods",
     definition: "Evictions of pods, by a policy or for pods with a higher priority. All pods of " +
       "an evicted gang count.",
     unit: "",

@@ -1,5 +1,5 @@
 /** The boundary between a run and the code that gives its pods their nodes. */
-import type { PodRow, Power, Profile, Scheduler } from "../../../../scheduler/mod.ts";
+import type { JobSettings, PodRow, Power, Profile, Scheduler } from "../../../../scheduler/mod.ts";
 import type { Workload } from "../workload.ts";
 
 /** The engine caches decimal strings of numbers, which makes them slower as keys. */
@@ -29,6 +29,7 @@ export interface RunState {
   setEnd(at: number, atMillis: number): void;
   /** A pending job leaves. `schedule` is called again at the same time. */
   reject(job: readonly number[], nowMillis: number): void;
+  configure(job: readonly number[], settings: JobSettings, nowMillis: number): void;
   setPower(nodeName: string, power: Power, nowMillis: number): void;
 }
 
@@ -45,6 +46,10 @@ export interface Dispatcher {
   schedule(nowMillis: number): string;
   /** @param running the running pods of a job @param speed its work per time */
   setSpeed(running: readonly number[], speed: number, nowMillis: number): void;
+  /** @returns the work of a running pod's job */
+  doneMillis(at: number, nowMillis: number): number;
+  /** @returns the time at which it will have done an amount of work, at its current speed */
+  finishMillis(at: number, workMillis: number): number;
   /** @returns the first of each group of equal pending jobs */
   heads(): Iterable<readonly PodRow[]>;
 }

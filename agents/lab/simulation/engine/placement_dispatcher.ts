@@ -71,6 +71,14 @@ export class PlacementDispatcher implements Dispatcher {
     }
   }
 
+  doneMillis(at: number, nowMillis: number): number {
+    return doneAt(this.#progress.get(at)!, nowMillis);
+  }
+
+  finishMillis(at: number, workMillis: number): number {
+    return finishOf(this.#progress.get(at)!, workMillis);
+  }
+
   heads(): Iterable<readonly PodRow[]> {
     return this.#backlog.heads();
   }

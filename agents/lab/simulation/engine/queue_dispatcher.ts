@@ -21,6 +21,8 @@ export class QueueDispatcher implements Dispatcher {
     const simulation: SimulationHost = {
       bootMillis,
       onReject: (pods) => void this.#rejected.push(pods),
+      onConfigure: (pods, settings) =>
+        run.configure(pods.map(({ uid }) => indexOf(uid)), settings, this.#nowMillis),
       onPower: (node, power) => run.setPower(node, power, this.#nowMillis),
     };
     const options = { policy, profile: run.profile, costs, simulation };
@@ -83,6 +85,14 @@ export class QueueDispatcher implements Dispatcher {
   setSpeed([first]: readonly number[], speed: number, nowMillis: number): void {
     const job = this.#jobs[first]!;
     if (this.#driver.setSpeed(job, speed, nowMillis)) this.#setEnds(job, first);
+  }
+
+  doneMillis(at: number): number {
+    return this.#jobs[at]!.doneMillis;
+  }
+
+  finishMillis(at: number, workMillis: number): number {
+    return this.#driver.finishMillis(this.#jobs[at]!, workMillis);
   }
 
   heads(): Iterable<readonly PodRow[]> {

@@ -4,35 +4,15 @@ import fc from "fast-check";
 import { ownFile, ownWorkload } from "../../../../tests/support/own_tables.ts";
 import { PolicyDriver, Scheduler } from "../../../../scheduler/mod.ts";
 import { compare } from "../analysis/compare.ts";
-import { runTask, type WorkloadExperiment } from "../experiment.ts";
+import { runTask } from "../experiment.ts";
 import { metricsOf } from "../analysis/figures.ts";
 import { formatTable } from "../report/format_table.ts";
 import { findPolicySources } from "../policies/load_policy.ts";
 import { combinationsOf, joinSweeps, parseParameter } from "../policies/parameters.ts";
 import { formatCsv, podLines } from "../report/format_csv.ts";
 import type { RunResult } from "../run.ts";
-import type { Workload } from "../workload.ts";
 import { findModel } from "./load_model.ts";
-
-/** @param members of the default export */
-const moduleOf = (members: string, name = "it.js") =>
-  ownFile(name, `let state; export default { ${members} };`);
-
-/** @param policy a built-in name, or members */
-async function simulate(trace: Workload, policy: string, model = "", seed = 1): Promise<RunResult> {
-  const experiment: WorkloadExperiment = {
-    trace,
-    policies: await findPolicySources([/^[\w-]+$/.test(policy) ? policy : moduleOf(policy)]),
-    model: model === "" ? undefined : await findModel(moduleOf(model, "model.js")),
-    ...{ seeds: [seed], demandPercent: null, scale: 1, hasPodTimes: true },
-  };
-  return await runTask(experiment, { policy: experiment.policies[0], seed });
-}
-
-function endsOf({ jobs, problem }: RunResult): number[] {
-  assert.equal(problem, "");
-  return Array.from(jobs!.pods!.endMillis, (millis) => millis / 1000);
-}
+import { endsOf, moduleOf, simulate } from "../../../../tests/support/model_runs.ts";
 
 const TIMES = "name,creation_time,deletion_time";
 const BY_LABEL = "speed: (job, nodes) => Number(nodes[0].labels.speed)";
@@ -228,7 +208,7 @@ Deno.test("a policy gets the seed, and runs that only repeat each other are not 
   assert.deepEqual(lottery.map(endsOf), [[100, 140, 90], [140, 40, 130], [10, 50, 140]]);
   const fifo = await runsOf("fifo", "fifo");
   const fixed = formatTable(compare([...fifo, ...await runsOf("last", "order: (it) => -it.id")]));
-  assert.match(fixed, /^waiting, mean s +20 +73\.33 n\.t\.$[^]*^n\.t\. = not tested/m);
+  assert.match(fixed, /^waiting of pods, mean s +20 +73\.33 n\.t\.$[^]*^n\.t\. = not tested/m);
   assert.doesNotMatch(fixed, / (better|worse)$/m);
   assert.doesNotMatch(formatTable(compare([...fifo, ...lottery])), /n\.t\./);
 });

@@ -2,8 +2,9 @@
 import { requestsOf } from "../../../../scheduler/mod.ts";
 import type { PodColumns } from "../analysis/job_results.ts";
 import { everyNode, type Workload } from "../workload.ts";
+import type { JobSettingsLog } from "./job_settings.ts";
 import type { LoadedModel, OwnMetrics } from "./loaded_model.ts";
-import { checkedNumber, modelJobOf, modelNodeOf } from "./views.ts";
+import { checkedNumber, jobKeyOf, modelJobOf, modelNodeOf } from "./views.ts";
 import type { Interval, JobHistory, NodeHistory, RunHistory } from "./workload_model.ts";
 
 /** A node that is added, removed, or switched by the policy. */
@@ -19,6 +20,7 @@ export interface RunRecord {
   readonly pods: PodColumns;
   /** In order. */
   readonly switches: readonly NodeSwitch[];
+  readonly settings: JobSettingsLog;
 }
 
 /**
@@ -38,7 +40,7 @@ export function ownMetricsOf(model: LoadedModel, record: RunRecord | null): OwnM
 function historyOf(record: RunRecord): RunHistory {
   const { workload: { pods }, pods: columns } = record;
   const whole = { fromMillis: pods[0]?.arrivalMillis ?? 0, toMillis: columns.history!.lastMillis };
-  const jobs = Map.groupBy(pods.keys(), (at) => pods[at].gang ?? at).values();
+  const jobs = Map.groupBy(pods.keys(), (at) => jobKeyOf(record.workload, at)).values();
   return {
     startMillis: whole.fromMillis,
     endMillis: whole.toMillis,
@@ -47,7 +49,7 @@ function historyOf(record: RunRecord): RunHistory {
   };
 }
 
-function jobHistoryOf(job: readonly number[], { workload, pods }: RunRecord): JobHistory {
+function jobHistoryOf(job: readonly number[], { workload, pods, settings }: RunRecord): JobHistory {
   const { stays, rejected } = pods.history!;
   const lastOf = (column: Float64Array) => {
     const last = job.reduce((most, at) => Math.max(most, column[at]), -Infinity);
@@ -61,7 +63,10 @@ function jobHistoryOf(job: readonly number[], { workload, pods }: RunRecord): Jo
     arrivalMillis: lastOf(pods.arrivalMillis),
     endMillis,
     intervals: job.flatMap((at) =>
-      stays[at].map((stay) => ({ ...stay, requests: requestsOf(workload.pods[at].spec) }))
+      settings.divide(jobKeyOf(workload, at), stays[at]).map((stay) => ({
+        ...stay,
+        requests: requestsOf(workload.pods[at].spec),
+      }))
     ),
   };
 }

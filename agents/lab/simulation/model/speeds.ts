@@ -1,25 +1,44 @@
-/** Applies the `speed` of a model to the jobs whose nodes or neighbours have changed. */
+/**
+ * Applies the `speed` of a model to the jobs whose nodes, neighbours or settings have changed, or
+ * that have done the work for which their speed was valid.
+ */
+import { Departures } from "../engine/departures.ts";
 import { type Dispatcher, indexOf, type RunState, uidOf } from "../engine/dispatcher.ts";
+import type { JobSettingsLog } from "./job_settings.ts";
 import type { LoadedModel } from "./loaded_model.ts";
-import { checkedNumber, modelJobOf, modelNodeOf } from "./views.ts";
+import { checkedSpeed, type JobKey, jobKeyOf, modelJobOf, modelNodeOf } from "./views.ts";
 import type { RunningJob, UsedNode } from "./workload_model.ts";
 
-/** A gang's name, or the index of a pod that is in none. */
-type JobKey = string | number;
+/** The end of a job's current speed. */
+interface Limit {
+  /** The pod under which it is in `#due`. */
+  readonly pod: number;
+  readonly doneMillis: number;
+}
 
 export class Speeds {
   readonly #run: RunState;
   readonly #model: LoadedModel;
+  readonly #settings: JobSettingsLog;
   readonly #nodes = new Set<string>();
   /** One pod of each job. */
   readonly #jobs = new Map<JobKey, number>();
+  readonly #limits = new Map<JobKey, Limit>();
+  readonly #due: Departures;
 
-  constructor(run: RunState, model: LoadedModel) {
+  constructor(run: RunState, model: LoadedModel, settings: JobSettingsLog) {
     this.#run = run;
     this.#model = model;
+    this.#settings = settings;
+    this.#due = new Departures(run.workload.pods.length);
   }
 
-  /** A pod has started on a node, or has left it. */
+  /** The next time at which a job reaches the limit of its speed; Infinity = none. */
+  get nextMillis(): number {
+    return this.#due.nextMillis;
+  }
+
+  /** A pod has started on a node, has left it, or has other settings. */
   podChanged(at: number, nodeName: string): void {
     this.#jobs.set(this.#keyOf(at), at);
     this.#nodes.add(nodeName);
@@ -32,33 +51,59 @@ export class Speeds {
   /** Call it after the decisions of a moment. Errors: throws the problem of the model. */
   apply(dispatcher: Dispatcher, nowMillis: number): void {
     const { table } = this.#run.scheduler;
-    for (const name of this.#nodes) {
-      for (const at of this.#podsOn(name)) this.#jobs.set(this.#keyOf(at), at);
-    }
-    const running = [...this.#jobs.values()]
-      .map((at) => this.#run.jobOf(at).filter((pod) => table.pod(uidOf(pod)) !== undefined))
-      .filter((pods) => pods.length > 0);
-    this.#jobs.clear();
-    this.#nodes.clear();
+    const running = this.#takeChanged(nowMillis);
     if (running.length === 0) return;
-    const { jobOf, nodeOf } = this.#views();
+    const { jobOf, nodeOf } = this.#views((at) => this.#doneBy(at, dispatcher, nowMillis));
     const placements = running.map((pods) => ({
       job: jobOf(pods[0]),
       nodes: pods.map((at) => nodeOf(table.pod(uidOf(at))!.nodeName)),
     }));
-    this.#model.speeds(placements).forEach((speed, at) => {
-      const subject = `the speed of job ${placements[at].job.name}`;
-      dispatcher.setSpeed(running[at], checkedNumber(speed, subject, 0), nowMillis);
+    this.#model.speeds(placements).forEach((result, at) => {
+      const [{ job }, [pod]] = [placements[at], running[at]];
+      const { speed, untilDoneMillis = Infinity } = checkedSpeed(result, job);
+      dispatcher.setSpeed(running[at], speed, nowMillis);
+      if (untilDoneMillis >= job.durationMillis) return void this.#limits.delete(this.#keyOf(pod));
+      this.#limits.set(this.#keyOf(pod), { pod, doneMillis: untilDoneMillis });
+      this.#due.set(pod, Math.max(nowMillis, dispatcher.finishMillis(pod, untilDoneMillis)));
     });
   }
 
+  /** @returns the running pods of each job that needs its speed again */
+  #takeChanged(nowMillis: number): number[][] {
+    const { table } = this.#run.scheduler;
+    for (let at; (at = this.#due.take(nowMillis)) >= 0;) this.#jobs.set(this.#keyOf(at), at);
+    for (const name of this.#nodes) {
+      for (const at of this.#podsOn(name)) this.#jobs.set(this.#keyOf(at), at);
+    }
+    const running: number[][] = [];
+    for (const [key, at] of this.#jobs) {
+      const pods = this.#run.jobOf(at).filter((pod) => table.pod(uidOf(pod)) !== undefined);
+      const limit = this.#limits.get(key);
+      if (limit !== undefined) this.#due.set(limit.pod, Infinity);
+      if (pods.length > 0) running.push(pods);
+      else this.#limits.delete(key);
+    }
+    this.#jobs.clear();
+    this.#nodes.clear();
+    return running;
+  }
+
+  /** At the time of its limit, a job has done that work; rounding must not leave it just short. */
+  #doneBy(at: number, dispatcher: Dispatcher, nowMillis: number): number {
+    const done = dispatcher.doneMillis(at, nowMillis);
+    const limit = this.#limits.get(this.#keyOf(at))?.doneMillis ?? 0;
+    return limit > done && dispatcher.finishMillis(at, limit) <= nowMillis ? limit : done;
+  }
+
   /** One object for each job and node, as they are now. */
-  #views(): { jobOf: (at: number) => RunningJob; nodeOf: (name: string) => UsedNode } {
+  #views(
+    doneBy: (at: number) => number,
+  ): { jobOf: (at: number) => RunningJob; nodeOf: (name: string) => UsedNode } {
     const { table } = this.#run.scheduler;
     const [jobs, nodes] = [new Map<JobKey, RunningJob>(), new Map<string, UsedNode>()];
     const jobOf = (at: number) => {
       const key = this.#keyOf(at);
-      if (!jobs.has(key)) jobs.set(key, this.#runningJobOf(at));
+      if (!jobs.has(key)) jobs.set(key, this.#runningJobOf(at, doneBy(at)));
       return jobs.get(key)!;
     };
     const nodeOf = (name: string) => {
@@ -71,13 +116,15 @@ export class Speeds {
     return { jobOf, nodeOf };
   }
 
-  #runningJobOf(at: number): RunningJob {
+  #runningJobOf(at: number, doneMillis: number): RunningJob {
     const { workload: { pods }, scheduler: { table } } = this.#run;
     const job = this.#run.jobOf(at);
     const placed = job.flatMap((it) => table.pod(uidOf(it)) ?? []);
     return Object.assign(modelJobOf(job.map((it) => pods[it])), {
       nodes: placed.map(({ nodeName }) => nodeName),
       gpus: placed.map(({ pod }) => [...table.gpus.givenTo(pod)]),
+      doneMillis,
+      settings: this.#settings.current(this.#keyOf(at)),
     });
   }
 
@@ -88,6 +135,6 @@ export class Speeds {
   }
 
   #keyOf(at: number): JobKey {
-    return this.#run.workload.pods[at].gang ?? at;
+    return jobKeyOf(this.#run.workload, at);
   }
 }

@@ -1,8 +1,15 @@
 /** PURE. Jobs and nodes as a model sees them. */
 import { capacityOf, gpuOfferIn, type NodeRow } from "../../../../scheduler/mod.ts";
 import { requestsOf, requestsOfAll } from "../../../../scheduler/mod.ts";
-import type { SimulatedPod } from "../workload.ts";
-import type { ModelJob, ModelNode } from "./workload_model.ts";
+import type { SimulatedPod, Workload } from "../workload.ts";
+import type { LimitedSpeed, ModelJob, ModelNode, RunningJob } from "./workload_model.ts";
+
+/** A gang's name, or the index of a pod that is in none. */
+export type JobKey = string | number;
+
+export function jobKeyOf({ pods }: Workload, at: number): JobKey {
+  return pods[at].gang ?? at;
+}
 
 export function modelJobOf(pods: readonly SimulatedPod[]): ModelJob {
   const [{ name, gang, tenant, spec, labels }] = pods;
@@ -29,4 +36,20 @@ export function checkedNumber(value: unknown, subject: string, above = -Infinity
   const shown = typeof value === "string" ? JSON.stringify(value) : String(value);
   const range = above === -Infinity ? "" : ` above ${above}`;
   throw new Error(`${subject} is ${shown}, not a finite number${range}`);
+}
+
+/** Errors: throws if it is not a result of `speed`. */
+export function checkedSpeed(result: unknown, { doneMillis, name }: RunningJob): LimitedSpeed {
+  const subject = `the speed of job ${name}`;
+  if (typeof result !== "object" || result === null || !("speed" in result)) {
+    return { speed: checkedNumber(result, subject, 0) };
+  }
+  const { speed, untilDoneMillis, ...others } = result as LimitedSpeed;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) {
+    throw new Error(`${subject} has the unknown member ${unknown}; use speed and untilDoneMillis`);
+  }
+  const until = untilDoneMillis ?? Infinity;
+  if (until !== Infinity) checkedNumber(until, `untilDoneMillis of job ${name}`, doneMillis);
+  return { speed: checkedNumber(speed, subject, 0), untilDoneMillis: until };
 }

@@ -2,7 +2,7 @@
  * The interface of a model: the properties of a workload that no trace contains. It applies to all
  * policies. Times are milliseconds on the clock of policies.
  */
-import type { Amounts, Labels } from "../../../../scheduler/mod.ts";
+import type { Amounts, JobSettings, Labels } from "../../../../scheduler/mod.ts";
 
 /** A pod, or the pods of a gang; the fields are those of a policy's `Job`. */
 export interface ModelJob {
@@ -22,6 +22,17 @@ export interface RunningJob extends ModelJob {
   readonly nodes: readonly string[];
   /** For each running pod, the indexes of its GPUs on that node. */
   readonly gpus: readonly (readonly number[])[];
+  /** Work that is done and not lost. */
+  readonly doneMillis: number;
+  /** From the policy's `configure`. */
+  readonly settings: JobSettings;
+}
+
+/** A speed that ends at an amount of work, such as that of an epoch. */
+export interface LimitedSpeed {
+  readonly speed: number;
+  /** `speed` is called again when `doneMillis` reaches it. Default: never. */
+  readonly untilDoneMillis?: number;
 }
 
 export interface ModelNode {
@@ -47,8 +58,14 @@ export interface JobHistory extends ModelJob {
   readonly arrivalMillis: number | null;
   /** null unless it has ended. */
   readonly endMillis: number | null;
-  /** Each stay of one of its pods on a node. */
-  readonly intervals: readonly (Interval & { readonly node: string; readonly requests: Amounts })[];
+  /** Each stay of one of its pods on a node, divided where its settings change. */
+  readonly intervals: readonly PodInterval[];
+}
+
+export interface PodInterval extends Interval {
+  readonly node: string;
+  readonly requests: Amounts;
+  readonly settings: JobSettings;
 }
 
 export interface NodeHistory extends ModelNode {
@@ -81,11 +98,11 @@ export interface RunHistory {
  */
 export interface WorkloadModel {
   /**
-   * The work that a job does per time, above 0. It is called again whenever a pod starts or stops
-   * on one of the job's nodes. Default: `nodes.length / job.pods`.
+   * The work that a job does per time, above 0. It is called again whenever a pod starts, stops or
+   * is configured on one of the job's nodes. Default: `nodes.length / job.pods`.
    * @param nodes one for each running pod
    */
-  readonly speed?: (job: RunningJob, nodes: readonly UsedNode[]) => number;
+  readonly speed?: (job: RunningJob, nodes: readonly UsedNode[]) => number | LimitedSpeed;
   /** Further metrics by name. Each is called at the end of a run. */
   readonly metrics?: Readonly<Record<string, (run: RunHistory) => number>>;
   /** The names of those for which higher is better. */

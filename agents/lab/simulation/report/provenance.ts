@@ -7,6 +7,7 @@ import { StartupError } from "../../../machine/startup_error.ts";
 import { BALSA_VERSION } from "../../../machine/version.ts";
 import { isRecording, manifestNames } from "../../sources/files.ts";
 import { formatFactors } from "../workloads/estimates.ts";
+import { formatWindow } from "../workloads/window.ts";
 import type { WorkloadSource } from "../load_workload.ts";
 import type { PolicySource } from "../policies/load_policy.ts";
 import { POLICIES } from "../policies/policies.ts";
@@ -219,6 +220,7 @@ export async function describeWorkload(input: WorkloadInput): Promise<WorkloadFa
       ...scale !== 1 && { scale },
       ...options && options.part < 1 && { part: Number((options.part * 100).toPrecision(12)) },
       ...input.model && { model: basename(input.model.path) },
+      ...input.window && { window: formatWindow(input.window) },
       ...input.estimates && { estimates: formatFactors(input.estimates) },
       ...Object.fromEntries(Object.entries(trace.costs ?? {})),
       ...options?.period && { period: options.period.text },

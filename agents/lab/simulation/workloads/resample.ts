@@ -8,6 +8,7 @@ import { linkedGroups } from "../engine/dependencies.ts";
 import { type EstimateFactors, withEstimates } from "./estimates.ts";
 import type { ModelSource } from "../model/loaded_model.ts";
 import { SeededRandom } from "../random.ts";
+import { type JobWindow, withWindow } from "./window.ts";
 import { gpuMilliIn, gpuMilliOf, type SimulatedPod, type Workload } from "../workload.ts";
 
 /**
@@ -82,15 +83,17 @@ export interface Sampling {
   readonly scale: number;
   /** Replaces the estimates of the trace; absent or null = they are used. */
   readonly estimates?: EstimateFactors | null;
+  /** Absent or null = the whole trace. It needs times, and so no demand. */
+  readonly window?: JobWindow | null;
   /** Absent = none. It needs times, and so no demand. */
   readonly model?: ModelSource;
 }
 
 /** The workload of a seed, which is the same for all policies. */
 export function workloadOf(sampling: Sampling, seed: number): Workload {
-  const { trace, demandPercent, estimates } = sampling;
+  const { trace, demandPercent, estimates, window } = sampling;
   if (demandPercent !== null) return resample(trace, demandPercent, seed);
-  const workload = scale(trace, sampling.scale, seed);
+  const workload = scale(window ? withWindow(trace, window, seed) : trace, sampling.scale, seed);
   return estimates ? withEstimates(workload, estimates, seed) : workload;
 }
 
@@ -105,5 +108,10 @@ export function scale(workload: Workload, factor: number, seed: number): Workloa
       (_, copy) => copy === 0 ? job : job.map((pod) => copyOf(pod, copy)),
     ).flat();
   }).sort((a, b) => a.arrivalMillis - b.arrivalMillis);
-  return { ...workload, pods, outcomes: undefined, isSampled: factor % 1 !== 0 };
+  return {
+    ...workload,
+    pods,
+    outcomes: undefined,
+    isSampled: workload.isSampled || factor % 1 !== 0,
+  };
 }

@@ -10,6 +10,7 @@ export const MAX_LOAD = 10;
 export interface WorkloadChanges {
   readonly load?: number | null;
   readonly scale?: number;
+  readonly startCost?: number | null;
   readonly restartCost?: number | null;
   readonly migrationCost?: number | null;
   readonly checkpointCost?: number | null;
@@ -27,6 +28,7 @@ export function changeWorkload(trace: Workload, changes: WorkloadChanges): Workl
   const { load, scale, onEviction } = changes;
   const costs: Partial<Costs> = Object.fromEntries(
     Object.entries({
+      firstStartMillis: changes.startCost,
       restartMillis: changes.restartCost,
       migrationMillis: changes.migrationCost,
       checkpointMillis: changes.checkpointCost,
