@@ -13,7 +13,8 @@ export function parseResolvConf(text: string): DnsConfig {
     if (keyword === "nameserver" && values.length > 0) config.servers.push(values[0]);
     // The last such line counts.
     if (keyword === "search" || keyword === "domain") {
-      config.searches = values.map((one) => one === "." ? one : one.replace(/\.$/, ""));
+      // systemd-resolved writes a dot for an empty list; after other domains, it breaks musl 1.2.3.
+      config.searches = values.filter((one) => one !== ".").map((one) => one.replace(/\.$/, ""));
     }
     if (keyword === "options") config.options.push(...values);
   }

@@ -65,6 +65,12 @@ Deno.test("DNS: without a cluster DNS server, pods use the machine's name server
   assert.deepEqual(dnsOf(pod(), { ...CLUSTER, clusterServers: [] }, HOST), HOST);
 });
 
+Deno.test("DNS: the machine's search domain . is omitted, and that of a pod is kept", () => {
+  const host = parseResolvConf("nameserver 192.0.2.53\nsearch .\n");
+  assert.equal(dnsOf(pod(), CLUSTER, host).searches.at(-1), "cluster.local");
+  assert.equal(dnsOf(pod({ dnsConfig: { searches: ["."] } }), CLUSTER, host).searches.at(-1), ".");
+});
+
 const NAMES: [string, object, string, string | undefined][] = [
   ["its own name", {}, "web", undefined],
   ["the specified hostname", { hostname: "db-0" }, "db-0", undefined],
