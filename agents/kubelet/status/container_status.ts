@@ -119,7 +119,11 @@ function waitingReason(
 ): ContainerStateWaiting | null {
   const hasEnded = latest?.state === "exited";
   const isPodEnding = isTerminal(pod) || pod.metadata.deletionTimestamp !== undefined;
-  if (hasEnded && (isPodEnding || !shouldRestart(pod, spec, latest.exitCode))) return null;
+  if (hasEnded && isPodEnding) return null;
+  if (hasEnded && !shouldRestart(pod, spec, latest.exitCode)) {
+    // The API server rejects the next run of a container that was reported as terminated for good.
+    return memory.replaced.has(latest.id) ? { reason: "ContainerCreating" } : null;
+  }
   const dueAt = hasEnded ? restartAtMillis(memory, spec, latest) : 0;
   if (hasEnded && dueAt > nowMillis) {
     const delay = formatDuration((dueAt - latest.finishedAtMillis) * 1_000_000);

@@ -109,6 +109,8 @@ export class StatusReporter {
 
   /** Waits only for the report of a pod that ends: its next steps remove what the status shows. */
   async reportBefore(known: KnownPod, observed: Observed, { actions }: PodPlan): Promise<void> {
+    // No container is being started, so one without a successor has really ended.
+    known.memory.replaced.clear();
     const isEnding = known.pod.metadata.deletionTimestamp !== undefined ||
       actions.some(({ kind }) => kind === "stopSandbox") &&
         isTerminalPhase(this.#statusOf(known, observed).phase);
