@@ -6,6 +6,8 @@ export interface Mount {
   readonly type: string;
   /** Of its file system. */
   readonly options: readonly string[];
+  /** True if mounts below it propagate to its peers. */
+  readonly isShared: boolean;
 }
 
 /** The oldest first. */
@@ -15,6 +17,7 @@ export function parseMounts(mountinfo: string): Mount[] {
     const path = (fields[4] ?? "")
       .replace(/\\([0-7]{3})/g, (_all, octal) => String.fromCharCode(parseInt(octal, 8)));
     const type = fields[fields.indexOf("-") + 1];
-    return { path, type, options: fields.at(-1)!.split(",") };
+    const isShared = fields.slice(6, fields.indexOf("-")).some((one) => one.startsWith("shared:"));
+    return { path, type, options: fields.at(-1)!.split(","), isShared };
   });
 }

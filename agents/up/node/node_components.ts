@@ -13,6 +13,7 @@ import { directoriesOf } from "./node_directories.ts";
 import { readMemoryControl, startPodCgroups } from "./pod_cgroups.ts";
 import type { Part } from "../progress.ts";
 import { startServiceProxy } from "./service_proxy.ts";
+import { shareMountOf } from "./shared_mount.ts";
 import { contextOf, type NodeComponent, type StartingNode } from "./starting_node.ts";
 import { VOLUMES_DIRECTORY } from "../../api/kinds/storage/local_path.ts";
 import { inheritVolumes } from "../../kubelet/volumes/volume_notes.ts";
@@ -44,6 +45,13 @@ async function startKubelet({ limits }: NodeSettings, node: StartingNode): Promi
   const { clientOf, clusterDomain, dnsServers, podLogsDir, root, serve } = node;
   const directories = await directoriesOf(root, podLogsDir);
   await findEarlierVolumes(node, directories.volumesDirectory);
+  if (Deno.uid() === 0) {
+    await shareMountOf(root).catch(({ message: reason }: Error) =>
+      node.log("warn", `mountPropagation does not work: ${root} is not on a shared mount`, {
+        reason,
+      })
+    );
+  }
   const kubelet = await runKubelet({
     ...node,
     limits,
