@@ -1,4 +1,5 @@
 /** Builds the `PerformContext` of a pod from the kubelet's parts. */
+import { nodes } from "../api/resources.ts";
 import type { Pod } from "../api/types.ts";
 import type { CompleteConfig } from "./config.ts";
 import { KeyedQueue } from "./keyed_queue.ts";
@@ -23,7 +24,7 @@ export class PerformContexts {
   }
 
   of(pod: Pod, observed: Observed): PerformContext {
-    const { cgroups, clock, dns, facts, logRoot, root, runtime } = this.#config;
+    const { cgroups, client, clock, dns, facts, identity, logRoot, root, runtime } = this.#config;
     const { claims, csi, deviceClaims, devices, events, metrics, node, userNamespaces } =
       this.#parts;
     const { api, credentials, renewals, tokens } = this.#sources;
@@ -39,6 +40,7 @@ export class PerformContexts {
       machineBytes: facts.memoryBytes,
       memoryControl: this.#config.memoryControl,
       node,
+      readNode: () => client.get(nodes, { name: identity.name }),
       allocatable: node().status?.allocatable ?? {},
       hostIPs: facts.addresses,
       podIPs: podIPsOf(pod, observed, facts.addresses),

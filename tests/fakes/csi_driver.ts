@@ -26,6 +26,8 @@ export class FakeCsiDriver {
   /** The errors of failing calls, by method. */
   readonly faults = new Map<string, Error>();
   maxVolumes = 7;
+  nodeId = "machine-1";
+  topology: Readonly<Record<string, string>> = { "files.csi.example/rack": "r1" };
   readonly #stops: (() => Promise<void>)[] = [];
   readonly #mounts: boolean;
 
@@ -56,9 +58,9 @@ export class FakeCsiDriver {
   #node(): Handlers {
     return {
       NodeGetInfo: () => ({
-        nodeId: "machine-1",
+        nodeId: this.nodeId,
         maxVolumesPerNode: this.maxVolumes,
-        accessibleTopology: { segments: { "files.csi.example/rack": "r1" } },
+        accessibleTopology: { segments: this.topology },
       }),
       NodeGetCapabilities: () => ({
         capabilities: STAGE_AND_EXPAND.map((type) => ({ rpc: { type } })),

@@ -18,6 +18,8 @@ export interface SecretPlace {
 export interface CsiVolume {
   readonly driver: string;
   readonly handle: string;
+  /** Of its PersistentVolume, or the pod's name for an inline volume. */
+  readonly name: string;
   /** True if it is an ephemeral volume of the pod. */
   readonly isInline: boolean;
   readonly isReadOnly: boolean;
@@ -38,6 +40,7 @@ export function inlineVolume(pod: Pod, name: string, source: CSIVolumeSource): C
   return {
     driver: source.driver,
     handle: `csi-${createHash("sha256").update(`${uid}${name}`).digest("hex")}`,
+    name,
     isInline: true,
     isBlock: false,
     isReadOnly: source.readOnly === true,
@@ -50,11 +53,15 @@ export function inlineVolume(pod: Pod, name: string, source: CSIVolumeSource): C
 }
 
 /** @param isReadOnly whether the pod requests a read-only mount */
-export function persistentVolume({ spec }: PersistentVolume, isReadOnly: boolean): CsiVolume {
+export function persistentVolume(
+  { metadata, spec }: PersistentVolume,
+  isReadOnly: boolean,
+): CsiVolume {
   const csi = spec.csi!;
   return {
     driver: csi.driver,
     handle: csi.volumeHandle,
+    name: metadata.name ?? "",
     isInline: false,
     isBlock: spec.volumeMode === "Block",
     isReadOnly: isReadOnly || csi.readOnly === true,

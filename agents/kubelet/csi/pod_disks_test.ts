@@ -152,3 +152,54 @@ Deno.test("a disk whose claim is being deleted stays mounted through a restart o
   await node.deletePod();
   assert.deepEqual(node.calls, ["NodeUnpublishVolume", "NodeUnstageVolume"]);
 });
+
+Deno.test("a volume's affinity is checked with the labels of a driver that has just registered", async () => {
+  await using node = await DiskNode.start();
+  const { machine } = node;
+  const matchExpressions = [{ key: "zone", operator: "In", values: ["a"] }];
+  const spec = { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } };
+  const { client } = machine;
+  await client.patch(resources.persistentVolumes, { name: "disk" }, {
+    type: MERGE,
+    body: { spec },
+  });
+  const metadata = { labels: { zone: "a" } };
+  await client.patch(resources.nodes, { name: "n1" }, { type: MERGE, body: { metadata } });
+  await machine.create(WITH_DISK);
+  const failures = () => machine.events.filter((one) => one.startsWith("FailedMount"));
+  await machine.waitFor(() => machine.pod?.status.phase === "Running" || failures().length > 0);
+  assert.deepEqual(failures(), []);
+});
+
+Deno.test("the record of a volume has the fields of Kubernetes", async () => {
+  await using node = await DiskNode.start();
+  const { machine } = node;
+  await machine.create(WITH_DISK);
+  await machine.passUntil(() => machine.pod?.status.phase === "Running");
+  const volumes = `${machine.root}/pods/${machine.pod!.metadata.uid}/volumes`;
+  const path = `${volumes}/kubernetes.io~csi/disk/vol_data.json`;
+  assert.deepEqual(JSON.parse(await Deno.readTextFile(path)), {
+    attachmentID: attachmentNameOf(DISK, "n1"),
+    driverName: CSI_DRIVER,
+    nodeName: "n1",
+    specVolID: "disk",
+    volumeHandle: "disk",
+    volumeLifecycleMode: "Persistent",
+  });
+});
+
+Deno.test("a failing NodeUnstageVolume is repeated with a back-off, and logged once a minute", async () => {
+  await using node = await DiskNode.start();
+  const { driver, machine } = node;
+  await machine.create(WITH_DISK);
+  await machine.passUntil(() => machine.pod?.status.phase === "Running");
+  driver.faults.set("NodeUnstageVolume", new Error("the disk is busy"));
+  const calls = () => driver.calls.filter(({ method }) => method === "NodeUnstageVolume").length;
+  await machine.client.delete(resources.pods, WEB);
+  await machine.waitFor(() => calls() > 0);
+  for (let second = 0; second < 30; second++) await machine.pass(1_000);
+  assert.ok(calls() <= 7, `${calls()} calls`);
+  assert.equal(machine.logged.filter((line) => line.startsWith("failed to sync pod")).length, 1);
+  driver.faults.clear();
+  await machine.passUntil(() => machine.pod === undefined);
+});

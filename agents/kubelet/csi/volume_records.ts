@@ -18,6 +18,10 @@ export interface VolumeRecord {
   readonly driverName: string;
   readonly volumeHandle: string;
   readonly volumeLifecycleMode: "Ephemeral" | "Persistent";
+  /** These three are only for drivers and tools that read the file; older files lack them. */
+  readonly specVolID?: string;
+  readonly nodeName?: string;
+  readonly attachmentID?: string;
 }
 
 export interface FoundRecord {

@@ -110,6 +110,9 @@ export class PluginRegistry {
       const status = { pluginRegistered: problem === "", error: problem };
       await client.call("NotifyRegistrationStatus", status, {
         timeoutMillis: NOTIFY_TIMEOUT_MILLIS,
+      }).catch((error) => {
+        // node-driver-registrar exits during the call that reports a problem.
+        if (problem === "") throw error;
       });
       if (problem !== "") throw new Error(`plugin ${plugin.name || path}: ${problem}`);
       this.#registered.set(path, { identity, plugin });

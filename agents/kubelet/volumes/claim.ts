@@ -63,7 +63,7 @@ async function setUp(volume: ClaimVolume, context: VolumeContext): Promise<strin
   const found = bound.volume;
   const { spec } = found;
   checkVolumeMode(pod, volume.name, found);
-  if (isFirst) checkNode(found, context);
+  if (isFirst) await checkNode(found, context);
   const { name, podDirectory } = volume;
   const plugin = spec.csi === undefined ? "local-volume" : "csi";
   const place = { name, plugin, directoryName: found.metadata.name };
@@ -106,11 +106,16 @@ async function setUp(volume: ClaimVolume, context: VolumeContext): Promise<strin
 }
 
 /** A pod with a `nodeName` bypasses the scheduler, and would get the path on the wrong machine. */
-function checkNode({ metadata, spec }: PersistentVolume, { node }: VolumeContext): void {
+async function checkNode(
+  { metadata, spec }: PersistentVolume,
+  { node, readNode }: VolumeContext,
+): Promise<void> {
   const required = spec.nodeAffinity?.required;
   if (required === undefined || node === undefined) return;
   const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: required };
-  if (nodeMatcher({ containers: [], affinity: { nodeAffinity } })(node())) return;
+  const matches = nodeMatcher({ containers: [], affinity: { nodeAffinity } });
+  // The scheduler can have used the labels of a driver that has just registered.
+  if (matches(node()) || readNode !== undefined && matches(await readNode())) return;
   throw new Error(`this node does not match the nodeAffinity of volume ${metadata.name}`);
 }
 

@@ -38,6 +38,8 @@ export interface VolumeContext
   readonly lookup: Lookup;
   /** For the node affinity of PersistentVolumes. */
   readonly node?: () => KubeObject;
+  /** Reads the Node from the API server: it can have newer labels. */
+  readonly readNode?: () => Promise<KubeObject>;
   readonly claims: Pick<ClaimedVolumes, "find" | "read" | "directoryOf" | "noteGrowth" | "usersOf">;
   readonly csi: Pick<
     CsiVolumes,
