@@ -46,16 +46,15 @@ import { isPage, servePage } from "./http/pages.ts";
 import { storedSignOuts } from "./http/sign_outs.ts";
 import { createPaths } from "./http/paths.ts";
 import { joinKubelets, RemoteKubelets } from "./kubelets/remote_kubelets.ts";
-import { listen, type Listener } from "./serving/listen.ts";
+import { type LimitedAddress, listen } from "./serving/listen.ts";
+import { Presence } from "./serving/presence.ts";
 import { createMetrics } from "./metrics.ts";
 import { CallPipeline, openRecords, type Records } from "./pipeline/call_pipeline.ts";
 import { createPipeline, type Handler, type Pipeline } from "./pipeline/pipeline.ts";
 import { withSessions } from "./pipeline/sessions.ts";
 import { createPort } from "./in_process.ts";
 import { rowOfPrefix } from "./registry.ts";
-import { leaseNameOf, showServer } from "./identity_lease.ts";
 import { followPki, type PkiFollower } from "./renewal.ts";
-import { ServerRecords } from "./server_records.ts";
 import type { Clock, ComponentHealth, KubeletPort, Log, Random } from "./interfaces.ts";
 import { UsageCollector } from "./usage/usage_collector.ts";
 import type { Dependencies, WriteDependencies } from "./dependencies.ts";
@@ -83,6 +82,7 @@ export {
 } from "./auth/ca.ts";
 import { ListQueue } from "./storage/list_queue.ts";
 export { ADDRESS_TYPES, DEFAULT_KUBELET_CLIENT } from "./kubelets/remote_kubelets.ts";
+export type { LimitedAddress };
 export type { Capacity, SizedWrite } from "./storage/capacity.ts";
 export type * from "./interfaces.ts";
 export { randomFrom } from "./interfaces.ts";
@@ -135,6 +135,13 @@ export interface ApiServer {
   isCallingWebhook(): boolean;
   /** Serves HTTPS on the configured address. @returns the bound port */
   listen(): Promise<number>;
+  /**
+   * After `listen`: also serves an address for pods, as its endpoint of the Service `kubernetes`.
+   * Errors: rejects with the code EADDRINUSE if another program has the port there.
+   */
+  listenForPods(limited: LimitedAddress): Promise<void>;
+  /** After `listen`, if it is the only server: removes the endpoints that it no longer has. */
+  removeEarlierEndpoints(): Promise<void>;
   /** Ends watches and the listener; the store stays open. */
   close(): Promise<void>;
 }
@@ -174,9 +181,8 @@ export async function createApiServer(
   const { aggregation, stopChecks } = await begin(deps, () => pki, serviceCidrs);
   const stopSweeps = clock.every(FORGET_MILLIS, () => forgetRemoved(deps, records, aggregation));
   const stopReloading = manifests.follow();
-  let listener: Listener | null = null;
   let renewal: PkiFollower | null = null;
-  let retire = () => Promise.resolve();
+  let presence: Presence | null = null;
   let isClosing = false;
   const guards = await openGuards(config, deps, records);
   const steps = createPipeline({
@@ -185,7 +191,7 @@ export async function createApiServer(
     paths: createPaths({
       ...{ deps, aggregation, archivesDirectory: config.archivesDirectory },
       debugged: config.profiling ? guards.flow : undefined,
-      serverAddress: () => formatHostPort(config.advertiseAddress, listener?.port ?? config.port),
+      serverAddress: () => formatHostPort(config.advertiseAddress, presence?.port ?? config.port),
       metrics: createMetrics(deps, [guards, aggregation, manifests, ports]),
       checks: healthChecks(deps, { encrypted, version }, () => isClosing),
     }),
@@ -203,21 +209,22 @@ export async function createApiServer(
     isCallingWebhook: deps.isCallingWebhook,
     renewPki: async () => await renewal?.look(),
     async listen() {
-      const listening = await listen(listenerOptions(config, ports, { ...pki, pipeline }));
-      listener = listening;
-      const use = (next: Pki) => showPki(pki = next, listening, deps).then(ports.onRenewal);
+      const listener = await listen(listenerOptions(config, ports, { ...pki, pipeline }));
+      const shown = presence = new Presence(deps, listener, pki);
+      const use = (next: Pki) => showPki(pki = next, shown, deps).then(ports.onRenewal);
       renewal = followPki(pkiOptions, pki, { clock, log, use });
-      retire = await introduce(deps, config, { clusterIp, port: listening.port, version });
-      return listening.port;
+      return await shown.publish(config, { clusterIp, version });
     },
+    listenForPods: (limited) => presence!.listenForPods(limited),
+    removeEarlierEndpoints: () => presence!.removeEarlierEndpoints(),
     async close() {
       isClosing = true;
       const renewed = renewal?.stop();
       for (const stop of [stopBookmarks, stopChecks, stopReloading, stopSweeps]) stop();
       await renewed;
-      await retire();
+      await presence?.withdraw();
       deps.watchCache.close();
-      await listener?.close();
+      await presence?.close();
       await guards.close();
       closeOutgoing(deps);
       encrypted?.stop();
@@ -248,32 +255,6 @@ async function openStorage(
     encrypted?.stop();
     throw error;
   }
-}
-
-/**
- * Publishes this server's address in the cluster, and renews it.
- * @returns removes it
- * Errors: rejects with ApiError if the store can't write.
- */
-async function introduce(
-  deps: Dependencies,
-  { advertiseAddress, endpointAddress = advertiseAddress, hostname = advertiseAddress }:
-    ApiServerConfig,
-  { clusterIp, port, version }: Pick<OpenStorage, "version"> & {
-    readonly clusterIp: string;
-    readonly port: number;
-  },
-): Promise<() => Promise<void>> {
-  const records = new ServerRecords(deps, { clusterIp, address: endpointAddress }, { port });
-  await records.start();
-  const identity = { hostname, address: formatHostPort(advertiseAddress, port) };
-  const stopShowing = await showServer(deps, identity);
-  const stopFollowing = version.follow(await leaseNameOf(identity));
-  return async () => {
-    stopFollowing();
-    await stopShowing();
-    await records.stop();
-  };
 }
 
 /** The address of the listener, its certificates, and the handler of its requests. */
@@ -343,8 +324,8 @@ function openKubelets(
 }
 
 /** Uses the new certificates for new connections, and publishes the CAs in the API. */
-async function showPki(pki: Pki, listener: Listener, deps: WriteDependencies): Promise<void> {
-  listener.use(pki.server, pki.ca.certificate);
+async function showPki(pki: Pki, presence: Presence, deps: WriteDependencies): Promise<void> {
+  await presence.usePki(pki);
   await publishAuthorities(deps, pki);
 }
 

@@ -4,7 +4,12 @@
  * Source: pkg/controlplane/reconcilers/lease.go (v1.36): records of 15 s, renewed every 10 s.
  */
 import { storeError } from "./storage/store_errors.ts";
-import { ignoreConflict, isPublishable, publishApiService } from "./bootstrap/bootstrap.ts";
+import {
+  ignoreConflict,
+  isPublishable,
+  publishApiService,
+  removeApiEndpoints,
+} from "./bootstrap/bootstrap.ts";
 import { decodeKey, encodeKey, encodePrefixEnd } from "./registry.ts";
 import type { WriteDependencies } from "./dependencies.ts";
 import { writeAtStart } from "../client/write_at_start.ts";
@@ -25,7 +30,7 @@ const ENDPOINTS = { group: "", resource: "endpoints" };
 
 export class ServerRecords {
   readonly #deps: WriteDependencies;
-  readonly #place: ServerPlace;
+  #place: ServerPlace;
   readonly #port: number;
   /** Of the record; 0 before the first. */
   #lease = 0n;
@@ -44,14 +49,42 @@ export class ServerRecords {
     const { address } = this.#place;
     const publish = () => isPublishable(address) ? this.#renew() : this.#publish([]);
     this.#stopRetrying = await writeAtStart(this.#deps, "publish the Service kubernetes", publish);
-    if (!isPublishable(address)) return;
-    this.#stopRenewing = this.#deps.clock.every(RENEW_MILLIS, () => {
-      this.#renew().catch((error) =>
-        this.#deps.log("warn", "failed to renew this API server's endpoint", {
-          error: String(error),
-        })
-      );
+    if (isPublishable(address)) this.#keepRenewing();
+  }
+
+  /** Publishes another address instead. A failure, as in a full store, only delays that. */
+  async moveTo(address: string): Promise<void> {
+    await this.stop();
+    this.#place = { ...this.#place, address };
+    await this.start().catch((error) => {
+      this.#warn(error);
+      this.#keepRenewing();
     });
+  }
+
+  #keepRenewing(): void {
+    this.#stopRenewing = this.#deps.clock.every(RENEW_MILLIS, () => {
+      this.#renew().catch((error) => this.#warn(error));
+    });
+  }
+
+  #warn(error: unknown): void {
+    this.#deps.log("warn", "failed to renew this API server's endpoint", { error: String(error) });
+  }
+
+  /**
+   * For a cluster's only server: removes the endpoints of an earlier start, unless it has its own.
+   * Errors: as `start`.
+   */
+  async removeEarlier(): Promise<void> {
+    if (isPublishable(this.#place.address)) return;
+    const action = "remove the endpoints of the Service kubernetes";
+    const cancelStart = this.#stopRetrying;
+    const cancel = await writeAtStart(this.#deps, action, () => removeApiEndpoints(this.#deps));
+    this.#stopRetrying = () => {
+      cancelStart();
+      cancel();
+    };
   }
 
   /** Removes this server's record. */

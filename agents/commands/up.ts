@@ -19,10 +19,12 @@ import { LOCAL_PROGRAM_FLAGS, localProgramProblems } from "../flags/local_progra
 import { nodeSettingsOf } from "../flags/node_settings.ts";
 import { namedFilesOf } from "../flags/named_files.ts";
 import { SCHEDULE_FLAGS } from "../flags/snapshot_flags.ts";
-import { CLUSTER_FLAGS } from "../flags/up_flags.ts";
+import { BIND_FLAG, CLUSTER_FLAGS } from "../flags/up_flags.ts";
 import { sectionOf } from "../flags/section_values.ts";
 import { keepRunning } from "./keep_running.ts";
 import { LOG_FLAGS } from "../flags/log_flags.ts";
+
+const API_FLAGS = { ...API_SERVER_SECTIONS["API server"], ...BIND_FLAG } as const;
 
 export const command = defineCommand({
   description:
@@ -37,6 +39,7 @@ export const command = defineCommand({
     "Simulated nodes": HOLLOW_FLAGS,
     "Local programs": LOCAL_PROGRAM_FLAGS,
     ...API_SERVER_SECTIONS,
+    "API server": API_FLAGS,
     "Logging": LOG_FLAGS,
   },
   check: async (flags) => [
@@ -64,15 +67,16 @@ export const command = defineCommand({
     if (flags.cri.kind === "socket") requireLinux("--cri");
     if (flags.localPrograms.length > 0) requireLinux("--local-program");
     const { bringUp } = await import("../up/cluster.ts");
-    const { cloudProvider, cri, dataDir, rootDir } = flags;
-    const machine = { cloudProvider, cri, dataDir, rootDir, ...nodeSettingsOf(flags) };
+    const { cloudProvider, cri, dataDir, nodeName, rootDir } = flags;
+    const machine = { cloudProvider, cri, dataDir, nodeName, rootDir, ...nodeSettingsOf(flags) };
     const config = {
       ...sectionOf(CLUSTER_FLAGS, flags),
-      ...sectionOf(API_SERVER_SECTIONS["API server"], flags),
+      ...sectionOf(API_FLAGS, flags),
+      bind: flags.bind ?? "127.0.0.1",
       tokenAuthFile: flags.tokenAuthFile,
       localPrograms: flags.localPrograms,
       kubeconfig: flags.kubeconfig ?? join(dataDir, "kubeconfig"),
-      nodes: { ...machine, hollow: hollowOf(flags) },
+      nodes: { ...machine, hollow: hollowOf(flags), isBindGiven: flags.bind !== null },
       group: null,
       candidate: null,
       operations: [scheduledSnapshots(flags, namedFilesOf(flags))],

@@ -101,7 +101,8 @@ export const API_SERVER_SECTIONS = {
   "Audit": AUDIT_FLAGS,
 } as const satisfies FlagSections;
 
-export type ApiServerFlags = FlagValues<typeof API_SERVER_SECTIONS>;
+/** Without `bind`, which differs between the commands. */
+export type ApiServerFlags = Omit<FlagValues<typeof API_SERVER_SECTIONS>, "bind">;
 
 type Setting = TableValues<typeof SETTING_FLAGS>;
 

@@ -18,16 +18,11 @@ import { DATASTORE_FLAGS } from "./apiserver_command_flags.ts";
 import { AGENT_INGRESS_FLAGS } from "./ingress_flags.ts";
 import { KUBELET_FLAGS } from "./kubelet_flags.ts";
 import { OOM_FLAGS } from "./oom_flags.ts";
-import { address, endpoints, seconds, socket } from "./types.ts";
+import { address, endpoints, memberName, seconds, socket } from "./types.ts";
 import { CLUSTER_FLAGS } from "./up_flags.ts";
 import { LOG_FLAGS } from "./log_flags.ts";
 
 const { "datastore-endpoint": _endpoint, ...datastoreFiles } = DATASTORE_FLAGS;
-
-const memberName = single<string>("NAME", (value) => {
-  if (/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/.test(value)) return { value };
-  return { problem: "must be a DNS name in lower case" };
-});
 
 const serverUrl = single<string>("URL", (value) => {
   const match = /^(?:https:\/\/)?([^/\s:]+|\[[^\]]+\])(?::(\d{1,5}))?\/?$/.exec(value);

@@ -20,6 +20,12 @@ export const address: FlagType<string> = single<string>("IP", (value) => {
   return { problem: "is not an IP address" };
 });
 
+/** Of a node or a server. */
+export const memberName: FlagType<string> = single<string>("NAME", (value) => {
+  if (/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/.test(value)) return { value };
+  return { problem: "must be a DNS name in lower case" };
+});
+
 const addresses = list(address);
 
 /** One IP address, or one per IP family. */

@@ -15,7 +15,7 @@ import { CONTROLLER_FLAGS } from "./controller_manager_flags.ts";
 import { dnsChoice } from "./dns_flags.ts";
 import { UP_INGRESS_FLAGS } from "./ingress_flags.ts";
 import { OOM_FLAGS } from "./oom_flags.ts";
-import { addressRanges, endpoints, seconds, socket } from "./types.ts";
+import { address, addressRanges, endpoints, memberName, seconds, socket } from "./types.ts";
 import { NETWORK_FLAGS } from "./network_flags.ts";
 
 /** Container runtime for this machine's pods. */
@@ -37,11 +37,18 @@ const ROOT_DEFAULT =
 const networkPolicy = choice(["auto", "none"]);
 const [oomScore, usualOomScore] = OOM_FLAGS["oom-score-adj"];
 
+/** Replaces the API server's flag, because an address that the user sets is the only one. */
+// deno-fmt-ignore
+export const BIND_FLAG = {
+  "bind-address bind": [optional(address), "", "the only IP address that the API server listens on; 0.0.0.0 = every address of this machine (default: 127.0.0.1, and the node's address for its pods only)", "bind"],
+} as const satisfies FlagTable;
+
 // deno-fmt-ignore
 export const CLUSTER_FLAGS = {
   "data-dir": [path, ".balsa", "data directory: store, keys, kubeconfig"],
   "write-kubeconfig kubeconfig": [optional(path), "", "write the admin kubeconfig to this file, e.g. ~/.kube/config; other clusters in it are kept (default: DATA-DIR/kubeconfig)", "kubeconfig"],
   "cri": [runtime, "auto", "container runtime for this machine's pods; auto = CRI-O or containerd on its usual socket, if nothing else uses it"],
+  "node-name": [optional(memberName), "", "name of this machine's node, if it runs pods (default: its host name)"],
   "root-dir": [optional(path), "", `directory of the kubelet: volumes and plugins of pods ${ROOT_DEFAULT}`],
   "oom-score-adj": [oomScore, usualOomScore, "oom_score_adj of this process if this machine runs pods; when memory runs out, the kernel kills those with higher values first"],
   ...NETWORK_FLAGS,

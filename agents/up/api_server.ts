@@ -197,6 +197,8 @@ function stoppingFirst(api: ApiServer, stop: () => void): ApiServer {
     forgetUsage: () => api.forgetUsage(),
     isCallingWebhook: () => api.isCallingWebhook(),
     listen: () => api.listen(),
+    listenForPods: (limited) => api.listenForPods(limited),
+    removeEarlierEndpoints: () => api.removeEarlierEndpoints(),
     async close() {
       stop();
       await api.close();

@@ -4,6 +4,7 @@ import { shellWord } from "../api/text/shell_word.ts";
 import { accountUser, programUser } from "../api/component_users.ts";
 import type { LocalProgram } from "../api/kinds/pod/local_programs.ts";
 import type { UserInfo } from "../api/meta.ts";
+import type { ApiServer } from "../apiserver/mod.ts";
 import type { Client } from "../client/client.ts";
 import { systemClock } from "../machine/clock.ts";
 import { countRequests } from "../runtime/serving/client_metrics.ts";
@@ -25,6 +26,7 @@ import {
   readKubeconfigFile,
 } from "./files/kubeconfig_file.ts";
 import { checkAddress } from "./listen_address.ts";
+import { isLoopbackHost } from "./server_address.ts";
 import {
   checkLocalPrograms,
   removeLocalPrograms,
@@ -139,8 +141,9 @@ export async function bringUp(
       parts.push({ name: "nodes", stop: () => nodes.stop() });
       return { value: nodes.first, detail: nodes.detail };
     });
+    await server.removeEarlierEndpoints();
     await startPrograms(starting, server);
-    const own = config.candidate ?? Deno.hostname().toLowerCase();
+    const own = config.candidate ?? config.nodes?.nodeName ?? Deno.hostname().toLowerCase();
     const showing = { client: server.clientOf("control-plane"), clock: systemClock, log };
     const renewal = "update the permissions of agents for this release";
     await writeAtStart(server, renewal, () => renewGrants(showing.client)).then(
@@ -191,6 +194,10 @@ async function prepare(config: UpConfig, log: Log): Promise<Prepared> {
   if (etcdPort !== null) {
     checkAddress({ address: "127.0.0.1", port: etcdPort }, { port: "--etcd-port" });
   }
+  if (!isLoopbackHost(config.bind) && Deno.build.os === "linux" && Deno.uid() === 0) {
+    // A killed `up` leaves the rule that closes its port to other machines.
+    await (await import("./addons/api_filter.ts")).removeApiFilters(config.port);
+  }
   if (nodes?.cri.kind === "socket") (await connectRuntime(nodes.cri.path, "")).runtime.close();
   await makeDataDirectory(dataDir);
   const { datastoreCafile = null, datastoreCertfile = null, datastoreKeyfile = null } = config;
@@ -235,6 +242,8 @@ async function startControlPlane(
   & {
     readonly access: () => KubeconfigOptions;
     readonly etcdPort: number | null;
+    /** Call it when the nodes have started, which can give the server an endpoint. */
+    readonly removeEarlierEndpoints: () => Promise<void>;
     /** A link to the web UI that signs the administrator in once. */
     readonly signInLink: () => string;
   }
@@ -298,11 +307,23 @@ async function startControlPlane(
     ca: api.pki.ca.certificate,
     client: api.pki.admin,
   });
-  const { etcdPort } = datastore;
   const addMetrics = (lines: () => readonly string[]) => void metrics.push(lines);
-  const clock = systemClock;
-  const context = { ...clients, clock, kubelets, apiUrl: url, log, addMetrics };
-  return { ...context, access, onRenewal, etcdPort, signInLink };
+  const context = { ...clients, clock: systemClock, kubelets, apiUrl: url, log, addMetrics };
+  const endpoints = endpointsOf(api, datastore);
+  return { ...context, ...endpoints, access, onRenewal, etcdPort: datastore.etcdPort, signInLink };
+}
+
+/** The endpoints in an external store can be those of other servers. */
+function endpointsOf(
+  api: ApiServer,
+  { consistentReads, isOnlyServer }: Datastore,
+): Pick<ApiServer, "listenForPods" | "removeEarlierEndpoints"> {
+  return {
+    listenForPods: (limited) => api.listenForPods(limited),
+    async removeEarlierEndpoints() {
+      if (consistentReads === "applied" || isOnlyServer?.()) await api.removeEarlierEndpoints();
+    },
+  };
 }
 
 /**

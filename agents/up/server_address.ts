@@ -21,9 +21,13 @@ function thisMachine(): Machine {
   return { hostname: Deno.hostname(), interfaces: Deno.networkInterfaces() };
 }
 
+export function isLoopbackHost(bind: string): boolean {
+  return /^(localhost|127\..*|::1)$/.test(bind);
+}
+
 /** @param bind an address, `localhost`, or 0.0.0.0 or :: for every address of the machine */
 export function serverAddress(bind: string, machine: Machine = thisMachine()): ServerAddress {
-  if (/^(localhost|127\..*|::1)$/.test(bind)) return { address: bind, names: [] };
+  if (isLoopbackHost(bind)) return { address: bind, names: [] };
   const hostname = machine.hostname.toLowerCase();
   if (!isUnspecified(bind)) return { address: bind, names: [hostname] };
   const addresses = machine.interfaces.map(({ address }) => address)

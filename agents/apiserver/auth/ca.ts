@@ -2,6 +2,7 @@
  * The cluster's keys and certificates in the data directory, created on the first start. An
  * existing CA or token key is kept. Files have mode 0600, their directory 0700.
  */
+import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { readTextFile, TextFileError } from "../../machine/text_file.ts";
 import {
@@ -274,6 +275,23 @@ export function issueClient(ca: PemPair, subject: Subject, nowMillis: number): P
     nowMillis,
     lifetimeMillis: LEAF_LIFETIME_MILLIS,
   });
+}
+
+/** The serving certificate with one more name. It is not stored. */
+export async function extendServing(
+  { ca, server }: Pki,
+  name: string,
+  nowMillis: number,
+): Promise<PemPair> {
+  const { certificate, key } = await issueCertificate(ca, {
+    subject: { commonName: "kube-apiserver" },
+    usage: "server",
+    names: [...new Set([...readCertificate(server.certificate).names, name])],
+    nowMillis,
+    lifetimeMillis: LEAF_LIFETIME_MILLIS,
+  });
+  const chain = pemBlocks(server.certificate, "certificate").slice(1);
+  return { certificate: certificate + chain.map((one) => `${one}\n`).join(""), key };
 }
 
 async function keep(

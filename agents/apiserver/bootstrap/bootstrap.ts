@@ -61,9 +61,16 @@ export async function bootstrap(deps: WriteDependencies): Promise<void> {
  */
 async function endTokenTracking(deps: WriteDependencies): Promise<void> {
   const name = "kube-apiserver-legacy-service-account-token-tracking";
-  const metadata = { namespace: "kube-system", name };
-  if (cachedObject(deps.watchCache, configMaps, metadata) === undefined) return;
-  const target = { resource: configMaps, subresource: "", ...metadata, user: APISERVER };
+  await remove(deps, configMaps, { namespace: "kube-system", name });
+}
+
+async function remove(
+  deps: WriteDependencies,
+  resource: Resource,
+  metadata: { readonly namespace: string; readonly name: string },
+): Promise<void> {
+  if (cachedObject(deps.watchCache, resource, metadata) === undefined) return;
+  const target = { resource, subresource: "", ...metadata, user: APISERVER };
   await deleteOwn(deps, target).catch((error) => {
     // Another server of the same store was faster.
     if (!(error instanceof ApiError) || error.reason !== "NotFound") throw error;
@@ -163,6 +170,13 @@ export async function publishApiService(deps: WriteDependencies, where: ApiAddre
     endpoints: where.addresses.map((one) => ({ addresses: [one], conditions: { ready: true } })),
     ports: [port],
   }, ["endpoints", "ports"]);
+}
+
+/** Leaves the `kubernetes` Service without endpoints, as in a new cluster. */
+export async function removeApiEndpoints(deps: WriteDependencies): Promise<void> {
+  for (const resource of [endpointSlices, endpoints]) {
+    await remove(deps, resource, { namespace: "default", name: "kubernetes" });
+  }
 }
 
 /** For a write that every server makes: another one was faster. */

@@ -2,7 +2,7 @@
  * One address for HTTP/2, selected by ALPN, and HTTP/1.1; requests client certificates. Uses a
  * certificate's subject only if the peer has proved that it has the key.
  */
-import { Http2Server } from "../../../store/base/http2/server.ts";
+import { Http2Server, type Listening } from "../../../store/base/http2/server.ts";
 import type { PemPair } from "../auth/certificates.ts";
 import { Peers } from "../auth/peers.ts";
 import type { ByteStream } from "../requests/message.ts";
@@ -27,8 +27,20 @@ export interface ListenOptions {
   readonly log: Log;
 }
 
+/** A second address, with the same port, for some clients only. */
+export interface LimitedAddress {
+  readonly address: string;
+  /** Called with the IP address of each new connection, before TLS. */
+  readonly admits: (peer: string) => boolean;
+}
+
 export interface Listener {
   readonly port: number;
+  /**
+   * @returns sets the certificates of that address, as `use`
+   * Errors: rejects with Deno's error if the address is in use.
+   */
+  add(limited: LimitedAddress, server: PemPair, clientCa: string): Promise<Listener["use"]>;
   /** Sets the certificate and the CAs of clients; closes the connections of CAs that are gone. */
   readonly use: (server: PemPair, clientCa: string) => void;
   /** Stops accepting requests, ends watches, and waits up to three seconds for running requests. */
@@ -66,14 +78,21 @@ export async function listen(options: ListenOptions): Promise<Listener> {
   const { bindAddress, port } = options;
   const tls = tlsOf(options.server, options.clientCa);
   const listening = await server.listenTls({ hostname: bindAddress, port }, tls);
+  const all: Listening[] = [listening];
   const stopIdle = clock.every(IDLE_MILLIS, () => server.closeIdle());
   return {
     port: listening.port,
+    async add({ address, admits }, pair, clientCa) {
+      const place = { hostname: address, port: listening.port };
+      const added = await server.listenTls(place, { ...tlsOf(pair, clientCa), admits });
+      all.push(added);
+      return (next, nextCa) => added.setTls(tlsOf(next, nextCa));
+    },
     use: (pair, clientCa) => listening.setTls(tlsOf(pair, clientCa)),
     async close() {
       stopIdle();
       overdue.close();
-      listening.close();
+      for (const one of all) one.close();
       for (const stream of [...streams]) stream.close();
       if (sessions.size > 0) await endSessions(sessions);
       await Promise.all([server.shutdown(CLOSE_GRACE_MILLIS), endHttp1(CLOSE_GRACE_MILLIS)]);

@@ -9,6 +9,7 @@ import { TABLE as POLICIES } from "../../addons/network_policy/render_policies.t
 import { removeIfEmpty, removeTree } from "../../kubelet/volumes/remove_tree.ts";
 import { runProgram } from "../../machine/program.ts";
 import { ADDRESSES } from "../../addons/network/stale_sandboxes.ts";
+import { removeApiFilters } from "./api_filter.ts";
 import { removeDnsAddress } from "./dns_address.ts";
 import { PORTS_TABLE } from "../../addons/network_policy/render_ports.ts";
 import { KernelTable } from "../../addons/network_policy/kernel_table.ts";
@@ -26,6 +27,7 @@ export async function removeNetwork(cniConfDir: string): Promise<void> {
   await removeGuardChain();
   await removeFirewallRules();
   await removeDnsAddress();
+  await removeApiFilters();
   const [problem] = await host.changeRoutes({ remove: await host.listRoutes(), add: [] });
   if (problem !== undefined) throw new Error(problem);
   await host.setTunnel(null);

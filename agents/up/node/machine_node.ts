@@ -1,10 +1,12 @@
 /** This machine as a node of `balsa up`, whose kubelet runs in the API server's process. */
+import type { ApiServer } from "../../apiserver/mod.ts";
 import type { CloudFlags } from "../../flags/cloud_flags.ts";
 import type { NodeSettings } from "../../flags/node_settings.ts";
 import { readMachine } from "../../kubelet/node/node.ts";
 import type { RunningKubelet } from "../../kubelet/run.ts";
 import { KUBELET_VERSION } from "../../machine/version.ts";
 import type { FoundRuntime } from "../../kubelet/runtime_port.ts";
+import { serveApiToPods } from "./api_for_pods.ts";
 import { leaveExistingAddons } from "./existing_addons.ts";
 import { nodeAddress, watchAddress } from "../machine_address.ts";
 import { addressOf, startNode } from "./node_components.ts";
@@ -16,13 +18,17 @@ import type { StartingNode } from "./starting_node.ts";
 export interface MachineConfig extends NodeSettings {
   readonly dataDir: string;
   readonly cloudProvider: CloudFlags["cloudProvider"];
+  /** True if `--bind-address` is set. */
+  readonly isBindGiven: boolean;
 }
 
 export interface MachineContext
-  extends Pick<StartingNode, "addMetrics" | "clientOf" | "clock" | "isCallingWebhook" | "log"> {
+  extends
+    Pick<StartingNode, "addMetrics" | "clientOf" | "clock" | "isCallingWebhook" | "log">,
+    Pick<ApiServer, "listenForPods"> {
   /** Registry of kubelets for the API server. */
   readonly kubelets: { add(nodeName: string, kubelet: RunningKubelet): void };
-  /** URL of the API server for pods of this machine. */
+  /** URL of the API server for programs of this machine. */
   readonly apiUrl: string;
 }
 
@@ -48,9 +54,18 @@ export async function startMachine(
   const addons = await leaveExistingAddons(config, context.clientOf("control-plane"), print);
   const address = await nodeAddress(name, { client: context.clientOf("kubelet"), print });
   parts.push(watchAddress(address, context.clock, context.log));
+  let running: RunningKubelet | null = null;
+  const apiServer = await serveApiToPods(addons.settings, config.isBindGiven, {
+    ...context,
+    address,
+    bound: addressOf(context.apiUrl),
+    hasPodAt: (peer) => running?.hasPodAt(peer) ?? false,
+    parts,
+    print,
+  });
   await startNode(addons.settings, {
     ...context,
-    apiServer: addressOf(context.apiUrl),
+    apiServer,
     identity: { name, runtime: identity, kubeletVersion: KUBELET_VERSION, cloud },
     facts: { ...readMachine(), addresses: [address] },
     root,
@@ -59,7 +74,10 @@ export async function startMachine(
     clusterDomain: addons.clusterDomain,
     cgroups: USUAL_CGROUPS,
     podLogsDir: null,
-    serve: (kubelet) => context.kubelets.add(name, kubelet),
+    serve(kubelet) {
+      running = kubelet;
+      context.kubelets.add(name, kubelet);
+    },
     hasPeers: false,
     parts,
     print,

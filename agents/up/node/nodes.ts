@@ -33,6 +33,7 @@ import type { Link } from "../../spdy/session.ts";
 import type { Log } from "../../machine/log.ts";
 import { findRuntime, mightHaveRuntime, recordedSocket } from "./container_runtime.ts";
 import type { MachineConfig, MachineContext } from "./machine_node.ts";
+import { checkedNodeName } from "./node_name.ts";
 import { chooseRoot, ownRoot } from "./node_directories.ts";
 import { isAdmissionFailure, waitAtStart } from "../../client/write_at_start.ts";
 
@@ -41,6 +42,8 @@ const HOLLOW_WITHOUT_RUNTIME = 3;
 export interface NodesConfig extends MachineConfig {
   /** Directory of the kubelet; null = the default one. */
   readonly rootDir?: string | null;
+  /** Null = the host name. */
+  readonly nodeName: string | null;
   readonly hollow: HollowNodesConfig;
   readonly cri: RuntimeChoice;
 }
@@ -64,7 +67,7 @@ export async function startNodes(
   config: NodesConfig,
   context: NodesContext,
 ): Promise<RunningNodes> {
-  const name = Deno.hostname().toLowerCase();
+  const name = config.nodeName ?? Deno.hostname().toLowerCase();
   const root = mightHaveRuntime(config.cri, config.dataDir)
     ? await chooseRoot(config.dataDir, config.rootDir ?? null)
     : resolve(config.rootDir ?? ownRoot(config.dataDir));
@@ -82,6 +85,8 @@ export async function startNodes(
   const details: string[] = [];
   let first = search.kind === "found" ? name : null;
   if (search.kind === "found") {
+    // Only here: simulated nodes run on a machine of any name.
+    checkedNodeName(config.nodeName);
     // Imported on demand: clusters with only simulated nodes don't need it, and it is a quarter of
     // the program.
     const { startMachine } = await import("./machine_node.ts");

@@ -20,6 +20,7 @@ import { hasCertificate, joinCluster } from "../node/join_cluster.ts";
 import type { ServerAdvice } from "../processes/reach_server.ts";
 import { bringUpKubelet } from "../processes/kubelet_process.ts";
 import { forgetServingPair } from "../node/certificates/serving_certificate.ts";
+import { checkedNodeName } from "../node/node_name.ts";
 import { chooseRoot, isKubeletRunning, takeRoot } from "../node/node_directories.ts";
 import { CONTAINERS_REMAIN, type Operation, type RunningCluster } from "../progress.ts";
 import { findAgentServices } from "./agent_services.ts";
@@ -200,7 +201,7 @@ async function joinWhereNeeded(
 ): Promise<boolean> {
   const { dataDir } = config;
   const notes = join(dataDir, JOINED_FILE);
-  const name = config.nodeName ?? Deno.hostname().toLowerCase();
+  const name = checkedNodeName(config.nodeName);
   const before = await hasCertificate(kubeconfig, Date.now())
     ? await readMembership(kubeconfig, notes)
     : null;

@@ -34,7 +34,7 @@ export async function findAgentServices(
 }
 
 /** With the service proxy, its address reaches all servers. */
-async function apiService(client: Client): Promise<NodeServices["apiServer"]> {
+export async function apiService(client: Client): Promise<NodeServices["apiServer"]> {
   if ((await findNft()).problem !== null) return undefined;
   const { spec } = await client.get(services, { namespace: "default", name: "kubernetes" });
   return { host: spec.clusterIP, port: spec.ports[0].port };

@@ -17,6 +17,8 @@ export interface TlsServerConfig {
   readonly requestCert?: boolean;
   /** Rejects clients without a valid certificate. */
   readonly requireCert?: boolean;
+  /** Connections from other IP addresses are closed before the handshake; `setTls` keeps it. */
+  readonly admits?: (address: string) => boolean;
 }
 
 export interface TlsHandlers {
@@ -52,7 +54,18 @@ export function createTlsServer(tls: TlsServerConfig, { onSecure, onError }: Tls
   enableTlsRelease();
   closeSlowHandshakes(server);
   limitHandshakes(server);
+  if (tls.admits !== undefined) admitOnly(server, tls.admits);
   return server;
+}
+
+/** A listener can't cancel an event, so those that start the handshake are called from here. */
+function admitOnly(server: Server, admits: (address: string) => boolean): void {
+  const listeners = server.listeners("connection");
+  server.removeAllListeners("connection");
+  server.on("connection", (socket: Socket) => {
+    if (!admits(socket.remoteAddress ?? "")) return void socket.destroy();
+    for (const listener of listeners) listener.call(server, socket);
+  });
 }
 
 /** Sets the certificates for new connections; closes the connections of CAs that are gone. */

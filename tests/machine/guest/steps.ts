@@ -7,6 +7,7 @@ import * as checks from "./checks.ts";
 import { prepareGuest } from "./images.ts";
 import { API_PORT, checkServices, type GuestCluster, installCluster } from "./install.ts";
 import type { Guest } from "./machine.ts";
+import { checkPlainUp } from "./plain_up.ts";
 import { checkTeardown, readState } from "./removal.ts";
 import { checkBoot, checkUpgrade } from "./restarts.ts";
 import { CONTAINERD, CRIO } from "./runtimes.ts";
@@ -73,6 +74,7 @@ async function runSteps(t: Deno.TestContext, guest: Guest, extent: Extent): Prom
     });
   }
   await step("balsa teardown leaves the machine as it was", () => checkTeardown(cluster, before));
+  await step("a plain balsa up serves the API to its pods only", () => checkPlainUp(guest));
 }
 
 /** Declares one test per runtime. */

@@ -40,7 +40,7 @@ systemTest(
       const up = [
         ...["up", "--data-dir", dataDir, "--root-dir", join(dataDir, "kubelet")],
         ...["--cri", `unix://${runtime.socketPath}`, "--cni-conf-dir", runtime.networkDirectory],
-        ...["--ingress", "none", "--bind-address", "0.0.0.0"],
+        ...["--ingress", "none"],
       ];
       stack.adopt(await startBalsa(up, inside), checkStop);
       const flags = [

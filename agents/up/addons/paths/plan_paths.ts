@@ -13,6 +13,8 @@ import { chainAdvice, openCommand } from "./plan_firewall.ts";
 /** The discard port; a pod need not listen there. */
 const POD_PORT = 9;
 const RULES = "a rule of a firewall might drop it: see nft list ruleset and the agent's log";
+const NO_SERVER = "no server has an address for pods; leave out a --bind-address on loopback, " +
+  "or see the output of the server's start";
 
 interface Endpoint {
   readonly address: string;
@@ -84,7 +86,7 @@ function dnsPath({ addresses, hasDnsAddress, own, service }: PathFacts): Path {
 
 function apiPaths({ addresses, servers }: PathFacts): readonly Path[] {
   const subject = "pod API";
-  if (servers.length === 0) return [unchecked(subject, "no server has an address for pods")];
+  if (servers.length === 0) return [unchecked(subject, NO_SERVER)];
   return servers.map(({ address, port }) => ({
     subject,
     text: `the API server at ${formatHostPort(address, port)}`,

@@ -43,6 +43,7 @@ Deno.test("a path that was not tried is not ok", () => {
     "skipped,ok,skipped,skipped,ok",
   );
   assert.equal(states({ servers: [] }), "ok,skipped,skipped,skipped,ok");
+  assert.match(check({ servers: [] }, null)[1].detail, /^not checked: .* --bind-address /);
 });
 
 Deno.test("the advice for a failed path depends on its cause", () => {

@@ -1,0 +1,84 @@
+/** The addresses of a server that listens: their certificates, and their records in the cluster. */
+import { formatHostPort } from "../../api/ip.ts";
+import { extendServing, type Pki } from "../auth/ca.ts";
+import type { ApiServerConfig } from "../config.ts";
+import type { Dependencies } from "../dependencies.ts";
+import { leaseNameOf, showServer } from "../identity_lease.ts";
+import { ServerRecords } from "../server_records.ts";
+import type { VersionFollower } from "../storage_version/follow.ts";
+import type { LimitedAddress, Listener } from "./listen.ts";
+
+export class Presence {
+  readonly #deps: Dependencies;
+  readonly #listener: Listener;
+  #pki: Pki;
+  #records: ServerRecords | null = null;
+  #stopShowing: () => Promise<void> = () => Promise.resolve();
+  #renewForPods: () => Promise<void> = () => Promise.resolve();
+
+  constructor(deps: Dependencies, listener: Listener, pki: Pki) {
+    this.#deps = deps;
+    this.#listener = listener;
+    this.#pki = pki;
+  }
+
+  get port(): number {
+    return this.#listener.port;
+  }
+
+  /**
+   * Publishes this server's address in the cluster, and renews it.
+   * @returns the port
+   * Errors: rejects with ApiError if the store can't write.
+   */
+  async publish(
+    { advertiseAddress, endpointAddress = advertiseAddress, hostname = advertiseAddress }:
+      ApiServerConfig,
+    { clusterIp, version }: { readonly clusterIp: string; readonly version: VersionFollower },
+  ): Promise<number> {
+    const { port } = this;
+    const place = { clusterIp, address: endpointAddress };
+    this.#records = new ServerRecords(this.#deps, place, { port });
+    await this.#records.start();
+    const identity = { hostname, address: formatHostPort(advertiseAddress, port) };
+    const stopShowing = await showServer(this.#deps, identity);
+    const stopFollowing = version.follow(await leaseNameOf(identity));
+    this.#stopShowing = () => {
+      stopFollowing();
+      return stopShowing();
+    };
+    return port;
+  }
+
+  /**
+   * The address has a certificate of its own. The first one thus stays the same when a laptop
+   * changes its network, and a browser does not warn about it again.
+   */
+  async listenForPods(limited: LimitedAddress): Promise<void> {
+    const issue = () => extendServing(this.#pki, limited.address, this.#deps.clock.nowMillis());
+    const use = await this.#listener.add(limited, await issue(), this.#pki.ca.certificate);
+    this.#renewForPods = async () => use(await issue(), this.#pki.ca.certificate);
+    await this.#records!.moveTo(limited.address);
+  }
+
+  removeEarlierEndpoints(): Promise<void> {
+    return this.#records!.removeEarlier();
+  }
+
+  /** Uses new certificates for new connections. */
+  async usePki(pki: Pki): Promise<void> {
+    this.#pki = pki;
+    this.#listener.use(pki.server, pki.ca.certificate);
+    await this.#renewForPods();
+  }
+
+  /** Reverts `publish`. */
+  async withdraw(): Promise<void> {
+    await this.#stopShowing();
+    await this.#records?.stop();
+  }
+
+  close(): Promise<void> {
+    return this.#listener.close();
+  }
+}
