@@ -5,7 +5,8 @@
 import type { Clock } from "../../machine/clock.ts";
 import type { Driver } from "./drivers.ts";
 
-const FIRST_DELAY_MILLIS = 500;
+/** After the second failure; the first retry is not delayed. */
+const FIRST_DELAY_MILLIS = 1_000;
 const LONGEST_DELAY_MILLIS = 30_000;
 
 interface Failure {
@@ -36,8 +37,8 @@ export class CallBackOff {
       this.#failures.delete(key);
     } catch (error) {
       const delayMillis = last === undefined
-        ? FIRST_DELAY_MILLIS
-        : Math.min(2 * last.delayMillis, LONGEST_DELAY_MILLIS);
+        ? 0
+        : Math.min(2 * last.delayMillis || FIRST_DELAY_MILLIS, LONGEST_DELAY_MILLIS);
       const dueMillis = this.#clock.nowMillis() + delayMillis;
       this.#failures.set(key, { call, error, delayMillis, dueMillis });
       throw error;
