@@ -27,9 +27,13 @@ export async function requiredStep(
   if (!await test.step(name, async () => void await work())) throw new StepError(name);
 }
 
-/** The last two are the messages of `kubectl --timeout`, and of the runner's deadline. */
-const TIME_LIMIT =
-  /^TimeLimitError\b|timed out waiting for the condition|^killed, because no test/m;
+const TIME_LIMITS: readonly RegExp[] = [
+  /^TimeLimitError\b/m,
+  // Of `kubectl --timeout`, of Balsa's stop, and of the runner's deadline.
+  /timed out waiting for the condition/,
+  /^not stopped after \d+ s, exiting/m,
+  /^killed, because no test/m,
+];
 
 /** PURE. @param output of a `deno test` that has failed */
 export function failedOnlyByTime(output: string): boolean {
@@ -40,6 +44,7 @@ export function failedOnlyByTime(output: string): boolean {
     .filter((error) => !error.startsWith("StepError"));
   // A killed run prints no errors, only the names of the tests that had failed until then.
   const isKilledAfterFailure = /^killed, because/m.test(output) && / FAILED \(/.test(output);
-  return errors.length > 0 && errors.every((error) => TIME_LIMIT.test(error)) &&
-    !isKilledAfterFailure && !/^Also failed:/m.test(output);
+  const isByTime = (error: string) => TIME_LIMITS.some((limit) => limit.test(error));
+  return errors.length > 0 && errors.every(isByTime) && !isKilledAfterFailure &&
+    !/^Also failed:/m.test(output);
 }
