@@ -1,7 +1,7 @@
 /** Tests of a complete kubelet: how pods stop, what they free, and their status meanwhile. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { Machine, WEB } from "../../tests/fakes/kubelet_machine.ts";
+import { type HeldCalls, Machine, WEB } from "../../tests/fakes/kubelet_machine.ts";
 import { isConditionTrue } from "../api/conditions.ts";
 import { formatTime } from "../api/time.ts";
 import { pods } from "../api/resources.ts";
@@ -297,25 +297,65 @@ Deno.test("a grace period of a year does not interrupt preStop", async () => {
   assert.deepEqual(stops.args, []);
 });
 
-Deno.test("a pod with a claim waits until a pod that a restore has removed is stopped", async () => {
-  await using machine = await startPod({});
+const claimed = (claimName: string) => [{ name: "data", persistentVolumeClaim: { claimName } }];
+const messageOf = (machine: Machine): string => mainOf(machine)?.state.waiting?.message ?? "";
+
+/**
+ * Replaces the pod by one with the claim `data` while no kubelet runs, as a restore does.
+ * @returns the stops of the earlier pod, which hang
+ */
+async function replacePod(machine: Machine, namespace = WEB.namespace): Promise<HeldCalls> {
   await machine.stop();
   await machine.client.delete(pods, WEB, { gracePeriodSeconds: 0 });
   await machine.client.create(pods, {
-    metadata: { ...WEB, uid: "u2" },
-    spec: {
-      nodeName: "n1",
-      containers: [MAIN],
-      volumes: [{ name: "data", persistentVolumeClaim: { claimName: "data" } }],
-    },
+    metadata: { namespace, name: "db", uid: "u2" },
+    spec: { nodeName: "n1", containers: [MAIN], volumes: claimed("data") },
     status: {},
   });
+  const stops = machine.hold("stopContainer");
+  await machine.startKubelet();
+  return stops;
+}
+
+/** Makes the sandboxes look like those of 1.3.0. */
+async function removeClaimLabels({ runtime }: Machine): Promise<void> {
+  for (const { labels } of await runtime.listSandboxes()) {
+    assert.ok(Reflect.deleteProperty(labels!, "balsa/claims"));
+  }
+}
+
+Deno.test("a pod waits until a deleted pod with its claim has stopped, and names it", async () => {
+  await using machine = await startPod({ volumes: claimed("data"), containers: [MAIN] });
   {
-    using stops = machine.hold("stopContainer");
-    await machine.startKubelet();
+    using stops = await replacePod(machine);
     await machine.passUntil(() => stops.args.length > 0);
-    await machine.passUntil(() => /a deleted pod/.test(mainOf(machine)?.state.waiting?.message));
+    await machine.pass(600_000);
+    const message = /the deleted pod web, which uses the claim default\/data, has stopped/;
+    await machine.passUntil(() => message.test(messageOf(machine)));
     assert.equal((await machine.runtime.listContainers()).length, 1);
+    const events = machine.api.all("events").filter((one) => message.test(JSON.stringify(one)));
+    assert.equal(events.length, 1);
   }
   await machine.passUntil(() => isReady(machine));
+});
+
+Deno.test("a pod does not wait for a deleted pod that hangs without its claim", async () => {
+  for (const volumes of [[], claimed("other")]) {
+    await using machine = await startPod({ volumes, containers: [MAIN] });
+    using _stops = await replacePod(machine);
+    await machine.waitFor(() => isReady(machine));
+  }
+});
+
+Deno.test("a deleted pod with unknown claims delays only its namespace, for a minute", async () => {
+  for (const namespace of ["other", WEB.namespace]) {
+    await using machine = await startPod({});
+    await removeClaimLabels(machine);
+    using _stops = await replacePod(machine, namespace);
+    if (namespace === WEB.namespace) {
+      await machine.pass(30_000);
+      await machine.waitFor(() => /pod web, which might use/.test(messageOf(machine)));
+      await machine.passUntil(() => isReady(machine));
+    } else await machine.waitFor(() => isReady(machine));
+  }
 });

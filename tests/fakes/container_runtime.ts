@@ -72,6 +72,7 @@ function healthyRuntime(onCall: (call: string) => void): FakeRuntime {
       sandboxes.set(id, {
         id,
         podUid: config.metadata.uid,
+        labels: config.labels,
         attempt: config.metadata.attempt,
         ready: true,
         createdAtMillis: ++time,

@@ -2,6 +2,7 @@
 import type { Pod } from "../../api/types.ts";
 import { findResolvConf } from "../../machine/resolv_conf.ts";
 import { parseResolvConf } from "../../machine/parse_resolv_conf.ts";
+import { claimLabels } from "../deleted_writers.ts";
 import { dnsOf } from "./dns_config.ts";
 import type { PerformContext } from "../perform_context.ts";
 import { kernelName, namesOf } from "./pod_names.ts";
@@ -19,5 +20,6 @@ export async function sandboxConfigOf(
   const cgroupParent = cgroups.parentOf(pod);
   const ids = await idsOf(pod);
   const config = sandboxConfig(pod, { attempt, cgroupParent, hostname, ids, logRoot, dnsConfig });
-  return { ...config, labels: { ...config.labels, [NODE_UID_LABEL]: node?.().metadata.uid ?? "" } };
+  const own = { ...claimLabels(pod), [NODE_UID_LABEL]: node?.().metadata.uid ?? "" };
+  return { ...config, labels: { ...config.labels, ...own } };
 }

@@ -18,6 +18,7 @@ export const KNOWN_DIFFERENCES: Readonly<Record<string, string>> = {
   "sandbox annotations[kubernetes.io/config.seen]": SOURCE,
   "sandbox annotations[kubernetes.io/config.source]": SOURCE,
   "sandbox labels[balsa/kubelet-root]": "Balsa removes only its own sandboxes from a runtime.",
+  "sandbox labels[balsa/claims]": "A pod waits for a deleted one that has the same claim.",
   "sandbox labels[balsa/node-uid]": "A node recognises its sandboxes after a restore.",
   "sandbox linux.resources.unified[memory.oom.group]": POD_OOM,
   "sandbox linux.overhead.unified[memory.oom.group]": POD_OOM,
