@@ -22,6 +22,7 @@ import type { Change } from "../../client/informer.ts";
 import type { InformerSet } from "../../client/informer_set.ts";
 import { NamedObjects } from "./named_objects.ts";
 import { planGateways, type PlannedGateways } from "./plan/gateway/plan_gateways.ts";
+import { hasFeatureList } from "./plan/gateway/support.ts";
 import {
   GATEWAY_RESOURCES,
   type GatewayPlural,
@@ -42,6 +43,8 @@ export interface RoutesOptions {
   readonly clock: Clock;
   /** Addresses of the proxy in statuses. */
   readonly addresses: readonly string[];
+  /** Further addresses that Gateways can name. */
+  readonly nodeAddresses?: readonly string[];
   /** Those that listeners of gateways may name. */
   readonly ports: () => { readonly HTTP: readonly number[]; readonly HTTPS: readonly number[] };
   /** Why ports of listeners could not be opened, by `socketKey`. */
@@ -194,11 +197,12 @@ function followKinds(
 
 function followGateways(
   informers: InformerSet,
-  { addresses, clock, portProblems, ports }: RoutesOptions,
+  { addresses, clock, nodeAddresses, portProblems, ports }: RoutesOptions,
   { planAfter, planSoon }: Planner,
 ): (secretOf: SecretOf, configMaps: NamedObjects<KubeObject>) => PlannedGateways {
   const serviceInformer = informers.of<Service>(services);
   const namespaceInformer = informers.of(namespaces);
+  const definitions = informers.of<CustomResourceDefinition>(customResourceDefinitions);
   const known = followKinds(informers, { planAfter, planSoon });
   /**
    * Until the Services and Gateways of all routes are loaded, routes would return and report
@@ -214,10 +218,13 @@ function followGateways(
   };
   serviceInformer.addHandler(relevant);
   namespaceInformer.addHandler(relevant);
+  definitions.addHandler(relevant);
   const listOf = <T extends KubeObject>(plural: GatewayPlural) =>
     (informers.find(GATEWAY_RESOURCES[plural])?.lister.list() ?? []) as readonly T[];
   return (secretOf, configMaps) => {
-    if (!known.has("gateways") || !known.has("gatewayclasses")) return planned = NO_GATEWAYS;
+    const ofClasses = definitions.lister.get({ name: `gatewayclasses.${GROUP}` });
+    const isDefined = known.has("gateways") && known.has("gatewayclasses");
+    if (!isDefined || ofClasses === undefined) return planned = NO_GATEWAYS;
     if (!isSynced()) return planned;
     planned = planGateways({
       controllerName: CONTROLLER,
@@ -233,6 +240,8 @@ function followGateways(
       grants: listOf("referencegrants"),
       ports: ports(),
       addresses,
+      nodeAddresses,
+      hasFeatureList: hasFeatureList(ofClasses),
       nowMillis: clock.nowMillis(),
       portProblems: portProblems(),
       secretOf,

@@ -603,3 +603,24 @@ Deno.test("a timeout of less than a second ends a request within that second", a
   }, { clock: { ...systemClock, every: (millis, action) => clock.every(millis, action) } })
     .finally(() => backend.close());
 });
+
+Deno.test("a GatewayClass lists its features only once its definition has objects for them", () =>
+  withIngress(async ({ client }) => {
+    const setItems = (type: string) => {
+      const status = { properties: { supportedFeatures: { items: { type } } } };
+      const schema = { openAPIV3Schema: { properties: { status } } };
+      return client.patch(customResourceDefinitions, { name: `gatewayclasses.${GROUP}` }, {
+        type: "application/merge-patch+json",
+        body: { spec: { versions: [{ name: "v1", served: true, schema }] } },
+      });
+    };
+    const statusOfClass = async () =>
+      (await client.get<KubeObject>(GATEWAY_RESOURCES.gatewayclasses, { name: "balsa" })).status;
+    await define(client);
+    await setItems("string");
+    await makeGateway(client);
+    await until(async () => await statusOfClass() !== undefined);
+    assert.deepEqual(Object.keys(await statusOfClass()), ["conditions"]);
+    await setItems("object");
+    await until(async () => (await statusOfClass()).supportedFeatures !== undefined);
+  }));

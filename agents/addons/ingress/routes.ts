@@ -139,6 +139,8 @@ export interface Route {
   readonly owner: string;
   /** "" = any. The `*` of `*.example.com` is one label in an Ingress, and any number in an HTTPRoute. */
   readonly host: string;
+  /** `namespace/name` of the Gateway that an HTTPRoute is attached to. */
+  readonly gateway?: string;
   /** The only port of the proxy on which the rule of an Ingress applies; absent = both. */
   readonly port?: Scheme;
   readonly path: PathMatch;
@@ -155,8 +157,8 @@ export interface Route {
 
 /** A host of the Gateways on one port. */
 export interface GatewayHost {
-  /** True if it is the hostname of a listener: routes of more general hosts then belong to another. */
-  readonly isListener: boolean;
+  /** The Gateways that have a listener with this hostname. */
+  readonly listeners: readonly string[];
   readonly routes: readonly Route[];
 }
 
@@ -186,6 +188,7 @@ export interface Requested {
 
 export const NO_ROUTES: RoutingTable = { hosts: new Map() };
 const NONE: readonly Route[] = [];
+const NO_GATEWAYS: readonly string[] = [];
 
 /** @param routes the older of two equals first */
 export function tableOf(routes: readonly Route[], gateways?: GatewayHosts): RoutingTable {
@@ -237,13 +240,28 @@ function isOnPort({ port }: Route, requested: Requested): boolean {
   return port === undefined || port === (requested.port ?? (requested.isTls ? "https" : "http"));
 }
 
-/** Tries the hosts from the most specific one to that of the request's listener. */
+/**
+ * Tries the hosts from the most specific one to that of the request's listener. A listener without a
+ * route for the host leaves the request to other Gateways, which share its addresses.
+ */
 function findHttpRoute(hosts: GatewayHosts[Scheme], requested: Requested): Route | undefined {
   const { host } = requested;
+  /** The Gateways whose listener has been passed, and those that have a route for the host. */
+  let passed: readonly string[] = NO_GATEWAYS;
+  let routing: Set<string | undefined> | undefined;
   for (let name = host, dot = 0;;) {
     const found = hosts.get(name);
-    const route = firstMatch(found?.routes, requested);
-    if (route !== undefined || found?.isListener || name === "") return route;
+    if (found !== undefined) {
+      const routes = passed.length === 0
+        ? found.routes
+        : found.routes.filter(({ gateway }) => !passed.includes(gateway!));
+      const route = firstMatch(routes, requested);
+      if (route !== undefined) return route;
+      for (const { gateway } of routes) (routing ??= new Set()).add(gateway);
+      if (found.listeners.some((gateway) => routing?.has(gateway))) return undefined;
+      passed = passed.concat(found.listeners);
+    }
+    if (name === "") return undefined;
     dot = host.indexOf(".", dot + 1);
     name = dot < 0 ? "" : `*${host.slice(dot)}`;
   }

@@ -25,6 +25,8 @@ export interface IngressOptions extends ProxySettings {
   readonly log: Log;
   /** Addresses or names of the proxy in statuses. */
   readonly publishedAddresses: readonly string[];
+  /** Further addresses that Gateways can name: those of nodes that don't serve at present. */
+  readonly nodeAddresses?: readonly string[];
   /** True if this instance writes statuses and Events. */
   readonly isLeading: () => boolean;
   /** Default: a proxy in this process. */
@@ -59,6 +61,7 @@ export function runIngress(options: IngressOptions): RunningIngress {
     clock,
     onFailure,
     addresses: options.publishedAddresses,
+    nodeAddresses: options.nodeAddresses,
     // The default port refers to the configured one.
     ports: () => ({
       HTTP: [80, proxy.state().httpPort ?? (options.httpPort || 80)],

@@ -10,7 +10,7 @@ import { ingresses, nodes, secrets } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
 import type { Node } from "../../api/types.ts";
 import { sleep, within } from "../../machine/clock.ts";
-import { Informer } from "../../client/informer.ts";
+import { type Change, Informer } from "../../client/informer.ts";
 import type { IngressSettings } from "../../flags/ingress_flags.ts";
 import type { NodeContext } from "../processes/component.ts";
 import { type IngressContext, startIngress } from "./ingress.ts";
@@ -54,6 +54,9 @@ export function startAgentIngress(
     if (isOver) return;
     const published = followServing(context);
     stops.push(published.stop);
+    // A plan without the nodes' addresses would remove Gateways that the traffic service has.
+    await published.whenSynced();
+    if (isOver) return;
     const ingress = await startIngress(settings, { ...context, published, labels: [LABEL] });
     if (isOver) return await ingress.stop();
     stops.push(() => ingress.stop());
@@ -100,26 +103,32 @@ export async function withdraw({ client, nodeName: name }: NodeContext): Promise
   );
 }
 
-/** The first of all serving nodes writes the statuses, with the addresses of all. */
+/**
+ * The first of all serving nodes writes the statuses, with the addresses of all. The other nodes are
+ * followed too: a Gateway that names one stays valid while its agent is stopped.
+ */
 function followServing({ client, clock, nodeName }: Context) {
-  // The proxy reads this array for each status, so it is changed in place.
+  // The proxy reads these arrays for each plan, so they are changed in place.
   const addresses: string[] = [];
+  const nodeAddresses: string[] = [];
   let leader: string | undefined;
   let report = () => {};
-  const informer = new Informer<Node>({ client, clock, resource: nodes, labelSelector: LABEL });
-  informer.addHandler(() => {
+  const informer = new Informer<Node>({ client, clock, resource: nodes });
+  informer.addHandler((changes) => {
+    if (!changes.some(changesServing)) return;
     const serving = planServing(informer.lister.list());
-    const isSame = serving.leader === leader && serving.addresses.join() === addresses.join();
-    if (isSame) return;
     leader = serving.leader;
     addresses.splice(0, Infinity, ...serving.addresses);
+    nodeAddresses.splice(0, Infinity, ...serving.nodeAddresses);
     report();
   });
   informer.start();
   return {
     addresses,
+    nodeAddresses,
     isLeading: () => leader === nodeName,
-    /** @param action writes the statuses again */
+    whenSynced: () => informer.whenSynced(),
+    /** @param action plans the routes and writes the statuses again */
     onChange(action: () => void) {
       report = action;
       report();
@@ -128,12 +137,31 @@ function followServing({ client, clock, nodeName }: Context) {
   };
 }
 
-/** PURE. Addresses that serve ingresses, and the node that writes them to the statuses. */
-export function planServing(
-  nodes: readonly Node[],
-): { readonly leader: string | undefined; readonly addresses: readonly string[] } {
-  const ready = nodes.filter((node) => isConditionTrue(node.status?.conditions, "Ready"))
+function changesServing({ object, old, type }: Change<Node>): boolean {
+  return type === "delete" || old === undefined || isServing(object) !== isServing(old) ||
+    addressesOf(object).join() !== addressesOf(old).join();
+}
+
+function isServing({ metadata, status }: Node): boolean {
+  return metadata.labels?.[LABEL] !== undefined && isConditionTrue(status?.conditions, "Ready");
+}
+
+interface Serving {
+  /** The node that writes the statuses. */
+  readonly leader: string | undefined;
+  /** Of the nodes that serve ingresses. */
+  readonly addresses: readonly string[];
+  /** Of all nodes. */
+  readonly nodeAddresses: readonly string[];
+}
+
+/** PURE. */
+export function planServing(nodes: readonly Node[]): Serving {
+  const serving = nodes.filter(isServing)
     .sort((a, b) => a.metadata.name! < b.metadata.name! ? -1 : 1);
-  const addresses = ready.flatMap(addressesOf).filter((one) => parseAddress(one) !== null);
-  return { leader: ready[0]?.metadata.name, addresses };
+  return {
+    leader: serving[0]?.metadata.name,
+    addresses: serving.flatMap(addressesOf).filter((one) => parseAddress(one) !== null),
+    nodeAddresses: nodes.flatMap(addressesOf),
+  };
 }

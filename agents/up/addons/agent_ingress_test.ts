@@ -10,7 +10,7 @@ import { ManualClock } from "../../machine/manual_clock.ts";
 import { planServing, startAgentIngress } from "./agent_ingress.ts";
 
 const node = (name: string, address: string, ready = "True") => ({
-  metadata: { name },
+  metadata: { name, labels: { "balsa.dev/ingress": "true" } },
   status: {
     conditions: [{ type: "Ready", status: ready }],
     addresses: [{ type: "Hostname", address: name }, { type: "InternalIP", address }],
@@ -19,10 +19,16 @@ const node = (name: string, address: string, ready = "True") => ({
 
 Deno.test("ready nodes are sorted by name, and the first one writes the statuses", () => {
   const nodes = [node("c", "10.0.0.3"), node("b", "fd00::2"), node("a", "10.0.0.1", "Unknown")];
-  assert.deepEqual(planServing(nodes), { leader: "b", addresses: ["fd00::2", "10.0.0.3"] });
+  const stopped = { ...node("0", "10.0.0.4"), metadata: { name: "0" } };
+  assert.deepEqual(planServing([...nodes, stopped]), {
+    leader: "b",
+    addresses: ["fd00::2", "10.0.0.3"],
+    nodeAddresses: ["10.0.0.3", "fd00::2", "10.0.0.1", "10.0.0.4"],
+  });
   assert.deepEqual(planServing([{ metadata: { name: "new" } } as Node]), {
     leader: undefined,
     addresses: [],
+    nodeAddresses: [],
   });
 });
 

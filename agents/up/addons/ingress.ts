@@ -33,6 +33,8 @@ export interface IngressContext extends NodeContext {
   /** The addresses in statuses, and whether this machine writes them. */
   readonly published: {
     readonly addresses: readonly string[];
+    /** Of all nodes, whether or not they serve. */
+    readonly nodeAddresses?: readonly string[];
     readonly isLeading: () => boolean;
   };
   /** Labels of the Node while it serves a port. */
@@ -93,6 +95,7 @@ async function openIngress(
     openProxy: traffic && ((context) => traffic.feed.openProxy(proxy, context)),
     isServed: traffic?.wasRunning,
     publishedAddresses: published.addresses,
+    nodeAddresses: published.nodeAddresses,
     isLeading: published.isLeading,
   });
   await ingress.ready;

@@ -3,6 +3,7 @@
  * route must not evade `allowedRoutes` through a more general listener.
  * Source: Gateway API 1.7, Listener, on the isolation of listeners.
  */
+import { objectKey } from "../../../../client/lister.ts";
 import { hostsOf, socketKey } from "../../streams/stream_routes.ts";
 import { allowsRoutesOf, type ListenerContext, type PlannedListener } from "./plan_listeners.ts";
 import {
@@ -13,11 +14,16 @@ import {
   type Scheme,
 } from "../../routes.ts";
 
+interface DraftHost extends GatewayHost {
+  readonly listeners: string[];
+  readonly routes: Route[];
+}
+
 export class ListenerHosts {
   readonly #context: ListenerContext;
   /** The served listeners, by `#keyOf`. */
   readonly #byHost: ReadonlyMap<string, readonly PlannedListener[]>;
-  readonly #http: Readonly<Record<Scheme, Map<string, GatewayHost & { routes: Route[] }>>> = {
+  readonly #http: Readonly<Record<Scheme, Map<string, DraftHost>>> = {
     http: new Map(),
     https: new Map(),
   };
@@ -30,7 +36,7 @@ export class ListenerHosts {
     );
     for (const one of listeners) {
       if (!one.isServed || !one.listener.protocol.startsWith("HTTP")) continue;
-      this.#http[schemeOf(one)].set(hostnameOf(one), { isListener: true, routes: [] });
+      this.#hostOf(hostnameOf(one), one).listeners.push(objectKey(one.gateway));
     }
   }
 
@@ -46,9 +52,8 @@ export class ListenerHosts {
 
   /** Add the older of two equal routes first. */
   add(route: Route, through: PlannedListener): void {
-    const hosts = this.#http[schemeOf(through)];
-    if (!hosts.has(route.host)) hosts.set(route.host, { isListener: false, routes: [] });
-    hosts.get(route.host)!.routes.push(route);
+    const gateway = objectKey(through.gateway);
+    this.#hostOf(route.host, through).routes.push({ ...route, gateway });
   }
 
   /** @returns the hosts of HTTP and HTTPS, each with its routes in the order of their precedence */
@@ -71,6 +76,12 @@ export class ListenerHosts {
       return closer.some((one) => allowsRoutesOf(namespace, one, this.#context));
     }
     return true;
+  }
+
+  #hostOf(name: string, through: PlannedListener): DraftHost {
+    const hosts = this.#http[schemeOf(through)];
+    if (!hosts.has(name)) hosts.set(name, { listeners: [], routes: [] });
+    return hosts.get(name)!;
   }
 
   /** Listeners can name the proxy's own ports by two numbers. */

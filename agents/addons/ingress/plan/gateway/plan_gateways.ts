@@ -44,6 +44,8 @@ export interface GatewayInput
   readonly routes: Readonly<Partial<Record<RouteKind, readonly RouteObject[]>>>;
   readonly policies: readonly BackendTLSPolicy[];
   readonly grants: readonly ReferenceGrant[];
+  /** Of all nodes, also of those whose proxy is stopped. Default: none. */
+  readonly nodeAddresses?: readonly string[];
 }
 
 export interface PlannedGateways {
@@ -67,6 +69,7 @@ export function planGateways(input: GatewayInput): PlannedGateways {
   const classes = input.classes.filter(({ spec }) => spec.controllerName === input.controllerName);
   const byName = new Map(classes.map((one) => [one.metadata.name, one]));
   const gateways = byAge(input.gateways).filter(({ spec }) => byName.has(spec.gatewayClassName));
+  const known = [...input.addresses, ...input.nodeAddresses ?? []];
   const families = gateways.map((gateway) => {
     const { metadata: { namespace: own }, spec } = gateway;
     const sets = byAge(input.listenerSets).filter((set) =>
@@ -75,7 +78,7 @@ export function planGateways(input: GatewayInput): PlannedGateways {
     const allowed = sets.filter(({ metadata: { namespace } }) =>
       allowsNamespace(spec.allowedListeners?.namespaces ?? {}, { namespace, own }, input)
     );
-    const refusal = refusalOfGateway(gateway, byName.get(spec.gatewayClassName)!, input.addresses);
+    const refusal = refusalOfGateway(gateway, byName.get(spec.gatewayClassName)!, known);
     return { gateway, sets, allowed, refusal };
   });
   const listeners = planListeners(

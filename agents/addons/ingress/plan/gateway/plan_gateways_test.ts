@@ -297,6 +297,57 @@ Deno.test("a field that can't be applied is named in a condition", () => {
   });
 });
 
+Deno.test("a Gateway is served while nodes that it names are stopped, and reports them", () => {
+  const nodeAddresses = ["192.0.2.1", "192.0.2.2", "192.0.2.3"];
+  const unusable = "Accepted Programmed=AddressNotUsable";
+  const cases: readonly (readonly [named: string[], isServed: boolean, string, RegExp])[] = [
+    [["192.0.2.1"], true, "Accepted Programmed ", /^$/],
+    [["192.0.2.1", "192.0.2.2"], true, unusable, /publishes 192.0.2.2;/],
+    [["192.0.2.2", "192.0.2.3"], true, unusable, /publishes 192.0.2.2, 192.0.2.3;/],
+    [["10.9.0.1", "192.0.2.1"], true, unusable, /publishes 10.9.0.1;/],
+    [["10.9.0.1"], false, unusable, /does not publish 10.9.0.1/],
+  ];
+  for (const [named, isServed, expected, message] of cases) {
+    const usual = gatewayOf([HTTP]);
+    const spec = { ...usual.spec, addresses: named.map((value) => ({ value })) };
+    const { routes, statuses } = plan({ ...usual, spec }, [routeOf({})], { nodeAddresses });
+    const { conditions } = statuses.at(-1)!.status as { conditions: Condition[] };
+    assert.equal(routes.length > 0, isServed, named.join());
+    assert(said(conditions).startsWith(expected), said(conditions));
+    assert.match(conditions[1].message, message);
+  }
+});
+
+Deno.test("a listener hides another Gateway's routes only for the hosts that it has routes for", () => {
+  const teamHost = { ...HTTP, name: "team", hostname: "*.team.test" };
+  const backendOf = (host: string, path: string, teamListeners: readonly object[] = [teamHost]) => {
+    const shared = gatewayOf([HTTP]);
+    const team = { ...gatewayOf(teamListeners), metadata: { name: "team", namespace: "infra" } };
+    const rule = (name: string, value: string) => [{
+      matches: [{ path: { value } }],
+      backendRefs: [to(name)],
+    }];
+    const routes = [
+      routeOf({ rules: rule("shared", "/") }),
+      routeOf({ hostnames: ["own.team.test"], rules: rule("own", "/own") }),
+      routeOf({
+        parentRefs: [{ name: "team", sectionName: "team" }],
+        hostnames: ["one.team.test"],
+        rules: rule("one", "/app"),
+      }),
+      routeOf({ parentRefs: [{ name: "team", sectionName: "http" }], rules: rule("any", "/any") }),
+    ];
+    const { table } = plan(shared, routes, { gateways: [shared, team] });
+    return findRoute(table, { ...REQUESTS[0], host, path })?.backends[0].backend?.service;
+  };
+  assert.equal(backendOf("one.team.test", "/app"), "one");
+  assert.equal(backendOf("one.team.test", "/"), undefined);
+  assert.equal(backendOf("two.team.test", "/"), "shared");
+  assert.equal(backendOf("own.team.test", "/"), "shared");
+  assert.equal(backendOf("b.test", "/any", [teamHost, HTTP]), "any");
+  assert.equal(backendOf("two.team.test", "/any", [teamHost, HTTP]), "shared");
+});
+
 Deno.test("the status of a Gateway has at most 16 addresses", () => {
   const addresses = Array.from({ length: 18 }, (_, i) => `192.0.2.${i}`);
   const { status } = plan(gatewayOf([HTTP]), [], { addresses }).statuses.at(-1)!;

@@ -20,12 +20,19 @@ import {
   type ListenerStatus,
   type ParentRef,
 } from "./types.ts";
-import { ignoredOfGateway, refusalOfClass, SUPPORTED_FEATURES } from "./support.ts";
+import {
+  ignoredOfGateway,
+  refusalOfClass,
+  SUPPORTED_FEATURES,
+  unusableOfGateway,
+} from "./support.ts";
 
 export interface StatusContext {
   readonly controllerName: string;
   /** Addresses of the proxy. */
   readonly addresses: readonly string[];
+  /** The result of `hasFeatureList`. Default true. */
+  readonly hasFeatureList?: boolean;
   /** Wall clock, milliseconds since 1970. */
   readonly nowMillis: number;
 }
@@ -54,10 +61,11 @@ export class Statuses {
   }
 
   addClass(object: GatewayClass): void {
+    const { hasFeatureList = true } = this.#context;
     const accepted = conditionOf("Accepted", refusalOfClass(object));
     this.#add("gatewayclasses", object, {
       conditions: this.#dated(object, [accepted], object.status?.conditions),
-      supportedFeatures: SUPPORTED_FEATURES.map((name) => ({ name })),
+      ...(hasFeatureList && { supportedFeatures: SUPPORTED_FEATURES.map((name) => ({ name })) }),
     });
   }
 
@@ -72,9 +80,10 @@ export class Statuses {
     },
   ): void {
     const { spec, status } = gateway;
+    const unusable = unusableOfGateway(gateway, this.#context.addresses);
     const conditions = refusal === undefined
       ? [
-        ...ownerConditions(listeners, ["Invalid", ""]),
+        ...ownerConditions(listeners, ["Invalid", ""], unusable),
         ...ignoredCondition(ignoredOfGateway(gateway)),
       ]
       : refusedConditions(refusal);
@@ -165,8 +174,15 @@ export class Statuses {
   }
 }
 
-/** An owner is accepted if one of its listeners is valid. */
-function ownerConditions(listeners: readonly PlannedListener[], invalid: Finding): Condition[] {
+/**
+ * An owner is accepted if one of its listeners is valid.
+ * @param unusable why it is not programmed although it is served
+ */
+function ownerConditions(
+  listeners: readonly PlannedListener[],
+  invalid: Finding,
+  unusable?: Finding,
+): Condition[] {
   const isServed = listeners.some((one) => one.isServed);
   const accepted = conditionOf(
     "Accepted",
@@ -174,7 +190,7 @@ function ownerConditions(listeners: readonly PlannedListener[], invalid: Finding
   );
   return [
     { ...accepted, status: isServed ? "True" : "False" },
-    conditionOf("Programmed", isServed ? undefined : invalid),
+    conditionOf("Programmed", isServed ? unusable : invalid),
   ];
 }
 

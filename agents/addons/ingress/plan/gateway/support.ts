@@ -4,6 +4,7 @@
  * Source: Gateway API 1.6, pkg/features and the definitions of both channels.
  */
 import { parseAddress } from "../../../../api/ip.ts";
+import type { CustomResourceDefinition } from "../../../../api/kinds/extensions/custom_resource_definition.ts";
 import type { Finding, Gateway, GatewayClass, RouteObject } from "./types.ts";
 
 /** Sorted, as the API requires. Omits those whose tests need more addresses or HTTP ports. */
@@ -40,6 +41,16 @@ export const SUPPORTED_FEATURES: readonly string[] = [
   "ReferenceGrant",
 ];
 
+/**
+ * False for the definitions of GatewayClass that lack `status.supportedFeatures`, and for those of
+ * the experimental channel before 1.2, which reject a status that has objects in it.
+ */
+export function hasFeatureList({ spec }: CustomResourceDefinition): boolean {
+  const { schema } = spec.versions.find(({ name }) => name === "v1") ?? {};
+  const fields = schema?.openAPIV3Schema?.properties?.status?.properties;
+  return fields === undefined || fields.supportedFeatures?.items?.type === "object";
+}
+
 /** Limits the load that one request can cause. */
 export const MAX_ATTEMPTS = 10;
 
@@ -48,26 +59,46 @@ export function refusalOfClass({ spec }: GatewayClass): Finding | undefined {
     ["InvalidParameters", "parametersRef of the GatewayClass is not supported: remove it"];
 }
 
-/** @param published the addresses of the proxy */
+/** @param known the addresses that the proxy can have, whether or not their nodes run */
 export function refusalOfGateway(
-  { spec: { addresses = [], infrastructure } }: Gateway,
+  gateway: Gateway,
   itsClass: GatewayClass,
-  published: readonly string[],
+  known: readonly string[],
 ): Finding | undefined {
+  const { addresses = [], infrastructure } = gateway.spec;
   if (infrastructure?.parametersRef !== undefined) {
     return ["InvalidParameters", "infrastructure.parametersRef is not supported: remove it"];
   }
   const advice = "all Gateways share the proxy's addresses; remove spec.addresses";
-  const keyOf = (text: string): bigint | string => parseAddress(text)?.bits ?? text;
-  for (const { type = "IPAddress", value } of addresses) {
+  for (const { type = "IPAddress" } of addresses) {
     if (type !== "IPAddress" && type !== "Hostname") {
       return ["UnsupportedAddress", `the type ${type} is not supported: ${advice}`];
     }
-    if (value && !published.map(keyOf).includes(keyOf(value))) {
-      return ["AddressNotUsable", `${value} is not published by the proxy: ${advice}`];
-    }
+  }
+  const foreign = addressesBeyond(gateway, known);
+  if (foreign.length > 0 && foreign.length === addresses.length) {
+    return ["AddressNotUsable", `the proxy does not publish ${foreign.join(", ")}: ${advice}`];
   }
   return refusalOfClass(itsClass);
+}
+
+/** Of a Gateway that is served, but not at all addresses that it names. */
+export function unusableOfGateway(
+  gateway: Gateway,
+  published: readonly string[],
+): Finding | undefined {
+  const missing = addressesBeyond(gateway, published).join(", ");
+  if (missing === "") return undefined;
+  const message = `no ready proxy publishes ${missing}; the addresses in the status are served`;
+  return ["AddressNotUsable", message];
+}
+
+function addressesBeyond({ spec }: Gateway, others: readonly string[]): string[] {
+  const keyOf = (text: string): bigint | string => parseAddress(text)?.bits ?? text;
+  const named = (spec.addresses ?? []).flatMap(({ value }) => value || []);
+  if (named.length === 0) return [];
+  const keys = new Set(others.map(keyOf));
+  return named.filter((value) => !keys.has(keyOf(value)));
 }
 
 export function ignoredOfGateway({ spec }: Gateway): string[] {
