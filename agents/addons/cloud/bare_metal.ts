@@ -117,14 +117,17 @@ function isReserved({ port, protocol }: Port): boolean {
   return protocol === "UDP" ? port === TUNNEL_PORT : protocol === "TCP" && isReservedPort(port);
 }
 
-/** A Service without endpoints has all nodes: with an empty status it would lose its ports. */
+/**
+ * With an empty status a Service would lose its ports. So it has all ready nodes while it has no
+ * endpoints, and all nodes while none is ready.
+ */
 function nodeAddresses({ endpointNodes, service, nodes }: BalancerRequest): readonly string[] {
   const families = familiesOf(service);
   const ready = nodes.filter(isReady);
   const local = ready.filter(({ metadata: { name = "" } }) => endpointNodes?.has(name));
-  return (local.length > 0 ? local : ready).flatMap((node) =>
-    families.flatMap((family) => addressOf(node, family) ?? [])
-  );
+  const hasPorts = (service.status?.loadBalancer?.ingress?.length ?? 0) > 0;
+  const published = [local, ready, hasPorts ? nodes : []].find((some) => some.length > 0) ?? [];
+  return published.flatMap((node) => families.flatMap((family) => addressOf(node, family) ?? []));
 }
 
 function isReady({ status }: Node): boolean {

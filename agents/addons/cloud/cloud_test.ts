@@ -275,6 +275,24 @@ Deno.test("bare metal: a Service gets no port of the nodes that is in use, also 
   await manager.stop();
 });
 
+Deno.test("bare metal: a Service keeps its port while the only node is off", async () => {
+  const { client, find, manager, settle } = await world(bareMetal([]));
+  await client.create(nodes, nodeOf("n1"));
+  for (const name of ["web", "rival"]) {
+    await client.create(services, serviceOf(name));
+    await settle();
+  }
+  for (const status of ["Unknown", "True"]) {
+    const body = { status: { conditions: ready(status) } };
+    await client.patch(nodes, { name: "n1", subresource: "status" }, { type: MERGE, body });
+    await settle(10);
+    const addresses = ["web", "rival"]
+      .map((name) => find<Service>(services, name)?.status?.loadBalancer?.ingress?.[0]?.ip);
+    assert.deepEqual(addresses, ["10.0.0.1", undefined], status);
+  }
+  await manager.stop();
+});
+
 Deno.test("bare metal: a Service whose status lists no ports keeps those that it has", async () => {
   const ssh = { ...serviceOf("a", { ports: [{ port: 22 }] }), ...ingress("10.0.0.1") };
   assert.equal(await ask([], ssh), "10.0.0.1,192.0.2.2");
