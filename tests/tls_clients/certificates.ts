@@ -21,6 +21,7 @@ import {
   OID,
   SEQUENCE,
 } from "../../store/base/tls/der.ts";
+import { pemBlocks } from "../../store/base/tls/pem.ts";
 
 export const HOST = "localhost";
 const HOUR_MILLIS = 3_600_000;
@@ -81,6 +82,14 @@ async function issueBelow(ca: PemPair, ...more: readonly PemPair[]): Promise<Pem
   return { ...leaf, certificate: [leaf, ca, ...more].map((one) => one.certificate).join("") };
 }
 
+/** As after `cat cert.pem fullchain.pem`. */
+function repeated(pair: PemPair): PemPair {
+  return {
+    ...pair,
+    certificate: `${pemBlocks(pair.certificate, "certificate")[0]}\n${pair.certificate}`,
+  };
+}
+
 const middle = await authorityNamed("intermediate");
 const intermediate = (by: PemPair, ...more: Uint8Array[]) =>
   reissue(middle, by, [basicConstraints(true), ...more]);
@@ -98,6 +107,7 @@ type Row = readonly [name: string, pair: PemPair, problem: RegExp | null, bundle
 const ROWS: readonly Row[] = [
   ["valid", VALID, null],
   ["intermediate CA", await issueBelow(limitedTo(HOST)), null],
+  ["repeated certificate", repeated(await issueBelow(limitedTo(HOST))), null],
   ["foreign CA", await issue(FOREIGN), /unknown authority/],
   ["CA with the trusted name", await issue(NAMESAKE), /another key/],
   ["self-signed", selfSigned, /unknown authority/],

@@ -1,10 +1,10 @@
 /**
- * Verifies a certificate against CAs: signatures, dates, basic constraints and key usages. Host
- * names, name constraints and the peer's possession of the key are left to the TLS handshake.
+ * Verifies a certificate against CAs: signatures, dates, basic constraints, key usages, and a
+ * server's name constraints. The TLS handshake checks those of a client, and that the peer has the key.
  * Source: RFC 5280 section 6; the rules of Go's crypto/x509, which Kubernetes and etcd use.
  */
 import { Buffer } from "node:buffer";
-import { constants, createHash, createPublicKey, verify } from "node:crypto";
+import { createHash } from "node:crypto";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import {
   attributesOf,
@@ -16,7 +16,9 @@ import {
   readFields,
 } from "./certificate_fields.ts";
 import { BOOLEAN, contentOf, INTEGER, membersOf } from "./der.ts";
+import { constraintProblem } from "./name_constraints.ts";
 import { pemBlocks } from "./pem.ts";
+import { digestOf, isSignedBy, keyProblem } from "./signatures.ts";
 
 export interface VerifiedCertificate {
   readonly kind: "verified";
@@ -54,30 +56,15 @@ export const VERSION_1_PROBLEM = "the certificate is X.509 version 1; issue it a
   "basicConstraints=CA:FALSE";
 
 /** Limits of the work that one peer can cause. */
-const [MAX_CERTIFICATES, MAX_SIGNATURES] = [10, 20];
+const [MAX_CERTIFICATES, MAX_SIGNATURES] = [100, 20];
+const TOO_MANY_ISSUERS = `its chain has too many possible issuers; the limit is ${MAX_SIGNATURES}`;
 
 const [KEY_USAGE, BASIC_CONSTRAINTS, EXTENDED_KEY_USAGE] = ["551d0f", "551d13", "551d25"];
-/** With those that the TLS library evaluates: alternative names, name constraints, CRL places. */
-const KNOWN_EXTENSIONS = [KEY_USAGE, BASIC_CONSTRAINTS, EXTENDED_KEY_USAGE, "551d11", "551d1e"]
-  .concat("551d1f");
+/** With alternative names, name constraints, CRL places and policies; every policy is accepted. */
+const KNOWN_EXTENSIONS = [KEY_USAGE, BASIC_CONSTRAINTS, EXTENDED_KEY_USAGE]
+  .concat("551d11", "551d1e", "551d1f", "551d20");
 const PURPOSES = { server: "2b06010505070301", client: "2b06010505070302", any: "551d2500" };
 const SIGNS_CERTIFICATES = 0x04;
-
-const RSA_PSS = "2a864886f70d01010a";
-/** The digests of signature algorithms, and of the parameters of RSA-PSS. SHA-1 is not among them. */
-const DIGESTS: Readonly<Record<string, string | null>> = {
-  "2a8648ce3d040302": "sha256",
-  "2a8648ce3d040303": "sha384",
-  "2a8648ce3d040304": "sha512",
-  "2a864886f70d01010b": "sha256",
-  "2a864886f70d01010c": "sha384",
-  "2a864886f70d01010d": "sha512",
-  "608648016503040201": "sha256",
-  "608648016503040202": "sha384",
-  "608648016503040203": "sha512",
-  // Ed25519.
-  "2b6570": null,
-};
 
 /** @returns the certificates of a PEM bundle that can be read */
 export function readAuthorities(pem: string): CertificateFields[] {
@@ -86,16 +73,19 @@ export function readAuthorities(pem: string): CertificateFields[] {
   );
 }
 
-/** @returns the DER of the peer's certificate, then of the others that it sent; none without one */
+/** @returns the DER of the peer's certificate, then of the others, each once; none without one */
 export function chainOf(socket: TLSSocket): Uint8Array[] {
   const leaf = socket.getPeerCertificate?.()?.raw;
   if (leaf === undefined) return [];
   const chain = [new Uint8Array(leaf)];
   try {
-    let issuer: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
-    while ((issuer = issuer.issuerCertificate)?.raw && chain.length < MAX_CERTIFICATES) {
-      if (isSame(issuer.raw, chain.at(-1)!)) break;
-      chain.push(new Uint8Array(issuer.raw));
+    // Deno links them in the order in which they were sent. A last self-signed one links to itself.
+    let last: DetailedPeerCertificate = socket.getPeerCertificate(true);
+    for (let count = 1; count < MAX_CERTIFICATES; count++) {
+      const next: DetailedPeerCertificate | undefined = last.issuerCertificate;
+      if (!next?.raw || next === last) break;
+      if (!chain.some((der) => isSame(der, next.raw))) chain.push(new Uint8Array(next.raw));
+      last = next;
     }
   } catch {
     // A certificate that Deno can't parse is not an issuer.
@@ -166,9 +156,12 @@ function findPath(
     if (!isSame(candidate.subject, last.issuer)) continue;
     if (path.some(({ der }) => isSame(der, candidate.der))) continue;
     isNamed = true;
-    if (++search.signatures > MAX_SIGNATURES) return "its chain has too many possible issuers";
-    if (!isSignedBy(last, candidate)) continue;
-    const found = findPath([...path, candidate], search);
+    if (++search.signatures > MAX_SIGNATURES) return TOO_MANY_ISSUERS;
+    const unusable = keyProblem(last, candidate);
+    if (unusable === null && !isSignedBy(last, candidate)) continue;
+    const found = unusable === null
+      ? findPath([...path, candidate], search)
+      : `its CA ${issuer}: ${unusable}`;
     if (typeof found !== "string") return found;
     reason ??= found;
   }
@@ -200,7 +193,8 @@ function problemOf(path: readonly CertificateFields[], search: Search): string |
   }
   // Only version 3 has extensions, so a trusted CA of an earlier version can't have constraints.
   if (path.length === 1 || (isTrusted && certificate.version < 3)) return null;
-  return signingProblem(certificate, path.length - 2);
+  return signingProblem(certificate, path.length - 2) ??
+    (usage === "server" ? constraintProblem(certificate, path.slice(0, -1)) : null);
 }
 
 /** @param below number of CAs between this one and the first certificate */
@@ -217,32 +211,6 @@ function signingProblem({ extensions }: CertificateFields, below: number): strin
   return usage === undefined || (contentOf(usage.value)[1] & SIGNS_CERTIFICATES) !== 0
     ? null
     : "its key usage does not include signing certificates";
-}
-
-/** @returns undefined for an algorithm that is not accepted */
-function digestOf({ algorithm }: CertificateFields): string | null | undefined {
-  const [identifier, parameters] = membersOf(algorithm);
-  if (identifierOf(identifier) !== RSA_PSS) return DIGESTS[identifierOf(identifier)];
-  const [hash] = membersOf(parameters);
-  return hash?.[0] === 0xa0 ? DIGESTS[identifierOf(membersOf(contentOf(hash))[0])] : undefined;
-}
-
-function isSignedBy(certificate: CertificateFields, issuer: CertificateFields): boolean {
-  const { algorithm, signature, signed } = certificate;
-  const padding = identifierOf(membersOf(algorithm)[0]) === RSA_PSS
-    ? { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: constants.RSA_PSS_SALTLEN_DIGEST }
-    : {};
-  try {
-    const key = createPublicKey({
-      key: Buffer.from(issuer.publicKey),
-      format: "der",
-      type: "spki",
-    });
-    return verify(digestOf(certificate), signed, { key, ...padding }, signature);
-  } catch {
-    // The key is of another type than the signature.
-    return false;
-  }
 }
 
 function readIfValid(der: Uint8Array): CertificateFields[] {

@@ -95,6 +95,8 @@ Deno.test("certificate chain: accepts the signature algorithms of TLS, but not S
   }
   const [reason] = await reasonWith({ name: "RSASSA-PKCS1-v1_5", hash: "SHA-1" });
   assert.match(reason, /algorithm 1\.2\.840\.113549\.1\.1\.5 is insecure/);
+  const [limit] = await reasonWith({ ...P256, namedCurve: "P-521" } as typeof P256);
+  assert.match(limit, /Deno can't verify its P-521 key with SHA-256/);
 });
 
 Deno.test("certificate chain: finds intermediate CAs in any order, and the first expiry", async () => {

@@ -3,14 +3,22 @@
  *
  * Deno's verification alone is not enough. With `ca`, it accepts a certificate of version 1 or with
  * a malformed encoding if only the issuer's name matches. It accepts a common name as the host
- * name, and rejects a certificate that is itself in `ca`.
+ * name, and rejects many chains that Go accepts. So only `verifyChain` decides about a CA bundle.
+ * With the system's CAs, Deno must agree: only it has Mozilla's CAs, and only then does it reject a
+ * certificate that it can't parse, for which it does not check that the server has the key.
  */
+import { errorMonitor } from "node:events";
 import { isIP, type Socket } from "node:net";
-import { connect, type TLSSocket } from "node:tls";
+import {
+  connect,
+  createSecureContext,
+  type SecureContext,
+  type SecureContextOptions,
+  type TLSSocket,
+} from "node:tls";
 import { enableTlsRelease } from "../deno/tls_release.ts";
 import { chainOf, readAuthorities, verifyChain, VERSION_1_PROBLEM } from "./certificate_chain.ts";
-import { type CertificateFields, isSame, readFields } from "./certificate_fields.ts";
-import { pemBlocks } from "./pem.ts";
+import { readFields } from "./certificate_fields.ts";
 import { nameProblem, type ServerNames } from "./server_names.ts";
 import { systemAuthorities } from "./system_authorities.ts";
 
@@ -39,6 +47,11 @@ export interface TlsClient {
 }
 
 const REJECTED = "CERT_REJECTED";
+/** For a handshake that Deno ends itself, before the certificate can be read. */
+const BUNDLE_LIMITS = "Deno's TLS can't verify that the server has the key of its certificate; " +
+  "it needs RSA keys of 2,048 to 8,192 bits, and no critical policies";
+const SYSTEM_LIMITS = "certificate signed by unknown authority, or invalid, or beyond the limits " +
+  "of Deno's TLS (CA:TRUE for a server, rare keys or extensions); configure its CA as a CA bundle";
 
 /**
  * The socket sends no data until the server's certificate is verified, and fails with an `error`
@@ -52,18 +65,22 @@ export function connectTls(
 ): TLSSocket {
   const { ca, cert, insecure = false, key, protocols } = client;
   const name = client.serverName || host;
+  const pair = cert ? { cert, key } : {};
+  const usesSystem = !insecure && !ca;
   enableTlsRelease();
   const socket = connect({
     host,
     ...(below === undefined ? { localAddress, port } : { socket: below }),
-    ...(ca ? { ca: pemBlocks(ca, "certificate") } : {}),
-    ...(cert ? { cert, key } : {}),
+    // Deno gets no CA of a bundle: it loops for ever if two of them have signed each other.
+    ...(usesSystem ? { secureContext: systemContext(pair) } : { ...pair, ca: [] }),
     ...(isIP(name) === 0 ? { servername: name } : {}),
     ...(protocols && { ALPNProtocols: [...protocols] }),
-    // Only Deno has Mozilla's CAs. No `session` is passed: a resumed one counts as authorized.
-    rejectUnauthorized: !insecure && !ca,
+    // No `session` is passed: a resumed one counts as authorized.
+    rejectUnauthorized: usesSystem,
     checkServerIdentity: () => undefined,
   });
+  const limits = usesSystem ? SYSTEM_LIMITS : BUNDLE_LIMITS;
+  socket.on(errorMonitor, (error: Error) => nameLimits(error, limits));
   // Deno sends the data that was written during the handshake after the listeners have run.
   socket.once("secureConnect", () => {
     const names = client.accepted ?? { hostnames: [name], uris: [] };
@@ -83,34 +100,36 @@ export function isCertificateError(error: unknown): boolean {
   return /^CERT_|^UNABLE_TO_|SELF_SIGNED|^INVALID_PURPOSE/.test(String(code));
 }
 
+/** Deno's own CAs, and the system's CAs that it lacks. */
+function systemContext(pair: SecureContextOptions): SecureContext {
+  const secureContext = createSecureContext(pair);
+  // With the usual label, Deno would also parse each in JavaScript, for every connection.
+  const label = "X509 CERTIFICATE";
+  for (const { der } of systemAuthorities().forDeno) {
+    const pem = `-----BEGIN ${label}-----\n${der.toBase64()}\n-----END ${label}-----\n`;
+    secureContext.context.addCACert(pem);
+  }
+  return secureContext;
+}
+
+/** Deno reports its own limits as an unknown issuer. */
+function nameLimits(error: Error & { code?: string }, limits: string): void {
+  if (!/^UNABLE_TO_|SELF_SIGNED/.test(error.code ?? "")) return;
+  Object.assign(error, { code: REJECTED, message: `${limits} (${error.code})` });
+}
+
 function problemOf(socket: TLSSocket, ca: string | undefined, names: ServerNames): string | null {
   try {
     const chain = chainOf(socket);
     if (chain.length === 0) return "it can't be read";
     const leaf = readFields(chain[0]);
     if (leaf.version < 3) return VERSION_1_PROBLEM;
-    const authorities = ca ? readAuthorities(ca) : systemAuthorities();
-    if (!ca && authorities.length === 0) return nameProblem(leaf, [], names);
+    const authorities = ca ? readAuthorities(ca) : systemAuthorities().all;
+    if (!ca && authorities.length === 0) return nameProblem(leaf, names);
     if (authorities.length === 0) return "the CA bundle contains no certificate in PEM form";
     const verdict = verifyChain(chain, { authorities, usage: "server", nowMillis: Date.now() });
-    if (verdict.kind === "rejected") return verdict.reason;
-    if (authorities.some(({ der }) => isSame(der, leaf.der))) return nameProblem(leaf, [], names);
-    if (!socket.authorized) {
-      return `the TLS library reports ${socket.authorizationError}; check that it has CA:FALSE, ` +
-        "and the name constraints of its CAs";
-    }
-    return nameProblem(leaf, issuersOf(chain.map(readFields), authorities), names);
+    return verdict.kind === "rejected" ? verdict.reason : nameProblem(leaf, names);
   } catch (error) {
     return `it can't be read: ${(error as Error).message}`;
   }
-}
-
-/** The certificates that can be CAs of the chain's first one. */
-function issuersOf(
-  chain: readonly CertificateFields[],
-  authorities: readonly CertificateFields[],
-): CertificateFields[] {
-  return [...chain.slice(1), ...authorities].filter(({ subject }) =>
-    chain.some(({ issuer }) => isSame(issuer, subject))
-  );
 }

@@ -13,15 +13,17 @@ import {
 } from "../../../tests/tls_clients/certificates.ts";
 import { readAuthorities } from "./certificate_chain.ts";
 import { der } from "./der.ts";
+import { constraintProblem } from "./name_constraints.ts";
 import { nameProblem } from "./server_names.ts";
 
 const fieldsWith = (...extensions: Uint8Array[]) =>
   readAuthorities(reissue(VALID, AUTHORITY, extensions).certificate)[0];
 
 function isValid(name: string, host: string, constraint?: Uint8Array): boolean {
-  const issuers = constraint ? [fieldsWith(basicConstraints(true), constraint)] : [];
   const leaf = fieldsWith(alternativeNames([name]));
-  return nameProblem(leaf, issuers, { hostnames: [host], uris: [] }) === null;
+  const ca = constraint && fieldsWith(basicConstraints(true), constraint);
+  if (ca !== undefined && constraintProblem(ca, [leaf]) !== null) return false;
+  return nameProblem(leaf, { hostnames: [host], uris: [] }) === null;
 }
 
 Deno.test("server names: a host matches a DNS name, a wildcard of one label, or an address", () => {
@@ -75,4 +77,7 @@ Deno.test("server names: the name constraints of a CA apply", () => {
     assert.equal(isValid(host, host, constraints("excluded", base)), !isInside, host);
   }
   assert(isValid("a.example", "a.example", constraints("permitted", network)), "another kind");
+  const excluded = constraints("excluded", dnsName("b.a.example"));
+  assert(!isValid("*.a.example", "b.a.example", excluded), "a wildcard");
+  assert(!isValid("b.a.example.", "b.a.example..", excluded), "a final dot");
 });

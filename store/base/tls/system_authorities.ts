@@ -5,8 +5,9 @@
  */
 import { join } from "node:path";
 import { readAuthorities } from "./certificate_chain.ts";
-import type { CertificateFields } from "./certificate_fields.ts";
+import { type CertificateFields, isSame } from "./certificate_fields.ts";
 import { pemBlocks } from "./pem.ts";
+import { alternativeNamesOf, DNS_NAME, IP_ADDRESS } from "./server_names.ts";
 
 const BUNDLES = [
   "/etc/ssl/certs/ca-certificates.crt",
@@ -20,22 +21,42 @@ const DIRECTORIES = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 /** Variables with files of further CAs, which Deno trusts. */
 const ADDED = ["DENO_CERT", "NODE_EXTRA_CA_CERTS"];
 
-let authorities: readonly CertificateFields[] | undefined;
+export interface SystemAuthorities {
+  /** None if the system has no files of CAs, or Deno does not use them. */
+  readonly all: readonly CertificateFields[];
+  /**
+   * Those that Deno's TLS must be given: it reads no directory, and accepts a server's own
+   * certificate with CA:TRUE only from its caller.
+   */
+  readonly forDeno: readonly CertificateFields[];
+}
 
-/** Read once. @returns none if the system has no files of CAs, or Deno does not use them */
-export function systemAuthorities(): readonly CertificateFields[] {
+const NONE: SystemAuthorities = { all: [], forDeno: [] };
+
+let authorities: SystemAuthorities | undefined;
+
+/** Read once. */
+export function systemAuthorities(): SystemAuthorities {
   return authorities ??= readSystem();
 }
 
-function readSystem(): readonly CertificateFields[] {
-  if (Deno.build.os !== "linux" || !variable("DENO_TLS_CA_STORE")?.includes("system")) return [];
+function readSystem(): SystemAuthorities {
+  if (Deno.build.os !== "linux" || !variable("DENO_TLS_CA_STORE")?.includes("system")) return NONE;
   const bundle = variable("SSL_CERT_FILE") ?? BUNDLES.find((path) => blocksOf(path).length > 0);
   const files = (variable("SSL_CERT_DIR")?.split(":") ?? DIRECTORIES).flatMap((directory) =>
     orNone(() => Array.from(Deno.readDirSync(directory), ({ name }) => join(directory, name)))
   );
-  const own = [bundle, ...files].flatMap(blocksOf);
-  if (own.length === 0) return [];
-  return [...new Set([...own, ...ADDED.map(variable).flatMap(blocksOf)])].flatMap(readAuthorities);
+  const [bundled, others] = [blocksOf(bundle), files.flatMap(blocksOf)];
+  if (bundled.length + others.length === 0) return NONE;
+  const ofDeno = [...new Set([...bundled, ...ADDED.map(variable).flatMap(blocksOf)])];
+  const known = ofDeno.flatMap(readAuthorities);
+  const further = [...new Set(others).difference(new Set(ofDeno))].flatMap(readAuthorities)
+    .filter(({ der }) => !known.some((one) => isSame(one.der, der)));
+  return { all: [...known, ...further], forDeno: [...further, ...known.filter(namesHost)] };
+}
+
+function namesHost(certificate: CertificateFields): boolean {
+  return alternativeNamesOf(certificate).some(([tag]) => tag === DNS_NAME || tag === IP_ADDRESS);
 }
 
 function variable(name: string): string | undefined {
