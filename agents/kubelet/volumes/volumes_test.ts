@@ -454,6 +454,23 @@ Deno.test("a claim's data moves with the data directory, and is never replaced b
     assert.equal((await setUpVolumes(pod, at(moved))).get("d"), now);
   }));
 
+Deno.test("a volume in an earlier data directory is reported until it is moved", () =>
+  withDirectory(async (root) => {
+    const [old, own] = [join(root, "volumes"), join(root, "restored")];
+    const { client, context } = world(root);
+    const pod = POD([{ name: "d", persistentVolumeClaim: { claimName: "data" } }]);
+    await claimDirectory(client, old);
+    await setUpVolumes(pod, context);
+    const claims = new ClaimedVolumes(client, own);
+    await setUpVolumes(pod, { ...context, claims });
+    await claims.removeDeleted([pod]);
+    const path = join(old, "v");
+    assert.deepEqual(claims.kept, [{ path, claim: "default/data", isOutside: true }]);
+    await Deno.rename(path, join(own, "v"));
+    await claims.removeDeleted([pod]);
+    assert.deepEqual(claims.kept, []);
+  }));
+
 Deno.test("a volume without a directory can be deleted, even after a failed write", () =>
   withDirectory(async (root) => {
     const { client, context } = world(root);

@@ -17,10 +17,19 @@ export function keptVolumes(
   volumes: readonly KubeObject[],
 ): readonly KeptVolume[] {
   const used = new Set(volumes.map((one) => pathOfVolume(one)?.replace(/\/+$/, "")));
-  return nodes.flatMap(({ metadata: { annotations, name } }) => {
-    const reported = parseOrNull(annotations?.[KEPT_DIRECTORIES] ?? "[]");
-    return (Array.isArray(reported) ? reported : [])
-      .filter((one) => typeof one?.path === "string" && !used.has(one.path))
-      .map(({ claim, path }) => ({ node: name!, path, ...typeof claim === "string" && { claim } }));
-  });
+  return nodes.flatMap(reportedDirectories)
+    .filter(({ isOutside, path }) => !isOutside && !used.has(path));
+}
+
+/** The valid entries of a node's annotation. */
+export function reportedDirectories({ metadata }: KubeObject): readonly KeptVolume[] {
+  const reported = parseOrNull(metadata.annotations?.[KEPT_DIRECTORIES] ?? "[]");
+  return (Array.isArray(reported) ? reported : [])
+    .filter((one) => typeof one?.path === "string")
+    .map(({ claim, isOutside, path }) => ({
+      node: metadata.name!,
+      path,
+      ...typeof claim === "string" && { claim },
+      ...isOutside === true && { isOutside },
+    }));
 }

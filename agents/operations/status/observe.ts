@@ -43,6 +43,7 @@ import {
   planStatus,
   quorumProblem,
 } from "./plan_status.ts";
+import { volumesDirectories } from "./volume_problems.ts";
 import { findNodeRecord } from "../../up/node/node_directories.ts";
 import { readCertificates } from "../install/certificates.ts";
 import { expiringAuthority } from "../install/plan_expiry.ts";
@@ -110,6 +111,7 @@ export function observeStatus(
           releases: releasesOf(servers, await systemLeases(), listed),
           pods: ownPods.informer.lister.list(),
           keptVolumes: keptVolumes(listed, volumes.informer.lister.list()),
+          volumesDirectories: volumesDirectories(listed, volumes.informer.lister.list()),
           workloads: workloads.flatMap(({ informer, kind }) =>
             informer.lister.list().map((object) => ({ ...object, kind }))
           ),

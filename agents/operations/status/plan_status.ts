@@ -15,6 +15,7 @@ import type { Report } from "../upgrade/orders.ts";
 import { formatBuild } from "../upgrade/release.ts";
 import type { DroppedEvents } from "../../runtime/dropped_events.ts";
 import type { KeptVolume } from "./kept_volumes.ts";
+import { outsideProblems, type VolumesDirectory, writerProblems } from "./volume_problems.ts";
 
 export interface ObservedServer {
   readonly name: string;
@@ -53,6 +54,8 @@ export interface ClusterFacts {
   readonly pods: readonly KubeObject[];
   /** Absent = none. */
   readonly keptVolumes?: readonly KeptVolume[];
+  /** Absent = none. */
+  readonly volumesDirectories?: readonly VolumesDirectory[];
   /** Deployments, StatefulSets, DaemonSets and Jobs, each with its `kind`; absent = none. */
   readonly workloads?: readonly KubeObject[];
   /** Of the servers and agents that run from a release archive; absent = none. */
@@ -85,6 +88,7 @@ export interface ClusterStatus {
   readonly lockedSnapshots?: readonly string[];
   readonly droppedEvents?: ClusterFacts["droppedEvents"];
   readonly keptVolumes?: ClusterFacts["keptVolumes"];
+  readonly volumesDirectories?: ClusterFacts["volumesDirectories"];
   /** The release of an upgrade that can still be undone; null = none. */
   readonly unconfirmedRelease: string | null;
   /** Null = unknown. */
@@ -138,6 +142,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
     ...facts.lockedSnapshots?.length ? { lockedSnapshots: facts.lockedSnapshots } : {},
     ...facts.droppedEvents?.length ? { droppedEvents: facts.droppedEvents } : {},
     ...facts.keptVolumes?.length ? { keptVolumes: facts.keptVolumes } : {},
+    ...facts.volumesDirectories?.length ? { volumesDirectories: facts.volumesDirectories } : {},
     unconfirmedRelease: unconfirmed ? formatBuild(unconfirmed) : null,
     storage: facts.storage ?? null,
     problems: [
@@ -153,6 +158,8 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
       ...short(ingressProblems(nodes.filter(isReady)), "nodes don't serve Ingresses"),
       ...short(clockProblems(facts), "clocks differ"),
       ...short(problemsOfWorkloads(facts), "workloads have problems"),
+      ...short(writerProblems(pods), "pods wait for deleted ones"),
+      ...short(outsideProblems(nodes), "volumes are outside of their node's directory"),
       ...machineProblems(facts),
       ...snapshotProblem(facts),
     ],
@@ -296,6 +303,9 @@ export function formatStatus(status: ClusterStatus): readonly string[] {
     ["storage", describeStorage(status)],
     ["directory", dataDir],
   ];
+  for (const { nodes, path } of status.volumesDirectories ?? []) {
+    rows.push(["volumes", `${path} on ${nodes.join(", ")}`]);
+  }
   // Not a problem: the policy Retain keeps directories on purpose.
   for (const { claim = "unknown", node, path } of status.keptVolumes ?? []) {
     rows.push(["kept files", `${path} on ${node} has no volume; its claim was ${claim}`]);

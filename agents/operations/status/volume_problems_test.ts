@@ -1,0 +1,76 @@
+/** Tests of what `balsa status` shows about the files of claims. */
+import assert from "node:assert/strict";
+import {
+  KEPT_DIRECTORIES,
+  localPathMarks,
+  VOLUMES_DIRECTORY,
+} from "../../api/kinds/storage/local_path.ts";
+import type { KubeObject } from "../../api/meta.ts";
+import { keptVolumes } from "./kept_volumes.ts";
+import { type ClusterFacts, formatStatus, planStatus } from "./plan_status.ts";
+import { volumesDirectories } from "./volume_problems.ts";
+
+function nodeOf(name: string, directory: string, reported: readonly object[] = []): KubeObject {
+  const annotations = {
+    [VOLUMES_DIRECTORY]: directory,
+    [KEPT_DIRECTORIES]: JSON.stringify(reported),
+  };
+  const conditions = [{ type: "Ready", status: "True" }];
+  return { metadata: { name, annotations }, status: { conditions } };
+}
+
+function volumeOn(node: string): KubeObject {
+  return { metadata: { annotations: localPathMarks(node) }, spec: { hostPath: { path: "/a/v" } } };
+}
+
+function textOf(facts: Partial<ClusterFacts>): string {
+  return formatStatus(planStatus({
+    dataDir: "/data",
+    isResponding: true,
+    servers: [],
+    nodes: [],
+    nodeLeases: [],
+    clocksAhead: [],
+    pods: [],
+    checks: [],
+    lastSnapshotMillis: 0,
+    sinceMillis: 0,
+    nowMillis: 0,
+    ...facts,
+  })).join("\n");
+}
+
+Deno.test("the status names the directories for a backup of volumes", () => {
+  const nodes = [nodeOf("a", "/x"), nodeOf("b", "/x"), nodeOf("c", "/y"), nodeOf("none", "/z")];
+  const found = volumesDirectories(nodes, ["a", "b", "c"].map(volumeOn));
+  assert.match(
+    textOf({ nodes, volumesDirectories: found }),
+    /\nvolumes +\/x on a, b\nvolumes +\/y on c\n\nall is well/,
+  );
+});
+
+Deno.test("a volume outside of its node's directory is a problem, with the command to move it", () => {
+  const reported = [{ path: "/old dir/pvc-1", claim: "shop/db", isOutside: true }];
+  const nodes = [nodeOf("a", "/new/volumes", reported)];
+  assert.deepEqual(keptVolumes(nodes, []), []);
+  assert.match(
+    textOf({ nodes }),
+    /! a backup of \/new\/volumes on a lacks .* shop\/db.*\n.* mv '\/old dir\/pvc-1' \/new\/volumes\/$/,
+  );
+});
+
+Deno.test("a pod that waits for a deleted one is a problem", () => {
+  const podOf = (message: string): KubeObject => ({
+    metadata: { namespace: "shop", name: "db" },
+    spec: { nodeName: "a" },
+    status: {
+      containerStatuses: [{ state: { waiting: { reason: "ContainerCreating", message } } }],
+    },
+  });
+  const message = "waiting until the deleted pod old, which uses the claim shop/db, has stopped";
+  assert.match(
+    textOf({ pods: [podOf(message)] }),
+    /! Pod shop\/db: .* deleted pod old,.*\n.* on a,/,
+  );
+  assert.match(textOf({ pods: [podOf("")] }), /all is well/);
+});
