@@ -85,8 +85,11 @@ export async function findRoots(
     const root = await linkedRoot(dataDir) ?? ownRoot(dataDir);
     if (await exists(join(root, "pods"))) roots.add(root);
   }
-  const record = await readRecord(usual);
-  if (record !== null && !await exists(record.dataDir)) roots.add(usual);
+  const owner = (await readRecord(usual))?.dataDir;
+  if (owner === undefined) return [...roots];
+  // A data directory that was emptied has lost its link to the root.
+  const isGiven = dataDirs.some((dataDir) => resolve(dataDir) === owner);
+  if (!await exists(isGiven ? ownRoot(owner) : owner)) roots.add(usual);
   return [...roots];
 }
 

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { chooseRoot, claimRoot, directoriesOf, readRecord } from "./node_directories.ts";
+import { chooseRoot, claimRoot, directoriesOf, findRoots, readRecord } from "./node_directories.ts";
 
 async function withDirectories(
   run: (usual: string, dataDir: string) => Promise<void>,
@@ -96,4 +96,15 @@ Deno.test("a node keeps its directory if its record is damaged, and writes a new
     assert.equal(await chooseRoot(dataDir, null, usual, true), usual);
     await claim(usual, dataDir);
     assert.equal((await readRecord(usual))?.dataDir, dataDir);
+  }));
+
+Deno.test("the root of an emptied data directory is found, but only for that directory", () =>
+  withDirectories(async (usual, dataDir) => {
+    await claim(usual, dataDir);
+    await Deno.remove(join(dataDir, "kubelet"));
+    assert.deepEqual(await findRoots([dataDir], usual), [usual]);
+    assert.deepEqual(await findRoots([join(dataDir, "../other")], usual), []);
+    // The node has moved to another root.
+    await claim(join(dataDir, "../moved"), dataDir);
+    assert.deepEqual(await findRoots([dataDir], usual), []);
   }));
