@@ -32,10 +32,16 @@ export const command = defineCommand({
     if (restored === null) {
       return 0;
     }
-    const { keyCount, replaced, revision } = restored;
+    const { keyCount, links = [], replaced, revision } = restored;
     console.log(`restored ${keyCount} keys into ${dataDir}, at revision ${revision}`);
     if (replaced !== undefined) {
       console.log(`the files that it replaces are in ${replaced}`);
+    }
+    for (const { name, target } of links) {
+      console.log(
+        `${dataDir}/${name} is no longer a link to ${target}; to follow that again, replace it ` +
+          `by ${replaced}/${name}`,
+      );
     }
     const commands = kubeadmDir === null ? "balsa up, or balsa server," : "balsa server";
     console.log(`next: ${commands} with --data-dir ${dataDir}`);

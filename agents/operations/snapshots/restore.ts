@@ -34,6 +34,14 @@ export interface RestoredCluster {
   readonly revision: number;
   /** The directory with the replaced files; absent = there were none. */
   readonly replaced?: string;
+  /** The symbolic links among them: changes to their targets no longer reach the cluster. */
+  readonly links?: readonly ReplacedLink[];
+}
+
+export interface ReplacedLink {
+  /** Relative to the data directory. */
+  readonly name: string;
+  readonly target: string;
 }
 
 /** Errors: rejects with StartupError, and leaves the directory as it was. */
@@ -100,9 +108,13 @@ export async function restoreStaged(
   }
 }
 
-async function moveIn(stage: string, dataDir: string): Promise<Pick<RestoredCluster, "replaced">> {
+async function moveIn(
+  stage: string,
+  dataDir: string,
+): Promise<Pick<RestoredCluster, "links" | "replaced">> {
   const names = (await namesIn(stage)).filter((one) => one !== "store").concat("store");
   const old = (await namesIn(dataDir)).filter((one) => [...names, ...OUTDATED].includes(one));
+  const links = await linksAmong(dataDir, old);
   const replaced = join(dataDir, REPLACED, new Date().toISOString().replace(/[-:]/g, ""));
   if (old.length > 0) await Deno.mkdir(replaced, { recursive: true, mode: 0o700 });
   await using undo = new AsyncDisposableStack();
@@ -113,7 +125,20 @@ async function moveIn(stage: string, dataDir: string): Promise<Pick<RestoredClus
   for (const name of old) await move(name, dataDir, replaced);
   for (const name of names) await move(name, stage, dataDir);
   undo.move();
-  return old.length > 0 ? { replaced } : {};
+  return old.length > 0 ? { replaced, links } : {};
+}
+
+/** Includes the links in directories. */
+async function linksAmong(dataDir: string, names: readonly string[]): Promise<ReplacedLink[]> {
+  const links: ReplacedLink[] = [];
+  for (const name of names) {
+    const path = join(dataDir, name);
+    const { isDirectory, isSymlink } = await Deno.lstat(path);
+    if (isSymlink) links.push({ name, target: await Deno.readLink(path) });
+    if (!isDirectory) continue;
+    links.push(...await linksAmong(dataDir, (await namesIn(path)).map((one) => join(name, one))));
+  }
+  return links;
 }
 
 /**

@@ -72,3 +72,20 @@ Deno.test("a restore in place keeps volumes and the replaced files, and is undon
     ["cluster.json", "pki/new", "store.old/log", "store/log", "volumes/pvc-1/table"],
   );
 });
+
+Deno.test("a restore in place names the links that it replaces, and keeps their targets", async () => {
+  using directory = temporaryDirectory();
+  const [checkout, dataDir] = [`${directory.path}/git`, `${directory.path}/data`];
+  await writeTree(directory.path, ["git/app.yaml", "data/config/own"]);
+  await Deno.symlink(checkout, `${dataDir}/manifests`);
+  await Deno.symlink("../../git/app.yaml", `${dataDir}/config/linked`);
+  const { links = [] } = await restoreStaged(dataDir, async (stage) => {
+    await writeTree(stage, ["manifests/earlier.yaml", "store/log"]);
+    return { keyCount: 1, revision: 1 };
+  });
+  assert.deepEqual(links.map(({ name, target }) => `${name} ${target}`).sort(), [
+    "config/linked ../../git/app.yaml",
+    `manifests ${checkout}`,
+  ]);
+  assert.deepEqual(await listTree(checkout), ["app.yaml"]);
+});
