@@ -27,6 +27,7 @@ export {
   applyCheckedDelta,
   resultLengthOf,
 } from "./mvcc/storage/checked_delta.ts";
+export { findDamage } from "./member/find_damage.ts";
 export { firstRevisionAfter } from "./member/new_history.ts";
 export { resetCluster } from "./member/reset.ts";
 export type { Damage } from "./member/salvage.ts";

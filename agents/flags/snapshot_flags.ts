@@ -99,6 +99,7 @@ export const PLACE_FLAGS = { ...DATA_FLAGS, ...DIRECTORY_FLAGS } as const satisf
 // deno-fmt-ignore
 export const RESET_FLAGS = {
   ...PLACE_FLAGS,
+  "dry-run": [boolean, "false", "only print whether the data is damaged, and what a repair would lose"],
   "repair": [boolean, "false", "continue although the data is damaged, with the loss that is printed"],
 } as const satisfies FlagTable;
 

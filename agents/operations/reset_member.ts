@@ -1,6 +1,6 @@
 /** Resets the member of a stopped server, and describes what damaged data would lose by that. */
 import { join } from "node:path";
-import { type Damage, denoPorts, MemberError, resetCluster } from "../../store/mod.ts";
+import { type Damage, denoPorts, findDamage, MemberError, resetCluster } from "../../store/mod.ts";
 import { StartupError } from "../machine/startup_error.ts";
 
 const LISTED_KEYS = 200;
@@ -13,14 +13,33 @@ export type Backup = { readonly file: string; readonly revision: number } | stri
  * @param dataDir of a cluster, or of a store on its own
  * Errors: rejects with StartupError.
  */
-export async function resetMember(
+export function resetMember(
   dataDir: string,
   onDamage: (damage: Damage) => Promise<void>,
 ): ReturnType<typeof resetCluster> {
+  return inStore(
+    dataDir,
+    (dataDirectory) => resetCluster({ dataDirectory }, denoPorts(), onDamage),
+  );
+}
+
+/**
+ * Changes nothing.
+ * @returns null if the data is intact
+ * Errors: rejects with StartupError.
+ */
+export function examineMember(dataDir: string): Promise<Damage | null> {
+  return inStore(dataDir, (dataDirectory) => findDamage(dataDirectory, denoPorts().disk));
+}
+
+async function inStore<T>(
+  dataDir: string,
+  work: (dataDirectory: string) => T | Promise<T>,
+): Promise<T> {
   const has = (name: string) => Deno.stat(join(dataDir, name)).then(() => true, () => false);
   const dataDirectory = !await has("store") && await has("lock") ? dataDir : join(dataDir, "store");
   try {
-    return await resetCluster({ dataDirectory }, denoPorts(), onDamage);
+    return await work(dataDirectory);
   } catch (error) {
     if (error instanceof StartupError) throw error;
     const kind = error instanceof MemberError ? error.kind : null;

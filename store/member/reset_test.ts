@@ -9,7 +9,7 @@ import { ALL_PODS, podKey, podUpdate, podValue } from "../../tests/support/pod_v
 import { denoDeps, type StoreDeps } from "../deno_runtime.ts";
 import { END_NOTE } from "../disk/wal_notes.ts";
 import { withoutSync } from "../disk/unsynced_disk.ts";
-import { type Damage, openStore, resetCluster, type Store } from "../mod.ts";
+import { type Damage, findDamage, openStore, resetCluster, type Store } from "../mod.ts";
 
 const PODS = 12;
 const WRITES = 100;
@@ -68,7 +68,9 @@ async function recover(
   const seen: Damage[] = [];
   const store = await openStore(options, ports).catch(async (error) => {
     assert.match(error.message, /run `balsa member reset --data-dir \S+`/);
+    const preview = findDamage(options.dataDirectory, ports.disk);
     await resetCluster(options, ports, (damage) => void seen.push(damage));
+    assert.deepEqual([preview], seen);
     return await openStore(options, deps);
   });
   try {
@@ -172,6 +174,23 @@ Deno.test("damaged files stay as they are, without consent and after the reset",
   await assert.rejects(resetCluster(options, deps, () => Promise.reject(new Error("no"))), /no$/);
   const { previous } = await resetCluster(options, deps, () => {});
   assert.deepEqual(Deno.readFileSync(path.replace(options.dataDirectory, previous)), damaged);
+});
+
+Deno.test("a search for damage changes no file, whether or not it finds any", async () => {
+  using member = await stoppedMember(25);
+  const { options, segments, snapshots } = member;
+  const contents = () => [
+    ...["", "/log", "/snapshots"].map((part) =>
+      deps.disk.list(options.dataDirectory + part).sort()
+    ),
+    ...[...segments, ...snapshots].map((path) => Deno.readFileSync(path)),
+  ];
+  for (const isDamaged of [false, true]) {
+    if (isDamaged) change(snapshots.toSorted().at(-1)!, (bytes) => bytes[100] ^= 1);
+    const before = contents();
+    assert.equal(findDamage(options.dataDirectory, deps.disk) !== null, isDamaged);
+    assert.deepEqual(contents(), before);
+  }
 });
 
 Deno.test("a reset is rejected if the only snapshot can't be corrected", async () => {

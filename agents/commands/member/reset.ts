@@ -1,4 +1,5 @@
 /** `balsa member reset`: continues a cluster with the data of one server. */
+import type { Damage } from "../../../store/mod.ts";
 import { defineCommand } from "../command.ts";
 import { RESET_FLAGS } from "../../flags/snapshot_flags.ts";
 import { StartupError } from "../../machine/startup_error.ts";
@@ -9,26 +10,38 @@ export const command = defineCommand({
     "after a permanent loss of quorum: stop this server, reset it, start it again, and let other\n" +
     "servers join with empty data directories. Its old log is kept next to the new one.\n\n" +
     "If the data is damaged, it prints what a repair would lose and whether a snapshot is newer,\n" +
-    "and continues only with --repair. If other servers have the data, join them again instead.",
+    "and continues only with --repair. If other servers have the data, join them again instead.\n" +
+    "Intact data is reset immediately, unless --dry-run is set.",
   sections: { "Flags": RESET_FLAGS },
-  async run({ dataDir: given, repair, snapshotDir, ...s3 }) {
+  check: ({ dryRun, repair }) => dryRun && repair ? ["set either --dry-run or --repair"] : [],
+  async run({ dataDir: given, dryRun, repair, snapshotDir, ...s3 }) {
     const { findDataDirectory } = await import("../../operations/data_directory.ts");
-    const { describeDamage, resetMember } = await import("../../operations/reset_member.ts");
+    const { describeDamage, examineMember, resetMember } = await import(
+      "../../operations/reset_member.ts"
+    );
     const { forgetCluster } = await import("../../operations/snapshots/identify_cluster.ts");
     const { findNewestBackup } = await import("../../operations/snapshots/newest_backup.ts");
     const { openPlace } = await import("../../operations/snapshots/place.ts");
     const dataDir = await findDataDirectory(given);
-    const { keyCount, previous } = await resetMember(dataDir, async (damage) => {
+    const onDamage = async (damage: Damage): Promise<void> => {
       const backup = await openPlace(dataDir, snapshotDir, s3)
         .then((place) => findNewestBackup(dataDir, place))
         .catch((error: Error) => `the snapshots can't be compared: ${error.message}`);
       console.log(describeDamage(damage, backup));
       if (repair) return;
+      const flags = dryRun ? "--repair instead of --dry-run" : "--repair";
       throw new StartupError(
         "nothing was changed",
-        "if no other server has the data, repeat this command with --repair",
+        `if no other server has the data, repeat this command with ${flags}`,
       );
-    });
+    };
+    if (dryRun) {
+      const damage = await examineMember(dataDir);
+      if (damage !== null) await onDamage(damage);
+      console.log("the data is not damaged; nothing was changed");
+      return 0;
+    }
+    const { keyCount, previous } = await resetMember(dataDir, onDamage);
     await forgetCluster(dataDir);
     console.log(`reset the cluster to this server, with ${keyCount} keys; start it again`);
     console.log(`its old log is in ${previous}: delete it when the cluster works`);
