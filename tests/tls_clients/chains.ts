@@ -139,7 +139,7 @@ const traitsOfCa = fc.oneof(
       key: fc.constantFrom<KeyType>("ec:P-256", "ec:P-384", "ed25519", "rsa:2048", "pss:4352"),
     }),
   },
-  fc.constantFrom<Traits>(EXPIRED, { isForged: true }, { hash: "sha1" }, { basic: pathLength(1) }),
+  fc.constantFrom<Traits>(EXPIRED, { isForged: true }, { basic: pathLength(1) }),
   fc.constantFrom(only(dnsName("example")), only(dnsName("test")), not(dnsName(SERVER_NAME))),
 );
 

@@ -7,7 +7,7 @@
  * With the system's CAs, Deno must agree: only it has Mozilla's CAs, and only then does it reject a
  * certificate that it can't parse, for which it does not check that the server has the key.
  */
-import { errorMonitor } from "node:events";
+import { errorMonitor, type EventEmitter } from "node:events";
 import { isIP, type Socket } from "node:net";
 import {
   connect,
@@ -80,7 +80,7 @@ export function connectTls(
     checkServerIdentity: () => undefined,
   });
   const limits = usesSystem ? SYSTEM_LIMITS : BUNDLE_LIMITS;
-  socket.on(errorMonitor, (error: Error) => nameLimits(error, limits));
+  (socket as EventEmitter).on(errorMonitor, (error: Error) => nameLimits(error, limits));
   // Deno sends the data that was written during the handshake after the listeners have run.
   socket.once("secureConnect", () => {
     const names = client.accepted ?? { hostnames: [name], uris: [] };
