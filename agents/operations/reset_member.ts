@@ -3,6 +3,8 @@ import { join } from "node:path";
 import { type Damage, denoPorts, findDamage, MemberError, resetCluster } from "../../store/mod.ts";
 import { StartupError } from "../machine/startup_error.ts";
 
+export type { Damage };
+
 const LISTED_KEYS = 200;
 const RESTORE = "balsa snapshot restore --help";
 

@@ -1,7 +1,7 @@
 /** `balsa member reset`: continues a cluster with the data of one server. */
-import type { Damage } from "../../../store/mod.ts";
 import { defineCommand } from "../command.ts";
 import { RESET_FLAGS } from "../../flags/snapshot_flags.ts";
+import type { Damage } from "../../operations/reset_member.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 
 export const command = defineCommand({
