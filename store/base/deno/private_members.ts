@@ -16,6 +16,7 @@ const MEMBERS: Readonly<Record<string, readonly string[]>> = {
     "TLSSocket._handle.setHandle",
     "internal.core.cancelTimer",
   ],
+  "certificates of intermediate CAs are ignored": ["TLSSocket._handle.getPeerCertificateChain"],
   "the limits of TLS handshakes can fail": ["TLSSocket._parent"],
   "a busy socket can delay the others": ["TCP.readStart", "TCP.readStop"],
   "a server can stop accepting after too many open files": ["TCP.listen"],

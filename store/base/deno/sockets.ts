@@ -5,7 +5,10 @@ import type { Server, Socket } from "node:net";
 const BACKLOG = 511;
 
 interface Private {
-  readonly _handle?: { listen?(backlog: number): number } | null;
+  readonly _handle?: {
+    listen?(backlog: number): number;
+    getPeerCertificateChain?(): { readonly certificates: readonly Uint8Array[] } | null;
+  } | null;
   readonly _parent: Socket;
 }
 
@@ -19,6 +22,14 @@ export function resumeAccepting(server: Server): boolean {
 /** @returns the accepted socket that a TLS socket of a server wraps */
 export function acceptedSocketOf(socket: Socket): Socket {
   return (socket as Socket & Private)._parent;
+}
+
+/**
+ * The DER of a TLS peer's certificates. `getPeerCertificate(true)` would add the trusted CAs, and
+ * never return if two of those have signed each other.
+ */
+export function sentCertificatesOf(socket: Socket): readonly Uint8Array[] {
+  return (socket as Socket & Private)._handle?.getPeerCertificateChain?.()?.certificates ?? [];
 }
 
 /** Closes the connections whose TLS handshake takes too long, which Deno only reports. */

@@ -5,7 +5,8 @@
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
-import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
+import type { TLSSocket } from "node:tls";
+import { sentCertificatesOf } from "../deno/sockets.ts";
 import {
   attributesOf,
   type CertificateFields,
@@ -78,17 +79,8 @@ export function chainOf(socket: TLSSocket): Uint8Array[] {
   const leaf = socket.getPeerCertificate?.()?.raw;
   if (leaf === undefined) return [];
   const chain = [new Uint8Array(leaf)];
-  try {
-    // Deno links them in the order in which they were sent. A last self-signed one links to itself.
-    let last: DetailedPeerCertificate = socket.getPeerCertificate(true);
-    for (let count = 1; count < MAX_CERTIFICATES; count++) {
-      const next: DetailedPeerCertificate | undefined = last.issuerCertificate;
-      if (!next?.raw || next === last) break;
-      if (!chain.some((der) => isSame(der, next.raw))) chain.push(new Uint8Array(next.raw));
-      last = next;
-    }
-  } catch {
-    // A certificate that Deno can't parse is not an issuer.
+  for (const sent of sentCertificatesOf(socket).slice(1, MAX_CERTIFICATES)) {
+    if (!chain.some((der) => isSame(der, sent))) chain.push(new Uint8Array(sent));
   }
   return chain;
 }
