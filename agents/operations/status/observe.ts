@@ -6,6 +6,7 @@ import { connectTls, isCertificateError } from "../../../store/base/tls/client.t
 import { pemBlocks } from "../../../store/base/tls/pem.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import {
+  apiServices,
   daemonSets,
   deployments,
   endpointSlices,
@@ -77,7 +78,8 @@ export function observeStatus(
     const workloads = [deployments, statefulSets, daemonSets, jobs]
       .map((resource) => ({ kind: resource.kind, ...follow(client, resource) }));
     const volumes = follow(client, persistentVolumes);
-    const followed = [ownNodes, ownPods, volumes, ...workloads];
+    const aggregated = follow(client, apiServices);
+    const followed = [ownNodes, ownPods, volumes, aggregated, ...workloads];
     const snapshots = remember(SNAPSHOT_MILLIS, observeSnapshots(dataDir, place));
     const clocks = remember(CLOCKS_MILLIS, () =>
       // A server that fails later is shown, and does not end the command.
@@ -115,6 +117,7 @@ export function observeStatus(
           workloads: workloads.flatMap(({ informer, kind }) =>
             informer.lister.list().map((object) => ({ ...object, kind }))
           ),
+          apiServices: aggregated.informer.lister.list(),
           ...times,
           ...await observeLimits(dataDir, urls),
           storage: await storage(),

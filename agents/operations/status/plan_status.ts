@@ -14,6 +14,8 @@ import { describeVersion } from "../storage_version/plan_change.ts";
 import type { Report } from "../upgrade/orders.ts";
 import { formatBuild } from "../upgrade/release.ts";
 import type { DroppedEvents } from "../../runtime/dropped_events.ts";
+import { apiServiceProblems } from "./api_service_problems.ts";
+import { describePaths } from "./describe_paths.ts";
 import type { KeptVolume } from "./kept_volumes.ts";
 import { outsideProblems, type VolumesDirectory, writerProblems } from "./volume_problems.ts";
 
@@ -58,6 +60,8 @@ export interface ClusterFacts {
   readonly volumesDirectories?: readonly VolumesDirectory[];
   /** Deployments, StatefulSets, DaemonSets and Jobs, each with its `kind`; absent = none. */
   readonly workloads?: readonly KubeObject[];
+  /** Absent = none. */
+  readonly apiServices?: readonly KubeObject[];
   /** Of the servers and agents that run from a release archive; absent = none. */
   readonly releases?: readonly Pick<Report, "previous" | "release" | "version">[];
   /** Absent = the store does not respond. */
@@ -136,7 +140,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
     servers: { total: servers.length, answering: servers.filter((one) => one.answers).length },
     nodes: { total: nodes.length, ready: nodes.filter(isReady).length },
     pods: counts,
-    podNetwork: describePaths(facts),
+    podNetwork: describePaths(nodes.filter((one) => !isSimulated(one)).length, facts.paths ?? []),
     certificates: checks.find(({ subject }) => subject === "certificates")?.detail ?? "unknown",
     lastSnapshot: lastSnapshotMillis === null ? null : formatTime(lastSnapshotMillis),
     ...facts.lockedSnapshots?.length ? { lockedSnapshots: facts.lockedSnapshots } : {},
@@ -160,6 +164,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
       ...short(problemsOfWorkloads(facts), "workloads have problems"),
       ...short(writerProblems(pods), "pods wait for deleted ones"),
       ...short(outsideProblems(nodes), "volumes are outside of their node's directory"),
+      ...short(apiServiceProblems(facts.apiServices ?? []), "APIServices are not available"),
       ...machineProblems(facts),
       ...snapshotProblem(facts),
     ],
@@ -177,19 +182,6 @@ function pressureProblems({ metadata: { name }, status }: KubeObject): readonly 
     if (!message.startsWith(CLOSE_TO_EVICTION)) return [];
     return [{ what: `node ${name}: ${message}`, advice }];
   });
-}
-
-/** Nodes don't report their paths, so those of other machines are unknown. */
-function describePaths({ nodes, paths = [] }: ClusterFacts): string | null {
-  const count = nodes.filter((node) => !isSimulated(node)).length;
-  if (count === 0) return null;
-  const advice = "run balsa check as root on each node";
-  if (paths.length === 0) return `not checked: ${advice}`;
-  const isTried = paths.some(({ state }) => state === "ok" || state === "problem");
-  if (!isTried) return `${paths[0].detail}; ${advice}`;
-  if (count === 1) return "checked from this machine";
-  const others = count === 2 ? "1 other node" : `${count - 1} other nodes`;
-  return `checked from this machine only; run balsa check on ${others}`;
 }
 
 function problemsOfWorkloads({ nodes, pods, workloads = [] }: ClusterFacts): readonly Problem[] {

@@ -40,6 +40,12 @@ const GOOD: ClusterFacts = {
   nowMillis: NOW,
 };
 
+const METRICS = {
+  metadata: { name: "m" },
+  spec: { group: "metrics.k8s.io", service: {} },
+  status: { conditions: [{ type: "Available", status: "False", message: "no pod" }] },
+};
+
 const STUCK = {
   kind: "Deployment",
   metadata: { namespace: "shop", name: "web" },
@@ -114,6 +120,7 @@ Deno.test("each problem has advice", () => {
       /^this server has no snapshot$/,
       /^balsa snapshot save/,
     ],
+    [{ apiServices: [METRICS] }, /^APIService m is not available: no pod$/, /metrics-server/],
     [{ isResponding: false, servers: [] }, /^this machine's server does not respond/, /^start it$/],
     [{ nodes: [node("two", "Unknown")] }, /^node two is not ready: kubelet stopped/, /balsa check/],
     [
