@@ -96,7 +96,8 @@ async function patch(
   const { versions, shown: { resource, object }, outcome: verdict } = parts;
   let operations: unknown;
   try {
-    operations = parseExactJson(verdict.patch);
+    // Go encodes an empty list of operations as `null`.
+    operations = parseExactJson(verdict.patch) ?? [];
   } catch {
     operations = null;
   }

@@ -334,6 +334,19 @@ hookTest("webhooks: an invalid response is handled by failurePolicy", ({ name })
   }
 });
 
+hookTest("the patch null changes nothing, from a webhook or a client", () => ({
+  response: { allowed: true, patchType: "JSONPatch", patch: btoa("null") },
+}), async (api, hook) => {
+  await configure(api, hook, { kind: "mutating" });
+  const made = await create(api, "m", { data: { a: "b" } });
+  assert.equal(made.status, 201, made.text);
+  const headers = { "content-type": "application/json-patch+json" };
+  const same = await api.ask("PATCH", `${MAPS}/m`, "null", { headers });
+  assert.deepEqual(same.json, made.json);
+  assert.equal((await api.ask("DELETE", `${MAPS}/m`)).status, 200);
+  assert.equal(hook.seen.length, 3);
+});
+
 hookTest("mutating webhook: rejects invalid patches", ({ name, operation }) => {
   switch (name) {
     case "kind":
