@@ -257,7 +257,8 @@ export function fromLabelSelector(selector: LabelSelector | undefined): ParsedLa
   if (selector === undefined || selector === null) return null;
   const requirements: LabelRequirement[] = [];
   for (const [key, value] of Object.entries(selector.matchLabels ?? {})) {
-    requirements.push({ key, operator: "in", values: [value] });
+    // As upstream: readers of the text, such as KEDA's metrics adapter, accept only equalities.
+    requirements.push({ key, operator: "=", values: [value] });
   }
   for (const { key, operator, values = [] } of selector.matchExpressions ?? []) {
     const word = EXPRESSION_OPERATORS[operator];

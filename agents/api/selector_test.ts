@@ -5,6 +5,7 @@ import { compileFieldSelector, parseFieldSelector } from "./field_selector.ts";
 import { configMaps, nodes, persistentVolumes, pods } from "./resources.ts";
 import {
   formatLabelSelector,
+  fromLabelSelector,
   matchesLabels,
   matchesLabelSelector,
   parseLabelSelector,
@@ -75,6 +76,14 @@ Deno.test("label selector: formatted text parses to the same selector", () => {
     if (once.kind !== "ok") return;
     assert.deepEqual(parseLabelSelector(formatLabelSelector(once.selector)), once);
   }));
+});
+
+Deno.test("label selector: the text has = for matchLabels, and in for a written In", () => {
+  const parsed = fromLabelSelector({
+    matchLabels: { tier: "web", app: "shop" },
+    matchExpressions: [{ key: "stage", operator: "In", values: ["live"] }],
+  });
+  assert.equal(formatLabelSelector(parsed!), "app=shop,stage in (live),tier=web");
 });
 
 Deno.test("selectors: the parsers don't throw for any text", () => {

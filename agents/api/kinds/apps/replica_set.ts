@@ -19,14 +19,7 @@ import { type ReplicaCounts, validateReplicaCounts } from "../replica_counts.ts"
 
 /** A selector as kubectl prints it. */
 export function selectorCell(object: KubeObject): string {
-  const parsed = fromLabelSelector(object.spec?.selector);
-  if (parsed === null) return "<none>";
-  const equalities = parsed.map((requirement) =>
-    requirement.operator === "in" && requirement.values.length === 1
-      ? { ...requirement, operator: "=" as const }
-      : requirement
-  );
-  return formatLabelSelector(equalities) || "<none>";
+  return formatLabelSelector(fromLabelSelector(object.spec?.selector) ?? []) || "<none>";
 }
 
 /**

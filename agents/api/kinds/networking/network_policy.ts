@@ -111,13 +111,7 @@ function validate(draft: KubeObject): FieldError[] {
 }
 
 function selectorCell(object: KubeObject): string {
-  const parsed = fromLabelSelector(object.spec?.podSelector) ?? [];
-  const equalities = parsed.map((requirement) =>
-    requirement.operator === "in" && requirement.values.length === 1
-      ? { ...requirement, operator: "=" as const }
-      : requirement
-  );
-  return formatLabelSelector(equalities) || "<none>";
+  return formatLabelSelector(fromLabelSelector(object.spec?.podSelector) ?? []) || "<none>";
 }
 
 export const networkPolicyRules: Rules = {

@@ -216,7 +216,5 @@ function selectorText(raw: LabelSelector & Record<string, string> | undefined): 
   if (raw === undefined) return "";
   const { matchLabels, matchExpressions } = raw;
   if (matchLabels === undefined && matchExpressions === undefined) return formatLabelSet(raw);
-  if (matchExpressions === undefined) return formatLabelSet(matchLabels!);
-  const parsed = fromLabelSelector(raw);
-  return parsed === null ? "" : formatLabelSelector(parsed);
+  return formatLabelSelector(fromLabelSelector(raw) ?? []);
 }
