@@ -129,13 +129,14 @@ export function readVerdict(
   }
   const { response } = review;
   if (!isObject(response)) return malformed("webhook response was absent");
-  const problem = request.version === "v1" ? problemOf(review, request) : null;
+  const patch = decodePatchText(response.patch);
+  const problem = request.version === "v1" ? problemOf(review, patch !== "", request) : null;
   if (problem !== null) return malformed(problem);
   const notes = notesOf(response);
   if (response.allowed === true) {
-    const patch = decodePatchText(response.patch);
     if (patch === null) return malformed("response.patch is not base64");
-    const patchType = String(response.patchType ?? (patch === "" ? "" : "JSONPatch"));
+    // Upstream ignores the type in a response of v1beta1.
+    const patchType = request.version === "v1" ? String(response.patchType ?? "") : "JSONPatch";
     return { kind: "allowed", patch: request.mayPatch ? patch : "", patchType, notes };
   }
   return { kind: "denied", refusal: refusalOf(response.status), notes };
@@ -144,6 +145,7 @@ export function readVerdict(
 /** @returns the problem of a v1 response; null if it is valid */
 function problemOf(
   review: Json,
+  hasPatch: boolean,
   { uid, mayPatch }: { readonly uid: string; readonly mayPatch: boolean },
 ): string | null {
   const { response } = review;
@@ -156,7 +158,7 @@ function problemOf(
   if (kind !== `${GROUP}/v1, Kind=AdmissionReview`) {
     return `expected webhook response of ${GROUP}/v1, Kind=AdmissionReview, got ${kind}`;
   }
-  const [hasPatch, hasType] = [Boolean(response.patch), (response.patchType ?? null) !== null];
+  const hasType = (response.patchType ?? null) !== null;
   if (!mayPatch) {
     if (hasPatch) return "validating webhook may not return response.patch";
     return hasType ? "validating webhook may not return response.patchType" : null;
@@ -196,9 +198,16 @@ function notesOf(response: Json): Notes {
   };
 }
 
-/** @returns "" without a patch, null for invalid base64 */
+/**
+ * Go reads bytes from base64 or from a list of numbers, which Rust's kube writes.
+ * @returns "" without a patch, null if it is neither
+ */
 function decodePatchText(patch: unknown): string | null {
   if (!patch) return "";
+  if (Array.isArray(patch)) {
+    const isBytes = patch.every((byte) => Number.isInteger(byte) && byte >= 0 && byte <= 255);
+    return isBytes ? new TextDecoder().decode(Uint8Array.from(patch)) : null;
+  }
   try {
     return new TextDecoder().decode(Uint8Array.fromBase64(String(patch)));
   } catch {

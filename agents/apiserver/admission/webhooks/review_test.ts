@@ -46,3 +46,19 @@ Deno.test("AdmissionReview: a denial keeps the valid fields of its status", () =
   assert.deepEqual(refusalFor({ details: { causes: "x" } }), nothing);
   assert.deepEqual(refusalFor(null), nothing);
 });
+
+Deno.test("AdmissionReview: a patch is base64 or a list of bytes", () => {
+  const patchOf = (fields: object) => {
+    const verdict = readVerdict(review({ uid: "u", allowed: true, ...fields }), ASKED);
+    return verdict.kind === "allowed" ? verdict.patch : verdict.kind;
+  };
+  const text = '[{"op":"add","path":"/data","value":{"a":"ü"}}]';
+  const bytes = new TextEncoder().encode(text);
+  const patchType = "JSONPatch";
+  assert.equal(patchOf({ patchType, patch: bytes.toBase64() }), text);
+  assert.equal(patchOf({ patchType, patch: [...bytes] }), text);
+  assert.equal(patchOf({ patch: [] }), "");
+  assert.equal(patchOf({ patch: null, patchType: null, status: null, warnings: null }), "");
+  assert.equal(patchOf({ patchType, patch: [91, 349] }), "malformed");
+  assert.equal(patchOf({ patchType, patch: JSON.parse(text) }), "malformed");
+});
