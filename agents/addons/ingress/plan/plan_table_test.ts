@@ -378,3 +378,30 @@ Deno.test("a host with TLS in one Ingress is redirected in all, except for ACME 
   const redirected = routes.filter(({ policy }) => policy.toHttps).map(({ path }) => path.value);
   assert.deepEqual(redirected, ["/admin", "/"]);
 });
+
+Deno.test("a rule for an ACME challenge has no login or redirect, unlike the Ingress's others", () => {
+  const acme = "/.well-known/acme-challenge";
+  const protectionsOf = (rule: string, path: string, more: Record<string, string> = {}) => {
+    const given = { "auth-type": "basic", "auth-secret": "users", ...more };
+    const annotations = Object.fromEntries(
+      Object.entries(given).map(([key, value]) => [`nginx.ingress.kubernetes.io/${key}`, value]),
+    );
+    const paths: Path[] = [["/", "Prefix", "web"], [rule, "ImplementationSpecific", "solver"]];
+    const ingresses = [ingressOf("a", { shop: paths }, { annotations, tls: [{}] })];
+    const input = { classes: [CLASS], addresses: [], secretOf: () => SECRET, ingresses };
+    const request = { host: "shop", method: "GET", isTls: false, fields: [], query: "", path };
+    const { policy } = findRoute(planTable(input).table, request)!;
+    return (["allow", "auth", "toHttps"] as const).filter((name) => policy[name]).join(" ");
+  };
+  const token = `${acme}/a-B_1`;
+  assert.equal(protectionsOf(token, token), "");
+  assert.equal(protectionsOf(acme, token), "");
+  assert.equal(protectionsOf(token, token, { "use-regex": "true" }), "");
+  assert.equal(protectionsOf(token, token, { "allowlist-source-range": "10.0.0.0/8" }), "allow");
+  const both = "auth toHttps";
+  assert.equal(protectionsOf(token, `${acme}/other`), both);
+  assert.equal(protectionsOf(token, normalizePath(`${token}/../../../admin`)!), both);
+  assert.equal(protectionsOf(token, "/", { "app-root": "/app" }), both);
+  assert.equal(protectionsOf(token, token, { "rewrite-target": "/" }), both);
+  assert.equal(protectionsOf(`${token}|/admin`, "/admin", { "use-regex": "true" }), both);
+});
