@@ -48,6 +48,7 @@ export async function openAuthentication(
   const nowMillis = () => clock.nowMillis();
   const ownIssuers = config.tokenIssuer === undefined ? config.tokenIssuers : [config.tokenIssuer];
   const apiAudiences = config.apiAudiences.length > 0 ? config.apiAudiences : ownIssuers;
+  const catchUp = () => watchCache.isFresh ? Promise.resolve(false) : watchCache.waitFresh();
   const tokens = await TokenAuthority.open({
     keyPem: signingKey,
     verificationKeys: config.tokenVerificationKeys,
@@ -58,7 +59,7 @@ export async function openAuthentication(
     jwksUri: config.jwksUri,
     nowMillis,
     isAlive: aliveIn(watchCache, nowMillis),
-    catchUp: () => watchCache.isFresh ? Promise.resolve(false) : watchCache.waitFresh(),
+    catchUp,
   });
   const { anonymous, staticTokens } = config;
   const secret = (name: string) =>
@@ -69,6 +70,7 @@ export async function openAuthentication(
     legacyTokenSource(
       tokens,
       (resource, namespace, name) => cachedObject(watchCache, resource, { namespace, name }),
+      catchUp,
     ),
     bootstrapTokenSource({ secret, nowMillis }),
     signIn,

@@ -24,7 +24,7 @@ import { replicaSetController } from "./apps/plan_replica_set.ts";
 import { replicationController } from "./apps/plan_replication_controller.ts";
 import { daemonSetController } from "./apps/daemon_set/plan_daemon_set.ts";
 import { statefulSetController } from "./apps/stateful_set/plan_stateful_set.ts";
-import { accountTokenController } from "./core/plan_account_token.ts";
+import { accountTokenController, type SignToken } from "./core/plan_account_token.ts";
 import { bootstrapSignerController, type ClusterAddress } from "./core/plan_cluster_info.ts";
 import { autoscalerController } from "./autoscaling/plan_autoscaler.ts";
 import type { AutoscalerSettings } from "./autoscaling/settings.ts";
@@ -80,6 +80,8 @@ import type { Log } from "../machine/log.ts";
 export interface ControllerManagerConfig {
   /** PEM of the authority behind the API server's certificate; absent: none is published. */
   readonly caPem?: string;
+  /** Signs the tokens of Secrets; absent: they are requested from the API server. */
+  readonly signToken?: SignToken;
   /** Signers of certificates; absent: none. */
   readonly signing?: SigningConfig;
   /** Address and CA for joining machines; absent: an existing `cluster-info` is used. */
@@ -180,7 +182,7 @@ export function controllerRows(
     podCertificateCleaner,
     bootstrapSignerController(config.clusterInfo),
     tokenCleanerController,
-    accountTokenController(config.caPem),
+    accountTokenController(config.caPem, config.signToken),
     roleAggregationController,
     legacyTokenCleaner(config.unusedTokenMillis),
     ttlController(),

@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import type { UserInfo } from "../api/meta.ts";
+import { signLegacyToken } from "../apiserver/auth/legacy_tokens.ts";
 import type { ApiServer } from "../apiserver/mod.ts";
 import type { Client } from "../client/client.ts";
 import { systemClock } from "../machine/clock.ts";
@@ -95,6 +96,7 @@ async function startControllers(
       controllers,
       caPem,
       signing: signingBy(api.pki.ca),
+      signToken: (target) => signLegacyToken(api.pki.serviceAccountKey, target),
       clusterInfo: { server: url, caPem },
       others: addonControllers(config.cloud),
       nodeRanges: {

@@ -13,6 +13,7 @@ import {
   type TokenSource,
 } from "./authenticate.ts";
 import { impersonate } from "./impersonate.ts";
+import { legacyTokenSource, signLegacyToken } from "./legacy_tokens.ts";
 import { SignIn } from "./sign_in.ts";
 
 const SECRETS = "/api/v1/namespaces/kube-system/secrets";
@@ -296,6 +297,31 @@ Deno.test("a token of Kubernetes' controller manager is valid while its Secret c
     await api.ask("DELETE", `${accounts}/robot`);
     assert.equal((await review(api, second)).authenticated, false);
   }, { tokenVerificationKeys: [pem] });
+});
+
+Deno.test("a token for a Secret has upstream's claims, and is valid once the cache has its Secret", async () => {
+  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const pem = privateKey.export({ type: "pkcs8", format: "pem" }) as string;
+  const account = { namespace: "ci", name: "robot", uid: "u1" };
+  const token = await signLegacyToken(pem, { account, secret: { name: "robot-token" } });
+  assert.deepEqual(decodeJwt(token), {
+    iss: "kubernetes/serviceaccount",
+    sub: "system:serviceaccount:ci:robot",
+    "kubernetes.io/serviceaccount/namespace": "ci",
+    "kubernetes.io/serviceaccount/secret.name": "robot-token",
+    "kubernetes.io/serviceaccount/service-account.name": "robot",
+    "kubernetes.io/serviceaccount/service-account.uid": "u1",
+  });
+  let data = {};
+  const source = legacyTokenSource(
+    { isSigned: () => Promise.resolve(true) },
+    () => ({ metadata: account, data }),
+    () => {
+      data = { token: btoa(token) };
+      return Promise.resolve(true);
+    },
+  );
+  assert.equal((await source.verify(token, []))?.kind, "accepted");
 });
 
 Deno.test("anonymous requests: allowed for all paths, only for health checks, or not at all", async () => {

@@ -1,28 +1,57 @@
 /**
- * The tokens that Kubernetes' controller manager writes to Secrets, which a moved cluster still
- * has. Such a token has no expiry or audience, and is valid as long as its Secret contains it.
+ * The tokens in Secrets of type `kubernetes.io/service-account-token`. Such a token has no expiry or
+ * audience, and is valid as long as its Secret contains it.
  * Source: pkg/serviceaccount/legacy.go (v1.36).
  */
-import { decodeJwt, type JWTPayload } from "jose";
+import { decodeJwt, type JWTPayload, SignJWT } from "jose";
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
 import { secrets, serviceAccounts } from "../../api/resources.ts";
 import { invalidToken, type TokenSource, type TokenVerdict } from "./authenticate.ts";
+import { readTokenKey, readVerificationKey } from "./token_keys.ts";
 import { type TokenAuthority, UNSIGNED, userOf } from "./tokens.ts";
 
 const ISSUER = "kubernetes/serviceaccount";
+const CLAIM = "kubernetes.io/serviceaccount/";
 const INVALID_SINCE = "kubernetes.io/legacy-token-invalid-since";
 
 type Find = (resource: Resource, namespace: string, name: string) => KubeObject | undefined;
 
-export function legacyTokenSource(keys: Pick<TokenAuthority, "isSigned">, find: Find): TokenSource {
+/** @param keyPem the key that signs service account tokens */
+export async function signLegacyToken(
+  keyPem: string,
+  { account, secret }: {
+    readonly account: Readonly<Record<"namespace" | "name" | "uid", string>>;
+    readonly secret: { readonly name: string };
+  },
+): Promise<string> {
+  const { algorithm, id } = await readVerificationKey(keyPem);
+  return await new SignJWT({
+    iss: ISSUER,
+    [`${CLAIM}namespace`]: account.namespace,
+    [`${CLAIM}secret.name`]: secret.name,
+    [`${CLAIM}service-account.name`]: account.name,
+    [`${CLAIM}service-account.uid`]: account.uid,
+    sub: `system:serviceaccount:${account.namespace}:${account.name}`,
+  }).setProtectedHeader({ alg: algorithm, kid: id }).sign(await readTokenKey(keyPem));
+}
+
+/** @param catchUp waits until `find` includes all earlier writes; false if it already did */
+export function legacyTokenSource(
+  keys: Pick<TokenAuthority, "isSigned">,
+  find: Find,
+  catchUp: () => Promise<boolean>,
+): TokenSource {
+  const verify = async (token: string, claims: JWTPayload): Promise<TokenVerdict> => {
+    if (!await keys.isSigned(token)) return UNSIGNED;
+    const verdict = admit(token, claims, find);
+    // Another server may have just written the token to its Secret.
+    return verdict.kind === "accepted" || !await catchUp() ? verdict : admit(token, claims, find);
+  };
   return {
     verify(token) {
       const claims = claimsOf(token);
-      if (claims?.iss !== ISSUER) return null;
-      return keys.isSigned(token).then((isSigned) =>
-        isSigned ? admit(token, claims, find) : UNSIGNED
-      );
+      return claims?.iss === ISSUER ? verify(token, claims) : null;
     },
   };
 }
@@ -41,7 +70,7 @@ function admit(token: string, claims: JWTPayload, find: Find): TokenVerdict {
     "secret.name",
     "service-account.name",
     "service-account.uid",
-  ].map((key) => String(claims[`kubernetes.io/serviceaccount/${key}`] ?? ""));
+  ].map((key) => String(claims[CLAIM + key] ?? ""));
   const user = userOf({ namespace, serviceaccount: { name, uid } }, undefined);
   if (claims.sub !== user.name) return invalidToken(`token of ${user.name}: wrong subject`);
   const secret = find(secrets, namespace, secretName);

@@ -38,7 +38,7 @@ function plan(secret: KubeObject, accounts: readonly KubeObject[]): readonly Act
 Deno.test("a Secret that names a service account gets its token, namespace and CA certificate", () => {
   const [call] = plan(secretOf({}), [account()]) as Call<unknown, string>[];
   assert.deepEqual(call.request, {
-    account: { namespace: "n", name: "bot" },
+    account: { namespace: "n", name: "bot", uid: "a1" },
     secret: { name: "s", uid: "s1" },
   });
   const [write] = call.next("TOKEN");
@@ -55,6 +55,9 @@ Deno.test("a valid token Secret is kept, and an expired or outdated one is updat
   const whole = { namespace: "n", "ca.crt": "PEM", token: token(60) };
   const cases: readonly [string, KubeObject, KubeObject[], string][] = [
     ["whole", secretOf({ [UID]: "a1" }, whole), [account()], "requeue"],
+    ["without an expiry", secretOf({ [UID]: "a1" }, { ...whole, token: `h.${btoa("{}")}.s` }), [
+      account(),
+    ], "requeue"],
     ["ended", secretOf({ [UID]: "a1" }, { ...whole, token: token(-1) }), [account()], "call"],
     ["another authority", secretOf({ [UID]: "a1" }, { ...whole, "ca.crt": "OLD" }), [
       account(),

@@ -1,9 +1,7 @@
 /**
- * Fills Secrets of type `kubernetes.io/service-account-token` with a long-lived token. Upstream's
- * tokens of this type have a format of their own; these are those of a TokenRequest, bound to the
- * Secret, and expire with it.
- * Source: pkg/controller/serviceaccount/tokens_controller.go (v1.36), whose tokens have a shape of
- * their own; these are those of any TokenRequest, bound to the secret, and end with it.
+ * Fills Secrets of type `kubernetes.io/service-account-token` with a long-lived token. A token that
+ * is there stays until it expires, whatever its format.
+ * Source: pkg/controller/serviceaccount/tokens_controller.go (v1.36).
  */
 import type { KubeObject } from "../../api/meta.ts";
 import { secrets, serviceAccounts } from "../../api/resources.ts";
@@ -19,11 +17,15 @@ const ACCOUNT_UID = "kubernetes.io/service-account.uid";
 const BY_ACCOUNT = "account";
 const LONGEST_WAIT_MILLIS = 86_400_000;
 
+/** Signs a token in upstream's format for Secrets. */
+export type SignToken = (target: TokenTarget) => Promise<string>;
+
 /**
  * The row of run.ts.
  * @param caPem PEM of the authority behind the API server's certificate; absent: none is written.
+ * @param sign absent: the token is that of a TokenRequest, bound to the Secret.
  */
-export function accountTokenController(caPem?: string): Controller {
+export function accountTokenController(caPem?: string, sign?: SignToken): Controller {
   return {
     name: "serviceaccount-token-controller",
     workers: 5,
@@ -40,7 +42,7 @@ export function accountTokenController(caPem?: string): Controller {
       },
     ],
     plan: (key, input) => planAccountToken(key, input, caPem),
-    call: requestToken,
+    call: sign ?? requestToken,
   };
 }
 
@@ -94,10 +96,13 @@ function planAccountToken(
       { kind: "requeue", afterMillis: Math.min(leftMillis, LONGEST_WAIT_MILLIS) },
     ];
   }
-  const { name, uid } = secret.metadata;
+  const { name, namespace, uid } = secret.metadata;
   const call: Call<TokenTarget, string> = {
     kind: "call",
-    request: { account: place, secret: { name: name!, uid: uid! } },
+    request: {
+      account: { namespace: namespace!, name: place.name, uid: account.metadata.uid! },
+      secret: { name: name!, uid: uid! },
+    },
     next: (token) => [write(btoa(token))],
   };
   return [call];

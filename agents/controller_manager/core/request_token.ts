@@ -2,13 +2,12 @@
 import type { KubeObject } from "../../api/meta.ts";
 import { serviceAccounts } from "../../api/resources.ts";
 import type { Client } from "../../client/client.ts";
-import type { ObjectPlace } from "../../runtime/controller.ts";
 
 /** The longest lifetime that a TokenRequest accepts: 136 years. */
 const LONGEST_SECONDS = 2 ** 32;
 
 export interface TokenTarget {
-  readonly account: ObjectPlace;
+  readonly account: { readonly namespace: string; readonly name: string; readonly uid: string };
   /** The object whose deletion invalidates the token. */
   readonly secret: { readonly name: string; readonly uid: string };
 }

@@ -1,6 +1,7 @@
 /** Controllers in the process of `balsa apiserver`, for tests that need a few of them. */
 import { programUser } from "../../api/component_users.ts";
 import type { UserInfo } from "../../api/meta.ts";
+import { signLegacyToken } from "../../apiserver/auth/legacy_tokens.ts";
 import type { ApiServer } from "../../apiserver/mod.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
 import { signingBy } from "../../controller_manager/certificates/plan_certificate_signing.ts";
@@ -27,7 +28,11 @@ export function runOwnControllers(
     client: clientAs(programUser("kube-controller-manager", [])),
     clientOf: (controller) => clientAs(controllerUser(controller)),
     clock: systemClock,
-    config: { ...config, signing: signingBy(pki.ca) },
+    config: {
+      ...config,
+      signing: signingBy(pki.ca),
+      signToken: (target) => signLegacyToken(pki.serviceAccountKey, target),
+    },
     log,
     onFailure: (where, failure) => log("warn", `${where}: ${failure.message}`),
   });
