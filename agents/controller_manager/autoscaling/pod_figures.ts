@@ -194,15 +194,16 @@ export function usageFigures(
 ): Figures {
   const figures = new Map<string, Figure>();
   for (const item of items as readonly PodMetrics[]) {
-    const chosen = item.containers.filter(({ name }) =>
+    // Go writes null for no containers, and for no usage.
+    const chosen = (item.containers ?? []).filter(({ name }) =>
       container === undefined || name === container
     );
-    const usages = chosen.map(({ usage }) => (usage as Record<string, string>)[resource]);
+    const usages = chosen.map(({ usage }) => (usage as Record<string, string>)?.[resource]);
     if (usages.length === 0 || usages.includes(undefined!)) continue;
     figures.set(item.metadata.name!, {
       milli: sum(usages.map(milliOf)),
       atMillis: parseMillis(item.timestamp),
-      windowMillis: (parseDuration(item.window) ?? 0) / 1e6,
+      windowMillis: (parseDuration(item.window ?? "") ?? 0) / 1e6,
     });
   }
   return figures;

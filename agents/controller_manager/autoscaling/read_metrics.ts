@@ -5,10 +5,11 @@
  * custom-metrics-apiserver.
  */
 import type { KubeObject } from "../../api/meta.ts";
+import { parseQuantity } from "../../api/quantity.ts";
 import type { Resource } from "../../api/resource.ts";
 import { podMetrics } from "../../api/resources.ts";
 import { placeholderOf } from "../../api/row.ts";
-import { ApiError } from "../../api/status.ts";
+import { ApiError, badRequest } from "../../api/status.ts";
 import type { CrossVersionObjectReference } from "../../api/types.ts";
 import type { Client } from "../../client/client.ts";
 
@@ -74,7 +75,7 @@ async function readMetrics(
     if (!results.has(key)) {
       results.set(
         key,
-        await find(() => ask(queries[index], namespace, client)),
+        await find(async () => checked(queries[index], await ask(queries[index], namespace, client))),
       );
     }
   }
@@ -90,6 +91,27 @@ async function find<T>(read: () => Promise<T>): Promise<Found<T>> {
   }
 }
 
+/**
+ * An unreadable value must not count as 0, which would scale down.
+ * Errors: throws ApiError.
+ */
+function checked(query: MetricQuery, items: readonly KubeObject[]): readonly KubeObject[] {
+  if (query.kind === "object" && items.length > 1) {
+    const count = `${items.length} results when we asked for exactly one`;
+    throw badRequest(`the custom metrics API server returned ${count}`);
+  }
+  for (const value of items.flatMap(quantitiesOf)) {
+    if (parseQuantity(String(value ?? 0)).kind === "ok") continue;
+    throw badRequest(`the value ${JSON.stringify(value)} is not a quantity`);
+  }
+  return items;
+}
+
+function quantitiesOf({ containers, value }: KubeObject): unknown[] {
+  const usages = (containers ?? []).map(({ usage }: KubeObject) => Object.values(usage ?? {}));
+  return [value, ...usages.flat()];
+}
+
 async function ask(
   query: MetricQuery,
   namespace: string,
@@ -99,12 +121,14 @@ async function ask(
     const { podSelector: labelSelector } = query;
     return (await client.list(podMetrics, { namespace, labelSelector })).items;
   }
-  const metric = encodeURIComponent(query.metric);
   const { metricSelector } = query;
   if (query.kind === "external") {
+    // The name takes the place of a resource, which client-go writes in lower case.
+    const metric = encodeURIComponent(query.metric.toLowerCase());
     const row = rowOf("external.metrics.k8s.io", "v1beta1", metric);
     return (await client.list(row, { namespace, labelSelector: metricSelector })).items;
   }
+  const metric = encodeURIComponent(query.metric);
   const labelSelector = query.kind === "pods" ? query.podSelector : undefined;
   const path = query.kind === "pods" ? "pods/*" : placeOf(query);
   const options = {
