@@ -34,11 +34,11 @@ export async function listPages<T extends KubeObject>(
     const limit = PAGE_SIZE * STEP ** restarts;
     const pages = [await readPage({ ...first, limit }, read)];
     try {
-      for (let next; (next = pages.at(-1)!.metadata?.continue);) {
+      for (let next; (next = pages.at(-1)!.metadata.continue);) {
         pages.push(await readPage({ ...selection, limit, continue: next }, read));
       }
       if (pages.length === 1) return pages[0];
-      return { ...pages.at(-1)!, items: pages.flatMap(({ items }) => items ?? []) };
+      return { ...pages.at(-1)!, items: pages.flatMap(({ items }) => items) };
     } catch (error) {
       if (!(error instanceof ApiError) || error.code !== 410 || restarts === MAX_RESTARTS) {
         throw error;
@@ -49,8 +49,13 @@ export async function listPages<T extends KubeObject>(
 
 function readPage<T extends KubeObject>(options: ListOptions, read: Read<T>): Promise<KubeList<T>> {
   const { limit = 0 } = options;
-  return read(options).catch((error) => {
+  return read(options).then(completed, (error) => {
     if (!(error instanceof OversizedResponse) || limit <= 1) throw error;
     return readPage({ ...options, limit: Math.ceil(limit / STEP) }, read);
   });
+}
+
+/** Go writes `null` for a list without items, and other languages omit empty metadata. */
+function completed<T extends KubeObject>(page: KubeList<T>): KubeList<T> {
+  return { ...page, metadata: page.metadata ?? {}, items: page.items ?? [] };
 }

@@ -65,3 +65,10 @@ Deno.test("pages: one that exceeds the longest string is read in smaller ones", 
   assert.deepEqual((await list({}, ({ limit }) => limit! > 100 && error)).items, ITEMS);
   await assert.rejects(list({}, () => error), /more than 512 MiB of JSON/);
 });
+
+Deno.test("pages: a list with null for its items and without metadata is empty", async () => {
+  for (const options of [{}, { limit: 5 }]) {
+    const empty = await listPages(options, () => Promise.resolve(JSON.parse('{"items":null}')));
+    assert.deepEqual(empty, { metadata: {}, items: [] });
+  }
+});

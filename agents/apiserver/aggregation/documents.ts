@@ -234,9 +234,9 @@ function freshOf({ spec }: APIService): Known {
 
 /** The paths of a version 3 index. */
 function pathsOf(index: unknown): Record<string, string> {
-  const { paths = {} } = index as { paths?: Record<string, { serverRelativeURL?: unknown }> };
+  const { paths } = index as { paths?: Record<string, { serverRelativeURL?: unknown }> };
   const found: Record<string, string> = {};
-  for (const [path, item] of Object.entries(paths)) {
+  for (const [path, item] of Object.entries(paths ?? {})) {
     const url = item?.serverRelativeURL;
     if (typeof url === "string") found[path] = url;
   }

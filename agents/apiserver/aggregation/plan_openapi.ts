@@ -51,7 +51,8 @@ export function filterByPaths(
   document: OpenApiV2,
   isWanted: (path: string) => boolean,
 ): OpenApiV2 {
-  const { paths: all = {}, definitions: known = {} } = document;
+  // Go writes null for a document without paths.
+  const [all, known] = [document.paths ?? {}, document.definitions ?? {}];
   const paths = Object.fromEntries(Object.entries(all).filter(([path]) => isWanted(path)));
   const needed = new Set<string>();
   const visit = (value: Json): void => {

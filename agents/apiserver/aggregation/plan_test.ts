@@ -242,3 +242,8 @@ Deno.test("OpenAPI v2: converted from v3 with the same content", () => {
     components: { schemas: { A: { type: "object", properties: { $ref: { type: "string" } } } } },
   });
 });
+
+Deno.test("OpenAPI: a document with null for its paths has none", () => {
+  const { paths, definitions } = filterByPaths(JSON.parse('{"paths":null}'), () => true);
+  assert.deepEqual([paths, definitions], [{}, {}]);
+});

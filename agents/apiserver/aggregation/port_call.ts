@@ -30,7 +30,7 @@ export async function callElsewhere(
     call.options,
     async (options) => (await exchange(aggregation, service, { ...call, options })).object,
   );
-  return { kind: "plainList", items: items ?? [], metadata: metadata ?? {} };
+  return { kind: "plainList", items, metadata };
 }
 
 async function exchange(aggregation: Forwarder, service: APIService, call: ApiCall) {

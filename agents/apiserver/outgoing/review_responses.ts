@@ -4,33 +4,33 @@
  */
 import { z } from "zod";
 
-export const TOKEN_REVIEW = z.object({
-  status: z.object({
-    authenticated: z.boolean().optional(),
-    audiences: z.array(z.string()).nullish(),
-    error: z.string().optional(),
-    user: z.object({
-      username: z.string().optional(),
-      uid: z.string().optional(),
-      groups: z.array(z.string()).nullish(),
-      extra: z.record(z.string(), z.array(z.string())).nullish(),
-    }).optional(),
-  }),
+/** As in Go, an absent member and `null` are the zero value of its type. */
+function orZero<Schema extends z.ZodType>(schema: Schema, zero: unknown) {
+  return z.preprocess((value) => value ?? zero, schema);
+}
+
+const flag = orZero(z.boolean(), false);
+const text = orZero(z.string(), "");
+const texts = orZero(z.array(text), []);
+
+const user = z.object({
+  username: text,
+  uid: text,
+  groups: texts,
+  extra: z.record(z.string(), texts).nullish(),
 });
 
-export const ACCESS_REVIEW = z.object({
-  status: z.object({
-    allowed: z.boolean().optional(),
-    denied: z.boolean().optional(),
-    reason: z.string().optional(),
-    evaluationError: z.string().optional(),
-  }),
+export const TOKEN_REVIEW = z.object({
+  status: orZero(z.object({ authenticated: flag, audiences: texts, user: orZero(user, {}) }), {}),
 });
+
+/** Without a status there is no decision, and the webhook's failure policy applies. */
+export const ACCESS_REVIEW = z.object({
+  status: z.object({ allowed: flag, denied: flag, reason: text }),
+});
+
+const auditAnnotations = orZero(z.record(z.string(), text), {});
 
 export const IMAGE_REVIEW = z.object({
-  status: z.object({
-    allowed: z.boolean().default(false),
-    reason: z.string().default(""),
-    auditAnnotations: z.record(z.string(), z.string()).default({}),
-  }),
+  status: orZero(z.object({ allowed: flag, reason: text, auditAnnotations }), {}),
 });

@@ -229,6 +229,9 @@ Deno.test("PodTolerationRestriction: a namespace's defaults and whitelist overri
     const key = (name: string) => `scheduler.alpha.kubernetes.io/${name}`;
     const made1 = made(await api.ask("POST", PODS, pod("a")));
     assert.ok(made1.spec.tolerations.some((one: Toleration) => one.key === "of-cluster"));
+    await annotate({ [key("defaultTolerations")]: "null" });
+    const none = made(await api.ask("POST", PODS, pod("none")));
+    assert.ok(!none.spec.tolerations.some((one: Toleration) => one.key === "of-cluster"));
     const own = [{ key: "own", operator: "Exists" }];
     await annotate({ [key("defaultTolerations")]: JSON.stringify(own) });
     const made2 = made(await api.ask("POST", PODS, pod("b")));

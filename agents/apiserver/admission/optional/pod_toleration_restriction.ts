@@ -74,7 +74,7 @@ function tolerationsIn(
   if (text === "") return [];
   let value: unknown;
   try {
-    value = parseExactJson(text);
+    value = parseExactJson(text) ?? [];
   } catch (error) {
     throw plain((error as Error).message);
   }

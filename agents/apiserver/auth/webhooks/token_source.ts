@@ -94,11 +94,10 @@ export class WebhookTokenSource implements TokenSource {
     if (response.kind === "failed") throw new Error(response.message);
     const review = (await this.#responses).TOKEN_REVIEW.safeParse(response.value);
     if (!review.success) throw new Error("the response is not a TokenReview");
-    const { authenticated, audiences: named, user = {} } = review.data.status;
-    if (authenticated !== true) return "unknown";
+    const { authenticated, audiences: own, user } = review.data.status;
+    if (!authenticated) return "unknown";
     // Without audiences in the response, the webhook does not support them: the token is for the
     // API server.
-    const own = named ?? [];
     const meant = own.length === 0 ? this.#apiAudiences : own;
     const shared = audiences.filter((one) => meant.includes(one));
     if (shared.length === 0) return "unknown";
@@ -106,12 +105,12 @@ export class WebhookTokenSource implements TokenSource {
   }
 }
 
-type Named = NonNullable<z.output<typeof responses.TOKEN_REVIEW>["status"]["user"]>;
+type Named = z.output<typeof responses.TOKEN_REVIEW>["status"]["user"];
 
-function userOf({ username = "", uid, groups, extra }: Named): UserInfo {
+function userOf({ username, uid, groups, extra }: Named): UserInfo {
   return {
     name: username,
-    groups: [...new Set([...groups ?? [], AUTHENTICATED_GROUP])],
+    groups: [...new Set([...groups, AUTHENTICATED_GROUP])],
     ...(uid ? { uid } : {}),
     ...(extra ? { extra } : {}),
   };
