@@ -30,6 +30,7 @@ export interface ConversionDependencies {
 }
 
 const TIMEOUT_SECONDS = 30;
+const REVIEW_VERSIONS = ["v1", "v1beta1"];
 /** Maximum number of objects in one request. */
 const BATCH = 500;
 
@@ -126,11 +127,15 @@ async function ask(
     ?.object as CustomResourceDefinition | undefined;
   const webhook = definition?.spec?.conversion?.webhook;
   if (webhook?.clientConfig === undefined) throw fail("no webhook is configured");
+  const version = webhook.conversionReviewVersions.find((one) => REVIEW_VERSIONS.includes(one));
+  if (version === undefined) throw fail("no supported conversion review versions");
   const uid = deps.random.uuid();
   const body = JSON.stringify({
     kind: "ConversionReview",
-    apiVersion: "apiextensions.k8s.io/v1",
+    apiVersion: `apiextensions.k8s.io/${version}`,
     request: { uid, desiredAPIVersion: wanted, objects },
+    // As upstream, so that a webhook can fill it in and return the same review.
+    response: { uid: "", convertedObjects: null, result: { metadata: {} } },
   });
   const outcome = await deps.webhooks.post(deps, webhook.clientConfig, {
     body,
@@ -138,7 +143,7 @@ async function ask(
     caller,
   });
   if (outcome.kind === "failed") throw fail(outcome.message);
-  const made = readReview(outcome.text, { uid, wanted, count: objects.length });
+  const made = readReview(outcome.text, { uid, version, count: objects.length });
   if (typeof made === "string") throw fail(made);
   objects.forEach((object, index) => {
     const problem = differs(object, made[index], wanted);
@@ -160,7 +165,7 @@ interface Review {
 /** @returns the objects of a response, or its problem */
 function readReview(
   text: string,
-  request: { readonly uid: string; readonly wanted: string; readonly count: number },
+  request: { readonly uid: string; readonly version: string; readonly count: number },
 ): readonly KubeObject[] | string {
   let review: Review;
   try {
@@ -170,11 +175,15 @@ function readReview(
   }
   const { response } = review ?? {};
   if (response === undefined || response === null) return "no response provided";
-  if (review.kind !== "ConversionReview" || review.apiVersion !== "apiextensions.k8s.io/v1") {
+  // Upstream checks neither the type nor the UID in a response of v1beta1.
+  const isV1 = request.version === "v1";
+  const hasType = review.kind === "ConversionReview" &&
+    review.apiVersion === "apiextensions.k8s.io/v1";
+  if (isV1 && !hasType) {
     return `expected webhook response of apiextensions.k8s.io/v1, Kind=ConversionReview, got ` +
       `${review.apiVersion}, Kind=${review.kind}`;
   }
-  if (response.uid !== request.uid) {
+  if (isV1 && response.uid !== request.uid) {
     return `expected response.uid=${request.uid}, got ${response.uid}`;
   }
   const { status, message } = response.result ?? {};
@@ -214,8 +223,8 @@ function joined(object: KubeObject, made: KubeObject): KubeObject {
     ...made,
     metadata: {
       ...metadata,
-      ...(labels === undefined ? {} : { labels }),
-      ...(annotations === undefined ? {} : { annotations }),
+      ...(labels ? { labels } : {}),
+      ...(annotations ? { annotations } : {}),
     },
   };
 }
