@@ -207,10 +207,9 @@ export function annotate(
   if (auditAnnotations?.has(key) === false) auditAnnotations.set(key, value);
 }
 
+const NAMES = ["name", "generateName"] as const;
 /** Metadata that only the server writes. */
 const IDENTITY = [
-  "name",
-  "generateName",
   "namespace",
   "uid",
   "resourceVersion",
@@ -223,7 +222,7 @@ const IDENTITY = [
 
 /**
  * Replaces the draft's contents, for plugins that receive a complete object; the draft's identity
- * is retained.
+ * is retained, except for the name of a new object.
  */
 export function replaceDraft(request: AdmissionRequest, next: KubeObject): void {
   const draft = request.object!;
@@ -231,7 +230,7 @@ export function replaceDraft(request: AdmissionRequest, next: KubeObject): void 
   for (const field of Object.keys(draft)) if (!(field in next)) delete draft[field];
   Object.assign(draft, next);
   const metadata = { ...next.metadata };
-  for (const field of IDENTITY) {
+  for (const field of request.mayRename ? IDENTITY : [...NAMES, ...IDENTITY]) {
     if (before[field] === undefined) delete metadata[field];
     else Object.assign(metadata, { [field]: before[field] });
   }

@@ -12,7 +12,7 @@ import { admissionRequest } from "../requests/admission_request.ts";
 const FLAGS = ["stdin", "stdout", "stderr", "tty"] as const;
 
 /**
- * @param proxyPath the rest of the path after `/proxy`
+ * @param proxyPath the rest of the path after `/proxy`, with its slashes
  * Errors: rejects with ApiError.
  */
 export async function admitConnect(

@@ -23,6 +23,8 @@ export interface AdmissionRequest extends CallTarget {
   namespaceUid?: string;
   /** True for a new namespace that must not contain the objects of an earlier one. */
   needsEmptyNamespace?: boolean;
+  /** True if mutating plugins can choose the name: the request's URL has none. */
+  mayRename?: boolean;
   /** Set while mutating plugins run; stores their state for a second round. */
   round?: AdmissionRound;
   /**

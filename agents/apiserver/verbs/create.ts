@@ -97,6 +97,7 @@ async function createNamed(
     dryRun: options.dryRun === true,
   });
   request.name = draft.metadata.name || draft.metadata.generateName || "";
+  request.mayRename = target.name === "";
   await releasing(request, async () => {
     const admitting = admit(deps, request);
     if (admitting !== undefined) await admitting;

@@ -24,16 +24,23 @@ export interface Shown {
 export class ShownRequest {
   readonly #deps: ConversionDependencies;
   readonly #request: AdmissionRequest;
+  readonly #isMutating: boolean;
   #converted: Map<Resource, Promise<Shown>> | null = null;
 
-  constructor(deps: ConversionDependencies, request: AdmissionRequest) {
+  constructor(
+    deps: ConversionDependencies,
+    request: AdmissionRequest,
+    { isMutating = false } = {},
+  ) {
     this.#deps = deps;
     this.#request = request;
+    this.#isMutating = isMutating;
   }
 
   /** Errors: rejects with ApiError 500 if the conversion webhook fails. */
   show(resource: Resource): Shown | Promise<Shown> {
-    const { object, old, resource: own } = this.#request;
+    const { old, resource: own } = this.#request;
+    const object = this.#draft();
     if (this.#isSame(resource)) return { resource, object, old };
     if (!own.custom?.callsWebhook) {
       const show = (one: KubeObject | null) => one && toOtherVersion(own, resource, one);
@@ -62,13 +69,26 @@ export class ShownRequest {
     );
   }
 
+  /**
+   * Upstream sets the UID and the time of creation after mutation. Webhooks that set defaults
+   * recognise a new object by their absence.
+   */
+  #draft(): KubeObject | null {
+    const { object, operation, subresource } = this.#request;
+    if (!this.#isMutating || operation !== "CREATE" || subresource !== "") return object;
+    if (object?.metadata.creationTimestamp === undefined) return object;
+    const { uid: _uid, creationTimestamp: _time, ...metadata } = object.metadata;
+    return { ...object, metadata };
+  }
+
   /** A subresource with its own kind, such as a Scale, is the same in all versions. */
   #isSame(resource: Resource): boolean {
     return resource === this.#request.resource || hasOwnKind(this.#request);
   }
 
   async #convert(resource: Resource): Promise<Shown> {
-    const { caller, object, old } = this.#request;
+    const { caller, old } = this.#request;
+    const object = this.#draft();
     // Conversions are cached by object, and the draft still changes.
     const [shown, shownOld] = await Promise.all(
       [object && copyJson(object), old].map((one) =>

@@ -61,7 +61,7 @@ async function mutateAll(
   problems: Problem[],
 ): Promise<void> {
   const round = beginTurn(request, NAME);
-  const versions = new ShownRequest(deps, request);
+  const versions = new ShownRequest(deps, request, { isMutating: true });
   for (const invocation of invocations) {
     const { policy, binding } = invocation;
     const fail = (message: string) => problems.push({ policy, binding, message });

@@ -37,7 +37,7 @@ async function callAll(
   request: AdmissionRequest,
 ): Promise<void> {
   const round = beginTurn(request, NAME);
-  const versions = new ShownRequest(deps, request);
+  const versions = new ShownRequest(deps, request, { isMutating: true });
   for (const [index, hook] of hooks.entries()) {
     const shown = await hookWants(deps, hook, request, versions);
     if (shown === null) continue;

@@ -347,6 +347,27 @@ hookTest("the patch null changes nothing, from a webhook or a client", () => ({
   assert.equal(hook.seen.length, 3);
 });
 
+hookTest("mutating webhook: a new object has no UID or time yet, and can get another name", (
+  _,
+  path,
+) => {
+  if (path.startsWith("/v")) return allow;
+  const forged = { op: "add", path: "/metadata/uid", value: "forged" };
+  return patched([{ op: "add", path: "/metadata/name", value: "chosen" }, forged]);
+}, async (api, hook) => {
+  await configure(api, hook, { kind: "mutating" });
+  await configure(api, hook, { kind: "validating", name: "v" });
+  const { metadata } = (await create(api, "given")).json;
+  const [mutated, validated] = hook.seen.map(({ request }) => request);
+  const identityOf = ({ creationTimestamp, name, uid }: Json) => [name, uid, creationTimestamp];
+  assert.deepEqual(identityOf(mutated.object.metadata), ["given", undefined, undefined]);
+  assert.deepEqual(identityOf(validated.object.metadata), identityOf(metadata));
+  assert.match(identityOf(metadata).join(" "), /^chosen [0-9a-f-]{36} \d{4}-/);
+  assert.equal((await api.ask("GET", `${MAPS}/chosen`)).status, 200);
+  const second = await api.ask("POST", MAPS, { metadata: { generateName: "a-" } });
+  assert.equal(second.json.reason, "AlreadyExists");
+});
+
 hookTest("mutating webhook: rejects invalid patches", ({ name, operation }) => {
   switch (name) {
     case "kind":
@@ -377,8 +398,13 @@ hookTest("mutating webhook: rejects invalid patches", ({ name, operation }) => {
     assert.equal(response.status, 500, response.text);
     assert.match(response.json.message, expected);
   }
-  // A webhook can't change the object's identity.
-  assert.equal((await create(api, "self")).json.metadata.name, "self");
+  // A webhook can't change a name that the URL has.
+  const applied = await api.ask("PATCH", `${MAPS}/self?fieldManager=m`, {
+    ...map("self"),
+    ...{ apiVersion: "v1", kind: "ConfigMap" },
+  }, { headers: { "content-type": "application/apply-patch+yaml" } });
+  assert.equal(applied.json.metadata.name, "self");
+  assert.equal((await api.ask("PUT", `${MAPS}/self`, map("self"))).json.metadata.name, "self");
   assert.match((await api.ask("DELETE", `${MAPS}/self`)).json.message, /attempted to modify/);
 });
 

@@ -35,8 +35,8 @@ export function createConnect(deps: WriteDependencies, kubelets: KubeletPort) {
       return await proxyRequest(deps, kubelets, request, route);
     }
     refuseVerb({ resource, subresource, verb: request.method === "GET" ? "get" : "create" });
-    if (request.upgrade === undefined) throw badRequest("Upgrade request required");
     await admit(deps, request, route);
+    if (request.upgrade === undefined) throw badRequest("Upgrade request required");
     const kubelet = await kubeletRequest(deps, request, route);
     if (kubelet === null) throw badRequest(`pod ${route.name} does not have a host assigned`);
     openSession ??= sessions.createSessions(deps, kubelets);
@@ -53,7 +53,11 @@ async function admit(
   const { user, trail } = request;
   const auditAnnotations = trail?.annotations;
   const target = { resource, subresource, namespace, name, user, auditAnnotations };
-  await admitConnect(deps, target, { query: parseQuery(request.query), proxyPath: rest });
+  const proxyPath = (rest === "" ? "" : `/${rest}`) + (request.path.endsWith("/") ? "/" : "");
+  await admitConnect(deps, target, {
+    query: parseQuery(request.query),
+    proxyPath: subresource === "proxy" ? proxyPath : "",
+  });
 }
 
 /** The log of a pod that has no node yet. */
