@@ -26,6 +26,7 @@ export async function listPages<T extends KubeObject>(
   options: ListOptions,
   read: Read<T>,
 ): Promise<KubeList<T>> {
+  if (options.limit === 0) return await readPage({ ...options, limit: undefined }, read);
   if (options.limit !== undefined || options.continue) return await readPage(options, read);
   // With a limit, a resourceVersion alone would mean `Exact`.
   const { resourceVersion, resourceVersionMatch = "NotOlderThan", ...selection } = options;

@@ -333,6 +333,6 @@ export function userOf(claims: KubernetesClaims, id: string | undefined): UserIn
       `system:serviceaccounts:${namespace}`,
       AUTHENTICATED_GROUP,
     ],
-    extra,
+    ...Object.keys(extra).length === 0 ? {} : { extra },
   };
 }

@@ -108,7 +108,7 @@ export class Poster {
       headers: {
         host: url.host,
         "content-type": "application/json",
-        accept: "application/json",
+        accept: "application/json, */*",
         "content-length": encoder.encode(body).length,
         // Web application firewalls reject requests without one.
         "user-agent": userAgent ?? DEFAULT_USER_AGENT,

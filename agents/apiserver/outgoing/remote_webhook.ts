@@ -4,6 +4,7 @@
  * Source: apiserver's util/webhook (v1.36).
  */
 import { isCertificateError } from "../../../store/base/tls/client.ts";
+import { formatDuration } from "../../api/time.ts";
 import type { Clock } from "../interfaces.ts";
 import { type Credentials, messageOf, Poster, refusalOf } from "./post.ts";
 
@@ -60,11 +61,12 @@ export class RemoteWebhook {
 
   /** @param timeoutMillis for all attempts together */
   async ask(body: string, timeoutMillis: number, retries: Retries): Promise<RemoteResponse> {
+    const timeout = formatDuration(timeoutMillis * 1e6);
     const endMillis = this.#clock.nowMillis() + timeoutMillis;
     let leftMillis = timeoutMillis;
     let delayMillis = retries.firstDelayMillis;
     for (let attempt = 1;; attempt++) {
-      const outcome = await this.#once(body, leftMillis);
+      const outcome = await this.#once(body, leftMillis, timeout);
       if (outcome.kind === "answered" || !outcome.mayHelp || attempt >= retries.attempts) {
         return outcome;
       }
@@ -79,12 +81,14 @@ export class RemoteWebhook {
     this.#poster.close();
   }
 
-  async #once(body: string, timeoutMillis: number): Promise<Attempt> {
+  /** @param timeout for the query, as client-go passes it */
+  async #once(body: string, timeoutMillis: number, timeout: string): Promise<Attempt> {
     const abort = new AbortController();
     const stop = this.#clock.after(timeoutMillis, () => abort.abort());
     const { server, ...rest } = this.#endpoint;
     try {
       const url = new URL(server);
+      url.search += `${url.search === "" ? "" : "&"}timeout=${timeout}`;
       const { status, text } = await this.#poster.send({
         ...rest,
         url,

@@ -75,7 +75,9 @@ async function readMetrics(
     if (!results.has(key)) {
       results.set(
         key,
-        await find(async () => checked(queries[index], await ask(queries[index], namespace, client))),
+        await find(async () =>
+          checked(queries[index], await ask(queries[index], namespace, client))
+        ),
       );
     }
   }
@@ -117,23 +119,26 @@ async function ask(
   namespace: string,
   client: Client,
 ): Promise<readonly KubeObject[]> {
+  // As upstream: without pages, and without empty parameters.
+  const selecting = (labelSelector: string) => ({
+    namespace,
+    limit: 0,
+    ...(labelSelector !== "" && { labelSelector }),
+  });
   if (query.kind === "usage") {
-    const { podSelector: labelSelector } = query;
-    return (await client.list(podMetrics, { namespace, labelSelector })).items;
+    return (await client.list(podMetrics, selecting(query.podSelector))).items;
   }
   const { metricSelector } = query;
   if (query.kind === "external") {
     // The name takes the place of a resource, which client-go writes in lower case.
     const metric = encodeURIComponent(query.metric.toLowerCase());
     const row = rowOf("external.metrics.k8s.io", "v1beta1", metric);
-    return (await client.list(row, { namespace, labelSelector: metricSelector })).items;
+    return (await client.list(row, selecting(metricSelector))).items;
   }
   const metric = encodeURIComponent(query.metric);
-  const labelSelector = query.kind === "pods" ? query.podSelector : undefined;
   const path = query.kind === "pods" ? "pods/*" : placeOf(query);
   const options = {
-    namespace,
-    ...(labelSelector !== undefined && { labelSelector }),
+    ...selecting(query.kind === "pods" ? query.podSelector : ""),
     ...(metricSelector !== "" && { metricLabelSelector: metricSelector }),
   };
   const read = (version: string) =>

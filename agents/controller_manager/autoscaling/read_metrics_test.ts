@@ -33,7 +33,7 @@ Deno.test("metrics are read one at a time, equal ones once, and also after a fai
 /** @returns the result of a query, and the URL that the adapter receives */
 async function read(query: MetricQuery, items: readonly object[]) {
   let url = "";
-  const list = (row: Resource, { namespace, ...options }: Record<string, string>) => {
+  const list = (row: Resource, { namespace, limit: _, ...options }: Record<string, string>) => {
     url = decodeURIComponent(pathOf(row, { namespace }, options));
     return Promise.resolve({ items });
   };

@@ -31,6 +31,7 @@ export function createPod(job: Job, indexed?: IndexedPod): Write {
   const { metadata = {}, spec: podSpec } = spec.template;
   const finalizers = new Set([...metadata.finalizers ?? [], TRACKING_FINALIZER]);
   const index = indexed && { [INDEX_ANNOTATION]: String(indexed.index) };
+  const annotations = { ...metadata.annotations, ...index, ...(indexed && failures(job, indexed)) };
   return createsPod(job, {
     apiVersion: "v1",
     kind: "Pod",
@@ -38,7 +39,7 @@ export function createPod(job: Job, indexed?: IndexedPod): Write {
       generateName: baseName(name, indexed?.index),
       namespace,
       labels: { ...metadata.labels, ...index },
-      annotations: { ...metadata.annotations, ...index, ...(indexed && failures(job, indexed)) },
+      ...Object.keys(annotations).length === 0 ? {} : { annotations },
       finalizers: [...finalizers],
       ownerReferences: [controllerReference(jobs, job)],
     },

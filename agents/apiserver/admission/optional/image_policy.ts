@@ -94,7 +94,7 @@ class ImagePolicy {
     const body = JSON.stringify({
       kind: "ImageReview",
       apiVersion: "imagepolicy.k8s.io/v1alpha1",
-      metadata: { creationTimestamp: null },
+      metadata: {},
       spec,
       status: { allowed: false },
     });

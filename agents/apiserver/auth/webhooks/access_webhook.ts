@@ -126,7 +126,7 @@ export class AccessWebhook {
     const body = JSON.stringify({
       kind: "SubjectAccessReview",
       apiVersion: `authorization.k8s.io/${version}`,
-      metadata: { creationTimestamp: null },
+      metadata: {},
       // The older version's name for groups lacks a letter.
       spec: { ...others, [version === "v1" ? "groups" : "group"]: groups },
       status: { allowed: false },

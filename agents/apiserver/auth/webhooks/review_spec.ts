@@ -51,7 +51,9 @@ export function withoutEmpty(spec: ReviewSpec): ReviewSpec {
   const entries = Object.entries(spec).flatMap(([field, value]): [string, unknown][] => {
     const isEmpty = typeof value === "object" ? Object.keys(value ?? {}).length === 0 : !value;
     if (isEmpty) return [];
-    return [[field, field.endsWith("Attributes") ? withoutEmpty(value as ReviewSpec) : value]];
+    if (field === "requirements") return [[field, (value as ReviewSpec[]).map(withoutEmpty)]];
+    const isNested = /(Attributes|Selector)$/.test(field);
+    return [[field, isNested ? withoutEmpty(value as ReviewSpec) : value]];
   });
   return Object.fromEntries(entries);
 }

@@ -86,7 +86,7 @@ export class WebhookTokenSource implements TokenSource {
     const body = JSON.stringify({
       kind: "TokenReview",
       apiVersion: `authentication.k8s.io/${this.#config.version}`,
-      metadata: { creationTimestamp: null },
+      metadata: {},
       spec: { token, audiences },
       status: { user: {} },
     });

@@ -243,7 +243,7 @@ Deno.test("authorization webhook: gets the selectors of requests and reviews", (
     const labels = [
       { key: "a", operator: "In", values: ["1"] },
       { key: "b", operator: "NotIn", values: ["2", "3"] },
-      { key: "c", operator: "DoesNotExist", values: [] },
+      { key: "c", operator: "DoesNotExist" },
     ];
     const fields = [{ key: "spec.nodeName", operator: "NotIn", values: ["x,y=z"] }];
     const selectors = {
@@ -381,7 +381,11 @@ Deno.test("authorization webhook: sends the client certificate or token of its k
     assert.equal((await webhook.decide(ASKED)).allowed, true);
     webhook.close();
     const [{ authorization, client, path }] = hook.seen;
-    assert.deepEqual([path, client, authorization], ["/judge", "kube-apiserver", "Bearer secret"]);
+    assert.deepEqual([path, client, authorization], [
+      "/judge?timeout=30s",
+      "kube-apiserver",
+      "Bearer secret",
+    ]);
   }, ca.certificate);
 });
 
