@@ -7,7 +7,7 @@ import type { KubeObject } from "../../api/meta.ts";
 import { secrets, serviceAccounts } from "../../api/resources.ts";
 import { objectKey, parseObjectKey } from "../../client/lister.ts";
 import type { Action, Call, Controller, Guard, PlanInput } from "../../runtime/controller.ts";
-import { requestToken, type TokenTarget } from "./request_token.ts";
+import { requestToken, type SignToken, type TokenTarget } from "./request_token.ts";
 import { secretText } from "./secret_text.ts";
 
 const TYPE = "kubernetes.io/service-account-token";
@@ -16,9 +16,6 @@ const ACCOUNT_UID = "kubernetes.io/service-account.uid";
 /** Index: `namespace/name` of the account that a secret names. */
 const BY_ACCOUNT = "account";
 const LONGEST_WAIT_MILLIS = 86_400_000;
-
-/** Signs a token in upstream's format for Secrets. */
-export type SignToken = (target: TokenTarget) => Promise<string>;
 
 /**
  * The row of run.ts.

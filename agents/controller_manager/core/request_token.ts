@@ -12,6 +12,9 @@ export interface TokenTarget {
   readonly secret: { readonly name: string; readonly uid: string };
 }
 
+/** Signs a token in upstream's format for Secrets. */
+export type SignToken = (target: TokenTarget) => Promise<string>;
+
 /** Errors: rejects with ApiError. */
 export async function requestToken(
   { account, secret }: TokenTarget,
