@@ -16,9 +16,10 @@ import { clientOf, HOLLOW, withCluster } from "../../system/cluster.ts";
 import { run, unmountBelow } from "../../system/runtime/directory.ts";
 import { RUNTIME_NEEDS, startRuntime } from "../../system/runtime/start.ts";
 import { systemTest } from "../../system/tools.ts";
+import { CSI_DIFFERENCES, observeCsi } from "./csi_scenario.ts";
 import { differencesOf, normalized } from "./differences.ts";
 import { AFTER_LOSSES, DEPEND_ON_MACHINE, KNOWN_DIFFERENCES } from "./known_differences.ts";
-import { type NodePlace, type StartKubelet, startOurs, startUpstream } from "./kubelets.ts";
+import { type NodePlace, rootOf, type StartKubelet, startOurs, startUpstream } from "./kubelets.ts";
 import { REFERRED } from "./pods.ts";
 import { Recorder } from "./recorder.ts";
 import { removeSandboxes } from "./remove_sandboxes.ts";
@@ -58,10 +59,12 @@ async function observe(start: StartKubelet, { client, runtimeSocket, ...machine 
     if (start === startUpstream) await scenario.untilRequested("UpdateRuntimeConfig");
     await kubelet.stop();
     await scenario.lose();
-    kubelet = await start(place);
+    // Upstream mounts and detaches a volume only after its next report of the node's status.
+    kubelet = await start(place, { nodeStatusUpdateFrequency: "1s" });
     const losses = await scenario.afterLosses();
     const names = new Map([...scenario.names, ...recorder.names]);
-    return { losses, requests: normalized(recorder.requests, names) };
+    const requests = normalized(recorder.requests, names);
+    return { losses, requests, csi: await observeCsi(client, rootOf(place)) };
   } catch (error) {
     console.log(`The last output of the kubelet:\n${kubelet.printed().slice(-6_000)}`);
     throw error;
@@ -100,7 +103,7 @@ async function withMachine(work: (machine: Machine) => Promise<void>): Promise<v
 }
 
 systemTest(
-  "Balsa's kubelet uses the container runtime as Kubernetes' kubelet does",
+  "Balsa's kubelet uses the container runtime and CSI drivers as Kubernetes' kubelet does",
   ["root", "kubelet", ...RUNTIME_NEEDS],
   (test) =>
     withMachine(async (machine) => {
@@ -115,6 +118,12 @@ systemTest(
       await test.step("each listed difference exists", () => {
         const unused = Object.keys(KNOWN_DIFFERENCES).filter((name) => !found.has(name));
         assert.deepEqual(unused.filter((name) => !DEPEND_ON_MACHINE.includes(name)), []);
+      });
+      await test.step("requests to a CSI driver differ only as listed", () => {
+        assert.deepEqual(
+          [...differencesOf(upstream.csi, ours.csi).values()].flat(),
+          CSI_DIFFERENCES,
+        );
       });
       await test.step("pods whose container or sandbox the runtime has lost", () => {
         const outcomes = Array.from(
