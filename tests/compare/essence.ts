@@ -115,7 +115,7 @@ function cleanItem(item: Json): Json {
   return clean(isObject ? rest : item);
 }
 
-function cleanText(text: string): string {
+export function cleanText(text: string): string {
   if (text.includes("BEGIN CERT")) return "CERTIFICATE";
   return REPLACEMENTS.reduce((result, [pattern, by]) => result.replace(pattern, by), text);
 }

@@ -1,8 +1,9 @@
 /** Differences that are not faults. Each row needs a reason; faults don't belong here. */
 import type { Difference } from "./essence.ts";
+import { OF_OUTGOING } from "./outgoing/known.ts";
 import type { Json } from "./peer.ts";
 
-interface Known {
+export interface Known {
   readonly reason: string;
   /** Of the step: suite, case and label. */
   readonly step?: RegExp;
@@ -425,7 +426,13 @@ const CIRCUMSTANCES: readonly Known[] = [
   },
 ];
 
-export const KNOWN: readonly Known[] = [...OF_1_37, ...CHOSEN, ...CIRCUMSTANCES, ...OF_1_36];
+export const KNOWN: readonly Known[] = [
+  ...OF_1_37,
+  ...CHOSEN,
+  ...CIRCUMSTANCES,
+  ...OF_1_36,
+  ...OF_OUTGOING,
+];
 
 /** @returns the reason, or undefined for a fault. @param step suite, case and label */
 export function reasonFor(step: string, { path, theirs, ours }: Difference): string | undefined {

@@ -211,6 +211,7 @@ export async function startKubeApiServer(
   const log = join(directory, "kube-apiserver.log");
   stops.push(spawn(program, [
     ...await apiServerFlags(directory, pki, port, etcd),
+    ...flags.includes("--authorization-mode") ? [] : ["--authorization-mode", "Node,RBAC"],
     ...["--feature-gates", gates, ...flags],
     ...["--runtime-config", versions.map((version) => `${version}=true`).join(",")],
   ], log));
@@ -241,7 +242,7 @@ async function apiServerFlags(
     ...["--etcd-servers", etcd, "--bind-address", "127.0.0.1", "--secure-port", String(port)],
     ...["--advertise-address", "127.0.0.1", "--client-ca-file", file("ca.crt")],
     ...["--tls-cert-file", file("apiserver.crt"), "--tls-private-key-file", file("apiserver.key")],
-    ...["--authorization-mode", "Node,RBAC", "--enable-admission-plugins", "NodeRestriction"],
+    ...["--enable-admission-plugins", "NodeRestriction"],
     ...["--enable-bootstrap-token-auth", "--allow-privileged"],
     ...["--service-account-issuer", "https://kubernetes.default.svc.cluster.local"],
     ...["--service-account-key-file", verifying],

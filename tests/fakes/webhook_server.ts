@@ -1,5 +1,6 @@
 /** An admission webhook: an HTTPS server with a certificate of its own CA. */
 import { Buffer } from "node:buffer";
+import type { IncomingHttpHeaders } from "node:http";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import type { TLSSocket } from "node:tls";
@@ -26,6 +27,10 @@ export interface WebhookServer {
     readonly client: string;
     readonly authorization: string;
     readonly userAgent: string;
+    readonly method: string;
+    readonly headers: IncomingHttpHeaders;
+    /** The whole body; null if it is empty. */
+    readonly document: Json;
   }[];
   /** Connections that were opened. */
   readonly connections: () => number;
@@ -64,13 +69,14 @@ export async function startWebhookServer(
     const chunks: Uint8Array[] = [];
     incoming.on("data", (chunk: Uint8Array) => chunks.push(chunk));
     incoming.on("end", async () => {
-      const document = JSON.parse(Buffer.concat(chunks).toString());
-      const { apiVersion, kind, request = document } = document;
+      const document = JSON.parse(Buffer.concat(chunks).toString() || "null");
+      const { apiVersion, kind, request = document } = document ?? {};
       const path = incoming.url ?? "";
       const socket = incoming.socket as TLSSocket;
       const client = socket.authorized ? String(socket.getPeerCertificate().subject?.CN) : "";
-      const { authorization = "", "user-agent": userAgent = "" } = incoming.headers;
-      seen.push({ path, request, client, authorization, userAgent });
+      const { headers, method = "" } = incoming;
+      const { authorization = "", "user-agent": userAgent = "" } = headers;
+      seen.push({ path, request, client, authorization, userAgent, method, headers, document });
       const answered = await answer(request, path);
       if (answered === "silence") return;
       const text = "text" in answered ? answered.text : JSON.stringify({
