@@ -149,6 +149,7 @@ export {
   doneAt,
   finishOf,
   NO_PROGRESS,
+  reachOf,
   started,
   stopped,
   withSpeed,

@@ -11,7 +11,7 @@ import { JobRecord, NONE, recordOf } from "./jobs/job.ts";
 import { Jobs } from "./jobs/jobs.ts";
 import { NodePower } from "./node_power.ts";
 import { describeError, show } from "./policy_error.ts";
-import { finishOf } from "./jobs/progress.ts";
+import { finishOf, reachOf } from "./jobs/progress.ts";
 import type { Change, Job, QueuePolicy } from "./queue_policy.ts";
 import { Allocator } from "./allocation/allocator.ts";
 
@@ -184,6 +184,10 @@ export class PolicyDriver implements Driver {
 
   finishMillis(job: Job, workMillis: number): number {
     return finishOf(recordOf(job)!.progress, workMillis);
+  }
+
+  reachMillis(job: Job, workMillis: number): number {
+    return reachOf(recordOf(job)!.progress, workMillis);
   }
 
   describe(view: Job): string {

@@ -130,6 +130,8 @@ export interface Driver {
   readonly wakeMillis: number;
   /** The time at which a running job will have done an amount of work, with its delays. */
   finishMillis(job: Job, workMillis: number): number;
+  /** The same, but `doneMillis` is then at least that amount, whatever the rounding. */
+  reachMillis(job: Job, workMillis: number): number;
   /** Why a job is pending, for its pods' condition and for `explain`. */
   describe(job: Job): string;
 }

@@ -39,7 +39,7 @@ export async function loadExperiment(
   const experiments: WorkloadExperiment[] = [];
   const workloads: WorkloadFacts[] = [];
   for (const entry of experiment.workloads) {
-    const sampling = await loadEntry(entry);
+    const sampling = await loadEntry(entry, seeds);
     experiments.push({ ...sampling, policies, seeds, isStrict: true, isQuiet });
     const { name, origin, quotas, heldOut } = entry;
     const facts = { name, origin, quotas, source: sourceOf(entry) };

@@ -23,7 +23,7 @@ import {
 } from "./report/provenance.ts";
 import { type ResultFiles, writePods, writeResults } from "./report/write_results.ts";
 import type { RunResult } from "./run.ts";
-import { type JobWindow, withWindow } from "./workloads/window.ts";
+import { checkWindows, type JobWindow } from "./workloads/window.ts";
 import { changeWorkload, type WorkloadChanges } from "./workloads/workload_changes.ts";
 
 export interface SimulateOptions extends ResultFiles, WorkloadChanges {
@@ -83,12 +83,8 @@ export async function simulate(options: SimulateOptions): Promise<0 | 1> {
       "--demand is a percentage of the GPUs, but no node of the workload has any",
     );
   }
-  // A window that the trace lacks is reported before any run starts.
-  if (options.window) {
-    for (const seed of options.seeds) {
-      withWindow(workload, options.window, seed);
-    }
-  }
+  const overlap = options.window && checkWindows(workload, options.window, options.seeds);
+  if (overlap) console.error(`warning: ${overlap}`);
   const experiment: WorkloadExperiment = {
     trace: workload,
     policies,

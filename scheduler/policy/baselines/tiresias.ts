@@ -1,6 +1,6 @@
 /**
  * Least attained service with two levels, which needs no estimates. A job drops to the lower level
- * when it has used `threshold` GPU seconds. Jobs of the upper level evict those of the lower one, and
+ * when it has used a threshold of GPU seconds. Jobs of the upper level evict those of the lower one, and
  * each level goes by arrival. A job without GPUs is charged for its CPUs.
  * Source: Gu et al., "Tiresias: A GPU Cluster Manager for Distributed Deep Learning", NSDI 2019
  * (Tiresias-L, without promotion of starving jobs).
@@ -29,8 +29,9 @@ export default function tiresias(): QueuePolicy {
   const levelOf = (job: Job): number => creditMillis(job) > 0 ? 0 : 1;
   const compare = (a: Job, b: Job): number => levelOf(a) - levelOf(b) || a.id - b.id;
   return {
-    parameters: { threshold },
-    setup: ({ parameters }) => void (threshold = Number(parameters.threshold)),
+    // A sweep reaches every policy with that name, and users' own often have a `threshold`.
+    parameters: { threshold_gpu_seconds: threshold },
+    setup: ({ parameters }) => void (threshold = Number(parameters.threshold_gpu_seconds)),
     order: levelOf,
     schedule(cluster) {
       let behind: Job[] | undefined;

@@ -57,6 +57,14 @@ export function finishOf(progress: Progress, workMillis: number): number {
   return progress.worksFromMillis + Math.max(0, workMillis - progress.doneMillis) / progress.rate;
 }
 
+/** Like `finishOf`, but late enough that rounding does not leave `doneAt` just short. */
+export function reachOf(progress: Progress, workMillis: number): number {
+  let atMillis = finishOf(progress, workMillis);
+  let step = Math.max(1, Math.abs(atMillis)) * Number.EPSILON;
+  for (; doneAt(progress, atMillis) < workMillis; step *= 2) atMillis += step;
+  return atMillis;
+}
+
 /**
  * The time for periodic checkpoints is spread evenly over the run.
  * @param share of its pods that run
@@ -67,13 +75,14 @@ export function started(
   share: number,
   costs: Costs,
 ): Progress {
-  const delayMillis = before.startMillis === null ? costs.firstStartMillis ?? 0 : before.owedMillis;
+  // A stop during the delay of the first start must not cancel the rest of it.
+  const unpaidMillis = Math.max(0, (costs.firstStartMillis ?? 0) - Math.max(0, before.ranMillis));
   return {
     startMillis: nowMillis,
     ranMillis: before.ranMillis,
     doneMillis: before.doneMillis,
     savedMillis: before.savedMillis,
-    worksFromMillis: nowMillis + delayMillis,
+    worksFromMillis: nowMillis + unpaidMillis + before.owedMillis,
     rate: rateOf(share, costs),
     owedMillis: 0,
   };

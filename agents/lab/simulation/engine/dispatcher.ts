@@ -49,7 +49,7 @@ export interface Dispatcher {
   /** @returns the work of a running pod's job */
   doneMillis(at: number, nowMillis: number): number;
   /** @returns the time at which it will have done an amount of work, at its current speed */
-  finishMillis(at: number, workMillis: number): number;
+  reachMillis(at: number, workMillis: number): number;
   /** @returns the first of each group of equal pending jobs */
   heads(): Iterable<readonly PodRow[]>;
 }

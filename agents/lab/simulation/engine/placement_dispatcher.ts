@@ -8,6 +8,7 @@ import {
   doneAt,
   finishOf,
   NO_PROGRESS,
+  reachOf,
   started,
   stopped,
   withSpeed,
@@ -75,8 +76,8 @@ export class PlacementDispatcher implements Dispatcher {
     return doneAt(this.#progress.get(at)!, nowMillis);
   }
 
-  finishMillis(at: number, workMillis: number): number {
-    return finishOf(this.#progress.get(at)!, workMillis);
+  reachMillis(at: number, workMillis: number): number {
+    return reachOf(this.#progress.get(at)!, workMillis);
   }
 
   heads(): Iterable<readonly PodRow[]> {

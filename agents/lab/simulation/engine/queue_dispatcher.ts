@@ -91,8 +91,8 @@ export class QueueDispatcher implements Dispatcher {
     return this.#jobs[at]!.doneMillis;
   }
 
-  finishMillis(at: number, workMillis: number): number {
-    return this.#driver.finishMillis(this.#jobs[at]!, workMillis);
+  reachMillis(at: number, workMillis: number): number {
+    return this.#driver.reachMillis(this.#jobs[at]!, workMillis);
   }
 
   heads(): Iterable<readonly PodRow[]> {

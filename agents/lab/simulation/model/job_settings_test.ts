@@ -59,6 +59,18 @@ Deno.test("a speed ends at its amount of work under every kind of policy, at any
   }
 });
 
+Deno.test("at the limit of a speed, the policy sees that the work is done", async () => {
+  const rows = Array.from({ length: 20 }, (_, at) => `p${at},${at * 1001},${at * 1001 + 300}`);
+  const policy = `schedule(c) {
+    c.startFitting();
+    for (const job of c.running()) if (job.doneMillis >= 200_000) c.configure(job, { seen: true });
+  }`;
+  const model = `speed: (job) => job.doneMillis < 2e5 ? { speed: 0.7, untilDoneMillis: 2e5 } : 1,
+    metrics: { seen: ({ jobs }) => jobs.filter((job) => job.intervals.at(-1).settings.seen).length }`;
+  const result = await simulate(await ownWorkload(["sn", "a"], [TIMES, ...rows]), policy, model);
+  assert.equal(result.metrics!.seen.value, 20);
+});
+
 Deno.test("a job that loses its work has the speed of that work again", async () => {
   const model =
     `speed: (job) => job.doneMillis < 100_000 ? { speed: 1, untilDoneMillis: 100_000 } : 10`;
@@ -89,6 +101,8 @@ Deno.test("only the first start has its cost", async () => {
     if (c.nowMillis === 50_000) c.evict(c.job(0)), c.bind(c.job(0), "b");
   }`;
   assert.deepEqual(endsOf(await simulate(workload, policy)), [135]);
+  const early = policy.replaceAll("50_000", "10_000");
+  assert.deepEqual(endsOf(await simulate(workload, early)), [135]);
 });
 
 Deno.test("invalid settings and limits fail the run, and settings without a model warn", async () => {

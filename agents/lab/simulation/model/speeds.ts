@@ -9,13 +9,6 @@ import type { LoadedModel } from "./loaded_model.ts";
 import { checkedSpeed, type JobKey, jobKeyOf, modelJobOf, modelNodeOf } from "./views.ts";
 import type { RunningJob, UsedNode } from "./workload_model.ts";
 
-/** The end of a job's current speed. */
-interface Limit {
-  /** The pod under which it is in `#due`. */
-  readonly pod: number;
-  readonly doneMillis: number;
-}
-
 export class Speeds {
   readonly #run: RunState;
   readonly #model: LoadedModel;
@@ -23,7 +16,8 @@ export class Speeds {
   readonly #nodes = new Set<string>();
   /** One pod of each job. */
   readonly #jobs = new Map<JobKey, number>();
-  readonly #limits = new Map<JobKey, Limit>();
+  /** For a job whose speed has a limit, the pod under which it is in `#due`. */
+  readonly #limited = new Map<JobKey, number>();
   readonly #due: Departures;
 
   constructor(run: RunState, model: LoadedModel, settings: JobSettingsLog) {
@@ -53,7 +47,7 @@ export class Speeds {
     const { table } = this.#run.scheduler;
     const running = this.#takeChanged(nowMillis);
     if (running.length === 0) return;
-    const { jobOf, nodeOf } = this.#views((at) => this.#doneBy(at, dispatcher, nowMillis));
+    const { jobOf, nodeOf } = this.#views((at) => dispatcher.doneMillis(at, nowMillis));
     const placements = running.map((pods) => ({
       job: jobOf(pods[0]),
       nodes: pods.map((at) => nodeOf(table.pod(uidOf(at))!.nodeName)),
@@ -62,9 +56,9 @@ export class Speeds {
       const [{ job }, [pod]] = [placements[at], running[at]];
       const { speed, untilDoneMillis = Infinity } = checkedSpeed(result, job);
       dispatcher.setSpeed(running[at], speed, nowMillis);
-      if (untilDoneMillis >= job.durationMillis) return void this.#limits.delete(this.#keyOf(pod));
-      this.#limits.set(this.#keyOf(pod), { pod, doneMillis: untilDoneMillis });
-      this.#due.set(pod, Math.max(nowMillis, dispatcher.finishMillis(pod, untilDoneMillis)));
+      if (untilDoneMillis >= job.durationMillis) return;
+      this.#limited.set(this.#keyOf(pod), pod);
+      this.#due.set(pod, Math.max(nowMillis, dispatcher.reachMillis(pod, untilDoneMillis)));
     });
   }
 
@@ -78,21 +72,14 @@ export class Speeds {
     const running: number[][] = [];
     for (const [key, at] of this.#jobs) {
       const pods = this.#run.jobOf(at).filter((pod) => table.pod(uidOf(pod)) !== undefined);
-      const limit = this.#limits.get(key);
-      if (limit !== undefined) this.#due.set(limit.pod, Infinity);
+      const limited = this.#limited.get(key);
+      if (limited !== undefined) this.#due.set(limited, Infinity);
+      this.#limited.delete(key);
       if (pods.length > 0) running.push(pods);
-      else this.#limits.delete(key);
     }
     this.#jobs.clear();
     this.#nodes.clear();
     return running;
-  }
-
-  /** At the time of its limit, a job has done that work; rounding must not leave it just short. */
-  #doneBy(at: number, dispatcher: Dispatcher, nowMillis: number): number {
-    const done = dispatcher.doneMillis(at, nowMillis);
-    const limit = this.#limits.get(this.#keyOf(at))?.doneMillis ?? 0;
-    return limit > done && dispatcher.finishMillis(at, limit) <= nowMillis ? limit : done;
   }
 
   /** One object for each job and node, as they are now. */

@@ -50,6 +50,7 @@ export function checkedSpeed(result: unknown, { doneMillis, name }: RunningJob):
     throw new Error(`${subject} has the unknown member ${unknown}; use speed and untilDoneMillis`);
   }
   const until = untilDoneMillis ?? Infinity;
-  if (until !== Infinity) checkedNumber(until, `untilDoneMillis of job ${name}`, doneMillis);
+  const limit = `untilDoneMillis of job ${name}, which must exceed its doneMillis,`;
+  if (until !== Infinity) checkedNumber(until, limit, doneMillis);
   return { speed: checkedNumber(speed, subject, 0), untilDoneMillis: until };
 }

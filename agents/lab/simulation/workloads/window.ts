@@ -5,6 +5,9 @@ import { linkedGroups } from "../engine/dependencies.ts";
 import { SeededRandom } from "../random.ts";
 import type { Workload } from "../workload.ts";
 
+/** Of the jobs of all windows. */
+const MAX_SHARED = 0.1;
+
 export interface JobWindow {
   readonly jobs: number;
   /** The number of jobs before the window of seed 1, 2 and so on; empty = each seed draws it. */
@@ -29,19 +32,56 @@ export function formatWindow({ jobs, starts }: JobWindow): string {
  * Errors: throws StartupError if the trace has no such window.
  */
 export function withWindow(trace: Workload, window: JobWindow, seed: number): Workload {
-  const { jobs, starts } = window;
-  const fail = (reason: string) => new StartupError(`window ${formatWindow(window)}: ${reason}`);
-  if (trace.nodeChanges?.length || trace.isRecorded) {
-    throw fail("the workload is a recording, or its nodes change; use a trace with --nodes");
-  }
-  if (starts.length > 0 && starts[seed - 1] === undefined) {
-    throw fail(`it has no start for seed ${seed}; use the seeds 1..${starts.length}`);
-  }
-  const all = linkedGroups(trace.pods);
-  const places = Math.max(1, all.length - jobs + 1);
-  const start = starts[seed - 1] ?? new SeededRandom(seed).below(places);
-  if (start + jobs > all.length) throw fail(`the workload has only ${all.length} jobs`);
-  const chosen = new Set(all.slice(start, start + jobs).flat());
+  const all = jobsOf(trace, window);
+  const start = startOf(window, seed, all.length);
+  const chosen = new Set(all.slice(start, start + window.jobs).flat());
   const pods = trace.pods.filter((pod) => chosen.has(pod));
-  return { ...trace, pods, isSampled: jobs < all.length };
+  return { ...trace, pods, isSampled: window.jobs < all.length };
+}
+
+/**
+ * @returns a warning if the windows of these seeds share many jobs; otherwise null
+ * Errors: throws StartupError if the trace lacks one of them.
+ */
+export function checkWindows(
+  trace: Workload,
+  window: JobWindow,
+  seeds: readonly number[],
+): string | null {
+  const { length } = jobsOf(trace, window);
+  const starts = seeds.map((seed) => startOf(window, seed, length)).sort((a, b) => a - b);
+  const shared = starts.slice(1)
+    .reduce((sum, start, at) => sum + Math.max(0, starts[at] + window.jobs - start), 0);
+  const share = shared / (starts.length * window.jobs);
+  if (!(share > MAX_SHARED)) return null;
+  return `the windows overlap: ${Math.round(100 * share)} % of their jobs are repetitions, so ` +
+    "intervals are too narrow and tests too confident; use a longer trace, or smaller windows";
+}
+
+function jobsOf(trace: Workload, window: JobWindow): ReturnType<typeof linkedGroups> {
+  if (trace.nodeChanges?.length || trace.isRecorded) {
+    throw errorOf(
+      window,
+      "the workload is a recording, or its nodes change; use a trace with --nodes",
+    );
+  }
+  return linkedGroups(trace.pods);
+}
+
+/** @param count of the trace's jobs */
+function startOf(window: JobWindow, seed: number, count: number): number {
+  const { jobs, starts } = window;
+  if (starts.length > 0 && starts[seed - 1] === undefined) {
+    throw errorOf(window, `it has no start for seed ${seed}; use the seeds 1..${starts.length}`);
+  }
+  const start = starts[seed - 1] ?? new SeededRandom(seed).below(Math.max(1, count - jobs + 1));
+  if (start + jobs <= count) return start;
+  throw errorOf(
+    window,
+    `the workload has only ${count} jobs, but seed ${seed} needs ${start + jobs}`,
+  );
+}
+
+function errorOf(window: JobWindow, reason: string): StartupError {
+  return new StartupError(`window ${formatWindow(window)}: ${reason}`);
 }

@@ -6,7 +6,7 @@ import { loadWorkload } from "../load_workload.ts";
 import { findPolicySources } from "../policies/load_policy.ts";
 import { readTrace } from "../traces/read_trace.ts";
 import { workloadOf } from "./resample.ts";
-import { parseWindow } from "./window.ts";
+import { checkWindows, parseWindow } from "./window.ts";
 
 async function load(jobs: readonly string[], nodes = "sn,cpu_milli,memory_mib\na,4000,1024") {
   const files = { nodes: ownFile("nodes.csv", nodes), pods: ownFile("jobs.csv", jobs.join("\n")) };
@@ -30,6 +30,9 @@ Deno.test("each seed has its window of whole jobs, which keep their times", asyn
   assert.throws(() => secondsOf("2@0,98", 42), /no start for seed 42; use the seeds 1\.\.2/);
   assert.throws(() => secondsOf("2@99", 1), /the workload has only 100 jobs/);
   assert.throws(() => secondsOf("101", 1), /the workload has only 100 jobs/);
+  assert.equal(checkWindows(trace, { jobs: 50, starts: [50, 0] }, [1, 2]), null);
+  assert.match(checkWindows(trace, { jobs: 50, starts: [25, 0] }, [1, 2])!, /overlap: 25 %/);
+  assert.throws(() => checkWindows(trace, { jobs: 101, starts: [] }, [1]), /seed 1 needs 101/);
   for (const text of ["0", "1@", "1.5", "1@-1"]) assert("problem" in parseWindow(text), text);
 });
 
@@ -56,7 +59,9 @@ Deno.test("a log with the header of the Standard Workload Format can have any na
 
 Deno.test("the threshold of tiresias is a parameter", async () => {
   const trace = await load(["arrival,duration,cpus", "0,10000,4", "1,10,4"]);
-  const policies = await findPolicySources(["tiresias", "fifo"], { threshold: [400, 3200] });
+  const policies = await findPolicySources(["tiresias", "fifo"], {
+    threshold_gpu_seconds: [400, 3200],
+  });
   const [usual] = await findPolicySources(["tiresias"]);
   const experiment = { trace, policies, seeds: [1], demandPercent: null, scale: 1 };
   const waits = [];
@@ -65,10 +70,13 @@ Deno.test("the threshold of tiresias is a parameter", async () => {
     waits.push(`${policy.name}: ${jobs!.pods!.startMillis[1] / 1000}`);
   }
   assert.deepEqual(waits, [
-    "tiresias threshold=400: 100",
-    "tiresias threshold=3200: 800",
+    "tiresias threshold_gpu_seconds=400: 100",
+    "tiresias threshold_gpu_seconds=3200: 800",
     "fifo: 10000",
     "tiresias: 800",
   ]);
-  await assert.rejects(findPolicySources(["tiresias"], { threshold: ["x"] }), /needs a number/);
+  await assert.rejects(
+    findPolicySources(["tiresias"], { threshold_gpu_seconds: ["x"] }),
+    /needs a number/,
+  );
 });
