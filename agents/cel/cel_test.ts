@@ -110,6 +110,11 @@ type(1) == int && type([]) == list && type({}) == map && type('x') == string && 
 [1] + [2] == [1, 2] && 'a' + 'b' == 'ab' && bytes('ab') == b'ab' && string(b'ab') == 'ab'
 object.list.sort() == [1, 2, 3] && object.list.sum() == 6 && object.spec.replicas + 1 == 3
 {'a': dyn(1), 'b': dyn([2])} == {'b': dyn([2]), 'a': dyn(1)} && {1: 'x'}[1] == 'x' && {'a': 1}.a == 1
+!has(self.any.deep[3].a) && !has(object.spec.replicas.a) && self.any.deep[3].?a.b.orValue(1) == 1
+self.any.deep[3][?'a'].orValue(1) == 1 && !self.any.deep[2][?0].hasValue() && object.?no.orValue(dyn(null)) == null
+object.list.orValue([]) == [3, 1, 2] && object.spec.or(optional.none()) == dyn(object.spec) && self.any.deep[1].orValue(0) < 3
+dyn([0.25, 0.5]).sum() == 0.75 && dyn([duration('1s')]).sum() == duration('1s') && dyn([]).sum() == 0
+!isURL('https://a.example#b') && isURL('https://a.example/#b') && isURL('https://a.example?q#b')
 [1, 2].all(x, [3, 4].all(y, x < y)) // a comment
 `.trim().split("\n");
 
@@ -125,6 +130,11 @@ Deno.test("errors have the messages of cel-go", () => {
     ["0u - 1u == 0u", "error: unsigned integer overflow"],
     ["object.nothing", "error: no such key: nothing"],
     ["self.labels['zz']", "error: no such key: zz"],
+    ["self.any.deep[3].a", "error: no such key: a"],
+    ["has(object.list.a)", "error: unsupported index type 'string' in list"],
+    ["object.spec.replicas.orValue('').startsWith('a')", "error: no such overload"],
+    ["self.any.deep.sum()", "error: no such overload"],
+    [`int('${"9".repeat(30)}' + '')`, "error: integer overflow"],
     ["[1][2]", "error: index out of bounds: 2"],
     ["object.spec + 1 == 2", "error: no such overload"],
     ["optional.none().value() == 1", "error: optional.none() dereference"],
@@ -289,4 +299,32 @@ Deno.test("lists that are sets or maps stay so after +, and duplicates make a li
     const result = evaluate(compiled.program, data, { costLimit: 1000 });
     assert.equal(result.kind === "value" && result.value, true, source);
   }
+});
+
+function runOn(source: string, object: unknown) {
+  const compiled = compile(source, names);
+  assert(compiled.kind === "compiled", source);
+  return evaluate(compiled.program, { object }, { costLimit: 1_000_000 });
+}
+
+Deno.test("the keys of a large map are listed once in an evaluation, and again in the next", () => {
+  const data = Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`key-${at}`, "v"]));
+  let listings = 0;
+  const object = new Proxy(data, { ownKeys: (target) => (listings++, Reflect.ownKeys(target)) });
+  const source = "object.all(k, k in object && object[k] == 'v' && size(object) == 100)";
+  assert.deepEqual([runOn(source, object).kind, listings], ["value", 1]);
+  data.more = "v";
+  const result = runOn("size(object)", object);
+  assert.equal(result.kind === "value" && result.value, 101n);
+});
+
+Deno.test("reading at a fixed price stops a loop only after millions of values", () => {
+  const items = () => Array.from({ length: 900 }, (_, at) => ({ a: 1, b: "text", c: { at } }));
+  const kept = runOn("object.now.all(x, x in object.old)", { now: items(), old: items() });
+  assert.equal(kept.kind === "value" && kept.value, true);
+  const text = "a".repeat(1_000_000);
+  assert.equal(runOn("lists.range(10).all(i, size(object) > i)", text).kind, "value");
+  const copies = { a: text, b: `${text.slice(1)}a` };
+  const endless = runOn("lists.range(50000).all(i, [object.a] == [object.b])", copies);
+  assert.equal(endless.kind, "overBudget");
 });

@@ -6,6 +6,7 @@
 import {
   CelError,
   Duration,
+  JsonMap,
   keyText,
   ListValue,
   MapValue,
@@ -16,9 +17,18 @@ import {
   Uint,
   type Value,
 } from "./values.ts";
+import { countText, countValues, namesOf } from "./work.ts";
+
+/** Comparing strings for equality takes this share of the time of reading them in a loop. */
+const NATIVE_COMPARISON = 0.1;
 
 /** @returns whether `a == b`. */
 export function equal(a: Value, b: Value): boolean {
+  countValues(1);
+  if (typeof a === "string") {
+    if (typeof b !== "string" || a.length !== b.length) return false;
+    countText(a.length * NATIVE_COMPARISON);
+  }
   if (a === b) return true;
   if (a === null || b === null) return false;
   if (isNumeric(a)) return isNumeric(b) && compareNumbers(a, b) === 0;
@@ -55,25 +65,25 @@ export function compareNumbers(a: bigint | number | Uint, b: bigint | number | U
 
 function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shorter = Math.min(a.length, b.length);
-  for (let index = 0; index < shorter; index++) {
-    if (a[index] !== b[index]) return a[index] - b[index];
-  }
-  return a.length - b.length;
+  let index = 0;
+  while (index < shorter && a[index] === b[index]) index++;
+  countText(index);
+  return index < shorter ? a[index] - b[index] : a.length - b.length;
 }
 
 /** Orders text by code points, as its UTF-8 bytes would be. */
 export function compareText(a: string, b: string): number {
   const shorter = Math.min(a.length, b.length);
-  for (let index = 0; index < shorter; index++) {
-    const left = a.charCodeAt(index);
-    const right = b.charCodeAt(index);
-    if (left === right) continue;
-    // Unpaired surrogates sort after all characters.
-    const isLeftHigh = left >= 0xd800 && left <= 0xdfff;
-    const isRightHigh = right >= 0xd800 && right <= 0xdfff;
-    return isLeftHigh === isRightHigh ? left - right : isLeftHigh ? 1 : -1;
-  }
-  return a.length - b.length;
+  let index = 0;
+  while (index < shorter && a.charCodeAt(index) === b.charCodeAt(index)) index++;
+  countText(index);
+  if (index === shorter) return a.length - b.length;
+  const left = a.charCodeAt(index);
+  const right = b.charCodeAt(index);
+  // Unpaired surrogates sort after all characters.
+  const isLeftHigh = left >= 0xd800 && left <= 0xdfff;
+  const isRightHigh = right >= 0xd800 && right <= 0xdfff;
+  return isLeftHigh === isRightHigh ? left - right : isLeftHigh ? 1 : -1;
 }
 
 /**
@@ -117,6 +127,7 @@ function equalLists(a: ListValue, b: ListValue): boolean {
 }
 
 function equalMaps(a: MapValue, b: MapValue): boolean {
+  if (a instanceof JsonMap && b instanceof JsonMap) return equalMembers(a, b);
   if (a.size !== b.size) return false;
   for (const key of a.keys()) {
     const left = a.get(key);
@@ -126,10 +137,23 @@ function equalMaps(a: MapValue, b: MapValue): boolean {
   return true;
 }
 
+/** Also compares the members that rules can't read, such as preserved unknown fields. */
+function equalMembers(a: JsonMap, b: JsonMap): boolean {
+  if (a.raw === b.raw && a.type === b.type) return true;
+  const names = namesOf(a.raw);
+  return names.length === b.size &&
+    names.every((name) => Object.hasOwn(b.raw, name) && equal(a.member(name), b.member(name)));
+}
+
+/** @param key of a JSON object, as it is written in JSON */
+function memberOf(map: MapValue, key: Value): Value {
+  return map instanceof JsonMap ? map.member(key as string) : map.get(key) ?? null;
+}
+
 /** The identity of a list's element: the values of its keys. */
 export function identity(item: Value, keys: readonly string[]): string {
   if (!(item instanceof MapValue)) return "";
-  return keys.map((key) => digest(item.get(key) ?? null)).join();
+  return keys.map((key) => digest(memberOf(item, key))).join();
 }
 
 /**
@@ -137,6 +161,8 @@ export function identity(item: Value, keys: readonly string[]): string {
  * list and a set have the same one only in one order of the list.
  */
 function digest(value: Value): string {
+  countValues(1);
+  if (typeof value === "string" || value instanceof Uint8Array) countText(value.length);
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value !== "object" || value === null || value instanceof Uint) {
     return keyText(value) ?? String(value);
@@ -148,8 +174,9 @@ function digest(value: Value): string {
     return `[${value.listKind === undefined ? items : items.sort()}]`;
   }
   if (!(value instanceof MapValue)) return "?";
-  const entryOf = (key: Value) => `${digest(key)}:${digest(value.get(key) ?? null)}`;
-  return `{${Array.from(value.keys(), entryOf).sort()}}`;
+  const entryOf = (key: Value) => `${digest(key)}:${digest(memberOf(value, key))}`;
+  const keys = value instanceof JsonMap ? namesOf(value.raw) : value.keys();
+  return `{${Array.from(keys, entryOf).sort()}}`;
 }
 
 /** Finds an equal value in constant time, because the cost of `==` and `+` assumes that. */

@@ -3,9 +3,7 @@
  * Source: upstream's per-call limits (apiserver/pkg/apis/cel, v1.36).
  */
 import type { Value } from "./values.ts";
-
-/** Thrown when an expression exceeds its cost limit; expressions can't catch it. */
-export class BudgetSpent extends Error {}
+import { BudgetSpent } from "./work.ts";
 
 export interface Frame {
   /** Variables first, then those of loops; undefined if none was given. */

@@ -4,6 +4,7 @@
  */
 import type { CelType } from "./types.ts";
 import { ListValue, LiteralMap, MapValue, Opaque, Optional, type Value } from "./values.ts";
+import { countValues } from "./work.ts";
 
 /**
  * Cost of a call in addition to its arguments.
@@ -88,6 +89,7 @@ export const compares: Cost = ([a, b], [value]) =>
 export const readsAll: Cost = (_sizes, [value]) => depthOf(value);
 
 function depthOf(value: Value): number {
+  countValues(1);
   if (typeof value === "string" || value instanceof Uint8Array) {
     return Math.floor(value.length * READING);
   }

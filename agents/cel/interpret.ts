@@ -8,20 +8,18 @@
 import { isTypeName, type Names } from "./check.ts";
 import { constant, folded, isConstant, membership } from "./constants.ts";
 import { charge, type Step } from "./frame.ts";
-import { type Overload, sizeOf } from "./functions.ts";
+import { nominal, type Overload, sizeOf } from "./functions.ts";
 import { CONVERSIONS } from "./literals.ts";
 import { planLoop } from "./loops.ts";
+import { qualify, qualifyIfPresent } from "./operators.ts";
 import type { Call, List, MapNode, Node, Select, Struct } from "./syntax/ast.ts";
 import { qualifiedName } from "./syntax/parse.ts";
-import { type CelType, formatType } from "./types.ts";
 import {
   ArrayList,
   CelError,
   isOfType,
   JsonMap,
   LiteralMap,
-  MapValue,
-  NONE,
   Optional,
   toJson,
   TypeValue,
@@ -122,23 +120,24 @@ export class Builder {
     if (isDotted) return this.#variable(name);
     const operand = this.#resolve(node.operand);
     const { field } = node;
-    if (node.test) return (frame) => present(operand(frame), field);
-    const isOptional = node.optional;
+    if (node.test) return (frame) => qualifyIfPresent(operand(frame), field).value !== undefined;
+    const select = node.optional ? qualifyIfPresent : qualify;
     return (frame) => {
       const container = operand(frame);
       charge(frame, 1);
-      if (container instanceof Optional || isOptional) return maybeField(container, field);
-      if (!(container instanceof MapValue)) throw new CelError("no such overload");
-      const value = container.get(field);
-      if (value === undefined) throw new CelError(`no such key: ${field}`);
-      return value;
+      return select(container, field);
     };
   }
 
   #index(node: Call): Step {
     const [container, index] = node.args.map((argument) => this.#resolve(argument));
-    const all = this.names.functions.byName.get(node.name)!;
-    return dispatched(node.overloads!.map((index) => all[index]), [container, index]);
+    const select = node.name === "_[?_]" ? qualifyIfPresent : qualify;
+    return (frame) => {
+      const from = container(frame);
+      const key = index(frame);
+      charge(frame, 1);
+      return select(from, key);
+    };
   }
 
   #call(node: Call): Step {
@@ -149,7 +148,7 @@ export class Builder {
         return this.#connective(node.args, true);
       case "or":
       case "orValue":
-        if (node.target?.type?.kind === "optional") return this.#either(node);
+        if (node.target !== undefined) return this.#either(node);
     }
     const nodes = [...(node.target === undefined ? [] : [node.target]), ...node.args];
     const args = nodes.map((argument) => this.build(argument));
@@ -158,14 +157,11 @@ export class Builder {
       if (among !== undefined) return among;
     }
     const all = this.names.functions.byName.get(node.name)!;
-    const overloads = node.overloads!.map((index) => all[index]);
-    const isSure = overloads.length === 1 &&
-      nodes.every((argument, index) => isSureOf(argument.type!, overloads[0].params[index]));
-    const step = isSure ? direct(overloads[0], args) : dispatched(overloads, args);
+    const step = dispatched(node.overloads!.map((index) => all[index]), all, args);
     return CONVERSIONS.has(node.name) ? folded(step, args) : step;
   }
 
-  /** `a.or(b)` and `a.orValue(b)` evaluate `b` only if `a` is empty. */
+  /** `a.or(b)` and `a.orValue(b)` evaluate `b` only if `a` is empty; any other `a` is kept. */
   #either(node: Call): Step {
     const first = this.build(node.target!);
     const second = this.build(node.args[0]);
@@ -279,58 +275,36 @@ const TYPE_ALIASES: Readonly<Record<string, string>> = {
   duration: "google.protobuf.Duration",
 };
 
-/** True if a static type guarantees the overload's type. */
-function isSureOf(given: CelType, wanted: CelType): boolean {
-  if (wanted.kind === "param" || wanted.kind === "dyn") return true;
-  return given.kind === wanted.kind && given.kind !== "object" && given.kind !== "null_type" &&
-    (given.kind !== "opaque" || formatType(given) === formatType(wanted));
+/**
+ * Chooses the overload by the values. A static type does not guarantee them: a nullable value can be
+ * null, and `x.orValue(0)` is an int for the type check, whatever a `dyn` x is.
+ * @param checked the overloads that fit the static types, which are tried first
+ */
+function dispatched(
+  checked: readonly Overload[],
+  all: readonly Overload[],
+  args: readonly Step[],
+): Step {
+  return (frame) => {
+    const values = new Array<Value>(args.length);
+    for (let index = 0; index < args.length; index++) values[index] = args[index](frame);
+    const overload = overloadFor(checked, values) ?? overloadFor(all, values);
+    if (overload === undefined) throw new CelError("no such overload");
+    const { call, cost } = overload;
+    charge(frame, cost === nominal ? 1 : cost(values.map(sizeOf), values));
+    return call(...values as never[]);
+  };
 }
 
-function direct(overload: Overload, args: readonly Step[]): Step {
-  const call = overload.call as (...values: Value[]) => Value;
-  const { cost } = overload;
-  if (args.length === 2) {
-    const [first, second] = args;
-    return (frame) => {
-      const a = first(frame);
-      const b = second(frame);
-      charge(frame, cost([sizeOf(a), sizeOf(b)], [a, b]));
-      return call(a, b);
-    };
+function overloadFor(overloads: readonly Overload[], values: Value[]): Overload | undefined {
+  for (const overload of overloads) {
+    const { params } = overload;
+    if (params.length !== values.length) continue;
+    let index = 0;
+    while (index < params.length && isOfType(values[index], params[index])) index++;
+    if (index === params.length) return overload;
   }
-  return (frame) => {
-    const values = args.map((argument) => argument(frame));
-    charge(frame, cost(values.map(sizeOf), values));
-    return call(...values);
-  };
-}
-
-/** Chooses the overload by the values, where types leave it open. */
-function dispatched(overloads: readonly Overload[], args: readonly Step[]): Step {
-  return (frame) => {
-    const values = args.map((argument) => argument(frame));
-    for (const overload of overloads) {
-      if (!overload.params.every((wanted, index) => isOfType(values[index], wanted))) continue;
-      charge(frame, overload.cost(values.map(sizeOf), values));
-      return (overload.call as (...values: Value[]) => Value)(...values);
-    }
-    throw new CelError("no such overload");
-  };
-}
-
-function present(operand: Value, field: string): boolean {
-  const container = operand instanceof Optional ? operand.value : operand;
-  if (container === undefined) return false;
-  if (!(container instanceof MapValue)) throw new CelError("no such overload");
-  return container.get(field) !== undefined;
-}
-
-function maybeField(container: Value, field: string): Value {
-  const inner = container instanceof Optional ? container.value : container;
-  if (inner === undefined) return NONE;
-  if (!(inner instanceof MapValue)) throw new CelError("no such overload");
-  const value = inner.get(field);
-  return value === undefined ? NONE : new Optional(value);
+  return undefined;
 }
 
 function unwrapped(value: Value): Value | undefined {

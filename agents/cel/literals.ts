@@ -94,7 +94,7 @@ class LiteralChecker {
     const constant = PATTERNS.has(name) && target === undefined ? node.args[1] : argument;
     if (constant?.kind !== "literal") return;
     if (!PATTERNS.has(name) && !CONVERSIONS.has(name)) return;
-    if (constant.value === null) {
+    if (constant.value === null && name !== "dyn") {
       return this.#report(constant, `no such overload: ${name}(null_type)`);
     }
     try {

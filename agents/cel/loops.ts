@@ -17,6 +17,7 @@ import {
   Optional,
   type Value,
 } from "./values.ts";
+import { countValues } from "./work.ts";
 
 /** Compiles a loop's parts into steps. */
 export interface StepBuilder {
@@ -181,6 +182,7 @@ function wholeEntries(frame: Frame, parts: Parts): Value {
     if (!passes(frame, parts)) continue;
     const entries = parts.body(frame);
     if (!(entries instanceof MapValue)) throw new CelError("no such overload");
+    countValues(entries.size);
     for (const key of entries.keys()) map.add(key, entries.get(key)!);
     charge(frame, 2);
   }

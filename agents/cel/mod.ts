@@ -5,7 +5,7 @@
  */
 import { check } from "./check.ts";
 import { type Declared, estimateCost } from "./cost/estimate.ts";
-import { BudgetSpent, type Frame, type Step } from "./frame.ts";
+import type { Frame, Step } from "./frame.ts";
 import { type Declaration, type FunctionTable, functionTable } from "./functions.ts";
 import { Builder } from "./interpret.ts";
 import { formats, quantities, versions } from "./library/amounts.ts";
@@ -21,6 +21,7 @@ import type { SyntaxProblem } from "./syntax/lex.ts";
 import { parse } from "./syntax/parse.ts";
 import type { CelType } from "./types.ts";
 import { CelError, fromJson, type Value } from "./values.ts";
+import { BudgetSpent, Work } from "./work.ts";
 
 export { type Declaration, global, member } from "./functions.ts";
 export {
@@ -210,6 +211,7 @@ function formatProblem(source: string, { at, message }: SyntaxProblem): string {
  * Evaluates a program.
  * @param variables JSON, or values, by name; reading an omitted name is an error.
  * @param options.costLimit steps, as upstream counts them; one takes some tens of nanoseconds.
+ *   The cost is higher than upstream's only if large values are read at a fixed price (`work.ts`).
  */
 export function evaluate(
   program: Program,
@@ -218,6 +220,8 @@ export function evaluate(
 ): Evaluated {
   const slots: (Value | undefined)[] = new Array(program.slotCount).fill(undefined);
   const frame: Frame = { slots, cost: 0, costLimit: options.costLimit };
+  const work = new Work(options.costLimit);
+  const cost = () => Math.max(frame.cost, Math.floor(work.steps));
   try {
     let slot = 0;
     for (const [name, type] of program.environment.variables) {
@@ -225,15 +229,15 @@ export function evaluate(
       if (given !== undefined) slots[slot] = fromJson(given, type);
       slot++;
     }
-    return { kind: "value", value: program.step(frame), cost: frame.cost };
+    return { kind: "value", value: program.step(frame), cost: cost() };
   } catch (error) {
-    if (error instanceof CelError) {
-      return { kind: "error", message: error.message, cost: frame.cost };
-    }
+    if (error instanceof CelError) return { kind: "error", message: error.message, cost: cost() };
     if (error instanceof BudgetSpent || error instanceof RangeError) {
       const message = "operation cancelled: actual cost limit exceeded";
-      return { kind: "overBudget", message, cost: frame.cost };
+      return { kind: "overBudget", message, cost: cost() };
     }
     throw error;
+  } finally {
+    work.end();
   }
 }

@@ -183,7 +183,7 @@ function contains(item: Value, list: ListValue): boolean {
 }
 
 /** @returns the element, or undefined where the index points at none. */
-export function elementAt(list: ListValue, index: Value): Value | undefined {
+function elementAt(list: ListValue, index: Value): Value | undefined {
   const position = typeof index === "bigint"
     ? Number(index)
     : index instanceof Uint
@@ -197,41 +197,38 @@ export function elementAt(list: ListValue, index: Value): Value | undefined {
   return position >= 0 && position < list.size ? list.at(position) : undefined;
 }
 
-function index(list: ListValue, at: Value): Value {
-  const element = elementAt(list, at);
-  if (element === undefined) throw new CelError(`index out of bounds: ${plainText(at)}`);
-  return element;
+/** As in cel-go, null and scalars have no members, and searching them is not an error. */
+function memberAt(container: Value | undefined, key: Value): Value | undefined {
+  if (container instanceof MapValue) return container.get(key);
+  return container instanceof ListValue ? elementAt(container, key) : undefined;
 }
 
-function lookup(map: MapValue, key: Value): Value {
-  const value = map.get(key);
-  if (value === undefined) throw new CelError(`no such key: ${plainText(key)}`);
-  return value;
+/** `container.key` and `container[key]` */
+export function qualify(container: Value, key: Value): Value {
+  const value = memberAt(container, key);
+  if (value !== undefined) return value;
+  if (container instanceof Optional) return qualifyIfPresent(container, key);
+  const problem = container instanceof ListValue ? "index out of bounds" : "no such key";
+  throw new CelError(`${problem}: ${plainText(key)}`);
 }
 
-/** `container[?key]`, where the container itself may be an optional that is empty. */
-function maybe(container: ListValue | MapValue | Optional, key: Value): Optional {
-  const inner = container instanceof Optional ? container.value : container;
-  if (inner === undefined) return NONE;
-  const value = inner instanceof MapValue
-    ? inner.get(key)
-    : inner instanceof ListValue
-    ? elementAt(inner, key)
-    : undefined;
+/** `container.?key` and `container[?key]`; the container itself can be an optional. */
+export function qualifyIfPresent(container: Value, key: Value): Optional {
+  const value = memberAt(container instanceof Optional ? container.value : container, key);
   return value === undefined ? NONE : new Optional(value);
 }
 
 const access: readonly Declaration[] = [
   global("@in", [A, listOf(A)], BOOL, contains, { cost: ([, size]) => size }),
   global("@in", [A, mapOf(A, B)], BOOL, (key: Value, map: MapValue) => map.get(key) !== undefined),
-  global("_[_]", [listOf(A), INT], A, index),
-  global("_[_]", [mapOf(A, B), A], B, lookup),
-  global("_[_]", [optionalOf(listOf(A)), INT], optionalOf(A), maybe),
-  global("_[_]", [optionalOf(mapOf(A, B)), A], optionalOf(B), maybe),
-  global("_[?_]", [listOf(A), INT], optionalOf(A), maybe),
-  global("_[?_]", [optionalOf(listOf(A)), INT], optionalOf(A), maybe),
-  global("_[?_]", [mapOf(A, B), A], optionalOf(B), maybe),
-  global("_[?_]", [optionalOf(mapOf(A, B)), A], optionalOf(B), maybe),
+  global("_[_]", [listOf(A), INT], A, qualify),
+  global("_[_]", [mapOf(A, B), A], B, qualify),
+  global("_[_]", [optionalOf(listOf(A)), INT], optionalOf(A), qualifyIfPresent),
+  global("_[_]", [optionalOf(mapOf(A, B)), A], optionalOf(B), qualifyIfPresent),
+  global("_[?_]", [listOf(A), INT], optionalOf(A), qualifyIfPresent),
+  global("_[?_]", [optionalOf(listOf(A)), INT], optionalOf(A), qualifyIfPresent),
+  global("_[?_]", [mapOf(A, B), A], optionalOf(B), qualifyIfPresent),
+  global("_[?_]", [optionalOf(mapOf(A, B)), A], optionalOf(B), qualifyIfPresent),
 ];
 
 export const operators: readonly Declaration[] = [

@@ -47,6 +47,8 @@ export interface ObjectType {
   jsonName?(name: string): string;
   /** The name of a field in expressions; undefined if it can't be written. */
   celName?(json: string): string | undefined;
+  /** True if a field that is null counts as absent, as in the rules of a schema. */
+  readonly isNullAbsent?: boolean;
 }
 
 export interface OptionalType {

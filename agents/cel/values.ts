@@ -11,7 +11,8 @@ import {
   parseGoDuration,
   parseTimestamp,
 } from "./library/clock_text.ts";
-import { type CelType, DYN, type ObjectType } from "./types.ts";
+import { type CelType, DYN } from "./types.ts";
+import { countText, countValues, namesOf } from "./work.ts";
 
 /** An expression's own failure; `&&`, `||` and their kin may absorb it. */
 export class CelError extends Error {}
@@ -63,7 +64,10 @@ export abstract class ListValue {
   }
 
   *[Symbol.iterator](): IterableIterator<Value> {
-    for (let index = 0; index < this.size; index++) yield this.at(index);
+    for (let index = 0; index < this.size; index++) {
+      countValues(1);
+      yield this.at(index);
+    }
   }
 }
 
@@ -144,6 +148,7 @@ class JsonList extends ListValue {
 export function keyText(key: Value): string | null {
   switch (typeof key) {
     case "string":
+      countText(key.length);
       return `s${key}`;
     case "bigint":
       return `n${key}`;
@@ -191,7 +196,7 @@ export class JsonMap extends MapValue {
     super();
   }
   get size(): number {
-    return Object.keys(this.raw).length;
+    return namesOf(this.raw).length;
   }
   override get typeName(): string | undefined {
     return this.type.kind === "object" ? this.type.name : undefined;
@@ -205,7 +210,8 @@ export class JsonMap extends MapValue {
     switch (type.kind) {
       case "object": {
         const field = type.field(key);
-        return field === undefined || raw === undefined ? undefined : fromJson(raw, field);
+        const isAbsent = raw === undefined || (raw === null && type.isNullAbsent === true);
+        return field === undefined || isAbsent ? undefined : fromJson(raw, field);
       }
       case "map":
         return fromJson(raw, type.value);
@@ -214,10 +220,20 @@ export class JsonMap extends MapValue {
     }
   }
   keys(): Iterable<Value> {
-    const names = Object.keys(this.raw);
-    if (this.type.kind !== "object" || this.type.celName === undefined) return names;
-    const type: ObjectType = this.type;
-    return names.flatMap((name) => type.celName!(name) ?? []);
+    const names = namesOf(this.raw);
+    const celName = this.type.kind === "object" ? this.type.celName : undefined;
+    if (celName === undefined) return names;
+    countValues(names.length);
+    return names.flatMap((name) => celName(name) ?? []).filter((key) =>
+      this.get(key) !== undefined
+    );
+  }
+  /** A member by its name in JSON, also if expressions can't read it; null if it is absent. */
+  member(name: string): Value {
+    const { raw, type } = this;
+    const key = type.kind === "object" && type.celName !== undefined ? type.celName(name) : name;
+    const typed = key === undefined ? undefined : this.get(key);
+    return typed ?? fromJson(Object.hasOwn(raw, name) ? raw[name] : null, DYN);
   }
 }
 
@@ -279,15 +295,18 @@ export function fromJson(raw: unknown, type: CelType): Value {
 function fromText(raw: string, type: CelType): Value {
   switch (type.kind) {
     case "timestamp":
+      countText(raw.length);
       return new Timestamp(
         parseTimestamp(raw) ?? parseTimestamp(`${raw}T00:00:00Z`) ??
           fail(`Invalid date-time format ${raw}`),
       );
     case "duration":
+      countText(raw.length);
       return new Duration(
         parseGoDuration(raw) ?? parseWordyDuration(raw) ?? fail(`Invalid duration format ${raw}`),
       );
     case "bytes":
+      countText(raw.length);
       return decodeBase64(raw) ?? fail(`Invalid byte format ${raw}`);
     default:
       return raw;
@@ -301,17 +320,10 @@ function fail(message: string): never {
 /** @returns the bytes, or undefined for text that is no base64. */
 export function decodeBase64(text: string): Uint8Array | undefined {
   try {
-    const binary = atob(text);
-    return Uint8Array.from(binary, (character) => character.charCodeAt(0));
+    return Uint8Array.fromBase64(text);
   } catch {
     return undefined;
   }
-}
-
-function encodeBase64(bytes: Uint8Array): string {
-  let binary = "";
-  for (const byte of bytes) binary += String.fromCharCode(byte);
-  return btoa(binary);
 }
 
 /** True if it is already a value of expressions, not JSON. */
@@ -336,7 +348,7 @@ export function toJson(value: Value): unknown {
     const entries = Array.from(value.keys(), (key) => [plainText(key), toJson(value.get(key)!)]);
     return Object.fromEntries(entries);
   }
-  if (value instanceof Uint8Array) return encodeBase64(value);
+  if (value instanceof Uint8Array) return value.toBase64();
   if (value instanceof Timestamp) return formatTimestamp(value.nanos);
   if (value instanceof Duration) return formatSeconds(value.nanos);
   if (value instanceof Optional && value.value !== undefined) return toJson(value.value);

@@ -96,6 +96,8 @@ export function parseRequestUri(text: string): UrlParts | null {
   const match = /^(?:([A-Za-z][A-Za-z0-9+.-]*):)?(.*)$/s.exec(text)!;
   const scheme = (match[1] ?? "").toLowerCase();
   if (match[1] === undefined && text.startsWith(":")) return null;
+  // Go does not split off the fragment here, so one directly after the host is part of it.
+  if (scheme !== "" && /^\/\/[^/?#]*#/.test(match[2])) return null;
   let rest = match[2].replace(/#.*$/s, "");
   const mark = rest.indexOf("?");
   const query = mark < 0 ? "" : rest.slice(mark + 1);

@@ -14,6 +14,7 @@ import { formatQuantity, parseQuantity, type Quantity } from "../../api/quantity
 import { type Cost, type Declaration, global, member, readsFirst } from "../functions.ts";
 import { BOOL, DOUBLE, INT, listOf, opaque, optionalOf, STRING } from "../types.ts";
 import { CelError, NONE, Opaque, Optional, textList } from "../values.ts";
+import { countText, countValues } from "../work.ts";
 
 export const QUANTITY = opaque("kubernetes.Quantity");
 export const SEMVER = opaque("kubernetes.Semver");
@@ -141,9 +142,12 @@ export function semverOf(text: string, tolerant = false): SemverValue {
 }
 
 function compareParts(a: string, b: string): bigint {
+  countValues(1);
+  countText(a.length + b.length);
   const isNumber = /^\d+$/.test(a);
   if (isNumber !== /^\d+$/.test(b)) return isNumber ? -1n : 1n;
-  if (isNumber) return sign(BigInt(a) - BigInt(b));
+  // Numbers have no leading zeros.
+  if (isNumber && a.length !== b.length) return a.length < b.length ? -1n : 1n;
   return a < b ? -1n : a > b ? 1n : 0n;
 }
 

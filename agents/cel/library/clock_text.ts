@@ -63,6 +63,8 @@ export function parseGoDuration(text: string): bigint | undefined {
     if (match === null) return undefined;
     const [, whole, fraction = "", unit] = match;
     if (whole === "" && fraction === "") return undefined;
+    // Parsing a long BigInt takes more than linear time.
+    if (Number(whole) > 1e19) return undefined;
     total += BigInt(whole || "0") * UNITS[unit];
     const digits = fraction.slice(0, 18);
     if (digits !== "") total += BigInt(digits) * UNITS[unit] / 10n ** BigInt(digits.length);

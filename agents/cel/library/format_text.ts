@@ -5,6 +5,7 @@
 import { CelError, Duration, ListValue, MapValue, Timestamp, TypeValue, Uint } from "../values.ts";
 import { typeNameOf, type Value } from "../values.ts";
 import { compareText } from "../equality.ts";
+import { countText, countValues } from "../work.ts";
 import { formatDouble, formatSeconds, formatTimestamp } from "./clock_text.ts";
 
 const DEFAULT_PRECISION = 6;
@@ -14,7 +15,9 @@ export function formatText(template: string, args: ListValue): string {
   return walkTemplate(template, (next, clause) => {
     if (next >= args.size) throw new CelError(`index ${next} out of range`);
     const { verb, precision = DEFAULT_PRECISION } = clause();
-    return formatClause(verb, args.at(next), precision);
+    const text = formatClause(verb, args.at(next), precision);
+    countText(text.length);
+    return text;
   });
 }
 
@@ -73,19 +76,15 @@ function formatClause(verb: string, value: Value, precision: number): string {
     case "x":
     case "X": {
       const hex = typeof value === "string"
-        ? hexOf(new TextEncoder().encode(value))
+        ? new TextEncoder().encode(value).toHex()
         : value instanceof Uint8Array
-        ? hexOf(value)
+        ? value.toHex()
         : radix(value, 16, verb);
       return verb === "X" ? hex.toUpperCase() : hex;
     }
     default:
       throw new CelError(`unrecognized formatting clause "${verb}"`);
   }
-}
-
-function hexOf(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
 function plain(value: Value): string {
@@ -119,6 +118,8 @@ function plain(value: Value): string {
 
 /** Formats an element of a list or a map as a literal. */
 function quoted(value: Value): string {
+  countValues(1);
+  if (typeof value === "string" || value instanceof Uint8Array) countText(value.length);
   if (typeof value === "string") return JSON.stringify(value);
   if (value instanceof Uint8Array) return `b${JSON.stringify(plain(value))}`;
   if (value instanceof Timestamp) return `timestamp("${plain(value)}")`;

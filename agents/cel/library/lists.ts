@@ -25,6 +25,7 @@ import {
   ArrayList,
   CelError,
   Duration,
+  isOfType,
   ListValue,
   MapValue,
   NONE,
@@ -69,14 +70,30 @@ function lastPosition(list: ListValue, wanted: Value): bigint {
   return -1n;
 }
 
-function sumOf<T extends Value>(
-  type: CelType,
-  zero: T,
-  add: (total: T, item: T) => T,
-): Declaration {
-  const call = (list: ListValue) =>
-    Array.from(list).reduce((total, item) => add(total as T, item as T), zero as Value);
-  return member("sum", [listOf(type)], type, call, { cost: readsAll });
+function plus(a: Value, b: Value): Value {
+  if (typeof a === "bigint" && typeof b === "bigint") return checkedInt(a + b);
+  if (typeof a === "number" && typeof b === "number") return a + b;
+  if (a instanceof Uint && b instanceof Uint) return checkedUint(a.amount + b.amount);
+  if (a instanceof Duration && b instanceof Duration) {
+    return new Duration(checkedInt(a.nanos + b.nanos));
+  }
+  throw new CelError("no such overload");
+}
+
+const ZEROS: readonly (readonly [CelType, Value])[] = [
+  [INT, 0n],
+  [UINT, new Uint(0n)],
+  [DOUBLE, 0],
+  [DURATION, new Duration(0n)],
+];
+
+/** As upstream, the first element decides the type of a list without a static one. */
+function sum(list: ListValue, zero: Value): Value {
+  if (list.size === 0) return zero;
+  const first = list.at(0);
+  let total = ZEROS.find(([type]) => isOfType(first, type))?.[1] ?? zero;
+  for (const item of list) total = plus(total, item);
+  return total;
 }
 
 const inFull = { cost: readsAll };
@@ -85,12 +102,9 @@ const kubernetes: readonly Declaration[] = [
   ...COMPARABLE.map((type) => member("isSorted", [listOf(type)], BOOL, isSorted, inFull)),
   ...COMPARABLE.map((type) => member("max", [listOf(type)], type, extreme("max", 1), inFull)),
   ...COMPARABLE.map((type) => member("min", [listOf(type)], type, extreme("min", -1), inFull)),
-  sumOf<bigint>(INT, 0n, (total, item) => checkedInt(total + item)),
-  sumOf<Uint>(UINT, new Uint(0n), (total, item) => checkedUint(total.amount + item.amount)),
-  sumOf<number>(DOUBLE, 0, (total, item) => total + item),
-  sumOf<Duration>(DURATION, new Duration(0n), (total, item) => {
-    return new Duration(checkedInt(total.nanos + item.nanos));
-  }),
+  ...ZEROS.map(([type, zero]) =>
+    member("sum", [listOf(type)], type, (list: ListValue) => sum(list, zero), inFull)
+  ),
   member("indexOf", [listOf(T), T], INT, position, inFull),
   member("lastIndexOf", [listOf(T), T], INT, lastPosition, inFull),
 ];

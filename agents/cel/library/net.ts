@@ -28,6 +28,7 @@ import {
 } from "../functions.ts";
 import { BOOL, INT, listOf, mapOf, opaque, STRING } from "../types.ts";
 import { CelError, Opaque, textList, type Value } from "../values.ts";
+import { countText, countValues } from "../work.ts";
 
 export const IP = opaque("net.IP");
 export const CIDR = opaque("net.CIDR");
@@ -202,6 +203,7 @@ class UrlValue extends Opaque {
     super();
   }
   override equals(other: Opaque): boolean {
+    countText(this.source.length);
     return other instanceof UrlValue && other.source === this.source;
   }
   override text(): string {
@@ -221,11 +223,13 @@ function urlOf(text: string): UrlValue {
 }
 
 function hostname({ parts: { host } }: UrlValue): string {
+  countText(host.length);
   if (host.startsWith("[")) return host.slice(1, host.indexOf("]"));
   return host.replace(/:\d*$/, "");
 }
 
 function port({ parts: { host } }: UrlValue): string {
+  countText(host.length);
   return /:(\d*)$/.exec(host.replace(/^\[.*\]/, ""))?.[1] ?? "";
 }
 
@@ -238,8 +242,10 @@ function unescaped(text: string): string {
 }
 
 function query({ parts }: UrlValue): Value {
+  countText(parts.query.length);
   const found = new Map<string, string[]>();
   for (const pair of parts.query.split("&")) {
+    countValues(1);
     if (pair === "" || pair.includes(";")) continue;
     const [key, ...rest] = pair.split("=");
     const values = found.get(unescaped(key)) ?? [];
@@ -251,7 +257,10 @@ function query({ parts }: UrlValue): Value {
 
 export const urls: readonly Declaration[] = [
   global("url", [STRING], URL, urlOf, { cost: readsFirst }),
-  global("isURL", [STRING], BOOL, (text: string) => parseRequestUri(text) !== null),
+  global("isURL", [STRING], BOOL, (text: string) => {
+    countText(text.length);
+    return parseRequestUri(text) !== null;
+  }),
   member("getScheme", [URL], STRING, ({ parts }: UrlValue) => parts.scheme),
   member("getHost", [URL], STRING, ({ parts }: UrlValue) => parts.host),
   member("getHostname", [URL], STRING, hostname),

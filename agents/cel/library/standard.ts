@@ -32,6 +32,7 @@ import {
   Uint,
   type Value,
 } from "../values.ts";
+import { countSteps, countText } from "../work.ts";
 import {
   civil,
   type CivilTime,
@@ -48,6 +49,7 @@ const B = param("B");
 
 /** @returns the number of characters, not of UTF-16 units. */
 export function characters(text: string): number {
+  countText(text.length);
   let count = text.length;
   for (let index = 0; index < text.length - 1; index++) {
     const code = text.charCodeAt(index);
@@ -96,7 +98,11 @@ const texts: readonly Declaration[] = [
     cost: readsFirst,
   }),
   member("matches", [STRING, STRING], BOOL, matches, { cost: runsPattern }),
-  global("matches", [STRING, STRING], BOOL, matches),
+  global("matches", [STRING, STRING], BOOL, (text: string, pattern: string) => {
+    // Upstream charges one step for this form.
+    countSteps(runsPattern([text.length, pattern.length], []));
+    return matches(text, pattern);
+  }),
 ];
 
 function intOfDouble(amount: number): bigint {
@@ -106,21 +112,30 @@ function intOfDouble(amount: number): bigint {
   return BigInt(Math.trunc(amount));
 }
 
+/** Parsing a BigInt takes more than linear time, so numbers far beyond 64 bits are cut off. */
+function bigIntOf(digits: string): bigint {
+  const amount = Number(digits);
+  return Math.abs(amount) > 1e20 ? BigInt(Math.sign(amount) * 1e20) : BigInt(digits);
+}
+
 function intOfText(text: string): bigint {
+  countText(text.length);
   if (!/^[+-]?\d+$/.test(text)) {
     throw new CelError(`strconv.ParseInt: parsing ${JSON.stringify(text)}: invalid syntax`);
   }
-  return checkedInt(BigInt(text.replace(/^\+/, "")));
+  return checkedInt(bigIntOf(text));
 }
 
 function uintOfText(text: string): Uint {
+  countText(text.length);
   if (!/^\d+$/.test(text)) {
     throw new CelError(`strconv.ParseUint: parsing ${JSON.stringify(text)}: invalid syntax`);
   }
-  return checkedUint(BigInt(text));
+  return checkedUint(bigIntOf(text));
 }
 
 function doubleOfText(text: string): number {
+  countText(text.length);
   const amount = Number(text);
   if (/^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/.test(text) && Number.isFinite(amount)) {
     return amount;
@@ -142,6 +157,7 @@ function boolOfText(text: string): boolean {
 }
 
 function timestampOf(text: string): Timestamp {
+  countText(text.length);
   const nanos = parseTimestamp(text);
   if (nanos === undefined) {
     throw new CelError(`cannot parse ${JSON.stringify(text)} as a timestamp`);
@@ -150,6 +166,7 @@ function timestampOf(text: string): Timestamp {
 }
 
 function durationOf(text: string): Duration {
+  countText(text.length);
   const nanos = parseGoDuration(text);
   if (nanos === undefined) throw new CelError(`time: invalid duration ${JSON.stringify(text)}`);
   return new Duration(nanos);
@@ -219,6 +236,7 @@ const conversions: readonly Declaration[] = [
 ];
 
 function civilIn(time: Timestamp, zone: string): CivilTime {
+  countText(zone.length);
   const offset = zoneOffset(zone, time.nanos);
   if (offset === undefined) throw new CelError(`unknown time zone ${zone}`);
   return civil(time.nanos + offset);

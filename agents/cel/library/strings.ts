@@ -16,12 +16,14 @@ import {
 import { compileRegex, type Regex } from "../../api/regex.ts";
 import { DYN, INT, listOf, STRING } from "../types.ts";
 import { CelError, type ListValue, textList, type Value } from "../values.ts";
+import { countText } from "../work.ts";
 import { formatText } from "./format_text.ts";
 
 const STRINGS = listOf(STRING);
 
 /** The characters of text; a string stays one where every unit is a character. */
 function runes(text: string): string | string[] {
+  countText(text.length);
   for (let index = 0; index < text.length; index++) {
     const code = text.charCodeAt(index);
     if (code >= 0xd800 && code <= 0xdfff) return Array.from(text);
@@ -88,12 +90,14 @@ function replace(text: string, old: string, fresh: string, limit = -1n): string 
     if (old === "") {
       if (at > text.length) break;
       const width = at < text.length && text.codePointAt(at)! > 0xffff ? 2 : 1;
+      countText(fresh.length);
       result += fresh + text.slice(at, at + width);
       at += width;
       continue;
     }
     const found = text.indexOf(old, at);
     if (found < 0) break;
+    countText(fresh.length);
     result += text.slice(at, found) + fresh;
     at = found + old.length;
   }
@@ -101,8 +105,9 @@ function replace(text: string, old: string, fresh: string, limit = -1n): string 
 }
 
 function replaceAll(text: string, old: string, fresh: string): string {
-  if (old !== "") return text.split(old).join(fresh);
-  return fresh + Array.from(text, (character) => character + fresh).join("");
+  const parts = old === "" ? ["", ...text, ""] : text.split(old);
+  countText((parts.length - 1) * fresh.length);
+  return parts.join(fresh);
 }
 
 function split(text: string, separator: string, limit = -1n): ListValue {

@@ -180,10 +180,12 @@ function objectType(schema: Schema, hasHeader: boolean): SeenType {
   const own = schema.properties ?? {};
   const properties = hasHeader ? withHeader(own) : own;
   const fields = new Map<string, { json: string; schema: Schema }>();
+  const celNames = new Map<string, string>();
   for (const [json, part] of Object.entries(properties)) {
     const name = escapeName(json);
     if (name === undefined) continue;
     fields.set(name, { json, schema: part });
+    celNames.set(json, name);
     // `self.namespace` is as good as `self.__namespace__`.
     if (RESERVED.has(json)) fields.set(json, { json, schema: part });
   }
@@ -194,11 +196,9 @@ function objectType(schema: Schema, hasHeader: boolean): SeenType {
       const found = fields.get(name);
       return found === undefined ? undefined : typeOfSchema(found.schema);
     },
+    isNullAbsent: true,
     jsonName: (name) => fields.get(name)?.json ?? name,
-    celName: (json) => {
-      const name = escapeName(json);
-      return name !== undefined && fields.has(name) ? name : undefined;
-    },
+    celName: (json) => celNames.get(json),
   };
   let leastBytes = 2;
   for (const name of new Set(schema.required)) {
