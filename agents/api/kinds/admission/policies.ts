@@ -107,6 +107,7 @@ function validatePolicy(problems: Problems, spec: PolicySpec): void {
   validateVariables(problems, "spec.variables", spec.variables ?? []);
 }
 
+/** The API reference demands a message for an expression of several lines; upstream's code doesn't. */
 function validateValidation(problems: Problems, at: string, item: Validation): void {
   const { expression = "", message = "", messageExpression = "", reason } = item;
   if (!expression.trim()) {
@@ -120,9 +121,6 @@ function validateValidation(problems: Problems, at: string, item: Validation): v
     problems.invalid(`${at}.message`, message, "must be non-empty if specified");
   } else if (message.trim().includes("\n")) {
     problems.invalid(`${at}.message`, message, "must not contain line breaks");
-  } else if (message === "" && expression.trim().includes("\n")) {
-    const detail = "message must be specified if expression contains line breaks";
-    problems.required(`${at}.message`, detail);
   }
   problems.supported(`${at}.reason`, reason, REASONS);
 }

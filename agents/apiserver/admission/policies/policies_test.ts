@@ -598,3 +598,13 @@ apiTest("generateName: the name is generated after mutating admission", async (a
   const refused = await api.ask("POST", "/api/v1/namespaces/default/pods", pod);
   assert.match(refused.json.message, /^pods "p-" is forbidden: no PriorityClass/);
 });
+
+apiTest("admission policies: an expression of several lines needs no message", async (api) => {
+  const expression = "!has(oldObject.data) &&\noldObject.?metadata.name.orValue('') == ''";
+  await enact(api, {
+    spec: { validations: [{ expression }, { expression, messageExpression: "'no update'" }] },
+  });
+  const made = await create(api, "a");
+  assert.equal(made.status, 201, made.text);
+  assert.equal((await api.ask("PUT", `${MAPS}/a`, made.json)).status, 422);
+});
