@@ -35,19 +35,24 @@ function mergeMembers(shape: Shape, live: Json, config: Json): Json {
     if (inner === undefined) throw new BadValue(`.${name}`, "field not declared in schema");
     const old = Object.hasOwn(live, name) ? live[name] : undefined;
     if (config[name] === null) {
-      // Null deletes a scalar or an atomic value, but does not change other lists and objects.
-      const isEntry = shape.kind === "map" && !shape.isField(name) && inner.kind === "scalar";
-      // The key of a map stays, and decoding gives it the zero value.
-      if (isEntry) setOwn(out, name, null);
-      else if (inner.kind === "scalar" || inner.kind === "atomic") delete out[name];
-      // Without a schema, null is a value like any other.
-      const isBranch = isObject(old) && Object.keys(old).length > 0;
-      if (inner.kind === "untyped" && !isBranch) setOwn(out, name, null);
+      const isLeaf = inner.kind === "scalar" || inner.kind === "atomic";
+      // Null does not change a list or an object whose members are merged.
+      const isBranch = inner.kind === "untyped" ? isObject(old) : typeof old === "object";
+      if (!isLeaf && isBranch && Object.keys(old ?? {}).length > 0) continue;
+      if (keepsNull(shape, name, inner)) setOwn(out, name, null);
+      else if (isLeaf) delete out[name];
       continue;
     }
     setOwn(out, name, located(`f:${name}`, () => mergeValues(inner, old, config[name])));
   }
   return out;
+}
+
+function keepsNull(shape: Shape, name: string, inner: Shape): boolean {
+  // Without a schema, null is a value like any other.
+  if (shape.kind !== "map" || inner.kind === "untyped") return true;
+  // The key of a map stays, and decoding gives it the zero value.
+  return (inner.kind === "scalar" && !shape.isField(name)) || shape.isNullable?.(name) === true;
 }
 
 /**

@@ -22,6 +22,8 @@ export type Shape =
     readonly isPlain: (name: string) => boolean;
     /** A field that Go writes even if it is unset, so that its zero value is not a change. */
     readonly isAlwaysThere: (name: string) => boolean;
+    /** A member of a custom object for which null is a value. */
+    readonly isNullable?: (name: string) => boolean;
   }
   | { readonly kind: "set"; readonly item: Shape }
   | {

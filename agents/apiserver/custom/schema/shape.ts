@@ -38,6 +38,8 @@ function shapeOf(schema: Schema): Shape {
     isField: (name) => Object.hasOwn(properties, name) || (isEmbedded(schema) && HEADER.has(name)),
     isPlain: () => false,
     isAlwaysThere: () => false,
+    isNullable: (name) =>
+      (Object.hasOwn(properties, name) ? properties[name] : values)?.nullable === true,
   };
 }
 
