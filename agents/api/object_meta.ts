@@ -60,6 +60,16 @@ export function validateObjectMeta(object: KubeObject, resource: Resource): Fiel
   return problems.errors;
 }
 
+/** Checks the metadata of an object inside a custom object, which needs no name. */
+export function validateEmbeddedMeta(metadata: ObjectMeta): FieldError[] {
+  const problems = new Problems();
+  const { name, namespace } = metadata;
+  if (name) problems.checkName("metadata.name", name, checkPathSegment);
+  if (namespace) problems.checkName("metadata.namespace", namespace, checkDns1123Label);
+  validateSharedMeta(problems, metadata, false);
+  return problems.errors;
+}
+
 /** Groups whose kinds accept finalizers without a domain. */
 const GROUPS_WITH_PLAIN_FINALIZERS: ReadonlySet<string> = new Set([
   "admissionregistration.k8s.io",

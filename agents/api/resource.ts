@@ -45,7 +45,7 @@ export interface RuleContext {
   readonly newUid: () => string;
   /** The user of the request, for kinds that record it. */
   readonly user?: UserInfo;
-  /** Adds a warning to the response of a creation. */
+  /** Adds a warning to the response of a creation, or in the validation of an update. */
   readonly warn?: (text: string) => void;
 }
 
@@ -61,7 +61,7 @@ export interface SubresourceRules {
   /** Replaces the draft's `field` by the stored one with the request's part. */
   readonly prepare: (draft: KubeObject, old: KubeObject, context?: RuleContext) => void;
   /** Runs after the kind's `validate`, instead of its `validateUpdate`. */
-  readonly validateUpdate?: (draft: KubeObject, old: KubeObject) => FieldError[];
+  readonly validateUpdate?: Rules["validateUpdate"];
 }
 
 /**
@@ -105,7 +105,11 @@ export interface Rules {
   /** Runs on create instead of `validate`. */
   readonly validateCreate?: (draft: KubeObject) => FieldError[];
   /** Only errors of the transition itself; `validate` also runs on every update. */
-  readonly validateUpdate?: (draft: KubeObject, old: KubeObject) => FieldError[];
+  readonly validateUpdate?: (
+    draft: KubeObject,
+    old: KubeObject,
+    context?: RuleContext,
+  ) => FieldError[];
   readonly validateStatusUpdate?: (
     draft: KubeObject,
     old: KubeObject,

@@ -160,11 +160,10 @@ export class SchemaCheck {
       count: count === null || limit === null ? null : count * limit,
       uncorrelatable: place.uncorrelatable,
     };
-    const ofFields = schema["x-kubernetes-map-type"] === "atomic" ? lost(inner, at) : inner;
     const parts = Object.entries(schema.properties ?? {}).map(([name, part]): Part => ({
       schema: part,
       at: `${at}.properties[${name}]`,
-      place: ofFields,
+      place: inner,
     }));
     const items = itemsOf(schema);
     if (items !== undefined) {

@@ -103,7 +103,7 @@ Deno.test("validation rules: oldSelf is rejected if the old value can't be corre
     [list(changing), "schema.properties[spec]"],
     [list(changing, { "x-kubernetes-list-type": "set" }), "schema.properties[spec]"],
     [list(inObject(optional), { "x-kubernetes-list-type": "atomic" }), "schema.properties[spec]"],
-    [atomic, "schema.properties[spec]"],
+    [atomic, null],
     // The error names the outermost part.
     [list(list(inObject(changing)), {}), "schema.properties[spec]"],
     [inObject(list(atomic)), "schema.properties[spec].properties[a]"],

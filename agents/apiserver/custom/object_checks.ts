@@ -6,16 +6,23 @@
  */
 import { append } from "../../api/lists.ts";
 import type { CustomResourceDefinitionVersion } from "../../api/kinds/extensions/custom_resource_definition.ts";
+import { copyJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
-import { checkDns1035Label, checkPathSegment } from "../../api/names.ts";
-import { validateAnnotations, validateLabels } from "../../api/object_meta.ts";
+import { checkDns1035Label } from "../../api/names.ts";
+import { validateEmbeddedMeta } from "../../api/object_meta.ts";
 import { Problems } from "../../api/kinds/problems.ts";
 import { isObject } from "../../api/patch/merge_patch.ts";
 import type { FieldError } from "../../api/resource.ts";
+import { checkDecoded } from "../../api/schema/strict.ts";
+import { fieldErrorBody } from "../../api/status.ts";
+import { TextCache } from "../../api/text/text_cache.ts";
 import { isEmbedded, itemsOf, type Schema, valuesOf } from "./schema/prune.ts";
 import { SchemaRules } from "./schema/rules.ts";
 import { validateLists, validateValue } from "./schema/validate.ts";
 
+const META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta";
+
+type Warn = (text: string) => void;
 type Scale = NonNullable<CustomResourceDefinitionVersion["subresources"]>["scale"];
 
 /** Errors after which CEL rules can't be evaluated reliably. */
@@ -37,24 +44,25 @@ const UNCHECKED: FieldError = {
 export class ObjectChecks {
   readonly #rules: SchemaRules;
   #hasEmbedded: boolean | undefined;
+  /** UIDs of objects that passed all rules. An update has to evaluate only what it changes. */
+  readonly #passed = new TextCache<true>({ entries: 4096, chars: 256 * 1024 });
 
   constructor(readonly schema: Schema, readonly scale: Scale) {
     this.#rules = new SchemaRules(schema);
   }
 
-  /** @param old undefined on create */
-  check(draft: KubeObject, old: KubeObject | undefined): FieldError[] {
+  /**
+   * @param old undefined on create
+   * @param warn called for each rule that an accepted update fails in a part that it doesn't change
+   */
+  check(draft: KubeObject, old: KubeObject | undefined, warn?: Warn): FieldError[] {
     const { schema, scale } = this;
     const value = bodyOf(draft);
     const before = old === undefined ? undefined : bodyOf(old);
     const errors = validateValue(schema, value, before);
     if (scale !== undefined) append(errors, checkScale(scale, value));
     this.#hasEmbedded ??= hasEmbedded(schema);
-    if (this.#hasEmbedded) {
-      const problems = new Problems();
-      checkEmbedded(problems, schema, value, "");
-      append(errors, problems.errors);
-    }
+    if (this.#hasEmbedded) append(errors, newEmbeddedErrors(schema, value, before));
     // A list that already contained duplicates may retain them.
     const duplicates = validateLists(schema, value);
     if (
@@ -63,13 +71,24 @@ export class ObjectChecks {
       append(errors, duplicates);
     }
     if (!this.#rules.areThere) return errors;
-    const isBlocked = errors.some(({ type }) => BLOCKING.includes(type));
-    return [...errors, ...(isBlocked ? [UNCHECKED] : this.#rules.check(value, before))];
+    if (errors.some(({ type }) => BLOCKING.includes(type))) return [...errors, UNCHECKED];
+    append(errors, this.#rules.check(value, before));
+    const { uid } = draft.metadata;
+    if (errors.length > 0 || uid === undefined) return errors;
+    if (old === undefined) this.#passed.set(uid, true);
+    else if (warn !== undefined && !this.#passed.get(uid)) this.#warnOfRatcheted(value, uid, warn);
+    return errors;
+  }
+
+  #warnOfRatcheted(value: unknown, uid: string, warn: Warn): void {
+    const violations = this.#rules.violations(value);
+    if (violations.length === 0) this.#passed.set(uid, true);
+    for (const error of violations) warn(`${error.path}: ${fieldErrorBody(error)}`);
   }
 
   /** Upstream validates the status alone, so that an error without a field names `status`. */
-  checkStatus(draft: KubeObject, old: KubeObject): FieldError[] {
-    return this.check(draft, old).map((error) =>
+  checkStatus(draft: KubeObject, old: KubeObject, warn?: Warn): FieldError[] {
+    return this.check(draft, old, warn).map((error) =>
       error.path === "<nil>" && error !== UNCHECKED ? { ...error, path: "status" } : error
     );
   }
@@ -152,6 +171,20 @@ function hasEmbedded(schema: Schema): boolean {
   return parts.some((part) => part !== undefined && hasEmbedded(part));
 }
 
+/** An earlier release or schema can have accepted the old object, which must remain updatable. */
+function newEmbeddedErrors(schema: Schema, value: unknown, old: unknown): readonly FieldError[] {
+  const errorsOf = (object: unknown) => {
+    const problems = new Problems();
+    checkEmbedded(problems, schema, object, "");
+    return problems.errors;
+  };
+  const errors = errorsOf(value);
+  if (errors.length === 0) return errors;
+  const textOf = ({ path, detail }: FieldError) => `${path}: ${detail}`;
+  const known = new Set(errorsOf(old).map(textOf));
+  return errors.filter((error) => !known.has(textOf(error)));
+}
+
 function checkEmbedded(problems: Problems, schema: Schema, value: unknown, at: string): void {
   if (Array.isArray(value)) {
     const items = itemsOf(schema);
@@ -188,9 +221,10 @@ function checkHeader(problems: Problems, value: Record<string, unknown>, at: str
     const detail = `may have mixed case, but should otherwise match: ${faults.join(",")}`;
     problems.invalid(`${at}.kind`, kind, detail);
   }
-  if (!isObject(metadata)) return;
-  const { name, labels, annotations } = metadata as unknown as KubeObject["metadata"];
-  if (name) problems.checkName(`${at}.metadata.name`, name, checkPathSegment);
-  validateLabels(problems, `${at}.metadata.labels`, labels);
-  validateAnnotations(problems, `${at}.metadata.annotations`, annotations);
+  if (metadata === undefined || metadata === null) return;
+  const decoded = checkDecoded(META, copyJson(metadata));
+  if (decoded.kind === "error") problems.invalid(`${at}.metadata`, metadata, decoded.message);
+  else {for (const error of validateEmbeddedMeta(decoded.value)) {
+      problems.errors.push({ ...error, path: `${at}.${error.path}` });
+    }}
 }

@@ -16,12 +16,14 @@ const SCHEMA = object({
     replicas: { type: "integer", format: "int32" },
     name: { type: "string", minLength: 1, pattern: "^[a-z]+$" },
     mode: { type: "string", enum: ["on", "off"] },
+    bytes: { type: "integer", multipleOf: 3 },
     either: {
       "x-kubernetes-int-or-string": true,
       anyOf: [{ type: "integer" }, { type: "string" }],
     },
     ports: {
       type: "array",
+      maxItems: 2,
       items: object({ name: text }),
       "x-kubernetes-list-type": "map",
       "x-kubernetes-list-map-keys": ["name"],
@@ -99,4 +101,27 @@ Deno.test("custom objects: an update accepts existing duplicates in a list", () 
   const twins = { ports: [{ name: "a" }, { name: "a" }] };
   assert.deepEqual(found({ ...twins, name: "b" }, twins), []);
   assert.equal(found(twins, { ports: [{ name: "a" }] }).length, 1);
+});
+
+Deno.test("custom objects: multipleOf is exact for integers", () => {
+  assert.deepEqual(found({ bytes: 9_999_999_999 }), []);
+  assert.match(found({ bytes: 10_000_000_001 })[0], /should be a multiple of 3/);
+});
+
+Deno.test("custom objects: a map list in another order is unchanged", () => {
+  const ports = ["a", "b", "c"].map((name) => ({ name }));
+  assert.deepEqual(found({ ports: ports.toReversed() }, { ports }), []);
+  assert.match(found({ ports: ports.with(0, { name: "d" }) }, { ports })[0], /at most 2 items/);
+});
+
+Deno.test("custom objects: invalid embedded metadata is rejected, unless it is stored already", () => {
+  const table = [
+    [{ labels: { version: 1 } }, /^spec.template.metadata: .*cannot unmarshal number/],
+    [{ namespace: "a.b" }, /^spec.template.metadata.namespace: Invalid value/],
+  ] as const;
+  for (const [metadata, error] of table) {
+    const template = { apiVersion: "v1", kind: "Pod", metadata };
+    assert.match(found({ template })[0], error);
+    assert.deepEqual(found({ template, name: "b" }, { template }), []);
+  }
 });

@@ -177,8 +177,8 @@ function rulesOf(version: Version, schema: Schema, hasStatus: boolean): Rules {
     },
     generationFields: [],
     validateCreate: (draft) => checks.check(draft, undefined),
-    validateUpdate: (draft, old) => checks.check(draft, old),
-    validateStatusUpdate: (draft, old) => checks.checkStatus(draft, old),
+    validateUpdate: (draft, old, context) => checks.check(draft, old, context?.warn),
+    validateStatusUpdate: (draft, old, context) => checks.checkStatus(draft, old, context?.warn),
     columns: columnsOf(version),
     selectableFields: selectableFieldsOf(version),
   };

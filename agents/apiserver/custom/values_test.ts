@@ -196,3 +196,91 @@ for (const optionalOldSelf of [false, true]) {
     assert.equal(replaced.status, 200, replaced.text);
   });
 }
+
+async function redefine(api: RealApi, change: (properties: Json) => void): Promise<void> {
+  const { json: crd } = await api.ask("GET", `${CRDS}/widgets.example.com`);
+  change(crd.spec.versions[0].schema.openAPIV3Schema.properties.spec.properties);
+  const response = await api.ask("PUT", `${CRDS}/widgets.example.com`, crd);
+  assert.equal(response.status, 200, response.text);
+  await settled();
+}
+
+apiTest(
+  "custom resources: an object that fails a new rule is updated with a warning",
+  async (api) => {
+    await defineWith(api, {});
+    await api.ask("POST", WIDGETS, widget({ size: "small", tags: ["Old"] }));
+    const rule = { rule: "self == self.lowerAscii()", message: "must be lower case" };
+    await redefine(api, ({ tags }) => tags.items["x-kubernetes-validations"] = [rule]);
+    const patch = async (path: string, body: Json) => {
+      const { status, response: { headers } } = await api.ask("PATCH", WIDGETS + path, body, MERGE);
+      return [status, ...headers.filter((_, at) => headers[at - 1] === "warning")];
+    };
+    const warned = [
+      200,
+      String.raw`299 - "spec.tags[0]: Invalid value: \"Old\": must be lower case"`,
+    ];
+    assert.deepEqual(await patch("/w", { spec: { replicas: 2 } }), warned);
+    assert.deepEqual(await patch("/w/status", { status: { replicas: 2 } }), warned);
+    assert.deepEqual(await patch("/w", { metadata: { finalizers: ["example.com/a"] } }), warned);
+    assert.deepEqual(await patch("/w", { spec: { tags: ["Old", "new"] } }), [422]);
+    assert.deepEqual(await patch("/w", { spec: { tags: ["new"] } }), [200]);
+  },
+);
+
+apiTest(
+  "custom resources: stored bytes are served unless the schema changes the object",
+  async (api) => {
+    await defineWith(api, { gone: { type: "string" }, part: { type: "object" } });
+    const specs = { same: {}, pruned: { gone: "a" }, defaulted: { part: {} } };
+    for (const [name, spec] of Object.entries(specs)) {
+      await api.ask("POST", WIDGETS, widget({ size: "small", ...spec }, name));
+    }
+    await redefine(api, (properties) => {
+      delete properties.gone;
+      properties.part.properties = { id: { type: "integer", default: 1 } };
+    });
+    const bytesOf = async (name: string) => {
+      const { body } = (await api.ask("GET", `${WIDGETS}/${name}`)).response;
+      return body.kind === "bytes" && body.bytes;
+    };
+    assert.ok(await bytesOf("same") === await bytesOf("same"));
+    const plain = { size: "small", replicas: 1 };
+    const wanted = [{ ...plain, part: { id: 1 } }, plain, plain];
+    const { items } = (await api.ask("GET", WIDGETS)).json;
+    assert.deepEqual(items.map(({ spec }: Json) => spec), wanted);
+    const { body } = (await api.ask("GET", `${WIDGETS}?watch=1`)).response;
+    assert.ok(body.kind === "stream");
+    const events: Json[] = [];
+    for await (const bytes of body.stream) {
+      const lines = new TextDecoder().decode(bytes).split("\n").filter(Boolean);
+      if (events.push(...lines.map((line) => JSON.parse(line))) === items.length) break;
+    }
+    body.stream.close();
+    assert.deepEqual(events.map(({ object }) => object), items);
+  },
+);
+
+apiTest("custom resources: an apply stores the null of a nullable field", async (api) => {
+  const list = { type: "array", items: { type: "string" }, "x-kubernetes-list-type": "set" };
+  await defineWith(api, { list: { ...list, nullable: true } });
+  const apply = async (spec: Json) => {
+    const headers = { "content-type": "application/apply-patch+yaml" };
+    const body = widget({ size: "small", ...spec });
+    return (await api.ask("PATCH", `${WIDGETS}/w?fieldManager=git`, body, { headers })).json.spec;
+  };
+  const wanted = { size: "small", replicas: 1, maybe: null, list: null };
+  assert.deepEqual(await apply({ maybe: null, list: null, name: null }), wanted);
+  await apply({ maybe: "a", list: null });
+  assert.deepEqual(await apply({ maybe: null, list: null }), wanted);
+});
+
+apiTest("custom resources: a create owns an atomic item of a map list as a whole", async (api) => {
+  const properties = { id: { type: "string" }, size: { type: "integer" } };
+  const items = { type: "object", required: ["id"], properties, "x-kubernetes-map-type": "atomic" };
+  const keyed = { "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": ["id"] };
+  await defineWith(api, { refs: { type: "array", items, ...keyed } });
+  const body = widget({ size: "small", refs: [{ id: "a", size: 1 }] });
+  const [{ fieldsV1 }] = (await api.ask("POST", WIDGETS, body)).json.metadata.managedFields;
+  assert.deepEqual(fieldsV1["f:spec"]["f:refs"], { ".": {}, 'k:{"id":"a"}': {} });
+});

@@ -1,6 +1,6 @@
 /**
- * CEL rules of a schema: compiled on first use, evaluated on every write. Skips rules of parts that
- * an update leaves unchanged, and stops at the request's cost limit.
+ * CEL rules of a schema: compiled on first use, evaluated on every write, up to the request's cost
+ * limit. A part that an update leaves unchanged can only fail transition rules (ratcheting).
  * Source: apiextensions-apiserver's schema/cel/{compilation,validation}.go (v1.36).
  */
 import { equalJson } from "../../../api/json_values.ts";
@@ -22,7 +22,7 @@ import {
 } from "../../../cel/mod.ts";
 import { typeOfSchema } from "./cel_types.ts";
 import { itemsOf, type Schema, valuesOf } from "./prune.ts";
-import { twins } from "./validate.ts";
+import { isUnchanged, twins } from "./validate.ts";
 
 type Source = NonNullable<Schema["x-kubernetes-validations"]>[number];
 
@@ -84,6 +84,8 @@ export function compileRules(schema: Schema, isRoot: boolean): readonly Compiled
 interface Plan {
   readonly schema: Schema;
   readonly rules: readonly CompiledRule[];
+  /** True if this part, or one below it, has a rule that reads `oldSelf`. */
+  readonly hasTransitions: boolean;
   readonly properties: ReadonlyMap<string, Plan>;
   readonly values?: Plan;
   readonly items?: Plan;
@@ -112,6 +114,8 @@ function compilePlan(schema: Schema, isRoot: boolean, known: Plans): Plan | null
   return {
     schema,
     rules,
+    hasTransitions: rules.some((rule) => rule.isTransition) ||
+      [values, items, ...properties.values()].some((plan) => plan?.hasTransitions),
     properties,
     ...(values === null ? {} : { values }),
     ...(items === null ? {} : { items }),
@@ -126,15 +130,26 @@ export class SchemaRules {
 
   /** True if the schema has rules. */
   get areThere(): boolean {
-    this.#plan ??= planOf(this.schema, true);
+    if (this.#plan === undefined) this.#plan = planOf(this.schema, true);
     return this.#plan !== null;
   }
 
-  /** @param old undefined on create. */
+  /**
+   * Rules of unchanged parts are skipped, unless they read `oldSelf`.
+   * @param old undefined on create
+   */
   check(value: unknown, old: unknown): FieldError[] {
     if (!this.areThere || !this.#plan) return [];
     const run = new Run();
     run.check(this.#plan, { value, old }, "");
+    return run.errors;
+  }
+
+  /** The rules that a value fails, except for those that read `oldSelf`. */
+  violations(value: unknown): FieldError[] {
+    if (!this.areThere || !this.#plan) return [];
+    const run = new Run({ skipsTransitions: true });
+    run.check(this.#plan, { value, old: undefined }, "");
     return run.errors;
   }
 }
@@ -157,6 +172,7 @@ export class DefaultRules {
 
 interface Pair {
   readonly value: unknown;
+  /** undefined if the value is new, or an item of a list without keys */
   readonly old: unknown;
 }
 
@@ -164,25 +180,42 @@ interface Pair {
 class Run {
   readonly errors: FieldError[] = [];
   #budget = COST_LIMIT_OF_REQUEST;
+  /** The errors of transition rules, which are never ratcheted. */
+  #ofTransitions: Set<FieldError> | undefined;
 
-  check(plan: Plan, pair: Pair, at: string): void {
-    const { value, old } = pair;
+  constructor(readonly options: { readonly skipsTransitions?: boolean } = {}) {}
+
+  check(plan: Plan, { value, old }: Pair, at: string): void {
     if (value === null || value === undefined || this.#budget < 0) return;
-    const isUnchanged = old !== undefined && equalJson(value, old);
+    const isSame = old !== undefined && equalJson(value, old);
+    if (isSame && !plan.hasTransitions) return;
+    const known = this.errors.length;
     for (const rule of plan.rules) {
-      // Unchanged values that were accepted before remain valid, except for transition rules.
-      if (isUnchanged && !rule.isTransition) continue;
-      this.#run(rule, plan.schema, pair, at);
+      if (rule.isTransition ? this.options.skipsTransitions : isSame) continue;
+      const count = this.errors.length;
+      this.#run(rule, plan.schema, { value, old: old ?? undefined }, at);
       if (this.#budget < 0) return;
+      if (rule.isTransition && this.errors.length > count) {
+        (this.#ofTransitions ??= new Set()).add(this.errors[count]);
+      }
     }
     if (Array.isArray(value)) this.#list(plan, value, old, at);
     else if (isObject(value)) this.#object(plan, value, old, at);
+    // A map list in another order is unchanged, too; only a failure is worth that comparison.
+    const isFailed = this.errors.length > known && this.#budget >= 0;
+    if (isFailed && old !== undefined && isUnchanged(plan.schema, value, old)) this.#ratchet(known);
+  }
+
+  #ratchet(from: number): void {
+    for (const error of this.errors.splice(from)) {
+      if (this.#ofTransitions?.has(error)) this.errors.push(error);
+    }
   }
 
   #list(plan: Plan, value: readonly unknown[], old: unknown, at: string): void {
     const { items } = plan;
     if (items === undefined) return;
-    const before = Array.isArray(old) ? twins(plan.schema, value, old) : undefined;
+    const before = Array.isArray(old) ? twins(plan.schema, old) : undefined;
     value.forEach((item, index) =>
       this.check(items, { value: item, old: before?.(item) }, `${at}[${index}]`)
     );
@@ -195,7 +228,8 @@ class Run {
       const inner = named ?? plan.values;
       if (inner === undefined) continue;
       const path = named === undefined ? `${at}[${name}]` : at === "" ? name : `${at}.${name}`;
-      this.check(inner, { value: value[name], old: before[name] }, path);
+      const twin = Object.hasOwn(before, name) ? before[name] : undefined;
+      this.check(inner, { value: value[name], old: twin }, path);
     }
   }
 

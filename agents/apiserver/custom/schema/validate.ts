@@ -44,7 +44,7 @@ class Validation {
     } else if (Array.isArray(value)) append(errors, this.#list(schema, value, old, at));
     append(errors, checkEnum(schema, value, at));
     if (isObject(value)) append(errors, this.#object(schema, value, old, at));
-    return errors;
+    return errors.length > 0 && old !== undefined && isUnchanged(schema, value, old) ? [] : errors;
   }
 
   #choices(schema: Schema, value: unknown, at: string): FieldError[] {
@@ -88,7 +88,7 @@ class Validation {
   #list(schema: Schema, value: readonly unknown[], old: unknown, at: string): FieldError[] {
     const errors: FieldError[] = [];
     const items = itemsOf(schema);
-    const before = Array.isArray(old) ? twins(schema, value, old) : undefined;
+    const before = Array.isArray(old) ? twins(schema, old) : undefined;
     if (items !== undefined) {
       value.forEach((item, index) => {
         if (errors.length > MAX_CAUSES || this.checks > MAX_CHECKS) return;
@@ -142,13 +142,29 @@ function fewest(results: readonly FieldError[][]): readonly FieldError[] {
 /** Finds the matching old items, in a list whose items have keys. */
 export function twins(
   schema: Schema,
-  _now: readonly unknown[],
   before: readonly unknown[],
 ): ((item: unknown) => unknown) | undefined {
   const keys = schema["x-kubernetes-list-map-keys"] ?? [];
   if (schema["x-kubernetes-list-type"] !== "map" || keys.length === 0) return undefined;
   const byKey = new Map(before.map((item) => [keyOf(item, keys), item]));
   return (item) => byKey.get(keyOf(item, keys));
+}
+
+/** Like `equalJson`, but the order of a map list does not count. */
+export function isUnchanged(schema: Schema | undefined, value: unknown, old: unknown): boolean {
+  if (schema === undefined) return equalJson(value, old);
+  if (Array.isArray(value) && Array.isArray(old) && value.length === old.length) {
+    const twinOf = twins(schema, old);
+    if (twinOf === undefined) return equalJson(value, old);
+    return value.every((item) => isUnchanged(itemsOf(schema), item, twinOf(item)));
+  }
+  if (!isObject(value) || !isObject(old)) return equalJson(value, old);
+  const { properties = {} } = schema;
+  const names = Object.keys(value);
+  return names.length === Object.keys(old).length && names.every((name) => {
+    const part = Object.hasOwn(properties, name) ? properties[name] : valuesOf(schema);
+    return Object.hasOwn(old, name) && isUnchanged(part, value[name], old[name]);
+  });
 }
 
 /** The values of an item's keys as one text. */
@@ -260,8 +276,8 @@ function checkNumber(schema: Schema, value: Integer, at: string): FieldError[] {
 }
 
 function isMultiple(value: Integer, factor: number): boolean {
-  if (typeof value === "bigint" && Number.isInteger(factor) && factor !== 0) {
-    return value % BigInt(factor) === 0n;
+  if (typeOf(value) === "integer" && Number.isInteger(factor) && factor !== 0) {
+    return BigInt(value) % BigInt(factor) === 0n;
   }
   const quotient = Number(value) / factor;
   return Math.abs(quotient - Math.round(quotient)) < 1e-9 * Math.max(1, Math.abs(quotient));
