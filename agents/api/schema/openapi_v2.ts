@@ -58,28 +58,31 @@ function extensions(writer: ProtobufWriter, number: number, source: Json): void 
   }
 }
 
-/**
- * Yields after each path and definition.
- * @param document the result of `buildOpenApiV2`.
- * @returns bytes of gnostic's Document message.
- */
-export function* encodeOpenApiV2(document: Json): Generator<void, Uint8Array> {
+export type V2Table = "paths" | "definitions";
+
+/** One path or definition of the result of `buildOpenApiV2`, as protobuf. */
+export function encodeV2Member(table: V2Table, name: string, value: Json): Uint8Array {
   const writer = new ProtobufWriter();
-  string(writer, 1, document.swagger);
-  message(writer, 2, (info) => {
+  if (table === "paths") named(writer, 2, name, (inner) => pathItem(inner, value));
+  else named(writer, 1, name, (inner) => schema(inner, value));
+  return writer.finish().slice();
+}
+
+/** @returns the pieces of gnostic's Document message */
+export function joinV2Members(
+  document: Json,
+  { paths, definitions }: Readonly<Record<V2Table, readonly Uint8Array[]>>,
+): Uint8Array[] {
+  const [head, middle] = [new ProtobufWriter(), new ProtobufWriter()];
+  const lengthOf = (all: readonly Uint8Array[]) => all.reduce((sum, one) => sum + one.length, 0);
+  string(head, 1, document.swagger);
+  message(head, 2, (info) => {
     string(info, 1, document.info.title);
     string(info, 2, document.info.version);
   });
-  const [paths, definitions] = [new ProtobufWriter(), new ProtobufWriter()];
-  for (const [path, item] of Object.entries<Json>(document.paths)) {
-    yield named(paths, 2, path, (inner) => pathItem(inner, item));
-  }
-  writer.bytesField(8, paths.finish());
-  for (const [name, definition] of Object.entries<Json>(document.definitions)) {
-    yield named(definitions, 1, name, (inner) => schema(inner, definition));
-  }
-  writer.bytesField(9, definitions.finish());
-  return writer.finish();
+  head.fieldHead(8, lengthOf(paths));
+  middle.fieldHead(9, lengthOf(definitions));
+  return [head.finish(), ...paths, middle.finish(), ...definitions];
 }
 
 const METHOD_NUMBERS = { get: 2, put: 3, post: 4, delete: 5, patch: 8 } as const;

@@ -11,7 +11,7 @@ import {
 import { findDuplicates } from "./duplicates.ts";
 import { mustTypeInfo } from "./fields.ts";
 import { parseGoTypes } from "./release/parse_go.ts";
-import { buildOpenApiV2, encodeOpenApiV2 } from "./openapi_v2.ts";
+import { buildOpenApiV2, joinV2Members } from "./openapi_v2.ts";
 import { buildOpenApiV3, openApiV3Url, openApiV3Versions } from "./openapi_v3.ts";
 import { decodeEnvelope, decodeMessage, decodeObject } from "./protobuf.ts";
 import { encodeObject } from "./protobuf_encode.ts";
@@ -287,9 +287,6 @@ Deno.test("OpenAPI v2: the document is complete, and its protobuf begins with th
   for (const [, name] of JSON.stringify(document).matchAll(/"#\/definitions\/([^"]+)"/g)) {
     assert.ok(names.has(name), name);
   }
-  const steps = encodeOpenApiV2(document);
-  let step = steps.next();
-  while (!step.done) step = steps.next();
-  const bytes = step.value;
+  const [bytes] = joinV2Members(document, { paths: [], definitions: [] });
   assert.equal(new TextDecoder().decode(bytes.subarray(2, 5)), "2.0");
 });

@@ -4,10 +4,8 @@
  */
 import { Buffer } from "node:buffer";
 import type { Resource } from "../../../api/resource.ts";
-import { buildOpenApiV2 } from "../../../api/schema/openapi_v2.ts";
 import { buildOpenApiV3, hashText, type VersionDocument } from "../../../api/schema/openapi_v3.ts";
 import { encodeUtf8 } from "../../../api/text/utf8.ts";
-import type { OpenApiV2 } from "../../aggregation/plan_openapi.ts";
 import type { Steps } from "../../time_slice.ts";
 
 /** Characters that are encoded and hashed in one step. */
@@ -20,20 +18,8 @@ export interface Encoded {
   readonly hash: string;
 }
 
-function sorted(table: Table): Table {
+export function sorted(table: Table): Table {
   return Object.fromEntries(Object.entries(table).sort(([a], [b]) => a < b ? -1 : 1));
-}
-
-/** @param own the document of the built-in resources */
-export function* buildV2(own: OpenApiV2, custom: readonly Resource[]): Steps<OpenApiV2> {
-  const [paths, definitions] = [{ ...own.paths }, { ...own.definitions }];
-  for (const row of custom) {
-    const part: OpenApiV2 = buildOpenApiV2([row]);
-    Object.assign(paths, part.paths);
-    Object.assign(definitions, part.definitions);
-    yield;
-  }
-  return { ...own, paths: sorted(paths), definitions };
 }
 
 /** @param rows the resources of that group and version */

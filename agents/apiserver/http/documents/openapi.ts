@@ -4,7 +4,7 @@
  * Source: kube-aggregator's controllers/openapi{,v3} (v1.36).
  */
 import type { Resource } from "../../../api/resource.ts";
-import { buildOpenApiV2, encodeOpenApiV2 } from "../../../api/schema/openapi_v2.ts";
+import { buildOpenApiV2 } from "../../../api/schema/openapi_v2.ts";
 import {
   openApiV3Url,
   openApiV3Versions,
@@ -12,7 +12,7 @@ import {
 } from "../../../api/schema/openapi_v3.ts";
 import { notAcceptable } from "../../../api/status.ts";
 import { BALSA_VERSION } from "../../../machine/version.ts";
-import { mergeOpenApiV2, type OpenApiV2 } from "../../aggregation/plan_openapi.ts";
+import type { OpenApiV2 } from "../../aggregation/plan_openapi.ts";
 import type { Aggregation } from "../../aggregation/services.ts";
 import type { Dependencies } from "../../dependencies.ts";
 import {
@@ -24,7 +24,8 @@ import {
   textResponse,
 } from "../../requests/message.ts";
 import { laterOfResources, ofResources } from "./of_resources.ts";
-import { buildV2, buildV3, type Encoded, encodeJson } from "./in_steps.ts";
+import { buildV3, type Encoded, encodeJson } from "./in_steps.ts";
+import { type EncodedV2, V2Encoder } from "./version_2.ts";
 import { runInSlices, type Steps, TimeSlice } from "../../time_slice.ts";
 
 const V2_TYPE = "application/com.github.proto-openapi.spec.v2@v1.0+protobuf";
@@ -157,32 +158,29 @@ export function addOpenApi(get: Add, parts: Parts): void {
 function addV2(get: Add, { deps, aggregation }: Parts): void {
   const { clock, served } = deps;
   let own: OpenApiV2 | undefined;
-  function* steps(): Steps<Encoded & { readonly protobuf: () => Promise<Uint8Array> }> {
-    let document = yield* buildV2(own ??= buildOpenApiV2(served.builtIn), served.custom);
-    for (const { v2 } of [...aggregation.documents.openApi]) {
-      if (v2 !== null) document = mergeOpenApiV2(document, v2);
-      yield;
-    }
-    let encoded: Promise<Uint8Array> | undefined;
-    const protobuf = () => encoded ??= runInSlices(encodeOpenApiV2(document), clock);
-    return { ...yield* encodeJson(document, 2), protobuf };
-  }
-  const make = () => runInSlices(steps(), clock);
-  const documentOf = laterOfResources(served, make, () => revisionOf(aggregation));
-  get("/openapi/v2", async (request) => {
+  const documentIn = (format: V2Encoder["format"]): () => Promise<EncodedV2> => {
+    let encoder: V2Encoder | undefined;
+    const make = () => {
+      encoder ??= new V2Encoder(format, own ??= buildOpenApiV2(served.builtIn));
+      const aggregated = [...aggregation.documents.openApi].flatMap(({ v2 }) => v2 ?? []);
+      return runInSlices(encoder.encode(served.custom, aggregated), clock);
+    };
+    return laterOfResources(served, make, () => revisionOf(aggregation));
+  };
+  const [json, protobuf] = [documentIn("json"), documentIn("protobuf")];
+  get("/openapi/v2", async (request): Promise<ApiResponse> => {
     const accept = request.header("accept") ?? JSON_TYPE;
     const isProtobuf = accept.includes("proto-openapi.spec.v2");
     if (!isProtobuf && !/application\/json|\*\/\*/.test(accept)) {
       throw notAcceptable([JSON_TYPE, V2_TYPE]);
     }
-    const { bytes, hash, protobuf } = await documentOf();
+    const { chunks, hash } = await (isProtobuf ? protobuf() : json());
     const etag = `"${hash}${isProtobuf ? "-protobuf" : ""}"`;
     const headers = ["etag", etag, "vary", "Accept"];
-    const response = request.header("if-none-match") === etag
-      ? { ...bytesResponse(200, NO_BYTES, JSON_TYPE), status: 304 }
-      : isProtobuf
-      ? bytesResponse(200, await protobuf(), V2_RESPONSE)
-      : bytesResponse(200, bytes, JSON_TYPE);
-    return { ...response, headers };
+    if (request.header("if-none-match") === etag) {
+      return { ...bytesResponse(304, NO_BYTES, JSON_TYPE), headers };
+    }
+    const contentType = isProtobuf ? V2_RESPONSE : JSON_TYPE;
+    return { status: 200, contentType, headers, body: { kind: "chunks", chunks } };
   });
 }

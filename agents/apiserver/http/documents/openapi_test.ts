@@ -62,6 +62,32 @@ apiTest("/openapi/v3: a new definition rebuilds only its own group", async (api)
   assert.notEqual(await urlOf(), url);
 });
 
+for (
+  const accept of ["application/json", "application/com.github.proto-openapi.spec.v2@v1.0+protobuf"]
+) {
+  apiTest(
+    `/openapi/v2: a new document shares the bytes of unchanged resources, ${accept}`,
+    async (api) => {
+      const read = async () => {
+        const { response } = await api.ask("GET", "/openapi/v2", undefined, {
+          headers: { accept },
+        });
+        assert.ok(response.body.kind === "chunks");
+        const chunks = [...response.body.chunks];
+        const first = chunks.filter((bytes) => new TextDecoder().decode(bytes).includes("v1.K0"));
+        return { first, etag: response.headers[response.headers.indexOf("etag") + 1] };
+      };
+      await define(api, 0);
+      const before = await read();
+      await define(api, 1);
+      const after = await read();
+      assert.notEqual(after.etag, before.etag);
+      assert.ok(before.first.length > 0);
+      assert.ok(before.first.every((bytes, at) => bytes === after.first[at]));
+    },
+  );
+}
+
 apiTest("/openapi/v2: a request during a build sees the definitions before it", async (api) => {
   await define(api, 0);
   api.clock.turns = countedTurns(systemClock, 1);
