@@ -79,6 +79,7 @@ optional.of(1).hasValue() && !optional.none().hasValue() && optional.of(2).or(op
 object.?spec.?replicas.orValue(0) == 2 && object.?nothing.?replicas.orValue(7) == 7 && self.labels[?'zz'].orValue('d') == 'd'
 [?optional.none(), 1] == [1] && {?'a': optional.of(1), ?'b': optional.none()} == {'a': 1} && [1, 2][?5].orValue(9) == 9
 optional.of(2).optMap(x, x + 1).value() == 3 && optional.of(2).optFlatMap(x, optional.of(x)).value() == 2
+!optional.ofNonZeroValue(timestamp('0001-01-01T00:00:00Z')).hasValue()
 !optional.ofNonZeroValue('').hasValue() && optional.unwrap([optional.of(1), optional.none()]) == [1]
 'abc 123'.find('[0-9]*') == '' && 'abc 123'.find('[0-9]+') == '123' && '123 abc 456'.findAll('[0-9]+') == ['123', '456']
 '123 abc 456'.findAll('[0-9]+', 1) == ['123'] && 'aaa'.findAll('a*?') == ['', 'a', 'a', 'a'].filter(x, x == '') + ['', '', ''] && 'foobar'.find('o+|oob') == 'oo'

@@ -20,7 +20,7 @@ import {
 import { countText, countValues, namesOf } from "./work.ts";
 
 /** Comparing strings for equality takes this share of the time of reading them in a loop. */
-const NATIVE_COMPARISON = 0.1;
+const NATIVE_COMPARISON = 0.25;
 
 /** @returns whether `a == b`. */
 export function equal(a: Value, b: Value): boolean {

@@ -12,6 +12,8 @@ export class BudgetSpent extends Error {}
 
 const STEPS_PER_VALUE = 1 / 10;
 const STEPS_PER_CHARACTER = 1 / 200;
+/** V8 sorts the names of a large object. */
+const STEPS_PER_NAME = 1 / 2;
 /** The names of an object with more members are listed only once in an evaluation. */
 const FEW_NAMES = 32;
 
@@ -55,7 +57,7 @@ export function namesOf(raw: object): readonly string[] {
   if (known !== undefined) return known;
   const names = Object.keys(raw);
   if (running !== undefined && names.length > FEW_NAMES) {
-    countValues(names.length);
+    countSteps(names.length * STEPS_PER_NAME);
     (running.names ??= new Map()).set(raw, names);
   }
   return names;

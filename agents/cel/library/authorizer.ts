@@ -6,6 +6,7 @@ import { checkDns1123Label, checkDns1123Subdomain } from "../../api/names.ts";
 import { type Cost, type Declaration, member } from "../functions.ts";
 import { BOOL, opaque, type OpaqueType, STRING } from "../types.ts";
 import { CelError, Opaque } from "../values.ts";
+import { countText } from "../work.ts";
 
 export const AUTHORIZER = opaque("kubernetes.authorization.Authorizer");
 export const PATH_CHECK = opaque("kubernetes.authorization.PathCheck");
@@ -80,6 +81,7 @@ function filled(text: string, what: string): string {
 }
 
 function serviceAccount(from: Asking, namespace: string, name: string): Asking {
+  countText(namespace.length + name.length);
   if (checkDns1123Subdomain(name).length > 0) {
     throw new CelError("Invalid service account name");
   }

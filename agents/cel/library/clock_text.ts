@@ -9,7 +9,7 @@ const RFC3339 =
 const NANO = 1_000_000_000n;
 const DAY = 86_400n;
 /** 0001-01-01T00:00:00Z and 9999-12-31T23:59:59.999999999Z */
-const MIN_NANOS = -62_135_596_800n * NANO;
+export const MIN_NANOS = -62_135_596_800n * NANO;
 const MAX_NANOS = 253_402_300_800n * NANO - 1n;
 const MAX_INT64 = (1n << 63n) - 1n;
 

@@ -30,9 +30,12 @@ import {
   MapValue,
   NONE,
   Optional,
+  Timestamp,
   Uint,
   type Value,
 } from "../values.ts";
+import { countSteps } from "../work.ts";
+import { MIN_NANOS } from "./clock_text.ts";
 
 const T = param("T");
 const COMPARABLE = [INT, UINT, DOUBLE, BOOL, DURATION, TIMESTAMP, STRING, BYTES];
@@ -135,10 +138,14 @@ function flatten(list: ListValue, depth = 1n): ListValue {
   return new ArrayList(flatItems(list, Number(depth)));
 }
 
-function flatItems(list: ListValue, depth: number): Value[] {
-  return Array.from(list).flatMap((item) =>
-    depth > 0 && item instanceof ListValue ? flatItems(item, depth - 1) : [item]
-  );
+function flatItems(list: ListValue, depth: number, items: Value[] = []): Value[] {
+  // Upstream charges only for the outermost list.
+  countSteps(list.size);
+  for (const item of list) {
+    if (depth > 0 && item instanceof ListValue) flatItems(item, depth - 1, items);
+    else items.push(item);
+  }
+  return items;
 }
 
 function distinct(list: ListValue): ListValue {
@@ -224,6 +231,7 @@ function isZero(value: Value): boolean {
   if (value instanceof ListValue || value instanceof MapValue) return value.size === 0;
   if (value instanceof Uint8Array) return value.length === 0;
   if (value instanceof Uint) return value.amount === 0n;
+  if (value instanceof Timestamp) return value.nanos === MIN_NANOS;
   return value instanceof Duration && value.nanos === 0n;
 }
 

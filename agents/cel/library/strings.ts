@@ -16,7 +16,7 @@ import {
 import { compileRegex, type Regex } from "../../api/regex.ts";
 import { DYN, INT, listOf, STRING } from "../types.ts";
 import { CelError, type ListValue, textList, type Value } from "../values.ts";
-import { countText } from "../work.ts";
+import { countSteps, countText } from "../work.ts";
 import { formatText } from "./format_text.ts";
 
 const STRINGS = listOf(STRING);
@@ -155,11 +155,15 @@ function find(text: string, pattern: string): string {
   return bounds === null ? "" : text.slice(...bounds);
 }
 
+/** Each search starts the engine again, which takes microseconds. */
+const STEPS_PER_SEARCH = 5;
+
 function findAll(text: string, pattern: string, limit = -1n): Value {
   const compiled = regex(pattern);
   const found: string[] = [];
   let previousEnd = -1;
   for (let at = 0; at <= text.length && (limit < 0n || found.length < limit);) {
+    countSteps(STEPS_PER_SEARCH);
     const bounds = compiled.find(text, at);
     if (bounds === null) break;
     const [start, end] = bounds;
