@@ -3,12 +3,14 @@
  * can't be changed in part.
  * Source: apiserver's admission/plugin/policy/mutating/patch (v1.36).
  */
+import { copyJson } from "../../../api/json_values.ts";
 import type { KubeObject } from "../../../api/meta.ts";
 import type { Resource } from "../../../api/resource.ts";
 import { applyJsonPatch } from "../../../api/patch/json_patch.ts";
 import { mergeValues } from "../../../api/patch/apply/merge.ts";
 import { type Shape, shapeOfType } from "../../../api/patch/apply/shape.ts";
 import { BadValue } from "../../../api/patch/apply/walk.ts";
+import { checkDecoded, strictMessage } from "../../../api/schema/strict.ts";
 import {
   CelError,
   listOf,
@@ -39,6 +41,11 @@ export interface MutatingPolicy extends PolicyBase {
 
 /** By which an object merges. */
 type Typed = Pick<Resource, "typeName" | "custom">;
+
+interface Target {
+  readonly object: KubeObject;
+  readonly type: Typed;
+}
 
 export type Mutated =
   | { readonly kind: "mutated"; readonly object: KubeObject }
@@ -78,7 +85,7 @@ export function mutate(
   if (outcome.kind === "error") return outcome;
   try {
     return mutation.patchType === "JSONPatch"
-      ? patchJson(outcome.value, parts.object)
+      ? patchJson(outcome.value, parts)
       : applyConfiguration(outcome.value, parts);
   } catch (error) {
     if (error instanceof CelError) return { kind: "error", message: error.message };
@@ -90,7 +97,7 @@ export function mutate(
 }
 
 /** Errors: throws CelError. */
-function patchJson(value: Value, object: KubeObject): Mutated {
+function patchJson(value: Value, { object, type }: Target): Mutated {
   if (!(value instanceof ListValue)) {
     return mismatch("JSONPatchType.expression should evaluate to array");
   }
@@ -103,7 +110,13 @@ function patchJson(value: Value, object: KubeObject): Mutated {
     if (wrong !== null) return mismatch(wrong);
   }
   const outcome = applyJsonPatch(object, toJson(value));
-  if (outcome.kind === "patched") return { kind: "mutated", object: outcome.value };
+  if (outcome.kind === "patched") {
+    // As upstream, a misplaced field of a built-in kind is an error; it would be dropped silently.
+    const checked = type.custom ? undefined : checkDecoded(type.typeName, copyJson(outcome.value));
+    return checked?.kind === "ok" && checked.unknown.length > 0
+      ? { kind: "error", message: strictMessage(checked.unknown) }
+      : { kind: "mutated", object: outcome.value };
+  }
   // A failed `test` operation means that no change is necessary.
   if (outcome.kind === "unappliable" && outcome.isFailedTest) return { kind: "mutated", object };
   return { kind: "error", message: `JSON Patch: ${outcome.message}` };
@@ -112,7 +125,7 @@ function patchJson(value: Value, object: KubeObject): Mutated {
 /** Errors: throws CelError, BadValue. */
 function applyConfiguration(
   value: Value,
-  { object, type }: { readonly object: KubeObject; readonly type: Typed },
+  { object, type }: Target,
 ): Mutated {
   const wrong = misnamed(value, "Object");
   if (wrong !== null) return mismatch(wrong);

@@ -608,3 +608,10 @@ apiTest("admission policies: an expression of several lines needs no message", a
   assert.equal(made.status, 201, made.text);
   assert.equal((await api.ask("PUT", `${MAPS}/a`, made.json)).status, 422);
 });
+
+apiTest("admission policies: a JSON patch that adds an unknown field fails", async (api) => {
+  const expression = "[JSONPatch{op: 'add', path: '/spec', value: 1}]";
+  const mutations = [{ patchType: "JSONPatch", jsonPatch: { expression } }];
+  await enact(api, { kind: "mutating", spec: { mutations } });
+  assert.match((await create(api, "a")).json.message, /denied request: .* unknown field "spec"/);
+});
