@@ -70,6 +70,12 @@ function groupsOf({ scheduled, running, ...sizes }: ClientScale): readonly Group
         { id: "bind-watched", name: `bind a pod, ${watchers}` },
         { id: "lease", name: "update a Lease" },
         { id: "custom-status", name: "apply the status of a custom resource" },
+        { id: "route-create", name: "create a custom object with validation rules" },
+        { id: "route-patch", name: "merge patch of that object's status" },
+        { id: "route-update", name: "update that object's status" },
+        { id: "route-apply", name: "apply that object with one change" },
+        { id: "route-unchanged", name: "apply that object unchanged" },
+        { id: "route-list", name: "first list of those objects, per object", unit: "objects/s" },
       ],
     },
     {

@@ -32,6 +32,7 @@ func (s *server) sequences() [][]row {
 		return of(id, func() load { return load{requestOf: requestOf} })
 	}
 	plain, watched := pods{s, "plain"}, pods{s, "watched"}
+	custom := routes{s}
 	return [][]row{
 		{
 			of("create", plain.create),
@@ -52,6 +53,14 @@ func (s *server) sequences() [][]row {
 		},
 		{of("lease", s.renewLeases)},
 		{of("custom-status", s.admitWorkloads)},
+		{
+			of("route-create", custom.create),
+			each("route-patch", custom.patchStatus),
+			each("route-update", custom.updateStatus),
+			each("route-apply", custom.apply),
+			each("route-unchanged", custom.apply),
+			{"route-list", custom.list},
+		},
 		{of("deployment", s.applyDeployments)},
 		{of("create-audited", pods{s, "audited"}.create)},
 		{{"schedule", pods{s, "scheduled"}.schedule}},
@@ -104,17 +113,23 @@ func (p pods) bind(i int) request {
 	})
 }
 
-// list measures a single request, per pod in the response.
 func (p pods) list(isMeasured bool) result {
+	return p.server.list(p.path(), isMeasured, func(body []byte) int {
+		var list core.PodList
+		decode(body, &list)
+		return len(list.Items)
+	})
+}
+
+// list measures a single request, per object in the response.
+func (s *server) list(path string, isMeasured bool, count func(body []byte) int) result {
 	if !isMeasured {
 		return nil
 	}
 	var body []byte
-	data := p.server.cost(objects(), func() { body = p.server.send(0, get(p.path())) })
-	var list core.PodList
-	decode(body, &list)
-	if len(list.Items) != objects() {
-		check(fmt.Errorf("listed %d pods, expected %d", len(list.Items), objects()))
+	data := s.cost(objects(), func() { body = s.send(0, get(path)) })
+	if listed := count(body); listed != objects() {
+		check(fmt.Errorf("listed %d objects, expected %d", listed, objects()))
 	}
 	data["OneClientPerc50"] = float64(objects()) / data["Rate"] * 1e3
 	return data

@@ -25,13 +25,18 @@ func (s *server) admitWorkloads() load {
 
 func (s *server) defineWorkloads() workloads {
 	path := "/apis/" + workloadVersion + "/namespaces/" + s.namespace("workloads") + "/workloads"
+	s.define(workloadDefinition, path)
+	return workloads(path)
+}
+
+// define creates a CustomResourceDefinition, and waits until the path of its objects is served.
+func (s *server) define(definition []byte, path string) {
 	definitions := "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
-	s.send(0, request{"POST", definitions, "application/yaml", workloadDefinition})
+	s.send(0, request{"POST", definitions, "application/yaml", definition})
 	until(100*time.Millisecond, func() error {
 		_, err := s.try(0, get(path))
 		return err
 	})
-	return workloads(path)
 }
 
 func workload(i int, part string, value object) object {
