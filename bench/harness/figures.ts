@@ -1,6 +1,7 @@
 /** PURE. The figures of a result's rows beside those of the peer, and their tables. */
 import { formatMedian, formatNumber } from "./format_number.ts";
 import type { DataItem } from "./result.ts";
+import { medianOf } from "./samples.ts";
 
 /** One measured value of a row. */
 export interface Figure {
@@ -65,9 +66,21 @@ export function figuresOf(item: DataItem): Figure[] {
   return [{ ...names, unit, own: mainOf(item)!, ownRuns, ...peerOf("Peer") }, ...others];
 }
 
-/** Above 1 is in Balsa's favour; NaN without a peer. */
-export function ratioOf({ own, peer = NaN, unit }: Figure): number {
-  return isCost(unit) ? peer / own : own / peer;
+type Sides = Pick<Figure, "own" | "ownRuns" | "peer" | "peerRuns" | "unit">;
+
+/** The ratio of each run and the peer's run of the same round; of the medians without such pairs. */
+function ratiosOf({ own, ownRuns = [], peer = NaN, peerRuns = [], unit }: Sides): number[] {
+  const ratio = (ours: number, theirs: number) => isCost(unit) ? theirs / ours : ours / theirs;
+  const isPaired = ownRuns.length > 0 && ownRuns.length === peerRuns.length;
+  return isPaired ? ownRuns.map((ours, at) => ratio(ours, peerRuns[at])) : [ratio(own, peer)];
+}
+
+/**
+ * The median of the pairs' ratios, which a change of the machine's speed between rounds doesn't
+ * affect. Above 1 is in Balsa's favour; NaN without a peer.
+ */
+export function ratioOf(figure: Sides): number {
+  return medianOf(ratiosOf(figure));
 }
 
 export function formatRatio(ratio: number): string {
@@ -75,15 +88,11 @@ export function formatRatio(ratio: number): string {
   return `${ratio < 10 ? ratio.toFixed(ratio < 1.1 ? 2 : 1) : formatNumber(ratio)}×`;
 }
 
-/** True if both sides ran several times, and their ranges overlap. */
-export function isTie({ ownRuns = [], peerRuns = [] }: Figure): boolean {
-  return ownRuns.length > 1 && peerRuns.length > 1 &&
-    Math.min(...ownRuns) <= Math.max(...peerRuns) && Math.min(...peerRuns) <= Math.max(...ownRuns);
-}
-
-/** The ratio of the medians, unless it can be noise. */
+/** The ratio, which is uncertain if each side has won a pair. */
 export function formatOutcome(figure: Figure): string {
-  return isTie(figure) ? "tie" : formatRatio(ratioOf(figure));
+  const ratios = ratiosOf(figure);
+  const isUncertain = Math.min(...ratios) < 1 && Math.max(...ratios) > 1;
+  return formatRatio(ratioOf(figure)) + (isUncertain ? " (uncertain)" : "");
 }
 
 /** @returns the cells of Balsa, the peer and the ratio */

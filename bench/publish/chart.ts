@@ -1,5 +1,5 @@
 /** PURE. The chart of the headlines' ratios: bars that start at 1×, on a logarithmic axis. */
-import { formatOutcome, isTie, ratioOf } from "../harness/figures.ts";
+import { formatOutcome, ratioOf } from "../harness/figures.ts";
 import type { HeadlineFigure } from "./comparisons.ts";
 
 const WIDTH = 800;
@@ -28,7 +28,7 @@ export function formatChart(headlines: readonly HeadlineFigure[]): string {
   ]);
   const bars = headlines.flatMap(({ figure, what, workload }, at) => {
     const y = TOP + ROW_HEIGHT * (at + 0.5) + GAP * workloads.indexOf(workload);
-    const ratio = isTie(figure) ? 1 : ratios[at];
+    const ratio = ratios[at];
     const isAhead = ratio >= 1;
     const title = [
       text(0, y + 4, "start", `<tspan font-weight="bold">${workload.split(":")[0]}</tspan>`),

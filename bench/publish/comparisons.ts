@@ -1,5 +1,5 @@
 /** PURE. Selects from the results of all benches: the headlines, and the figures that Balsa loses. */
-import { type Figure, figuresOf, isTie, type Measure, ratioOf } from "../harness/figures.ts";
+import { type Figure, figuresOf, type Measure, ratioOf } from "../harness/figures.ts";
 import type { BenchResult, DataItem } from "../harness/result.ts";
 import { isComplete, SCHEDULER_MEASURES, violationsOf } from "../scheduler/schedulers_table.ts";
 import { HEADLINES, PUBLISHED } from "./published.ts";
@@ -48,12 +48,12 @@ export function headlinesOf(results: Results): HeadlineFigure[] {
   );
 }
 
-/** @returns every figure with a ratio below 1 that is not a tie, the worst first */
+/** @returns every figure with a ratio below 1, also an uncertain one, the worst first */
 export function lossesOf(results: Results): Comparison[] {
   return PUBLISHED.flatMap(({ id, subject }) => {
     const items = subject === undefined ? [] : results.get(id)?.dataItems ?? [];
     const figures = id === "schedulers" ? schedulerFigures(items) : items.flatMap(figuresOf);
-    return figures.filter((figure) => ratioOf(figure) < MIN_EVEN_RATIO && !isTie(figure)).map(
+    return figures.filter((figure) => ratioOf(figure) < MIN_EVEN_RATIO).map(
       (figure) => {
         const measure = figure.measure === undefined ? "" : `, **${figure.measure}**`;
         return { id, what: `${subject}${measure}: ${figure.row}`, figure };
@@ -63,7 +63,7 @@ export function lossesOf(results: Results): Comparison[] {
 }
 
 /** Balsa's scheduler and server beside each other one that has bound all pods of the workload. */
-export function schedulerFigures(items: readonly DataItem[]): Figure[] {
+function schedulerFigures(items: readonly DataItem[]): Figure[] {
   const complete = items.filter(isComplete);
   return complete.flatMap((peer) => {
     const { Name, Scheduler, Server } = peer.labels;
@@ -81,6 +81,10 @@ export function schedulerFigures(items: readonly DataItem[]): Figure[] {
     });
     if (isServer) return SERVER_MEASURES.map(figureOf);
     const violations = { unit: "violations", own: violationsOf(own), peer: violationsOf(peer) };
-    return [...SCHEDULER_MEASURES.map(figureOf), { ...names, ...violations }];
+    // A peer that violates the workload does other work, so its waits and rate are not comparable.
+    const measures = SCHEDULER_MEASURES.filter(([, , unit]) =>
+      !(violations.peer > 0) || (unit !== "ms" && unit !== "pods/s")
+    );
+    return [...measures.map(figureOf), { ...names, ...violations }];
   });
 }

@@ -31,13 +31,34 @@ Deno.test("every ratio below 1 is a loss, the worst first", () => {
   ]);
 });
 
-Deno.test("overlapping ranges are a tie, whichever median is better", () => {
-  const rows = [[3, 8, 9], [5, 8, 9], [1, 1, 2]].map((Average, at) => ({
-    ...row(`row ${at}`, "ms", { Average: Average[1], Peer: 2 }),
+Deno.test("a ratio is the median of the pairs, and uncertain if each side wins one", () => {
+  // In the first row, the ranges overlap although the peer wins every pair.
+  const rows = [[4, 3, 8], [1, 8, 8], [1, 1, 5]].map((Average, at) => ({
+    ...row(`row ${at}`, "ms", { Average: Average.toSorted()[1], Peer: 2 }),
     samples: { Average, Peer: [2, 2, 4] },
   }));
-  assert.deepEqual(lossesIn("clients", ...rows), [["API server: row 1", 0.25]]);
-  assert.deepEqual(rows.flatMap(figuresOf).map(formatOutcome), ["tie", "0.25×", "tie"]);
+  assert.deepEqual(lossesIn("clients", ...rows), [
+    ["API server: row 0", 0.5],
+    ["API server: row 1", 0.5],
+  ]);
+  assert.deepEqual(rows.flatMap(figuresOf).map(formatOutcome), [
+    "0.50×",
+    "0.50× (uncertain)",
+    "2.0× (uncertain)",
+  ]);
+});
+
+Deno.test("no wait is compared with that of a peer that violates the workload", () => {
+  const run = (Scheduler: string, cost: number, violations: number) => {
+    const data = { latency_mean_ms: cost, scheduler_peak_mib: cost, violations, unbound_pods: 0 };
+    return row("Gangs", "pods/s", data, { Scheduler, Server: "Balsa" });
+  };
+  const runs = [run("balsa", 2, 0), run("a", 1, 0), run("b", 1, 64)];
+  assert.deepEqual(lossesIn("schedulers", ...runs).map(([what]) => what), [
+    "schedulers, **mean wait**: Gangs, beside a",
+    "schedulers, **memory**: Gangs, beside a",
+    "schedulers, **memory**: Gangs, beside b",
+  ]);
 });
 
 Deno.test("a measure that several rows lose is listed for each of them", () => {

@@ -1,23 +1,10 @@
 /** PURE. The generated text of a page: everything between `<!-- bench:NAME -->` and its end. */
-import {
-  cellsOf,
-  formatOutcome,
-  formatRatio,
-  isTie,
-  ratioOf,
-  resultTables,
-} from "../harness/figures.ts";
+import { cellsOf, formatRatio, ratioOf, resultTables } from "../harness/figures.ts";
 import { formatNumber } from "../harness/format_number.ts";
 import type { BenchResult, DataItem } from "../harness/result.ts";
 import { formatSchedulers } from "../scheduler/schedulers_table.ts";
-import {
-  type Comparison,
-  headlinesOf,
-  lossesOf,
-  type Results,
-  schedulerFigures,
-} from "./comparisons.ts";
-import { LIMITED_WORKLOADS, MAIN_LOSSES, PUBLISHED } from "./published.ts";
+import { type Comparison, headlinesOf, lossesOf, type Results } from "./comparisons.ts";
+import { MAIN_LOSSES, PUBLISHED } from "./published.ts";
 import { describeSampling, isTimed } from "./sampling.ts";
 
 const MARK = /<!-- bench:([a-z_]+) -->\n[\s\S]*?<!-- \/bench:\1 -->/g;
@@ -75,26 +62,8 @@ function formatHeadlines(results: Results): string {
   });
   const table = formatTable([["workload and peer", "measure", "Balsa", "peer", "ratio"], ...rows]);
   return `<!-- deno-fmt-ignore -->\n${table}\n${describeSampling(headlineRows(results))} ` +
-    "A ratio above 1 is in Balsa's favour; overlapping ranges are a tie. " +
-    describeWorkloads(results.get("schedulers")?.dataItems ?? []);
-}
-
-function describeWorkloads(items: readonly DataItem[]): string {
-  const figures = schedulerFigures(items).filter(({ peerName }) => peerName === "kube-scheduler");
-  const outcomesOf = (measure: string, isLimited: boolean) =>
-    new Intl.ListFormat("en").format(figures.flatMap((it) => {
-      const [workload] = it.row.split(",");
-      if (it.measure !== measure || LIMITED_WORKLOADS.includes(workload) !== isLimited) return [];
-      return `${isTie(it) ? "a " : ""}${formatOutcome(it)} in \`${workload}\``;
-    }));
-  return "The scheduler's lead in rate depends on " +
-    `[the workload](bench/README.md#schedulers-side-by-side): it is ${
-      outcomesOf("rate", false)
-    }. ` +
-    "If pods wait for others to end, their run times limit the rate of any scheduler. The lead in " +
-    `CPU time is then ${outcomesOf("CPU time", true)}, and that in the mean wait is ` +
-    `${outcomesOf("mean wait", true)}. ` +
-    "On a busy machine, the lead in CPU time in `JobBacklog` can be below 2×.";
+    "A ratio is the median of the pairs of runs; above 1, it is in Balsa's favour. " +
+    "Each lead depends on [the workload and the size of its data](bench/README.md).";
 }
 
 function formatSummary(results: Results): string {
@@ -106,7 +75,7 @@ function formatSummary(results: Results): string {
     `(on ${results.get(id)!.machine.cores} cores; [more figures, and the losses](#performance)).`;
 }
 
-/** Losses without a sentence of their own are counted, with their worst factor. */
+/** The worst loss without a sentence of its own gets a general one. */
 function formatMainLosses(results: Results): string {
   const losses = lossesOf(results);
   if (losses.length === 0) return "Balsa loses no published figure.";
@@ -115,12 +84,10 @@ function formatMainLosses(results: Results): string {
     const worst = losses.find(({ what }) => name.test(what));
     return worst ? [text.replace("FACTOR", factorOf(worst))] : [];
   });
-  const others = losses.filter(({ what }) => !MAIN_LOSSES.some(([name]) => name.test(what)));
-  const rest = others.length === 0
-    ? "the figures"
-    : `these and ${others.length} more, of at most ${factorOf(others[0])}`;
+  const other = losses.find(({ what }) => !MAIN_LOSSES.some(([name]) => name.test(what)));
+  if (other !== undefined) sentences.push(`Other losses are up to ${factorOf(other)}.`);
   return `**Where Balsa loses.** ${sentences.join(" ")} ` +
-    `[The list of losses](bench/README.md#where-balsa-loses) has ${rest}.`;
+    `[The list of losses](bench/README.md#where-balsa-loses) has all ${losses.length}.`;
 }
 
 /** Names the benches of each run, if the published results are from several runs. */
