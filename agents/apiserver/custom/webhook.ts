@@ -7,11 +7,14 @@ import type { Caller } from "../../api/call.ts";
 import {
   type CustomResourceDefinition,
 } from "../../api/kinds/extensions/custom_resource_definition.ts";
+import { Problems } from "../../api/kinds/problems.ts";
 import type { KubeObject } from "../../api/meta.ts";
+import { validateAnnotations, validateLabels } from "../../api/object_meta.ts";
+import { isObject } from "../../api/patch/merge_patch.ts";
 import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions } from "../../api/resources.ts";
-import { internalError } from "../../api/status.ts";
-import { copyJson, deepFreeze } from "../../api/json_values.ts";
+import { fieldErrorBody, internalError } from "../../api/status.ts";
+import { copyJson, deepFreeze, equalJson } from "../../api/json_values.ts";
 import { parseExactJson } from "../../api/large_integers.ts";
 import { apiVersionOf } from "../../api/resource_names.ts";
 import { cacheOf, prefixOf } from "../cache/lookup.ts";
@@ -197,6 +200,7 @@ function readReview(
 }
 
 const IDENTITY = ["name", "namespace", "uid"] as const;
+const CHANGEABLE = [["labels", validateLabels], ["annotations", validateAnnotations]] as const;
 
 function differs(object: KubeObject, made: KubeObject, wanted: string): string | null {
   if (typeof made?.metadata !== "object" || made.metadata === null) {
@@ -209,6 +213,17 @@ function differs(object: KubeObject, made: KubeObject, wanted: string): string |
   for (const field of IDENTITY) {
     if ((made.metadata[field] ?? "") === (object.metadata[field] ?? "")) continue;
     return `metadata.${field} must not change`;
+  }
+  for (const [field, validate] of CHANGEABLE) {
+    const texts = made.metadata[field] ?? {};
+    if (equalJson(texts, object.metadata[field] ?? {})) continue;
+    if (!isObject(texts) || Object.values(texts).some((text) => typeof text !== "string")) {
+      return `metadata.${field} must be a map of strings`;
+    }
+    const problems = new Problems();
+    validate(problems, field, texts);
+    const [error] = problems.errors;
+    if (error !== undefined) return `metadata.${field}: ${fieldErrorBody(error)}`;
   }
   return null;
 }

@@ -163,6 +163,13 @@ Deno.test("conversion webhook: a failure or an invalid response fails the reques
       },
       "invalid converted object at index 0: it is not an object with metadata",
     ],
+    [
+      (response) => {
+        response.convertedObjects[0].metadata.labels = { version: 2 };
+        return response;
+      },
+      "invalid converted object at index 0: metadata.labels must be a map of strings",
+    ],
   ];
   for (const [change, wanted] of cases) {
     await withWebhook(change, async (api) => {
