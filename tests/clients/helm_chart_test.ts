@@ -9,7 +9,7 @@ import { clientOf, Kubectl, makeDataDir, startCluster } from "../system/cluster.
 import { requireTool, systemTest } from "../system/tools.ts";
 import { childOf } from "../child_processes.ts";
 import { TIMEOUT, untilPasses } from "../until.ts";
-import { helmCharts } from "../../agents/addons/helm/plan_release.ts";
+import { helmCharts } from "../../agents/addons/helm/helm_chart.ts";
 import {
   configMaps,
   jobs,

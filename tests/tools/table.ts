@@ -126,6 +126,7 @@ export const TOOLS = {
     debian("prometheus", "trixie", "prometheus"),
     "usr/bin/prometheus",
   ),
+  "helm-3": unpacked("clients", conda("helm-3", "kubernetes-helm=3.19.0"), "bin/helm"),
   "helm": unpacked("clients", conda("helm", "kubernetes-helm=4.2.0"), "bin/helm"),
   "kube-apiserver": unpacked("clients", KUBERNETES, "bin/kube-apiserver"),
   "kube-controller-manager": unpacked("clients", KUBERNETES, "bin/kube-controller-manager"),

@@ -4,11 +4,12 @@ import { writeSecret } from "../../apiserver/auth/ca.ts";
 import { formatKubeconfig } from "../../apiserver/auth/kubeconfig.ts";
 import type { Clock } from "../../machine/clock.ts";
 import { resetOomScoreAdj } from "../../machine/oom_score_adj.ts";
-import { type HelmCall, PACKED, STATIC_URL } from "./plan_release.ts";
+import { type HelmCall, HOOKS_CHART, PACKED, STATIC_URL } from "./helm_calls.ts";
 
 /** A process that runs longer usually waits, for a hook or a download. */
 const HEAD_START_MILLIS = 3_000;
 const MAX_MESSAGE_LENGTH = 4_000;
+const ERROR_OF_HELM_3 = /^Error: unknown flag: --(force-conflicts|server-side)/;
 
 export interface HelmDeps {
   readonly clock: Clock;
@@ -39,21 +40,27 @@ export function createHelm(deps: HelmDeps, signal: AbortSignal): Helm {
     last = next.promise;
     await previous;
     const cancel = deps.clock.after(HEAD_START_MILLIS, next.resolve);
-    const archive = resolve(deps.directory, `${chartUid}.tgz`);
+    const chartPath = resolve(deps.directory, `${chartUid}${call.packed === null ? "" : ".tgz"}`);
     try {
       signal.throwIfAborted();
-      return await callHelm(call, archive, deps, signal);
+      const args = call.args.toSpliced(1, 0, ...call.helm4Flags);
+      const failure = await callHelm({ ...call, args }, chartPath, deps, signal);
+      if (call.helm4Flags.length === 0 || !ERROR_OF_HELM_3.test(failure?.message ?? "")) {
+        return failure;
+      }
+      return await callHelm(call, chartPath, deps, signal);
     } finally {
       cancel();
       next.resolve();
-      await Deno.remove(archive).catch(() => {});
+      await Deno.remove(chartPath, { recursive: true }).catch(() => {});
     }
   };
 }
 
+/** @param chartPath for a chart that is not a file yet */
 async function callHelm(
   { args, packed, values }: HelmCall,
-  archive: string,
+  chartPath: string,
   { access, directory }: HelmDeps,
   signal: AbortSignal,
 ): Promise<HelmFailure | null> {
@@ -62,10 +69,11 @@ async function callHelm(
   const kubeconfig = join(home, "kubeconfig");
   await writeSecret(kubeconfig, formatKubeconfig(access()));
   if (packed !== null) {
-    await Deno.writeFile(archive, Uint8Array.fromBase64(packed), { mode: 0o600 });
+    await Deno.writeFile(chartPath, Uint8Array.fromBase64(packed), { mode: 0o600 });
   }
+  if (args.includes(HOOKS_CHART)) await writeHooksChart(chartPath);
   const withPath = (one: string) => {
-    if (one === PACKED) return archive;
+    if (one === PACKED || one === HOOKS_CHART) return chartPath;
     return one.startsWith(STATIC_URL) ? join(home, "static", one.slice(STATIC_URL.length)) : one;
   };
   try {
@@ -94,6 +102,13 @@ async function callHelm(
       "directory of PATH";
     return { reason: "HelmMissing", message };
   }
+}
+
+async function writeHooksChart(path: string): Promise<void> {
+  await Deno.mkdir(join(path, "templates"), { recursive: true });
+  await Deno.writeTextFile(join(path, "Chart.yaml"), "apiVersion: v2\nname: hooks\nversion: 1.0.0");
+  const template = "{{ range .Values.hooks }}\n---\n{{ . }}\n{{ end }}";
+  await Deno.writeTextFile(join(path, "templates/hooks.yaml"), template);
 }
 
 /** All lines of the error, without the warnings before it. */

@@ -1,224 +1,380 @@
 /**
- * PURE. Converts a HelmChart object to arguments of helm. Unsupported fields are rejected by name;
- * stray ones get a warning.
- * Source: k3s's helm-controller for the fields and their meaning.
+ * PURE. Decides the next steps for one Helm release, from its HelmCharts and its revisions.
+ *
+ * k3s uninstalls a failed release before it tries again, which deletes its claims. Here the release
+ * stays, and what the failed attempts have left is undone instead.
+ * Source: k3s's klipper-helm for the states that count as interrupted.
  */
-import type { KubeObject } from "../../api/meta.ts";
-import type { Resource } from "../../api/resource.ts";
-import { placeholderOf } from "../../api/row.ts";
-import { concernsSecurity } from "../../api/text/stray_fields.ts";
-import { parseMillis } from "../../api/time.ts";
+import { parseDuration, parseMillis } from "../../api/time.ts";
+import { objectKey } from "../../client/lister.ts";
+import {
+  type Declaration,
+  declarationOf,
+  deployCall,
+  type HelmCall,
+  hooksCall,
+  hooksReleaseOf,
+  uninstallCall,
+} from "./helm_calls.ts";
+import { FINALIZER, type HelmChart, namespaceOf, releaseOf } from "./helm_chart.ts";
+import {
+  asCompleted,
+  asInterrupted,
+  CONTENTS,
+  contentsOf,
+  decode,
+  hasFailedEarly,
+  hooksOf,
+  inOrder,
+  isDeployed,
+  isResumed,
+  type Release,
+  type Revision,
+  statusOf,
+  UnreadableRevision,
+  wasInterrupted,
+} from "./revisions.ts";
 
-export interface HelmChart extends KubeObject {
-  readonly spec?: Readonly<Record<string, unknown>>;
-  readonly status?: {
-    /** `metadata.generation` that the condition refers to. */
-    readonly observedGeneration?: number;
-    /** Of the declaration that the release results from; empty = none. */
-    readonly checksum?: string;
-    readonly conditions?: readonly Condition[];
-  };
+const DEFAULT_TIMEOUT_MILLIS = 300_000;
+
+export interface ReleaseState {
+  /** Several name the same release while a chart moves to another namespace. */
+  readonly charts: readonly HelmChart[];
+  readonly revisions: readonly Revision[];
+  readonly nowMillis: number;
 }
 
-export interface Condition {
-  readonly type: "Ready";
-  readonly status: "True" | "False";
+export interface Outcome {
   readonly reason: string;
   readonly message: string;
+  /** Of the declaration that is installed. */
+  readonly checksum?: string;
 }
 
-export interface HelmCall {
-  readonly args: readonly string[];
-  /** YAML, on standard input. */
-  readonly values: string;
-  /** Base64 of a packed chart, whose path replaces `PACKED` in the arguments; null = none. */
-  readonly packed: string | null;
+/** Makes the objects of an earlier revision match those of the last one. */
+export interface Undo {
+  readonly kind: "undo";
+  /** Manifests of the two revisions. */
+  readonly from: string;
+  readonly to: string;
+  /** Deletes the objects that only `from` has. */
+  readonly deletes: boolean;
+  /** Patches the objects that differ. Server-side apply has done that already. */
+  readonly patches: boolean;
+  /** True if a rejected change does not end the plan. */
+  readonly isOptional: boolean;
 }
 
-export interface InstallCall extends HelmCall {
-  /** Equal for charts that declare the same release with the same contents. */
-  readonly declaration: string;
-  /** Names the ignored fields; empty = none. */
-  readonly warning: string;
+export type Step =
+  | Undo
+  | { readonly kind: "helm"; readonly call: HelmCall }
+  | { readonly kind: "report"; readonly chart: HelmChart; readonly outcome: Outcome }
+  | { readonly kind: "addFinalizer" | "removeFinalizer"; readonly chart: HelmChart }
+  | { readonly kind: "updateRevision" | "deleteRevision"; readonly revision: Revision }
+  | { readonly kind: "deleteHistory"; readonly namespace: string; readonly release: string }
+  | { readonly kind: "warn"; readonly message: string };
+
+interface Steps {
+  /** In order; a failure ends the plan. */
+  readonly steps: readonly Step[];
+  /** When to plan again: after a change, immediately, or after a pause. */
+  readonly next: "done" | "again" | "retry";
 }
 
-const GROUP = "helm.cattle.io";
-const NAMES = { kind: "HelmChart", plural: "helmcharts", singular: "helmchart" } as const;
-export const HELM_API = `${GROUP}/v1`;
-export const DEFINITION_NAME = `${NAMES.plural}.${GROUP}`;
-export const PACKED = "chart.tgz";
-export const STATIC_URL = "https://%{KUBERNETES_API}%/static/";
-export const FINALIZER = "balsa.dev/helm-release";
+export interface ReleasePlan extends Steps {
+  /** Gets the failure of a step as its condition; null = no step is needed. */
+  readonly chart: HelmChart | null;
+}
 
-export const helmCharts: Resource = placeholderOf({
-  group: GROUP,
-  version: "v1",
-  scope: "Namespaced",
-  ...NAMES,
-});
-
-/** Applied by the server before the first HelmChart. */
-export const HELM_CHART_DEFINITION = {
-  apiVersion: "apiextensions.k8s.io/v1",
-  kind: "CustomResourceDefinition",
-  metadata: { name: DEFINITION_NAME },
-  spec: {
-    group: GROUP,
-    scope: "Namespaced",
-    names: NAMES,
-    versions: [{
-      name: "v1",
-      served: true,
-      storage: true,
-      subresources: { status: {} },
-      additionalPrinterColumns: [
-        { name: "Chart", type: "string", jsonPath: ".spec.chart" },
-        {
-          name: "Ready",
-          type: "string",
-          jsonPath: '.status.conditions[?(@.type=="Ready")].status',
-        },
-        {
-          name: "Message",
-          type: "string",
-          jsonPath: '.status.conditions[?(@.type=="Ready")].message',
-        },
-      ],
-      schema: {
-        openAPIV3Schema: {
-          type: "object",
-          properties: {
-            spec: { type: "object", "x-kubernetes-preserve-unknown-fields": true },
-            status: { type: "object", "x-kubernetes-preserve-unknown-fields": true },
-          },
-        },
-      },
-    }],
-  },
-} as unknown as KubeObject;
-
-/** The last fields configure the pod in which k3s runs helm; there is no such pod here. */
-const KNOWN: ReadonlySet<string> = new Set([
-  ...["chart", "chartContent", "createNamespace", "repo", "set", "targetNamespace", "timeout"],
-  ...["valuesContent", "version"],
-  ...["backOffLimit", "bootstrap", "helmVersion", "jobImage"],
-]);
-
-/** Defaults of k3s, which exported charts contain. */
-const DEFAULTS: Readonly<Record<string, unknown>> = {
-  authPassCredentials: false,
-  driver: "secret",
-  failurePolicy: "reinstall",
-  insecureSkipTLSVerify: false,
-  plainHTTP: false,
-  takeOwnership: false,
-};
-/** Without such a field, helm would install something else, or from a source with other trust. */
-const ESSENTIAL = /value|^(repoCA|driver|plainHTTP|takeOwnership)/i;
-
-/**
- * @param isDeployed false until an installation has succeeded: an upgrade would skip its hooks
- * @returns the problem of the chart's spec, or the helm command that installs or upgrades it
- */
-export function planInstall(
-  { metadata, spec: written }: HelmChart,
-  isDeployed: boolean,
-): InstallCall | string {
-  const spec = Object.fromEntries(
-    Object.entries(written ?? {}).filter(([name, value]) =>
-      value !== null && value !== DEFAULTS[name]
-    ),
-  );
-  const unknown = Object.keys(spec).filter((name) => !KNOWN.has(name));
-  const needed = unknown.find((name) => ESSENTIAL.test(name) || concernsSecurity(name, spec[name]));
-  if (needed !== undefined) return `spec.${needed} is not supported`;
-  const texts = ["chart", "chartContent", "repo", "timeout", "valuesContent", "version"] as const;
-  const wrong = texts.find((name) => !["string", "undefined"].includes(typeof spec[name]));
-  if (wrong !== undefined) return `spec.${wrong} must be a string`;
-  const { chart, chartContent, repo, timeout, valuesContent, version } = spec as Readonly<
-    Partial<Record<typeof texts[number], string>>
-  >;
-  if (!chart && !chartContent) return "spec.chart or spec.chartContent is required";
-  const nested = Object.entries(spec.set ?? {}).find(([, value]) =>
-    typeof value === "object" && value !== null
-  );
-  if (nested !== undefined) {
-    return `spec.set.${nested[0]} must be one value; use spec.valuesContent`;
+export function planRelease(given: ReleaseState): ReleasePlan {
+  const state = { ...given, revisions: inOrder(given.revisions) };
+  const manager = managerAmong(state.charts);
+  const chart = manager ?? state.charts.find(hasFinalizer);
+  if (chart === undefined) return { chart: null, steps: [], next: "done" };
+  try {
+    return { chart, ...manager ? planManaged(chart, state) : planUninstall(chart, state) };
+  } catch (error) {
+    if (!(error instanceof UnreadableRevision)) throw error;
+    return { chart, steps: [report(chart, "HelmFailed", error.message)], next: "retry" };
   }
-  const option = (name: string, value?: string) => value ? [`--${name}=${value}`] : [];
-  const declared = [
-    `--namespace=${namespaceOf({ metadata, spec })}`,
-    ...option("repo", repo),
-    ...option("version", version),
-    ...option("timeout", timeout),
-    ...setArguments(spec.set),
-    "--values=-",
-    "--",
-    metadata.name!,
-    chartContent ? PACKED : chart!,
-  ];
-  const verb = isDeployed
-    ? ["upgrade", "--reset-values"]
-    : ["install", "--replace", ...(spec.createNamespace === true ? ["--create-namespace"] : [])];
-  const input = { values: valuesContent ?? "", packed: chartContent || null };
-  return {
-    ...input,
-    args: [...verb, ...declared],
-    declaration: JSON.stringify([declared.toSorted(), input]),
-    warning: unknown.map((name) => `spec.${name} is ignored`).join("; "),
-  };
-}
-
-export function planUninstall(chart: HelmChart): readonly string[] {
-  const namespace = `--namespace=${namespaceOf(chart)}`;
-  return ["uninstall", "--ignore-not-found", namespace, "--", chart.metadata.name!];
-}
-
-/** Namespace of the release. */
-export function namespaceOf({ metadata, spec }: HelmChart): string {
-  return `${spec?.targetNamespace || metadata.namespace}`;
-}
-
-/**
- * Texts stay texts, like `"1"` in YAML, except `"true"`, `"false"` and `"null"`: in k3s, `set`
- * accepts only texts and integers, so there is no other way to write them.
- */
-function setArguments(set: unknown): readonly string[] {
-  return Object.entries((set ?? {}) as Record<string, unknown>).map(([name, value]) => {
-    const isText = typeof value === "string" && !/^(true|false|null)$/i.test(value);
-    return `--${isText ? "set-string" : "set"}=${name}=${escapeValue(String(value))}`;
-  });
-}
-
-/**
- * Escapes commas, which would start another value. Escaped characters stay escaped; other
- * backslashes are text.
- */
-function escapeValue(text: string): string {
-  return text.replace(/\\*,|\\[\\=.{}[\]]|\\/g, (found) => {
-    if (found.endsWith(",")) return "\\,";
-    return found === "\\" ? "\\\\" : found;
-  });
-}
-
-/** `NAMESPACE/NAME` of the release. */
-export function releaseOf(chart: HelmChart): string {
-  return `${namespaceOf(chart)}/${chart.metadata.name}`;
-}
-
-export function reasonOf({ status }: HelmChart): string {
-  return status?.conditions?.[0]?.reason ?? "";
-}
-
-/** True until this version of the chart has a final status. */
-export function isPending({ metadata, status }: HelmChart): boolean {
-  return status?.observedGeneration !== metadata.generation;
 }
 
 /** Of the charts of one release, the one that was changed last; undefined if all are deleted. */
-export function managerAmong(charts: readonly HelmChart[]): HelmChart | undefined {
+function managerAmong(charts: readonly HelmChart[]): HelmChart | undefined {
   const createdMillis = ({ metadata }: HelmChart) => parseMillis(metadata.creationTimestamp);
   const live = charts.filter(({ metadata }) => metadata.deletionTimestamp === undefined)
     .sort((a, b) => createdMillis(b) - createdMillis(a));
   return live.find(isPending) ?? live.find((one) => reasonOf(one) !== "Superseded") ?? live[0];
+}
+
+/** The statuses of the other charts describe the release, so they are read before they change. */
+function planManaged(chart: HelmChart, state: ReleaseState): Steps {
+  const { charts, revisions } = state;
+  const declaration = declarationOf(chart);
+  const isValid = typeof declaration !== "string";
+  // An invalid chart has installed nothing, but can inherit the release.
+  const needsFinalizer = !hasFinalizer(chart) && (isValid || charts.some(hasFinalizer));
+  const claim: Step[] = needsFinalizer ? [{ kind: "addFinalizer", chart }] : [];
+  const others = charts.filter((one) => one !== chart).flatMap((one) => giveWay(one, chart));
+  if (isValid && isInstalled(declaration, state)) {
+    return { steps: [...claim, installed(chart, declaration), ...others], next: "done" };
+  }
+  const isRunning = charts.some((one) => reasonOf(one) === "Running");
+  const last = revisions.at(-1);
+  if (isValid && isRunning && isResultOf(declaration, last) && statusOf(last) === "deployed") {
+    return {
+      steps: [...claim, ...complete(chart, declaration, revisions), ...others],
+      next: "done",
+    };
+  }
+  const recovery = recover(chart, state);
+  if (recovery.length > 0) return { steps: [...claim, ...recovery], next: "again" };
+  if (!isValid) {
+    return {
+      steps: [...claim, report(chart, "InvalidSpec", declaration), ...others],
+      next: "done",
+    };
+  }
+  if (isUnfinished(last)) {
+    const message = `the release is ${statusOf(last)}, by a helm command that might still run; ` +
+      "it is taken over when the chart's timeout has passed";
+    return { steps: [...claim, ...others, report(chart, "Waiting", message)], next: "retry" };
+  }
+  return { steps: [...claim, ...others, ...deploy(chart, declaration, revisions)], next: "again" };
+}
+
+function giveWay(chart: HelmChart, manager: HelmChart): readonly Step[] {
+  if (chart.metadata.deletionTimestamp === undefined) {
+    const message = `HelmChart ${objectKey(manager)} manages this release; delete one of them`;
+    return [report(chart, "Superseded", message)];
+  }
+  if (!hasFinalizer(chart)) return [];
+  const message = `Helm release ${releaseOf(chart)} stays for HelmChart ${objectKey(manager)}`;
+  return [{ kind: "warn", message }, { kind: "removeFinalizer", chart }];
+}
+
+/** A user's own `helm upgrade` or `helm rollback` stays until the chart is changed. */
+function isInstalled({ checksum }: Declaration, { charts, revisions }: ReleaseState): boolean {
+  return isDeployed(revisions) && charts.some((one) => installedChecksum(one) === checksum);
+}
+
+/** @returns undefined unless the chart's last call of helm has succeeded */
+function installedChecksum(chart: HelmChart): string | undefined {
+  if (reasonOf(chart) !== "Installed") return undefined;
+  if (isPending(chart)) return chart.status?.checksum;
+  // Servers of 1.2.0 and earlier don't write the checksum.
+  const declaration = declarationOf(chart);
+  return typeof declaration === "string" ? undefined : declaration.checksum;
+}
+
+/** Marks the work of a helm process that has ended as failed. */
+function recover(chart: HelmChart, state: ReleaseState): readonly Step[] {
+  const { revisions } = state;
+  const last = revisions.at(-1);
+  if (last === undefined) return [];
+  if (statusOf(last) === "deployed" && isResumed(last)) {
+    return [{ kind: "updateRevision", revision: asInterrupted(last) }];
+  }
+  if (!isUnfinished(last) || !isAbandoned(decode(last), chart, state)) return [];
+  const message = `HelmChart ${objectKey(chart)}: the last call of helm was interrupted; retrying`;
+  const warning: Step = { kind: "warn", message };
+  if (statusOf(last) !== "uninstalling") {
+    return [{ kind: "updateRevision", revision: asInterrupted(last) }, warning];
+  }
+  // Some objects are deleted, so the release needs an installation with all hooks.
+  const steps = revisions.filter((one) => statusOf(one) !== "failed").map((revision): Step => {
+    if (statusOf(revision) === "superseded") return { kind: "deleteRevision", revision };
+    const labels = { [CONTENTS]: `uninstalled-${revision.metadata.labels?.version}` };
+    return { kind: "updateRevision", revision: asInterrupted(revision, labels) };
+  });
+  return [...steps, warning];
+}
+
+/** True if no helm process can still work on the revision. */
+function isAbandoned({ info }: Release, chart: HelmChart, state: ReleaseState): boolean {
+  if (state.charts.some((one) => ["Running", "HelmKilled"].includes(reasonOf(one)))) return true;
+  const timeout = chart.spec?.timeout;
+  const nanos = typeof timeout === "string" ? parseDuration(timeout) : null;
+  const timeoutMillis = nanos === null ? DEFAULT_TIMEOUT_MILLIS : nanos / 1e6;
+  const startMillis = parseMillis(
+    info.status === "uninstalling" ? info.deleted : info.last_deployed,
+  );
+  // An unreadable time must not block the release forever.
+  return !(state.nowMillis - startMillis < timeoutMillis);
+}
+
+function deploy(
+  chart: HelmChart,
+  declaration: Declaration,
+  revisions: readonly Revision[],
+): readonly Step[] {
+  const last = revisions.at(-1);
+  const isRetry = last !== undefined && statusOf(last) === "failed" &&
+    isResultOf(declaration, last);
+  const exists = isDeployed(revisions);
+  const operation = exists ? "upgrade" : isRetry && hasRunPreInstall(last) ? "resume" : "install";
+  const wasServerSide = declaration.forceConflicts && exists && isServerSide(decode(last!));
+  const redundant = redundantAttempts(revisions);
+  const attempts = attemptsBefore(revisions).filter((one) => !redundant.includes(one));
+  return [
+    // This status stays if the process is killed.
+    running(chart, exists ? "upgrades" : "installs"),
+    ...redundant.map((revision): Step => ({ kind: "deleteRevision", revision })),
+    ...isRetry ? removeObstacles(attempts, decode(last)) : [],
+    { kind: "helm", call: deployCall(declaration, operation, wasServerSide) },
+  ];
+}
+
+/**
+ * Pods might use the results of these hooks, such as a generated password, so a retry of the same
+ * declaration does not repeat them.
+ */
+function hasRunPreInstall(attempt: Revision): boolean {
+  if (isResumed(attempt)) return true;
+  const release = decode(attempt);
+  const hooks = hooksOf(release, "pre-install");
+  if (hooks.length === 0 || hasFailedEarly(release)) return false;
+  return !wasInterrupted(release) || hooks.every(({ last_run }) => last_run?.phase === "Succeeded");
+}
+
+/**
+ * A field of an earlier attempt can be the cause of the last failure, for example if a hook waits
+ * for pods with a wrong `nodeSelector`. Nothing is deleted before helm has succeeded.
+ */
+function removeObstacles(attempts: readonly Revision[], last: Release): readonly Step[] {
+  if (isServerSide(last) || hasFailedEarly(last) || wasInterrupted(last)) return [];
+  return attempts.map((one) => ({ ...undo(one, last), deletes: false, isOptional: true }));
+}
+
+/** Attempts that have left nothing of their own. Deleting them bounds the history. */
+function redundantAttempts(revisions: readonly Revision[]): readonly Revision[] {
+  const attempts = revisions.filter(isAttempt).map((revision) => {
+    const release = decode(revision);
+    // Generated passwords differ in each attempt, and a chart's files can change under its name.
+    const lines = (release.manifest ?? "").split("\n");
+    const names = lines.filter((line) => /^(kind| {2}name):/.test(line));
+    const form = `${contentsOf(revision)} ${lines.length} ${names}`;
+    return { revision, form: hasFailedEarly(release) ? null : form };
+  });
+  return attempts
+    .filter(({ form }, at) =>
+      form === null || attempts.slice(at + 1).some((one) => one.form === form)
+    )
+    .map(({ revision }) => revision)
+    .filter((revision) => revision !== revisions.at(-1));
+}
+
+/** helm has succeeded, but has compared the objects with at most one earlier revision. */
+function complete(
+  chart: HelmChart,
+  declaration: Declaration,
+  revisions: readonly Revision[],
+): readonly Step[] {
+  const last = revisions.at(-1)!;
+  const steps: Step[] = attemptsBefore(revisions).flatMap((revision) => [
+    ...hasFailedEarly(decode(revision)) ? [] : [undo(revision, decode(last))],
+    { kind: "deleteRevision", revision },
+  ]);
+  steps.push(deleteHooksRelease(chart));
+  if (isResumed(last)) {
+    const hooks = hooksOf(decode(last), "post-install").map(({ manifest }) => manifest);
+    if (hooks.length > 0) {
+      const call = hooksCall(chart, declaration, hooks);
+      steps.push({ kind: "helm", call }, deleteHooksRelease(chart));
+    }
+    steps.push({ kind: "updateRevision", revision: asCompleted(last) });
+  }
+  if (declaration.warning !== "") {
+    steps.push({ kind: "warn", message: `HelmChart ${objectKey(chart)}: ${declaration.warning}` });
+  }
+  return [...steps, installed(chart, declaration)];
+}
+
+/** helm deletes only the objects of the last revision, and then forgets all revisions. */
+function planUninstall(chart: HelmChart, { charts, revisions }: ReleaseState): Steps {
+  const last = revisions.at(-1);
+  const earlier = revisions.slice(0, -1)
+    .filter((one) => isAttempt(one) || statusOf(one) === "deployed");
+  const steps: Step[] = [
+    running(chart, "uninstalls"),
+    deleteHooksRelease(chart),
+    ...earlier.map((one) => ({ ...undo(one, decode(last!)), patches: false })),
+    { kind: "helm", call: uninstallCall(chart) },
+    ...charts.filter(hasFinalizer).map((chart): Step => ({ kind: "removeFinalizer", chart })),
+  ];
+  return { steps, next: "done" };
+}
+
+function undo(revision: Revision, last: Release): Undo {
+  return {
+    kind: "undo",
+    from: decode(revision).manifest ?? "",
+    to: last.manifest ?? "",
+    deletes: true,
+    patches: !isServerSide(last),
+    isOptional: false,
+  };
+}
+
+function attemptsBefore(revisions: readonly Revision[]): readonly Revision[] {
+  return revisions.slice(0, -1).filter(isAttempt);
+}
+
+/** Failed revisions without the label can be years old, and users might rely on their objects. */
+function isAttempt(revision: Revision): boolean {
+  return statusOf(revision) === "failed" && contentsOf(revision) !== undefined;
+}
+
+function isResultOf({ contents }: Declaration, revision: Revision | undefined): boolean {
+  return contentsOf(revision) === contents;
+}
+
+function isUnfinished(revision: Revision | undefined): boolean {
+  return /^(pending-|uninstalling)/.test(statusOf(revision));
+}
+
+function isServerSide({ apply_method }: Release): boolean {
+  return apply_method === "ssa";
+}
+
+/** The temporary release of `hooksCall` also remains after a failure. */
+function deleteHooksRelease(chart: HelmChart): Step {
+  return { kind: "deleteHistory", namespace: namespaceOf(chart), release: hooksReleaseOf(chart) };
+}
+
+function report(chart: HelmChart, reason: string, message: string): Step {
+  return { kind: "report", chart, outcome: { reason, message } };
+}
+
+function installed(chart: HelmChart, { checksum, warning }: Declaration): Step {
+  return { kind: "report", chart, outcome: { reason: "Installed", message: warning, checksum } };
+}
+
+/** A chart whose hook times out is running most of the time, which would hide the cause. */
+function running(chart: HelmChart, verb: string): Step {
+  const [last] = chart.status?.conditions ?? [];
+  const cause = last?.reason === "HelmFailed" ? `; the last attempt failed: ${last.message}` : "";
+  return report(chart, "Running", `helm ${verb} the release${cause}`);
+}
+
+/** The condition of a chart after a step has failed, with the fields of its spec that might help. */
+export function explainFailure(chart: HelmChart, { message, reason }: Outcome): Outcome {
+  const declaration = declarationOf(chart);
+  if (typeof declaration === "string") return { reason, message };
+  const isConflict = /Apply failed with \d+ conflict/.test(message) && !declaration.forceConflicts;
+  const advice = isConflict ? "to overwrite these fields, set spec.forceConflicts to true" : "";
+  return { reason, message: [message, advice, declaration.warning].filter(Boolean).join("; ") };
+}
+
+function hasFinalizer({ metadata }: HelmChart): boolean {
+  return metadata.finalizers?.includes(FINALIZER) ?? false;
+}
+
+function reasonOf({ status }: HelmChart): string {
+  return status?.conditions?.[0]?.reason ?? "";
+}
+
+/** True until this version of the chart has a final status. */
+function isPending({ metadata, status }: HelmChart): boolean {
+  return status?.observedGeneration !== metadata.generation;
 }

@@ -2,7 +2,6 @@
  * Installs, upgrades and uninstalls the releases of HelmChart objects. The unit of work is the
  * release, because several HelmCharts name the same one while a chart moves to another namespace.
  */
-import { createHash } from "node:crypto";
 import { equalJson } from "../../api/json_values.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { customResourceDefinitions, secrets } from "../../api/resources.ts";
@@ -14,35 +13,32 @@ import { type Log, messageOf } from "../../machine/log.ts";
 import { WorkQueue } from "../../runtime/work_queue.ts";
 import { runWorkers } from "../../runtime/workers.ts";
 import { createHelm, type Helm, type HelmDeps } from "./call_helm.ts";
-import { failPending, isDeployed, oldAttempts, revisionsOf } from "./pending_release.ts";
+import { DEFINITION_NAME, FINALIZER, type HelmChart, helmCharts, releaseOf } from "./helm_chart.ts";
 import {
-  type Condition,
-  DEFINITION_NAME,
-  FINALIZER,
-  type HelmChart,
-  helmCharts,
-  type InstallCall,
-  isPending,
-  managerAmong,
-  namespaceOf,
-  planInstall,
-  planUninstall,
-  reasonOf,
-  releaseOf,
+  explainFailure,
+  type Outcome,
+  planRelease,
+  type ReleaseState,
+  type Step,
 } from "./plan_release.ts";
+import { RESUMED, revisionsOf } from "./revisions.ts";
+import { undoRevision } from "./undo_revision.ts";
 
 const RETRIES = { baseDelayMillis: 5_000, maxDelayMillis: 30_000 };
 const MERGE = "application/merge-patch+json";
 /** Reasons that need no retry. */
 const FINAL: readonly string[] = ["Installed", "InvalidSpec", "Superseded"];
+/** A recovery, a call of helm, and its completion. More plans in a row get a pause. */
+const MAX_PLANS = 3;
 
 interface Deps extends HelmDeps {
   readonly client: Client;
   readonly log: Log;
+  /** Default: this machine's helm. */
+  readonly helm?: Helm;
 }
 
 type Running = Deps & { readonly helm: Helm };
-type Outcome = Pick<Condition, "reason" | "message"> & { readonly checksum?: string };
 
 /** @returns stops it, and kills the helm processes; their charts keep the reason `Running` */
 export function runHelmCharts(deps: Deps): () => Promise<void> {
@@ -53,7 +49,7 @@ export function runHelmCharts(deps: Deps): () => Promise<void> {
     client,
     clock,
     resource: secrets,
-    labelSelector: "owner=helm,status=deployed",
+    labelSelector: `owner=helm,status=deployed,!${RESUMED}`,
   });
   const definition = new Informer({
     client,
@@ -77,11 +73,12 @@ export function runHelmCharts(deps: Deps): () => Promise<void> {
   });
   deployed.addHandler((changes) => {
     for (const { object: { metadata }, type } of changes) {
-      if (type === "delete") queue.add(`${metadata.namespace}/${metadata.labels?.name}`);
+      // Each upgrade causes this too, also one that is repeated because its undo fails.
+      if (type === "delete") queue.addRateLimited(`${metadata.namespace}/${metadata.labels?.name}`);
     }
   });
   const giveUp = new AbortController();
-  const running = { ...deps, helm: createHelm(deps, giveUp.signal) };
+  const running = { ...deps, helm: deps.helm ?? createHelm(deps, giveUp.signal) };
   const stopWorkers = runWorkers({
     queue,
     component: "helm-controller",
@@ -109,114 +106,87 @@ function isSameChart({ metadata: now }: HelmChart, old: HelmChart | undefined): 
 
 /** @returns whether it succeeded; otherwise it is retried */
 async function reconcile(release: string, deps: Running): Promise<boolean> {
-  const { client, helm, log } = deps;
-  // The informer might lack the chart that still needs the release.
-  const fieldSelector = `metadata.name=${release.split("/").at(-1)}`;
+  for (let count = 0; count < MAX_PLANS; count++) {
+    const { chart, next, steps } = planRelease(await observe(release, deps));
+    if (chart === null) return true;
+    for (const step of steps) {
+      const failure = await perform(step, chart, deps).catch(asFailure);
+      if (!failure) continue;
+      await report(chart, explainFailure(chart, failure), deps.client).catch(ignoreNotFound);
+      return false;
+    }
+    if (next !== "again") return next === "done";
+  }
+  return false;
+}
+
+/** The informer might lack the chart that still needs the release. */
+async function observe(release: string, { client, clock }: Running): Promise<ReleaseState> {
+  const at = release.lastIndexOf("/");
+  const [namespace, name] = [release.slice(0, at), release.slice(at + 1)];
+  const fieldSelector = `metadata.name=${name}`;
   const found = await client.list<HelmChart>(helmCharts, { fieldSelector }).catch(ignoreNotFound);
   const charts = found?.items.filter((one) => releaseOf(one) === release) ?? [];
-  const manager = managerAmong(charts);
-  const isDone = manager === undefined || await install(manager, charts, deps);
-  for (const chart of charts.filter((one) => one !== manager)) {
-    const { deletionTimestamp, finalizers = [], uid } = chart.metadata;
-    if (deletionTimestamp === undefined) {
-      const message = `HelmChart ${objectKey(manager!)} manages this release; delete one of them`;
-      await report(chart, { reason: "Superseded", message }, client);
-    } else if (finalizers.includes(FINALIZER)) {
-      if (manager === undefined) {
-        const failure = await helm({ args: planUninstall(chart), values: "", packed: null }, uid!);
-        if (failure !== null) return await report(chart, failure, client);
-      } else log("warn", `Helm release ${release} stays for HelmChart ${objectKey(manager)}`);
-      await setFinalizers(chart, finalizers.filter((one) => one !== FINALIZER), client)
-        .catch(ignoreNotFound);
-    }
-  }
-  return isDone;
+  const query = { namespace, labelSelector: revisionsOf(name) };
+  const revisions = charts.length === 0 ? [] : (await client.list(secrets, query)).items;
+  return { charts, revisions, nowMillis: clock.nowMillis() };
 }
 
-/** @param charts all of its release */
-async function install(
-  chart: HelmChart,
-  charts: readonly HelmChart[],
-  deps: Running,
-): Promise<boolean> {
+/** @returns the failure, if helm or an undo has one. Errors: rejects with ApiError. */
+async function perform(step: Step, chart: HelmChart, deps: Running): Promise<Outcome | null> {
   const { client, helm, log } = deps;
-  const { finalizers = [], name, uid } = chart.metadata;
-  const place = { namespace: namespaceOf(chart), labelSelector: revisionsOf(name!) };
-  const { items: revisions } = await client.list(secrets, place);
-  const exists = isDeployed(revisions);
-  const call = planInstall(chart, exists);
-  if (typeof call === "string") {
-    return await report(chart, { reason: "InvalidSpec", message: call }, client);
+  switch (step.kind) {
+    case "helm":
+      return await helm(step.call, chart.metadata.uid!);
+    case "undo": {
+      const warn = (message: string) => log("warn", `HelmChart ${objectKey(chart)}: ${message}`);
+      const problems = await undoRevision(step, chart, { client, warn });
+      if (problems.length === 0 || step.isOptional) break;
+      return { reason: "HelmFailed", message: `${problems[0]}; correct or delete it with kubectl` };
+    }
+    case "report":
+      await report(step.chart, step.outcome, client);
+      break;
+    case "addFinalizer":
+      await setFinalizers(step.chart, [FINALIZER], client);
+      break;
+    case "removeFinalizer":
+      await setFinalizers(step.chart, [], client).catch(ignoreNotFound);
+      break;
+    case "updateRevision":
+      await client.update(secrets, step.revision);
+      break;
+    case "deleteRevision":
+      await client.delete(secrets, targetOf(step.revision)).catch(ignoreNotFound);
+      break;
+    case "deleteHistory": {
+      const list = { labelSelector: revisionsOf(step.release) };
+      await client.deleteCollection(secrets, { namespace: step.namespace, list });
+      break;
+    }
+    case "warn":
+      log("warn", step.message);
+      break;
+    default:
+      step satisfies never;
   }
-  if (!finalizers.includes(FINALIZER)) {
-    await setFinalizers(chart, [...finalizers, FINALIZER], client);
-  }
-  const { warning } = call;
-  const checksum = checksumOf(call);
-  if (!exists || !charts.some((one) => installedChecksum(one) === checksum)) {
-    // This status stays if the process is killed.
-    const message = `helm ${exists ? "upgrades" : "installs"} the release`;
-    await report(chart, { reason: "Running", message: message + lastFailure(chart) }, client);
-    const failure = await prepareRevisions(chart, charts, revisions, deps)
-      .then(
-        () => helm(call, uid!),
-        (error) => ({ reason: "HelmFailed", message: messageOf(error) }),
-      );
-    if (failure !== null) return await report(chart, failure, client);
-    if (warning !== "") log("warn", `HelmChart ${objectKey(chart)}: ${warning}`);
-  }
-  return await report(chart, { reason: "Installed", message: warning, checksum }, client);
+  return null;
 }
 
-function checksumOf({ declaration }: InstallCall): string {
-  return createHash("sha256").update(declaration).digest("hex");
+function asFailure(error: unknown): Outcome {
+  if (!(error instanceof ApiError)) throw error;
+  return { reason: "HelmFailed", message: error.message };
 }
 
-/** @returns undefined unless the chart's last call of helm has succeeded */
-function installedChecksum(chart: HelmChart): string | undefined {
-  if (reasonOf(chart) !== "Installed") return undefined;
-  if (isPending(chart)) return chart.status?.checksum;
-  // Servers of 1.2.0 and earlier don't write the checksum.
-  const call = planInstall(chart, true);
-  return typeof call === "string" ? undefined : checksumOf(call);
-}
-
-/** A chart whose hook times out is running most of the time, which would hide the cause. */
-function lastFailure({ status }: HelmChart): string {
-  const [last] = status?.conditions ?? [];
-  return last?.reason === "HelmFailed" ? `; the last attempt failed: ${last.message}` : "";
-}
-
-/** Recovers a release that helm was changing when it was killed, and bounds its history. */
-async function prepareRevisions(
-  chart: HelmChart,
-  charts: readonly HelmChart[],
-  revisions: readonly KubeObject[],
-  { client, clock, log }: Running,
-): Promise<void> {
-  const failed = failPending(revisions, {
-    isInterrupted: charts.some((one) => ["Running", "HelmKilled"].includes(reasonOf(one))),
-    nowMillis: clock.nowMillis(),
-    timeout: chart.spec?.timeout,
-  });
-  if (failed !== null) {
-    await client.update(secrets, failed);
-    log("warn", `HelmChart ${objectKey(chart)}: the last call of helm was interrupted; retrying`);
-  }
-  for (const one of oldAttempts(revisions)) await client.delete(secrets, targetOf(one));
-}
-
-/** @returns true if the outcome needs no retry */
-async function report(chart: HelmChart, outcome: Outcome, client: Client): Promise<boolean> {
+async function report(chart: HelmChart, outcome: Outcome, client: Client): Promise<void> {
   const { checksum = "", message, reason } = outcome;
   const now = await client.get<HelmChart>(helmCharts, targetOf(chart));
   // If `targetNamespace` has changed meanwhile, the status is that of another release.
-  if (releaseOf(now) !== releaseOf(chart)) return true;
-  const isFinal = FINAL.includes(reason);
+  if (releaseOf(now) !== releaseOf(chart)) return;
   const ready = reason === "Installed" ? "True" : "False";
   const status = {
     ...now.status,
-    ...(isFinal && { observedGeneration: chart.metadata.generation }),
+    ...(FINAL.includes(reason) && { observedGeneration: chart.metadata.generation }),
     checksum,
     conditions: [{ type: "Ready", status: ready, reason, message }],
   };
@@ -224,15 +194,16 @@ async function report(chart: HelmChart, outcome: Outcome, client: Client): Promi
     const target = { ...targetOf(chart), subresource: "status" };
     await client.patch(helmCharts, target, { type: MERGE, body: { status } });
   }
-  return isFinal;
 }
 
+/** @param own replace this component's finalizer */
 async function setFinalizers(
   chart: HelmChart,
-  finalizers: readonly string[],
+  own: readonly string[],
   client: Client,
 ): Promise<void> {
-  const body = { metadata: { finalizers } };
+  const others = chart.metadata.finalizers?.filter((one) => one !== FINALIZER) ?? [];
+  const body = { metadata: { finalizers: [...others, ...own] } };
   await client.patch(helmCharts, targetOf(chart), { type: MERGE, body });
 }
 

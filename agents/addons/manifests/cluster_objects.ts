@@ -1,12 +1,13 @@
 /** Applies, finds and deletes the objects that manifests name. */
 import type { KubeObject } from "../../api/meta.ts";
 import type { Resource } from "../../api/resource.ts";
-import { customResourceDefinitions, jobs } from "../../api/resources.ts";
+import { customResourceDefinitions, findResource, jobs } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
+import { parseMillis } from "../../api/time.ts";
 import type { Client, ObjectName } from "../../client/client.ts";
 import { findServedKind } from "../../client/find_resource.ts";
-import { HELM_API, HELM_CHART_DEFINITION } from "../helm/plan_release.ts";
-import type { ObjectReference } from "./plan_manifests.ts";
+import { HELM_API, HELM_CHART_DEFINITION, releaseOf } from "../helm/helm_chart.ts";
+import { CHART, type ObjectReference, typeOf } from "./plan_manifests.ts";
 import { strategyPatch, withoutStrays } from "./tolerated_forms.ts";
 
 const MANAGER = "balsa-manifests";
@@ -43,11 +44,41 @@ export async function applyObject(
   const { name } = metadata;
   const namespace = resource.namespaced ? metadata.namespace ?? "default" : "";
   const place = namespace === "" ? {} : { namespace };
-  const applied = await applyTolerantly(client, resource, {
+  // Read first, so that a concurrent change of the definition is noticed later.
+  const definition = await definitionOf(client, resource);
+  const { applied, ignored } = await applyTolerantly(client, resource, {
     ...object,
     metadata: { ...metadata, ...place },
   }, options);
-  return { apiVersion, kind, namespace, name, uid: applied.metadata.uid };
+  const { creationTimestamp, uid } = applied.metadata;
+  const reference = { apiVersion, kind, namespace, name, uid };
+  for (const warning of ignored) options.warn(warning);
+  return {
+    ...reference,
+    ...ignored.length > 0 && { ignored, definition },
+    ...typeOf(reference) === CHART &&
+      { chart: { release: releaseOf(applied), createdMillis: parseMillis(creationTimestamp) } },
+  };
+}
+
+/** True if a custom resource has lost fields that its definition might have by now. */
+export async function hasNewDefinition(
+  client: Client,
+  reference: ObjectReference,
+): Promise<boolean> {
+  if (reference.definition === undefined) return false;
+  const resource = await findServedKind(client, reference);
+  return resource !== undefined && await definitionOf(client, resource) !== reference.definition;
+}
+
+/** @returns its UID and generation; undefined for a built-in kind */
+async function definitionOf(
+  client: Client,
+  { group, plural, version }: Resource,
+): Promise<string | undefined> {
+  if (findResource(group, version, plural) !== undefined) return undefined;
+  const { metadata } = await client.get(customResourceDefinitions, { name: `${plural}.${group}` });
+  return `${metadata.uid}/${metadata.generation}`;
 }
 
 /** Also accepts the forms and edits that k3s accepts, and server-side apply does not. */
@@ -56,16 +87,15 @@ async function applyTolerantly(
   resource: Resource,
   object: KubeObject,
   options: ApplyOptions,
-): Promise<KubeObject> {
+): Promise<{ readonly applied: KubeObject; readonly ignored: readonly string[] }> {
   try {
-    return await apply(client, resource, object);
+    return { applied: await apply(client, resource, object), ignored: [] };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     const { object: tidied, warnings } = withoutStrays(object, error.message);
     if (warnings.length > 0) {
-      const applied = await applyTolerantly(client, resource, tidied, options);
-      for (const warning of warnings) options.warn(warning);
-      return applied;
+      const { applied, ignored } = await applyTolerantly(client, resource, tidied, options);
+      return { applied, ignored: [...ignored, ...warnings] };
     }
     const { replaces: uid } = options;
     const body = strategyPatch(object, error.message);
@@ -84,7 +114,7 @@ async function applyTolerantly(
       });
       options.warn("replaced, because an immutable field was changed");
     }
-    return await apply(client, resource, object);
+    return { applied: await apply(client, resource, object), ignored: [] };
   }
 }
 
@@ -124,18 +154,49 @@ async function resourceOf(
   return found;
 }
 
-/** @returns null if it no longer exists, or was replaced by another client */
+/**
+ * @param resource of the reference, if it is known; finding a custom one lists all definitions
+ * @returns null if it no longer exists, or was replaced by another client
+ */
 export async function findObject(
   client: Client,
   reference: ObjectReference,
+  resource?: Resource,
 ): Promise<KubeObject | null> {
   try {
-    const found = await client.get(await resourceOf(client, reference), targetOf(reference));
+    const found = await client.get(
+      resource ?? await resourceOf(client, reference),
+      targetOf(reference),
+    );
     return (reference.uid ?? found.metadata.uid) === found.metadata.uid ? found : null;
   } catch (error) {
     if (isGone(error)) return null;
     throw error;
   }
+}
+
+/** @returns those that a manifest has been applied to, as `applyObject` would have returned them */
+export async function findApplied(
+  client: Client,
+  references: readonly ObjectReference[],
+): Promise<readonly ObjectReference[]> {
+  const applied: ObjectReference[] = [];
+  for (const written of references) {
+    const resource = await findServedKind(client, written);
+    if (resource === undefined) continue;
+    const reference = { ...written, namespace: resource.namespaced ? written.namespace : "" };
+    const found = await findObject(client, reference, resource).catch((error) => {
+      // The name can be invalid.
+      if (error instanceof ApiError && error.status.code! < 500) return null;
+      throw error;
+    });
+    if (found && isFromManifest(found)) applied.push({ ...reference, uid: found.metadata.uid });
+  }
+  return applied;
+}
+
+export function isFromManifest({ metadata }: KubeObject): boolean {
+  return metadata.managedFields?.some(({ manager }) => manager === MANAGER) ?? false;
 }
 
 /** @returns false if `findObject` returns null */

@@ -2,12 +2,19 @@
 import { isTerminal } from "../../api/conditions.ts";
 import type { KubeObject } from "../../api/meta.ts";
 import { secrets } from "../../api/resources.ts";
+import { parseMillis } from "../../api/time.ts";
 import type { Client } from "../../client/client.ts";
 import { findServedKind } from "../../client/find_resource.ts";
-import { chartNameOf, revisionsOf } from "../helm/pending_release.ts";
-import { HELM_API, namespaceOf, releaseOf } from "../helm/plan_release.ts";
+import { HELM_API, isKeptByPolicy, isPartOf, namespaceOf, releaseOf } from "../helm/helm_chart.ts";
+import { chartNameOf, revisionsOf } from "../helm/revisions.ts";
 import { findObject } from "./cluster_objects.ts";
-import { CHART, type Files, type ObjectReference, typeOf } from "./plan_manifests.ts";
+import {
+  CHART,
+  type Files,
+  formatReference,
+  type ObjectReference,
+  typeOf,
+} from "./plan_manifests.ts";
 
 const CLAIM = "PersistentVolumeClaim";
 /** The kinds whose deletion can take data of others with it. */
@@ -20,6 +27,12 @@ const HOLDERS = [
 /** Owner references can form a cycle. */
 const MAX_OWNERS = 5;
 
+interface Dependent {
+  readonly user: KubeObject;
+  /** Continues a sentence that begins with the user. */
+  readonly relation: string;
+}
+
 interface Sources {
   readonly client: Client;
   readonly files: Files;
@@ -28,24 +41,35 @@ interface Sources {
 }
 
 /**
- * @returns one of them, as `KIND NAMESPACE/NAME`; null if the object can be deleted
+ * @returns one of them as `KIND NAMESPACE/NAME`, and why the object stays for it; null if the object
+ * can be deleted
  * Errors: rejects with ApiError.
  */
 export async function findDependent(
   reference: ObjectReference,
   sources: Sources,
-): Promise<string | null> {
+): Promise<{ readonly neededBy: string; readonly reason: string } | null> {
   const object = await findObject(sources.client, reference);
   if (object === null) return null;
   const charts = await listLive(sources.client, HELM_API, "HelmChart");
   const type = typeOf(reference);
-  const found = charts.find((chart) => isPartOf(object, chart)) ??
-    (type === CHART
-      ? await dependentOfChart(object, charts, sources)
-      : (await dependentsOf(type, object, charts, sources))[0]);
-  if (found === undefined) return null;
-  const { name, namespace } = found.metadata;
-  return `${found.kind} ${namespace ? `${namespace}/` : ""}${name}`;
+  const owner = charts.find((chart) => isPartOf(object, chart));
+  const found = owner !== undefined
+    ? { user: owner, relation: "has it in its release" }
+    : type === CHART
+    ? await dependentOfChart(object, reference, charts, sources)
+    : { user: (await dependentsOf(type, object, charts, sources))[0], relation: "needs it" };
+  if (found?.user === undefined) return null;
+  const neededBy = nameOf(found.user);
+  return { neededBy, reason: `${neededBy} ${found.relation}` };
+}
+
+function nameOf({ kind, metadata }: KubeObject): string {
+  return formatReference({
+    kind: kind!,
+    name: metadata.name!,
+    namespace: metadata.namespace ?? "",
+  });
 }
 
 async function dependentsOf(
@@ -66,17 +90,19 @@ async function dependentsOf(
         ...[...charts, ...declaredIn(files).filter(isChart)]
           .filter((chart) => [namespaceOf(chart), chart.metadata.namespace].includes(name)),
         ...await listLive(client, "v1", CLAIM, name),
-        // helm leaves the pods of hooks behind.
-        ...(await listLive(client, "v1", "Pod", name)).filter((pod) => !isTerminal(pod)),
+        ...await activePods(client, name),
       ];
     case "/PersistentVolumeClaim":
-      return [...await listLive(client, "v1", "Pod", namespace), ...declaredIn(files)]
+      return [...await activePods(client, namespace), ...declaredIn(files)]
         .filter((one) => mounts(one, object));
     case "/PersistentVolume":
       return (await listLive(client, "v1", CLAIM)).filter((one) => one.spec.volumeName === name);
     case "apiextensions.k8s.io/CustomResourceDefinition": {
       const version = spec.versions.find(({ served }: { served: boolean }) => served)?.name;
-      return await listLive(client, `${spec.group}/${version}`, spec.names.kind);
+      return [
+        ...declaredIn(files).filter((one) => typeOf(one) === `${spec.group}/${spec.names.kind}`),
+        ...await listLive(client, `${spec.group}/${version}`, spec.names.kind),
+      ];
     }
     default:
       return [];
@@ -86,36 +112,44 @@ async function dependentsOf(
 /** Uninstalling deletes the objects of a release, so they get the same checks. */
 async function dependentOfChart(
   chart: KubeObject,
+  { chart: facts }: ObjectReference,
   charts: readonly KubeObject[],
   sources: Sources,
-): Promise<KubeObject | undefined> {
-  const { client, files } = sources;
+): Promise<Dependent | undefined> {
+  const { client, files, recorded } = sources;
   const others = charts.filter(({ metadata }) => metadata.uid !== chart.metadata.uid);
   const hasRelease = (one: KubeObject) => releaseOf(one) === releaseOf(chart);
   // The release stays for the other chart.
   if (others.some(hasRelease)) return undefined;
   const declared = declaredIn(files);
   const rejected = declared.filter(isChart).find(hasRelease);
-  if (rejected !== undefined) return rejected;
+  if (rejected !== undefined) {
+    return { user: rejected, relation: "names its release, but is rejected" };
+  }
   let hasClaim = false;
   for (const [apiVersion, kind] of HOLDERS) {
     for (const part of await listLive(client, apiVersion, kind)) {
-      const isKept = part.metadata.annotations?.["helm.sh/resource-policy"] === "keep";
-      if (isKept || !isPartOf(part, chart)) continue;
+      if (isKeptByPolicy(part) || !isPartOf(part, chart)) continue;
       hasClaim ||= kind === CLAIM;
       const users = await dependentsOf(typeOf({ apiVersion, kind }), part, others, sources);
       for (const user of [...declared.filter((one) => hasSameName(one, part)), ...users]) {
-        if (!await endsWithRelease(user, chart, client)) return user;
+        if (await endsWithRelease(user, chart, client)) continue;
+        return { user, relation: `needs ${nameOf(part)} of its release` };
       }
     }
   }
   if (!hasClaim) return undefined;
-  const older = others.filter(({ metadata }) =>
-    metadata.creationTimestamp! <= chart.metadata.creationTimestamp!
+  const createdMillis = ({ metadata }: KubeObject) => parseMillis(metadata.creationTimestamp);
+  const peersUntilMillis = Math.max(createdMillis(chart), facts?.peersUntilMillis ?? 0);
+  const peers = others.filter((one) => createdMillis(one) <= peersUntilMillis);
+  // Deleting the file with the new name must not delete anything.
+  const kept = others.filter(({ metadata }) =>
+    recorded.some((one) => one.kept && one.uid === metadata.uid)
   );
-  for (const next of declared.filter(isChart)) {
-    const isOlder = older.some((live) => hasSameName(live, next));
-    if (!isOlder && await mightBeRenamed(chart, next, client)) return next;
+  for (const next of [...declared.filter(isChart), ...kept]) {
+    if (peers.some((live) => hasSameName(live, next))) continue;
+    if (!await mightBeRenamed(chart, next, client)) continue;
+    return { user: next, relation: "might be its new name, and does not get its claims" };
   }
   return undefined;
 }
@@ -157,11 +191,6 @@ function isChart({ apiVersion, kind }: KubeObject): boolean {
   return typeOf({ apiVersion, kind }) === CHART;
 }
 
-function isPartOf({ metadata: { annotations = {} } }: KubeObject, chart: KubeObject): boolean {
-  return annotations["meta.helm.sh/release-name"] === chart.metadata.name &&
-    annotations["meta.helm.sh/release-namespace"] === namespaceOf(chart);
-}
-
 /** True for a pod with this claim, and for a workload with such pods. */
 function mounts({ metadata, spec }: KubeObject, claim: KubeObject): boolean {
   const volumes = ((spec?.jobTemplate?.spec ?? spec)?.template?.spec ?? spec)?.volumes;
@@ -175,6 +204,11 @@ function declaredIn(files: Files): readonly KubeObject[] {
     const { apiVersion, kind, name, namespace } = reference;
     return { apiVersion, kind, metadata: { name, namespace }, spec: object.spec };
   });
+}
+
+/** Hooks and one-off commands leave pods that have ended. */
+async function activePods(client: Client, namespace?: string): Promise<readonly KubeObject[]> {
+  return (await listLive(client, "v1", "Pod", namespace)).filter((pod) => !isTerminal(pod));
 }
 
 /** Lists the objects that are not being deleted. */

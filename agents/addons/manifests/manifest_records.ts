@@ -39,7 +39,7 @@ export function recordName(server: string, file: string): string {
 }
 
 export function formatRecord(server: string, file: string, record: ManifestRecord): KubeObject {
-  const { checksum, dropped, objects, problem } = record;
+  const { checksum, dropped, intended = [], objects, problem } = record;
   const name = recordName(server, file);
   return {
     apiVersion: "v1",
@@ -51,6 +51,7 @@ export function formatRecord(server: string, file: string, record: ManifestRecor
       checksum,
       objects: JSON.stringify(objects),
       dropped: JSON.stringify(dropped),
+      ...intended.length > 0 && { intended: JSON.stringify(intended) },
       problem,
     },
   } as KubeObject;
@@ -64,9 +65,10 @@ export function parseRecord({ data, metadata }: KubeObject): StoredRecord | null
   if (file === undefined) return null;
   const objects = referencesIn(lists.objects);
   const dropped = referencesIn(lists.dropped);
+  const intended = referencesIn(lists.intended) ?? [];
   const record = objects === null || dropped === null
     ? NO_RECORD
-    : { checksum, objects, dropped, problem };
+    : { checksum, objects, dropped, problem, ...intended.length > 0 && { intended } };
   return { name: metadata.name!, file, server, record };
 }
 

@@ -4,6 +4,7 @@
  * objects.
  */
 import type { KubeObject } from "../../api/meta.ts";
+import { releaseOf } from "../helm/helm_chart.ts";
 
 export interface ObjectReference {
   readonly apiVersion: string;
@@ -15,6 +16,24 @@ export interface ObjectReference {
   readonly uid?: string;
   /** Of the applied version, for an object that runs once; absent = not recorded. */
   readonly checksum?: string;
+  /** What was left out when the object was applied; absent = nothing. */
+  readonly ignored?: readonly string[];
+  /** With `ignored`: UID and generation of a custom resource's definition at that time. */
+  readonly definition?: string;
+  /** Of a HelmChart; absent = not recorded. */
+  readonly chart?: ChartFacts;
+  /** Why the files keep an object that none of them names. */
+  readonly kept?: string;
+  /** Why the last attempt to delete a dropped object has left it. */
+  readonly obstacle?: string;
+}
+
+export interface ChartFacts {
+  /** `NAMESPACE/NAME` */
+  readonly release: string;
+  readonly createdMillis: number;
+  /** Charts that were created until then have run next to this one while a file named it. */
+  readonly peersUntilMillis?: number;
 }
 
 /** Stored record of a file. */
@@ -25,6 +44,8 @@ export interface ManifestRecord {
   readonly objects: readonly ObjectReference[];
   /** Objects that were removed from the file, and still exist. */
   readonly dropped: readonly ObjectReference[];
+  /** New objects of the file, which a crash might have left unrecorded; absent = none. */
+  readonly intended?: readonly ObjectReference[];
   /** The problem of the file; empty = none. */
   readonly problem: string;
 }
@@ -78,16 +99,24 @@ export function identityOf(
   return JSON.stringify([groupOf(apiVersion), kind, namespace, name]);
 }
 
+/** `KIND NAMESPACE/NAME` */
+export function formatReference(
+  { kind, name, namespace }: Omit<ObjectReference, "apiVersion">,
+): string {
+  return `${kind} ${namespace === "" ? "" : `${namespace}/`}${name}`;
+}
+
 export function typeOf({ apiVersion = "", kind = "" }: Partial<ObjectReference>): string {
   return `${groupOf(apiVersion)}/${kind}`;
 }
 
 /** Time without a file after which an object is deleted, in milliseconds. */
 export function pruneMillis(reference: ObjectReference, files: Files): number {
-  const isNamesake = ({ reference: other }: ManifestObject) =>
-    typeOf(other) === CHART && other.name === reference.name;
-  const isMovedChart = typeOf(reference) === CHART &&
-    [...files.values()].some(({ objects }) => objects.some(isNamesake));
+  const hasRelease = ({ object, reference: other }: ManifestObject) =>
+    typeOf(other) === CHART &&
+    releaseOf({ metadata: other, spec: object.spec }) === reference.chart?.release;
+  const isMovedChart = reference.chart !== undefined &&
+    [...files.values()].some(({ objects }) => objects.some(hasRelease));
   return WITH_DATA.has(typeOf(reference)) && !isMovedChart ? PRUNE_WITH_DATA_MILLIS : PRUNE_MILLIS;
 }
 
@@ -118,6 +147,12 @@ export function objectsToApply(
   );
 }
 
+/** The record, with those objects of the file as `intended` that it does not have yet. */
+export function withIntended(record: ManifestRecord, file: ManifestFile): ManifestRecord {
+  const intended = objectsToApply(file, record, () => false).map(({ reference }) => reference);
+  return { ...record, intended: intended.filter(({ name }) => name !== "") };
+}
+
 /** The record of a file after some of its objects were applied. */
 export function recordOf(
   file: ManifestFile,
@@ -127,8 +162,9 @@ export function recordOf(
     readonly problems: readonly string[];
   },
 ): ManifestRecord {
-  const all = [...before.objects, ...before.dropped, ...applied];
-  const objects = [...new Map(all.map((one) => [identityOf(one), one])).values()];
+  const all = new Map([...before.objects, ...before.dropped].map((one) => [identityOf(one), one]));
+  for (const one of applied) all.set(identityOf(one), withPeersOf(all.get(identityOf(one)), one));
+  const objects = [...all.values()];
   // Objects of a file with problems are kept: the corrected file can contain them again.
   if (problems.length > 0) {
     return { checksum: "", objects, dropped: [], problem: problems.join("\n") };
@@ -140,6 +176,10 @@ export function recordOf(
     dropped: objects.filter((one) => !isNamed(one)),
     problem: "",
   };
+}
+
+function withPeersOf(old: ObjectReference | undefined, now: ObjectReference): ObjectReference {
+  return now.chart && old?.chart ? { ...now, chart: { ...old.chart, ...now.chart } } : now;
 }
 
 /** The record without some objects. */
@@ -188,21 +228,14 @@ export function filesNaming(reference: ObjectReference, files: Files): readonly 
   return [...files].filter(([, { named }]) => named.has(identity)).map(([file]) => file).sort();
 }
 
-/** True if a file needs the object, or might contain it in the part that can't be parsed. */
-function isNeeded(reference: ObjectReference, files: Files): boolean {
+/** A file that needs the object, or might contain it in the part that can't be parsed. */
+export function fileNeeding(reference: ObjectReference, files: Files): string | undefined {
   const { name } = reference;
-  const contents = [...files.values()];
-  if (contents.some(({ problem, text }) => problem !== "" && hasWord(text, name))) return true;
-  const references = () =>
-    contents.flatMap(({ objects }) => objects.map(({ reference }) => reference));
-  switch (typeOf(reference)) {
-    case "/Namespace":
-      return references().some(({ namespace }) => namespace === name);
-    case "apiextensions.k8s.io/CustomResourceDefinition":
-      return references().some((one) => name.endsWith(`.${groupOf(one.apiVersion)}`));
-    default:
-      return false;
-  }
+  const isNamespace = typeOf(reference) === "/Namespace";
+  return [...files].find(([, { objects, problem, text }]) =>
+    (problem !== "" && hasWord(text, name)) ||
+    (isNamespace && objects.some(({ reference }) => reference.namespace === name))
+  )?.[0];
 }
 
 function hasWord(text: string, word: string): boolean {
@@ -231,7 +264,7 @@ export function unnamedObjects(
   }
   const found = new Map(dropped.map(({ reference }) => [identityOf(reference), reference]));
   return [...found].filter(([identity, reference]) =>
-    drops.get(identity) === holders.get(identity) && !isNeeded(reference, files)
+    drops.get(identity) === holders.get(identity) && fileNeeding(reference, files) === undefined
   ).map(([, reference]) => reference);
 }
 

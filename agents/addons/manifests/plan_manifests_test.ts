@@ -82,16 +82,9 @@ Deno.test("an object is kept while another file, or its record, contains it", ()
   assert.deepEqual(unnamed({ a: empty, b: broken }, { a: record }), []);
 });
 
-Deno.test("a namespace and a definition are kept while a file contains objects that need them", () => {
-  const inside = file("v1 ConfigMap shop prices", "example.com/v1 Widget shop w");
-  const record = recordFor(
-    file(),
-    ...[
-      "v1 Namespace  shop",
-      "v1 Namespace  other",
-      "apiextensions.k8s.io/v1 CustomResourceDefinition  widgets.example.com",
-    ],
-  );
+Deno.test("a namespace is kept while a file contains objects in it", () => {
+  const inside = file("v1 ConfigMap shop prices");
+  const record = recordFor(file(), "v1 Namespace  shop", "v1 Namespace  other");
   assert.deepEqual(unnamed({ a: file(), b: inside }, { a: record }), ["other"]);
 });
 

@@ -22,7 +22,7 @@ export async function forgetRecords(client: Client, server: string): Promise<voi
   }
 }
 
-async function listRecords(client: Client): Promise<readonly StoredRecord[]> {
+export async function listRecords(client: Client): Promise<readonly StoredRecord[]> {
   const place = { namespace: "kube-system", labelSelector: LABEL };
   const { items } = await client.list(configMaps, place);
   return items.map(parseRecord).filter((one) => one !== null);

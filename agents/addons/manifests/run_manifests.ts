@@ -8,9 +8,17 @@ import type { Client } from "../../client/client.ts";
 import type { Clock } from "../../machine/clock.ts";
 import type { Log } from "../../machine/log.ts";
 import { SyncLoop } from "../../runtime/sync_loop.ts";
-import { applyObject, deleteObject, findObject, Unusable } from "./cluster_objects.ts";
+import {
+  applyObject,
+  deleteObject,
+  findApplied,
+  findObject,
+  hasNewDefinition,
+  Unusable,
+} from "./cluster_objects.ts";
 import { findDependent } from "./dependents.ts";
 import { ManifestFiles } from "./manifest_files.ts";
+import { annotatedRecords } from "./plan_kept.ts";
 import {
   type Dropped,
   droppedObjects,
@@ -30,6 +38,7 @@ import {
   unnamedObjects,
   unnamedSince,
   withDropped,
+  withIntended,
   withoutObjects,
 } from "./plan_manifests.ts";
 import type { StoredRecord } from "./manifest_records.ts";
@@ -40,6 +49,8 @@ const POLL_MILLIS = 3_000;
 const LONGEST_PAUSE_MILLIS = 60_000;
 /** Interval for checking that applied objects still exist. */
 const CHECK_MILLIS = 30_000;
+/** Objects that are removed together need each other until the first ones are deleted. */
+const KEPT_MILLIS = 45_000;
 
 interface Deps {
   readonly client: Client;
@@ -88,8 +99,10 @@ export class Manifests {
   #unnamed: Map<string, number> = new Map();
   /** Objects of deleted files that were applied again from another file. */
   readonly #replaced = new Set<string>();
-  /** The logged reasons why objects are kept. */
-  readonly #held = new Set<string>();
+  /** For unnamed objects that stay: the time of the first attempt to delete them. */
+  readonly #blocked = new Map<string, number>();
+  /** For the same objects: the logged reason. */
+  readonly #held = new Map<string, string>();
   /** Running time. Unlike the wall clock it never jumps, for example after a suspend. */
   #runMillis = 0;
   #lastPollMillis: number;
@@ -137,7 +150,11 @@ export class Manifests {
     }
     const absent = await this.#findAbsent();
     for (const file of [...this.#files.settled.keys()].sort()) await this.#applyFile(file, absent);
-    if (isWhole) await this.#replaceDeleted();
+    if (isWhole) {
+      await this.#replaceDeleted();
+      const records = annotatedRecords(this.#files.settled, this.#records.own, nowMillis);
+      for (const [file, record] of records) await this.#records.save(file, record);
+    }
     await this.#prune(isWhole);
     for (const path of this.#logged.keys()) {
       const isWrong = reading.problems.has(path) || this.#attempts.get(path)?.failures ||
@@ -151,7 +168,7 @@ export class Manifests {
     this.#logged.set(path, message);
   }
 
-  /** Identities of objects that were applied, are still in a file, and no longer exist. */
+  /** Identities of applied objects that are still in a file, and are missing or might lack fields. */
   async #findAbsent(): Promise<ReadonlySet<string>> {
     const { client } = this.#deps;
     const absent = new Set<string>();
@@ -166,7 +183,7 @@ export class Manifests {
         const identity = identityOf(reference);
         if (!named.has(identity) || once.has(identity)) continue;
         const found = await findObject(client, reference);
-        if (found === null) absent.add(identity);
+        if (found === null || await hasNewDefinition(client, reference)) absent.add(identity);
         else if (found.metadata.deletionTimestamp !== undefined) pauseMillis = POLL_MILLIS;
       }
     }
@@ -187,9 +204,13 @@ export class Manifests {
       const isRetry = todo.every((one) => last.rejected.has(one));
       if (todo.length === 0 || (isRetry && this.#runMillis < last.nextMillis)) return;
     }
+    const strays = await findApplied(this.#deps.client, before.intended ?? []);
+    const start = withDropped(before, strays);
+    await this.#records.save(file, withIntended(start, content));
     const { applied, problems, rejected } = await this.#applyAll(file, todo);
     if (content.problem !== "") problems.push(content.problem);
-    await this.#records.save(file, recordOf(content, before, { applied, problems }));
+    const after = recordOf(content, start, { applied, problems });
+    await this.#records.save(file, withIntended(after, content));
     await this.#takeFromDeleted(file, applied, before);
     const failures = problems.length === 0 ? 0 : (last?.failures ?? 0) + 1;
     const pause = Math.min(LONGEST_PAUSE_MILLIS, POLL_MILLIS * 2 ** (failures - 1));
@@ -284,6 +305,11 @@ export class Manifests {
     const nowMillis = this.#runMillis;
     const known = this.#unnamed;
     this.#unnamed = unnamedSince(unnamed, known, nowMillis);
+    for (const memory of [this.#blocked, this.#held]) {
+      for (const identity of memory.keys()) {
+        if (!this.#unnamed.has(identity)) memory.delete(identity);
+      }
+    }
     for (const one of unnamed.filter((one) => !known.has(identityOf(one)))) {
       const seconds = pruneMillis(one, files) / 1000;
       const message = `no manifest names an object any more; it will be deleted in ${seconds} s`;
@@ -301,7 +327,7 @@ export class Manifests {
         objects.some((other) => identityOf(other) === identity)
       );
       if (holder === undefined) await this.#deleteIfUnused(one, recorded);
-      else this.#warnOfHolder(one, holder);
+      else await this.#keepForHolder(one, holder);
       // If it stays, it is checked again after the shortest delay.
       this.#unnamed.set(identity, nowMillis - pruneMillis(one, files) + PRUNE_MILLIS);
     }
@@ -313,30 +339,50 @@ export class Manifests {
   ): Promise<void> {
     const sources = { client: this.#deps.client, files: this.#files.settled, recorded };
     try {
-      const neededBy = await findDependent(reference, sources);
-      if (neededBy === null) return await this.#delete(reference);
+      const found = await findDependent(reference, sources);
+      if (found === null) return await this.#delete(reference);
+      const identity = identityOf(reference);
+      if (!this.#blocked.has(identity)) this.#blocked.set(identity, this.#runMillis);
+      if (this.#runMillis - this.#blocked.get(identity)! < KEPT_MILLIS) return;
       const problem = "an object that no manifest names stays because another one might need it " +
         "or its data; if not, delete it with kubectl";
-      this.#warnOfKept(reference, problem, { neededBy });
+      await this.#keep(reference, found.reason, problem, { neededBy: found.neededBy });
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       const problem = "failed to delete an object that no manifest names";
-      this.#warnOfKept(reference, problem, { error: error.message });
+      const obstacle = `its deletion failed: ${error.message}`;
+      await this.#keep(reference, obstacle, problem, { error: error.message });
     }
   }
 
-  #warnOfKept(reference: ObjectReference, problem: string, fields: Record<string, string>): void {
-    const key = JSON.stringify([reference, problem]);
-    if (!this.#held.has(key)) this.#deps.log("warn", problem, { ...placeOf(reference), ...fields });
-    this.#held.add(key);
+  /** Logs the problem once, and records the obstacle for `balsa status`. */
+  async #keep(
+    reference: ObjectReference,
+    obstacle: string,
+    problem: string,
+    fields: Record<string, string>,
+  ): Promise<void> {
+    const identity = identityOf(reference);
+    if (this.#held.get(identity) !== problem) {
+      this.#deps.log("warn", problem, { ...placeOf(reference), ...fields });
+    }
+    this.#held.set(identity, problem);
+    const note = (one: ObjectReference) =>
+      identityOf(one) === identity ? { ...one, obstacle } : one;
+    for (const [file, record] of [...this.#records.own]) {
+      await this.#records.save(file, { ...record, dropped: record.dropped.map(note) });
+    }
   }
 
-  #warnOfHolder(reference: ObjectReference, { file, name, server }: StoredRecord): void {
+  async #keepForHolder(
+    reference: ObjectReference,
+    { file, name, server }: StoredRecord,
+  ): Promise<void> {
     const problem =
       "an object stays because a manifest of another server names it; if that server " +
       "has left the cluster, delete the ConfigMap";
     const place = { file, server: server ?? "", configMap: `kube-system/${name}` };
-    this.#warnOfKept(reference, problem, place);
+    await this.#keep(reference, `${file} of server ${server ?? ""} names it`, problem, place);
   }
 
   async #delete(reference: ObjectReference): Promise<void> {

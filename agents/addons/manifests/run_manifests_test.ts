@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { ADMIN, apiTest, type RealApi } from "../../../tests/fakes/api_server.ts";
+import { definitionOf } from "../../../tests/fakes/generic_chart.ts";
 import {
   chart,
   claim,
@@ -15,6 +16,7 @@ import {
 import type { KubeObject } from "../../api/meta.ts";
 import {
   configMaps,
+  customResourceDefinitions,
   deployments,
   jobs,
   namespaces,
@@ -23,8 +25,11 @@ import {
   secrets,
   serviceAccounts,
 } from "../../api/resources.ts";
+import { findServedKind } from "../../client/find_resource.ts";
 import { createInProcessClient } from "../../client/in_process.ts";
-import { HELM_CHART_DEFINITION, helmCharts } from "../helm/plan_release.ts";
+import { observeKeptObjects } from "../../operations/status/kept_objects.ts";
+import { HELM_CHART_DEFINITION, helmCharts } from "../helm/helm_chart.ts";
+import { CONTENTS } from "../helm/revisions.ts";
 import { checksumOf, readManifests } from "./read_manifests.ts";
 import { forgetRecords } from "./record_store.ts";
 import { Manifests } from "./run_manifests.ts";
@@ -74,6 +79,16 @@ class Server {
 
   async problem(): Promise<string> {
     return (await this.client.list(configMaps, RECORDS)).items[0].data.problem;
+  }
+
+  /** As `balsa status` lists them. */
+  async kept(): Promise<readonly string[]> {
+    const kept = await observeKeptObjects(this.client);
+    return kept.map(({ objects, reason }) => `${objects.join(", ")}: ${reason}`).sort();
+  }
+
+  isDeleted(name: string): boolean {
+    return this.logged.some((one) => one.startsWith("deleted") && one.includes(`"${name}"`));
   }
 
   async names(): Promise<readonly string[]> {
@@ -188,6 +203,21 @@ apiTest(
   },
 );
 
+apiTest("an object whose record a crash has lost is deleted, and a user's is not", async (api) => {
+  const server = new Server(api);
+  const { client } = server;
+  await client.create(configMaps, { metadata: { namespace: "default", name: "mine" } });
+  const patch = client.patch.bind(client);
+  client.patch = (resource, target, ...rest) =>
+    target.name === "mine" ? Promise.reject(new Error("crash")) : patch(resource, target, ...rest);
+  server.files.set("a.yaml", configMap("one") + configMap("mine"));
+  await assert.rejects(server.pass(3), /crash/);
+  const restarted = new Server(api);
+  assert.deepEqual(await restarted.names(), ["mine", "one"]);
+  await restarted.write([], 30);
+  assert.deepEqual(await restarted.names(), ["mine"]);
+});
+
 apiTest("no object is deleted because the clock jumps", async (api) => {
   const server = new Server(api);
   server.files.set("a.yaml", configMap("one"));
@@ -229,6 +259,7 @@ apiTest("an object is kept while the file of another server contains it", async 
   const held = first.logged.filter((one) => one.includes("of another server names it"));
   assert.equal(held.length, 1);
   assert.match(held[0], /"name":"both","file":"a.yaml","server":"s2"/);
+  assert.deepEqual(await first.kept(), ["ConfigMap default/both: a.yaml of server s2 names it"]);
   second.files.set("a.yaml", "# nothing\n");
   await second.pass(60);
   await first.pass(60);
@@ -330,6 +361,28 @@ apiTest("stray fields and repeated variables get a warning, unless they matter",
   }
 });
 
+apiTest("a custom resource gets an ignored field when its definition has it", async (api) => {
+  const server = new Server(api);
+  const { client } = server;
+  const database = objectOf("example.com/v1 Database", "web", { spec: { a: "1", b: "1" } });
+  const { metadata } = await client.create(
+    customResourceDefinitions,
+    definitionOf("Database", ["a"]),
+  );
+  await server.write([database], 60);
+  const resource = (await findServedKind(client, database))!;
+  const recorded = async () => (await client.list(configMaps, RECORDS)).items[0].data.objects;
+  assert.match(await recorded(), /ignored the unknown field .spec.b/);
+  assert.equal(server.logged.length, 1, "it is applied only once while the definition stays");
+  await client.patch(customResourceDefinitions, { name: metadata.name! }, {
+    type: "application/merge-patch+json",
+    body: definitionOf("Database", ["a", "b"]),
+  });
+  await server.pass(33);
+  assert.deepEqual({ ...(await client.get(resource, WEB)).spec }, database.spec);
+  assert.doesNotMatch(await recorded(), /ignored/);
+});
+
 apiTest("a namespace that YAML reads as a number affects only its object", async (api) => {
   const server = new Server(api);
   await server.write([withMetadata(web(), { namespace: 2024 }), objectOf("v1 ConfigMap", "a")]);
@@ -360,10 +413,7 @@ const NEEDED: Record<string, [removed: KubeObject, neededBy: KubeObject]> = {
 for (const [name, [removed, neededBy]] of Object.entries(NEEDED)) {
   apiTest(`${name}, and is deleted afterwards`, async (api) => {
     const server = new Server(api);
-    const isDeleted = () =>
-      server.logged.some((one) =>
-        one.startsWith("deleted") && one.includes(`"${removed.metadata.name}"`)
-      );
+    const isDeleted = () => server.isDeleted(removed.metadata.name!);
     await server.client.create(persistentVolumeClaims, OF_DATABASE);
     await server.write([removed], 30);
     server.files.set("b.yaml", formatObjects([neededBy]));
@@ -381,6 +431,13 @@ const WRITER = withMetadata(
   objectOf("v1 Pod", "writer", job("a", {}, { volumes: VOLUMES }).spec.template),
   { namespace: "default" },
 );
+
+async function endPod(client: Server["client"], namespace: string): Promise<void> {
+  await client.patch(pods, { namespace, name: "writer", subresource: "status" }, {
+    type: "application/merge-patch+json",
+    body: { status: { phase: "Succeeded" } },
+  });
+}
 
 /** Installs a second chart, whose `Chart.yaml` has this name. */
 async function addRelease({ client, files }: Server, chartName: string) {
@@ -400,6 +457,10 @@ const REMOVED_CHARTS: Record<string, (server: Server) => Promise<unknown>> = {
     await client.create(persistentVolumeClaims, withMetadata(claim("c"), { namespace: "shop" }));
   },
   "stays for another pod with its claim": ({ client }) => client.create(pods, WRITER),
+  "is deleted if that pod has ended": async ({ client }) => {
+    await client.create(pods, WRITER);
+    await endPod(client, "default");
+  },
   "stays for another version with a new name": (server) => addRelease(server, "postgres"),
   "is deleted next to another chart": (server) => addRelease(server, "redis"),
   "is deleted with its own pod and empty namespace": async ({ client }) => {
@@ -423,6 +484,112 @@ for (const [name, prepare] of Object.entries(REMOVED_CHARTS)) {
   });
 }
 
+const SIBLING = withMetadata(DATABASE, { name: "wiki" });
+
+apiTest("a removed chart is deleted next to an equal one that has run beside it", async (api) => {
+  const server = new Server(api);
+  await server.client.create(persistentVolumeClaims, OF_DATABASE);
+  await server.write([DATABASE], 30);
+  await server.write([DATABASE, SIBLING], 18);
+  const restarted = new Server(api);
+  await restarted.write([SIBLING], 126);
+  assert(restarted.isDeleted("db"));
+});
+
+apiTest("a renamed chart stays, also if its file had errors at that time", async (api) => {
+  const server = new Server(api);
+  await server.client.create(persistentVolumeClaims, OF_DATABASE);
+  await server.write([DATABASE], 30);
+  await server.write([SIBLING, objectOf("v1 Typo", "a")], 60);
+  assert.deepEqual(await server.kept(), ["HelmChart kube-system/db: its file a.yaml has errors"]);
+  await server.write([SIBLING], 180);
+  await new Server(api).write([SIBLING]);
+  assert.deepEqual(await server.kept(), [
+    "HelmChart kube-system/db: HelmChart kube-system/wiki might be its new name, and does not get " +
+    "its claims",
+  ]);
+  await server.write([DATABASE, SIBLING]);
+  assert.deepEqual(await server.kept(), []);
+});
+
+apiTest("a renamed chart stays if the file with its new name is deleted", async (api) => {
+  const server = new Server(api);
+  await server.client.create(persistentVolumeClaims, OF_DATABASE);
+  await server.write([DATABASE], 30);
+  server.files.set("b.yaml", formatObjects([SIBLING]));
+  await server.write([], 180);
+  server.files.delete("b.yaml");
+  await server.pass(30);
+  assert(!server.isDeleted("db"));
+});
+
+apiTest("only a chart whose release has moved is deleted before two minutes", async (api) => {
+  const server = new Server(api);
+  const inDefault = (one: KubeObject) => withMetadata(one, { namespace: "default" });
+  const namesake = inDefault(chart("db"));
+  await server.write([DATABASE, namesake, chart("moved")], 30);
+  await server.write([namesake, inDefault(chart("moved"))], 100);
+  assert.deepEqual([server.isDeleted("db"), server.isDeleted("moved")], [false, true]);
+});
+
+apiTest("objects that are removed together are not reported as kept", async (api) => {
+  const server = new Server(api);
+  await server.write([SHOP, chart("shop")], 30);
+  await server.write([], 180);
+  assert.match(server.logged.join("\n"), /^deleted .*"Namespace"/m);
+  assert.doesNotMatch(server.logged.join("\n"), /neededBy/);
+});
+
+apiTest("a volume stays for its claim, and is deleted after it", async (api) => {
+  const server = new Server(api);
+  const { accessModes, resources } = claim("data").spec;
+  const spec = { accessModes, capacity: resources.requests, hostPath: { path: "/data" } };
+  const bound = { ...claim("data"), spec: { accessModes, resources, volumeName: "disk" } };
+  await server.write([objectOf("v1 PersistentVolume", "disk", { spec }), bound]);
+  await server.write([bound], 180);
+  assert.deepEqual(await server.kept(), [
+    "PersistentVolume disk: PersistentVolumeClaim default/data needs it",
+  ]);
+  await server.write([], 150);
+  assert(server.isDeleted("disk"));
+});
+
+apiTest("a definition stays for objects of its kind, and not of its group", async (api) => {
+  const server = new Server(api);
+  const objects = [
+    objectOf("example.com/v1 Widget", "a"),
+    withMetadata(objectOf("example.com/v1 Gadget", "a"), { namespace: "typo" }),
+  ];
+  server.files.set("b.yaml", formatObjects(objects));
+  await server.write(["Gadget", "Widget", "Unused"].map((kind) => definitionOf(kind, [])), 30);
+  await server.write([], 180);
+  assert(server.isDeleted("unuseds.example.com"));
+  assert.deepEqual(await server.kept(), [
+    "CustomResourceDefinition gadgets.example.com: Gadget typo/a needs it",
+    "CustomResourceDefinition widgets.example.com: Widget default/a needs it",
+  ]);
+});
+
+apiTest("status lists what files and charts have left, while it exists", async (api) => {
+  const server = new Server(api);
+  const { client, files } = server;
+  files.set("b.yaml", configMap("one") + configMap("two") + configMap("moved"));
+  const rest = [withMetadata(claim("c"), { namespace: "shop" }), chart("db")];
+  await server.write([SHOP, ...rest]);
+  for (const namespace of ["default", "shop"]) {
+    const labels = { owner: "helm", name: "db", status: "deployed", [CONTENTS]: "1" };
+    await client.create(secrets, { metadata: { name: "v1", namespace, labels } });
+  }
+  files.delete("b.yaml");
+  await server.write([rest[0], DATABASE, objectOf("v1 ConfigMap", "moved")]);
+  await client.delete(configMaps, { namespace: "default", name: "two" });
+  assert.deepEqual(await server.kept(), [
+    "ConfigMap default/one: its file b.yaml was deleted",
+    "Helm release shop/db: no HelmChart names it; see helm uninstall",
+    "Namespace shop: a.yaml has objects in it",
+  ]);
+});
+
 apiTest("a namespace stays for a pod until it has ended", async (api) => {
   const server = new Server(api);
   const isDeleted = () => /^deleted .*"shop"/m.test(server.logged.join("\n"));
@@ -431,10 +598,7 @@ apiTest("a namespace stays for a pod until it has ended", async (api) => {
   await server.client.create(pods, withMetadata(WRITER, { namespace: "shop" }));
   await server.write([], 180);
   assert(!isDeleted());
-  await server.client.patch(pods, { namespace: "shop", name: "writer", subresource: "status" }, {
-    type: "application/merge-patch+json",
-    body: { status: { phase: "Succeeded" } },
-  });
+  await endPod(server.client, "shop");
   await server.pass(30);
   assert(isDeleted());
 });

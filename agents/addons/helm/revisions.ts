@@ -1,0 +1,127 @@
+/**
+ * PURE. Reads and changes the revisions of a release, which helm stores in Secrets.
+ * Source: helm's pkg/storage/driver (Secrets), and pkg/action for the descriptions of failures.
+ */
+import { gunzipSync, gzipSync } from "node:zlib";
+import type { KubeObject } from "../../api/meta.ts";
+
+/** Label with `contents` of the declaration. Revisions of 1.3.0 and earlier lack it. */
+export const CONTENTS = "balsa.dev/helm-contents";
+/** Label of an installation without hooks, until its post-install hooks have run. */
+export const RESUMED = "balsa.dev/helm-resumed";
+
+/** Users of the release's namespace can write its Secrets, and 1 MiB can unpack to 500 MiB. */
+const MAX_RELEASE_BYTES = 32 * 2 ** 20;
+const INTERRUPTED = "helm was interrupted";
+const EARLY_FAILURE = /^\w+ "[^"]*" failed: (failed pre-install|pre-upgrade hooks failed)/;
+
+/** A Secret of helm. */
+export type Revision = KubeObject;
+
+export interface Release {
+  readonly chart?: { readonly metadata?: { readonly name?: string } };
+  readonly info: Readonly<Record<string, string>>;
+  /** The rendered objects, without hooks. */
+  readonly manifest?: string;
+  readonly hooks?: readonly Hook[];
+  /** `ssa` = server-side apply. */
+  readonly apply_method?: string;
+}
+
+export interface Hook {
+  readonly events?: readonly string[];
+  readonly manifest: string;
+  readonly last_run?: { readonly phase?: string };
+}
+
+export class UnreadableRevision extends Error {}
+
+/** Label selector for the revisions of a release among the Secrets of its namespace. */
+export function revisionsOf(release: string): string {
+  return `owner=helm,name=${release}`;
+}
+
+export function inOrder(revisions: readonly Revision[]): readonly Revision[] {
+  const numberOf = ({ metadata }: Revision) => Number(metadata.labels?.version);
+  return revisions.toSorted((a, b) => numberOf(a) - numberOf(b));
+}
+
+export function statusOf(revision: Revision | undefined): string {
+  return revision?.metadata.labels?.status ?? "";
+}
+
+export function contentsOf(revision: Revision | undefined): string | undefined {
+  return revision?.metadata.labels?.[CONTENTS];
+}
+
+export function isResumed(revision: Revision | undefined): boolean {
+  return revision?.metadata.labels?.[RESUMED] !== undefined;
+}
+
+/** True if an installation has completed, with its hooks, and was not uninstalled. */
+export function isDeployed(revisions: readonly Revision[]): boolean {
+  return !statusOf(inOrder(revisions).at(-1)).startsWith("uninstall") &&
+    revisions.some((one) => ["deployed", "superseded"].includes(statusOf(one)) && !isResumed(one));
+}
+
+/** True if helm failed in a hook before it applied the objects. */
+export function hasFailedEarly({ info }: Release): boolean {
+  return EARLY_FAILURE.test(info.description ?? "");
+}
+
+/** True if helm was killed, so that only the states of the hooks show how far it got. */
+export function wasInterrupted({ info }: Release): boolean {
+  return info.description === INTERRUPTED;
+}
+
+export function hooksOf({ hooks }: Release, event: string): readonly Hook[] {
+  return (hooks ?? []).filter(({ events }) => events?.includes(event));
+}
+
+/** helm rejects every command for a revision that is not finished, until it is marked like this. */
+export function asInterrupted(revision: Revision, labels: Record<string, string> = {}): Revision {
+  const { data, metadata } = revision;
+  const release = decode(revision);
+  const info = { ...release.info, status: "failed", description: INTERRUPTED };
+  return {
+    ...revision,
+    metadata: { ...metadata, labels: { ...metadata.labels, ...labels, status: "failed" } },
+    data: { ...data, release: encode({ ...release, info }) },
+  };
+}
+
+export function asCompleted(revision: Revision): Revision {
+  const { [RESUMED]: _, ...labels } = revision.metadata.labels ?? {};
+  return { ...revision, metadata: { ...revision.metadata, labels } };
+}
+
+/** @returns the name in `Chart.yaml`; undefined without a readable revision */
+export function chartNameOf(revisions: readonly Revision[]): string | undefined {
+  const last = inOrder(revisions).at(-1);
+  try {
+    return last && decode(last).chart?.metadata?.name;
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Decodes helm's own Base64 of compressed text, which is in a Secret's Base64.
+ * Errors: throws UnreadableRevision.
+ */
+export function decode({ data, metadata: { name, namespace } }: Revision): Release {
+  try {
+    const bytes = Uint8Array.fromBase64(atob(data.release));
+    const text = gunzipSync(bytes, { maxOutputLength: MAX_RELEASE_BYTES });
+    return JSON.parse(new TextDecoder().decode(text));
+  } catch {
+    // The cause can quote the Secret.
+    throw new UnreadableRevision(
+      `Secret ${namespace}/${name} is not a release of at most 32 MiB; delete it`,
+    );
+  }
+}
+
+export function encode(release: Release): string {
+  return btoa(new Uint8Array(gzipSync(JSON.stringify(release))).toBase64());
+}
