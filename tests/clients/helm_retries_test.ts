@@ -79,6 +79,16 @@ async function corrected(app: App): Promise<void> {
   assert.equal(await uidOfClaim(), uid);
 }
 
+/** With Helm 3, the failed installation's `value` makes the corrected Deployment invalid at first. */
+async function obstructed(app: App): Promise<void> {
+  const withVariable = (source: object) =>
+    web({ containers: [{ name: "main", image: "a", env: [{ name: "A", ...source }] }] });
+  const invalid = objectOf("v1 ConfigMap", "Invalid");
+  await app.declare([withVariable({ value: "a" }), invalid], /^HelmFailed:.*Invalid/);
+  const valueFrom = { fieldRef: { fieldPath: "metadata.name" } };
+  await app.declare([withVariable({ valueFrom })], /^Installed:$/);
+}
+
 /** A retry runs the post-install hook that has failed, and not the one that made the password. */
 async function retried(app: App): Promise<void> {
   const { client } = app;
@@ -118,7 +128,7 @@ for (const [major, helm] of HELMS) {
     try {
       await client.create(customResourceDefinitions, HELM_CHART_DEFINITION);
       const source = await writeChart(dataDir, "generic", GENERIC_TEMPLATE);
-      const cases = [corrected, retried, scaled];
+      const cases = [corrected, obstructed, retried, scaled];
       await Promise.all(cases.map((one) => one(new App(client, source, one.name), major)));
     } finally {
       client.close();
