@@ -34,6 +34,7 @@ import type { SnapshotPlace } from "../snapshots/contract.ts";
 import { readVersion, withVersionAccess } from "../storage_version/change.ts";
 import { NAMESPACE, reportOf, serverReports } from "../upgrade/mailbox.ts";
 import type { Report } from "../upgrade/orders.ts";
+import { observeKeptObjects } from "./kept_objects.ts";
 import { keptVolumes } from "./kept_volumes.ts";
 import { observeLimits } from "./observe_limits.ts";
 import { observeSnapshots } from "./observe_snapshots.ts";
@@ -98,6 +99,7 @@ export function observeStatus(
         ),
     );
     const storage = remember(CLOCKS_MILLIS, () => observeStorage(dataDir));
+    const kept = remember(CLOCKS_MILLIS, () => observeKeptObjects(client));
     const paths = remember(PATHS_MILLIS, () => observePaths(dataDir));
     try {
       await Promise.all(followed.map(({ ready }) => ready));
@@ -120,6 +122,7 @@ export function observeStatus(
           apiServices: aggregated.informer.lister.list(),
           ...times,
           ...await observeLimits(dataDir, urls),
+          keptObjects: await kept(),
           storage: await storage(),
           checks: planCheck(await readFacts(dataDir, null)),
           paths: await paths(),

@@ -16,6 +16,7 @@ import { formatBuild } from "../upgrade/release.ts";
 import type { DroppedEvents } from "../../runtime/dropped_events.ts";
 import { apiServiceProblems } from "./api_service_problems.ts";
 import { describePaths } from "./describe_paths.ts";
+import type { KeptObjects } from "./kept_objects.ts";
 import type { KeptVolume } from "./kept_volumes.ts";
 import { outsideProblems, type VolumesDirectory, writerProblems } from "./volume_problems.ts";
 
@@ -55,6 +56,8 @@ export interface ClusterFacts {
   readonly droppedEvents?: readonly (DroppedEvents & { readonly url: string })[];
   readonly pods: readonly KubeObject[];
   /** Absent = none. */
+  readonly keptObjects?: readonly KeptObjects[];
+  /** Absent = none. */
   readonly keptVolumes?: readonly KeptVolume[];
   /** Absent = none. */
   readonly volumesDirectories?: readonly VolumesDirectory[];
@@ -91,6 +94,7 @@ export interface ClusterStatus {
   /** Recent snapshots that this server's passphrase file does not open; absent = none. */
   readonly lockedSnapshots?: readonly string[];
   readonly droppedEvents?: ClusterFacts["droppedEvents"];
+  readonly keptObjects?: ClusterFacts["keptObjects"];
   readonly keptVolumes?: ClusterFacts["keptVolumes"];
   readonly volumesDirectories?: ClusterFacts["volumesDirectories"];
   /** The release of an upgrade that can still be undone; null = none. */
@@ -145,6 +149,7 @@ export function planStatus(facts: ClusterFacts): ClusterStatus {
     lastSnapshot: lastSnapshotMillis === null ? null : formatTime(lastSnapshotMillis),
     ...facts.lockedSnapshots?.length ? { lockedSnapshots: facts.lockedSnapshots } : {},
     ...facts.droppedEvents?.length ? { droppedEvents: facts.droppedEvents } : {},
+    ...facts.keptObjects?.length ? { keptObjects: facts.keptObjects } : {},
     ...facts.keptVolumes?.length ? { keptVolumes: facts.keptVolumes } : {},
     ...facts.volumesDirectories?.length ? { volumesDirectories: facts.volumesDirectories } : {},
     unconfirmedRelease: unconfirmed ? formatBuild(unconfirmed) : null,
@@ -301,6 +306,11 @@ export function formatStatus(status: ClusterStatus): readonly string[] {
   // Not a problem: the policy Retain keeps directories on purpose.
   for (const { claim = "unknown", node, path } of status.keptVolumes ?? []) {
     rows.push(["kept files", `${path} on ${node} has no volume; its claim was ${claim}`]);
+  }
+  // Not a problem: they stay on purpose.
+  for (const { objects, reason } of status.keptObjects ?? []) {
+    const more = objects.length > MAX_PROBLEMS ? ` and ${objects.length - MAX_PROBLEMS} more` : "";
+    rows.push(["kept objects", `${objects.slice(0, MAX_PROBLEMS).join(", ")}${more}: ${reason}`]);
   }
   // Not a problem: the count remains after the cause is corrected.
   for (const { component, count, lastMillis, reason, url } of status.droppedEvents ?? []) {

@@ -67,6 +67,15 @@ Deno.test("a healthy cluster fits on a screen", () => {
   ]);
 });
 
+Deno.test("kept objects are listed with their reason, and are not a problem", () => {
+  const keptObjects = [{ objects: [..."abcdefg"], reason: "its file a.yaml was deleted" }];
+  assert.deepEqual(formatStatus(planStatus({ ...GOOD, keptObjects })).slice(-3), [
+    "kept objects  a, b, c, d, e and 2 more: its file a.yaml was deleted",
+    "",
+    "all is well",
+  ]);
+});
+
 Deno.test("the storage version is shown with the next step, and is not a problem", () => {
   const lineOf = (facts: Partial<ClusterFacts>) => {
     const lines = formatStatus(planStatus({ ...GOOD, ...facts }));
