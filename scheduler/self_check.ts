@@ -1,6 +1,7 @@
 /**
  * Compares the scheduler's shortcuts with the plain computations that they save: shared columns and
- * lanes, cached preemptions, attempts that the queue skips, and its order. It changes no decision.
+ * lanes, cached preemptions, attempts that the queue skips, its places and its order. It changes
+ * no decision.
  */
 
 import { decide, type DecideInput, type Decision, type Outcome, Scratch } from "./decide/decide.ts";
@@ -8,6 +9,7 @@ import { explain } from "./decide/message.ts";
 import type { PodGroups } from "./groups/pod_groups.ts";
 import { preempt, type Preemption } from "./preemption/preempt.ts";
 import type { Preemptor, RefusedPod } from "./preemption/preemptor.ts";
+import { type Place, PLACES } from "./queue/places.ts";
 import type { SchedulingQueue } from "./queue/queue.ts";
 import type { LineTicket, QueuedPod } from "./queue/queued_pod.ts";
 import type { TemplateTable } from "./rows/intern.ts";
@@ -75,6 +77,24 @@ export class SelfCheck {
     }
   }
 
+  /** Each waiting pod is in the container of its place and in no other, and its fields agree. */
+  placed({ places }: SchedulingQueue): void {
+    let count = 0;
+    let woken = 0;
+    for (const place of PLACES) {
+      for (const entry of places[place].items()) {
+        count++;
+        if (place === "parked" && places.parked.lines.of(entry)?.wake) woken++;
+        const tag = places.of(entry.pod.uid);
+        if (tag === place && suits(place, entry)) continue;
+        const fields = `gate "${entry.gate}", gatedBy "${entry.gatedBy}"`;
+        this.#compare(`the place of ${entry.pod.name}`, `${tag}`, `${place}, with ${fields}`);
+      }
+    }
+    const found = `${places.size} waiting, ${places.parked.lines.wokenCount} woken`;
+    this.#compare("the count of pods", found, `${count} waiting, ${woken} woken`);
+  }
+
   /**
    * A plain queue tries all pods and gangs by priority and arrival, so none that precedes the popped
    * pod may fit.
@@ -82,13 +102,15 @@ export class SelfCheck {
    */
   popped(entry: QueuedPod, queue: SchedulingQueue, hasAssumed: boolean): void {
     const { extenders, groups } = this.#placer;
-    if (extenders !== null || queue.hasPassedBackoff) return;
+    this.placed(queue);
+    if (extenders !== null || queue.hasPassed) return;
     const earlier = queue.all().filter((other) => {
       const { pod, priority, rejectedBy, sequence, triableMs } = other;
       const precedes = priority === entry.priority
         ? sequence < entry.sequence && triableMs! <= entry.triableMs!
         : priority > entry.priority;
-      if (!precedes || other.gate !== "" || other.errorCount > 0 || pod.terminating) return false;
+      const isTimed = other.errorCount > 0 || (other.attempts > 0 && rejectedBy.size === 0);
+      if (!precedes || other.gate !== "" || isTimed || pod.terminating) return false;
       if (pod.group !== "" && (pod.group === entry.pod.group || groups.gate(pod) !== "")) {
         return false;
       }
@@ -163,6 +185,23 @@ export class SelfCheck {
       budgets: given ?? preemptor.budgets,
       groups: groups.hasWholeGroups ? groups : undefined,
     });
+  }
+}
+
+/** True if the fields of an entry are possible in a place. */
+function suits(place: Place, { gate, gatedBy, rejectedBy, line }: QueuedPod): boolean {
+  switch (place) {
+    case "active":
+    case "backoff":
+      return gate === "" && gatedBy === "";
+    case "parked":
+      return gate === "" && gatedBy === "" && rejectedBy.size > 0;
+    case "gated":
+      return gate !== "" && rejectedBy.has(gatedBy) && !line;
+    case "held":
+      return gate !== "";
+    case "heldParked":
+      return gate !== "" && gatedBy === "" && rejectedBy.size > 0;
   }
 }
 

@@ -21,10 +21,16 @@ export class GroupVictims {
   readonly #removed = new Map<string, { readonly pod: PodRow; readonly nodeName: string }>();
   /** As of `skipping`, for the pods that were placed again to spare a victim. */
   readonly #skipped = new Map<Draft, number>();
+  #hasLiftedClaims = false;
 
   constructor(drafts: readonly Draft[], placer: Placer) {
     this.#drafts = drafts;
     this.#placer = placer;
+  }
+
+  /** True if `find` has needed no pod to leave, and no device to be deallocated. */
+  get areNone(): boolean {
+    return this.#removed.size === 0 && !this.#hasLiftedClaims;
   }
 
   /**
@@ -34,10 +40,15 @@ export class GroupVictims {
   *find(lacking: number): Generator<void, boolean> {
     // The room of earlier victims is used before any other pod is evicted.
     for (const { entry } of this.#drafts) this.#takeOff(leavingFor(entry.pod, this.#placer.table));
-    if (this.#drafts.some(({ entry }) => entry.pod.nominatedNode !== "")) {
-      this.#liftClaims(this.#placer.devices.abandoned);
-    }
     let left = lacking;
+    const isNominated = this.#drafts.some(({ entry }) => entry.pod.nominatedNode !== "");
+    if (isNominated) this.#liftClaims(this.#placer.devices.abandoned);
+    if (isNominated && this.#drafts.some(mayPreempt)) {
+      left += this.#placed().length;
+      yield* this.#returnToNominated();
+      left -= this.#placed().length;
+      if (left <= 0) return true;
+    }
     let { budgets } = this.#placer.preemptor;
     for (const draft of this.#drafts) {
       if (left > 0 && mayPreempt(draft) && (yield* this.#preempt(draft, budgets))) left--;
@@ -48,14 +59,43 @@ export class GroupVictims {
     return true;
   }
 
+  /**
+   * Repeats the placement for which the earlier victims were evicted. While some of them were still
+   * there, a pod can have taken the room that was cleared for another.
+   */
+  *#returnToNominated(): Generator<void> {
+    const placer = this.#placer;
+    for (const draft of this.#placed()) {
+      placer.unreserve(draft.entry.pod.uid);
+      draft.nodeName = "";
+    }
+    // A pod can need later ones, for its affinity or its spreading.
+    for (let hasGrown = true; hasGrown;) {
+      hasGrown = false;
+      for (const draft of this.#drafts) {
+        const { entry, entry: { pod: { nominatedNode } }, narrowed } = draft;
+        if (draft.nodeName !== "" || nominatedNode === "") continue;
+        do yield; while (placer.needsCall(narrowed, false));
+        const { decision } = placer.decide(narrowed);
+        if (decision.kind !== "placed" || decision.nodeName !== nominatedNode) continue;
+        hold(placer, entry, draft.nodeName = nominatedNode);
+        draft.message = "";
+        hasGrown = true;
+      }
+    }
+  }
+
+  #placed(): Draft[] {
+    return this.#drafts.filter(({ nodeName }) => nodeName !== "");
+  }
+
   /** False if a pod needs the victim of a later one, for its affinity or its spreading. */
   *#fitWithoutVictims(): Generator<void, boolean> {
     const placer = this.#placer;
     const needsOthers = ({ entry: { pod: { template: { spec } } } }: Draft) =>
       spec.requiredAffinity.length + spec.spread.length > 0;
     if (!this.#drafts.some(needsOthers)) return true;
-    const placed = this.#drafts.filter(({ nodeName }) => nodeName !== "")
-      .sort((a, b) => Number(mayPreempt(a)) - Number(mayPreempt(b)));
+    const placed = this.#placed().sort((a, b) => Number(hasFailed(a)) - Number(hasFailed(b)));
     for (const { entry } of placed) placer.unreserve(entry.pod.uid);
     for (const draft of placed) {
       const { entry, narrowed, nodeName: nominatedNode } = draft;
@@ -92,7 +132,7 @@ export class GroupVictims {
   }
 
   *#spareVictims(): Generator<void> {
-    const placed = this.#drafts.filter(({ nodeName }) => nodeName !== "");
+    const placed = this.#placed();
     const preemptors = placed.filter(({ victims }) => victims.length > 0);
     const isLocal = placed.every(({ outcome }) =>
       outcome.filtering.filters.every(({ run }) => run.local)
@@ -163,7 +203,9 @@ export class GroupVictims {
   #liftClaims(keys: Iterable<string>): void {
     for (const key of keys) {
       const isUser = ({ entry }: Draft) => entry.pod.template.spec.devices.claims.includes(key);
-      if (!this.#drafts.some(isUser)) this.#placer.devices.lift(key);
+      if (this.#drafts.some(isUser)) continue;
+      this.#placer.devices.lift(key);
+      this.#hasLiftedClaims = true;
     }
   }
 
@@ -176,8 +218,12 @@ export class GroupVictims {
   }
 }
 
-function mayPreempt({ entry, narrowed, outcome }: Draft): boolean {
+function hasFailed({ outcome }: Draft): boolean {
+  return outcome.decision.kind !== "placed";
+}
+
+function mayPreempt({ entry, narrowed, outcome, nodeName }: Draft): boolean {
   const { groupPreemption, domainPreemption = true } = entry.profile;
-  return outcome.decision.kind === "unschedulable" && groupPreemption &&
+  return nodeName === "" && outcome.decision.kind !== "noNodes" && groupPreemption &&
     (narrowed === entry || domainPreemption);
 }

@@ -32,14 +32,14 @@ export class Backoffs {
     return this.#byEnd.peek();
   }
 
-  /** @returns the pod that would be tried first */
+  /** @returns the pod that would be tried first; the backoff after an error never ends early */
   peekByRank(): QueuedPod | undefined {
     return this.#byRank.peek();
   }
 
   add(entry: QueuedPod): void {
     this.#byEnd.add(entry);
-    this.#byRank.add(entry);
+    if (entry.rejectedBy.size > 0) this.#byRank.add(entry);
   }
 
   remove(uid: string): void {

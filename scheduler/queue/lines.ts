@@ -13,6 +13,7 @@ import { type ClusterEvent, isDeletion } from "../rows/cluster_event.ts";
 import { KeyedHeap } from "../rows/heap.ts";
 import { ChangedRows } from "./changed_rows.ts";
 import { type Order, type QueuedPod, rejectingPlugins, uidOf } from "./queued_pod.ts";
+import type { ReadyPods } from "./ready_pods.ts";
 import { type Room, RoomHint } from "./room_hint.ts";
 
 /** The state of a line from a helpful event until a pod fails or has no room. */
@@ -20,6 +21,8 @@ export interface Wake {
   /** Of the first event. */
   readonly label: string;
   readonly sinceMs: number;
+  /** Of the pod that was first at that event. */
+  readonly countedMs: number;
   /** False if the line can wait again without an attempt, if it has no room. */
   needsAttempt: boolean;
   /** True until a pod has left. */
@@ -49,16 +52,13 @@ export class Line {
   }
 }
 
-/** A woken line, with its first pod at the time when it was ranked. */
-interface Ranked {
-  readonly line: Line;
-  readonly first: QueuedPod;
-}
+/** Called with the pods of a line that wait again without an attempt, because it would fail. */
+export type OnSkip = (pods: Iterable<QueuedPod>) => void;
 
 export class Lines {
   readonly #room: Room;
   readonly #before: Order;
-  readonly #onSkip: ((pods: Iterable<QueuedPod>) => void) | undefined;
+  readonly #onSkip: OnSkip | undefined;
   readonly #byKey = new Map<string, Line>();
   /** The lines that another pod can help by its arrival or its labels. */
   readonly #readingPods = new Set<Line>();
@@ -66,7 +66,7 @@ export class Lines {
   #deletedAt = 0;
   /** Uids of the pods in lines, by the keys of their ResourceClaims. */
   readonly #byClaim = new Map<string, Set<string>>();
-  readonly #ready: KeyedHeap<Ranked>;
+  readonly #ready: ReadyPods;
   /** Woken lines that wait for the backoff of their first pod, by its uid. */
   readonly #paused = new Map<string, Line>();
   readonly #skipped = new Set<Line>();
@@ -76,12 +76,12 @@ export class Lines {
   /** Pods in woken lines. */
   wokenCount = 0;
 
-  /** @param onSkip called with the pods of a woken line that wait again without an attempt */
-  constructor(room: Room, before: Order, onSkip?: (pods: Iterable<QueuedPod>) => void) {
+  /** @param ready receives the woken lines */
+  constructor(room: Room, before: Order, ready: ReadyPods, onSkip?: OnSkip) {
     this.#room = room;
     this.#before = before;
     this.#onSkip = onSkip;
-    this.#ready = new KeyedHeap<Ranked>(({ line }) => line.key, (a, b) => before(a.first, b.first));
+    this.#ready = ready;
   }
 
   /** Lines can end while this is walked. */
@@ -150,7 +150,7 @@ export class Lines {
     line.wake = null;
     this.#byKey.delete(line.key);
     this.#readingPods.delete(line);
-    this.#ready.remove(line.key);
+    this.#ready.removeTurn(line);
     this.#outdated.delete(line);
     this.#skipped.delete(line);
   }
@@ -159,21 +159,21 @@ export class Lines {
   wake(line: Line, wake: Wake, pausedFor = ""): void {
     line.wake = wake;
     this.wokenCount += line.pods.size;
-    if (pausedFor === "") this.#rank(line);
+    if (pausedFor === "") this.#ready.addLine(line);
     else this.#paused.set(pausedFor, line);
   }
 
   /** The backoff of a pod has ended. */
   resume(uid: string): void {
     const line = this.#paused.get(uid);
-    if (this.#paused.delete(uid) && line!.wake !== null) this.#rank(line!);
+    if (this.#paused.delete(uid) && line!.wake !== null) this.#ready.addLine(line!);
   }
 
   /** Lets a line wait for the next event, as its attempts would fail. */
   close(line: Line): void {
     if (line.wake !== null) this.wokenCount -= line.pods.size;
     line.wake = null;
-    this.#ready.remove(line.key);
+    this.#ready.removeTurn(line);
     this.#skip(line);
   }
 
@@ -192,14 +192,6 @@ export class Lines {
   endSkip(line: Line): void {
     line.messageMs = null;
     this.#skipped.delete(line);
-  }
-
-  /** @returns the woken line whose first pod precedes those of the others */
-  next(): Line | undefined {
-    for (let top; (top = this.#ready.peek()) !== undefined; this.#rank(top.line)) {
-      if (top.first === top.line.pods.peek()) return top.line;
-    }
-    return undefined;
   }
 
   get hasOutdated(): boolean {
@@ -225,10 +217,6 @@ export class Lines {
       this.#outdated.delete(line);
     }
     return undefined;
-  }
-
-  #rank(line: Line): void {
-    this.#ready.add({ line, first: line.pods.peek()! });
   }
 
   #findOutdated(line: Line): void {

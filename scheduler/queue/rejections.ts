@@ -48,12 +48,12 @@ export class Rejections {
     this.#notify = notify;
   }
 
-  reject(entry: QueuedPod, failure: Failure, nowMs: number): Rejected {
+  /** @param renominated the result of `renominate`, if the caller has taken that step */
+  reject(entry: QueuedPod, failure: Failure, nowMs: number, renominated?: PodRow): Rejected {
     const { message, nominatedNode = "", victims = NO_PODS, waitsAs = "" } = failure;
     const nodeName = nominatedNode ?? entry.pod.nominatedNode;
     const idleClaim = failure.idleClaim || (nodeName === "" ? this.idleClaimOf(entry) : "");
-    const pod = this.nominate(entry.pod, nodeName);
-    if (pod !== entry.pod) this.endNomination(entry.pod, nowMs);
+    const pod = renominated ?? this.renominate(entry.pod, nodeName, nowMs);
     if (failure.rejectedBy !== undefined) {
       this.#requeue(pod === entry.pod ? entry : { ...entry, pod }, failure, idleClaim, nowMs);
     } else if (pod !== entry.pod) this.#queue.update(pod, nowMs);
@@ -100,6 +100,13 @@ export class Rejections {
     this.nominating.release(pod.uid);
     this.nominating.reserve(pod.uid, nominatedNode, pod.uid);
     this.#placer.nominated.set(nominated, nominatedNode);
+    return nominated;
+  }
+
+  /** As `nominate`, and wakes the pods that the end of an earlier nomination can help. */
+  renominate(pod: PodRow, nominatedNode: string, nowMs: number): PodRow {
+    const nominated = this.nominate(pod, nominatedNode);
+    if (nominated !== pod) this.endNomination(pod, nowMs);
     return nominated;
   }
 

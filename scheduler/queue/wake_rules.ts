@@ -5,7 +5,8 @@ import { type ClusterEvent, isDeletion } from "../rows/cluster_event.ts";
 import type { NodeTable } from "../rows/node_table.ts";
 import type { PodRow } from "../rows/pod_row.ts";
 import type { Line } from "./lines.ts";
-import type { ParkedPods, Sample } from "./parked_pods.ts";
+import { type Alike, alikeOf, type ParkedPods, type Sample } from "./parked_pods.ts";
+import type { QueuedGroups } from "./queue_counts.ts";
 import type { Room } from "./room_hint.ts";
 
 const NONE: readonly string[] = [];
@@ -16,7 +17,7 @@ export function isWorthRetrying(
   table: NodeTable,
 ): boolean {
   const { pod, profile, priority } = sample;
-  if (event.resource === "any") return sample.gate === "";
+  if (event.resource === "any") return sample.gatedBy === "";
   if (event.resource === "pod" && priority > (event.upToPriority ?? Infinity)) return false;
   const isPlacement = event.resource === "pod" && event.assigned && event.change === "add";
   if (isPlacement && sample.line?.needsRoom) return false;
@@ -28,6 +29,29 @@ export function isWorthRetrying(
   const helps = (one: PodRow) => rejectors.some((plugin) => plugin.hint?.(one, event, table));
   return helps(pod) ||
     (sample.line?.kind === "gang" && sample.line.roles.some((role) => helps(role.pod)));
+}
+
+/** @returns the pods that an event concerns apart from their lines, grouped by equal hints */
+export function alikeFor(
+  parked: ParkedPods,
+  event: ClusterEvent,
+  groups: QueuedGroups,
+): readonly Alike[] {
+  const each = (uids: Iterable<string>) =>
+    [...uids].flatMap((uid) => parked.get(uid) ?? []).map((entry) => alikeOf(entry));
+  if (event.resource === "persistentVolumeClaim") return each(event.users);
+  if (event.resource === "claim") {
+    return [...parked.alike(), ...each(parked.lines.usersOf(event.key))];
+  }
+  if (event.resource !== "podGroup") return parked.alike();
+  // A line has the pods of several gangs.
+  const inLines = groups.waiting(event.group).filter((uid) => parked.get(uid)?.line);
+  return [...parked.alike(), ...each(inLines)];
+}
+
+export function linesFor({ lines }: ParkedPods, event: ClusterEvent): Iterable<Line> {
+  const namesItsPods = event.resource === "persistentVolumeClaim" || event.resource === "podGroup";
+  return namesItsPods ? [] : lines.concernedBy(event);
 }
 
 /** @returns the node whose room an event changes; "" = it is unknown, or there are several */

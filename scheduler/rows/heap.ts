@@ -4,27 +4,27 @@
  * and leave it in constant time.
  */
 
-interface Slot<T> {
-  readonly key: string;
+interface Slot<T, K> {
+  readonly key: K;
   readonly item: T;
   /** In the heap, or `LISTED`. */
   place: number;
-  previous: Slot<T> | null;
-  next: Slot<T> | null;
+  previous: Slot<T, K> | null;
+  next: Slot<T, K> | null;
 }
 
 const LISTED = -1;
 
-export class KeyedHeap<T> {
-  readonly #keyOf: (item: T) => string;
+export class KeyedHeap<T, K = string> {
+  readonly #keyOf: (item: T) => K;
   readonly #before: (a: T, b: T) => boolean;
-  readonly #slots: Slot<T>[] = [];
-  readonly #byKey = new Map<string, Slot<T>>();
-  #head: Slot<T> | null = null;
-  #tail: Slot<T> | null = null;
+  readonly #slots: Slot<T, K>[] = [];
+  readonly #byKey = new Map<K, Slot<T, K>>();
+  #head: Slot<T, K> | null = null;
+  #tail: Slot<T, K> | null = null;
 
   /** @param before whether `a` is popped before `b`. */
-  constructor(keyOf: (item: T) => string, before: (a: T, b: T) => boolean) {
+  constructor(keyOf: (item: T) => K, before: (a: T, b: T) => boolean) {
     this.#keyOf = keyOf;
     this.#before = before;
   }
@@ -43,7 +43,7 @@ export class KeyedHeap<T> {
     return this.#first?.item;
   }
 
-  get(key: string): T | undefined {
+  get(key: K): T | undefined {
     return this.#byKey.get(key)?.item;
   }
 
@@ -51,7 +51,7 @@ export class KeyedHeap<T> {
   add(item: T): void {
     const key = this.#keyOf(item);
     this.remove(key);
-    const slot: Slot<T> = { key, item, place: LISTED, previous: null, next: null };
+    const slot: Slot<T, K> = { key, item, place: LISTED, previous: null, next: null };
     this.#byKey.set(key, slot);
     const tail = this.#tail;
     if (tail !== null && this.#before(item, tail.item)) {
@@ -70,13 +70,13 @@ export class KeyedHeap<T> {
   }
 
   /** @returns the removed item, undefined when there was none. */
-  remove(key: string): T | undefined {
+  remove(key: K): T | undefined {
     const slot = this.#byKey.get(key);
     if (slot !== undefined) this.#drop(slot);
     return slot?.item;
   }
 
-  get #first(): Slot<T> | null {
+  get #first(): Slot<T, K> | null {
     const head = this.#head;
     if (this.#slots.length === 0) return head;
     const top = this.#slots[0];
@@ -84,14 +84,14 @@ export class KeyedHeap<T> {
   }
 
   /** Makes two slots neighbours in the list; null is its end. */
-  #link(previous: Slot<T> | null, next: Slot<T> | null): void {
+  #link(previous: Slot<T, K> | null, next: Slot<T, K> | null): void {
     if (previous === null) this.#head = next;
     else previous.next = next;
     if (next === null) this.#tail = previous;
     else next.previous = previous;
   }
 
-  #drop(slot: Slot<T>): void {
+  #drop(slot: Slot<T, K>): void {
     this.#byKey.delete(slot.key);
     if (slot.place === LISTED) return this.#link(slot.previous, slot.next);
     const last = this.#slots.pop()!;
@@ -102,7 +102,7 @@ export class KeyedHeap<T> {
     this.#down(last);
   }
 
-  #up(slot: Slot<T>): void {
+  #up(slot: Slot<T, K>): void {
     const slots = this.#slots;
     let { place } = slot;
     while (place > 0) {
@@ -115,7 +115,7 @@ export class KeyedHeap<T> {
     slot.place = place;
   }
 
-  #down(slot: Slot<T>): void {
+  #down(slot: Slot<T, K>): void {
     const slots = this.#slots;
     const size = slots.length;
     let { place } = slot;

@@ -24,12 +24,11 @@ function gangsOf(cluster: Cluster): Gang[] {
   });
 }
 
-/** A gang waits only if it can't start. It then says why, and holds no node. */
+/** A gang waits only if it can't start. Its pods then have a message. */
 export function checkWaitingGangs(cluster: Cluster, search: PlacementSearch): string[] {
   const problems: string[] = [];
   for (const { name, waiting, isComplete } of gangsOf(cluster)) {
-    for (const { metadata, status: { nominatedNodeName, conditions } } of waiting) {
-      if (nominatedNodeName) problems.push(`${metadata.name} holds ${nominatedNodeName} in vain`);
+    for (const { metadata, status: { conditions } } of waiting) {
       if (!conditions?.[0].message) problems.push(`${metadata.name} waits without a message`);
     }
     if (waiting.length > 0 && isComplete && search.fits(waiting)) {

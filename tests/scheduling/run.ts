@@ -61,8 +61,14 @@ export async function runHistory(seed: number, say?: (line: string) => void): Pr
   }
 }
 
-export function formatFailure(seed: number, problems: readonly string[]): string {
-  const command = `deno run -A tests/scheduling/main.ts --seed ${seed} --trace`;
+/** @param flags that select the kind of history */
+export function formatFailure(
+  seed: number,
+  problems: readonly string[],
+  flags: readonly string[] = [],
+): string {
+  const command = ["deno run -A tests/scheduling/main.ts", ...flags, `--seed ${seed} --trace`]
+    .join(" ");
   return `seed ${seed} failed:\n  ${problems.join("\n  ")}\nreplay: ${command}`;
 }
 
@@ -232,6 +238,9 @@ class History {
       this.#cluster,
       this.#options.extenders ? isAllowed : () => true,
     );
+    for (const { metadata, status: { nominatedNodeName } } of this.#cluster.pending()) {
+      if (nominatedNodeName) this.#report([`${metadata.name} holds ${nominatedNodeName} in vain`]);
+    }
     this.#report([...checkWaitingGangs(this.#cluster, search), ...checkHeldDevices(this.#cluster)]);
     const { scheduler } = this.#leader!;
     this.#report(compareSchedulers(scheduler, await this.#newScheduler(), this.#cluster));

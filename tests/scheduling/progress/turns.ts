@@ -1,0 +1,87 @@
+/** Checks the guarantees for the order of attempts, from the actions and the places of the pods. */
+import type { Action, QueuedPod } from "../../../scheduler/mod.ts";
+import type { World } from "./world.ts";
+
+interface Attempt {
+  readonly atMs: number;
+  /** As of `World`. */
+  readonly changes: number;
+  readonly isInLine: boolean;
+}
+
+interface Wait {
+  readonly entry: QueuedPod;
+  readonly sinceMs: number;
+  /** The attempts of other pods since, by their names. */
+  readonly passedBy: Map<string, number>;
+}
+
+const SHORTEST_BACKOFF_MS = 1000;
+
+export class Turns {
+  readonly #world: World;
+  readonly #report: (problem: string) => void;
+  readonly #ready = new Map<string, Wait>();
+  readonly #last = new Map<string, Attempt>();
+
+  constructor(world: World, report: (problem: string) => void) {
+    this.#world = world;
+    this.#report = report;
+  }
+
+  /** Notes which pods are ready. The pods of a gang stay so while it is tried. */
+  observe(): void {
+    const { scheduler: { queue }, nowMs, pods } = this.#world;
+    const found = queue.all().map(({ pod }) => queue.find(pod.uid)!);
+    const paused = found.flatMap(({ place, entry }) =>
+      place === "backoff" && entry.line?.key || []
+    );
+    for (const { place, entry } of found) {
+      const { uid } = entry.pod;
+      if (place !== "active" || paused.includes(entry.line?.key ?? "")) this.#ready.delete(uid);
+      else {
+        const { sinceMs = nowMs, passedBy = new Map() } = this.#ready.get(uid) ?? {};
+        this.#ready.set(uid, { entry, sinceMs, passedBy });
+      }
+    }
+    for (const uid of this.#ready.keys()) if (!pods.has(uid)) this.#ready.delete(uid);
+  }
+
+  /** @param actions of one attempt, before they are performed */
+  tried(actions: readonly Action[]): void {
+    const { scheduler: { queue }, nowMs, changes } = this.#world;
+    const lines = actions.map(({ entry }) => queue.find(entry.pod.uid)?.entry.line?.key);
+    for (const { entry } of actions) this.#ready.delete(entry.pod.uid);
+    for (const key of new Set(lines)) this.#endLine(key);
+    for (const [at, { entry }] of actions.entries()) {
+      const last = this.#last.get(entry.pod.uid);
+      if (last?.changes === changes && nowMs - last.atMs < SHORTEST_BACKOFF_MS) {
+        this.#report(`${entry.pod.name} is tried again without a pause or a change`);
+      }
+      this.#pass(entry, last?.isInLine ? 2 : 1);
+      this.#last.set(entry.pod.uid, { atMs: nowMs, changes, isInLine: lines[at] !== undefined });
+    }
+  }
+
+  /** The queue has found that a pod would fail, which is as good as its attempt. */
+  skipped(uid: string): void {
+    this.#endLine(this.#ready.get(uid)?.entry.line?.key);
+  }
+
+  /** A failure holds for the whole line. */
+  #endLine(key: string | undefined): void {
+    if (key === undefined) return;
+    for (const [uid, { entry }] of this.#ready) {
+      if (entry.line?.key === key) this.#ready.delete(uid);
+    }
+  }
+
+  #pass({ pod: { name }, priority }: QueuedPod, allowed: number): void {
+    for (const { entry, sinceMs, passedBy } of this.#ready.values()) {
+      if (entry.priority !== priority || sinceMs === this.#world.nowMs) continue;
+      const count = (passedBy.get(name) ?? 0) + 1;
+      passedBy.set(name, count);
+      if (count > allowed) this.#report(`${name} is tried ${count} times before ${entry.pod.name}`);
+    }
+  }
+}
