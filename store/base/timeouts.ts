@@ -35,7 +35,7 @@ export class Timeouts {
     this.#timerMillis = atMillis;
     this.#stopTimer = atMillis === Infinity
       ? null
-      : this.#clock.after(delayMillis, () => this.#expire());
+      : this.#clock.after(Math.max(0, delayMillis), () => this.#expire());
   }
 
   #expire(): void {

@@ -53,3 +53,13 @@ Deno.test("each wait expires when its own timer would, and no timer outlasts the
     assert.deepEqual(shared, own);
   }));
 });
+
+Deno.test("a wait that becomes due during a long callback gets no negative delay", () => {
+  const clock = new Clock();
+  const timeouts = new Timeouts(clock);
+  timeouts.add(10, () => clock.millis += 50);
+  timeouts.add(40, () => {});
+  clock.millis = 10;
+  [...clock.timers][0].callback();
+  assert.deepEqual([...clock.timers].map(({ atMillis }) => atMillis), [clock.millis]);
+});
