@@ -40,10 +40,10 @@ export const PUBLISHED: readonly Published[] = [
   {
     id: "store_kubernetes",
     subject: "store",
-    flags: "--only create,list,update-watched,create-three",
+    flags: "--only create,list,update-watched,list-small,create-three",
     full: "--samples 3",
     quick: "--quick --samples 1",
-    minutes: 11,
+    minutes: 12,
   },
   {
     id: "store_distant",

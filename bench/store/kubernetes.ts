@@ -18,7 +18,7 @@ import { alternate, combineSamples, combineValues } from "../harness/samples.ts"
 import { CpuMeter } from "../harness/process_usage.ts";
 import { untilIdle } from "./cpu.ts";
 import { Calls, type Endpoint, FULL_LOAD, type Requests } from "./kubernetes_calls.ts";
-import { PAGE_KEYS, Pods, PodWatch } from "./kubernetes_pods.ts";
+import { PAGE_KEYS, Pods, PodWatch, SCATTERED } from "./kubernetes_pods.ts";
 import { FULL_STORE_PODS, measureFullStore, SIZE_FIGURES } from "./kubernetes_size.ts";
 import { balsaSide, etcdSide, etcdVersion, Servers, type Side } from "../harness/store_servers.ts";
 
@@ -34,6 +34,8 @@ const LOW_RATE = 2_000;
 /** Small enough for a test. */
 export const QUICK: Phases = [100, 400, 100, 20];
 export const QUICK_PODS = 1_000;
+/** etcd counts all remaining keys for each page of a list, which costs little at this size. */
+const SMALL_STORE_PODS = 6_000;
 
 interface Row {
   readonly id: string;
@@ -50,6 +52,8 @@ interface Row {
   readonly hasLowRate?: boolean;
   /** Default 1. */
   readonly members?: number;
+  /** It has a store of its own, with this many pods that were all updated. */
+  readonly pods?: number;
 }
 
 /** In the order in which they run; the first of a group of members creates the others' keys. */
@@ -89,6 +93,14 @@ const ROWS: readonly Row[] = [
     isWatched: true,
   },
   {
+    id: "list-small",
+    name: `list a page of ${PAGE_KEYS} pods, of only ${SMALL_STORE_PODS.toLocaleString("en")}`,
+    requestsOf: (pods) => pods.list(),
+    repeats: 0.008,
+    inProgress: 1,
+    pods: SMALL_STORE_PODS,
+  },
+  {
     id: "create-three",
     name: "create a pod, three members",
     requestsOf: (pods) => pods.create(),
@@ -125,10 +137,10 @@ export async function benchStoreKubernetes(options: KubernetesBenchOptions): Pro
   stack.defer(() => Deno.remove(directory, { recursive: true }));
   const run = { ...options, files: await writeCertificates(directory) };
   const items: DataItem[] = [];
-  for (const [members, rows] of Map.groupBy(ROWS, ({ members = 1 }) => members)) {
+  for (const rows of Map.groupBy(ROWS, ({ members, pods }) => `${members} ${pods}`).values()) {
     if (!rows.some(({ id }) => isChosen(id))) continue;
     const needed = rows.filter(({ id }, i) => i === 0 || isChosen(id));
-    const found = await measureRows(run, members, needed);
+    const found = await measureRows(run, needed);
     items.push(...found.filter((_, i) => isChosen(needed[i].id)).flat());
   }
   if (isChosen("size")) items.push(...await measureSize(run));
@@ -160,12 +172,15 @@ async function sampleSides<T>(
 }
 
 /** @returns the results of each row */
-async function measureRows(run: Run, members: number, rows: readonly Row[]): Promise<DataItem[][]> {
+async function measureRows(run: Run, rows: readonly Row[]): Promise<DataItem[][]> {
   const { phases, say } = run;
   const [warmUp, most, fixed, oneClient] = phases;
+  const [{ hasLowRate, members = 1, pods: ownPods }] = rows;
   const equalRates = new Map<Row, number>();
   const found = await sampleSides(run, members, async (servers, endpoint) => {
-    const pods = new Pods(warmUp + most + (rows[0].hasLowRate ? 2 : 1) * fixed + oneClient);
+    const pods = ownPods === undefined
+      ? new Pods(warmUp + most + (hasLowRate ? 2 : 1) * fixed + oneClient)
+      : await fillStore(endpoint, ownPods);
     const samples: RowSample[] = [];
     for (const row of rows) {
       samples.push(await measureRow(row, { servers, endpoint, pods, phases, equalRates }));
@@ -186,6 +201,16 @@ async function measureRows(run: Run, members: number, rows: readonly Row[]): Pro
     const Name = `${row.name} at ${LOW_RATE.toLocaleString("en")}/s: CPU time`;
     return [item, { ...combine("Value", "low"), unit: "µs per request", labels: { Name } }];
   });
+}
+
+/** Creates pods, and updates each in another order, so that their values are scattered. */
+async function fillStore(endpoint: Endpoint, count: number): Promise<Pods> {
+  const pods = new Pods(count);
+  for (const requests of [pods.create(), pods.update(SCATTERED)]) {
+    using calls = await Calls.open(endpoint, requests);
+    await calls.run(count, FULL_LOAD);
+  }
+  return pods;
 }
 
 async function measureSize(run: Run): Promise<DataItem[]> {

@@ -11,6 +11,8 @@ import { RawClient } from "./raw_client.ts";
 import { PATHS, pause } from "./requests.ts";
 
 export const PAGE_KEYS = 500;
+/** A prime, so that steps of this size visit each pod once, in an order unrelated to any other. */
+export const SCATTERED = 7919;
 const NAMESPACES = 100;
 /** An update inserts this much in the middle, and replaces the end: managed fields and status. */
 const [ADDED_BYTES, STATUS_BYTES] = [150, 400];
@@ -55,10 +57,11 @@ export class Pods {
     return this.#write((key, pod) => ({ kind: "put", key, value: this.#valueOf(pod, 0) }));
   }
 
-  update(): Requests {
+  /** @param stride from one pod to the next; `SCATTERED`, or 1 for the order of their creation */
+  update(stride = 1): Requests {
     return this.#write((key, pod) => {
       return { kind: "put", key, value: this.#valueOf(pod, ++this.#updates[pod]) };
-    });
+    }, stride);
   }
 
   delete(): Requests {
@@ -66,7 +69,7 @@ export class Pods {
   }
 
   get(): Requests {
-    const keyOf = (number: number) => this.#keys[number * 7919 % this.#keys.length];
+    const keyOf = (number: number) => this.#keys[number * SCATTERED % this.#keys.length];
     return {
       path: PATHS.range,
       encode: (writer, number) =>
@@ -101,11 +104,12 @@ export class Pods {
   }
 
   /** A transaction on the pod's revision; except for a create, it reads the pod if that fails. */
-  #write(opOf: (key: Uint8Array, pod: number) => RequestOp): Requests {
+  #write(opOf: (key: Uint8Array, pod: number) => RequestOp, stride = 1): Requests {
+    const podOf = (number: number) => number * stride % this.#keys.length;
     return {
       path: PATHS.txn,
       encode: (writer, number) => {
-        const pod = number % this.#keys.length;
+        const pod = podOf(number);
         const [key, value] = [this.#keys[pod], this.#revisions[pod] ?? 0];
         encodeTxn(writer, {
           kind: "txn",
@@ -115,7 +119,7 @@ export class Pods {
         });
       },
       accept: (response, number) => {
-        const pod = number % this.#keys.length;
+        const pod = podOf(number);
         if (!response.next() || response.field !== 1) return false;
         const header = response.message();
         while (header.next() && header.field !== 3) header.skip();
