@@ -1,19 +1,24 @@
 /** Reads single keys of the store, and follows their changes. */
 import type { KeyValue, Store } from "../../../store/mod.ts";
 import { type Log, logOnce } from "../../machine/log.ts";
+import { StartupError } from "../../machine/startup_error.ts";
 import type { Clock } from "../interfaces.ts";
 import { encodeKey } from "../registry.ts";
 
 const RETRY_MILLIS = 1_000;
 
-/** Errors: throws if the store has failed. */
+export function unansweredStore(reason: string): StartupError {
+  const advice = "check that a majority of its members run and reach each other";
+  return new StartupError(`the store does not respond: ${reason}`, advice);
+}
+
+/** Errors: throws StartupError if the store has failed. */
 export function expectKind<R extends { readonly kind: string }, K extends R["kind"]>(
   response: R,
   kind: K,
 ): Extract<R, { readonly kind: K }> {
   if (response.kind === kind) return response as Extract<R, { readonly kind: K }>;
-  const reason = "detail" in response ? response.detail : response.kind;
-  throw new Error(`the store does not respond: ${reason}`);
+  throw unansweredStore(String("detail" in response ? response.detail : response.kind));
 }
 
 /** Errors: rejects if the store does not respond. */
