@@ -3,7 +3,12 @@
  * over to another endpoint; a write is retried only if the server has certainly not received it.
  * Watches resume without a gap.
  */
-import { type ClientDeps, Endpoints, type RemoteStoreConfig } from "./client/endpoints.ts";
+import {
+  type CallKind,
+  type ClientDeps,
+  Endpoints,
+  type RemoteStoreConfig,
+} from "./client/endpoints.ts";
 import { readCompaction } from "./client/compaction.ts";
 import { RangeStreams } from "./client/range_stream.ts";
 import { RemoteWatch } from "./client/remote_watch.ts";
@@ -12,6 +17,7 @@ import type { Store, StoreStatus, WatchHandle } from "./mod.ts";
 import { encodeCompaction, encodeLeaseGrant, encodeLeaseRevoke } from "./mvcc/admin_codec.ts";
 import { ProtoWriter } from "./base/protobuf.ts";
 import { copyShortLived } from "./base/short_lived.ts";
+import { isWrite, someOp } from "./mvcc/request_check.ts";
 import { encodeDeleteRange, encodePut, encodeRange, encodeTxn } from "./mvcc/request_codec.ts";
 import { hasFilters, isKeyOrder } from "./mvcc/storage/range.ts";
 import type {
@@ -37,7 +43,6 @@ import {
   decodeTxnResponse,
   unknownStatus,
 } from "./wire/etcd/decode.ts";
-import { failureOf } from "./wire/etcd/errors.ts";
 
 export type { ClientDeps, RemoteStoreConfig } from "./client/endpoints.ts";
 export type { ClientPorts, MembersAnswer } from "./former_names.ts";
@@ -92,7 +97,8 @@ class RemoteStore implements Store {
     const isStale = request.serializable === true;
     const decode = decodeRangeResponse;
     const { key } = request;
-    return this.#ask(`${KV}Range`, message, { decode, idempotent: true, isStale, key });
+    const options = { decode, idempotent: true, isLocal: isStale, isStale, key };
+    return this.#ask(`${KV}Range`, message, options);
   }
 
   async rangeStream(request: RangeRequest): Promise<RangeResponse | null> {
@@ -117,8 +123,9 @@ class RemoteStore implements Store {
 
   txn(request: TxnRequest): Promise<TxnResponse | StoreFailure> {
     const message = encoded((writer) => encodeTxn(writer, request));
-    const idempotent = !writes(request);
-    return this.#ask(`${KV}Txn`, message, { decode: decodeTxnResponse, idempotent });
+    const idempotent = !someOp(request, isWrite);
+    const isLocal = !someOp(request, (op) => op.kind === "range" && !op.serializable);
+    return this.#ask(`${KV}Txn`, message, { decode: decodeTxnResponse, idempotent, isLocal });
   }
 
   compact(
@@ -179,22 +186,11 @@ class RemoteStore implements Store {
   }
 
   async leaseKeepAlive(id: bigint): Promise<Lease | StoreFailure> {
-    const { promise, resolve } = Promise.withResolvers<Lease | StoreFailure>();
-    const call = await this.#endpoints.stream(`${LEASE}LeaseKeepAlive`, {
-      onMessage: (message) => {
-        const lease = decodeLeaseResponse(message);
-        const alive = lease !== null && lease.ttlSeconds > 0;
-        resolve(lease === null ? MALFORMED : alive ? lease : { kind: "leaseNotFound" });
-      },
-      onEnd: ({ status }) => resolve(failureOf(status) ?? { kind: "timeout" }),
-    });
-    if (call === null) return { kind: "noLeader" };
-    const stop = this.#deps.timer.after(KEEP_ALIVE_MILLIS, () => call.cancel());
-    call.send(encoded((writer) => writer.bigField(1, id)));
-    call.end();
-    const result = await promise;
-    stop();
-    return result;
+    const message = encoded((writer) => writer.bigField(1, id));
+    // A stream of one message each way is the same on the wire as a unary call.
+    const options = { decode: decodeLeaseResponse, idempotent: true, isStale: true };
+    const lease = await this.#ask(`${LEASE}LeaseKeepAlive`, message, options);
+    return lease.kind === "lease" && lease.ttlSeconds <= 0 ? { kind: "leaseNotFound" } : lease;
   }
 
   /** The last status of the current endpoint; each call refreshes it for the next one. */
@@ -209,7 +205,8 @@ class RemoteStore implements Store {
   /** @returns the failure, or null once the status is fresh */
   async refreshStatus(): Promise<StoreFailure | null> {
     const path = "/etcdserverpb.Maintenance/Status";
-    const response = await this.#endpoints.call(path, new Uint8Array(0), { idempotent: true });
+    const options = { idempotent: true, isLocal: true };
+    const response = await this.#endpoints.call(path, new Uint8Array(0), options);
     if (response.kind !== "message") return response;
     this.#saw(response.message);
     const status = decodeStatus(response.message);
@@ -228,9 +225,8 @@ class RemoteStore implements Store {
   async #ask<T extends { readonly kind: string }>(
     path: string,
     message: Uint8Array,
-    options: {
+    options: CallKind & {
       readonly decode: (message: Uint8Array) => T | null;
-      readonly idempotent: boolean;
       /** The response may lack writes that were acknowledged earlier. */
       readonly isStale?: boolean;
       /** A key that the client has permission to read. */
@@ -270,18 +266,10 @@ class RemoteStore implements Store {
   }
 }
 
-const KEEP_ALIVE_MILLIS = 5000;
-
 const scratch = new ProtoWriter();
 
 function encoded(write: (writer: ProtoWriter) => void): Uint8Array {
   scratch.reset();
   write(scratch);
   return copyShortLived(scratch.view());
-}
-
-function writes(request: TxnRequest): boolean {
-  return [...request.success, ...request.failure].some((op) =>
-    op.kind === "txn" ? writes(op) : op.kind !== "range"
-  );
 }

@@ -1,6 +1,6 @@
 /**
- * Sends calls to any available endpoint of a cluster. A call fails over if its endpoint is down,
- * but a write that may have been processed is not sent again.
+ * Sends calls to any available endpoint of a cluster. A call fails over if its endpoint is down, is
+ * not ready or has no leader, but a write that may have been processed is not sent again.
  */
 import { ProtoWriter } from "../base/protobuf.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
@@ -51,6 +51,15 @@ export type CallResponse =
   | { readonly kind: "message"; readonly message: Uint8Array }
   | StoreFailure;
 
+export interface CallKind {
+  /** True if the call is safe to run twice. */
+  readonly idempotent: boolean;
+  /** True if later writes can overtake it, and so can't prove it lost. */
+  readonly isUnordered?: boolean;
+  /** True if a member can respond without a leader. */
+  readonly isLocal?: boolean;
+}
+
 const RETRY_MILLIS = 50;
 /** A member that does not respond to a request is abandoned after three to four seconds. */
 const PING_MILLIS = 1_000;
@@ -88,6 +97,8 @@ export class Endpoints {
   /** The last dial, which all calls share; it resolves to null if it failed. */
   #channel: Promise<GrpcChannel | null> | null = null;
   #token: string | null = null;
+  /** The pending login, which all calls on its connection share. */
+  #login: { readonly channel: GrpcChannel; readonly done: Promise<void> } | null = null;
   #closed = false;
 
   constructor(config: RemoteStoreConfig, deps: ClientDeps) {
@@ -104,6 +115,7 @@ export class Endpoints {
           timeoutMillis: this.timeoutMillis,
           metadata: await this.#metadata(channel),
         }),
+      (channel) => this.#hasChoice && this.#moveOn(channel),
     );
   }
 
@@ -125,29 +137,23 @@ export class Endpoints {
     return this.#closed;
   }
 
-  /**
-   * One call, with failover between endpoints until the request timeout.
-   *
-   * @param options.idempotent true if the call is safe to run twice
-   * @param options.isUnordered true if later writes can overtake it, and so can't prove it lost
-   */
-  async call(
-    path: string,
-    message: Uint8Array,
-    options: { readonly idempotent: boolean; readonly isUnordered?: boolean },
-  ): Promise<CallResponse> {
+  /** One call, with failover between endpoints until the request timeout. */
+  async call(path: string, message: Uint8Array, options: CallKind): Promise<CallResponse> {
     const deadline = this.#deps.timer.now() + this.timeoutMillis;
     let delay = RETRY_MILLIS;
     let renewed = false;
-    for (;;) {
+    for (let attempt = 0;; attempt++) {
       const left = deadline - this.#deps.timer.now();
       if (this.#closed) return { kind: "stopped" };
       if (left <= 0) return { kind: "timeout" };
       const channel = await this.#connected();
       if (channel !== null) {
+        const metadata = await this.#metadata(channel);
         const response = channel.unary(path, message, {
           timeoutMillis: Math.ceil(left / 100) * 100,
-          metadata: await this.#metadata(channel),
+          metadata: this.#requiresLeader(options, attempt)
+            ? [...REQUIRE_LEADER, ...metadata ?? []]
+            : metadata,
         });
         const result = options.idempotent || options.isUnordered
           ? await response
@@ -165,6 +171,8 @@ export class Endpoints {
           this.#token = null;
           continue;
         }
+        // Such a member can respond to pings, as when its disk hangs.
+        if (failure?.kind === "timeout" && this.#hasChoice) this.#moveOn(channel);
         if (!isOutage(result.status)) return failure ?? unexpected(result.status);
         this.#moveOn(channel);
         // After a lost connection a write may have been stored; only a member knows that it was not.
@@ -216,6 +224,19 @@ export class Endpoints {
     this.#channel = null;
   }
 
+  get #hasChoice(): boolean {
+    return this.#endpoints.length > 1;
+  }
+
+  /**
+   * A member without a leader rejects a call that requires one, in time to try the next member. A
+   * write waits instead: "no leader" does not prove that it was not stored, so it would fail in each
+   * election. A local call accepts any member once all were tried.
+   */
+  #requiresLeader({ idempotent, isLocal }: CallKind, attempt: number): boolean {
+    return this.#hasChoice && idempotent && (!isLocal || attempt < this.#endpoints.length);
+  }
+
   /** The open channel, or a new one; null if the endpoint does not respond. */
   async #connected(): Promise<GrpcChannel | null> {
     const seen = this.#channel;
@@ -247,6 +268,7 @@ export class Endpoints {
       pingTimeoutMillis: this.#config.pingTimeoutMillis ?? PING_TIMEOUT_MILLIS,
       pingRestMillis: PING_REST_MILLIS,
       connectTimeoutMillis: this.#config.connectTimeoutMillis ?? 2000,
+      waitsForSettings: this.#hasChoice,
     });
   }
 
@@ -258,7 +280,7 @@ export class Endpoints {
       this.#channel = null;
       this.#rotate();
       // Its other calls may still get responses.
-      failed.retire();
+      this.#lostWrites.retire(failed);
     });
   }
 
@@ -271,16 +293,24 @@ export class Endpoints {
     // Without a quorum, no user can log in.
     if (user === undefined) return acceptsStale ? ACCEPT_STALE : undefined;
     if (this.#token === null) {
-      const writer = new ProtoWriter();
-      writer.stringField(1, user.name);
-      writer.stringField(2, user.password);
-      const result = await channel.unary("/etcdserverpb.Auth/Authenticate", writer.finish(), {
-        timeoutMillis: this.timeoutMillis,
-      });
-      // Without auth on the server there is no token to get, and none is needed.
-      this.#token = result.kind === "message" ? decodeToken(result.message) : null;
+      if (this.#login?.channel !== channel) {
+        this.#login = { channel, done: this.#logIn(channel, user) };
+      }
+      await this.#login.done;
     }
     return this.#token === null ? undefined : ["token", this.#token];
+  }
+
+  async #logIn(channel: GrpcChannel, user: NonNullable<RemoteStoreConfig["user"]>): Promise<void> {
+    const writer = new ProtoWriter();
+    writer.stringField(1, user.name);
+    writer.stringField(2, user.password);
+    const result = await channel.unary("/etcdserverpb.Auth/Authenticate", writer.finish(), {
+      timeoutMillis: this.timeoutMillis,
+    });
+    // Without auth on the server there is no token to get, and none is needed.
+    if (result.kind === "message") this.#token = decodeToken(result.message);
+    if (this.#login?.channel === channel) this.#login = null;
   }
 
   #sleep(millis: number): Promise<void> {

@@ -54,3 +54,30 @@ for (const deadCount of [0, 1, 2]) {
     }
   });
 }
+
+Deno.test({
+  name: "concurrent calls share one login",
+  sanitizeOps: false,
+  sanitizeResources: false,
+}, async () => {
+  const member = new FakeMember();
+  const readIndex = member.readIndex.bind(member);
+  let logins = 0;
+  // Of these calls, only a login needs a read index.
+  member.readIndex = (done) => {
+    logins++;
+    readIndex(done);
+  };
+  const serving = await serveEtcd({ listenClientUrls: ["http://127.0.0.1:0"] }, member, deps);
+  const user = { name: "ann", password: "secret" };
+  const endpoints = new Endpoints({ endpoints: [`127.0.0.1:${serving.ports[0]}`], user }, deps);
+  const call = () => endpoints.call("/etcdserverpb.KV/Range", RANGE_OF_A, { idempotent: true });
+  try {
+    const responses = await Promise.all(Array.from({ length: 12 }, call));
+    assert.ok(responses.every(({ kind }) => kind === "message"));
+    assert.equal(logins, 1);
+  } finally {
+    endpoints.close();
+    await serving.close(0);
+  }
+});

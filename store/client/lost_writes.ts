@@ -7,7 +7,7 @@
  */
 import type { Timer } from "../interfaces.ts";
 import { encodeLeaseRevoke } from "../mvcc/admin_codec.ts";
-import { decodeTerm } from "../wire/etcd/decode.ts";
+import { decodeStatus, decodeTerm } from "../wire/etcd/decode.ts";
 import type { GrpcChannel, UnaryResult } from "../base/grpc/client.ts";
 import { Pending } from "../base/pending.ts";
 import { GrpcCode } from "../base/grpc/status.ts";
@@ -35,10 +35,14 @@ export type Send = (
 export class LostWrites {
   readonly #timer: Timer;
   readonly #send: Send;
+  readonly #onNoLeader: (channel: GrpcChannel) => void;
   readonly #pending = new Map<GrpcChannel, Pending<Waiting>>();
+  readonly #retiring = new WeakSet<GrpcChannel>();
   #term = 0;
 
-  constructor(timer: Timer, send: Send) {
+  /** @param onNoLeader called if a check finds that the connection's member has no leader */
+  constructor(timer: Timer, send: Send, onNoLeader: (channel: GrpcChannel) => void) {
+    this.#onNoLeader = onNoLeader;
     this.#timer = timer;
     this.#send = send;
   }
@@ -66,14 +70,21 @@ export class LostWrites {
     }
   }
 
+  /** Retires a connection once its writes have ended; until then their checks need it. */
+  retire(channel: GrpcChannel): void {
+    if (this.#pending.has(channel)) this.#retiring.add(channel);
+    else channel.retire();
+  }
+
   /** Checks the writes that are still unanswered then. */
   #checkLater(channel: GrpcChannel, pending: Pending<Waiting>): void {
     const sent = [...pending.cells()];
     this.#timer.after(POLL_MILLIS, async () => {
       const slow = sent.flatMap(({ value }) => value ?? []);
       if (slow.length > 0) await this.#check(channel, slow);
-      if (pending.size > 0) this.#checkLater(channel, pending);
-      else this.#pending.delete(channel);
+      if (pending.size > 0) return this.#checkLater(channel, pending);
+      this.#pending.delete(channel);
+      if (this.#retiring.has(channel)) channel.retire();
     });
   }
 
@@ -81,6 +92,7 @@ export class LostWrites {
     const status = await this.#send(channel, STATUS, new Uint8Array(0));
     if (status.kind !== "message") return;
     this.saw(status.message);
+    if (decodeStatus(status.message)?.leaderId === 0n) this.#onNoLeader(channel);
     const term = this.#term;
     const earlier = slow.filter((write) => write.term < term);
     if (earlier.length === 0) return;

@@ -39,8 +39,9 @@ export async function askMembers(
   try {
     const { method, message, field } = encodeRequest(request);
     const path = `/etcdserverpb.Cluster/${method}`;
+    const isLocal = request.kind === "list" && request.isLocal === true;
     // A change is not queued with the member's writes, and a follower responds only after a read.
-    const options = { idempotent: request.kind === "list", isUnordered: true };
+    const options = { idempotent: request.kind === "list", isUnordered: true, isLocal };
     const response = await endpoints.call(path, message, options);
     if (response.kind !== "message") return response;
     return { kind: "members", members: decodeMembers(response.message, field) };

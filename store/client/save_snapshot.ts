@@ -31,6 +31,10 @@ export async function readSnapshot(
   options: { readonly needsLeader?: boolean } = {},
 ): Promise<RemoteSnapshot> {
   const endpoints = new Endpoints({ pingTimeoutMillis: PING_TIMEOUT_MILLIS, ...config }, deps);
+  // Unlike a stream, this call fails over, so it also chooses the member.
+  const kind = { idempotent: true, isLocal: true };
+  const status = await endpoints.call(`${SERVICE}Status`, EMPTY_BYTES, kind);
+  const before = status.kind === "message" ? decodeRevision(status.message) : 0;
   const first = Promise.withResolvers<number>();
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
   const writer = writable.getWriter();
@@ -55,14 +59,8 @@ export async function readSnapshot(
     endpoints.close();
     throw new Error(`no store responds at ${config.endpoints.join(", ")}`);
   }
-  const start = async (): Promise<number> => {
-    const status = await endpoints.call(`${SERVICE}Status`, EMPTY_BYTES, { idempotent: true });
-    call.send(EMPTY_BYTES);
-    call.end();
-    return status.kind === "message" ? decodeRevision(status.message) : 0;
-  };
-  const [before, revision] = await Promise.all([start(), first.promise]);
-  return { revision: revision || before, bytes: readable };
+  call.end(EMPTY_BYTES);
+  return { revision: await first.promise || before, bytes: readable };
 }
 
 /** Field 3 of a SnapshotResponse, copied: the message is a view of a buffer that is used again. */

@@ -37,9 +37,11 @@ export class Departure {
   leave(): Promise<boolean> {
     const { member, pauses } = this.#parts;
     this.#begun.resolve(null);
-    return this.#confirmed ??= this.#confirm().finally(() => {
+    return this.#confirmed ??= this.#confirm().then((isConfirmed) => {
       // The response to the removal, and a leader's request for an election, still have to leave.
-      void pauses.wait(2 * member.config.heartbeatIntervalMillis).then(() => member.removed());
+      void pauses.wait(2 * member.config.heartbeatIntervalMillis)
+        .then(() => member.removed(isConfirmed));
+      return isConfirmed;
     });
   }
 

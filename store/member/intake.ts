@@ -18,6 +18,7 @@ export interface IntakeParts {
   readonly values: ValueReads;
   readonly wal: Wal;
   readonly proposals: Proposals;
+  readonly majorityHasSpace: () => boolean;
 }
 
 export class Intake {
@@ -35,9 +36,9 @@ export class Intake {
     identity: Identity | undefined,
     done: Done,
   ): StoreFailure | null {
-    const { config, machine, proposals, values, wal } = this.#parts;
+    const { config, machine, majorityHasSpace, proposals, values, wal } = this.#parts;
     if (body.length > config.maxRequestBytes) return { kind: "requestTooLarge" };
-    if (wal.spaceLow && addsData(kind, body)) {
+    if (wal.spaceLow && addsData(kind, body) && !majorityHasSpace()) {
       return { kind: "noSpace", directory: config.dataDirectory };
     }
     // A delta needs the old value now, and memory for its result.

@@ -8,6 +8,8 @@ import { versionOfEntries } from "../entry_version.ts";
 import type { Entry, HardState } from "../raft/types.ts";
 
 export class LogWriter {
+  /** True while the current write has found no space, also during its retries. */
+  waitsForSpace = false;
   readonly #wal: Wal;
   readonly #versionOf: () => number;
   #busy = false;
@@ -84,6 +86,7 @@ export class LogWriter {
       let outcome = await this.#wal.append({ hardState, entries, marker, version });
       while (outcome === "noSpace") {
         if (this.#stopped) return "stopped";
+        this.waitsForSpace = true;
         await new Promise<void>((resolve) => this.#spaceWaiter = resolve);
         outcome = await this.#wal.retry();
       }
@@ -93,7 +96,7 @@ export class LogWriter {
       this.#stopped = true;
       throw error;
     } finally {
-      this.#busy = false;
+      this.#busy = this.waitsForSpace = false;
       resolve();
     }
   }

@@ -32,6 +32,9 @@ export class FakeMember implements MemberApi {
   raftTerm = 2;
   isLearner = false;
   isServing = true;
+  isAvailable = true;
+  /** Changes `isAvailable`, and notifies the server. */
+  setAvailable: (isAvailable: boolean) => void = () => {};
   /** Set to make every command and read index fail. */
   failure: MemberFailure | null = null;
   leaderId = this.memberId;
@@ -52,6 +55,13 @@ export class FakeMember implements MemberApi {
 
   get revision(): number {
     return this.machine.revision;
+  }
+
+  whenAvailabilityChanges(onChange: () => void): void {
+    this.setAvailable = (isAvailable) => {
+      this.isAvailable = isAvailable;
+      onChange();
+    };
   }
 
   whenLeaderLost(onLost: () => void): void {

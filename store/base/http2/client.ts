@@ -44,6 +44,8 @@ export interface DialOptions extends Http2ClientOptions {
   readonly address: string;
   readonly tls?: ClientTls;
   readonly connectTimeoutMillis: number;
+  /** True if connecting includes the server's SETTINGS, which it sends only once it is ready. */
+  readonly waitsForSettings?: boolean;
 }
 
 /** The server is there and verified, and agreed on something else than HTTP/2. */
@@ -66,6 +68,8 @@ export class Http2Client {
   #unansweredMillis = -1;
   /** Callers that wait for a stream to end. */
   readonly #waiting: (() => void)[] = [];
+  /** Resolves with the server's SETTINGS, or with the end of the connection. */
+  readonly #opened = Promise.withResolvers<void>();
 
   /** Uses a connected socket. */
   constructor(socket: ByteSocket, options: Http2ClientOptions) {
@@ -76,7 +80,9 @@ export class Http2Client {
       streamWindow: options.streamWindow ?? STREAM_WINDOW_BYTES,
       connectionWindow: CONNECTION_WINDOW_BYTES,
       onPong: () => this.#unansweredMillis = -1,
+      onSettings: () => this.#opened.resolve(),
       onClosed: () => {
+        this.#opened.resolve();
         this.#stopPings();
         for (const resume of this.#waiting.splice(0)) resume();
         options.onClosed?.();
@@ -102,7 +108,11 @@ export class Http2Client {
     });
     const dialled = dial(options);
     try {
-      return new Http2Client(await Promise.race([dialled, expired]), options);
+      const client = new Http2Client(await Promise.race([dialled, expired]), options);
+      if (!options.waitsForSettings) return client;
+      await Promise.race([client.#opened.promise, expired]);
+      if (!client.usable) throw new Error(`${options.address} closed the connection`);
+      return client;
     } catch (error) {
       dialled.then((socket) => socket.close(), () => {});
       throw error;

@@ -43,6 +43,8 @@ export interface ConnectionOptions extends ConnectionLimits {
   readonly onClosing: (reason: CloseReason) => void;
   /** Client: the peer takes no new streams; those above `lastStreamId` were not processed. */
   readonly onGoAway?: (lastStreamId: number) => void;
+  /** The peer's SETTINGS were applied; they are its first frame. */
+  readonly onSettings?: () => void;
   /** A ping from this side was acknowledged. */
   readonly onPong?: () => void;
 }

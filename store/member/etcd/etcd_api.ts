@@ -91,6 +91,15 @@ export class EtcdApi implements MemberApi {
     return this.#member.isServing;
   }
 
+  get isAvailable(): boolean {
+    return this.#member.isServing && !this.#opened.fullDisk.isWithdrawn;
+  }
+
+  whenAvailabilityChanges(onChange: () => void): void {
+    this.#opened.fullDisk.onChange = onChange;
+    void this.#member.serving.then(onChange);
+  }
+
   get raftTerm(): number {
     return this.#member.raft.term;
   }

@@ -158,6 +158,9 @@ export interface MemberApi {
   readonly isLearner: boolean;
   /** False until the member has applied all that was acknowledged before its start. */
   readonly isServing: boolean;
+  /** False while clients should use other members: until `isServing`, or with a full disk. */
+  readonly isAvailable: boolean;
+  whenAvailabilityChanges(onChange: () => void): void;
   /** `onLost` runs each time that no leader has been known for three election timeouts. */
   whenLeaderLost(onLost: () => void): void;
 
