@@ -1,6 +1,7 @@
 /** Tests of pod groups as preemptors and as victims, and of changes of their policies. */
 
 import assert from "node:assert/strict";
+import { cpus, SmallCluster } from "../../tests/support/scheduler/small_cluster.ts";
 import type { Action } from "../action.ts";
 import type { ProfileConfig } from "../plugins/profile.ts";
 import { EMPTY_NODE } from "../rows/node_row.ts";
@@ -102,6 +103,15 @@ Deno.test("the remaining pods of a gang that starts are tried next, and can pree
   ]);
   assert.equal(victimsOf(actions), "low");
   assert.equal(cluster.scheduler.takeGroupVerdicts().get(TEAM)?.result, "scheduled");
+});
+
+Deno.test("a pod of a gang does not evict a waiting member that has a lower priority", () => {
+  const cluster = new SmallCluster().node("a", {}, 2).node("b");
+  cluster.pod("other@a", { priority: 1 }).pod("spare@b");
+  cluster.scheduler.setGroup(TEAM, { minCount: 2 }, 0);
+  cluster.pod("large", { priority: 9, requests: cpus(2) }, { group: TEAM });
+  cluster.pod("small", { priority: 2 }, { group: TEAM }).plan();
+  assert.deepEqual(cluster.victims, ["other", "spare"]);
 });
 
 Deno.test("a pod without the priority of its group is an error", () => {

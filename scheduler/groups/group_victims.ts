@@ -49,8 +49,15 @@ export class GroupVictims {
       left -= this.#placed().length;
       if (left <= 0) return true;
     }
+    const drafts = this.#drafts.toSorted((a, b) => b.entry.priority - a.entry.priority);
+    const highest = drafts.find(mayPreempt)?.entry.priority ?? -Infinity;
+    // Pods of the group must not become victims, so those with a lower priority are placed later.
+    for (const draft of this.#placed().filter(({ entry }) => entry.priority < highest)) {
+      this.#unplace(draft);
+      left++;
+    }
     let { budgets } = this.#placer.preemptor;
-    for (const draft of this.#drafts) {
+    for (const draft of drafts) {
       if (left > 0 && mayPreempt(draft) && (yield* this.#preempt(draft, budgets))) left--;
       budgets = budgetsAfter(draft.victims, budgets);
     }
@@ -65,10 +72,7 @@ export class GroupVictims {
    */
   *#returnToNominated(): Generator<void> {
     const placer = this.#placer;
-    for (const draft of this.#placed()) {
-      placer.unreserve(draft.entry.pod.uid);
-      draft.nodeName = "";
-    }
+    for (const draft of this.#placed()) this.#unplace(draft);
     // A pod can need later ones, for its affinity or its spreading.
     for (let hasGrown = true; hasGrown;) {
       hasGrown = false;
@@ -83,6 +87,11 @@ export class GroupVictims {
         hasGrown = true;
       }
     }
+  }
+
+  #unplace(draft: Draft): void {
+    this.#placer.unreserve(draft.entry.pod.uid);
+    draft.nodeName = "";
   }
 
   #placed(): Draft[] {

@@ -23,7 +23,7 @@ async function main(args: readonly string[]): Promise<number> {
     for (const problem of parsed.problems) console.error(`scheduling: ${problem}`);
     return 1;
   }
-  const { seeds, seed: first, progress, "full-nodes": fullNodes, trace } = parsed.values;
+  const { seeds, seed: first, progress, fullNodes, trace } = parsed.values;
   if (fullNodes > 0 && !progress) {
     console.error("scheduling: --full-nodes requires --progress");
     return 1;

@@ -125,12 +125,13 @@ class History {
     const [world, dice, job] = [this.#world, this.#dice, `g${this.#serial++}`];
     const [group, topologyKey] = [`default/${job}`, dice.chance(25) ? ZONE : ""];
     const spec = { ...kindOfJob(dice, dice.pick(this.#kinds), job), ...more };
-    const isUnequal = dice.chance(30);
+    const [isUnequal, firstHigherBy] = [dice.chance(30), dice.pick([0, 0, 5])];
     world.say(() => `gang ${job} ${size} ${topologyKey}`);
     world.scheduler.setGroup(group, { minCount: size, topologyKey }, world.nowMs);
     for (let at = 0; at < size; at++) {
       const requests = isUnequal ? cpus(1 + dice.roll(3)) : spec.requests;
-      world.add(`${job}-${at}`, { ...spec, requests }, group);
+      const priority = spec.priority + (isUnequal && at === 0 ? firstHigherBy : 0);
+      world.add(`${job}-${at}`, { ...spec, requests, priority }, group);
     }
     return group;
   }

@@ -53,12 +53,14 @@ export class Turns {
     const lines = actions.map(({ entry }) => queue.find(entry.pod.uid)?.entry.line?.key);
     for (const { entry } of actions) this.#ready.delete(entry.pod.uid);
     for (const key of new Set(lines)) this.#endLine(key);
+    // A gang has the turn of its highest priority.
+    const priority = Math.max(...actions.map(({ entry }) => entry.priority));
     for (const [at, { entry }] of actions.entries()) {
       const last = this.#last.get(entry.pod.uid);
       if (last?.changes === changes && nowMs - last.atMs < SHORTEST_BACKOFF_MS) {
         this.#report(`${entry.pod.name} is tried again without a pause or a change`);
       }
-      this.#pass(entry, last?.isInLine ? 2 : 1);
+      this.#pass(entry.pod.name, priority, last?.isInLine ? 2 : 1);
       this.#last.set(entry.pod.uid, { atMs: nowMs, changes, isInLine: lines[at] !== undefined });
     }
   }
@@ -76,7 +78,7 @@ export class Turns {
     }
   }
 
-  #pass({ pod: { name }, priority }: QueuedPod, allowed: number): void {
+  #pass(name: string, priority: number, allowed: number): void {
     for (const { entry, sinceMs, passedBy } of this.#ready.values()) {
       if (entry.priority !== priority || sinceMs === this.#world.nowMs) continue;
       const count = (passedBy.get(name) ?? 0) + 1;
