@@ -95,6 +95,8 @@ function filterRun(cycle: Cycle, constraints: readonly SpreadConstraint[]): Filt
     },
     classing: () => filterClassing(all),
     change(pod, row, sign) {
+      // It is not counted. Upstream subtracts it, and so nominates a node that will never fit.
+      if (pod.terminating) return;
       for (const domains of all) domains.change(pod.template.spec, row, sign);
     },
   };

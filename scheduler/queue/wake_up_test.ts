@@ -75,6 +75,23 @@ const CASES: Record<string, (cluster: SmallCluster) => () => void> = {
   },
 };
 
+Deno.test("a spread pod is not nominated for the departure of a pod that no longer counts", () => {
+  const cluster = new SmallCluster().node("a", { zone: "one" }, 3);
+  cluster.pod("web@a", { ...WEB, priority: 1 }).pod("old@a", WEB, { terminating: true });
+  cluster.pod("p", { ...WEB, priority: 1, spread: [ONE_PER_ZONE] }).plan();
+  assert.equal(cluster.scheduler.nominations.size, 0);
+});
+
+Deno.test("a pod preempts after a placement that satisfies its spreading without the victim", () => {
+  const cluster = new SmallCluster().node("a", { zone: "one" }, 2).node("b", { zone: "two" }, 0);
+  const high = { ...WEB, priority: 1 };
+  cluster.pod("web@a", high).pod("low@a");
+  cluster.pod("p", { ...high, spread: [{ ...ONE_PER_ZONE, minDomains: 1 }] }).plan();
+  assert.deepEqual(cluster.victims, []);
+  cluster.pod("other@b", high).plan();
+  assert.deepEqual(cluster.victims, ["low"]);
+});
+
 for (const [name, prepare] of Object.entries(CASES)) {
   Deno.test(`a pod is tried again when ${name}`, () => {
     const cluster = new SmallCluster().node("a", { zone: "one" }, 2).pod("web@a", WEB);

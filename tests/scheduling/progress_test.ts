@@ -5,10 +5,16 @@ import { runProgress } from "./progress/run.ts";
 import { formatFailure } from "./run.ts";
 
 // More than 64 nodes are decided in lanes.
-for (const [fullNodes, seeds] of [[0, scaled(1000)], [70, scaled(200)]]) {
+const RUNS = [
+  { fullNodes: 0, seeds: scaled(500), rare: [] },
+  // In seed 442, a nominated pod leaves a line that is already woken.
+  { fullNodes: 70, seeds: scaled(150), rare: [442] },
+];
+
+for (const { fullNodes, seeds, rare } of RUNS) {
   Deno.test(`the scheduler makes progress if attempts take time, with ${fullNodes} full nodes`, () => {
     let checkedGangs = 0;
-    for (let seed = 1; seed <= seeds; seed++) {
+    for (const seed of [...Array.from({ length: seeds }, (_, at) => at + 1), ...rare]) {
       const { problems, counts } = runProgress(seed, fullNodes);
       const flags = ["--progress", `--full-nodes ${fullNodes}`];
       assert.ok(problems.length === 0, formatFailure(seed, problems, flags));

@@ -144,6 +144,7 @@ class History {
       if (steps > MAX_STEPS) this.#report("the scheduler does not come to rest");
       if (this.#problems.size > 0) return;
       if (this.#step()) continue;
+      this.#turns.idle();
       const nextMs = Math.max(scheduler.queue.nextTickMs(), world.nowMs + 1);
       if (stopsWhenIdle && nextMs > world.nowMs + REST_MS) return;
       world.nowMs = Math.min(nextMs, untilMs);

@@ -16,13 +16,16 @@ interface Wait {
   readonly passedBy: Map<string, number>;
 }
 
-const SHORTEST_BACKOFF_MS = 1000;
+const FIRST_BACKOFF_MS = 1000;
 
 export class Turns {
   readonly #world: World;
   readonly #report: (problem: string) => void;
   readonly #ready = new Map<string, Wait>();
   readonly #last = new Map<string, Attempt>();
+  /** The lines that wait for the backoff of a pod, by its name. They do so even if it changes. */
+  #paused = new Map<string, string | undefined>();
+  #idleMs = 0;
 
   constructor(world: World, report: (problem: string) => void) {
     this.#world = world;
@@ -33,9 +36,11 @@ export class Turns {
   observe(): void {
     const { scheduler: { queue }, nowMs, pods } = this.#world;
     const found = queue.all().map(({ pod }) => queue.find(pod.uid)!);
-    const paused = found.flatMap(({ place, entry }) =>
-      place === "backoff" && entry.line?.key || []
+    const backoffs = found.filter(({ place }) => place === "backoff").map(({ entry }) => entry);
+    this.#paused = new Map(
+      backoffs.map(({ pod: { uid }, line }) => [uid, line?.key ?? this.#paused.get(uid)]),
     );
+    const paused = [...this.#paused.values()];
     for (const { place, entry } of found) {
       const { uid } = entry.pod;
       if (place !== "active" || paused.includes(entry.line?.key ?? "")) this.#ready.delete(uid);
@@ -57,12 +62,18 @@ export class Turns {
     const priority = Math.max(...actions.map(({ entry }) => entry.priority));
     for (const [at, { entry }] of actions.entries()) {
       const last = this.#last.get(entry.pod.uid);
-      if (last?.changes === changes && nowMs - last.atMs < SHORTEST_BACKOFF_MS) {
+      const hasPaused = last && (last.atMs < this.#idleMs || nowMs - last.atMs >= FIRST_BACKOFF_MS);
+      if (last?.changes === changes && !hasPaused) {
         this.#report(`${entry.pod.name} is tried again without a pause or a change`);
       }
       this.#pass(entry.pod.name, priority, last?.isInLine ? 2 : 1);
       this.#last.set(entry.pod.uid, { atMs: nowMs, changes, isInLine: lines[at] !== undefined });
     }
+  }
+
+  /** The scheduler has nothing to do until a timer or a change. */
+  idle(): void {
+    this.#idleMs = this.#world.nowMs;
   }
 
   /** The queue has found that a pod would fail, which is as good as its attempt. */
