@@ -13,7 +13,6 @@ import { type ClusterEvent, isDeletion } from "../rows/cluster_event.ts";
 import { KeyedHeap } from "../rows/heap.ts";
 import { ChangedRows } from "./changed_rows.ts";
 import { type Order, type QueuedPod, rejectingPlugins, uidOf } from "./queued_pod.ts";
-import type { ReadyPods } from "./ready_pods.ts";
 import { type Room, RoomHint } from "./room_hint.ts";
 
 /** The state of a line from a helpful event until a pod fails or has no room. */
@@ -55,6 +54,12 @@ export class Line {
 /** Called with the pods of a line that wait again without an attempt, because it would fail. */
 export type OnSkip = (pods: Iterable<QueuedPod>) => void;
 
+/** Ranks the woken lines among other ready work. */
+interface Ready {
+  addLine(line: Line): void;
+  removeTurn(line: Line): void;
+}
+
 export class Lines {
   readonly #room: Room;
   readonly #before: Order;
@@ -66,7 +71,7 @@ export class Lines {
   #deletedAt = 0;
   /** Uids of the pods in lines, by the keys of their ResourceClaims. */
   readonly #byClaim = new Map<string, Set<string>>();
-  readonly #ready: ReadyPods;
+  readonly #ready: Ready;
   /** Woken lines that wait for the backoff of their first pod, by its uid. */
   readonly #paused = new Map<string, Line>();
   readonly #skipped = new Set<Line>();
@@ -76,8 +81,7 @@ export class Lines {
   /** Pods in woken lines. */
   wokenCount = 0;
 
-  /** @param ready receives the woken lines */
-  constructor(room: Room, before: Order, ready: ReadyPods, onSkip?: OnSkip) {
+  constructor(room: Room, before: Order, ready: Ready, onSkip?: OnSkip) {
     this.#room = room;
     this.#before = before;
     this.#onSkip = onSkip;

@@ -8,12 +8,19 @@ import { KeyedHeap } from "../rows/heap.ts";
 import type { Line } from "./lines.ts";
 import type { Order, QueuedPod } from "./queued_pod.ts";
 
+/** Turns that became ready together. */
+interface Cohort {
+  readonly priority: number;
+  readonly readyMs: number;
+  size: number;
+}
+
 /** An active pod, or a woken line with its first pod at the time when it was ranked. */
 export interface Turn {
   readonly first: QueuedPod;
   readonly line: Line | null;
-  readonly readyMs: number;
-  /** As of `QueuedPod`. Never after `readyMs`, so the oldest turn is never deferred. */
+  readonly cohort: Cohort;
+  /** As of `QueuedPod`. Never after `readyMs`, so the oldest turns are never deferred. */
   readonly countedMs: number;
 }
 
@@ -24,9 +31,15 @@ export class ReadyPods {
   size = 0;
   /** Each turn is in one of these two. */
   readonly #byRank: Turns;
-  readonly #deferred: Turns = turnsBy((turn) => turn.countedMs);
-  /** An index of all turns. */
-  readonly #byAge: Turns = turnsBy((turn) => turn.readyMs);
+  readonly #deferred: Turns = new KeyedHeap(
+    keyOf,
+    (a, b) => (b.first.priority - a.first.priority || a.countedMs - b.countedMs) < 0,
+  );
+  readonly #cohorts = new KeyedHeap<Cohort, Cohort>(
+    (cohort) => cohort,
+    (a, b) => (b.priority - a.priority || a.readyMs - b.readyMs) < 0,
+  );
+  #newest: Cohort = { priority: 0, readyMs: 0, size: 0 };
 
   constructor(before: Order) {
     this.#byRank = new KeyedHeap(keyOf, (a, b) => before(a.first, b.first));
@@ -34,7 +47,7 @@ export class ReadyPods {
 
   /** Since when work of the highest ready priority has been ready; Infinity = none is. */
   get oldestMs(): number {
-    return this.#byAge.peek()?.readyMs ?? Infinity;
+    return this.#cohorts.peek()?.readyMs ?? Infinity;
   }
 
   get hasDeferred(): boolean {
@@ -42,11 +55,13 @@ export class ReadyPods {
   }
 
   *items(): Iterable<QueuedPod> {
-    for (const { first, line } of this.#byAge.items()) if (line === null) yield first;
+    for (const turns of [this.#byRank, this.#deferred]) {
+      for (const { first, line } of turns.items()) if (line === null) yield first;
+    }
   }
 
   get(uid: string): QueuedPod | undefined {
-    return this.#byAge.get(uid)?.first;
+    return (this.#byRank.get(uid) ?? this.#deferred.get(uid))?.first;
   }
 
   add(entry: QueuedPod): void {
@@ -68,20 +83,19 @@ export class ReadyPods {
 
   /** @returns false if there was none */
   removeTurn(key: Line | string): boolean {
-    if (this.#byAge.remove(key) === undefined) return false;
-    if (this.#byRank.remove(key) === undefined) this.#deferred.remove(key);
+    const turn = this.#byRank.remove(key) ?? this.#deferred.remove(key);
+    if (turn === undefined) return false;
+    if (--turn.cohort.size === 0) this.#cohorts.remove(turn.cohort);
     return true;
   }
 
   /** @returns the next turn, without removing it */
   next(): Turn | undefined {
-    for (let oldest; (oldest = this.#byAge.peek()) !== undefined;) {
+    for (let oldest; (oldest = this.#cohorts.peek()) !== undefined;) {
       const deferred = this.#deferred.peek();
-      if (deferred?.first.priority === oldest.first.priority) {
-        if (deferred.countedMs <= oldest.readyMs) {
-          this.#byRank.add(this.#deferred.pop()!);
-          continue;
-        }
+      if (deferred?.first.priority === oldest.priority && deferred.countedMs <= oldest.readyMs) {
+        this.#byRank.add(this.#deferred.pop()!);
+        continue;
       }
       const turn = this.#byRank.peek()!;
       if (turn.line !== null && turn.first !== turn.line.pods.peek()) this.addLine(turn.line);
@@ -93,20 +107,18 @@ export class ReadyPods {
 
   #insert(first: QueuedPod, line: Line | null, sinceMs: number, countedMs: number): void {
     // The clock can be set back.
-    const turn = { first, line, readyMs: Math.max(sinceMs, countedMs), countedMs };
-    this.#byAge.add(turn);
-    this.#byRank.add(turn);
+    const readyMs = Math.max(sinceMs, countedMs);
+    const { priority } = first;
+    let cohort = this.#newest;
+    if (cohort.size === 0 || cohort.priority !== priority || cohort.readyMs !== readyMs) {
+      cohort = this.#newest = { priority, readyMs, size: 0 };
+      this.#cohorts.add(cohort);
+    }
+    cohort.size++;
+    this.#byRank.add({ first, line, cohort, countedMs });
   }
 }
 
 function keyOf({ first, line }: Turn): Line | string {
   return line ?? first.pod.uid;
-}
-
-/** @returns turns by priority, then by a time */
-function turnsBy(timeOf: (turn: Turn) => number): Turns {
-  return new KeyedHeap(keyOf, (a, b) => {
-    const higher = a.first.priority - b.first.priority;
-    return higher === 0 ? timeOf(a) < timeOf(b) : higher > 0;
-  });
 }
