@@ -5,8 +5,9 @@
  * metadata to write and is faster. On busy cores a sync in another thread is slower, because both
  * threads wait for a core; hence `SyncPace`, and `syncsInBackground` only with spare cores.
  */
-import { statfsSync } from "node:fs";
+import { openSync, statfsSync } from "node:fs";
 import type { Disk, DiskFile } from "../interfaces.ts";
+import { readOnlyFile } from "./read_only_file.ts";
 import { SpareFiles } from "./spare_files.ts";
 
 const ZEROS = new Uint8Array(1024 * 1024);
@@ -159,7 +160,10 @@ export function createDenoDisk(
   const spares = new SpareFiles();
   return {
     open(path, { create, readOnly = false }) {
-      const options = readOnly ? { read: true } : { read: true, write: true, create, mode: 0o600 };
+      if (readOnly) {
+        return readOnlyFile(path, spares.open(() => openSync(path, "r")), () => spares.refill());
+      }
+      const options = { read: true, write: true, create, mode: 0o600 };
       const file = spares.open(() => Deno.openSync(path, options));
       return new DenoFile(path, file, { pace, spares, syncsInBackground });
     },

@@ -96,7 +96,7 @@ Deno.test("a snapshot reads a slow disk in the background, and copies no damaged
 Deno.test("the error for a deleted segment advises putting it back", async () => {
   await using member = await filled();
   member.disk.open = () => {
-    throw new Deno.errors.NotFound();
+    throw Object.assign(new Error("no such file"), { code: "ENOENT" });
   };
   await assertStopped(
     member,

@@ -37,6 +37,8 @@ let sliceNumber = 0;
 let sliceEndMillis = 0;
 /** Turns until the slice ends; 0 = there is none. */
 let leftTurns = 0;
+/** Turns that the slice has lasted. They count towards the next poll, as empty ones do. */
+let sliceTurns = 0;
 /** Resumes the sockets that wait for a poll; null = none waits. */
 let held: (() => void)[] | null = null;
 
@@ -60,7 +62,11 @@ export function afterTurns(count: number, action: () => void): void {
 
 /** A timer does not show that the sockets were polled: Deno runs timers in every turn. */
 export function afterPoll(action: () => void): void {
-  let left = TURNS_PER_POLL;
+  afterEmptyTurns(TURNS_PER_POLL, action);
+}
+
+function afterEmptyTurns(count: number, action: () => void): void {
+  let left = count;
   let lastMillis = -Infinity;
   setImmediate(function next() {
     const nowMillis = readMillis();
@@ -115,6 +121,7 @@ function isSliceOver(): boolean {
   const nowMillis = readMillis();
   if (leftTurns === 0) {
     sliceNumber++;
+    sliceTurns = 0;
     sliceEndMillis = Math.max(sliceEndMillis, nowMillis + SLICE_MILLIS);
     setImmediate(countTurn);
   }
@@ -123,13 +130,16 @@ function isSliceOver(): boolean {
 }
 
 function countTurn(): void {
+  sliceTurns++;
   if (--leftTurns > 0) setImmediate(countTurn);
 }
 
 function nextSlice(): Promise<void> {
   if (held === null) {
     const own = held = [];
-    afterPoll(() => held === own && release(SLICE_MILLIS));
+    // The slice must end meanwhile.
+    const turns = Math.max(TURNS_PER_POLL - sliceTurns, QUIET_TURNS + 1);
+    afterEmptyTurns(turns, () => held === own && release(SLICE_MILLIS));
   }
   return new Promise((resume) => held!.push(resume));
 }

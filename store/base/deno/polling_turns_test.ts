@@ -1,7 +1,7 @@
 /** Tests of how often a socket is read during a chain of turns. */
 import assert from "node:assert/strict";
 import { clearImmediate, setImmediate } from "node:timers";
-import { createPollingTurns } from "./polling_turns.ts";
+import { afterTurns, createPollingTurns, Pace, useSliceClock } from "./polling_turns.ts";
 
 const TURNS = 200;
 
@@ -51,4 +51,21 @@ Deno.test("work lasts longer between polls only if all empty turns were slow", a
     found.push(fresh.millisPerPoll(40));
   }
   assert.deepEqual(found, [40, 40, 500, 320, 40, 40]);
+});
+
+Deno.test("a busy socket pauses only for the turns that its slice lacked until a poll", async () => {
+  const turns = (count: number) => new Promise<void>((done) => afterTurns(count, done));
+  let millis = 0;
+  const restoreClock = useSliceClock(() => millis);
+  try {
+    const pace = new Pace();
+    for (let turn = 0; turn < 40; turn++, await turns(1)) assert.equal(pace.spend(1e6), undefined);
+    millis += 10;
+    let [isPaused, pausedTurns] = [true, 0];
+    void pace.spend(1e6)!.then(() => isPaused = false);
+    for (; isPaused; pausedTurns++) await turns(1);
+    assert(pausedTurns >= 24 && pausedTurns < 30, `${pausedTurns}`);
+  } finally {
+    restoreClock();
+  }
 });
