@@ -7,7 +7,7 @@ import { encodeKey } from "../registry.ts";
 
 const RETRY_MILLIS = 1_000;
 
-export function unansweredStore(reason: string): StartupError {
+function unansweredStore(reason: string): StartupError {
   const advice = "check that a majority of its members run and reach each other";
   return new StartupError(`the store does not respond: ${reason}`, advice);
 }
