@@ -64,7 +64,7 @@ export const PUBLISHED: readonly Published[] = [
   {
     id: "clients",
     subject: "API server",
-    flags: "--only create,bind,list,status,lease",
+    flags: "--only create,bind,list,status,lease,route-create",
     full: "--samples 3 --requests 6000 --half-load 300",
     quick: "--quick",
     minutes: 13,
@@ -110,9 +110,6 @@ export const PUBLISHED: readonly Published[] = [
   },
   { id: "reproductions", flags: "", quick: "", minutes: 1, data: ["kth", "--kth"] },
 ];
-
-/** Workloads of the bench `schedulers` whose rate is limited by the run times of their pods. */
-export const LIMITED_WORKLOADS: readonly string[] = ["JobBacklog", "GangBurst"];
 
 /** A row of a result that the README shows. */
 export interface Headline {
