@@ -39,6 +39,28 @@ Deno.test("deleting a namespace deletes its pods first, then all other objects",
   assert.deepEqual(emptied([]), ["configmaps", "networkpolicies"]);
 });
 
+Deno.test("an applied namespace keeps its objects for 5 s, so that kubectl can delete them", () => {
+  const controller = namespaceController(new ServedKinds());
+  const firstAction = (more: object, waitedMillis: number): Action => {
+    const metadata = { name: "n", deletionTimestamp, ...more };
+    const view = memoryView(controller, [
+      [namespaces, [{ metadata, spec: { finalizers: ["kubernetes"] } }]],
+      [configMaps, [inNamespace("c")]],
+    ]);
+    const nowMillis = Date.parse(deletionTimestamp) + waitedMillis;
+    return controller.plan("n", { view, nowMillis })[0];
+  };
+  const clientSide = { annotations: { "kubectl.kubernetes.io/last-applied-configuration": "{}" } };
+  const serverSide = { managedFields: [{ manager: "kubectl", operation: "Apply" }] };
+  for (const applied of [clientSide, serverSide]) {
+    assert.deepEqual(firstAction(applied, 1_000), { kind: "requeue", afterMillis: 4_000 });
+    assert.equal(firstAction(applied, 5_000).kind, "deleteCollection");
+    assert.equal(firstAction(applied, -3_600_000).kind, "deleteCollection");
+  }
+  const created = { managedFields: [{ manager: "kubectl-create", operation: "Update" }] };
+  assert.equal(firstAction(created, 0).kind, "deleteCollection");
+});
+
 Deno.test("objects that only a failed watch still shows don't hold a namespace", () => {
   const names = { group: "example.com", version: "v1", kind: "Note", plural: "notes" };
   const notes = placeholderOf({ ...names, scope: "Namespaced" });

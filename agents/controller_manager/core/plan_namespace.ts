@@ -19,11 +19,14 @@ import { parseMillis } from "../../api/time.ts";
 import { namedNamespace } from "../../runtime/reach.ts";
 
 const FINALIZER = "kubernetes";
+const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 /**
  * Bounds of the delay until the next check: a tenth of the time since the deletion. A change of a
  * terminating object starts a check at once.
  */
 const [CHECK_MILLIS, LONGEST_CHECK_MILLIS] = [1_000, 60_000];
+/** Upstream's `namespaceDeletionGracePeriod`. */
+const GRACE_MILLIS = 5_000;
 
 /** The row of run.ts. */
 export function namespaceController(kinds: ServedKinds): KindsController {
@@ -72,6 +75,8 @@ function planNamespace(key: string, input: PlanInput, kinds: ServedKinds): Actio
   const namespace = view.get(namespaces, { name: key });
   if (namespace === undefined || namespace.metadata.deletionTimestamp === undefined) return [];
   if (!namespace.spec?.finalizers?.includes(FINALIZER)) return [];
+  const afterMillis = graceLeftMillis(namespace, input.nowMillis);
+  if (afterMillis > 0) return [{ kind: "requeue", afterMillis }];
   const context = { ...input, namespace, key, discovery: discoveryVerdict(kinds) };
   const content = kinds.all().filter(isContent);
   const seen = content.filter((resource) => view.hasSynced(resource))
@@ -91,6 +96,18 @@ function planNamespace(key: string, input: PlanInput, kinds: ServedKinds): Actio
       // Informers lag, so only the API server can confirm that nothing is left.
       : [listAndClear({ namespace: key, resources: content }, (left) => conclude(context, left))];
   return [...clear(seen, key), listAndClear({ namespace: key, resources: doubtful }, next)];
+}
+
+/**
+ * `kubectl delete -f` deletes a manifest's namespace first, and fails for each later object that no
+ * longer exists. So a namespace that kubectl applied has upstream's delay; others need none.
+ */
+function graceLeftMillis({ metadata }: KubeObject, nowMillis: number): number {
+  const isApplied = metadata.annotations?.[LAST_APPLIED] !== undefined ||
+    metadata.managedFields?.some(({ manager }) => manager === "kubectl");
+  const waitedMillis = nowMillis - parseMillis(metadata.deletionTimestamp!);
+  // A clock that was set back must not hold the namespace.
+  return isApplied && Math.abs(waitedMillis) < GRACE_MILLIS ? GRACE_MILLIS - waitedMillis : 0;
 }
 
 function listAndClear(
