@@ -45,6 +45,23 @@ apiTest("custom resources: a status update drops nulls and sets defaults", async
   assert.deepEqual(patched.json.status, { replicas: 2, phase: "Pending" }, patched.text);
 });
 
+apiTest("custom resources: a required field without a type can be null", async (api) => {
+  const any = { "x-kubernetes-preserve-unknown-fields": true };
+  const properties = { source: any, other: any, data: { type: "string" } };
+  await defineWith(api, {}, {
+    result: { type: "object", required: ["source", "data"], properties },
+  });
+  const { json: made } = await api.ask("POST", WIDGETS, widget({ size: "small" }));
+  const put = (result: Json) =>
+    api.ask("PUT", `${WIDGETS}/w/status`, { ...made, status: { result } });
+  const typed = await put({ source: null, data: null });
+  assert.equal(typed.status, 422, typed.text);
+  assert.match(typed.json.message, /result\.data: Required value/);
+  const untyped = await put({ source: null, other: null, data: "" });
+  assert.equal(untyped.status, 200, untyped.text);
+  assert.deepEqual(untyped.json.status.result, { source: null, data: "" });
+});
+
 apiTest("custom resources: an object with nested defaults can be scaled", async (api) => {
   await defineWith(api, {
     storage: { type: "object", properties: { size: { type: "string", default: "1Gi" } } },
