@@ -143,3 +143,31 @@ Deno.test("enable-cors replaces the backend's own fields", async () => {
   });
   await backend.close();
 });
+
+Deno.test("only a plain path of an ACME challenge reaches a backend without its login", async () => {
+  const backend = await startBackend("one");
+  await withIngress(async (world) => {
+    const { client } = world;
+    const acme = "/.well-known/acme-challenge";
+    await serve(client, "web", [backend.port]);
+    await keepSecret(client, "users", { auth: "ann:{SHA}other" });
+    const paths = ["/", acme].map((path) => pathTo("web", path, "ImplementationSpecific"));
+    await route(client, "shop", {
+      annotations: { "auth-type": "basic", "auth-secret": "users" },
+      spec: { rules: [{ host: "shop", http: { paths } }] },
+    });
+    // The backend gets the path as it was sent, and can read these as paths below /admin.
+    const ambiguous = [
+      `/admin/..${acme}/a`,
+      `/admin/..%2f${acme.slice(1)}/a`,
+      `${acme}/..;/..;/admin`,
+      `${acme}/..%5c..%5cadmin`,
+      `${acme}/%252e%252e/%252e%252e/admin`,
+      `${acme}/a?q=admin`,
+    ];
+    const statuses: number[] = [];
+    for (const path of ambiguous) statuses.push((await ask(world, "shop", path)).status);
+    assert.deepEqual(statuses, ambiguous.map(() => 401));
+    assert.equal((await ask(world, "shop", `${acme}/a-B_1`)).status, 200);
+  }).finally(() => backend.close());
+});

@@ -119,6 +119,8 @@ export interface RoutePolicy {
   readonly auth?: BasicAuth;
   /** Plain requests are sent to HTTPS. */
   readonly toHttps?: boolean;
+  /** True if `auth` and `toHttps` don't apply to requests for ACME challenges. */
+  readonly exemptsChallenges?: boolean;
   readonly redirect?: Redirect;
   readonly rewrite?: PathRewrite;
   /** Host that the backend sees. */
@@ -189,6 +191,7 @@ export interface Requested {
 export const NO_ROUTES: RoutingTable = { hosts: new Map() };
 const NONE: readonly Route[] = [];
 const NO_GATEWAYS: readonly string[] = [];
+const CHALLENGE = /^\/\.well-known\/acme-challenge\/[\w-][\w.-]*$/;
 
 /** @param routes the older of two equals first */
 export function tableOf(routes: readonly Route[], gateways?: GatewayHosts): RoutingTable {
@@ -213,6 +216,16 @@ export function findRoute(
   if (rule === undefined || route === undefined) return rule ?? route;
   const order = specificityOf(route) - specificityOf(rule) || comparePrecedence(rule, route);
   return order <= 0 ? rule : route;
+}
+
+/**
+ * The route without login and redirect, if the request is an ACME challenge that it exempts.
+ * @param target as sent: the backend gets that, and might not resolve `..` as the proxy does
+ */
+export function exemptIfChallenge(route: Route, target: string): Route {
+  if (!route.policy.exemptsChallenges || !CHALLENGE.test(target)) return route;
+  const { auth: _auth, toHttps: _toHttps, ...policy } = route.policy;
+  return { ...route, policy };
 }
 
 function specificityOf({ host }: Route): number {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import type { Ingress, IngressClass, Secret } from "../../../api/types.ts";
 import { normalizePath } from "../paths.ts";
-import { findRoute } from "../routes.ts";
+import { exemptIfChallenge, findRoute } from "../routes.ts";
 import { isOurs, planTable } from "./plan_table.ts";
 
 const CLASS = {
@@ -390,7 +390,7 @@ Deno.test("a rule for an ACME challenge has no login or redirect, unlike the Ing
     const ingresses = [ingressOf("a", { shop: paths }, { annotations, tls: [{}] })];
     const input = { classes: [CLASS], addresses: [], secretOf: () => SECRET, ingresses };
     const request = { host: "shop", method: "GET", isTls: false, fields: [], query: "", path };
-    const { policy } = findRoute(planTable(input).table, request)!;
+    const { policy } = exemptIfChallenge(findRoute(planTable(input).table, request)!, path);
     return (["allow", "auth", "toHttps"] as const).filter((name) => policy[name]).join(" ");
   };
   const token = `${acme}/a-B_1`;
