@@ -4,7 +4,7 @@
  * Source: RFC 5280 section 4.
  */
 import { Buffer } from "node:buffer";
-import { BIT_STRING, BOOLEAN, contentOf, der, membersOf, SEQUENCE } from "./der.ts";
+import { BIT_STRING, BOOLEAN, contentOf, der, isStrict, membersOf, SEQUENCE } from "./der.ts";
 
 /** Object identifiers are the hexadecimal digits of their content. */
 export interface CertificateFields {
@@ -29,6 +29,8 @@ export interface Extension {
 }
 
 const [VERSION, EXTENSIONS] = [0xa0, 0xa3];
+/** Alternative names, basic and name constraints, distribution points and extended key usage. */
+const PARSED_BY_DENO: readonly string[] = ["551d11", "551d13", "551d1e", "551d1f", "551d25"];
 const [UTC_TIME, T61_STRING, BMP_STRING] = [0x17, 0x14, 0x1e];
 const ATTRIBUTES: Readonly<Record<string, string>> = {
   "550403": "CN",
@@ -57,6 +59,12 @@ export function readFields(bytes: Uint8Array): CertificateFields {
     ...{ issuer, subject, publicKey, notBeforeMillis, notAfterMillis },
     extensions: readExtensions(optional.find(([tag]) => tag === EXTENSIONS)),
   };
+}
+
+/** False for the encodings in the signed part that Go and Deno reject. */
+export function isStrictlyEncoded({ extensions, signed }: CertificateFields): boolean {
+  const values = PARSED_BY_DENO.flatMap((identifier) => extensions.get(identifier)?.value ?? []);
+  return [signed, ...values].every(isStrict);
 }
 
 export function isSame(a: Uint8Array, b: Uint8Array): boolean {

@@ -18,7 +18,7 @@ import {
 } from "node:tls";
 import { enableTlsRelease } from "../deno/tls_release.ts";
 import { chainOf, readAuthorities, verifyChain, VERSION_1_PROBLEM } from "./certificate_chain.ts";
-import { readFields } from "./certificate_fields.ts";
+import { isStrictlyEncoded, readFields } from "./certificate_fields.ts";
 import { nameProblem, type ServerNames } from "./server_names.ts";
 import { systemAuthorities } from "./system_authorities.ts";
 
@@ -124,6 +124,7 @@ function problemOf(socket: TLSSocket, ca: string | undefined, names: ServerNames
     if (chain.length === 0) return "it can't be read";
     const leaf = readFields(chain[0]);
     if (leaf.version < 3) return VERSION_1_PROBLEM;
+    if (!isStrictlyEncoded(leaf)) return "it is not encoded as DER";
     const authorities = ca ? readAuthorities(ca) : systemAuthorities().all;
     if (!ca && authorities.length === 0) return nameProblem(leaf, names);
     if (authorities.length === 0) return "the CA bundle contains no certificate in PEM form";

@@ -2,6 +2,7 @@
 
 export const [BOOLEAN, INTEGER, BIT_STRING, OCTET_STRING, OID] = [0x01, 0x02, 0x03, 0x04, 0x06];
 export const [SEQUENCE, SET] = [0x30, 0x31];
+const CONSTRUCTED = 0x20;
 
 /** Encodes one value. */
 export function der(tag: number, ...parts: readonly ArrayLike<number>[]): Uint8Array {
@@ -35,6 +36,15 @@ export function membersOf(value: Uint8Array): Uint8Array[] {
 /** True if a value has a definite length, and all of its bytes. */
 export function isWhole(value: Uint8Array): boolean {
   return value[1] !== 0x80 && sizeOf(value) === value.length;
+}
+
+/** True if a value and its members have the shortest lengths, and only DER's two booleans. */
+export function isStrict(value: Uint8Array): boolean {
+  if (!isWhole(value)) return false;
+  const content = contentOf(value);
+  if (startOf(value) > 2 && (value[2] === 0 || content.length < 0x80)) return false;
+  if (value[0] === BOOLEAN) return content.length === 1 && [0, 0xff].includes(content[0]);
+  return (value[0] & CONSTRUCTED) === 0 || membersOf(value).every(isStrict);
 }
 
 /** With the tag and the length. */
