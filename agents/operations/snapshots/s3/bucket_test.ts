@@ -151,7 +151,7 @@ Deno.test("a self-signed certificate is accepted as its own CA, and otherwise re
       await assert.rejects(
         (await open()).list(),
         ({ advice, message }: Error & { advice: string }) =>
-          /self.signed certificate/i.test(message) && advice.includes("--s3-endpoint-ca"),
+          /unknown authority.*SELF_SIGNED/.test(message) && advice.includes("--s3-endpoint-ca"),
       );
     },
     pair,
