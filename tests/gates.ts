@@ -11,7 +11,7 @@ export type Gate = "ci" | "release" | "background";
  * For two cores, by the stored durations and without the installation of tools. A slow processor
  * needs up to twice as long.
  */
-export const BUDGET_MINUTES = { ci: 17, release: 60 } as const;
+export const BUDGET_MINUTES = { ci: 20, release: 60 } as const;
 
 /**
  * Prefixes of paths below `tests/`. Tests of data safety, of security advisories, and of released
@@ -32,6 +32,7 @@ export const IN_RELEASE: readonly string[] = [
   "clients/kubectl/",
   "clients/operators_test",
   "clients/protobuf/",
+  "clients/helm_model_test",
   "node/runtime/kubectl_streams_test",
   "node/runtime/libraries/",
   "node/runtime/stream_ends_test",
@@ -47,6 +48,8 @@ export const IN_RELEASE: readonly string[] = [
   "clients/fork/fork_large_test",
   ...["benchmark", "benchmark_verdicts", "engines", "virtual_time"]
     .map((name) => `clients/scheduling/${name}_test`),
+  // Histories beside Kubernetes' kubelet. CI compares its requests.
+  "node/runtime/histories_test",
   // Loads that fill the memory.
   "node/capacity/memory_test",
   "node/capacity/server_memory_test",
