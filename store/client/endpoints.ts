@@ -6,7 +6,7 @@ import { ProtoWriter } from "../base/protobuf.ts";
 import type { StoreFailure } from "../mvcc/types.ts";
 import type { Log, Timer } from "../interfaces.ts";
 import { decodeToken } from "../wire/etcd/decode.ts";
-import { failureOf } from "../wire/etcd/errors.ts";
+import { failureOf, statusOf } from "../wire/etcd/errors.ts";
 import {
   type CallEvents,
   type ClientCall,
@@ -69,6 +69,7 @@ const PING_REST_MILLIS = 30_000;
 const RETRY_MAX_MILLIS = 1000;
 const STALE_TOKEN = /invalid auth token|revision of auth store is old/;
 const REQUIRE_LEADER = ["hasleader", "true"] as const;
+const NO_LEADER = statusOf({ kind: "noLeader" }).message;
 const ACCEPT_STALE = ["balsa-stale", "true"] as const;
 
 interface Endpoint {
@@ -96,6 +97,8 @@ export class Endpoints {
   #current = 0;
   /** The last dial, which all calls share; it resolves to null if it failed. */
   #channel: Promise<GrpcChannel | null> | null = null;
+  /** True while `#leave` dials. */
+  #isLeaving = false;
   #token: string | null = null;
   /** The pending login, which all calls on its connection share. */
   #login: { readonly channel: GrpcChannel; readonly done: Promise<void> } | null = null;
@@ -115,7 +118,7 @@ export class Endpoints {
           timeoutMillis: this.timeoutMillis,
           metadata: await this.#metadata(channel),
         }),
-      (channel) => this.#hasChoice && this.#moveOn(channel),
+      (channel) => void this.#leave(channel),
     );
   }
 
@@ -174,7 +177,8 @@ export class Endpoints {
         // Such a member can respond to pings, as when its disk hangs.
         if (failure?.kind === "timeout" && this.#hasChoice) this.#moveOn(channel);
         if (!isOutage(result.status)) return failure ?? unexpected(result.status);
-        this.#moveOn(channel);
+        if (this.#hasChoice && result.status.message === NO_LEADER) void this.#leave(channel);
+        else this.#moveOn(channel);
         // After a lost connection a write may have been stored; only a member knows that it was not.
         const isResponse = result.status.message.startsWith("etcdserver: ");
         if (result.processed && !options.idempotent) {
@@ -245,18 +249,23 @@ export class Endpoints {
     if (this.#closed) return null;
     // A call that waited together with this one may have dialled already.
     if (this.#channel === seen) this.#channel = null;
-    return await (this.#channel ??= this.#dial().catch((error) => {
-      this.#deps.log("warn", "store endpoint unreachable", {
-        endpoint: this.#endpoints[this.#current].address,
-        error: error instanceof Error ? error.message : String(error),
-      });
-      this.#rotate();
-      return null;
+    return await (this.#channel ??= this.#tryDial(this.#current).then((channel) => {
+      if (channel === null) this.#rotate();
+      return channel;
     }));
   }
 
-  async #dial(): Promise<GrpcChannel> {
-    const { address, secure } = this.#endpoints[this.#current];
+  #tryDial(index: number): Promise<GrpcChannel | null> {
+    return this.#dial(this.#endpoints[index]).catch((error) => {
+      this.#deps.log("warn", "store endpoint unreachable", {
+        endpoint: this.#endpoints[index].address,
+        error: error instanceof Error ? error.message : String(error),
+      });
+      return null;
+    });
+  }
+
+  async #dial({ address, secure }: Endpoint): Promise<GrpcChannel> {
     const { timer } = this.#deps;
     if (secure) this.#tls = await this.#config.readTls?.().catch(() => null) ?? this.#tls;
     return await GrpcChannel.connect({
@@ -282,6 +291,28 @@ export class Endpoints {
       // Its other calls may still get responses.
       this.#lostWrites.retire(failed);
     });
+  }
+
+  /**
+   * Leaves a member without a leader, but only once another is connected. The next endpoint can be
+   * the leader that has just fallen silent, and an election takes less time than a dial of it.
+   */
+  async #leave(leaderless: GrpcChannel): Promise<void> {
+    const seen = this.#channel;
+    if (await seen !== leaderless || this.#isLeaving) return;
+    this.#isLeaving = true;
+    const { length } = this.#endpoints;
+    for (let step = 1; step < length && this.#channel === seen; step++) {
+      const index = (this.#current + step) % length;
+      const other = await this.#tryDial(index);
+      if (other === null) continue;
+      if (this.#channel !== seen) other.close();
+      else {
+        [this.#current, this.#channel] = [index, Promise.resolve(other)];
+        this.#lostWrites.retire(leaderless);
+      }
+    }
+    this.#isLeaving = false;
   }
 
   #rotate(): void {

@@ -91,6 +91,19 @@ pairTest("a lost write is still noticed after a read has moved on", async ({ fir
   assert.deepEqual(await lost, { kind: "timeout" });
 });
 
+pairTest("calls continue after an election, although the next member is silent", async (pair) => {
+  const { first, second } = pair;
+  const store = await pair.open({ connectTimeoutMillis: 600_000 });
+  second.setAvailable(false);
+  first.loseLeader();
+  const read = store.range(RANGE);
+  // Its response follows the rejection of the read.
+  assert.equal((await store.put(PUT)).kind, "put");
+  first.leaderId = first.memberId;
+  assert.equal((await read).kind, "range");
+  assert.equal((await store.put(PUT)).kind, "put");
+});
+
 pairTest("the call after a timeout goes to the next member", async ({ first, second, open }) => {
   const store = await open({ requestTimeoutMillis: 1_000 });
   hang(first);
