@@ -205,7 +205,7 @@ class RemoteStore implements Store {
   /** @returns the failure, or null once the status is fresh */
   async refreshStatus(): Promise<StoreFailure | null> {
     const path = "/etcdserverpb.Maintenance/Status";
-    const options = { idempotent: true, isLocal: true };
+    const options = { idempotent: true, prefersLeader: true };
     const response = await this.#endpoints.call(path, new Uint8Array(0), options);
     if (response.kind !== "message") return response;
     this.#saw(response.message);

@@ -58,6 +58,8 @@ export interface CallKind {
   readonly isUnordered?: boolean;
   /** True if a member can respond without a leader. */
   readonly isLocal?: boolean;
+  /** True if it can too, but the call first looks for a member that has one. */
+  readonly prefersLeader?: boolean;
 }
 
 const RETRY_MILLIS = 50;
@@ -67,6 +69,8 @@ const PING_TIMEOUT_MILLIS = 2_000;
 /** As kube-apiserver; etcd permits a ping every 5 seconds (`--grpc-keepalive-min-time`). */
 const PING_REST_MILLIS = 30_000;
 const RETRY_MAX_MILLIS = 1000;
+/** How long a call that prefers a leader looks for one, if its timeout allows that. */
+const PREFER_LEADER_MILLIS = 1000;
 const STALE_TOKEN = /invalid auth token|revision of auth store is old/;
 const REQUIRE_LEADER = ["hasleader", "true"] as const;
 const NO_LEADER = statusOf({ kind: "noLeader" }).message;
@@ -145,7 +149,7 @@ export class Endpoints {
     const deadline = this.#deps.timer.now() + this.timeoutMillis;
     let delay = RETRY_MILLIS;
     let renewed = false;
-    for (let attempt = 0;; attempt++) {
+    for (;;) {
       const left = deadline - this.#deps.timer.now();
       if (this.#closed) return { kind: "stopped" };
       if (left <= 0) return { kind: "timeout" };
@@ -154,7 +158,7 @@ export class Endpoints {
         const metadata = await this.#metadata(channel);
         const response = channel.unary(path, message, {
           timeoutMillis: Math.ceil(left / 100) * 100,
-          metadata: this.#requiresLeader(options, attempt)
+          metadata: this.#requiresLeader(options, this.timeoutMillis - left)
             ? [...REQUIRE_LEADER, ...metadata ?? []]
             : metadata,
         });
@@ -235,10 +239,11 @@ export class Endpoints {
   /**
    * A member without a leader rejects a call that requires one, in time to try the next member. A
    * write waits instead: "no leader" does not prove that it was not stored, so it would fail in each
-   * election. A local call accepts any member once all were tried.
+   * election.
    */
-  #requiresLeader({ idempotent, isLocal }: CallKind, attempt: number): boolean {
-    return this.#hasChoice && idempotent && (!isLocal || attempt < this.#endpoints.length);
+  #requiresLeader({ idempotent, isLocal, prefersLeader }: CallKind, spentMillis: number): boolean {
+    if (!this.#hasChoice || !idempotent || isLocal) return false;
+    return !prefersLeader || spentMillis < Math.min(PREFER_LEADER_MILLIS, this.timeoutMillis / 4);
   }
 
   /** The open channel, or a new one; null if the endpoint does not respond. */

@@ -119,6 +119,14 @@ pairTest("status and serializable reads work if no member has a leader", async (
   assert.equal((await store.range({ ...RANGE, serializable: true })).kind, "range");
 });
 
+pairTest("a serializable read stays at a member without a leader", async (pair) => {
+  const store = await pair.open();
+  await store.put(PUT);
+  pair.first.loseLeader();
+  const response = await store.range({ ...RANGE, serializable: true });
+  assert.equal(response.kind === "range" && response.kvs.length, 1);
+});
+
 pairTest("a lease is renewed at the next member", async ({ first, second, open, stopFirst }) => {
   const lease = { id: 7n, ttlSeconds: 60 };
   const store = await open();

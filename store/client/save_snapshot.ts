@@ -32,7 +32,7 @@ export async function readSnapshot(
 ): Promise<RemoteSnapshot> {
   const endpoints = new Endpoints({ pingTimeoutMillis: PING_TIMEOUT_MILLIS, ...config }, deps);
   // Unlike a stream, this call fails over, so it also chooses the member.
-  const kind = { idempotent: true, isLocal: true };
+  const kind = { idempotent: true, prefersLeader: true };
   const status = await endpoints.call(`${SERVICE}Status`, EMPTY_BYTES, kind);
   const before = status.kind === "message" ? decodeRevision(status.message) : 0;
   const first = Promise.withResolvers<number>();
