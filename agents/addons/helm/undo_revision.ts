@@ -6,7 +6,8 @@ import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import { findServedKind } from "../../client/find_resource.ts";
 import { deleteObject, findObject, isFromManifest } from "../manifests/cluster_objects.ts";
-import { identityOf, type ObjectReference } from "../manifests/plan_manifests.ts";
+import { findUserOfPart } from "../manifests/dependents.ts";
+import { formatReference, identityOf, type ObjectReference } from "../manifests/plan_manifests.ts";
 import { parseInSlices } from "../manifests/read_manifests.ts";
 import {
   type HelmChart,
@@ -29,7 +30,8 @@ interface Part {
 }
 
 /**
- * Changes only objects that carry the annotations of the chart's release.
+ * Changes only objects that carry the annotations of the chart's release, and deletes no data that
+ * is in use.
  * @returns the changes that the API server has rejected
  */
 export async function undoRevision(
@@ -47,6 +49,7 @@ export async function undoRevision(
     warn(`objects of a failed revision might remain, because a manifest is unreadable: ${problem}`);
     return [];
   }
+  const remaining = deletes ? await objectsOf(after, chart) : [];
   const problems: string[] = [];
   for (const [identity, { object, reference }] of old) {
     const next = now.get(identity);
@@ -56,7 +59,9 @@ export async function undoRevision(
       if (next !== undefined) {
         if (patches) await patch(object, next, client);
       } else if (deletes && !isKeptByPolicy(live) && !isFromManifest(live)) {
-        await deleteObject(client, { ...reference, uid: live.metadata.uid });
+        const user = await findUserOfPart({ ...live, ...reference }, chart, remaining, client);
+        if (user === null) await deleteObject(client, { ...reference, uid: live.metadata.uid });
+        else warn(`${formatReference(reference)} of an earlier revision stays for ${user}`);
       }
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
@@ -67,9 +72,24 @@ export async function undoRevision(
   return problems;
 }
 
-/** Most are equal in two revisions, and need not be parsed. */
+/** Those that are equal in two revisions need no change. */
 function documentsOf(manifest: string): ReadonlySet<string> {
   return new Set(manifest.split(/^---[ \t]*\r?\n/m));
+}
+
+/** Leaves out a document that can't be parsed. */
+async function objectsOf(
+  documents: ReadonlySet<string>,
+  chart: HelmChart,
+): Promise<readonly KubeObject[]> {
+  const all: KubeObject[] = [];
+  for (const document of documents) {
+    for (const { object, reference } of (await parseInSlices("manifest", document)).objects) {
+      const namespace = object.metadata?.namespace || namespaceOf(chart);
+      all.push({ ...object, metadata: { name: reference.name, namespace } });
+    }
+  }
+  return all;
 }
 
 /** @returns the objects as helm applies them, by identity; or why they can't be parsed */

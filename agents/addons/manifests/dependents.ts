@@ -64,6 +64,55 @@ export async function findDependent(
   return { neededBy, reason: `${neededBy} ${found.relation}` };
 }
 
+/**
+ * @param part an object of the chart's release, which its last revision does not have
+ * @param remaining the objects of that revision
+ * @returns one that would lose data with it, as `KIND NAMESPACE/NAME`; null if it can be deleted
+ * Errors: rejects with ApiError.
+ */
+export async function findUserOfPart(
+  part: KubeObject,
+  chart: KubeObject,
+  remaining: readonly KubeObject[],
+  client: Client,
+): Promise<string | null> {
+  const own = remaining.find((one) => needs(one, part));
+  if (own !== undefined) return nameOf(own);
+  const sources = { client, files: new Map(), recorded: [] };
+  for (const user of await dependentsOf(typeOf(part), part, [chart], sources)) {
+    if (!await endsWithRelease(user, chart, client)) return nameOf(user);
+  }
+  return null;
+}
+
+/** Charts have values like `existingClaim`, with which they use an object instead of creating it. */
+function needs(user: KubeObject, part: KubeObject): boolean {
+  const { metadata: { name, namespace }, spec } = part;
+  switch (typeOf(part)) {
+    case "/Namespace":
+      return user.metadata.namespace === name;
+    case "/PersistentVolume":
+      return user.spec?.volumeName === name;
+    case "apiextensions.k8s.io/CustomResourceDefinition":
+      return typeOf(user) === `${spec.group}/${spec.names.kind}`;
+    case "/PersistentVolumeClaim":
+      return user.metadata.namespace === namespace && refersTo(user.spec, /claim/i, name!);
+    case "/Secret":
+      return user.metadata.namespace === namespace && refersTo(user.spec, /secret/i, name!);
+    default:
+      return false;
+  }
+}
+
+/** True if such a field has the name, like `secretName`, or an object with it, like `secretRef`. */
+function refersTo(value: unknown, field: RegExp, name: string): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return Object.entries(value).some(([key, item]) =>
+    (field.test(key) && [item].flat().some((one) => (one?.name ?? one) === name)) ||
+    refersTo(item, field, name)
+  );
+}
+
 function nameOf({ kind, metadata }: KubeObject): string {
   return formatReference({
     kind: kind!,
