@@ -329,3 +329,12 @@ Deno.test("reading at a fixed price stops a loop only after millions of values",
   const endless = runOn("lists.range(50000).all(i, [object.a] == [object.b])", copies);
   assert.equal(endless.kind, "overBudget");
 });
+
+Deno.test("the function matches searches a ConfigMap of 1 MB for a long pattern", () => {
+  const pattern = "AKIA[0-9A-Z]{16}|-----BEGIN [A-Z ]*PRIVATE KEY-----|ghp_[0-9A-Za-z]{36}";
+  const text = "one line of a file\n".repeat(55_000);
+  const once = runOn(`matches(object, '${pattern}')`, text);
+  assert.equal(once.kind === "value" ? once.value : once.message, false);
+  const endless = runOn(`lists.range(1000).all(i, matches(object, 'one|${pattern}'))`, text);
+  assert.equal(endless.kind, "overBudget");
+});

@@ -83,6 +83,12 @@ function matches(text: string, pattern: string): boolean {
   return compiled.regex.test(text);
 }
 
+/**
+ * Upstream charges one step for `matches(text, pattern)`. At the whole price of the member form, one
+ * search of a large ConfigMap would exceed the limit.
+ */
+const GLOBAL_MATCHES_SHARE = 0.1;
+
 const texts: readonly Declaration[] = [
   member("contains", [STRING, STRING], BOOL, (text: string, part: string) => text.includes(part), {
     cost: ([text, part]) => Math.ceil(text * 0.1) * Math.ceil(part * 0.1),
@@ -99,8 +105,7 @@ const texts: readonly Declaration[] = [
   }),
   member("matches", [STRING, STRING], BOOL, matches, { cost: runsPattern }),
   global("matches", [STRING, STRING], BOOL, (text: string, pattern: string) => {
-    // Upstream charges one step for this form.
-    countSteps(runsPattern([text.length, pattern.length], []));
+    countSteps(runsPattern([text.length, pattern.length], []) * GLOBAL_MATCHES_SHARE);
     return matches(text, pattern);
   }),
 ];
