@@ -72,11 +72,14 @@ export class ObjectChecks {
     }
     if (!this.#rules.areThere) return errors;
     if (errors.some(({ type }) => BLOCKING.includes(type))) return [...errors, UNCHECKED];
-    append(errors, this.#rules.check(value, before));
+    const seen = (body: unknown) => this.#hasEmbedded ? withPlainMetadata(schema, body) : body;
+    append(errors, this.#rules.check(seen(value), seen(before)));
     const { uid } = draft.metadata;
     if (errors.length > 0 || uid === undefined) return errors;
     if (old === undefined) this.#passed.set(uid, true);
-    else if (warn !== undefined && !this.#passed.get(uid)) this.#warnOfRatcheted(value, uid, warn);
+    else if (warn !== undefined && !this.#passed.get(uid)) {
+      this.#warnOfRatcheted(seen(value), uid, warn);
+    }
     return errors;
   }
 
@@ -171,6 +174,34 @@ function hasEmbedded(schema: Schema): boolean {
   return parts.some((part) => part !== undefined && hasEmbedded(part));
 }
 
+/** Upstream stores embedded metadata as Go encodes it, so its rules never see an empty field. */
+function withPlainMetadata(schema: Schema | undefined, value: unknown): unknown {
+  if (schema === undefined) return value;
+  if (Array.isArray(value)) return value.map((item) => withPlainMetadata(itemsOf(schema), item));
+  if (!isObject(value)) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([name, inner]) => [
+      name,
+      isEmbedded(schema) && name === "metadata" && isObject(inner)
+        ? plainMetadata(inner)
+        : withPlainMetadata(schema.properties?.[name] ?? valuesOf(schema), inner),
+    ]),
+  );
+}
+
+function plainMetadata(metadata: Record<string, unknown>): Record<string, unknown> {
+  const plain: Record<string, unknown> = {};
+  for (const [name, field] of Object.entries(metadata)) {
+    if (field === null || field === "") continue;
+    if (typeof field === "object" && Object.keys(field).length === 0) continue;
+    // Labels and annotations.
+    plain[name] = isObject(field)
+      ? Object.fromEntries(Object.entries(field).map(([key, text]) => [key, text ?? ""]))
+      : field;
+  }
+  return plain;
+}
+
 /** An earlier release or schema can have accepted the old object, which must remain updatable. */
 function newEmbeddedErrors(schema: Schema, value: unknown, old: unknown): readonly FieldError[] {
   const errorsOf = (object: unknown) => {
@@ -223,8 +254,11 @@ function checkHeader(problems: Problems, value: Record<string, unknown>, at: str
   }
   if (metadata === undefined || metadata === null) return;
   const decoded = checkDecoded(META, copyJson(metadata));
-  if (decoded.kind === "error") problems.invalid(`${at}.metadata`, metadata, decoded.message);
-  else {for (const error of validateEmbeddedMeta(decoded.value)) {
-      problems.errors.push({ ...error, path: `${at}.${error.path}` });
-    }}
+  if (decoded.kind === "error") {
+    problems.invalid(`${at}.metadata`, metadata, decoded.message);
+    return;
+  }
+  for (const error of validateEmbeddedMeta(decoded.value)) {
+    problems.errors.push({ ...error, path: `${at}.${error.path}` });
+  }
 }

@@ -125,3 +125,21 @@ Deno.test("custom objects: invalid embedded metadata is rejected, unless it is s
     assert.deepEqual(found({ template, name: "b" }, { template }), []);
   }
 });
+
+Deno.test("custom objects: rules ignore empty fields in embedded metadata", () => {
+  const template = object({}, {
+    "x-kubernetes-embedded-resource": true,
+    "x-kubernetes-preserve-unknown-fields": true,
+    "x-kubernetes-validations": [{ rule: "self == oldSelf" }],
+  });
+  const checks = new ObjectChecks(object({ spec: object({ template }) }), undefined);
+  const made = (metadata: unknown) =>
+    widget({ template: { apiVersion: "v1", kind: "Pod", metadata } });
+  const errorsOf = (now: unknown, old: unknown) => checks.check(made(now), made(old)).length;
+  // A client in Go sends what its types keep of the stored metadata.
+  assert.equal(errorsOf({ creationTimestamp: null }, { annotations: {} }), 0);
+  assert.equal(errorsOf({ name: "a" }, { name: "a", namespace: "", finalizers: [] }), 0);
+  assert.equal(errorsOf({ labels: { a: "" } }, { labels: { a: null } }), 0);
+  assert.equal(errorsOf({ labels: { a: "b" } }, { labels: { a: "c" } }), 1);
+  assert.equal(errorsOf({ labels: { a: "" } }, { labels: {} }), 1);
+});
