@@ -36,3 +36,9 @@ Deno.test("the patch of a custom resource replaces lists, and omits equal fields
     spec: { b: null, d: false, items: [{ name: "y" }] },
   });
 });
+
+Deno.test("a patch removes only the values that have reached the object", () => {
+  const from = { replicas: 3, cpu: 0.5, limits: { a: 1 }, requests: { a: 1, b: 1 } };
+  const live = { replicas: 5, cpu: "500m", limits: { a: 2 }, requests: { a: 1 } };
+  assert.deepEqual(patchBetween(from, {}, undefined, live), { cpu: null, requests: null });
+});

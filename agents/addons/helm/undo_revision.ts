@@ -57,7 +57,7 @@ export async function undoRevision(
       const live = await findObject(client, reference);
       if (live === null || !isPartOf(live, chart)) continue;
       if (next !== undefined) {
-        if (patches) await patch(object, next, client);
+        if (patches) await patch(object, next, live, client);
       } else if (deletes && !isKeptByPolicy(live) && !isFromManifest(live)) {
         const user = await findUserOfPart({ ...live, ...reference }, chart, remaining, client);
         if (user === null) await deleteObject(client, { ...reference, uid: live.metadata.uid });
@@ -116,10 +116,16 @@ async function partsOf(
   return parts;
 }
 
-async function patch(from: KubeObject, { object, reference }: Part, client: Client): Promise<void> {
+async function patch(
+  from: KubeObject,
+  { object, reference }: Part,
+  live: KubeObject,
+  client: Client,
+): Promise<void> {
   const resource = (await findServedKind(client, reference))!;
   const isBuiltIn = findResource(resource.group, resource.version, resource.plural) !== undefined;
-  const body = patchBetween(from, object, isBuiltIn ? mustTypeInfo(resource.typeName) : undefined);
+  const info = isBuiltIn ? mustTypeInfo(resource.typeName) : undefined;
+  const body = patchBetween(from, object, info, live);
   if (Object.keys(body).length === 0) return;
   const type = isBuiltIn
     ? "application/strategic-merge-patch+json"

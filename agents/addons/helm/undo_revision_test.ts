@@ -92,3 +92,15 @@ apiTest("objects that only the failed revision used are deleted", async (api) =>
   assert.deepEqual(await cluster.undo(parts, [job("login")]), []);
   for (const one of parts) assert.equal(await cluster.find(one), undefined);
 });
+
+apiTest("a rejected change of an immutable field needs no undo", async (api) => {
+  const cluster = new Cluster(api);
+  const data = claim("data");
+  const inClass = (storageClassName: string) => ({
+    ...data,
+    spec: { ...data.spec, storageClassName },
+  });
+  await cluster.create(inClass("default"), ownershipOf(CHART));
+  assert.deepEqual(await cluster.undo([inClass("fast")], [data]), []);
+  assert.match((await cluster.undo([inClass("default")], [data])).join(), /immutable/);
+});
