@@ -18,8 +18,9 @@ export function annotatedRecords(files: Files, records: Records, nowMillis: numb
   // A chart that is renamed in two files can be in both for a moment.
   const peersUntilMillis = Math.max(
     ...[...records.values()].flatMap(({ objects }) => objects)
-      .flatMap(({ chart }) => chart?.createdMillis ?? [])
-      .filter((millis) => nowMillis - millis >= PRUNE_MILLIS),
+      .flatMap(({ chart }) => chart ?? [])
+      .filter(({ namedMillis = nowMillis }) => nowMillis - namedMillis >= PRUNE_MILLIS)
+      .map(({ createdMillis }) => createdMillis),
   );
   const changed = new Map<string, ManifestRecord>();
   for (const [file, record] of records) {
@@ -27,8 +28,11 @@ export function annotatedRecords(files: Files, records: Records, nowMillis: numb
     const isApplied = content?.checksum === record.checksum;
     const annotate = (one: ObjectReference, isNamed: boolean) =>
       isNamed
-        ? withReason(withPeers(one, peersUntilMillis), undefined)
-        : withReason(one, reasonOf(one, file, record, files));
+        ? withReason(
+          withPeers(namedSince(one, one.chart?.namedMillis ?? nowMillis), peersUntilMillis),
+          undefined,
+        )
+        : withReason(namedSince(one, undefined), reasonOf(one, file, record, files));
     const objects = record.objects.map((one) =>
       annotate(one, isApplied || content?.named.has(identityOf(one)) === true)
     );
@@ -59,6 +63,12 @@ function reasonOf(
 
 function withReason(reference: ObjectReference, kept: string | undefined): ObjectReference {
   return reference.kept === kept ? reference : { ...reference, kept };
+}
+
+function namedSince(reference: ObjectReference, namedMillis: number | undefined): ObjectReference {
+  const { chart } = reference;
+  if (chart === undefined || chart.namedMillis === namedMillis) return reference;
+  return { ...reference, chart: { ...chart, namedMillis } };
 }
 
 function withPeers(reference: ObjectReference, peersUntilMillis: number): ObjectReference {

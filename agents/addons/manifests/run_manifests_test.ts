@@ -496,6 +496,18 @@ apiTest("a removed chart is deleted next to an equal one that has run beside it"
   assert(restarted.isDeleted("db"));
 });
 
+apiTest("a chart that is renamed in two files stays if a server gets them later", async (api) => {
+  const servers = [new Server(api, "a"), new Server(api, "b")];
+  await servers[0].client.create(persistentVolumeClaims, OF_DATABASE);
+  for (const server of servers) await server.write([DATABASE], 30);
+  for (const server of servers) {
+    server.files.set("b.yaml", formatObjects([SIBLING]));
+    await server.pass(3);
+    await server.write([], 150);
+    assert(!server.isDeleted("db"));
+  }
+});
+
 apiTest("a renamed chart stays, also if its file had errors at that time", async (api) => {
   const server = new Server(api);
   await server.client.create(persistentVolumeClaims, OF_DATABASE);
