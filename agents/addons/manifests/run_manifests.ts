@@ -204,7 +204,9 @@ export class Manifests {
       const isRetry = todo.every((one) => last.rejected.has(one));
       if (todo.length === 0 || (isRetry && this.#runMillis < last.nextMillis)) return;
     }
-    const strays = await findApplied(this.#deps.client, before.intended ?? []);
+    // The others are applied now; one that was rejected can be the object of another file.
+    const removed = (before.intended ?? []).filter((one) => !content.named.has(identityOf(one)));
+    const strays = await findApplied(this.#deps.client, removed);
     const start = withDropped(before, strays);
     await this.#records.save(file, withIntended(start, content));
     const { applied, problems, rejected } = await this.#applyAll(file, todo);

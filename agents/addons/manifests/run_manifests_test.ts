@@ -647,6 +647,17 @@ apiTest("an object of a deleted file can be deleted through its next file", asyn
   assert.deepEqual(await server.names(), ["two"]);
 });
 
+apiTest("the object of a deleted file can be deleted after a rejected move", async (api) => {
+  const server = new Server(api);
+  server.files.set("b.yaml", configMap("one"));
+  await server.pass(3);
+  server.files.delete("b.yaml");
+  await server.write([objectOf("v1 ConfigMap", "one", { data: { "in valid": "1" } })], 12);
+  await server.write([objectOf("v1 ConfigMap", "one", { data: { v: "1" } })]);
+  await server.write([], 30);
+  assert.deepEqual(await server.names(), []);
+});
+
 apiTest("an object whose deletion is denied delays no other", async (api) => {
   const server = new Server(api);
   await server.write([objectOf("v1 Namespace", "kube-public"), SHOP]);
