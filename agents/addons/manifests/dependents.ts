@@ -142,8 +142,12 @@ async function dependentsOf(
         ...await activePods(client, name),
       ];
     case "/PersistentVolumeClaim":
-      return [...await activePods(client, namespace), ...declaredIn(files)]
-        .filter((one) => mounts(one, object));
+      return [
+        ...await activePods(client, namespace),
+        // It has no pod between its runs.
+        ...await listLive(client, "batch/v1", "CronJob", namespace),
+        ...declaredIn(files),
+      ].filter((one) => mounts(one, object));
     case "/PersistentVolume":
       return (await listLive(client, "v1", CLAIM)).filter((one) => one.spec.volumeName === name);
     case "apiextensions.k8s.io/CustomResourceDefinition": {

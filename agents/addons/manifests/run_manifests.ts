@@ -208,7 +208,10 @@ export class Manifests {
     const removed = (before.intended ?? []).filter((one) => !content.named.has(identityOf(one)));
     const strays = await findApplied(this.#deps.client, removed);
     const start = withDropped(before, strays);
-    await this.#records.save(file, withIntended(start, content));
+    // The file can be the one that repairs a webhook or quota, which rejects its record.
+    await this.#records.save(file, withIntended(start, content)).catch((error) => {
+      if (!(error instanceof ApiError)) throw error;
+    });
     const { applied, problems, rejected } = await this.#applyAll(file, todo);
     if (content.problem !== "") problems.push(content.problem);
     const after = recordOf(content, start, { applied, problems });

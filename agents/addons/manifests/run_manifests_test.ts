@@ -16,12 +16,14 @@ import {
 import type { KubeObject } from "../../api/meta.ts";
 import {
   configMaps,
+  cronJobs,
   customResourceDefinitions,
   deployments,
   jobs,
   namespaces,
   persistentVolumeClaims,
   pods,
+  resourceQuotas,
   secrets,
   serviceAccounts,
 } from "../../api/resources.ts";
@@ -461,6 +463,11 @@ const REMOVED_CHARTS: Record<string, (server: Server) => Promise<unknown>> = {
     await client.create(pods, WRITER);
     await endPod(client, "default");
   },
+  "stays for a CronJob with its claim": ({ client }) => {
+    const jobTemplate = { spec: job("a", {}, { volumes: VOLUMES }).spec };
+    const metadata = { name: "nightly", namespace: "default" };
+    return client.create(cronJobs, { metadata, spec: { schedule: "@daily", jobTemplate } });
+  },
   "stays for another version with a new name": (server) => addRelease(server, "postgres"),
   "is deleted next to another chart": (server) => addRelease(server, "redis"),
   "is deleted with its own pod and empty namespace": async ({ client }) => {
@@ -600,6 +607,25 @@ apiTest("status lists what files and charts have left, while it exists", async (
     "Helm release shop/db: no HelmChart names it; see helm uninstall",
     "Namespace shop: a.yaml has objects in it",
   ]);
+});
+
+apiTest("a file is applied although a quota rejects its record", async (api) => {
+  const server = new Server(api);
+  const quotaOf = (configmaps: string) => ({
+    ...withMetadata(objectOf("v1 ResourceQuota", "few"), { namespace: "kube-system" }),
+    spec: { hard: { configmaps } },
+  });
+  const full = await server.client.create(resourceQuotas, quotaOf("0"));
+  const status = { hard: { configmaps: "0" }, used: { configmaps: "0" } };
+  const target = { namespace: "kube-system", name: "few" };
+  await server.client.patch(resourceQuotas, { ...target, subresource: "status" }, {
+    type: "application/merge-patch+json",
+    body: { status },
+  });
+  // Without a controller, the quota's status still rejects the record afterwards.
+  await assert.rejects(server.write([quotaOf("9")]), /exceeded quota/);
+  const { metadata, spec } = await server.client.get(resourceQuotas, target);
+  assert.deepEqual([metadata.uid, spec.hard], [full.metadata.uid, { configmaps: "9" }]);
 });
 
 apiTest("a namespace stays for a pod until it has ended", async (api) => {
