@@ -1,5 +1,6 @@
 /** Applies, finds and deletes the objects that manifests name. */
 import type { KubeObject } from "../../api/meta.ts";
+import { isObject } from "../../api/patch/merge_patch.ts";
 import type { Resource } from "../../api/resource.ts";
 import { customResourceDefinitions, findResource, jobs } from "../../api/resources.ts";
 import { ApiError } from "../../api/status.ts";
@@ -47,7 +48,7 @@ export async function applyObject(
   // Read first, so that a concurrent change of the definition is noticed later.
   const definition = await definitionOf(client, resource);
   const { applied, ignored } = await applyTolerantly(client, resource, {
-    ...object,
+    ...withoutStringData(object),
     metadata: { ...metadata, ...place },
   }, options);
   const { creationTimestamp, uid } = applied.metadata;
@@ -59,6 +60,19 @@ export async function applyObject(
     ...typeOf(reference) === CHART &&
       { chart: { release: releaseOf(applied), createdMillis: parseMillis(creationTimestamp) } },
   };
+}
+
+/** An apply does not own the keys that `stringData` writes, so a removed one would stay. */
+function withoutStringData(object: KubeObject): KubeObject {
+  const { stringData, ...rest } = object;
+  if (typeOf(object) !== "/Secret" || !isObject(stringData) || !isObject(rest.data ?? {})) {
+    return object;
+  }
+  const texts = Object.entries(stringData);
+  // The API server names an invalid value.
+  if (texts.some(([, text]) => typeof text !== "string")) return object;
+  const encoded = texts.map(([key, text]) => [key, new TextEncoder().encode(`${text}`).toBase64()]);
+  return { ...rest, data: { ...rest.data, ...Object.fromEntries(encoded) } };
 }
 
 /** True if a custom resource has lost fields that its definition might have by now. */

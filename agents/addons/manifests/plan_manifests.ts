@@ -16,7 +16,7 @@ export interface ObjectReference {
   readonly uid?: string;
   /** Of the applied version, for an object that runs once; absent = not recorded. */
   readonly checksum?: string;
-  /** What was left out when the object was applied; absent = nothing. */
+  /** Warnings of the fields that its apply left out; absent = none. */
   readonly ignored?: readonly string[];
   /** With `ignored`: UID and generation of a custom resource's definition at that time. */
   readonly definition?: string;

@@ -628,6 +628,15 @@ apiTest("a file is applied although a quota rejects its record", async (api) => 
   assert.deepEqual([metadata.uid, spec.hard], [full.metadata.uid, { configmaps: "9" }]);
 });
 
+apiTest("a key that is removed from a Secret's stringData is deleted", async (api) => {
+  const server = new Server(api);
+  const secretOf = (stringData: object) => ({ ...objectOf("v1 Secret", "login"), stringData });
+  await server.write([secretOf({ kept: "é", removed: "b" })]);
+  await server.write([secretOf({ kept: "é" })]);
+  const { data } = await server.client.get(secrets, { namespace: "default", name: "login" });
+  assert.deepEqual(data, { kept: "w6k=" });
+});
+
 apiTest("a namespace stays for a pod until it has ended", async (api) => {
   const server = new Server(api);
   const isDeleted = () => /^deleted .*"shop"/m.test(server.logged.join("\n"));
