@@ -14,7 +14,7 @@ export interface Settings {
   readonly hasPassword: boolean;
   /** Of a ConfigMap and of a custom resource. */
   readonly fields: Readonly<Record<string, string>>;
-  /** What the API server rejects. */
+  /** A fault for which the API server rejects it. */
   readonly mistake: typeof MISTAKES[number];
 }
 

@@ -19,7 +19,7 @@ export interface Room {
   readonly cores: number;
   /**
    * The cores that were idle just now. A duration from a busy machine understates a job's weight, and
-   * would lead to the same overload again.
+   * would cause the same overload again.
    */
   readonly idleCores: number;
 }

@@ -1,4 +1,4 @@
-/** What the control plane leaves for other programs: the claims of tokens, and objects for CSI sidecars. */
+/** Data that other programs read: the claims of tokens, and objects for CSI sidecars. */
 import { decodeJwt, decodeProtectedHeader } from "jose";
 import type { Json } from "../peer.ts";
 import type { Case } from "../play.ts";

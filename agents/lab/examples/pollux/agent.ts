@@ -50,7 +50,7 @@ function minimise(error: (point: Parameters) => number, start: Parameters): Para
   return best;
 }
 
-/** What the job has not tried is assumed to cost nothing, so that it gets to try it. */
+/** An untried placement is assumed to cost nothing, so that the job gets to try it. */
 function fit(all: readonly Measurement[]): Parameters {
   const rootMeanSquare = (ratioOf: (one: Measurement) => number) =>
     Math.sqrt(all.reduce((sum, one) => sum + Math.log(ratioOf(one)) ** 2, 0) / all.length);
