@@ -37,7 +37,8 @@ export function ownDirectories(): Promise<readonly string[]> {
 /** @returns the prefix if this user can run a command with it, otherwise an empty one */
 export async function ifPermitted(words: readonly string[]): Promise<readonly string[]> {
   const [program, ...args] = [...words, "true"];
-  const { success } = await new Deno.Command(program, { args, stderr: "null" }).output()
-    .catch(() => ({ success: false }));
+  const command = new Deno.Command(program, { args, stderr: "null" });
+  // A program that is not installed throws immediately.
+  const { success } = await Promise.try(() => command.output()).catch(() => ({ success: false }));
   return success ? words : [];
 }
