@@ -21,7 +21,7 @@ import type { SyntaxProblem } from "./syntax/lex.ts";
 import { parse } from "./syntax/parse.ts";
 import type { CelType } from "./types.ts";
 import { CelError, fromJson, type Value } from "./values.ts";
-import { BudgetSpent, FREE_STEPS, Work } from "./work.ts";
+import { BudgetSpent, Work } from "./work.ts";
 
 export { type Declaration, global, member } from "./functions.ts";
 export {
@@ -221,7 +221,7 @@ export function evaluate(
   const slots: (Value | undefined)[] = new Array(program.slotCount).fill(undefined);
   const frame: Frame = { slots, cost: 0, costLimit: options.costLimit };
   const work = new Work(options.costLimit);
-  const cost = () => Math.max(frame.cost, Math.floor(work.steps) - FREE_STEPS);
+  const cost = () => Math.max(frame.cost, Math.floor(work.steps));
   try {
     let slot = 0;
     for (const [name, type] of program.environment.variables) {

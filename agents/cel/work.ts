@@ -10,14 +10,12 @@
 /** Thrown when an expression exceeds its cost limit; expressions can't catch it. */
 export class BudgetSpent extends Error {}
 
-/** Not charged to a request's budget, so that expressions on small values cost what upstream's do. */
-export const FREE_STEPS = 100;
 const STEPS_PER_VALUE = 1 / 10;
 const STEPS_PER_CHARACTER = 1 / 200;
 /** V8 sorts the names of a large object. */
 const STEPS_PER_NAME = 1 / 2;
 /** The names of an object with more members are listed only once in an evaluation. */
-const FEW_NAMES = 32;
+const FEW_NAMES = 64;
 
 let running: Work | undefined;
 
