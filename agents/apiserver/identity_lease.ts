@@ -9,7 +9,6 @@ import { leases } from "../api/resources.ts";
 import { ApiError } from "../api/status.ts";
 import { formatMicroTime } from "../api/time.ts";
 import { waitAtStart } from "../client/write_at_start.ts";
-import { within } from "../machine/clock.ts";
 import { atNextTick } from "../machine/shared_tick.ts";
 import { APISERVER } from "./auth/authorize.ts";
 import { keep } from "./bootstrap/bootstrap.ts";
@@ -23,7 +22,6 @@ const DURATION_SECONDS = 3_600;
 const RENEW_MILLIS = 10_000;
 /** Changes of the whole cluster wait for every server with a Lease, so an expired one goes soon. */
 const CLEAN_UP_MILLIS = 300_000;
-const LONGEST_GOODBYE_MILLIS = 1_000;
 
 export interface ServerIdentity {
   /** Name of the machine. */
@@ -89,10 +87,7 @@ export async function showServer(
   ];
   return async () => {
     for (const stop of stops) stop();
-    // A store without a quorum never responds.
-    const remove = () => deleteOwn(deps, targetOf(name));
-    const removed = attempt("remove this API server's Lease", remove);
-    await within(deps.clock, removed, LONGEST_GOODBYE_MILLIS);
+    await attempt("remove this API server's Lease", () => deleteOwn(deps, targetOf(name)));
   };
 }
 

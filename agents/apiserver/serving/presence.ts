@@ -1,4 +1,5 @@
 /** The addresses of a server that listens: their certificates, and their records in the cluster. */
+import { within } from "../../machine/clock.ts";
 import { formatHostPort } from "../../api/ip.ts";
 import { extendServing, type Pki } from "../auth/ca.ts";
 import type { ApiServerConfig } from "../config.ts";
@@ -7,6 +8,9 @@ import { leaseNameOf, showServer } from "../identity_lease.ts";
 import { ServerRecords } from "../server_records.ts";
 import type { VersionFollower } from "../storage_version/follow.ts";
 import type { LimitedAddress, Listener } from "./listen.ts";
+
+/** For three writes on a slow disk, within the five seconds of a whole stop. */
+const LONGEST_GOODBYE_MILLIS = 2_000;
 
 export class Presence {
   readonly #deps: Dependencies;
@@ -74,8 +78,9 @@ export class Presence {
 
   /** Reverts `publish`. */
   async withdraw(): Promise<void> {
-    await this.#stopShowing();
-    await this.#records?.stop();
+    const withdrawn = Promise.all([this.#stopShowing(), this.#records?.stop()]);
+    // A store without a quorum never responds; the Lease and the record then expire.
+    await within(this.#deps.clock, withdrawn, LONGEST_GOODBYE_MILLIS);
   }
 
   close(): Promise<void> {
