@@ -77,7 +77,8 @@ class Process {
           const isDue = WRITES.includes(name) && this.#fault?.writes === 0;
           if (WRITES.includes(name) && this.#fault !== null) this.#fault.writes--;
           this.isKilled ||= isDue && this.#fault!.kills;
-          if (this.isKilled) return Promise.reject(new Killed());
+          // An informer can renew its watch before the history has stopped it.
+          if (this.isKilled && name !== "watch") return Promise.reject(new Killed());
           return isDue ? Promise.reject(internalError("injected")) : member.apply(target, args);
         };
       },
