@@ -36,16 +36,11 @@ systemTest(
     const files = () => Array.from(Deno.readDirSync(shared), ({ name }) => name).sort();
     try {
       const places = clusters.map(({ dataDir }) => ["-d", dataDir, "--snapshot-dir", shared]);
-      for (const place of [...places, ...places]) {
-        await run(
-          "save",
-          "--name",
-          "scheduled",
-          ...place,
-        );
-      }
-      assert.equal(files().length, 4);
+      const save = (place: string[]) => run("save", "--name", "scheduled", ...place);
+      await save(places[0]);
       const [first] = files();
+      for (const place of [places[1], ...places]) await save(place);
+      assert.equal(files().length, 4);
       // A name of an earlier release can be of any cluster.
       await Deno.copyFile(join(shared, first), join(shared, OLD_NAME));
 
