@@ -128,7 +128,7 @@ export function findGrowth({ name, source, operands }: ExpressionCase): Finding 
     return () => Math.max(1, evaluate(program, variables, options).cost);
   });
   // CPU time is counted in coarse ticks, so short runs on the wall clock select the suspects. A
-  // disturbed run of the large operands leads to the next attempt; one of the small operands would
+  // disturbed run of the large operands causes another attempt; one of the small operands would
   // hide a growth, so they run twice.
   const wall = () => performance.now();
   const attempts = [[wall, 0], [wall, 0.1], [wall, 1], [cpuMillis, 20], [cpuMillis, 40]] as const;

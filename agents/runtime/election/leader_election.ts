@@ -46,6 +46,9 @@ export interface ElectionOptions extends Partial<LeaseTimes> {
   readonly onClocks?: (message: string) => void;
 }
 
+/** How long a stop waits for `resign`. Without a quorum no response comes, and the lease expires. */
+export const RESIGN_MILLIS = 1_000;
+
 export interface Leadership {
   /** Resolves when the lease was not renewed in time, and another candidate could have it. */
   readonly lost: Promise<void>;

@@ -6,8 +6,13 @@ import { leases } from "../../api/resources.ts";
 import type { HealthChecks } from "../../api/text/health.ts";
 import type { HttpsClientOptions } from "../../client/https.ts";
 import type { ServingFlags } from "../../flags/component_flags.ts";
+import { within } from "../../machine/clock.ts";
 import type { LeaderElectionConfig } from "../../runtime/election/election_config.ts";
-import { acquireLeadership, type Leadership } from "../../runtime/election/leader_election.ts";
+import {
+  acquireLeadership,
+  type Leadership,
+  RESIGN_MILLIS,
+} from "../../runtime/election/leader_election.ts";
 import {
   type ComponentEndpoints,
   plainMetricsResponse,
@@ -108,7 +113,7 @@ async function serveAndElect(
     state.isStopping = true;
     giveUp.abort();
     await state.work?.stop();
-    await state.leadership?.resign();
+    if (state.leadership !== null) await within(clock, state.leadership.resign(), RESIGN_MILLIS);
   };
   parts.push({ name, stop, failed: failed.promise });
   return open === null

@@ -1,7 +1,11 @@
 /** Runs singleton work on the elected leader among the servers, with failover. */
 import type { Client } from "../../client/client.ts";
-import { type Clock, sleep } from "../../machine/clock.ts";
-import { acquireLeadership, type Leadership } from "../../runtime/election/leader_election.ts";
+import { type Clock, sleep, within } from "../../machine/clock.ts";
+import {
+  acquireLeadership,
+  type Leadership,
+  RESIGN_MILLIS,
+} from "../../runtime/election/leader_election.ts";
 import { type Log, logOnce } from "../../machine/log.ts";
 import { isAdmissionFailure } from "../../client/write_at_start.ts";
 
@@ -52,7 +56,7 @@ export function runWhileLeading(
       await sleep(clock, REST_MILLIS);
     } finally {
       await work?.stop();
-      await leadership.resign();
+      await within(clock, leadership.resign(), RESIGN_MILLIS);
     }
   };
   const loop = async () => {

@@ -26,3 +26,20 @@ Deno.test("a lost lease is logged before the work stops; a resignation is not", 
   await stop();
   assert.match(lines.join(), /^start,kube-scheduler stops here, .* in time,stop,start,stop$/);
 });
+
+Deno.test("a leader stops although its store does not respond", async () => {
+  const clock = new ManualClock();
+  const api = new MemoryApi(clock);
+  const stop = runWhileLeading(
+    { client: api.client(), clock, name: "kube-scheduler", identity: "a", log: () => {} },
+    () => Promise.resolve({ stop: () => {} }),
+  );
+  await clock.advance(500);
+  api.beforeCall = () => new Promise(() => {});
+  let isStopped = false;
+  void stop().then(() => isStopped = true);
+  await clock.advance(500);
+  assert.equal(isStopped, false);
+  await clock.advance(1_000);
+  assert.equal(isStopped, true);
+});
