@@ -62,8 +62,8 @@ function formatHeadlines(results: Results): string {
   });
   const table = formatTable([["workload and peer", "measure", "Balsa", "peer", "ratio"], ...rows]);
   return `<!-- deno-fmt-ignore -->\n${table}\n${describeSampling(headlineRows(results))} ` +
-    "A ratio is the median of the pairs of runs; above 1, it is in Balsa's favour. " +
-    "Each lead depends on [the workload and the size of its data](bench/README.md).";
+    "A ratio is the median over the pairs of runs; above 1, it is in Balsa's favour. " +
+    "[Other workloads](bench/README.md) give other ratios.";
 }
 
 function formatSummary(results: Results): string {
@@ -85,9 +85,9 @@ function formatMainLosses(results: Results): string {
     return worst ? [text.replace("FACTOR", factorOf(worst))] : [];
   });
   const other = losses.find(({ what }) => !MAIN_LOSSES.some(([name]) => name.test(what)));
-  if (other !== undefined) sentences.push(`Other losses are up to ${factorOf(other)}.`);
+  if (other !== undefined) sentences.push(`Elsewhere, a peer leads by at most ${factorOf(other)}.`);
   return `**Where Balsa loses.** ${sentences.join(" ")} ` +
-    `[The list of losses](bench/README.md#where-balsa-loses) has all ${losses.length}.`;
+    `[The list of losses](bench/README.md#where-balsa-loses) has all ${losses.length} results.`;
 }
 
 /** Names the benches of each run, if the published results are from several runs. */
