@@ -15,7 +15,9 @@ import {
   isPartOf,
   namespaceOf,
   ownershipOf,
+  releaseOf,
 } from "./helm_chart.ts";
+import { markKeptPart } from "./kept_parts.ts";
 import { patchBetween } from "./plan_patch.ts";
 import type { Undo } from "./plan_release.ts";
 
@@ -61,7 +63,7 @@ export async function undoRevision(
       } else if (deletes && !isKeptByPolicy(live) && !isFromManifest(live)) {
         const user = await findUserOfPart({ ...live, ...reference }, chart, remaining, client);
         if (user === null) await deleteObject(client, { ...reference, uid: live.metadata.uid });
-        else warn(`${formatReference(reference)} of an earlier revision stays for ${user}`);
+        else await keep(reference, user, chart, { client, warn });
       }
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
@@ -70,6 +72,22 @@ export async function undoRevision(
     }
   }
   return problems;
+}
+
+async function keep(
+  reference: ObjectReference,
+  user: string,
+  chart: HelmChart,
+  { client, warn }: Deps,
+): Promise<void> {
+  const part = formatReference(reference);
+  warn(`${part} of an earlier revision stays for ${user}`);
+  const reason = `left by an earlier revision of Helm release ${releaseOf(chart)}, for ${user}`;
+  await markKeptPart(reference, reason, client).catch((error) => {
+    if (!(error instanceof ApiError)) throw error;
+    // The release itself is in order.
+    warn(`balsa status can't list ${part}, because its label is rejected: ${error.message}`);
+  });
 }
 
 /** Those that are equal in two revisions need no change. */

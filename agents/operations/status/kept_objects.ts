@@ -1,5 +1,6 @@
 /** Finds what Balsa keeps although no manifest or HelmChart names it any more. */
 import { type HelmChart, helmCharts, releaseOf } from "../../addons/helm/helm_chart.ts";
+import { listKeptParts } from "../../addons/helm/kept_parts.ts";
 import { CONTENTS } from "../../addons/helm/revisions.ts";
 import { findObject } from "../../addons/manifests/cluster_objects.ts";
 import { formatReference, identityOf } from "../../addons/manifests/plan_manifests.ts";
@@ -22,6 +23,7 @@ export async function observeKeptObjects(client: Client): Promise<readonly KeptO
   const found = [
     ...await ofManifests(client).catch(unknown),
     ...await ofCharts(client).catch(unknown),
+    ...await listKeptParts(client).catch(unknown),
   ];
   return [...Map.groupBy(found, ([, reason]) => reason)].map(([reason, entries]) => ({
     objects: [...new Set(entries.map(([object]) => object))].sort(),
