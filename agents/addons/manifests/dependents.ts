@@ -8,6 +8,7 @@ import { findServedKind } from "../../client/find_resource.ts";
 import { HELM_API, isKeptByPolicy, isPartOf, namespaceOf, releaseOf } from "../helm/helm_chart.ts";
 import { chartNameOf, revisionsOf } from "../helm/revisions.ts";
 import { findObject } from "./cluster_objects.ts";
+import { arrivalOf } from "./plan_kept.ts";
 import {
   CHART,
   type Files,
@@ -38,6 +39,8 @@ interface Sources {
   readonly files: Files;
   /** The applied objects of all servers' files, also of deleted files. */
   readonly recorded: readonly ObjectReference[];
+  /** Those of this server. */
+  readonly own: readonly ObjectReference[];
 }
 
 /**
@@ -78,7 +81,7 @@ export async function findUserOfPart(
 ): Promise<string | null> {
   const own = remaining.find((one) => needs(one, part));
   if (own !== undefined) return nameOf(own);
-  const sources = { client, files: new Map(), recorded: [] };
+  const sources = { client, files: new Map(), recorded: [], own: [] };
   for (const user of await dependentsOf(typeOf(part), part, [chart], sources)) {
     if (!await endsWithRelease(user, chart, client)) return nameOf(user);
   }
@@ -169,7 +172,7 @@ async function dependentOfChart(
   charts: readonly KubeObject[],
   sources: Sources,
 ): Promise<Dependent | undefined> {
-  const { client, files, recorded } = sources;
+  const { client, files, own, recorded } = sources;
   const others = charts.filter(({ metadata }) => metadata.uid !== chart.metadata.uid);
   const hasRelease = (one: KubeObject) => releaseOf(one) === releaseOf(chart);
   // The release stays for the other chart.
@@ -193,8 +196,12 @@ async function dependentOfChart(
   }
   if (!hasClaim) return undefined;
   const createdMillis = ({ metadata }: KubeObject) => parseMillis(metadata.creationTimestamp);
-  const peersUntilMillis = Math.max(createdMillis(chart), facts?.peersUntilMillis ?? 0);
-  const peers = others.filter((one) => createdMillis(one) <= peersUntilMillis);
+  const peers = others.filter((one) => {
+    const { namedMillis } = own.find(({ uid }) => uid === one.metadata.uid)?.chart ?? {};
+    return createdMillis(one) <= createdMillis(chart) ||
+      arrivalOf({ createdMillis: createdMillis(one), namedMillis }) <=
+        (facts?.peersUntilMillis ?? 0);
+  });
   // Deleting the file with the new name must not delete anything.
   const kept = others.filter(({ metadata }) =>
     recorded.some((one) => one.kept && one.uid === metadata.uid)

@@ -1,5 +1,6 @@
 /** PURE. Notes in the records why objects stay, and which charts have run next to each other. */
 import {
+  type ChartFacts,
   fileNeeding,
   type Files,
   filesNaming,
@@ -20,7 +21,7 @@ export function annotatedRecords(files: Files, records: Records, nowMillis: numb
     ...[...records.values()].flatMap(({ objects }) => objects)
       .flatMap(({ chart }) => chart ?? [])
       .filter(({ namedMillis = nowMillis }) => nowMillis - namedMillis >= PRUNE_MILLIS)
-      .map(({ createdMillis }) => createdMillis),
+      .map(arrivalOf),
   );
   const changed = new Map<string, ManifestRecord>();
   for (const [file, record] of records) {
@@ -42,6 +43,11 @@ export function annotatedRecords(files: Files, records: Records, nowMillis: numb
     if (!isSame) changed.set(file, { ...record, objects, dropped });
   }
   return changed;
+}
+
+/** When this server got a chart. Servers can get the same files in different orders. */
+export function arrivalOf({ createdMillis, namedMillis = 0 }: Omit<ChartFacts, "release">): number {
+  return Math.max(createdMillis, namedMillis);
 }
 
 /** @returns undefined if another file names the object, or the files allow its deletion */

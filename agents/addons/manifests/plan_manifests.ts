@@ -34,7 +34,7 @@ export interface ChartFacts {
   readonly createdMillis: number;
   /** Since when this server's file names it. Another server can have created it long before. */
   readonly namedMillis?: number;
-  /** Charts that were created until then have run next to this one while a file named it. */
+  /** Charts that had arrived until then have run next to this one while a file named it. */
   readonly peersUntilMillis?: number;
 }
 

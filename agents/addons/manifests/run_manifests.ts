@@ -342,7 +342,8 @@ export class Manifests {
     reference: ObjectReference,
     recorded: readonly ObjectReference[],
   ): Promise<void> {
-    const sources = { client: this.#deps.client, files: this.#files.settled, recorded };
+    const own = [...this.#records.own.values()].flatMap(({ objects }) => objects);
+    const sources = { client: this.#deps.client, files: this.#files.settled, own, recorded };
     try {
       const found = await findDependent(reference, sources);
       if (found === null) return await this.#delete(reference);

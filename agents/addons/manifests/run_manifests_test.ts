@@ -515,6 +515,17 @@ apiTest("a chart that is renamed in two files stays if a server gets them later"
   }
 });
 
+apiTest("a renamed chart stays if a server gets a newer chart first", async (api) => {
+  const [early, late] = [new Server(api, "a"), new Server(api, "b")];
+  await early.client.create(persistentVolumeClaims, OF_DATABASE);
+  for (const server of [early, late]) await server.write([DATABASE], 30);
+  await early.write([SIBLING], 30);
+  late.files.set("b.yaml", formatObjects([chart("other")]));
+  await late.pass(30);
+  await late.write([SIBLING], 150);
+  assert(!late.isDeleted("db"));
+});
+
 apiTest("a renamed chart stays, also if its file had errors at that time", async (api) => {
   const server = new Server(api);
   await server.client.create(persistentVolumeClaims, OF_DATABASE);
