@@ -28,6 +28,7 @@ import {
   inOrder,
   isDeployed,
   isResumed,
+  isResumedWithNewChart,
   type Release,
   type Revision,
   statusOf,
@@ -121,7 +122,9 @@ function planManaged(chart: HelmChart, state: ReleaseState): Steps {
   }
   const isRunning = charts.some((one) => reasonOf(one) === "Running");
   const last = revisions.at(-1);
-  if (isValid && isRunning && isResultOf(declaration, last) && statusOf(last) === "deployed") {
+  const hasSucceeded = isRunning && statusOf(last) === "deployed" &&
+    !isResumedWithNewChart(revisions);
+  if (isValid && hasSucceeded && isResultOf(declaration, last)) {
     return {
       steps: [...claim, ...complete(chart, declaration, revisions), ...others],
       next: "done",
@@ -212,7 +215,9 @@ function deploy(
   const isRetry = last !== undefined && statusOf(last) === "failed" &&
     isResultOf(declaration, last);
   const exists = isDeployed(revisions);
-  const operation = exists ? "upgrade" : isRetry && hasRunPreInstall(last) ? "resume" : "install";
+  const skipsHooks = !exists && isRetry && hasRunPreInstall(last) &&
+    !isResumedWithNewChart(revisions);
+  const operation = exists ? "upgrade" : skipsHooks ? "resume" : "install";
   const wasServerSide = declaration.forceConflicts && exists && isServerSide(decode(last!));
   const redundant = redundantAttempts(revisions);
   const attempts = attemptsBefore(revisions).filter((one) => !redundant.includes(one));

@@ -57,6 +57,7 @@ const TRAITS: Record<string, Partial<Release>> = {
   early: { info: { description: 'Release "web" failed: failed pre-install: timed out' } },
   interrupted: { info: { description: "helm was interrupted" } },
   old: { info: { last_deployed: ago(301), deleted: ago(301) } },
+  repacked: { chart: { templates: [{ data: "new" }] } },
   longer: { manifest: "one\nmore" },
 };
 
@@ -141,6 +142,16 @@ const CASES: Record<string, [charts: HelmChart[], revisions: string[], plan: str
     [chart("new", "HelmFailed", { spec: { timeout: "1h" } })],
     ["failed b hooks interrupted"],
     "new Running, install --no-hooks; again",
+  ],
+  "a chart that was replaced under its URL is not Ready without them": [
+    RUNNING,
+    ["failed b hooks", "deployed b hooks resumed repacked"],
+    "v2 failed; again",
+  ],
+  "such a chart repeats them": [
+    FAILED,
+    ["failed b hooks longer", "failed b hooks resumed repacked interrupted"],
+    "new Running, install; again",
   ],
   "other values repeat them": [FAILED, ["failed a hooks"], "new Running, install; again"],
   "their failure repeats them": [FAILED, ["failed b hooks early"], "new Running, install; again"],

@@ -19,7 +19,11 @@ const EARLY_FAILURE = /^\w+ "[^"]*" failed: (failed pre-install|pre-upgrade hook
 export type Revision = KubeObject;
 
 export interface Release {
-  readonly chart?: { readonly metadata?: { readonly name?: string } };
+  readonly chart?: {
+    readonly metadata?: { readonly name?: string };
+    readonly templates?: readonly { readonly data?: string }[] | null;
+    readonly values?: unknown;
+  };
   readonly info: Readonly<Record<string, string>>;
   /** The rendered objects, without hooks. */
   readonly manifest?: string;
@@ -62,6 +66,20 @@ export function isResumed(revision: Revision | undefined): boolean {
 export function isDeployed(revisions: readonly Revision[]): boolean {
   return !statusOf(inOrder(revisions).at(-1)).startsWith("uninstall") &&
     revisions.some((one) => ["deployed", "superseded"].includes(statusOf(one)) && !isResumed(one));
+}
+
+/**
+ * True if the last revision has skipped the hooks that another chart ran. A chart can be replaced
+ * under its URL, which only the next revision shows.
+ */
+export function isResumedWithNewChart(revisions: readonly Revision[]): boolean {
+  const [last, previous] = inOrder(revisions).toReversed();
+  if (!isResumed(last) || contentsOf(previous) !== contentsOf(last)) return false;
+  const [now, before] = [last, previous].map((one) => {
+    const { metadata, templates, values } = decode(one).chart ?? {};
+    return JSON.stringify([metadata, templates?.map(({ data }) => data).sort(), values]);
+  });
+  return now !== before;
 }
 
 /** True if helm failed in a hook before it applied the objects. */
