@@ -44,7 +44,8 @@ export async function startClusterDns(
   const { announced, detail, server } = await chooseServer(choice, hasServiceProxy, node);
   if (server === undefined) void node.traffic?.feed.serve({ dns: null });
   // The rules of an earlier start would lead to a closed port.
-  if (hasServiceProxy && server !== POD_DNS_SOCKET.address) await redirectDnsAddress(announced);
+  const isResponsible = hasServiceProxy || announced !== undefined;
+  if (isResponsible && server !== POD_DNS_SOCKET.address) await redirectDnsAddress(announced);
   node.dnsServers = server === undefined ? [] : [server];
   node.print(detail);
   return announceServer({ ...contextOf(node, "kubelet"), address: announced ?? null });

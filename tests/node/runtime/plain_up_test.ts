@@ -48,6 +48,11 @@ systemTest(
           .filter((line) => / pod (DNS|API|Service|to pod|network) /.test(line));
       const plain = await start();
 
+      await t.step("before the first pod, balsa check says why it skips their paths", async () => {
+        const lines = await checkPods();
+        assert.match(lines.join("\n"), /^skipped .* no pod has run in the pod network .*$/);
+      });
+
       await t.step("pods call the API by their variables, by DNS and at its endpoint", async () => {
         const results = join(dataDir, "results");
         const items = apiCallers(TEST_IMAGE, results);
@@ -95,6 +100,12 @@ systemTest(
         assert.deepEqual(await requestDirectly(60), [REFUSED, REFUSED]);
         assert.match(strict.printed(), /pods can't reach the API server/);
         assert.match((await checkPods()).join("\n"), /^skipped +pod API .* --bind-address /m);
+        assert.equal(await strict.stop(), 0);
+      });
+
+      await t.step("earlier pods keep their DNS server with --service-proxy none", async () => {
+        await start("--service-proxy", "none");
+        assert.match((await checkPods()).join("\n"), /^ok +pod DNS .* at 169\.254\.20\.53$/m);
       });
     }),
 );

@@ -39,7 +39,7 @@ export async function checkPaths(record: NodeRecord | null): Promise<readonly Ch
   if (config === null) return unchecked("skipped", "this node does not use Balsa's pod network");
   // The plugin would create it.
   if (!Deno.networkInterfaces().some(({ name }) => name === BRIDGE)) {
-    return unchecked("skipped", "no pod has run here since the boot");
+    return unchecked("skipped", "no pod has run in the pod network of this node since the boot");
   }
   try {
     return await tryPaths(record, config);
