@@ -5,6 +5,8 @@
 
 /** Error codes for "no space": the file system is full, or the user's quota is exhausted. */
 const FULL_CODES: readonly string[] = ["ENOSPC", "EDQUOT"];
+/** EDQUOT on Linux, for which Deno 2.9.6 sets no code. */
+const QUOTA_MESSAGE = "(os error 122)";
 
 /**
  * @param error thrown by a write, an allocation or a creation
@@ -12,5 +14,6 @@ const FULL_CODES: readonly string[] = ["ENOSPC", "EDQUOT"];
  */
 export function isDiskFull(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
+  if (error.message.includes(QUOTA_MESSAGE)) return true;
   return FULL_CODES.includes((error as Error & { readonly code?: string }).code ?? "");
 }
