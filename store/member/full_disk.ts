@@ -10,6 +10,8 @@ import type { PeerResponse } from "./peer_calls.ts";
 const ASK = "space";
 /** More than a member writes between two ticks: disks that fill together keep their reserves. */
 const AMPLE_BYTES = 128 * 1024 * 1024;
+/** Writes wait this long for a member that does not report its space. */
+const QUERY_TICKS = 5;
 
 export class FullDisk {
   isWithdrawn = false;
@@ -21,6 +23,7 @@ export class FullDisk {
   /** Members whose response is pending. */
   readonly #queried = new Set<bigint>();
   readonly #withSpace = new Set<bigint>();
+  #fullTicks = 0;
   #isCatchingUp = false;
 
   constructor(member: Member, { disk, log }: { readonly disk: Disk; readonly log: Log }) {
@@ -31,6 +34,10 @@ export class FullDisk {
       this.#queryOthers();
       if (this.isWithdrawn) this.#catchUp();
       else if (this.#isLeftBehind()) this.#withdraw();
+    });
+    // Each write that arrives before the next tick would fail.
+    member.onNoSpace(() => {
+      if (member.majorityHasSpace && !this.isWithdrawn) this.#withdraw();
     });
   }
 
@@ -46,9 +53,11 @@ export class FullDisk {
     const member = this.#member;
     if (member.diskProblem === null) {
       this.#withSpace.clear();
-      member.majorityHasSpace = false;
+      this.#fullTicks = 0;
+      member.majorityHasSpace = this.#isDispensable ? null : false;
       return;
     }
+    if (++this.#fullTicks > QUERY_TICKS) member.majorityHasSpace ??= false;
     for (const id of member.raft.conf.voters) {
       if (id !== member.id && !this.#queried.has(id)) void this.#query(id);
     }
@@ -64,16 +73,22 @@ export class FullDisk {
     const { voters } = this.#member.raft.conf;
     const count = voters.filter((voter) => this.#withSpace.has(voter)).length;
     const isMajority = 2 * count > voters.length;
+    const isOpen = this.#member.majorityHasSpace === null && this.#queried.size > 0;
+    if (isOpen && !isMajority) return;
     if (isMajority && !this.#member.majorityHasSpace) {
       this.#log("info", "a majority of the members has space; accepting all writes again");
     }
     this.#member.majorityHasSpace = isMajority;
   }
 
+  /** With fewer voters, nothing is committed without this one. */
+  get #isDispensable(): boolean {
+    return this.#member.raft.conf.voters.length >= 3;
+  }
+
   #isLeftBehind(): boolean {
     const { applied, raft, waitsForSpace } = this.#member;
-    // With fewer voters, nothing is committed without this one.
-    return waitsForSpace && raft.commit > applied && raft.conf.voters.length >= 3;
+    return waitsForSpace && raft.commit > applied && this.#isDispensable;
   }
 
   #withdraw(): void {

@@ -4,6 +4,9 @@ import { FakeDisk } from "../../tests/fakes/disk.ts";
 import { freePorts, isCaughtUp, put, startMember } from "../../tests/support/store_members.ts";
 import { until } from "../../tests/until.ts";
 import { denoDeps } from "../deno_runtime.ts";
+import { encodeLeaseRevoke } from "../mvcc/admin_codec.ts";
+import { COMMAND } from "../mvcc/command.ts";
+import type { ApplyOutcome } from "../mvcc/outcome.ts";
 import { EtcdApi } from "./etcd/etcd_api.ts";
 
 /** Long enough that a loaded machine causes no election and no timeout. */
@@ -16,7 +19,7 @@ const OPTIONS = {
 const LONG_KEY = "k".repeat(30_000);
 
 /** @param othersFreeBytes of the two disks that are not full */
-async function withFullFollower(othersFreeBytes: number) {
+async function withFullFollower(othersFreeBytes: number, { dropsCalls = false } = {}) {
   const ports = freePorts(3);
   const disks = ports.map(() => new FakeDisk());
   const members = await Promise.all(disks.map((disk, i) => startMember(i, ports, disk, OPTIONS)));
@@ -24,15 +27,17 @@ async function withFullFollower(othersFreeBytes: number) {
   const leading = members.findIndex(({ member }) => member.isServingLeader);
   const following = (leading + 1) % 3;
   const [leader, full, disk] = [members[leading], members[following], disks[following]];
+  if (dropsCalls) full.member.call = () => new Promise(() => {});
   // The first write of a storage version begins a segment.
   await put(full, "first");
   for (const one of disks) one.capacityBytes = one.usedBytes + (one === disk ? 0 : othersFreeBytes);
+  // Before its first tick, a member does not wait for the others' space.
+  await new Promise<void>((resolve) => full.member.onTick(resolve));
   while (full.member.diskProblem === null) await put(full, LONG_KEY);
   return {
     leader,
     full,
     disk,
-    disks,
     async [Symbol.asyncDispose]() {
       await Promise.all(members.map((one) => one.close()));
     },
@@ -43,11 +48,11 @@ Deno.test("a member with a full disk accepts writes, and is withdrawn when it ca
   await using cluster = await withFullFollower(Infinity);
   const { disk, full, leader } = cluster;
   const api = new EtcdApi(full, { ...denoDeps().timer, every: () => () => {} });
-  await until(async () => (await put(full, "accepted")).kind === "put");
+  assert.equal((await put(full, "accepted")).kind, "put");
   const changes: boolean[] = [];
   api.whenAvailabilityChanges(() => changes.push(api.isAvailable));
   while (!full.member.waitsForSpace) await put(leader, LONG_KEY);
-  await until(() => !api.isAvailable);
+  assert.equal(api.isAvailable, false);
   disk.capacityBytes = Infinity;
   await until(() => api.isAvailable);
   assert.ok(isCaughtUp(full, leader));
@@ -56,12 +61,30 @@ Deno.test("a member with a full disk accepts writes, and is withdrawn when it ca
 
 Deno.test("a member with a full disk rejects writes if the others have little space", async () => {
   await using cluster = await withFullFollower(64 * 1024 * 1024);
-  const { disks, full } = cluster;
-  let queries = 0;
-  for (const disk of disks.filter((one) => one !== cluster.disk)) {
-    const freeBytes = disk.freeBytes.bind(disk);
-    disk.freeBytes = () => (queries++, freeBytes());
-  }
-  await until(() => queries >= 6);
-  assert.equal((await put(full, "rejected")).kind, "noSpace");
+  assert.equal((await put(cluster.full, "rejected")).kind, "noSpace");
+});
+
+Deno.test("a member with a full disk rejects writes if the others don't report space", async () => {
+  await using cluster = await withFullFollower(Infinity, { dropsCalls: true });
+  assert.equal((await put(cluster.full, "rejected")).kind, "noSpace");
+});
+
+Deno.test("commands behind a write that waits for the others' space stay in order", async () => {
+  await using cluster = await withFullFollower(Infinity);
+  const { full } = cluster;
+  const order: string[] = [];
+  const writing = put(full, "first").then(({ kind }) => order.push(kind));
+  const body = encodeLeaseRevoke({ id: 0n });
+  const revoking = new Promise<ApplyOutcome>((resolve) => {
+    full.member.submit(COMMAND.leaseRevoke, body, undefined, resolve);
+  }).then(({ kind }) => order.push(kind));
+  await Promise.all([writing, revoking]);
+  assert.deepEqual(order, ["put", "leaseNotFound"]);
+});
+
+Deno.test("a write that waits for the others' space ends when its member stops", async () => {
+  await using cluster = await withFullFollower(Infinity, { dropsCalls: true });
+  const writing = put(cluster.full, "held");
+  await cluster.full.close();
+  assert.equal((await writing).kind, "stopped");
 });

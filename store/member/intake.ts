@@ -18,12 +18,16 @@ export interface IntakeParts {
   readonly values: ValueReads;
   readonly wal: Wal;
   readonly proposals: Proposals;
-  readonly majorityHasSpace: () => boolean;
+  readonly majorityHasSpace: () => boolean | null;
 }
+
+type Command = Parameters<Intake["add"]>;
 
 export class Intake {
   readonly #parts: IntakeParts;
   #wasDiskFull = false;
+  /** A write that waits for the others to report their space, and all later commands, in order. */
+  readonly #held: Command[] = [];
 
   constructor(parts: IntakeParts) {
     this.#parts = parts;
@@ -38,9 +42,13 @@ export class Intake {
   ): StoreFailure | null {
     const { config, machine, majorityHasSpace, proposals, values, wal } = this.#parts;
     if (body.length > config.maxRequestBytes) return { kind: "requestTooLarge" };
-    if (wal.spaceLow && addsData(kind, body) && !majorityHasSpace()) {
-      return { kind: "noSpace", directory: config.dataDirectory };
+    const fits = !wal.spaceLow || !addsData(kind, body) || majorityHasSpace();
+    // A change of the version must be visible in `proposals` as soon as it is accepted.
+    if ((fits === null || this.#held.length > 0) && kind !== COMMAND.storageVersion) {
+      this.#held.push([kind, new Uint8Array(body), identity, done]);
+      return null;
     }
+    if (!fits) return { kind: "noSpace", directory: config.dataDirectory };
     // A delta needs the old value now, and memory for its result.
     const usesDelta = kind === COMMAND.txn && !values.isSlow &&
       machine.state.kv.history.unfiledBytes < deltaBudgetOf(config);
@@ -52,6 +60,11 @@ export class Intake {
     }
     if (short === null) return proposals.add(kind, body, identity, done);
     return proposals.add(COMMAND.deltaTxn, short, identity, done);
+  }
+
+  /** @returns the commands that have to be added again */
+  takeHeld(): Command[] {
+    return this.#held.splice(0);
   }
 
   /** Logs that the disk is full, and that it has space again. */

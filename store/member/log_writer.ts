@@ -10,6 +10,7 @@ import type { Entry, HardState } from "../raft/types.ts";
 export class LogWriter {
   /** True while the current write has found no space, also during its retries. */
   waitsForSpace = false;
+  onNoSpace: () => void = () => {};
   readonly #wal: Wal;
   readonly #versionOf: () => number;
   #busy = false;
@@ -87,6 +88,7 @@ export class LogWriter {
       while (outcome === "noSpace") {
         if (this.#stopped) return "stopped";
         this.waitsForSpace = true;
+        this.onNoSpace();
         await new Promise<void>((resolve) => this.#spaceWaiter = resolve);
         outcome = await this.#wal.retry();
       }
