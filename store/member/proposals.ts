@@ -18,6 +18,8 @@ export type Done = (outcome: ApplyOutcome) => void;
 export const ENTRY_HEADER_BYTES = 16;
 /** Maximum commands of one batch. */
 const BATCH_COMMANDS = 4096;
+/** A batch that can't be proposed ends at this age, because its commands share its deadline. */
+const BATCH_MILLIS = 500;
 /** Proposals beyond this backlog are rejected. */
 const QUEUE_BYTES = 64 * 1024 * 1024;
 
@@ -211,7 +213,8 @@ export class Proposals {
       this.#waiting.delete(batch.id);
       for (const done of batch.dones) done(failure);
     }
-    if (this.#dones.length > 0 && this.#deadline <= now) this.#seal();
+    const isOld = this.#deadline <= Math.max(now, this.#newDeadline() - BATCH_MILLIS);
+    if (this.#dones.length > 0 && isOld) this.#seal();
     while (this.#sealed.length > 0 && this.#sealed[0].deadline <= now) {
       const batch = this.take();
       for (const done of batch?.dones ?? []) done(failure);
