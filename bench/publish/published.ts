@@ -171,6 +171,7 @@ export const HEADLINES: readonly Headline[] = [
  */
 export const MAIN_LOSSES: readonly (readonly [name: RegExp, text: string])[] = [
   [/^ingress\b/, "nginx beats the ingress proxy by up to FACTOR."],
+  [/^API server, \*\*p99/, "Some p99 latencies of the API server are up to FACTOR the peer's."],
   [
     /^store\b.*busiest thread/,
     "The store's one thread needs up to FACTOR the CPU time of etcd's busiest thread, so etcd might " +
