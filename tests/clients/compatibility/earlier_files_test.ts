@@ -127,10 +127,10 @@ function deltasAreRead(at: At): void {
   ]);
 }
 
-/** 1.1.0 has the formats of 1.0.0. */
+/** 1.1.0 has the formats of 1.0.0, and 1.2.0 those of 1.3.0. */
 const IN_SOAK = isSoak ? ["1.1.0"] as const : [];
 
-for (const release of ["0.2.0", "0.3.0", "0.4.0", "1.0.0", ...IN_SOAK] as const) {
+for (const release of ["0.2.0", "0.3.0", "0.4.0", "1.0.0", ...IN_SOAK, "1.3.0"] as const) {
   systemTest(
     `the files of ${release} are still read`,
     [],
@@ -141,7 +141,7 @@ for (const release of ["0.2.0", "0.3.0", "0.4.0", "1.0.0", ...IN_SOAK] as const)
         const at: At = (name) => join(directory, name);
         await test.step("results to resume", () => simulationsResume(at, release));
         await test.step("a recording and a trace", () =>
-          recordingsReplay(at, release === "0.4.0" ? 11 : 7));
+          recordingsReplay(at, release === "0.4.0" || release === "1.3.0" ? 11 : 7));
         await test.step("a snapshot", () =>
           snapshotRestores(at, release === "0.2.0" ? [] : [{ all: {} }]));
         await test.step("a unit and its configuration", () => installationIsKnown(at));
