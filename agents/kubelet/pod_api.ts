@@ -14,6 +14,8 @@ import { endedConditions } from "./resize/resize_status.ts";
 export interface ApiServerAddress {
   readonly host: string;
   readonly port: number;
+  /** For pods with `hostNetwork`. Default: the same address. */
+  readonly inHostNetwork?: ApiServerAddress;
 }
 
 export class PodApi {
@@ -39,7 +41,8 @@ export class PodApi {
 
   /** The Services that the pod's containers get as variables. */
   async servicesFor(pod: Pod): Promise<readonly Service[]> {
-    const { host, port } = this.#apiServer;
+    const { inHostNetwork = this.#apiServer } = this.#apiServer;
+    const { host, port } = pod.spec.hostNetwork ? inHostNetwork : this.#apiServer;
     const apiServer: Service = {
       metadata: { name: "kubernetes" },
       spec: { clusterIP: host, ports: [{ name: "https", port, protocol: "TCP" }] },

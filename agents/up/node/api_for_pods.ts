@@ -7,7 +7,6 @@ import { formatHostPort } from "../../api/ip.ts";
 import type { ApiServer } from "../../apiserver/mod.ts";
 import type { NodeSettings } from "../../flags/node_settings.ts";
 import { messageOf } from "../../machine/log.ts";
-import { runProgram } from "../../machine/program.ts";
 import { keepApiFilter } from "../addons/api_filter.ts";
 import { apiService } from "../server/agent_services.ts";
 import { isLoopbackHost } from "../server_address.ts";
@@ -68,21 +67,17 @@ export async function serveApiToPods(
     (stop) => context.parts.push({ name: "API filter", stop }),
     (error) => print(`no rule of nftables hides that port: ${messageOf(error).split("\n")[0]}`),
   );
-  return await routedService(settings, context) ?? { host: address, port };
+  const inPodNetwork = await clusterAddress(settings, context) ?? { host: address, port };
+  // The loopback address also works while the machine is offline, or has a new address.
+  return { ...inPodNetwork, inHostNetwork: bound };
 }
 
-/**
- * The cluster IP stays valid if the node's address changes. Pods in the host's network need a route
- * to it, which a machine without a default route lacks.
- */
-async function routedService(
+/** The cluster IP stays valid if the node's address changes. */
+async function clusterAddress(
   { serviceProxy }: NodeSettings,
   { clientOf }: PodApiContext,
 ): Promise<StartingNode["apiServer"] | null> {
   if (serviceProxy === "none") return null;
   // Admission can delay the Service of a new cluster.
-  const service = await apiService(clientOf("control-plane")).catch(() => undefined);
-  if (service === undefined) return null;
-  const route = await runProgram(["ip", "route", "get", service.host]).catch(() => null);
-  return route?.success ? service : null;
+  return await apiService(clientOf("control-plane")).catch(() => null) ?? null;
 }

@@ -27,7 +27,7 @@ systemd-run --unit plain-up --same-dir --setenv DENO_DIR $balsa up`,
   );
   for (const name of CALLERS) {
     const text = await guest.eventually(() => guest.shell(`cat ${HOME}/results/${name}`));
-    assert.equal(text, expectedResults(guest.address));
+    assert.equal(text, expectedResults(name, guest.address));
   }
   // The emulated machine can exceed the timeouts of the check.
   await guest.eventually(async () => {

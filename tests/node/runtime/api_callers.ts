@@ -51,7 +51,8 @@ export function apiCallers(image: string, directory: string): readonly object[] 
 }
 
 /** @param address of the node */
-export function expectedResults(address: string): string {
-  const places = ["10.96.0.1:443", "kubernetes.default.svc:443", `${address}:6443`];
+export function expectedResults(caller: typeof CALLERS[number], address: string): string {
+  const inVariables = caller === "host" ? "127.0.0.1:6443" : "10.96.0.1:443";
+  const places = [inVariables, "kubernetes.default.svc:443", `${address}:6443`];
   return places.map((place) => `${place} 200 OK\n`).join("");
 }

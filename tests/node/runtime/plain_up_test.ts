@@ -59,7 +59,7 @@ systemTest(
         await kubectl("create -f -", JSON.stringify({ apiVersion: "v1", kind: "List", items }));
         for (const name of CALLERS) {
           const text = await untilPasses(() => Deno.readTextFile(join(results, name)));
-          assert.equal(text, expectedResults(ADDRESS));
+          assert.equal(text, expectedResults(name, ADDRESS));
         }
       });
 
