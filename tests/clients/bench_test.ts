@@ -8,7 +8,7 @@ systemTest("bench clients", ["go-client"], async () => {
   // The memory of a few pods is less than the garbage collector can free in the meantime.
   const memory = items.pop()!;
   assert(memory.data.JsonKb > 8 && memory.data.ResidentMb > 50, JSON.stringify(memory));
-  checkResults(items, 15);
+  checkResults(items, 21);
   for (const { data, labels } of items) assert(data.CpuMicros > 0, labels.Name);
 });
 
