@@ -11,7 +11,7 @@ export type Gate = "ci" | "release" | "background";
  * For two cores, by the stored durations and without the installation of tools. A slow processor
  * needs up to twice as long.
  */
-export const BUDGET_MINUTES = { ci: 20, release: 60 } as const;
+export const BUDGET_MINUTES = { ci: 20, release: 75 } as const;
 
 /**
  * Prefixes of paths below `tests/`. Tests of data safety, of security advisories, and of released
