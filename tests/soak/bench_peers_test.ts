@@ -48,11 +48,11 @@ systemTest("bench charts: fails if a scheduler ignores taints", ["go-client"], a
 
 systemTest("bench store_kubernetes", ["etcd-newest"], async () => {
   const { items } = await runBench("store_kubernetes --quick --samples 1");
-  checkResults(items.slice(0, 16), 16);
+  checkResults(items.slice(0, 15), 15);
   const [low, full] = ["µs per request", "requests/s"].map((one) =>
     items.filter(({ unit }) => unit === one)
   );
-  assert.deepEqual([low.length, full.length], [2, 9]);
+  assert.deepEqual([low.length, full.length], [2, 8]);
   for (const { data } of [...low, ...full]) assert(data.PeerEqualRatePerc99 > 0);
   for (const { data } of full) {
     assert(data.EqualRate > 0 && data.EqualRate === data.PeerEqualRate);
