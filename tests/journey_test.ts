@@ -18,6 +18,7 @@ import { KubeletDirectory } from "../agents/up/node/nodes.ts";
 import { denoPorts, openStore, type Store } from "../store/mod.ts";
 import { fakeRuntime } from "./fakes/container_runtime.ts";
 import { FakeDisk } from "./fakes/disk.ts";
+import { FAKE_NODE } from "./fakes/kubelet_machine.ts";
 import { projectRoot } from "./source_tree.ts";
 
 const GOLDEN = join(projectRoot(), "tests/golden/pod_journey.txt");
@@ -118,26 +119,12 @@ Deno.test({
     });
     const scheduler = await runKubeScheduler({ client: clientOf("kube_scheduler"), clock });
     const kubelet = await runKubelet({
+      ...FAKE_NODE,
       client: clientOf("kubelet"),
       runtime: fakeRuntime((call) => road.see(`runtime ${call}`)),
       clock,
-      identity: { name: "n1", runtime: { name: "fake", version: "1" }, kubeletVersion: "v1.36.0" },
-      facts: {
-        cpus: 4,
-        memoryBytes: 8 * 2 ** 30,
-        diskBytes: 0,
-        kernelVersion: "",
-        osImage: "",
-        architecture: "amd64",
-        machineId: "",
-        bootId: "",
-        addresses: ["192.0.2.1"],
-      },
       root: join(directory, "kubelet"),
       logRoot: join(directory, "logs"),
-      dns: { clusterServers: [], clusterDomain: "cluster.local" },
-      apiServer: { host: "127.0.0.1", port: 6443 },
-      mountForFiles: () => Promise.resolve(true),
       log: () => {},
     });
     try {

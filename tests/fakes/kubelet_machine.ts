@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import type { KubeObject } from "../../agents/api/meta.ts";
 import { pods } from "../../agents/api/resources.ts";
 import type { KubeletConfig } from "../../agents/kubelet/config.ts";
+import { DEFAULT_LIMITS } from "../../agents/kubelet/node/limits.ts";
 import { runKubelet } from "../../agents/kubelet/run.ts";
 import type { NodeServer } from "../../agents/kubelet/serve/node_server.ts";
 import { ManualClock } from "../../agents/machine/manual_clock.ts";
@@ -24,6 +25,12 @@ export const FAKE_NODE = {
     machineId: "",
     bootId: "",
     addresses: ["192.0.2.1"],
+  },
+  // A kubelet measures the real disk and memory, whose use must not decide a test.
+  limits: {
+    ...DEFAULT_LIMITS,
+    eviction: { ...DEFAULT_LIMITS.eviction, hard: {} },
+    images: { ...DEFAULT_LIMITS.images, highPercent: 100 },
   },
   mountForFiles: () => Promise.resolve(true),
   dns: { clusterServers: [], clusterDomain: "cluster.local" },
