@@ -1,5 +1,6 @@
 /** The facts of this machine that decide the jobs. */
-import { existsSync } from "node:fs";
+import { existsSync, statfsSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { COMMITS } from "../system/releases.ts";
 import { RUNTIME_KINDS, RUNTIME_VARIABLE, selectedRuntime } from "../system/runtime/selection.ts";
 import { includesTier, type Tier } from "../tiers.ts";
@@ -7,6 +8,7 @@ import { describeMissing, missingTools, toolPath } from "../tools/table.ts";
 import { git } from "./git.ts";
 import type { Job, JobOptions } from "./jobs.ts";
 import { checksLeaks } from "./leaks.ts";
+import { describeShortDisk } from "./short_disk.ts";
 
 const IPVS_DRILL = "tests/soak/machine/network_drill/ipvs_alone_test.ts";
 
@@ -20,13 +22,20 @@ export function readJobOptions(isSoak: boolean): JobOptions {
 /** @returns the reasons why this machine can't run a tier, each with its remedy */
 export function findObstacles(tier: Tier): readonly string[] {
   const missing = missingTools(tier);
+  const shortDisk = includesTier(tier, "node") ? findShortDisk() : null;
   return [
     ...includesTier(tier, "node") && Deno.uid() !== 0 ? ["it has to run as root"] : [],
+    ...shortDisk === null ? [] : [shortDisk],
     ...missing.length > 0 ? [describeMissing(missing)] : [],
     ...includesTier(tier, "clients") && !hasEarlierReleases()
       ? ["it builds earlier releases: use a git clone with the whole history"]
       : [],
   ].map((reason) => `can't run the tier ${tier}: ${reason}`);
+}
+
+function findShortDisk(): string | null {
+  const { bavail, blocks, bsize } = statfsSync(tmpdir());
+  return describeShortDisk(tmpdir(), { available: bavail * bsize, capacity: blocks * bsize });
 }
 
 function hasEarlierReleases(): boolean {

@@ -12,6 +12,7 @@ import { failedTests, formatFailures, recordFailure } from "./failures.ts";
 import { type JobOptions, planJobs } from "./jobs.ts";
 import { checksLeaks, UNCHECKED } from "./leaks.ts";
 import { countTests, runJob } from "./run_job.ts";
+import { describeShortDisk } from "./short_disk.ts";
 
 const OPTIONS: JobOptions = { isSoak: false, runtimes: [], checksLeaks: () => true };
 
@@ -20,6 +21,13 @@ Deno.test("leaks are checked in tests without real I/O", () => {
   assert.equal(checksLeaks("scheduler/model_test.ts"), true);
   const files = listFiles(/_test\.ts$/);
   assert.deepEqual(UNCHECKED.filter((one) => !files.some((path) => path.startsWith(one))), []);
+});
+
+Deno.test("a disk on which kubelets would evict pods is reported with the space it needs", () => {
+  const describe = (free: number) =>
+    describeShortDisk("/tmp", { available: free * 2 ** 30, capacity: 200 * 2 ** 30 });
+  assert.match(describe(31)!, /^\/tmp has 31 GiB free, and needs 32 GiB .* or set TMPDIR$/);
+  assert.equal(describe(32), null);
 });
 
 Deno.test("a missing program is reported with the command that installs it", () => {
