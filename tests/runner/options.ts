@@ -1,11 +1,10 @@
 /** The facts of this machine that decide the jobs. */
 import { existsSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { COMMITS } from "../system/releases.ts";
 import { RUNTIME_KINDS, RUNTIME_VARIABLE, selectedRuntime } from "../system/runtime/selection.ts";
 import { includesTier, type Tier } from "../tiers.ts";
 import { describeMissing, missingTools, toolPath } from "../tools/table.ts";
-import { git } from "./git.ts";
+import { hasEarlierReleases } from "./earlier_releases.ts";
 import type { Job, JobOptions } from "./jobs.ts";
 import { checksLeaks } from "./leaks.ts";
 import { describeShortDisk } from "./short_disk.ts";
@@ -36,15 +35,6 @@ export function findObstacles(tier: Tier): readonly string[] {
 function findShortDisk(): string | null {
   const { bavail, blocks, bsize } = statfsSync(tmpdir());
   return describeShortDisk(tmpdir(), { available: bavail * bsize, capacity: blocks * bsize });
-}
-
-function hasEarlierReleases(): boolean {
-  try {
-    git("rev-list", "--no-walk", ...Object.values(COMMITS), "--");
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 export interface Possible {
