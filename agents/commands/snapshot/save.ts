@@ -1,4 +1,5 @@
 /** `balsa snapshot save`: saves a whole cluster to one file. */
+import { setTimeout as pause } from "node:timers/promises";
 import { defineCommand } from "../command.ts";
 import { SAVE_FLAGS } from "../../flags/snapshot_flags.ts";
 
@@ -19,7 +20,7 @@ export const command = defineCommand({
     const dataDir = await findDataDirectory(given);
     const place = await openPlace(dataDir, snapshotDir, s3);
     const passphrase = await givenPassphrase(passphraseFile);
-    const { path, revision, bytes } = await saveSnapshot({
+    const { path, revision, bytes, nameEndMillis } = await saveSnapshot({
       dataDir,
       place,
       label,
@@ -31,6 +32,8 @@ export const command = defineCommand({
     if (passphrase === null) {
       console.log(`its passphrase is in ${fileOf(dataDir)}: keep a copy of both elsewhere`);
     }
+    // A script's next save must get another name. The limit is for a clock that was set back.
+    await pause(Math.min(Math.max(nameEndMillis - Date.now(), 0), 1000));
     return 0;
   },
 });

@@ -39,6 +39,8 @@ export interface SavedSnapshot {
   readonly path: string;
   readonly revision: number;
   readonly bytes: number;
+  /** Until this time, in milliseconds since 1970, another snapshot with its label replaces it. */
+  readonly nameEndMillis: number;
 }
 
 /** Errors: rejects with StartupError. */
@@ -68,8 +70,9 @@ export async function saveSnapshot(request: SnapshotRequest): Promise<SavedSnaps
       throw writeProblem(error, draftDirectory);
     }
     const { size } = await Deno.stat(draft);
+    const nameEndMillis = 1000 * (Math.floor(Date.parse(takenAt) / 1000) + 1);
     try {
-      return { path: await place.add(file), revision, bytes: size };
+      return { path: await place.add(file), revision, bytes: size, nameEndMillis };
     } catch (error) {
       await Deno.remove(draft);
       throw error;

@@ -1,10 +1,11 @@
 /** Tests of two clusters that store their snapshots in one directory. */
 import assert from "node:assert/strict";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { knownCluster } from "../../../agents/operations/snapshots/identify_cluster.ts";
 import { denoDeps, openServedStore } from "../../../store/mod.ts";
 import { parseSchedule } from "../../../agents/api/cron/schedule.ts";
 import { ManualClock } from "../../../agents/machine/manual_clock.ts";
+import { parseSnapshotName } from "../../../agents/operations/snapshots/plan_snapshots.ts";
 import { startSnapshots } from "../../../agents/operations/snapshots/schedule.ts";
 import { freePort } from "../../free_port.ts";
 import { balsa, makeDataDir, startCluster } from "../../system/cluster.ts";
@@ -36,7 +37,11 @@ systemTest(
     const files = () => Array.from(Deno.readDirSync(shared), ({ name }) => name).sort();
     try {
       const places = clusters.map(({ dataDir }) => ["-d", dataDir, "--snapshot-dir", shared]);
-      const save = (place: string[]) => run("save", "--name", "scheduled", ...place);
+      const save = async (place: string[]) => {
+        const [, path] = /^saved (\S+)/.exec(await run("save", "--name", "scheduled", ...place))!;
+        const age = Date.now() - parseSnapshotName(basename(path))!.takenMillis;
+        assert.ok(age >= 1000, `the next save could replace ${path}`);
+      };
       await save(places[0]);
       const [first] = files();
       for (const place of [places[1], ...places]) await save(place);
