@@ -113,6 +113,9 @@ async function main(): Promise<number> {
     report.say(
       `${left.size} affected files did not run; --all runs all tiers that this machine can`,
     );
+    const tiers = new Set(Array.from(left, tierOf));
+    const obstacles = TIERS.filter((tier) => tiers.has(tier)).map(findObstacles);
+    for (const line of obstacles.find(({ length }) => length > 0) ?? []) report.say(line);
   }
   return report.end();
 }
