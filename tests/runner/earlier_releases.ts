@@ -1,4 +1,4 @@
-/** What the tests need to run earlier releases from their sources. */
+/** Finds the sources and packages of earlier releases, which some tests run. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { projectRoot } from "../source_tree.ts";
