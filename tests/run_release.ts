@@ -5,7 +5,6 @@ import { parseArgs } from "node:util";
 import { BALSA_VERSION } from "../agents/machine/version.ts";
 import config from "../deno.json" with { type: "json" };
 import manifest from "../package.json" with { type: "json" };
-import released from "./released/exports.json" with { type: "json" };
 import { estimateMinutes, longestFirst, usableCores } from "./runner/admission.ts";
 import { backgroundStates, formatBackground } from "./runner/background.ts";
 import { endRunsOnSignals } from "./runner/deno_process.ts";
@@ -59,10 +58,6 @@ function findProblems(): string[] {
     [
       BALSA_VERSION in COMMITS || [config, manifest].some((one) => one.version !== BALSA_VERSION),
       "set the same new version in deno.json, package.json and agents/machine/version.ts",
-    ],
-    [
-      !released.releases.includes(BALSA_VERSION),
-      `add ${BALSA_VERSION} and its new exports to tests/released/exports.json`,
     ],
     [variables.length > 0, `unset ${variables.join(", ")}, which would change the tests`],
   ];

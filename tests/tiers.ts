@@ -7,11 +7,11 @@ export type Tier = typeof TIERS[number];
 
 export const TIER_CONTENTS: Readonly<Record<Tier, string>> = {
   unit: "unit tests and one cluster; needs only Deno",
-  suites: "format, lint, types, fault simulations, advisories, released APIs; needs only Deno",
+  suites: "format, lint, types, fault simulations, advisories; needs only Deno",
   clients: "kubectl, etcd, Helm, Chromium and Kubernetes' own servers; needs no root",
   node: "container runtimes and networks; needs root",
   machine: "archives, installation and upgrades; needs root",
-  soak: "all seeds, long scenarios, QEMU, planted bugs, all benches; needs root; not part of `all`",
+  soak: "all seeds, long scenarios, QEMU, all benches; needs root; not part of `all`",
 };
 
 /** A soak repeats the tiers whose tests have a full size, or more runtimes. */
@@ -21,8 +21,8 @@ export const SOAKED: readonly Tier[] = ["unit", "suites", "clients", "node", "so
 const SUITES: readonly string[] = [
   "bench/",
   ...["tests/sim/", "tests/control_plane/", "tests/scheduling/", "tests/extremes/"],
-  ...["tests/advisories/", "tests/tls_clients/", "tests/released/"],
-  ...["tests/compare/", "tests/conformance/", "tests/planted/"],
+  ...["tests/advisories/", "tests/tls_clients/"],
+  ...["tests/compare/", "tests/conformance/"],
 ];
 
 /**

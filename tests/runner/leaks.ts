@@ -13,7 +13,6 @@ export const UNCHECKED: readonly string[] = [
   // The cipher of a fork's random numbers, the module hook of policies, and files of bad traces.
   "agents/lab/",
   // These open a fork, with that cipher.
-  "tests/released/aliases_test.ts",
   "agents/kube_scheduler/policy/plan_queue_test.ts",
   // The kubelet connects to the sockets of plugins.
   "agents/kubelet/devices/",
