@@ -14,7 +14,7 @@ const ACCEPTED = { ...COMMANDS, ...ALIASES, ...INTERNAL };
 const RARELY_TLS = [
   ...["simulate", "compare", "replay", "trace", "experiment", "evaluate"],
   ...["completion", "config", "envtest", "version"],
-  ...["cleanup", "connect-paths", "install", "release-traffic", "uninstall"],
+  ...["cleanup", "connect-paths", "install", "uninstall"],
 ];
 
 /** @returns the exit code */

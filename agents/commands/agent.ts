@@ -1,6 +1,6 @@
 /** `balsa agent`: a node that joins by a token. */
 import { limitProblems } from "../flags/limit_flags.ts";
-import { upgradeOrders } from "../operations/background.ts";
+import { checkUpgradeStep, upgradeOrders } from "../operations/background.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
 import { servingProblems } from "../flags/kubelet_flags.ts";
@@ -19,10 +19,10 @@ export const command = defineCommand({
     flags,
   ) => [...servingProblems(flags), ...shutdownProblems(flags), ...limitProblems(flags)],
   async run(flags) {
+    await checkUpgradeStep("agent", flags.dataDir);
     const { bringUpAgent } = await import("../up/server/agent.ts");
-    const { needsFlatVolumes } = await import("../operations/upgrade/volume_layout.ts");
     const operations = [upgradeOrders("agent", flags.dataDir)];
-    const config = { ...flags, node: nodeSettingsOf(flags), operations, needsFlatVolumes };
+    const config = { ...flags, node: nodeSettingsOf(flags), operations };
     return await keepRunning(flags.verbosity, (print) => bringUpAgent(config, print));
   },
 });

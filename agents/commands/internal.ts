@@ -42,18 +42,6 @@ export const traffic = defineCommand({
   },
 });
 
-export const releaseTraffic = defineCommand({
-  description:
-    "Leaves the ports of the traffic service to an agent of an earlier release. STAGE is before or\nafter its start.",
-  operands: ["STAGE"],
-  sections: {},
-  async run(_, [stage]) {
-    const { releaseTraffic } = await import("../up/addons/traffic/earlier_releases.ts");
-    await releaseTraffic(stage === "after");
-    return 0;
-  },
-});
-
 export const connectPaths = defineCommand({
   description: "Tries the network paths in its input, and prints their errors, both as JSON.",
   sections: {},

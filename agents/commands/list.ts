@@ -310,11 +310,6 @@ export const INTERNAL: CommandList = {
     needsLinux: true,
     load: async () => ({ command: (await import("./internal.ts")).traffic }),
   },
-  "release-traffic": {
-    summary: "Leave DNS and Ingresses to an agent of an earlier release",
-    needsLinux: true,
-    load: async () => ({ command: (await import("./internal.ts")).releaseTraffic }),
-  },
   "connect-paths": {
     summary: "Try network paths for balsa check, in the namespace of a pod",
     needsLinux: true,

@@ -1,7 +1,7 @@
 /** `balsa server`: one of the servers of a cluster of several machines. */
 import { join } from "node:path";
 import { rangeProblems } from "../controller_manager/nodes/node_ranges.ts";
-import { scheduledSnapshots, upgradeOrders } from "../operations/background.ts";
+import { checkUpgradeStep, scheduledSnapshots, upgradeOrders } from "../operations/background.ts";
 import { defineCommand } from "./command.ts";
 import { CONFIG_FLAGS } from "./configuration.ts";
 import {
@@ -51,6 +51,7 @@ export const command = defineCommand({
     ...await runtimeConfigProblems(flags),
   ],
   async run(flags) {
+    await checkUpgradeStep("server", flags.dataDir);
     const { bringUpServer } = await import("../up/server/server.ts");
     const config = {
       ...flags,

@@ -60,7 +60,6 @@ export class PerformContexts {
       csi,
       mountVolume: (plugin, work) => metrics.mountVolume(plugin, work),
       mountForFiles: this.#config.mountForFiles,
-      needsFlatVolumes: this.#config.needsFlatVolumes,
       runsPrograms: this.#config.programs !== undefined,
       warn: (reason, message) => events.record({ about: pod, type: "Warning", reason, message }),
       inform: (reason, message) => events.record({ about: pod, type: "Normal", reason, message }),

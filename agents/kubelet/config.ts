@@ -20,7 +20,7 @@ export interface NodeImages {
   readonly logins: (image: string) => Promise<readonly ImageCredentials[]>;
 }
 
-export interface KubeletConfig extends Pick<VolumeContext, "mountForFiles" | "needsFlatVolumes"> {
+export interface KubeletConfig extends Pick<VolumeContext, "mountForFiles"> {
   readonly client: Client;
   readonly runtime: ContainerRuntime;
   readonly clock: Clock;

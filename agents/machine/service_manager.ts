@@ -7,9 +7,6 @@ import { runProgram } from "./program.ts";
 
 const VARIABLE = "NOTIFY_SOCKET";
 
-/** Set in the unit of an agent whose release has the traffic service. */
-export const TRAFFIC_VARIABLE = "BALSA_TRAFFIC_SERVICE";
-
 let socket: string | undefined;
 
 /** Hides the socket from children: `busctl monitor` would report that the unit is ready. */

@@ -25,6 +25,13 @@ export function scheduledSnapshots(
   };
 }
 
+/** Errors: rejects with StartupError if `balsa upgrade` of a too old release starts this service. */
+export async function checkUpgradeStep(role: "server" | "agent", dataDir: string): Promise<void> {
+  if (serviceUnit() !== `balsa-${role}`) return;
+  const { checkStep } = await import("./upgrade/local_service.ts");
+  await checkStep(dataDir);
+}
+
 /** Performs the orders of `balsa upgrade`, but only in the installed service. */
 export function upgradeOrders(role: "server" | "agent", dataDir: string): Operation {
   return {

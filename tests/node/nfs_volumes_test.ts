@@ -67,7 +67,7 @@ systemTest(
     const output = await inPrivateMounts(
       `${HELPER}; program; find pods -name file | sort`,
       `${PRELUDE}
-    await setUp(nfsPod("nas", "flat"), { needsFlatVolumes: async () => true });
+    Deno.mkdirSync("pods/flat/volume-subpaths/v/_nfs", { recursive: true });
     for (const uid of ["flat", "new"]) await setUp(nfsPod("nas", uid));`,
     );
     assert.deepEqual(lines(output), [

@@ -10,9 +10,7 @@ import type { DnsMetrics } from "./metrics.ts";
 import type { Resolved, Resolver } from "./resolver.ts";
 import { datagramBytes, decodeQuery, encodeRefusal, RCODE, TCP_BYTES } from "./wire/message.ts";
 
-export interface DnsSocket extends Omit<DatagramOptions, "received"> {
-  readonly isUdpOnly?: boolean;
-}
+export type DnsSocket = Omit<DatagramOptions, "received">;
 
 export interface Listening {
   readonly port: number;
@@ -39,7 +37,7 @@ const MAX_STREAMS = 1_000;
  * Errors: rejects if it can't bind the port.
  */
 export async function listenDns(
-  { address, isShared, isUdpOnly, port }: DnsSocket,
+  { address, isShared, port }: DnsSocket,
   answering: Responder,
 ): Promise<Listening> {
   const datagrams = await openDatagrams({
@@ -49,7 +47,6 @@ export async function listenDns(
     received: (message, from, send) =>
       answer(message, { transport: "udp", address: from }, answering, send),
   });
-  if (isUdpOnly) return datagrams;
   let streams: ReturnType<typeof listenStreams>;
   try {
     const at = { hostname: address, port: datagrams.port, ...isShared && { reusePort: true } };

@@ -20,7 +20,7 @@ import { Resolver } from "./resolver.ts";
 
 export const CUSTOM = { namespace: "kube-system", name: "coredns-custom" } as const;
 /** Time for the responses to the queries that a socket received before another one replaced it. */
-export const DRAIN_MILLIS = 1_000;
+const DRAIN_MILLIS = 1_000;
 const TTL_SECONDS = 5;
 /** DHCP clients and VPNs rewrite the file. */
 const READ_AGAIN_MILLIS = 30_000;

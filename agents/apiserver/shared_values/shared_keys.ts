@@ -22,7 +22,6 @@ export const SHORTAGE_KEY = "/balsa/memory";
 /**
  * Prefix of entries with the version of a value that each server uses. Their names are
  * `MEMBER/LEASE`: the hexadecimal ID of the store member, and the name of the API server's Lease.
- * Up to 1.0.0 they are random.
  */
 export function serversOf(key: string): { readonly prefix: string; readonly end: string } {
   return { prefix: `${key}/servers/`, end: `${key}/servers0` };

@@ -69,8 +69,7 @@ async function setUp(volume: ClaimVolume, context: VolumeContext): Promise<strin
   const place = { name, plugin, directoryName: found.metadata.name };
   const isBlock = spec.volumeMode === "Block";
   if (!context.runsPrograms && (spec.csi !== undefined || spec.local !== undefined && !isBlock)) {
-    const directory = await placeVolume(podDirectory, place, context.needsFlatVolumes);
-    volume = { ...volume, directory };
+    volume = { ...volume, directory: placeVolume(podDirectory, place) };
   }
   if (spec.csi !== undefined) {
     const path = await context.csi.setUp(volume, driverVolume(volume, found), context);

@@ -50,8 +50,6 @@ export interface VolumeContext
   readonly mountVolume?: <T>(plugin: string, work: () => Promise<T>) => Promise<T>;
   /** Mounts the tmpfs of a volume with credentials. Default: `mountForFiles`, which needs root. */
   readonly mountForFiles?: (directory: string) => Promise<boolean>;
-  /** True while new volumes must be flat (`layout.ts`). Default: never. */
-  readonly needsFlatVolumes?: () => Promise<boolean>;
   /** True for local programs: the kubelet mounts nothing, and their user owns all files. */
   readonly runsPrograms?: boolean;
   /** Reports a volume that belongs in memory but is on the disk. */

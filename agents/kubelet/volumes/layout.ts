@@ -8,14 +8,12 @@
  */
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { podUidsIn } from "./pod_directories.ts";
 import { namesIn } from "./remove_tree.ts";
 
 const PREFIX = "kubernetes.io~";
 /**
  * Makes a link dangle. Velero searches all entries of `volumes` for a name, and must not find a
- * volume's files. It also keeps an earlier release from mounting an empty directory instead. The
- * link to a CSI volume does resolve, so that an earlier release reports the volume as in use.
+ * volume's files. The link to a CSI volume does resolve.
  */
 const DANGLING = "at:";
 
@@ -58,15 +56,13 @@ export interface WantedPlace {
  * gets upstream's.
  * @returns its directory, which might not exist yet
  */
-export async function placeVolume(
+export function placeVolume(
   podDirectory: string,
   { name, plugin, directoryName = name }: WantedPlace,
-  needsFlatVolumes?: () => Promise<boolean>,
-): Promise<string> {
+): string {
   const volumes = join(podDirectory, "volumes");
   const entry = join(volumes, name);
-  const isNew = () => readPlace(entry) === null && !existsSync(entry);
-  if (isNew() && !await needsFlatVolumes?.() && isNew()) {
+  if (readPlace(entry) === null && !existsSync(entry)) {
     const place = join(PREFIX + plugin, directoryName);
     Deno.mkdirSync(join(volumes, dirname(place)), { recursive: true, mode: 0o750 });
     const isTaken = Array.from(Deno.readDirSync(volumes))
@@ -86,16 +82,6 @@ export async function linkDevice(
   await Deno.mkdir(dirname(link), { recursive: true, mode: 0o750 });
   await Deno.remove(link).catch(() => {});
   await Deno.symlink(device, link);
-}
-
-/** The number of pods with volumes that releases up to 1.2.0 would not find. */
-export async function countPodsNotFlat(root: string): Promise<number> {
-  let count = 0;
-  for (const uid of await podUidsIn(root)) {
-    const directories = await volumeDirectories(join(root, "pods", uid));
-    if (directories.some((one) => pluginAt(one) !== null)) count++;
-  }
-  return count;
 }
 
 function readPlace(entry: string): string | null {

@@ -61,13 +61,13 @@ export function exportDirectory(podDirectory: string, name: string): string {
 async function mountExport(
   { name, podDirectory }: PodVolume,
   words: readonly string[],
-  { needsFlatVolumes, runsPrograms, signal }: VolumeContext,
+  { runsPrograms, signal }: VolumeContext,
   directoryName?: string,
 ): Promise<string> {
   if (runsPrograms) throw new Error("volume kind nfs is not supported for local programs");
   const isFlat = existsSync(dirname(ownMountPoint(podDirectory, name, "nfs")));
   const place = { name, plugin: "nfs", directoryName };
-  if (!isFlat) await placeVolume(podDirectory, place, needsFlatVolumes);
+  if (!isFlat) placeVolume(podDirectory, place);
   const target = exportDirectory(podDirectory, name);
   if ((await mountsAt(target)).length > 0) {
     if (await probe(target, signal) === null) return target;

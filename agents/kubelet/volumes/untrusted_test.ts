@@ -81,10 +81,9 @@ Deno.test("CSI volumes are unmounted by the kubelet's records only, each despite
   const record = { driverName: "d", volumeLifecycleMode: "Ephemeral" } as const;
   // As a container can.
   await writeRecord(scratch, { ...record, volumeHandle: "of another pod" });
-  const flat = await setUpVolumes(pod({ volumes: [{ name: "flat", emptyDir: {} }] }), {
-    ...machine.context,
-    needsFlatVolumes: () => Promise.resolve(true),
-  });
+  const flatPod = pod({ volumes: [{ name: "flat", emptyDir: {} }] });
+  await Deno.mkdir(join(podDirectory(root, flatPod), "volumes/flat"), { recursive: true });
+  const flat = await setUpVolumes(flatPod, machine.context);
   await writeRecord(String(flat.get("flat")), { ...record, volumeHandle: "of a third pod" });
   for (const name of ["a", "b"]) {
     await writeRecord(join(scratch, "../..", name), { ...record, volumeHandle: name });

@@ -19,6 +19,7 @@ import { mountedImages, mountsImages } from "./image.ts";
 import { readOnlyVolumes } from "./kinds.ts";
 import { mountsOf } from "./mounts.ts";
 import { objectFiles } from "./object_files.ts";
+import { placeVolume } from "./layout.ts";
 import {
   podDirectory,
   refreshVolumes,
@@ -577,10 +578,11 @@ Deno.test("a local volume is set up only on its node, and gets the fsGroup behin
     });
     const pod = POD([{ name: "d", persistentVolumeClaim: { claimName: "data" } }]);
     pod.spec.securityContext = { fsGroup: GROUP };
-    // A flat volume needs no mount, and so no root.
-    const flat = { ...context, needsFlatVolumes: () => Promise.resolve(true) };
+    // The second volume of a claim is flat. It needs no mount, and so no root.
+    const place = { name: "first", plugin: "local-volume", directoryName: "v" };
+    placeVolume(join(root, "pods", pod.metadata.uid!), place);
     const setUpIn = (rack: string) =>
-      setUpVolumes(pod, { ...flat, node: () => ({ metadata: { labels: { rack } } }) });
+      setUpVolumes(pod, { ...context, node: () => ({ metadata: { labels: { rack } } }) });
     await assert.rejects(setUpIn("b"), /does not match the nodeAffinity of volume v/);
     await setUpIn("a");
     assert.equal((await Deno.stat(real)).mode! & 0o7777, 0o2770);

@@ -9,7 +9,7 @@ import { writeDurably } from "../../kubelet/durable_file.ts";
 import { mustRun } from "../../machine/program.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { IS_BUNDLED, type StartCommand, startCommand } from "../../machine/start_command.ts";
-import { formatCommand, quote, TRAFFIC_VARIABLE } from "../../machine/service_manager.ts";
+import { formatCommand, quote } from "../../machine/service_manager.ts";
 
 export type Role = "server" | "agent";
 
@@ -37,7 +37,8 @@ const ABOUT = {
       // Containers keep running while the agent restarts.
       "KillMode=process",
       "Delegate=yes",
-      `Environment=${TRAFFIC_VARIABLE}=1`,
+      // Without it, a drop-in that 1.4.0 leaves below /run stops the traffic service.
+      "Environment=BALSA_TRAFFIC_SERVICE=1",
       // As upstream's kubelet sets them: a node reboots after a kernel fault.
       "ExecStartPre=-sysctl -qw kernel.panic=10 kernel.panic_on_oops=1 vm.overcommit_memory=1",
     ],

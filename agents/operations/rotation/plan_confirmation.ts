@@ -14,8 +14,5 @@ export function unconfirmedServers(
 ): readonly string[] {
   if (servers.length === 0 && entries.length === 0) return ["any server"];
   const ids = new Set(entries.flatMap((entry) => entry.split("/")));
-  const missing = servers.filter(({ id }) => !ids.has(id));
-  // Servers of earlier releases can only be counted.
-  const unnamed = entries.filter((entry) => !entry.includes("/")).length;
-  return missing.length <= unnamed ? [] : missing.map(({ name }) => name);
+  return servers.filter(({ id }) => !ids.has(id)).map(({ name }) => name);
 }

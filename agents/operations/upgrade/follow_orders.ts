@@ -22,7 +22,6 @@ import { mailboxOf, ORDER, post, REPORT } from "./mailbox.ts";
 import { type Action, type Report, verifyOrder } from "./orders.ts";
 import { prepareRelease } from "./prepare_release.ts";
 import { type Release, releaseName, runningRelease } from "./release.ts";
-import { checkVolumeLayout } from "./volume_layout.ts";
 
 /** Interval at which the state is read while a step runs. */
 const POLL_MILLIS = 250;
@@ -170,14 +169,11 @@ class Follower {
     const { version } = running.manifest;
     const from = { release: this.#release, version, root: running.root, unit };
     if (action.kind === "prepare") {
-      const unpacked = await prepareRelease(action.archive, service, running);
-      await checkVolumeLayout(service.dataDir, from, unpacked);
-      return { prepared: unpacked };
+      return { prepared: await prepareRelease(action.archive, service, running) };
     }
     const isUndo = previous?.of === this.#release && previous.release === action.release;
     const to = isUndo ? previous : prepared;
     if (to?.release !== action.release) throw new Error(`${action.release} is not prepared`);
-    await checkVolumeLayout(service.dataDir, from, to);
     const { timeoutSeconds } = action;
     const step: Step = { service, challenge, from, to, isUndo, timeoutSeconds };
     await changeState(service, { step });

@@ -1,11 +1,12 @@
 /** A service of this machine, and its file with the state of an upgrade. */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { HttpsClientOptions } from "../../client/https.ts";
 import { readState, writeDurably } from "../../kubelet/durable_file.ts";
 import { readKubeconfig } from "../../up/processes/component.ts";
 import { KnownServers, SERVERS_FILE } from "../../up/server/known_servers.ts";
 import type { Outcome, ServiceName } from "./orders.ts";
-import type { Build } from "./release.ts";
+import { type Build, requirePrevious } from "./release.ts";
 
 const FILE = "upgrade.json";
 const REQUEST_MILLIS = 5_000;
@@ -62,6 +63,16 @@ export async function readUpgradeState(
   const state = { challenge: crypto.randomUUID(), outcome: null, prepared: null, previous: null };
   await writeDurably(join(service.dataDir, FILE), JSON.stringify(state));
   return state;
+}
+
+/**
+ * The release that is replaced performs an upgrade, and returns to itself if the new one exits.
+ * Errors: rejects with StartupError if this start is a step from a release that is too old.
+ */
+export async function checkStep(dataDir: string): Promise<void> {
+  // A damaged file must not keep the service from starting.
+  const step = (await findUpgradeState(dataDir).catch(() => null))?.step;
+  if (step !== undefined && existsSync(trialPath(step))) requirePrevious(step.from);
 }
 
 /** True if the server of this directory has a previous release, to which `--undo` returns. */

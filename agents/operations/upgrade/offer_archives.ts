@@ -13,7 +13,6 @@ import {
   releaseName,
   type Unpacked,
   unpackedOf,
-  versionOf,
 } from "./release.ts";
 
 export interface Archive extends Build {
@@ -62,7 +61,7 @@ async function readArchive(path: string): Promise<Archive> {
   }
   const facts = {
     release: releaseName(manifest),
-    version: versionOf(manifest),
+    version: manifest.version,
     platform: manifest.platform,
     unpacked: unpackedOf(manifest),
   };

@@ -2,7 +2,7 @@
 import { formatColumns } from "../../../store/base/columns.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import type { Report, ServiceName } from "./orders.ts";
-import { type Build, formatBuild } from "./release.ts";
+import { type Build, formatBuild, requirePrevious } from "./release.ts";
 
 export interface Service extends ServiceName {
   /** Null = it does not receive orders. */
@@ -39,6 +39,7 @@ export function planUpgrade(
   platforms: readonly string[],
 ): readonly Reporting[] {
   const all = requireHealthy(services);
+  for (const { report } of all) requirePrevious(report);
   const due = all.filter(({ report }) => report.release !== release);
   const hasNoArchive = ({ report }: Reporting) => !platforms.includes(report.platform);
   reject(

@@ -20,7 +20,6 @@ import {
   storageProblem,
   type Unpacked,
   unpackedOf,
-  versionOf,
 } from "./release.ts";
 
 const RELEASES = "/opt";
@@ -56,7 +55,7 @@ export async function prepareRelease(
       throw new Error(`the release can't run on this machine: ${messageOf(error).slice(0, 500)}`);
     });
     const unit = await Deno.readTextFile(join(stage, unitPath(service.role)));
-    return { release: releaseName(manifest), version: versionOf(manifest), root, unit };
+    return { release: releaseName(manifest), version: manifest.version, root, unit };
   } catch (error) {
     // tar prints a line for each file.
     if (!isSystemError(error, "ENOSPC")) throw error;

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { dirname, join } from "node:path";
 import { readState } from "../../kubelet/durable_file.ts";
+import { StartupError } from "../../machine/startup_error.ts";
 
 export const MANIFEST = "manifest.json";
 /** The only file that differs between the architectures of a release. */
@@ -53,13 +54,11 @@ export function directoryName(
   return `balsa-${version}-${commit.replace(/(?<=^.{8})\w+/, "")}-${platform.replace("/", "-")}`;
 }
 
-/** The first release with archives. Its manifest says 0.1.0, and its reports have no version. */
+/** The first release with archives. It stored no versions. */
 const FIRST_VERSION = "0.4.0";
 
-/** PURE. */
-export function versionOf({ version }: Manifest): string {
-  return version === "0.1.0" ? FIRST_VERSION : version;
-}
+/** A rolling upgrade and its undo work between this release and that one. */
+export const PREVIOUS_VERSION = "1.4.0";
 
 export interface Build {
   /** The result of `releaseName`. */
@@ -77,6 +76,17 @@ export function formatBuild({ release, version = FIRST_VERSION }: Build): string
 export function isEarlier(one: Build, other: Build): boolean {
   const [first, second] = [one, other].map(({ version = FIRST_VERSION }) => version);
   return first.localeCompare(second, "en", { numeric: true }) < 0;
+}
+
+/** PURE. Errors: throws StartupError if the build can't run beside this release. */
+export function requirePrevious(build: Build): void {
+  if (!isEarlier(build, { release: "", version: PREVIOUS_VERSION })) return;
+  throw new StartupError(
+    `this release can't run beside ${formatBuild(build)}: a rolling upgrade needs ` +
+      `${PREVIOUS_VERSION} or later`,
+    "stop all servers and agents, and start them with this release " +
+      "(agents/docs/clusters/upgrades.md#from-earlier-releases)",
+  );
 }
 
 /**

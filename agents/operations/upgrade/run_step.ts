@@ -22,7 +22,6 @@ import {
 } from "./local_service.ts";
 import { isReady, mailboxOf, readinessProblem, reportOf } from "./mailbox.ts";
 import { formatBuild } from "./release.ts";
-import { TRAFFIC_VARIABLE } from "../../machine/service_manager.ts";
 
 /** A new release must stay healthy for this long. */
 const SETTLE_MILLIS = 5_000;
@@ -69,7 +68,7 @@ async function tryRelease(step: Step): Promise<void> {
   const name = formatBuild(to);
   const lines = to.unit.split("\n").filter((line) => /^(Environment|ExecStart)=/.test(line));
   await Deno.mkdir(dirname(trialPath(step)), { recursive: true });
-  const reset = ["[Service]", "ExecStart=", `Environment=${TRAFFIC_VARIABLE}=`];
+  const reset = ["[Service]", "ExecStart="];
   await Deno.writeTextFile(trialPath(step), [...reset, ...lines, ""].join("\n"));
   await systemctl("daemon-reload");
   const deadline = performance.now() + timeoutSeconds * 1000;

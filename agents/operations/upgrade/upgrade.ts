@@ -10,7 +10,6 @@ import { messageOf } from "../../machine/log.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { acquireLeadership, type Leadership } from "../../runtime/election/leader_election.ts";
 import { changeVersion, withVersionAccess } from "../storage_version/change.ts";
-import { describeClosedIngresses } from "./closed_ingresses.ts";
 import { ClusterServices } from "./cluster_services.ts";
 import { NAMESPACE } from "./mailbox.ts";
 import { type Archive, offerArchives, readArchives } from "./offer_archives.ts";
@@ -25,7 +24,7 @@ import {
   type Reporting,
   titleOf,
 } from "./plan_upgrade.ts";
-import { type Build, formatBuild, isEarlier } from "./release.ts";
+import { type Build, formatBuild, isEarlier, PREVIOUS_VERSION } from "./release.ts";
 
 /** The Lease of a command that was killed expires after 15 s. */
 const LOCK_MILLIS = 25_000;
@@ -58,7 +57,6 @@ export async function runUpgrade(request: UpgradeRequest, print: Print): Promise
   const cluster = await ClusterServices.connect(dataDir, skipNodes, stepMillis);
   const run = new Upgrade(cluster, request, stepMillis, print);
   try {
-    if (!undo) (await describeClosedIngresses(cluster.client)).forEach((line) => print(line));
     if (archives.length > 0) await run.upgrade(archives);
     else if (undo) print(await run.undo() ? "the upgrade is undone" : "there is nothing to undo");
     else if (confirm) await run.confirm();
@@ -87,6 +85,9 @@ class Upgrade {
     for (const { isListed, path, sha256 } of archives) {
       const check = isListed ? "as in SHA256SUMS" : "not compared: no SHA256SUMS lists it";
       print(`${path}: release ${release}, SHA-256 ${sha256} (${check})`);
+    }
+    if (isEarlier(build, { release: "", version: PREVIOUS_VERSION })) {
+      throw new StartupError(`can't downgrade to ${release}, only to ${PREVIOUS_VERSION} or later`);
     }
     const platforms = archives.map(({ platform }) => platform);
     const due = planUpgrade(await this.#begin(), build.release, platforms);

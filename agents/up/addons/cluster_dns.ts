@@ -12,7 +12,6 @@ import { followResolvConf } from "../../machine/resolv_conf.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 import { contextOf, type StartingNode } from "../node/starting_node.ts";
 import { addDnsRoute, keepDnsAddress, POD_DNS_SOCKET, redirectDnsAddress } from "./dns_address.ts";
-import { replaceStandby } from "./traffic/earlier_releases.ts";
 
 const FLAG = "--cluster-dns";
 const UNRESOLVED = "pods can't resolve names of Services";
@@ -92,7 +91,6 @@ async function startServer(
   parts.push({ name: "dns watches", stop }, { name: "dns server", stop: () => server.stop() });
   await Promise.all([ready, isFixed && addDnsRoute()]);
   const sockets = [...isFixed ? [POD_DNS_SOCKET] : [], { address, port: DNS_PORT }];
-  if (traffic !== undefined) await replaceStandby(server, sockets);
   const [ofPods, ofNode = ofPods] = await server.listen(sockets);
   if (ofPods.problem !== undefined) throw new Error(ofPods.problem);
   if (isFixed) parts.push({ name: "dns address", stop: await keepDnsAddress(clock, log) });

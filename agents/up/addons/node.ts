@@ -11,7 +11,7 @@ import { isOwnDns, startClusterDns } from "./cluster_dns.ts";
 import { startIngress } from "./ingress.ts";
 import { guardByKubeconfig, startNetworkPolicy } from "./network_policy.ts";
 import { CNI_DIRECTORY, startPodNetwork } from "./pod_network.ts";
-import { removeTraffic } from "./traffic/earlier_releases.ts";
+import { stopUnits } from "./traffic/units.ts";
 import { startTraffic } from "./traffic/start.ts";
 import { serviceUnit } from "../../machine/service_manager.ts";
 
@@ -21,7 +21,7 @@ export const ADDONS_BEFORE_KUBELET: readonly NodeComponent[] = [
     isWanted: () => serviceUnit() === "balsa-agent",
     async start({ dns, ingress }, node) {
       if (ingress === null) await withdraw(contextOf(node, "ingress"));
-      if (ingress === null && !isOwnDns(dns)) await removeTraffic();
+      if (ingress === null && !isOwnDns(dns)) await stopUnits();
       else node.traffic = await startTraffic([node.clusterDomain, ingress], node);
       const feed = node.traffic?.feed;
       void feed?.serve({ ...!isOwnDns(dns) && { dns: null }, ...ingress === null && { ingress } });

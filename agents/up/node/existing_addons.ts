@@ -1,13 +1,11 @@
 /** The add-ons that a cluster had before it moved to Balsa. Balsa's nodes leave them in charge. */
 import { parseAddress } from "../../api/ip.ts";
 import { configMaps } from "../../api/resources.ts";
-import { ApiError } from "../../api/status.ts";
 import type { Client } from "../../client/client.ts";
 import type { NodeSettings } from "../../flags/node_settings.ts";
 import { StartupError } from "../../machine/startup_error.ts";
 
 export const ADDONS_MAP = { namespace: "kube-system", name: "balsa-existing-addons" } as const;
-/** An annotation of the ConfigMap, because agents of 1.0.0 reject entries that they don't know. */
 export const DOMAIN_ANNOTATION = "balsa.dev/cluster-domain";
 export const DEFAULT_DOMAIN = "cluster.local";
 const SWITCHES = ["service-proxy", "pod-network", "network-policy"] as const;
@@ -31,14 +29,10 @@ export async function leaveExistingAddons(
 ): Promise<NodeAddons & { readonly clusterDomain: string }> {
   const { name, namespace } = ADDONS_MAP;
   const options = { namespace, fieldSelector: `metadata.name=${name}` };
-  const found = await client.list(configMaps, options).catch((error) => {
-    // Servers of earlier releases don't permit the request.
-    if (error instanceof ApiError && error.code === 403) return null;
-    throw error;
-  });
-  const { applied, ...addons } = planNodeAddons(settings, found?.items[0]?.data ?? {});
+  const [found] = (await client.list(configMaps, options)).items;
+  const { applied, ...addons } = planNodeAddons(settings, found?.data ?? {});
   if (applied.length > 0) print(`the cluster's add-ons stay in charge: ${applied.join(", ")}`);
-  const domain = found?.items[0]?.metadata.annotations?.[DOMAIN_ANNOTATION];
+  const domain = found?.metadata.annotations?.[DOMAIN_ANNOTATION];
   return { ...addons, clusterDomain: domain || DEFAULT_DOMAIN };
 }
 

@@ -15,7 +15,7 @@ import { IMAGES, STATIC_PODS, tokenPath } from "./plan_setup.ts";
 import { unlinkPlugins } from "./plugin_links.ts";
 import type { ReadServiceFlags, ServiceFlags } from "./service_flags.ts";
 import { requireSystemd, stopService, systemctl } from "./systemctl.ts";
-import { removeTraffic } from "../../../up/addons/traffic/earlier_releases.ts";
+import { stopUnits } from "../../../up/addons/traffic/units.ts";
 
 /** In the order they stop. */
 const ROLES = ["agent", "server"] as const;
@@ -42,7 +42,7 @@ export async function tearDown(
     await stopService(role);
     print(`stopped balsa-${role}`);
   }
-  await removeTraffic();
+  await stopUnits();
   await cleanUpNode(flags.agent.dataDir, print);
   await unlinkPlugins(print);
   for (const role of ROLES) await removeService(role, print);

@@ -2,8 +2,7 @@
 import { type FeedOptions, TrafficFeed } from "../../../addons/traffic/feed.ts";
 import { messageOf } from "../../../machine/log.ts";
 import { StartupError } from "../../../machine/startup_error.ts";
-import { prepareDowngrade, removeTraffic } from "./earlier_releases.ts";
-import { connectUnit, drainUnits, listUnits, startUnit, unitPrefix } from "./units.ts";
+import { connectUnit, drainUnits, listUnits, startUnit, stopUnits, unitPrefix } from "./units.ts";
 
 /** Without it, a listener that closes resets the connections that it has not accepted yet. */
 const MIGRATE_REQUESTS = "/proc/sys/net/ipv4/tcp_migrate_req";
@@ -28,7 +27,6 @@ export async function startTraffic(
   const ownOf = async (units: readonly string[]) =>
     units.find((unit) => unit.startsWith(prefix)) ?? await startUnit(prefix);
   const earlier = await listUnits();
-  await prepareDowngrade();
   let own: string;
   try {
     own = await ownOf(earlier);
@@ -36,7 +34,7 @@ export async function startTraffic(
     const reason = messageOf(error);
     if (earlier.length > 0) throw new StartupError(`${reason}; ${earlier[0]} continues to serve`);
     log("warn", "DNS and Ingresses are served by the agent, and stop with it", { reason });
-    await removeTraffic();
+    await stopUnits();
     return undefined;
   }
   const feed = new TrafficFeed({
