@@ -42,8 +42,13 @@ const HEADERS: readonly string[] = [
   ...["cross-origin-resource-policy", "same-origin"],
 ];
 
-/** xterm.js writes its styles into the page. */
-const TERMINAL = "terminal.html";
+/** A worker has the policy of its own file, not that of its page. */
+const WIDER_POLICIES: Readonly<Record<string, string>> = {
+  // xterm.js writes its styles into the page.
+  "terminal.html": POLICY.replace("style-src 'self'", "$& 'unsafe-inline'"),
+  // The scheduler compiles its kernels for larger clusters. This allows no `eval` of JavaScript.
+  "scheduler.js": POLICY.replace("script-src 'self'", "$& 'wasm-unsafe-eval'"),
+};
 
 const brotli = new ThreadClient<string, Uint8Array>(() =>
   new Worker(new URL("./brotli_worker.ts", import.meta.url), { type: "module" })
@@ -66,13 +71,10 @@ async function load(file: string, contentType: string, encoding: Encoding): Prom
     ? await (await import("./ui_scheduler.ts")).schedulerScript()
     : await Deno.readTextFile(new URL(`../../addons/ui/assets/${file}`, import.meta.url));
   const digest = createHash("sha256").update(text).digest("base64url");
-  const policy = file === TERMINAL
-    ? POLICY.replace("style-src 'self'", "style-src 'self' 'unsafe-inline'")
-    : POLICY;
   return {
     contentType,
     etag: `"${digest}-${encoding ?? "identity"}"`,
-    headers: ["content-security-policy", policy, ...HEADERS],
+    headers: ["content-security-policy", WIDER_POLICIES[file] ?? POLICY, ...HEADERS],
     bytes: encoding === null ? new TextEncoder().encode(text) : await brotli.request(text),
   };
 }

@@ -16,8 +16,8 @@ export interface Target {
 
 export const PODS: Located = { group: "", version: "v1", plural: "pods", isNamespaced: true };
 
-/** The parameter of each write: without it, the server names the browser as the author. */
-export const MANAGER = "fieldManager=balsa-ui";
+/** The parameters of each write. By default, the server drops unknown and duplicate fields. */
+export const MANAGER = "fieldManager=balsa-ui&fieldValidation=Strict";
 
 /** Kubernetes allows neither `/` nor `%` in any name, and a proxy could decode them. */
 export function isName(text: string): boolean {
