@@ -135,7 +135,7 @@ Deno.test("nothing outside of bench/ imports it", () => {
 });
 
 /** Flags and commands are the user interface of all parts; `up/addons/` starts the add-ons. */
-const OUTSIDE_CORE = /^agents\/(addons|lab|commands|flags|operations|up\/addons|simulation|ui)\//;
+const OUTSIDE_CORE = /^agents\/(addons|lab|commands|flags|operations|up\/addons|simulation)\//;
 
 Deno.test("the core imports neither add-ons nor the laboratory", () => {
   const trespasses = readSourceTree().filter(isShipped)

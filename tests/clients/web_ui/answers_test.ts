@@ -72,7 +72,6 @@ const PAGES: readonly (readonly [hash: string, text: RegExp])[] = [
   ["object/cronjobs/default/report", /Schedule\s+@yearly/],
   ["explain/default/on-hollow-1", /In the current state[^]*Scores/],
   ["list/events", /Object\s+Message/],
-  ["compare", /Compare/],
   ["create", /Create/],
   ["forks", /Fork the cluster/],
   ["advise", /Keep room for/],

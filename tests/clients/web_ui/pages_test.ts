@@ -90,16 +90,6 @@ systemTest(
         await shows(page, "0 of 3 nodes are feasible.");
         await shows(page, /nodeSelector|node affinity/);
 
-        await visit(page, "#/compare");
-        await press(page, "Compare");
-        await shows(page, /Pods without a node\s+1\s+1/);
-        await shows(
-          page,
-          /place differently \d+\s+Pod\s+Current node\s+A\s+B\s+default\/web\S+\s+hollow/,
-        );
-        assert.equal(await page.$("a::-p-text(kube-system/etcd)"), null, "a static pod stays");
-        assert.deepEqual(await violationsOf(page), []);
-
         await visit(page, "#/list/pods?namespace=default");
         await shows(page, /web-\w+-\w+\s+1\/1\s+Running/);
         await press(page, "History");

@@ -2,7 +2,6 @@
 import { render } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { AdvisePage } from "./pages/advise_page.tsx";
-import { ComparePage } from "./pages/compare_page.tsx";
 import { forgetLists, type Shell, ShellContext, useKeys, useShell } from "./context.ts";
 import { CreatePage } from "./pages/create_page.tsx";
 import { type ApiResource, discover } from "./data/discovery.ts";
@@ -270,7 +269,7 @@ function inherit(last: Route, next: Route): Route {
   const isSame = last.page === next.page && last.parts.join("/") === next.parts.join("/");
   if (isSame || next.page === "list" || next.page === "overview") return next;
   const { at = "", namespace = "" } = last.query;
-  const isPast = ["explain", "compare", "object"].includes(next.page);
+  const isPast = ["explain", "object"].includes(next.page);
   return { ...next, query: { at: isPast ? at : "", namespace, ...next.query } };
 }
 
@@ -290,8 +289,6 @@ function pageOf(route: Route) {
       return <SchedulerPage />;
     case "explain":
       return <ExplainPage route={route} />;
-    case "compare":
-      return <ComparePage />;
     case "forks":
       return <ForkPage />;
     case "advise":

@@ -7,7 +7,6 @@ const PAGES = [
   "forward",
   "scheduler",
   "explain",
-  "compare",
   "create",
   "forks",
   "advise",

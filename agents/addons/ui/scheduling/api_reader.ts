@@ -24,7 +24,7 @@ export class ApiReader implements Pick<Client, "get" | "list"> {
     return this.#read(`${rootOf(resource)}/${place}/${resource.plural}/${segment(name)}`);
   }
 
-  /** Reads each list once, so that two configurations are compared on the same state. */
+  /** Reads each list once. */
   async list<T extends KubeObject>(
     resource: Resource,
     { namespace, ...options }: Parameters<Client["list"]>[1] = {},

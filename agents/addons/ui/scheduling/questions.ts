@@ -33,22 +33,6 @@ export interface ExplainedNode {
   readonly isOnlyCordoned: boolean;
 }
 
-export interface Comparison {
-  readonly sides: readonly Side[];
-  /** Pods that the configurations place differently; "" = no node. */
-  readonly moved: readonly {
-    readonly pod: string;
-    readonly current: string;
-    readonly nodes: readonly string[];
-  }[];
-}
-
-export interface Side {
-  readonly pending: number;
-  readonly usedNodes: number;
-  readonly fullest: { readonly cpu: number; readonly memory: number };
-}
-
 export interface NodeLoad {
   readonly name: string;
   /** False if the node is not ready or takes no new pods. */
@@ -93,12 +77,6 @@ export interface Questions {
     readonly answer: readonly Manifest[];
   };
   yaml: { readonly parameters: { readonly object: unknown }; readonly answer: string };
-  /** The text of the configuration that the cluster's scheduler has published; "" = defaults. */
-  configuration: { readonly parameters: Record<never, never>; readonly answer: string };
-  compare: {
-    readonly parameters: { readonly configurations: readonly string[]; readonly at: string };
-    readonly answer: Comparison;
-  };
 }
 
 export interface Question<Name extends keyof Questions = keyof Questions> {

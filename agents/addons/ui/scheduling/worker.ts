@@ -9,8 +9,6 @@ import { nodeMetrics, nodes, pods } from "../../../api/resources.ts";
 import { objectsIn } from "../../../api/text/manifest_objects.ts";
 import type { Node, Pod } from "../../../api/types.ts";
 import { filterMessage, isOutdated, workloadNameOf } from "../../../api/workload_problems.ts";
-import { parseSchedulerConfig } from "../../../kube_scheduler/config.ts";
-import { publishedConfiguration } from "../../../kube_scheduler/config/published.ts";
 import {
   type Explanation,
   formatScore,
@@ -21,10 +19,7 @@ import {
 } from "../../../lab/explain/explanation.ts";
 import { publishedPolicy } from "../../../kube_scheduler/config/published.ts";
 import { findExplanation, runningConfig } from "../../../lab/explain/find_explanation.ts";
-import type { SchedulerConfig } from "../../../../scheduler/mod.ts";
 import { ApiReader } from "./api_reader.ts";
-import { arrange } from "./arrange.ts";
-import { comparisonOf } from "./comparison.ts";
 import { nodeLoads, type NodeUsage } from "./node_loads.ts";
 import type { Question, Questions, WorkerResponse } from "./questions.ts";
 
@@ -81,19 +76,6 @@ const HANDLERS: Handlers = {
   },
 
   yaml: (_client, { object }) => Promise.resolve(stringify(object)),
-
-  async configuration(client) {
-    const text = await publishedConfiguration(client);
-    return text === undefined ? "" : stringify(JSON.parse(text));
-  },
-
-  async compare(client, { at, configurations }) {
-    const sides = [];
-    for (const text of configurations) {
-      sides.push(await arrange(client, { at, config: configOf(text) }));
-    }
-    return comparisonOf(sides);
-  },
 };
 
 async function staleNoteOf(client: ApiReader, pod: KubeObject): Promise<string> {
@@ -107,12 +89,6 @@ async function staleNoteOf(client: ApiReader, pod: KubeObject): Promise<string> 
   return isOutdated(pod, workload)
     ? `The pod has an outdated template of StatefulSet ${place.name}. Delete it to get the current one.`
     : "";
-}
-
-function configOf(text: string): SchedulerConfig {
-  const parsed = parseSchedulerConfig(text.trim() === "" ? undefined : text);
-  if (parsed.kind === "error") throw new Error(parsed.problems.join("; "));
-  return parsed.config;
 }
 
 function explainedPod(explanation: Explanation) {

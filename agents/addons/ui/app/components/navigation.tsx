@@ -8,7 +8,6 @@ import { linkTo, type Page, type Route } from "../route.ts";
 const COMMANDS: ReadonlyMap<string, string> = new Map<Page, string>([
   ["overview", "problems and recent changes"],
   ["scheduler", "waiting pods and heat map"],
-  ["compare", "two scheduler configurations"],
   ["forks", "copies of the cluster in virtual time"],
   ["advise", "removable nodes, start times, effects of a change"],
   ["create", "objects from a form or file"],

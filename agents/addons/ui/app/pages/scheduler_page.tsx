@@ -34,11 +34,6 @@ export function SchedulerPage() {
     <section class="scheduler">
       <header class="bar">
         <h1>Scheduler</h1>
-        {hasNodes && (
-          <a class="button" href={linkTo("compare")}>
-            Compare scheduler configurations
-          </a>
-        )}
       </header>
       {lost && <p class="problem" role="status">{lost.problem}</p>}
       <Part name="The waiting pods">
